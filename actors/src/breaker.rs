@@ -184,7 +184,9 @@ mod tests {
         #[test]
         fn holds_its_promises(steps in prop::collection::vec((0u64..20, 0u8..3), 1..200)) {
             let mut breaker = Breaker::new(BreakerConfig::default());
-            let (mut now, mut in_a_row, mut probe_at) = (Duration::ZERO, 0, None::<Duration>);
+            let mut now = Duration::ZERO;
+            let mut in_a_row = 0;
+            let mut probe_at = None::<Duration>;
             for (gap, step) in steps {
                 now += s(gap);
                 match step {

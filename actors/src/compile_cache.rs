@@ -138,7 +138,8 @@ impl CompileCache {
         if let Some((_, report)) = ended.as_ref().filter(|(held, _)| held == bounds) {
             return Ok(Build::Failed(report.clone()));
         }
-        let (disk, on_disk) = (Arc::clone(&self.disk), key.clone());
+        let disk = Arc::clone(&self.disk);
+        let on_disk = key.clone();
         if let Some(artifact) = supervision::blocking(move || disk.get(&on_disk)).await? {
             return Ok(found(artifact));
         }
@@ -242,9 +243,12 @@ impl CompileCache {
 
     /// Stores a program. If the disk is full, evicts others and retries until there is space.
     async fn keep(&self, key: String, compiled: Compiled) -> Result<Artifact, BuildError> {
-        let (key, compiled) = (Arc::new(key), Arc::new(compiled));
+        let key = Arc::new(key);
+        let compiled = Arc::new(compiled);
         loop {
-            let (disk, key, compiled) = (Arc::clone(&self.disk), key.clone(), compiled.clone());
+            let disk = Arc::clone(&self.disk);
+            let key = key.clone();
+            let compiled = compiled.clone();
             match supervision::blocking(move || disk.insert(&key, &compiled)).await? {
                 Err(ArtifactError::Io { source, .. }) if disk_space::is_lacking(&source) => {
                     tracing::warn!(

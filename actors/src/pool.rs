@@ -255,7 +255,8 @@ impl Pool {
         &self,
         slot: usize,
     ) -> impl Future<Output = Result<Box<dyn Isolated>, BackendError>> + 'static {
-        let (backend, handle) = (Arc::clone(&self.backend), self.handle.clone());
+        let backend = Arc::clone(&self.backend);
+        let handle = self.handle.clone();
         let place = handle.slots()[slot];
         async move {
             if handle.is_to_fail() {

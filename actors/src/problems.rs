@@ -374,7 +374,8 @@ fn package_roots(dir: &Path, broken: &mut Vec<BrokenPackage>) -> Vec<PathBuf> {
     if let Some(message) = foreign_advice(dir)
         && !inside.any(|it| packages::has_settings(&it.path()))
     {
-        let (root, code) = (dir.to_owned(), FOREIGN);
+        let root = dir.to_owned();
+        let code = FOREIGN;
         broken.push(BrokenPackage {
             root,
             code,
@@ -452,7 +453,8 @@ fn skip_reason(path: &Path) -> Option<(&'static str, String)> {
 
 /// Explains what to do if `dir` has the format of another system.
 fn foreign_advice(dir: &Path) -> Option<String> {
-    let (format, shown) = (formats::detect(dir)?, dir.display());
+    let format = formats::detect(dir)?;
+    let shown = dir.display();
     Some(format!(
         "{shown} is not read: it has the {format} format, so import it with `gavel problem upload`"
     ))

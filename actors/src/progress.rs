@@ -168,7 +168,8 @@ impl<'a> Reader<'a> {
         (user, holder): (&UserId, Holder),
         tenants: &[TenantId],
     ) -> Result<UserProgress, StoreError> {
-        let (mut sums, mut incomplete) = (Sums::new(), false);
+        let mut sums = Sums::new();
+        let mut incomplete = false;
         for tenant in tenants {
             incomplete |= self.add_tenant(&mut sums, tenant, (user, holder))?;
         }
@@ -412,7 +413,8 @@ impl<'a> Reader<'a> {
 
     /// Whether attempts are by this user, and no new problem has the id of theirs.
     fn counts(&self, tally: &Tally, of: Incarnations, user: Holder) -> bool {
-        let (id, at) = (ProblemId(tally.problem.clone()), Timestamp(tally.last_at));
+        let id = ProblemId(tally.problem.clone());
+        let at = Timestamp(tally.last_at);
         user.is_meant(of.user, at)
             && (self.problems.in_use(&id).is_none()
                 || self.problems.holder(&id).is_meant(of.problem, at))

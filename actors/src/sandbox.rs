@@ -293,7 +293,8 @@ async fn next_outcome(
     sandbox: &mut dyn Isolated,
     wall_limit: Duration,
 ) -> Result<Outcome, BackendError> {
-    let (round, mut waited) = (wall_limit + OUTCOME_GRACE, Duration::ZERO);
+    let round = wall_limit + OUTCOME_GRACE;
+    let mut waited = Duration::ZERO;
     loop {
         let pulses = sandbox.pulses();
         if let Ok(outcome) = timeout(round, sandbox.finish()).await {
@@ -444,7 +445,8 @@ impl Isolated for SandboxHandle {
         dir: &'a str,
         wanted: &'a [WantedFile],
     ) -> BoxFuture<'a, Result<Vec<CollectedFile>, BackendError>> {
-        let (dir, wanted) = (dir.to_owned(), wanted.to_vec());
+        let dir = dir.to_owned();
+        let wanted = wanted.to_vec();
         Box::pin(self.ask(move |reply| Command::Take(dir, wanted, reply)))
     }
 

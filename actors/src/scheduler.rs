@@ -233,7 +233,8 @@ impl Scheduler {
 
 /// Wakes the pumps of all pools whenever jobs may have arrived, ended or been rerouted.
 async fn spread(env: Arc<Environment>, pumps: Vec<Arc<Notify>>) {
-    let (jobs, backends) = (env.jobs.wake(), env.pools.host().changed());
+    let jobs = env.jobs.wake();
+    let backends = env.pools.host().changed();
     loop {
         let mut changed = std::pin::pin!(jobs.notified());
         // Register before the pumps check the queue, or a job that arrives just afterwards would

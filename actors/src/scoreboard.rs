@@ -67,10 +67,8 @@ impl Actor for ScoreboardActor {
         ctx.add_stream(follow(Arc::clone(&self.log), self.built, CHUNK));
         ctx.run_interval(TICK, |actor, _| actor.boards.keep_time());
         ctx.spawn(fut::wrap_future(Arc::clone(&self.boards).keep_updating()));
-        let (boards, mut records) = (
-            Arc::clone(&self.boards),
-            self.boards.store().watch_records(),
-        );
+        let boards = Arc::clone(&self.boards);
+        let mut records = self.boards.store().watch_records();
         ctx.spawn(fut::wrap_future(async move {
             while records.changed().await.is_ok() {
                 boards.follow_edits();

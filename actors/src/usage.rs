@@ -86,7 +86,8 @@ impl Usage {
     /// # Errors
     /// [`StoreError`] when the store or a rejudging cannot be read.
     pub fn read(store: &Store, contests: Arc<Contests>) -> Result<Self, StoreError> {
-        let (mut rejudgings, mut rejudged) = (Vec::new(), HashSet::new());
+        let mut rejudgings = Vec::new();
+        let mut rejudged = HashSet::new();
         for (key, _) in store.parsed_records::<bool>(REJUDGING, OPEN)? {
             let id = &key[OPEN.len()..];
             let mut heads = store.parsed_records::<Rejudging>(REJUDGING, &[HEAD, id].concat())?;
@@ -113,7 +114,8 @@ impl Usage {
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
     pub fn of(&self, library: &ProblemLibrary, object: &Object) -> Result<Uses, StoreError> {
-        let (mut uses, now) = (Uses::default(), self.store.clock().now());
+        let mut uses = Uses::default();
+        let now = self.store.clock().now();
         match object {
             Object::Problem(id) => {
                 uses.contests

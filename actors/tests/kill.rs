@@ -306,7 +306,8 @@ fn check(dir: &Path, acknowledged: &Acknowledged, from: u64, context: &str) {
         assert_eq!(found, Some(report(*n)), "{context}: verdict {n}");
     }
     let mut seqs = BTreeMap::<SubmissionId, usize>::new();
-    let (mut since, mut expected) = (0, 1);
+    let mut since = 0;
+    let mut expected = 1;
     loop {
         let events = store.log().read(since, 1000).expect("it reads");
         let Some(last) = events.last() else { break };

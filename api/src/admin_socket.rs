@@ -96,7 +96,8 @@ async fn answer(mut stream: UnixStream, service: Arc<Service>, paths: Paths) -> 
         .read_to_end(&mut request)
         .await?;
     if let Ok(request) = serde_json::from_slice::<LongRequest>(&request) {
-        let (stream, source) = (stream.into_std()?, service.backup_source(paths));
+        let stream = stream.into_std()?;
+        let source = service.backup_source(paths);
         // The server does not wait for this thread when it stops. The client sees the end.
         let thread = std::thread::Builder::new().name("backup".to_owned());
         return thread

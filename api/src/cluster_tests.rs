@@ -148,7 +148,8 @@ async fn nothing_is_answered_without_the_secret() {
 async fn a_judgehosts_secret_opens_no_snapshot() {
     let mut fixture = Fixture::new();
     let own = secret(SECRET).with_gateways(&secret("what-only-gateways-know"));
-    let (problems, store) = (fixture.state.problems.clone(), fixture.state.store.clone());
+    let problems = fixture.state.problems.clone();
+    let store = fixture.state.store.clone();
     let state = ClusterState::new(own.clone(), problems, store);
     fixture.state = web::Data::new(state);
     let server = start(listener(), fixture.state.clone(), 1024, None).unwrap();
@@ -298,7 +299,8 @@ async fn a_large_package_leaves_in_small_pieces() {
     let answer = super::packages::files(fixture.state.clone(), path, all);
     let answer = answer.await.unwrap();
     let mut body = Box::pin(answer.into_body());
-    let (mut sent, mut largest) = (0, 0);
+    let mut sent = 0;
+    let mut largest = 0;
     while let Some(piece) = std::future::poll_fn(|cx| body.as_mut().poll_next(cx)).await {
         let bytes = piece.unwrap().len();
         sent += bytes as u64;

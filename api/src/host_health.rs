@@ -22,7 +22,8 @@ pub(crate) fn start(
 ) -> io::Result<Running> {
     let address = listener.local_addr()?;
     let max_connections = system.connections.members;
-    let (system, counters) = (system.clone(), web::Data::new(counters));
+    let system = system.clone();
+    let counters = web::Data::new(counters);
     let server = HttpServer::new(move || {
         App::new()
             .app_data(system.clone())

@@ -158,7 +158,8 @@ fn check_advertised(config: &Config) -> anyhow::Result<()> {
 
 /// Starts the admin socket, and returns when it is safe to accept clients.
 async fn check_exposure(config: &Config, system: &System) -> anyhow::Result<()> {
-    let (access, http) = (system.service().access(), &config.http);
+    let access = system.service().access();
+    let http = &config.http;
     let served = admin_socket::serve(config.paths.clone(), Arc::clone(system.service()));
     served.context("failed to create the socket for gavel admin in the data directory")?;
     let exposed = Api::ports(config)
@@ -217,7 +218,8 @@ fn serve_packages(
     state.name = gateway.link.name.parse().ok();
     state.copies = gateway.copies(config)?;
     state.builds = system.service().build_queue();
-    let (members, speak) = (&gateway.link.members, &gateway.link.speak);
+    let members = &gateway.link.members;
+    let speak = &gateway.link.speak;
     let trials = &state.builds.trials;
     trials.enable(Arc::clone(members), Arc::clone(speak));
     state.members = Some(Arc::clone(members));
@@ -243,7 +245,8 @@ fn serve_packages(
 
 /// The port is a part of each app's URL, so a port that was picked freely is used again.
 fn listen_for_apps(config: &Config, bound: BoundAddress) -> anyhow::Result<std::net::TcpListener> {
-    let (mut address, file) = (config.apps.listen, config.paths.data.join("apps.port"));
+    let mut address = config.apps.listen;
+    let file = config.paths.data.join("apps.port");
     if address.port() != 0 {
         return Ok(bound.listen()?);
     }
@@ -262,7 +265,8 @@ fn listen_for_apps(config: &Config, bound: BoundAddress) -> anyhow::Result<std::
 }
 
 fn serve_apps(config: &Config, system: &System, bound: BoundAddress) -> anyhow::Result<()> {
-    let (listener, proxies) = (listen_for_apps(config, bound)?, system.proxies.clone());
+    let listener = listen_for_apps(config, bound)?;
+    let proxies = system.proxies.clone();
     listener.set_nonblocking(true)?;
     let usual = format!("http://*.localhost:{}", listener.local_addr()?.port());
     let addresses = apps::Addresses::of(&config.apps.url)

@@ -77,7 +77,8 @@ pub(crate) fn start(
         acknowledgement: config.websocket.user_timeout.0,
     };
     let limits = system.connections;
-    let (crowd, host) = (ConnectionCounts::default(), system.clone());
+    let crowd = ConnectionCounts::default();
+    let host = system.clone();
     let server = HttpServer::new(move || {
         App::new()
             .wrap(CorsLayer::new(system.clone(), only))

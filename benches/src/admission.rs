@@ -26,7 +26,8 @@ const BATCH_SIZE: usize = 500;
 
 /// Measures admission and the baseline alternately, on one thread.
 pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
-    let (dir, clock) = (tempfile::tempdir()?, SystemClock::shared());
+    let dir = tempfile::tempdir()?;
+    let clock = SystemClock::shared();
     let supervision = Supervision::new(Faults::off(), |_| {});
     let store = Store::open(StoreConfig::new(dir.path()), &supervision, clock.clone())?;
     let gate = AdmissionGate::new(AdmissionConfig::default(), &store, clock);
@@ -34,7 +35,8 @@ pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
         quota: Rule::Off,
         ..Client::default()
     };
-    let (keys, mut shards) = (RandomState::new(), vec![HashMap::new(); SHARDS]);
+    let keys = RandomState::new();
+    let mut shards = vec![HashMap::new(); SHARDS];
     let shard = |one: &Submission| keys.hash_one(&one.user) as usize % SHARDS;
     let mut all = (0..USERS).map(submission).collect::<Result<Vec<_>, _>>()?;
     for one in &all {
@@ -51,7 +53,8 @@ pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
     let decide = |one: &Submission| gate.check(one, &client).is_ok();
     let take_back = |one: &Submission| gate.cancel(&Ticket::of(one), &client);
     rate(&all, decide, take_back)?;
-    let (mut baselines, mut figures) = (Vec::new(), Vec::new());
+    let mut baselines = Vec::new();
+    let mut figures = Vec::new();
     for _ in 0..30 / output.divisor {
         baselines.push(rate(&all, look_up, |_| {})?);
         figures.push(rate(&all, decide, take_back)?);

@@ -152,10 +152,8 @@ async fn measure(
 }
 
 fn show(output: &mut Output, case: String, comparison: &Comparison) -> anyhow::Result<()> {
-    let (mut baseline, mut figure) = (
-        micros(&comparison.baseline_ns),
-        micros(&comparison.figure_ns),
-    );
+    let mut baseline = micros(&comparison.baseline_ns);
+    let mut figure = micros(&comparison.figure_ns);
     let shown = Figure::new(
         "walls",
         case,

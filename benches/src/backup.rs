@@ -21,14 +21,17 @@ const PAUSE: Duration = Duration::from_millis(10);
 /// Measures the backup and the baseline alternately.
 pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
     let dir = tempfile::tempdir()?;
-    let (data, file) = (dir.path().join("data"), dir.path().join("backup.tar"));
+    let data = dir.path().join("data");
+    let file = dir.path().join("backup.tar");
     let count = SUBMISSIONS / output.divisor.pow(2);
     synthetic::fill(&data, count, |_| "bench".into())?;
     problems::write_sum(&dir.path().join("problems"))?;
     let settings = [problems::OPEN_ADMISSION, &["pools.judging=false"]].concat();
     let server = Server::gavel(dir.path(), &settings)?;
     let idle = resident_mib(server.pid())?;
-    let (mut baselines, mut figures, mut peak) = (Vec::new(), Vec::new(), idle);
+    let mut baselines = Vec::new();
+    let mut figures = Vec::new();
+    let mut peak = idle;
     for _ in 0..ROUNDS {
         let began = Instant::now();
         let mut tar = Command::new("tar");
@@ -44,7 +47,8 @@ pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
         figures.push(began.elapsed().as_secs_f64() * 1e3);
         std::fs::remove_file(&file)?;
     }
-    let (baseline, figure) = (median(&mut baselines), median(&mut figures));
+    let baseline = median(&mut baselines);
+    let figure = median(&mut figures);
     let case = format!("{count} submissions");
     output.show(&Figure::new("backup", case, "ms", baseline, figure))?;
     output.show(&Figure::new("backup", "memory", "MiB", idle, peak))

@@ -121,7 +121,8 @@ impl Server {
 
     /// Waits until `/readyz` succeeds.
     fn ready(mut self) -> anyhow::Result<Self> {
-        let (begin, url) = (Instant::now(), format!("{}/readyz", self.process.url()));
+        let begin = Instant::now();
+        let url = format!("{}/readyz", self.process.url());
         while ureq::get(&url).call().is_err() {
             if begin.elapsed() > Duration::from_secs(30) {
                 bail!("the server did not become ready");

@@ -31,8 +31,10 @@ fn equal(output: &mut Output) -> anyhow::Result<()> {
         ("64 MiB of equal lines", lines(64 << 20)),
         ("8 MiB of one equal word", vec![b'x'; 8 << 20]),
     ] {
-        let (got, flags) = (text.clone(), Flags::default());
-        let (mut baseline, mut ours) = (Vec::new(), Vec::new());
+        let got = text.clone();
+        let flags = Flags::default();
+        let mut baseline = Vec::new();
+        let mut ours = Vec::new();
         let mut both = [got.clone(), text.clone()];
         for _ in 0..ROUNDS / output.divisor {
             baseline.push(timed(|| {
@@ -64,7 +66,8 @@ fn differing(output: &mut Output) -> anyhow::Result<()> {
     let exact = Flags::default();
     let tolerant = Flags::parse(&["float_tolerance", "1e-6"])?;
     for (case, flags) in [("text 2 MB", &exact), ("numbers 2 MB", &tolerant)] {
-        let (mut baseline, mut ours) = (Vec::new(), Vec::new());
+        let mut baseline = Vec::new();
+        let mut ours = Vec::new();
         for _ in 0..ROUNDS / output.divisor {
             baseline.push(timed(|| {
                 let both = got.bytes().chain(answer.bytes());

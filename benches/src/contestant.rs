@@ -47,7 +47,8 @@ impl Contestant {
         submission: &Value,
         expected: &str,
     ) -> anyhow::Result<(f64, Value)> {
-        let (began, line) = (Instant::now(), format!("X-Gavel-User: {user}\r\n"));
+        let began = Instant::now();
+        let line = format!("X-Gavel-User: {user}\r\n");
         let id = self.until_verdict(&line, submission, expected).await?;
         let whole_ms = began.elapsed().as_secs_f64() * 1e3;
         let request = get(&format!("/api/v1/submissions/{id}"));

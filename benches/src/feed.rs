@@ -23,7 +23,8 @@ const PATH: &str = "/api/contests/bench/event-feed?stream=false";
 
 /// Measures the feed and the baseline alternately.
 pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
-    let (dir, events) = (tempfile::tempdir()?, EVENTS / output.divisor);
+    let dir = tempfile::tempdir()?;
+    let events = EVENTS / output.divisor;
     write_contest(dir.path(), events.div_ceil(synthetic::TESTCASES + 2))?;
     let gavel = Server::gavel(dir.path(), &["pools.judging=false", "languages.only=c"])?;
     super::idle::await_rest(&gavel, output)?;
@@ -36,12 +37,14 @@ pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
     let listener = TcpListener::bind(("127.0.0.1", 0))?;
     let address = listener.local_addr()?;
     std::thread::spawn(move || (0..ROUNDS).try_for_each(|_| serve_file(&listener, &file)));
-    let (mut baselines, mut figures) = (Vec::new(), Vec::new());
+    let mut baselines = Vec::new();
+    let mut figures = Vec::new();
     for _ in 0..ROUNDS {
         baselines.push(download(address, &mut io::sink())?);
         figures.push(download(gavel.address, &mut io::sink())?);
     }
-    let (baseline, case) = (median(&mut baselines), format!("{events} events"));
+    let baseline = median(&mut baselines);
+    let case = format!("{events} events");
     output.show(&Figure::new(
         "feed",
         case,
@@ -83,7 +86,8 @@ fn download(address: SocketAddr, to: &mut impl Write) -> anyhow::Result<f64> {
 }
 
 fn serve_file(listener: &TcpListener, path: &Path) -> io::Result<()> {
-    let (mut socket, file) = (listener.accept()?.0, File::open(path)?);
+    let mut socket = listener.accept()?.0;
+    let file = File::open(path)?;
     socket.set_nodelay(true)?;
     for line in BufReader::new(&socket).lines() {
         if line?.is_empty() {
@@ -101,7 +105,8 @@ fn serve_file(listener: &TcpListener, path: &Path) -> io::Result<()> {
 
 /// Compares the server's memory without and with clients that have stopped reading.
 fn stall_readers(gavel: &Server, output: &mut Output) -> anyhow::Result<()> {
-    let (before, mut readers) = (resident_mib(gavel.pid())?, Vec::new());
+    let before = resident_mib(gavel.pid())?;
+    let mut readers = Vec::new();
     for _ in 0..STALLED_READERS {
         let mut socket = TcpStream::connect(gavel.address)?;
         socket.write_all(&super::http_load::get(PATH))?;

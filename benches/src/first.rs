@@ -87,14 +87,17 @@ fn measure(
     judge(std::slice::from_ref(&trial.source))?;
     trial.by_scripts(dir, std::slice::from_ref(&trial.source))?;
     for (concurrency, case) in [(1, "one at a time"), (cpus, "every CPU busy")] {
-        let (mut baselines, mut figures, begin) = (Vec::new(), Vec::new(), Instant::now());
+        let mut baselines = Vec::new();
+        let mut figures = Vec::new();
+        let begin = Instant::now();
         while !is_enough(baselines.len(), begin.elapsed(), output.divisor) {
             let fresh: Vec<_> = sources.by_ref().take(concurrency).collect();
             baselines.push(millis(|| trial.by_scripts(dir, &fresh))?);
             figures.push(millis(|| judge(&fresh).map(drop))?);
         }
         let case = format!("{}, {case}", trial.name);
-        let (baseline, figure) = (median(&mut baselines), median(&mut figures));
+        let baseline = median(&mut baselines);
+        let figure = median(&mut figures);
         output.show(&Figure::new("first", case, "ms", baseline, figure))?;
     }
     Ok(())

@@ -28,7 +28,8 @@ pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
         super::idle::wait_for_self_tests(&gavel)?;
     }
     let tests = TESTS / output.divisor;
-    let (mut baselines, mut figures) = (Vec::new(), Vec::new());
+    let mut baselines = Vec::new();
+    let mut figures = Vec::new();
     for round in 0..ROUNDS.div_ceil(output.divisor) {
         let name = format!("inversions{round}");
         let root = dir.path().join(&name);
@@ -39,7 +40,8 @@ pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
         baselines.push(run_script(&root, &package::script(tests))?);
         figures.push(upload(&gavel, archive.get_ref())?);
     }
-    let (baseline, figure) = (median(&mut baselines), median(&mut figures));
+    let baseline = median(&mut baselines);
+    let figure = median(&mut figures);
     output.show(&Figure::new(
         "import",
         "standard Polygon package",

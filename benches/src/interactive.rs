@@ -39,7 +39,8 @@ pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
 }
 
 fn show(output: &mut Output, case: &str, baseline: &[u64], ours: &[u64]) -> anyhow::Result<()> {
-    let (mut baseline, mut ours) = (millis(baseline), millis(ours));
+    let mut baseline = millis(baseline);
+    let mut ours = millis(ours);
     let figure = Figure::new(
         "interactive",
         case,

@@ -53,8 +53,10 @@ async fn compare(gavel: &Server, programs: &Programs, output: &mut Output) -> an
     // The first submission compiles the program.
     judge_all(gavel.address, 1).await?;
     judge_all(gavel.address, submissions / 2).await?;
-    let (mut baselines, mut figures) = (Vec::new(), Vec::new());
-    let (mut baseline_ms, mut figure_ms) = (Vec::new(), Vec::new());
+    let mut baselines = Vec::new();
+    let mut figures = Vec::new();
+    let mut baseline_ms = Vec::new();
+    let mut figure_ms = Vec::new();
     for _ in 0..ROUNDS {
         super::idle::await_rest(gavel, output)?;
         baselines.push(
@@ -67,7 +69,8 @@ async fn compare(gavel: &Server, programs: &Programs, output: &mut Output) -> an
             figure_ms.extend(one_at_a_time(gavel.address, 1).await?);
         }
     }
-    let (baseline, figure) = (median(&mut baselines), median(&mut figures));
+    let baseline = median(&mut baselines);
+    let figure = median(&mut figures);
     output.show(&Figure::new(
         "judge",
         "every CPU busy",
@@ -76,7 +79,8 @@ async fn compare(gavel: &Server, programs: &Programs, output: &mut Output) -> an
         figure,
     ))?;
     let p99 = percentile(&mut figure_ms, 0.99);
-    let (baseline, figure) = (median(&mut baseline_ms), median(&mut figure_ms));
+    let baseline = median(&mut baseline_ms);
+    let figure = median(&mut figure_ms);
     output.show(&Figure::new("judge", "one at a time", "ms", baseline, figure).with_p99(p99))
 }
 

@@ -102,7 +102,8 @@ async fn small_ones(
     capacity: f64,
     length: Duration,
 ) -> anyhow::Result<Vec<Times>> {
-    let (until, pause) = (Instant::now() + length, f64::from(SMALL) * 10.0 / capacity);
+    let until = Instant::now() + length;
+    let pause = f64::from(SMALL) * 10.0 / capacity;
     let tenant = async |number| {
         let mut all = Vec::new();
         loop {
@@ -135,8 +136,10 @@ async fn flood(
         "X-Gavel-User: flood\r\n",
         &program().to_string(),
     );
-    let (mut connection, mut answers) = (Connection::open(address).await?, Vec::new());
-    let (began, step) = (Instant::now(), Duration::from_secs_f64(0.1 / capacity));
+    let mut connection = Connection::open(address).await?;
+    let mut answers = Vec::new();
+    let began = Instant::now();
+    let step = Duration::from_secs_f64(0.1 / capacity);
     let moments = (0..).map(|round| step * (first + round * CONNECTIONS));
     for at in moments.take_while(|at| *at < length) {
         sleep_until(began + at).await;
@@ -155,7 +158,9 @@ async fn flood(
 /// Returns the number of refusals that were followed by a `202`, and how many of them predicted its
 /// time to within 20% or one second.
 fn retry_after_accuracy(answers: &[FloodResponse]) -> (f64, f64) {
-    let (mut next, mut refused, mut right) = (None, 0.0, 0.0);
+    let mut next = None;
+    let mut refused = 0.0;
+    let mut right = 0.0;
     for (at, response) in answers.iter().rev() {
         match (response, next) {
             (Ok(_), _) => next = Some(*at),
@@ -173,7 +178,8 @@ fn retry_after_accuracy(answers: &[FloodResponse]) -> (f64, f64) {
 /// Waits for the flood's verdicts. Returns the numbers of accepted and of judged submissions.
 async fn all_judged(address: SocketAddr, answers: &[FloodResponse]) -> anyhow::Result<(f64, f64)> {
     let accepted = Vec::from_iter(answers.iter().filter_map(|(_, it)| it.as_ref().ok()));
-    let (mut connection, mut judged) = (Connection::open(address).await?, HashSet::new());
+    let mut connection = Connection::open(address).await?;
+    let mut judged = HashSet::new();
     let max_wait = Instant::now() + Duration::from_secs(300);
     for id in &accepted {
         let request = get(&format!("/api/v1/submissions/{id}"));

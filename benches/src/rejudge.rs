@@ -38,10 +38,8 @@ pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
 }
 
 async fn compare(gavel: &Server, output: &mut Output) -> anyhow::Result<()> {
-    let (address, burst) = (
-        gavel.address,
-        (SUBMISSIONS / BURSTS / output.divisor) as usize,
-    );
+    let address = gavel.address;
+    let burst = (SUBMISSIONS / BURSTS / output.divisor) as usize;
     // The first submission compiles the program.
     judge_all(address, 1).await?;
     let mut baselines = Vec::new();
@@ -81,10 +79,12 @@ async fn compare(gavel: &Server, output: &mut Output) -> anyhow::Result<()> {
 
 /// Measures the time to a live submission's verdict. `per_second` is the throughput of `judge`.
 async fn compare_live(gavel: &Server, output: &mut Output, per_second: f64) -> anyhow::Result<()> {
-    let (address, count) = (gavel.address, (LIVE / output.divisor) as usize);
+    let address = gavel.address;
+    let count = (LIVE / output.divisor) as usize;
     super::idle::await_rest(gavel, output)?;
     let alone = median(&mut one_at_a_time(address, count).await?);
-    let (path, mut beside) = (start(address).await?, Vec::new());
+    let path = start(address).await?;
+    let mut beside = Vec::new();
     while beside.len() < count {
         tokio::time::sleep(BETWEEN_LIVE).await;
         beside.extend(one_at_a_time(address, 1).await?);
@@ -96,7 +96,8 @@ async fn compare_live(gavel: &Server, output: &mut Output, per_second: f64) -> a
     );
     // How long a job keeps its slot while all slots are busy.
     let job_ms = std::thread::available_parallelism()?.get() as f64 / per_second * 1e3;
-    let (p99, figure) = (percentile(&mut beside, 0.99), median(&mut beside));
+    let p99 = percentile(&mut beside, 0.99);
+    let figure = median(&mut beside);
     output.show(&Figure::new("rejudge", "live wait", "ms", alone + job_ms, figure).with_p99(p99))
 }
 

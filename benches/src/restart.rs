@@ -22,17 +22,20 @@ pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
     let count = PROBLEMS / output.divisor.pow(2);
     let kinds: [(&str, Fill); 2] = [("configured", configure), ("uploaded", upload)];
     for (kind, fill) in kinds {
-        let (few, many) = (tempfile::tempdir()?, tempfile::tempdir()?);
+        let few = tempfile::tempdir()?;
+        let many = tempfile::tempdir()?;
         for (dir, count) in [(&few, count / 10), (&many, count)] {
             fill(dir.path(), count)?;
             start(dir.path())?;
         }
-        let (mut baselines, mut figures) = (Vec::new(), Vec::new());
+        let mut baselines = Vec::new();
+        let mut figures = Vec::new();
         for _ in 0..ROUNDS.div_ceil(output.divisor as usize) {
             baselines.push(start(few.path())?);
             figures.push(start(many.path())?);
         }
-        let (baseline, figure) = (median(&mut baselines), median(&mut figures));
+        let baseline = median(&mut baselines);
+        let figure = median(&mut figures);
         let case = format!("{count} {kind} problems");
         output.show(&Figure::new("restart", case, "ms", baseline, figure))?;
     }
@@ -55,7 +58,8 @@ fn upload(dir: &Path, count: u32) -> anyhow::Result<()> {
     let library = ProblemLibrary::load(Vec::new(), &data);
     library.open_uploads(&data.join("packages"))?;
     for number in 0..count {
-        let (id, incoming) = (format!("p{number}"), library.incoming()?);
+        let id = format!("p{number}");
+        let incoming = library.incoming()?;
         problems::write(incoming.path(), &id, problems::SUM_TESTCASES)?;
         let staged = Staged::read(&incoming, &id.as_str().into())?;
         let key = (staged.package.id.clone(), staged.package.hash);

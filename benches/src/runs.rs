@@ -145,7 +145,8 @@ pub(super) fn bare(
         let mut only = rustix::thread::CpuSet::new();
         only.set(Slot::in_turn(index).cpu as usize);
         rustix::thread::sched_setaffinity(None, &only)?;
-        let (began, mut latencies_ms) = (Instant::now(), Vec::new());
+        let began = Instant::now();
+        let mut latencies_ms = Vec::new();
         while began.elapsed() < time {
             let at = Instant::now();
             one()?;
@@ -174,12 +175,12 @@ pub(super) fn bare(
 fn ours(address: SocketAddr, kind: Kind, clients: usize, time: Duration) -> anyhow::Result<Load> {
     let began = Instant::now();
     let client = async |number| {
-        let (mut connection, mut latencies_ms) = (Connection::open(address).await?, Vec::new());
+        let mut connection = Connection::open(address).await?;
+        let mut latencies_ms = Vec::new();
         while began.elapsed() < time {
-            let (at, body) = (
-                Instant::now(),
-                json!({"language": "cpp", "source": source(kind == Kind::New), "stdin": "1 2\n"}),
-            );
+            let at = Instant::now();
+            let body =
+                json!({"language": "cpp", "source": source(kind == Kind::New), "stdin": "1 2\n"});
             let user = if kind == Kind::OfOthers {
                 format!("X-Gavel-User: {number}-{}\r\n", latencies_ms.len() % 4)
             } else {

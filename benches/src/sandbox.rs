@@ -78,10 +78,8 @@ async fn measure(programs: &Programs, output: &mut Output) -> anyhow::Result<()>
 }
 
 fn show(output: &mut Output, case: &str, comparison: Comparison) -> anyhow::Result<()> {
-    let (mut baseline, mut figure) = (
-        micros(&comparison.baseline_ns),
-        micros(&comparison.figure_ns),
-    );
+    let mut baseline = micros(&comparison.baseline_ns);
+    let mut figure = micros(&comparison.figure_ns);
     let shown = Figure::new(
         "sandbox",
         case,

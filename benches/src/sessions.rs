@@ -52,7 +52,8 @@ async fn compare(
         "contest": CONTEST, "team": "t1",
     });
     let submit = post("/api/v1/submissions", &submission.to_string());
-    let (mut baselines, mut figures) = (Vec::new(), Vec::new());
+    let mut baselines = Vec::new();
+    let mut figures = Vec::new();
     // the bare server sends as many bytes as Gavel's first event has
     let (sockets, _, sample) = round(followers, &mut to_gavel, &submit, wanted).await?;
     followers = sockets;
@@ -70,7 +71,8 @@ async fn compare(
     let p99 = percentile(&mut figures, 0.99);
     output
         .show(&Figure::new("sessions", "5000 sessions, p99", "ms", baseline, p99).with_p99(p99))?;
-    let (baseline, figure) = (median(&mut baselines), median(&mut figures));
+    let baseline = median(&mut baselines);
+    let figure = median(&mut figures);
     output.show(&Figure::new(
         "sessions",
         "5000 sessions, median",

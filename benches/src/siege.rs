@@ -53,7 +53,8 @@ pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
             dir.path(),
             &[problems::OPEN_ADMISSION, &["pools.judging=false"]].concat(),
         )?;
-        let (mut baselines, mut figures) = (Vec::new(), Vec::new());
+        let mut baselines = Vec::new();
+        let mut figures = Vec::new();
         for _ in 0..ROUNDS {
             baselines.push(on_this_thread(client(server.address, length))?);
             figures.push(besieged(server.address, misuse, length)?);
@@ -72,7 +73,8 @@ pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
 }
 
 fn besieged(address: SocketAddr, misuse: Misuse, length: Duration) -> anyhow::Result<f64> {
-    let (is_over, (begun, has_begun)) = (&AtomicBool::new(false), mpsc::channel());
+    let is_over = &AtomicBool::new(false);
+    let (begun, has_begun) = mpsc::channel();
     std::thread::scope(|scope| {
         let other = scope.spawn(move || on_this_thread(misuse.commit(address, &begun, is_over)));
         let measured = has_begun
@@ -98,7 +100,8 @@ async fn submit(connection: &mut Connection) -> anyhow::Result<String> {
 /// Repeatedly connects, submits, reads the submission and cancels it. Returns the 99th percentile
 /// of that sequence's duration.
 async fn client(address: SocketAddr, length: Duration) -> anyhow::Result<f64> {
-    let (until, mut times) = (Instant::now() + length, Vec::new());
+    let until = Instant::now() + length;
+    let mut times = Vec::new();
     while Instant::now() < until {
         let began = Instant::now();
         let mut connection = Connection::open(address).await?;
@@ -122,7 +125,8 @@ impl Misuse {
         begun: &mpsc::Sender<()>,
         is_over: &AtomicBool,
     ) -> anyhow::Result<()> {
-        let (mut streams, mut sockets) = (Vec::new(), Vec::new());
+        let mut streams = Vec::new();
+        let mut sockets = Vec::new();
         match self {
             Self::Silent | Self::Slow => {
                 for at in 0..CONNECTIONS {
@@ -162,10 +166,8 @@ async fn large(address: SocketAddr, step: usize) -> std::io::Result<()> {
     ][step % 2];
     let mut stream = TcpStream::connect(address).await?;
     stream.write_all(format!("{HEAD}{rest}").as_bytes()).await?;
-    let (piece, mut pace) = (
-        vec![b' '; 125_000],
-        tokio::time::interval(Duration::from_millis(1)),
-    );
+    let piece = vec![b' '; 125_000];
+    let mut pace = tokio::time::interval(Duration::from_millis(1));
     for _ in 0..800 {
         pace.tick().await;
         stream.write_all(&piece).await?;
@@ -174,7 +176,8 @@ async fn large(address: SocketAddr, step: usize) -> std::io::Result<()> {
 }
 
 async fn subscribe(address: SocketAddr, sockets: &mut Vec<Socket>) -> anyhow::Result<()> {
-    let (mut connection, mut topics) = (Connection::open(address).await?, Vec::new());
+    let mut connection = Connection::open(address).await?;
+    let mut topics = Vec::new();
     for _ in 0..50 {
         let topic = json!({"submissionId": submit(&mut connection).await?, "queue": true});
         topics.push(json!({"type": "subscribe", "payload": topic}).to_string());

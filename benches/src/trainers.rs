@@ -22,10 +22,8 @@ pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
     let dir = tempfile::tempdir()?;
     let gavel = Server::gavel(dir.path(), &[])?;
     wait_for_self_tests(&gavel)?;
-    let (time, script) = (
-        Duration::from_secs(300) / output.divisor,
-        dir.path().join("main.py"),
-    );
+    let time = Duration::from_secs(300) / output.divisor;
+    let script = dir.path().join("main.py");
     std::fs::write(&script, SUM)?;
     let cpus = std::thread::available_parallelism()?.get();
     let baseline = || {
@@ -37,7 +35,8 @@ pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
             )
         })
     };
-    let (before, began) = (baseline()?, Instant::now());
+    let before = baseline()?;
+    let began = Instant::now();
     let clients = (0..CLIENTS).map(|number| client(gavel.address, number, began + time));
     let watching = async {
         let mut memory = Vec::new();
@@ -92,15 +91,11 @@ async fn client(address: SocketAddr, client: u64, until: Instant) -> anyhow::Res
             _ => ("", 0, sum),
         };
         let body = json!({"language": "python", "code": format!("{SUM}{more} # {number}"), "stdin": format!("{number} 1"), "memory_limit_MB": 1024});
-        let (at, request) = (
-            Instant::now(),
-            post("/sandboxfusion/run_code", &body.to_string()),
-        );
+        let at = Instant::now();
+        let request = post("/sandboxfusion/run_code", &body.to_string());
         let (status, response) = Connection::open(address).await?.json(&request).await?;
-        let (run, expected) = (
-            &response["run_result"],
-            if code == 0 { "Success" } else { "Failed" },
-        );
+        let run = &response["run_result"];
+        let expected = if code == 0 { "Success" } else { "Failed" };
         ensure!(
             status == 200
                 && response["status"] == expected

@@ -40,7 +40,9 @@ pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
     if is_chosen("loaded") {
         // This order cancels a drift in the machine's speed.
         let round = |spreads| loaded(spreads, ROUNDS.div_ceil(output.divisor));
-        let (before, with, after) = (round(false)?, round(true)?, round(false)?);
+        let before = round(false)?;
+        let with = round(true)?;
+        let after = round(false)?;
         output.show(&Figure::new(
             "typical",
             "loaded",
@@ -85,7 +87,8 @@ fn cpu_ms(view: &Value) -> f64 {
 }
 
 fn measure(case: &Case, output: &mut Output) -> anyhow::Result<()> {
-    let (dir, language) = (tempfile::tempdir()?, case.language.id);
+    let dir = tempfile::tempdir()?;
+    let language = case.language.id;
     let package = case.write(&dir.path().join("problems"))?;
     let gavel = start(dir.path(), &format!("{language},python3"), &[])?;
     if !first::is_on(&gavel, language)? {
@@ -102,7 +105,9 @@ fn measure(case: &Case, output: &mut Output) -> anyhow::Result<()> {
         "{} testcases were judged",
         needed.len()
     );
-    let (mut baselines, mut waits, mut used) = (Vec::new(), Vec::new(), Vec::new());
+    let mut baselines = Vec::new();
+    let mut waits = Vec::new();
+    let mut used = Vec::new();
     for round in 1..=ROUNDS.div_ceil(output.divisor) {
         if language == "java" {
             warm::wait_for(&gavel, "gavel_spare_compilers", 1)?;
@@ -135,7 +140,8 @@ fn measure(case: &Case, output: &mut Output) -> anyhow::Result<()> {
 
 /// Returns the time per submission while two clients for each CPU submit one after another.
 fn loaded(spreads: bool, rounds: u32) -> anyhow::Result<f64> {
-    let (dir, case) = (tempfile::tempdir()?, &cases::LOADED);
+    let dir = tempfile::tempdir()?;
+    let case = &cases::LOADED;
     case.write(&dir.path().join("problems"))?;
     let gavel = start(
         dir.path(),

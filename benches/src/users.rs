@@ -48,7 +48,8 @@ pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
 }
 
 async fn client(address: SocketAddr, number: usize, until: Instant) -> anyhow::Result<Vec<Times>> {
-    let (mut all, user) = (Vec::new(), format!("user{number}"));
+    let mut all = Vec::new();
+    let user = format!("user{number}");
     tokio::time::sleep(Duration::from_secs_f64(6.0 * drawn(number))).await;
     while Instant::now() < until {
         let contestant = Contestant::connect(address).await?;

@@ -78,7 +78,8 @@ fn measure(dir: &Path, gavel: &Server, case: &Case, divisor: u32) -> anyhow::Res
     } else {
         run_all(gavel, case, &fresh(&programs[0], 1))?;
     }
-    let (mut baseline, mut figure) = (0.0, 0.0);
+    let mut baseline = 0.0;
+    let mut figure = 0.0;
     for program in &programs {
         if case.technique == Technique::Spare {
             wait_for(gavel, "gavel_spare_compilers", 1)?;
@@ -121,7 +122,8 @@ fn run_all(gavel: &Server, case: &Case, sources: &[String]) -> anyhow::Result<()
 
 /// Waits until a gauge has reached `value`.
 pub(super) fn wait_for(gavel: &Server, gauge: &str, value: usize) -> anyhow::Result<()> {
-    let (url, began) = (format!("http://{}/metrics", gavel.address), Instant::now());
+    let url = format!("http://{}/metrics", gavel.address);
+    let began = Instant::now();
     loop {
         let text = ureq::get(&url).call()?.body_mut().read_to_string()?;
         let line = text.lines().find(|line| line.starts_with(gauge));

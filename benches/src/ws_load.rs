@@ -80,7 +80,8 @@ impl Socket {
 
 /// Opcode, payload and whole length of the first complete frame.
 fn frame(bytes: &[u8]) -> Option<(u8, &[u8], usize)> {
-    let (&first, &second) = (bytes.first()?, bytes.get(1)?);
+    let &first = bytes.first()?;
+    let &second = bytes.get(1)?;
     let (length, head) = match second & 0x7f {
         126 => (
             usize::from(u16::from_be_bytes(bytes.get(2..4)?.try_into().ok()?)),

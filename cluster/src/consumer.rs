@@ -191,7 +191,8 @@ impl<T: Send + 'static> Consumer<T> {
         let unsettled =
             receivers.filter_map(|(name, all)| Some((name.clone(), *all.keys().next()?)));
         let cursor = self.resumed.advanced(self.read, unsettled);
-        let (records, key) = (self.records.clone(), self.key.clone());
+        let records = self.records.clone();
+        let key = self.key.clone();
         self.writing
             .spawn(async move { records.set(&key, &cursor).await.is_ok() });
         (self.written, self.has_moved) = (self.read, false);

@@ -111,7 +111,8 @@ impl Duty {
 
 impl Replica {
     fn is_on(&self) -> bool {
-        let (now, own) = (self.log.shared.now(), self.log.last_seq());
+        let now = self.log.shared.now();
+        let own = self.log.last_seq();
         let leads = self.leading.is_leader(now);
         let mut leader = leads.then_some(u64::MAX);
         self.members.each(|member| {

@@ -329,10 +329,8 @@ impl Shared {
     /// Returns the current sequence number if a submission's idempotency key is unused. Only
     /// gateways that expire by themselves need it.
     fn key_free_at(&self, submission: &Submission) -> Option<u64> {
-        let (key, seq) = (
-            submission.idempotency_key.as_ref()?,
-            self.store.log().last_seq(),
-        );
+        let key = submission.idempotency_key.as_ref()?;
+        let seq = self.store.log().last_seq();
         matches!(self.store.known(&submission.tenant, key), Ok(None)).then_some(seq)
     }
 

@@ -127,7 +127,8 @@ fn http(config: &Config, found: &mut Found) {
 }
 
 fn access(config: &Config, found: &mut Found) {
-    let (http, access) = (&config.http, &config.access);
+    let http = &config.http;
+    let access = &config.access;
     let url = http.public_url.trim_end_matches('/');
     found.must(
         url.is_empty() || url.starts_with("http") && is_origin(url),

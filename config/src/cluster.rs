@@ -162,7 +162,8 @@ impl Amqp {
 /// Splits `USER=VALUE`.
 fn of_user(entry: &str) -> Option<(String, String)> {
     let (user, value) = entry.split_once('=')?;
-    let (user, value) = (user.trim(), value.trim());
+    let user = user.trim();
+    let value = value.trim();
     (!user.is_empty() && !value.is_empty()).then(|| (user.to_owned(), value.to_owned()))
 }
 

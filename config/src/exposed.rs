@@ -74,7 +74,9 @@ mod tests {
         let check = |problems: &str, data: &str, linked: &str, expected: &[&str]| {
             let file = top.join("gavel.toml");
             let below = |path: &str| top.join(path).display().to_string();
-            let (problems, data, linked) = (below(problems), below(data), below(linked));
+            let problems = below(problems);
+            let data = below(data);
+            let linked = below(linked);
             let text =
                 format!("[paths]\nproblems = ['{problems}']\ndata = '{data}'\nlinked = '{linked}'");
             std::fs::write(&file, text).unwrap();
@@ -91,7 +93,8 @@ mod tests {
             });
             assert_eq!(found.collect::<Vec<_>>(), expected, "{problems} {data}");
         };
-        let (problems, data) = ("paths.problems gavel.toml:2", "paths.data gavel.toml:3");
+        let problems = "paths.problems gavel.toml:2";
+        let data = "paths.data gavel.toml:3";
         check("srv/problems", "var/gavel", "srv", &[]);
         check("usr/shared", "usr", "srv", &[]);
         check("usr/share", "var", "srv", &[problems]);

@@ -28,7 +28,8 @@ pub struct Share {
 impl Share {
     /// Works out the share of a process with these settings.
     pub fn of(config: &Config, machine: &Machine) -> Self {
-        let (mut cpus, of_workspaces) = (machine.cpus.clone(), config.workspaces.own_cpus());
+        let mut cpus = machine.cpus.clone();
+        let of_workspaces = config.workspaces.own_cpus();
         cpus.retain(|cpu| !of_workspaces.contains(cpu));
         if config.pools.one_slot_per_core {
             cpus = machine.cores.split(&cpus).0;
@@ -55,7 +56,8 @@ impl Share {
             without_reserve(machine.own_memory()).saturating_sub(config.workspaces.memory.0);
         let memory_budget: u64 = pools().map(|it| it.memory_budget.0).sum();
         if memory_budget > within_limit {
-            let (budget, available) = (memory_budget >> 20, within_limit >> 20);
+            let budget = memory_budget >> 20;
+            let available = within_limit >> 20;
             warnings.push(format!(
                 "the pools have a memory_budget of {budget} MiB, but the memory limit of this \
                  process leaves {available} MiB: the kernel may kill programs or the server"
@@ -142,7 +144,8 @@ mod tests {
     #[test]
     fn slots_and_memory_follow_the_limits_unless_a_budget_is_set() {
         let check = |millis, budgets, expected| {
-            let (mut config, mut machine) = (Config::default(), Machine::of(64 * GIB, 8));
+            let mut config = Config::default();
+            let mut machine = Machine::of(64 * GIB, 8);
             (machine.limits.cpu_millis, machine.limits.memory_bytes) = (millis, Some(8 * GIB));
             let pool = &mut config.pools.container;
             (pool.cpu_budget, pool.memory_budget.0) = budgets;
@@ -158,7 +161,8 @@ mod tests {
 
     #[test]
     fn hyperthreads_come_last_or_are_left_out() {
-        let (mut config, mut machine) = (Config::default(), Machine::of(GIB, 4));
+        let mut config = Config::default();
+        let mut machine = Machine::of(GIB, 4);
         machine.cores = Cores::of(["0-1", "2-3"]);
         let cpus = |config: &Config, kind| Share::of(config, &machine).cpus_of(kind, "");
         assert_eq!(cpus(&config, PoolKind::Container), [0, 2, 1, 3]);

@@ -169,10 +169,8 @@ pub(super) fn problems(config: &Config, machine: &Machine, found: &mut Found) {
     let Config {
         workspaces, apps, ..
     } = config;
-    let (own, all) = (
-        workspaces.own_cpus(),
-        actors::pool::resources::allowed_cpus(),
-    );
+    let own = workspaces.own_cpus();
+    let all = actors::pool::resources::allowed_cpus();
     let leaves_one =
         !own.is_empty() && own.len() < all.len() && own.iter().all(|it| all.contains(it));
     found.must(

@@ -265,14 +265,16 @@ impl ContestBody {
             }
         };
         let pause = |pause: &PauseBody| {
-            let (from, until) = (time("pauses", &pause.from)?, time("pauses", &pause.until)?);
+            let from = time("pauses", &pause.from)?;
+            let until = time("pauses", &pause.until)?;
             Ok::<_, EditError>(Pause { from, until })
         };
         let thaw = |text: &str| match text {
             "" => Ok(None),
             text => time("thawTime", text).map(Some),
         };
-        let (duration, pauses) = (self.duration.as_deref(), self.pauses.as_ref());
+        let duration = self.duration.as_deref();
+        let pauses = self.pauses.as_ref();
         Ok(Times {
             start: optional("startTime", self.start_time.as_deref())?,
             end: optional("endTime", self.end_time.as_deref())?,
@@ -348,7 +350,9 @@ impl TeamBody {
         limits: &mut Limits<'_>,
     ) -> Result<(), EditError> {
         limits.count("teams", bodies.len(), MAX_TEAMS)?;
-        let (mut seen, before, first) = (HashSet::new(), teams.len(), teams.next_position());
+        let mut seen = HashSet::new();
+        let before = teams.len();
+        let first = teams.next_position();
         for (index, body) in bodies.into_iter().enumerate() {
             let at = format!("teams[{index}].");
             let team = body.over_within(teams, first + index as u64, &at, limits)?;

@@ -82,7 +82,8 @@ fn distance(from: Timestamp, until: Timestamp) -> String {
 /// extra time as soon as the regular time is over and the reader may know of it.
 #[must_use]
 pub fn contest(version: Version, contest: &Contest, is_staff: bool, now: Timestamp) -> Value {
-    let (settings, schedule) = (&contest.settings, &contest.schedule);
+    let settings = &contest.settings;
+    let schedule = &contest.schedule;
     let held_at = schedule.paused_at.filter(|at| *at < schedule.start);
     let is_whole = schedule.phase(now) == Phase::Over || is_staff && schedule.end <= now;
     let duration = schedule.elapsed(if is_whole {

@@ -6,7 +6,8 @@ impl ContestBody {
     /// Returns the warnings about this request, which made `new`. `old` is the edited contest.
     #[must_use]
     pub fn warnings(&self, old: Option<&Contest>, new: &Contest) -> Vec<String> {
-        let (scoring, schedule) = (new.settings.scoring, &new.schedule);
+        let scoring = new.settings.scoring;
+        let schedule = &new.schedule;
         let times = [
             &self.start_time,
             &self.end_time,
@@ -116,10 +117,8 @@ mod tests {
     }
 
     fn state(contest: &Contest) -> Value {
-        let (mut all, team) = (
-            json!(contest.settings),
-            contest.teams.get(&"t".into()).unwrap(),
-        );
+        let mut all = json!(contest.settings);
+        let team = contest.teams.get(&"t".into()).unwrap();
         all["forkServer"] = json!(contest.settings.fork_server);
         all["others"] = json!(format!("{:?} {:?}", contest.schedule, contest.problems));
         all["team"] = json!({"name": team.name, "organization": team.organization,

@@ -139,7 +139,8 @@ impl ContestFile {
         previous: Option<&Self>,
         now: Timestamp,
     ) -> Contest {
-        let (new, old) = (&self.contest, previous.map(|it| &it.contest));
+        let new = &self.contest;
+        let old = previous.map(|it| &it.contest);
         let mut merged = current.unwrap_or(new).clone();
         if let Some(current) = current {
             if old.is_none_or(|old| old.tenant != new.tenant) {
@@ -215,7 +216,9 @@ fn merge_fields<T: Clone + Serialize + DeserializeOwned>(
     old: Option<&T>,
     new: &T,
 ) -> T {
-    let (mut merged, before, after) = (json!(current), json!(old), json!(new));
+    let mut merged = json!(current);
+    let before = json!(old);
+    let after = json!(new);
     let fields = |value: &Value| value.as_object().cloned().unwrap_or_default();
     for name in fields(&before).keys().chain(fields(&after).keys()) {
         if let Some(merged) = merged
@@ -288,7 +291,8 @@ fn merge_problems(current: &Contest, old: Option<&Contest>, new: &Contest) -> Ve
 
 fn merge_teams(merged: &mut Contest, old: Option<&Contest>, new: &Contest) {
     let before = |id| old.and_then(|old| old.teams.get(id)).map(|it| &**it);
-    let (teams, next) = (&mut merged.teams, new.teams.len() as u64);
+    let teams = &mut merged.teams;
+    let next = new.teams.len() as u64;
     let next = teams.next_position().max(next);
     for team in new.teams.iter() {
         let before = before(&team.id);

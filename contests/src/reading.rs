@@ -80,7 +80,8 @@ impl Contest {
             Some(_) => reader.id("tenant"),
             None => OPERATOR.to_owned(),
         };
-        let (schedule, body) = (reader.schedule(now), reader.body(&id));
+        let schedule = reader.schedule(now);
+        let body = reader.body(&id);
         reader.unknown(&KEYS);
         if !reader.errors.is_empty() {
             return Err(ContestErrors(reader.errors));

@@ -166,7 +166,8 @@ impl Assembly {
     #[must_use]
     pub fn contest(&self, id: &ContestId) -> Option<Contest> {
         let head = self.head.clone()?;
-        let (mut schedule, pieces) = (self.schedule.clone()?, self.final_entries.values());
+        let mut schedule = self.schedule.clone()?;
+        let pieces = self.final_entries.values();
         schedule.final_entries = schedule
             .finalised
             .and_then(|at| FinalEntries::join(pieces, at));
@@ -195,7 +196,8 @@ impl Assembly {
 /// Returns the writes that turn `old` into `new`: its parts, and then its head and file.
 #[must_use]
 pub fn writes(old: Option<&Contest>, new: &Contest) -> [Vec<Write>; 2] {
-    let (mut before, after) = (old.map(parts).unwrap_or_default(), parts(new));
+    let mut before = old.map(parts).unwrap_or_default();
+    let after = parts(new);
     let is_new = |write: &Write| before.remove(&write.key).as_ref() != Some(write);
     let mut all: Vec<Write> = after.into_values().filter(is_new).collect();
     all.extend(
@@ -204,7 +206,9 @@ pub fn writes(old: Option<&Contest>, new: &Contest) -> [Vec<Write>; 2] {
             .map(|key| CONTEST_PARTS.stored_key(key).deletion()),
     );
     let none = Teams::default();
-    let (id, had, has) = (&new.id, old.map_or(&none, |it| &it.teams), &new.teams);
+    let id = &new.id;
+    let had = old.map_or(&none, |it| &it.teams);
+    let has = &new.teams;
     all.extend(keyed_writes(&MEMBERS, id, &had.members, &has.members));
     all.extend(keyed_writes(&REMOVED_TEAMS, id, &had.removed, &has.removed));
     all.extend(keyed_writes(

@@ -243,7 +243,8 @@ impl Scoreboard {
     /// Returns the submissions that were stored after the results became final, ordered by id.
     #[must_use]
     pub fn excluded(&self) -> Vec<SubmissionId> {
-        let (contest, all) = (&self.history.contest, self.history.entries.iter());
+        let contest = &self.history.contest;
+        let all = self.history.entries.iter();
         let excluded = all.filter(|(id, entry)| contest.excludes(**id, &entry.team));
         let mut ids = Vec::from_iter(excluded.map(|(id, _)| *id));
         ids.sort_unstable();

@@ -38,10 +38,8 @@ pub(crate) fn settings(keys: &mut impl Keys) -> ContestBody {
         }
     });
     let mut flag = |key| keys.read(key, "true or false", yaml::flag);
-    let (rules, viewers) = (
-        "icpc, ioi, ioi-best, ioi-last or atcoder",
-        "everyone, teams or staff",
-    );
+    let rules = "icpc, ioi, ioi-best, ioi-last or atcoder";
+    let viewers = "everyone, teams or staff";
     ContestBody {
         public: flag("public"),
         sample_outputs: flag("sample_outputs"),

@@ -70,7 +70,8 @@ impl<K, V> SharedMap<K, V> {
 
     /// Counts the keys for which `is_before` holds. They must precede all others.
     pub fn partition_point(&self, is_before: impl Fn(&K) -> bool) -> usize {
-        let (mut tree, mut count) = (self, 0);
+        let mut tree = self;
+        let mut count = 0;
         while let Some(node) = &tree.0 {
             tree = &node.children[LEFT];
             if is_before(&node.key) {

@@ -224,7 +224,8 @@ impl Sheet {
         warning: impl IntoIterator<Item = String>,
         max_rows: usize,
     ) -> Result<Self, SheetError> {
-        let (mut rows, mut warnings) = (Vec::new(), Vec::from_iter(warning));
+        let mut rows = Vec::new();
+        let mut warnings = Vec::from_iter(warning);
         while let Some(row) = all.next().transpose()? {
             // Printed lists repeat their header on each page.
             if row.number <= header.number || row.cells.len() > 1 && row.cells == header.cells {

@@ -229,10 +229,8 @@ fn an_invalid_request_names_its_field() {
 
 #[test]
 fn records_give_the_contest_back_and_an_edit_writes_only_what_changed() {
-    let (old, mut assembly) = (
-        Contest::parse(&demo("now"), NOW).unwrap(),
-        Assembly::default(),
-    );
+    let old = Contest::parse(&demo("now"), NOW).unwrap();
+    let mut assembly = Assembly::default();
     let body = json!({"duration": "6h", "teams": [{"id": "t2"}, {"id": "new"}]});
     let new = edit(&old, &body, 0).unwrap();
     for (from, to) in [(None, &old), (Some(&old), &new)] {

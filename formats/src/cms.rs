@@ -131,7 +131,8 @@ fn public_files(task: &Settings<'_>, problem: &mut Problem) -> Result<()> {
 
 /// Reads the graders, and either the manager or the checker and the names of the files.
 fn judging(task: &Settings<'_>, problem: &mut Problem) -> Result<()> {
-    let (source, judging) = (task.source, &mut problem.judging);
+    let source = task.source;
+    let judging = &mut problem.judging;
     let manager = programs::find(source, &["check/manager", "cor/manager"]);
     let manager = manager.filter(|_| !problem.output_only);
     let stem = if manager.is_some() { "stub" } else { "grader" };

@@ -294,7 +294,8 @@ impl Source {
     pub fn warn(&self, path: &str, message: impl Into<String>) {
         let mut known = self.warnings.borrow_mut();
         if known.len() < MAX_WARNINGS {
-            let (path, message) = (printable(path), printable(&message.into()));
+            let path = printable(path);
+            let message = printable(&message.into());
             self.tree.warn(path.as_ref(), message.as_str());
             known.insert((path, message));
         } else {

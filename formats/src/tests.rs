@@ -149,7 +149,8 @@ fn an_inner_archive_is_bounded_by_what_it_declares() {
 
 #[test]
 fn options_replace_limits_and_bound_the_size() {
-    let (dir, problem) = (folder(&[]), example("polygon/groups"));
+    let dir = folder(&[]);
+    let problem = example("polygon/groups");
     let mut options = Options {
         time_limit: Some(Duration::from_millis(1500)),
         memory_bytes: Some(64 << 20),
@@ -177,7 +178,8 @@ fn written(
 ) -> Result<ProblemPackage, PackageError> {
     let file = fs::File::create(dir.join("answer")).unwrap();
     file.set_len(mib << 20).unwrap();
-    let (source, target) = (Source::open(dir, &[])?, dir.join("package"));
+    let source = Source::open(dir, &[])?;
+    let target = dir.join("package");
     let answer = Answer::Given(source.file("answer")?);
     let mut problem = Problem {
         time_limit: Some(DEFAULT_TIME_LIMIT),

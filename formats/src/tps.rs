@@ -67,7 +67,8 @@ pub(crate) fn read(source: &Source) -> Result<Problem> {
 }
 
 fn judging(task: &Task<'_>, problem: &mut Problem) -> Result<()> {
-    let (source, judging) = (task.settings.source, &mut problem.judging);
+    let source = task.settings.source;
+    let judging = &mut problem.judging;
     judging.graders = read_graders(task)?;
     judging.requires_grader = !judging.graders.is_empty();
     if has_checker(task)? {
@@ -131,12 +132,14 @@ fn required(source: &Source, stem: &str, advice: &str) -> Result<Program> {
 }
 
 fn read_graders(task: &Task<'_>) -> Result<Vec<Grader>> {
-    let (settings, source) = (&task.settings, task.settings.source);
+    let settings = &task.settings;
+    let source = task.settings.source;
     let declared = settings.flag("has_grader")?;
     if !declared.unwrap_or(task.kind != Kind::OutputOnly) {
         return Ok(Vec::new());
     }
-    let (stems, names) = ([task.grader_name.as_str(), "stub"], [task.name.as_str()]);
+    let stems = [task.grader_name.as_str(), "stub"];
+    let names = [task.name.as_str()];
     let mut found = Vec::new();
     if task.is_export {
         let stems = if task.kind == Kind::Communication {

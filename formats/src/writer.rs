@@ -38,7 +38,8 @@ pub(crate) fn write(
         solution_files = Some((problem.input_file.take(), problem.output_file.take()));
         name_after_answers(&mut problem);
     }
-    let (problem, mut out) = (&problem, Output::new(source, target, max_bytes));
+    let problem = &problem;
+    let mut out = Output::new(source, target, max_bytes);
     metadata(problem, &mut out);
     let layout = scoring::write(problem, &mut out)?;
     judging::write(problem, &layout, &mut out)?;

@@ -39,7 +39,8 @@ pub const TARGETS: [(&str, Target); 14] = [
 
 /// Fuzzes the report of a test framework, in every format.
 pub fn test_reports(data: &[u8]) {
-    let (mut report, text) = (TestReport::default(), String::from_utf8_lossy(data));
+    let mut report = TestReport::default();
+    let text = String::from_utf8_lossy(data);
     let _ = (report.read_junit(&text), report.read_jest(&text));
     report.read_go(&text);
     assert!(report.into_json(4096).is_some());

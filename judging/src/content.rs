@@ -225,7 +225,8 @@ mod tests {
             |text: &str| Vec::from_iter(text.split('|').flat_map(|it| framed(it.as_bytes())));
         let extras =
             json!({"dialect": "c++17", "samples_only": true, "metadata": {}, "args": "[]"});
-        let (one, file) = (with("extras", extras), ContentHash::of(b"x"));
+        let one = with("extras", extras);
+        let file = ContentHash::of(b"x");
         let stored = parts("p|cpp|\0|u|\0|\0|\x01|a|x|samples only|{}|[]");
         assert_eq!(
             Content::of(&one).stored_hash(&one.files),

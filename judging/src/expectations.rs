@@ -80,7 +80,8 @@ impl Requirement {
     /// implies. In the specification, `lower` is equivalent to `permitted: [AC, WA, RTE]`, and
     /// `upper` to `required: [TLE]`.
     fn verdicts(&self) -> (Vec<Verdict>, Vec<Verdict>) {
-        let (mut permitted, mut required) = (self.permitted.clone(), self.required.clone());
+        let mut permitted = self.permitted.clone();
+        let mut required = self.required.clone();
         match self.time_limit {
             TimeLimitUse::Lower if permitted.is_empty() => {
                 permitted = vec![Verdict::Ac, Verdict::Wa, Verdict::Rte];

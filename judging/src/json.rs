@@ -105,7 +105,8 @@ pub fn parse_batch<T>(
     most: usize,
     read: impl Fn(Value) -> T,
 ) -> Result<Parsed<Vec<T>>, JsonError> {
-    let (mut meter, mut items) = (Meter::new(text, ALLOWANCE), Vec::new());
+    let mut meter = Meter::new(text, ALLOWANCE);
+    let mut items = Vec::new();
     let mut take = |index, item| {
         // If the key is given twice, the last list counts.
         items.truncate(index);
@@ -296,7 +297,8 @@ impl<'de> Visitor<'de> for Builder<'_, '_> {
     fn visit_seq<A: SeqAccess<'de>>(self, mut list: A) -> Result<Value, A::Error> {
         let Self { meter, place } = self;
         if let Place::Items(take) = place {
-            let (before, mut index) = (meter.used, 0);
+            let before = meter.used;
+            let mut index = 0;
             while let Some(item) = list.next_element_seed(Builder::inside(meter))? {
                 if !take(index, item) {
                     return Err(de::Error::custom("too many items"));
@@ -315,7 +317,8 @@ impl<'de> Visitor<'de> for Builder<'_, '_> {
 
     fn visit_map<A: MapAccess<'de>>(self, mut entries: A) -> Result<Value, A::Error> {
         let Self { meter, mut place } = self;
-        let (mut all, mut count) = (Map::new(), 0);
+        let mut all = Map::new();
+        let mut count = 0;
         while let Some(key) = entries.next_key::<String>()? {
             let needs_node = count % NODE_ENTRIES == 0;
             meter.add(PADDING_BYTES + if needs_node { NODE_BYTES } else { 0 })?;

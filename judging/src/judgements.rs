@@ -184,7 +184,8 @@ impl VerdictReport {
     /// Returns what selects its scoring rules, unless judging failed before it had a package.
     #[must_use]
     pub fn basis(&self) -> Option<Basis> {
-        let (version, at) = (self.provenance.as_ref()?.package, self.ended_at);
+        let version = self.provenance.as_ref()?.package;
+        let at = self.ended_at;
         Some(Basis { version, at })
     }
 

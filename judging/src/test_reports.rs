@@ -87,7 +87,8 @@ impl TestReport {
         let (Verdict::Ac | Verdict::Rte, Exit::Code(code)) = (verdict, exit) else {
             return None;
         };
-        let (counts, summary) = (self.counts, self.counts.summary());
+        let counts = self.counts;
+        let summary = self.counts.summary();
         let failure = if counts.failed > 0 {
             Verdict::Wa
         } else {

@@ -24,17 +24,16 @@ pub fn format_time(at: Timestamp) -> String {
 pub fn parse_time(text: &str) -> Option<Timestamp> {
     let (date, time) = text.split_once(['T', 't', ' '])?;
     let mut parts = date.splitn(3, '-');
-    let (year, month, day) = (
-        digits(parts.next()?, 4)?,
-        digits(parts.next()?, 2)?,
-        digits(parts.next()?, 2)?,
-    );
+    let year = digits(parts.next()?, 4)?;
+    let month = digits(parts.next()?, 2)?;
+    let day = digits(parts.next()?, 2)?;
     let zone_at = time.find(['Z', 'z', '+', '-'])?;
     let (clock, zone) = time.split_at(zone_at);
     let offset = parse_zone(zone)?;
     let (clock, fraction) = clock.split_once('.').unwrap_or((clock, ""));
     let mut parts = clock.splitn(3, ':');
-    let (hour, minute) = (digits(parts.next()?, 2)?, digits(parts.next()?, 2)?);
+    let hour = digits(parts.next()?, 2)?;
+    let minute = digits(parts.next()?, 2)?;
     let second = parts.next().map_or(Some(0), |part| digits(part, 2))?;
     // Each has at most two digits, and the year four.
     let [month, day, hour, minute, second] = [month, day, hour, minute, second].map(|it| it as i8);
@@ -76,11 +75,9 @@ pub fn parse_reltime(text: &str) -> Option<Duration> {
     if hours.is_empty() || hours.len() > 6 || !hours.bytes().all(|byte| byte.is_ascii_digit()) {
         return None;
     }
-    let (hours, minutes, seconds) = (
-        hours.parse::<i64>().ok()?,
-        digits(minutes, 2)?,
-        digits(seconds, 2)?,
-    );
+    let hours = hours.parse::<i64>().ok()?;
+    let minutes = digits(minutes, 2)?;
+    let seconds = digits(seconds, 2)?;
     if minutes > 59 || seconds > 59 {
         return None;
     }

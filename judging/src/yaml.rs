@@ -236,7 +236,8 @@ pub fn shown(value: &Value) -> String {
 /// if a quote is not closed.
 pub(crate) fn quoted_words(text: &str) -> Option<Vec<String>> {
     let mut words: Vec<String> = Vec::new();
-    let (mut word, mut quote): (Option<String>, Option<char>) = (None, None);
+    let mut word: Option<String> = None;
+    let mut quote: Option<char> = None;
     for letter in text.chars() {
         match quote {
             Some(closing) if letter == closing => quote = None,

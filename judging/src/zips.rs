@@ -145,10 +145,12 @@ pub fn read_files(
         OpenError::Invalid(error) => invalid(error),
     })?;
     let entries = entries(&mut archive).map_err(invalid)?;
-    let (mut files, mut left) = (Vec::new(), max_bytes);
+    let mut files = Vec::new();
+    let mut left = max_bytes;
     for entry in entries.into_iter().filter(is_wanted) {
         let file = archive.by_index(entry.index).map_err(invalid)?;
-        let (mut limited, mut bytes) = (file.take(left.saturating_add(1)), Vec::new());
+        let mut limited = file.take(left.saturating_add(1));
+        let mut bytes = Vec::new();
         let count = limited.read_to_end(&mut bytes).map_err(invalid)?;
         left = left.checked_sub(count as u64).ok_or(ReadError::TooLarge)?;
         files.push((Vec::from_iter(entry.parts()).join("/"), bytes));
@@ -171,7 +173,9 @@ impl<R: Read> Read for Metered<R> {
         let count = self.reader.read(buffer)?;
         if count == HEADER_BYTES && buffer.starts_with(SIGNATURE) {
             let length = |at: usize| usize::from(u16::from_le_bytes([buffer[at], buffer[at + 1]]));
-            let (name, extra, comment) = (length(28), length(30), length(32));
+            let name = length(28);
+            let extra = length(30);
+            let comment = length(32);
             // An extra field may have four bytes only, and a comment is converted to UTF-8.
             let cost = 256 + name + 16 * extra + 3 * comment;
             self.left = self.left.and_then(|(entries, bytes)| {

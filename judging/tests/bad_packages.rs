@@ -283,7 +283,9 @@ const DIRT: [&str; 8] = [
 #[cfg(feature = "system-tests")]
 #[test]
 fn good_packages_deviate_only_on_purpose() {
-    let (mut packages, mut clean, mut found) = (0, 0, Vec::new());
+    let mut packages = 0;
+    let mut clean = 0;
+    let mut found = Vec::new();
     for entry in fs::read_dir(bad_packages().join("../problems")).unwrap() {
         let root = entry.unwrap().path();
         if root.is_dir() {

@@ -219,7 +219,8 @@ async fn figure(
     program: &Arc<File>,
     count: usize,
 ) -> Result<u64, BackendError> {
-    let (mut started, mut finished) = (0, 0);
+    let mut started = 0;
+    let mut finished = 0;
     let began = Instant::now();
     while finished < count {
         while started < count && started - finished < sandbox.window() {

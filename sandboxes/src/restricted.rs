@@ -101,7 +101,8 @@ impl RestrictedConfig {
         if rustix::process::geteuid().is_root()
             && let Some(closed) = host.ancestors().find(is_closed)
         {
-            let (path, closed) = (host.display(), closed.display());
+            let path = host.display();
+            let closed = closed.display();
             tracing::info!(%path, %closed, "programs cannot reach a directory, so it is not used");
             return false;
         }

@@ -245,7 +245,8 @@ impl Webhooks {
     /// Removes a webhook and drops its pending deliveries.
     pub async fn remove(&self, caller: &Caller, id: &str) -> Result<(), Refusal> {
         let tenant = managed_tenant(caller, Scope::Admin)?;
-        let (records, key) = (&self.records, TENANT_WEBHOOKS.key([&tenant, &id]));
+        let records = &self.records;
+        let key = TENANT_WEBHOOKS.key([&tenant, &id]);
         retrying(|| async {
             let mut tx = records.begin([webhooks_of(tenant)]).await?;
             records.get(&key)?.ok_or(Refusal::NoSuch("webhook"))?;
@@ -298,7 +299,8 @@ impl Webhooks {
     /// Starts following the log for deliveries. The log is not followed until the first webhook
     /// exists, so the feature costs nothing when unused.
     pub(super) async fn begin_delivering(&self) -> Result<(), Refusal> {
-        let (records, key) = (&self.records, IN_USE_SINCE.key([]));
+        let records = &self.records;
+        let key = IN_USE_SINCE.key([]);
         if records.get(&key)?.is_some() {
             return Ok(());
         }

@@ -45,7 +45,8 @@ pub(crate) struct Args {
 
 /// Creates the app. The exit code is 1 if its workspace ends before the app is ready.
 pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
-    let (api, body) = (args.server.api()?, request(args)?);
+    let api = args.server.api()?;
+    let body = request(args)?;
     let view: WorkspaceView = api.ask("POST", ALL, Some(&body), &[])?.read()?;
     if !view.app {
         api.ask("DELETE", &format!("{ALL}/{}", view.id), None, &[])?;
@@ -67,7 +68,8 @@ pub(super) fn is_changing(view: &WorkspaceView) -> bool {
 
 /// Shows the progress of a new or changed app, and prints its URL.
 pub(super) fn follow(api: &Api, mut view: WorkspaceView) -> anyhow::Result<ExitCode> {
-    let (own, mut last_line) = (format!("{ALL}/{}", view.id), String::new());
+    let own = format!("{ALL}/{}", view.id);
+    let mut last_line = String::new();
     let mut shown = HashSet::new();
     while (view.url.is_none() || is_changing(&view)) && view.reason.is_none() {
         let line = format!(

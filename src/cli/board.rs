@@ -159,7 +159,8 @@ impl Board {
     /// Returns the names and values of the figures by which teams are ranked.
     fn totals(&self, row: &Row) -> Vec<(&'static str, String)> {
         let Some(score) = row.score else {
-            let (solved, time) = (row.num_solved.to_string(), row.total_time.to_string());
+            let solved = row.num_solved.to_string();
+            let time = row.total_time.to_string();
             return vec![("solved", solved), ("time", time)];
         };
         let time = row
@@ -173,7 +174,8 @@ impl Board {
     }
 
     fn table(&self) -> Table {
-        let (mut table, rows) = (fitted(Table::new()), self.ordered());
+        let mut table = fitted(Table::new());
+        let rows = self.ordered();
         let totals = rows.first().map(|row| self.totals(row)).unwrap_or_default();
         let header = ["", "team"].into_iter().chain(totals.iter().map(|it| it.0));
         table.set_header(header.chain(self.labels.iter().map(String::as_str)));
@@ -305,7 +307,8 @@ mod tests {
 
     #[test]
     fn points_pauses_and_guests_are_shown() {
-        let (mut board, mut guest) = (Board::new(), row("g", 2, false));
+        let mut board = Board::new();
+        let mut guest = row("g", 2, false);
         (guest["status"], guest["score"]) = (json!("unranked"), json!(100.0 / 3.0));
         guest["problems"][0]["score"] = json!(30.0);
         let standings = json!({

@@ -90,7 +90,8 @@ impl Options {
 impl Member {
     fn change(&self, action: &str) -> anyhow::Result<()> {
         let query = self.role.as_ref().map(|role| format!("?role={role}"));
-        let (name, query) = (encoded(&self.name), query.unwrap_or_default());
+        let name = encoded(&self.name);
+        let query = query.unwrap_or_default();
         let response = self
             .options
             .ask("POST", &format!("cluster/members/{name}/{action}{query}"))?;

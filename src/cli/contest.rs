@@ -350,11 +350,13 @@ impl Team {
                 (fields, "PATCH", rest)
             }
         };
-        let (target, logo_path) = (&fields.edit.target, path(&fields.team) + "/logo");
+        let target = &fields.edit.target;
+        let logo_path = path(&fields.team) + "/logo";
         let logo = fields.logo.as_deref().map(fields::open_logo).transpose()?;
         let mut contest = target.ask(method, &rest, Some(&fields.body()))?;
         if let Some(file) = logo {
-            let (api, path) = (target.connection.server.api()?, target.path(&logo_path));
+            let api = target.connection.server.api()?;
+            let path = target.path(&logo_path);
             let response = api.upload(&path, "application/octet-stream", &file)?;
             contest = response
                 .read()

@@ -175,7 +175,8 @@ fn post(path: &str, mut body: Value, why: &Why) -> anyhow::Result<ExitCode> {
 }
 
 fn dry_run(correction: &Value, why: &Why) -> anyhow::Result<ExitCode> {
-    let (decision, server) = (&correction["decision"], &why.common.server);
+    let decision = &correction["decision"];
+    let server = &why.common.server;
     // A decision's id is `SUBMISSION.TOKEN` or `TOKEN.CONTEST`.
     let (submission, contest) = match correction["undo"]
         .as_str()

@@ -184,7 +184,8 @@ impl Demo<'_> {
             let rows = self.board()?.rows.into_iter();
             let rows = rows.filter(|row| row.team_id.as_str() != self.args.team);
             let cells = rows.flat_map(|row| {
-                let (count, team) = (row.problems.len(), row.team_id);
+                let count = row.problems.len();
+                let team = row.team_id;
                 let cells = row.problems.into_iter().enumerate();
                 let open =
                     cells.filter(|(_, it)| !(it.solved || self.is_own && it.num_pending > 0));

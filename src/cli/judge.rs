@@ -298,7 +298,8 @@ async fn through(
     };
     let _held = system.expect_judging().options.hold(id, options);
     let progress = Progress::new(args.json);
-    let (service, caller) = (system.service(), Caller::command("local"));
+    let service = system.service();
+    let caller = Caller::command("local");
     let taken = service.submit(&caller, draft).await;
     taken.map_err(|refusal| anyhow!("{}: {}", args.files[0].display(), refusal.in_a_line()))?;
     let step = |event: &Event| match event {

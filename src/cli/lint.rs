@@ -200,10 +200,8 @@ impl<'a> Linter<'a> {
             linked: self.leniency.linked.clone(),
             validating: Validating::WhileBuilding,
         };
-        let (name, located) = (
-            name_of(problem),
-            opening.locate_with_leftovers(problem, scratch)?,
-        );
+        let name = name_of(problem);
+        let located = opening.locate_with_leftovers(problem, scratch)?;
         let pending = PendingReport::new(self.tools.clone(), &located);
         let missing = Vec::from_iter(pending.missing.iter().cloned()).join(", ");
         if let Some(converted) = &located.converted {

@@ -239,7 +239,8 @@ impl Opening {
             linked: linked.to_vec(),
             ..Leniency::default()
         };
-        let (package, args) = (packages::load_with(dir, &leniency)?, &self.args);
+        let package = packages::load_with(dir, &leniency)?;
+        let args = &self.args;
         let default = package
             .lacks_time_limit()
             .then_some(plain::DEFAULT_TIME_LIMIT);
@@ -253,10 +254,8 @@ impl Opening {
             "input_file": args.input_file,
             "output_file": args.output_file,
         });
-        let (members, parent) = (
-            packages::members(dir, &leniency)?,
-            scratch.join("completed"),
-        );
+        let members = packages::members(dir, &leniency)?;
+        let parent = scratch.join("completed");
         let root = parent.join(name_of(dir));
         fs::create_dir_all(parent)
             .and_then(|()| Editor::copy(&members, &root, false))

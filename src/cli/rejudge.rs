@@ -155,13 +155,15 @@ fn start(args: Start) -> anyhow::Result<ExitCode> {
         version: args.problem_version,
         reason: args.reason,
     });
-    let (api, json) = (args.common.server.api()?, args.common.json);
+    let api = args.common.server.api()?;
+    let json = args.common.json;
     let mut view: RejudgingView = api.ask("POST", PATH, Some(&selection), &[])?.read()?;
     if args.no_wait {
         print_status(&view, json);
         return Ok(ExitCode::SUCCESS);
     }
-    let (id, progress) = (view.id.clone(), Progress::new(json));
+    let id = view.id.clone();
+    let progress = Progress::new(json);
     let mut shown = None;
     while view.status == RejudgingStatus::Running {
         if shown.replace(view.done) != Some(view.done) {
@@ -180,10 +182,8 @@ fn read(api: &Api, id: &str) -> anyhow::Result<RejudgingView> {
 }
 
 fn act(one: &One, action: &str) -> anyhow::Result<()> {
-    let (api, path) = (
-        one.common.server.api()?,
-        format!("{PATH}/{}/{action}", one.id),
-    );
+    let api = one.common.server.api()?;
+    let path = format!("{PATH}/{}/{action}", one.id);
     print_status(&api.ask("POST", &path, None, &[])?.read()?, one.common.json);
     Ok(())
 }
@@ -197,7 +197,8 @@ fn list(contest: Option<&str>, common: &Common) -> anyhow::Result<()> {
         return Ok(());
     }
     let rows = all.rejudgings.into_iter().map(|it| {
-        let (done, selection) = (format!("{}/{}", it.done, it.total), json!(it.selection));
+        let done = format!("{}/{}", it.done, it.total);
+        let selection = json!(it.selection);
         [
             it.id,
             it.status.name().to_owned(),
@@ -212,7 +213,8 @@ fn list(contest: Option<&str>, common: &Common) -> anyhow::Result<()> {
 
 /// Prints the preview, and returns the number of submissions that got a judge error.
 fn show(api: &Api, id: &str, json: bool) -> anyhow::Result<usize> {
-    let (view, path) = (read(api, id)?, format!("{PATH}/{id}/preview"));
+    let view = read(api, id)?;
+    let path = format!("{PATH}/{id}/preview");
     let preview: RejudgingPreview = api.ask("GET", &path, None, &[])?.read()?;
     if json {
         let mut both: Value = json!(view);
@@ -221,7 +223,8 @@ fn show(api: &Api, id: &str, json: bool) -> anyhow::Result<usize> {
         return Ok(preview.failures.len());
     }
     print_status(&view, false);
-    let (changed, failed) = (preview.changes.len(), preview.failures.len());
+    let changed = preview.changes.len();
+    let failed = preview.failures.len();
     anstream::println!(
         "{changed} changed, {} unchanged, {failed} failed",
         preview.unchanged
@@ -231,7 +234,8 @@ fn show(api: &Api, id: &str, json: bool) -> anyhow::Result<usize> {
         let notes = notes
             .map(|(holds, note)| if holds { note } else { "" })
             .concat();
-        let (before, after) = (result(&it.before), result(&it.after) + &notes);
+        let before = result(&it.before);
+        let after = result(&it.after) + &notes;
         [
             it.submission,
             it.team.unwrap_or(it.user),
@@ -263,7 +267,8 @@ fn print_status(view: &RejudgingView, json: bool) {
     if json {
         return anstream::println!("{}", json!(view));
     }
-    let (id, status) = (plain(&view.id), view.status.name());
+    let id = plain(&view.id);
+    let status = view.status.name();
     let RejudgingView {
         done,
         total,

@@ -118,7 +118,8 @@ fn tenant_parameter(tenant: Option<&str>) -> String {
 
 /// Looks for the last line. A proxy that uses HTTP/1.0 passes a broken stream on as a whole one.
 fn is_whole_export(path: &Path) -> io::Result<bool> {
-    let (mut file, mut tail) = (std::fs::File::open(path)?, Vec::new());
+    let mut file = std::fs::File::open(path)?;
+    let mut tail = Vec::new();
     let start = file.metadata()?.len().saturating_sub(256);
     file.seek(SeekFrom::Start(start))?;
     file.read_to_end(&mut tail)?;
@@ -192,8 +193,10 @@ impl Place {
     }
 
     fn list(&self, as_json: bool) -> anyhow::Result<()> {
-        let (api, tenant) = (self.server.api()?, tenant_parameter(self.tenant.as_deref()));
-        let (mut users, mut next) = (Vec::new(), Some(String::new()));
+        let api = self.server.api()?;
+        let tenant = tenant_parameter(self.tenant.as_deref());
+        let mut users = Vec::new();
+        let mut next = Some(String::new());
         while let Some(after) = next {
             let path = format!(
                 "/api/v1/progress?limit=200&after={}&{tenant}",
@@ -224,7 +227,8 @@ impl Place {
     }
 
     fn export(&self, name: &str, file: &Path) -> anyhow::Result<()> {
-        let (api, path) = (self.server.api()?, self.path(name, "export")?);
+        let api = self.server.api()?;
+        let path = self.path(name, "export")?;
         api.save(&path, file)?;
         if file != Path::new("-") && !is_whole_export(file)? {
             std::fs::remove_file(file)?;

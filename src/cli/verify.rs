@@ -243,7 +243,8 @@ async fn all(system: &System, args: &Args, opener: &Opener) -> anyhow::Result<Ex
         wishes: wishes(system, args)?,
     };
     let show = Show::new(args.json);
-    let (verified, broken) = (RefCell::new(Vec::new()), RefCell::new(Vec::new()));
+    let verified = RefCell::new(Vec::new());
+    let broken = RefCell::new(Vec::new());
     let failed = RefCell::new(None);
     let verifying = stream::iter(&args.problems).for_each_concurrent(
         PACKAGES_AT_ONCE,

@@ -104,10 +104,8 @@ pub(crate) struct One {
 pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     match args {
         Args::New(new) => {
-            let (api, repository) = (
-                new.server.api()?,
-                new.repository.as_deref().map(super::race::address),
-            );
+            let api = new.server.api()?;
+            let repository = new.repository.as_deref().map(super::race::address);
             let mut body =
                 json!({"profile": new.profile, "repositoryUrl": repository, "ttl": new.ttl});
             if let Some(name) = &new.git_ref {

@@ -70,7 +70,8 @@ impl Upload {
     fn add_folder(&mut self, folder: &Path, below: &str, excluded: &[&str]) -> anyhow::Result<()> {
         for entry in folder.read_dir()? {
             let entry = entry?;
-            let (own, kind) = (entry.file_name().display().to_string(), entry.file_type()?);
+            let own = entry.file_name().display().to_string();
+            let kind = entry.file_type()?;
             let name = format!("{below}{own}");
             let is_wanted = !own.starts_with('.') && !excluded.contains(&own.as_str());
             if is_wanted && kind.is_dir() {

@@ -81,7 +81,8 @@ pub(crate) async fn follow(
         .without_max_times();
     let mut delays = backoff.build();
     loop {
-        let (before, mut heard) = (since, false);
+        let before = since;
+        let mut heard = false;
         match once(api, topic, &mut since, &mut heard, each).await {
             Ok(()) => return Ok(()),
             Err(Broken::Final(error)) => return Err(error),

@@ -74,7 +74,8 @@ pub(crate) fn run_session(api: &Api, topic: &Value, viewer: &mut dyn Viewer) -> 
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()?;
-    let (_raw, mut keys) = (Raw::begin(), keys());
+    let _raw = Raw::begin();
+    let mut keys = keys();
     let sitting = async {
         loop {
             let socket = reach(api).await?;
@@ -128,7 +129,8 @@ async fn converse(
             )
         }))
     };
-    let (mut resized, mut leaves) = (signal(SignalKind::window_change())?, false);
+    let mut resized = signal(SignalKind::window_change())?;
+    let mut leaves = false;
     let mut sending = [vec![("subscribe", topic.clone())], sizes(viewer)].concat();
     loop {
         for (kind, payload) in sending.drain(..) {
@@ -174,7 +176,8 @@ async fn converse(
 fn keys() -> mpsc::Receiver<String> {
     let (sender, keys) = mpsc::channel(1);
     std::thread::spawn(move || {
-        let (mut piece, mut bytes) = ([0; 2048], Vec::new());
+        let mut piece = [0; 2048];
+        let mut bytes = Vec::new();
         while let Ok(count @ 1..) = io::stdin().read(&mut piece) {
             bytes.extend(&piece[..count]);
             let whole = bytes.len()

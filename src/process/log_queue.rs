@@ -74,10 +74,8 @@ impl LogQueue {
             .filled
             .wait_while(self.lock(), |it| it.lines.is_empty());
         let mut state = filled.unwrap_or_else(PoisonError::into_inner);
-        let (lines, dropped) = (
-            std::mem::take(&mut state.lines),
-            std::mem::take(&mut state.dropped),
-        );
+        let lines = std::mem::take(&mut state.lines);
+        let dropped = std::mem::take(&mut state.dropped);
         state.is_writing = true;
         drop(state);
         if dropped > 0 {

@@ -99,7 +99,8 @@ impl FormatTime for TimeOfDay {
         // A clock before 1970 shows midnight.
         let since = SystemTime::now().duration_since(UNIX_EPOCH);
         let seconds = since.unwrap_or_default().as_secs();
-        let (hours, minutes) = (seconds / 3600 % 24, seconds / 60 % 60);
+        let hours = seconds / 3600 % 24;
+        let minutes = seconds / 60 % 60;
         write!(line, "{hours:02}:{minutes:02}:{:02}Z", seconds % 60)
     }
 }

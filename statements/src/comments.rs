@@ -34,7 +34,8 @@ pub fn public_source(root: &Path, path: &Path, text: &str) -> String {
     let read = |name: &str| {
         // Each name costs an extra kilobyte, which stops a file that includes itself.
         room.set(room.get().checked_sub(1024)?);
-        let (root, parent) = (root.canonicalize().ok()?, path.parent()?);
+        let root = root.canonicalize().ok()?;
+        let parent = path.parent()?;
         let find = |name: &str| directory::find(&root, parent, name);
         let file = find(&format!("{name}.tex")).or_else(|| find(name))?;
         let text = directory::text(&file).ok()?;
@@ -74,7 +75,8 @@ fn of_markup(mut rest: &[u8]) -> Vec<u8> {
         let found = bytes.windows(end.len()).position(|it| it == end);
         found.map(|at| at + end.len())
     };
-    let (mut kept, mut has_sections) = (Vec::with_capacity(rest.len()), true);
+    let mut kept = Vec::with_capacity(rest.len());
+    let mut has_sections = true;
     while !rest.is_empty() {
         if let Some(comment) = rest.strip_prefix(b"<!--") {
             rest = &comment[through(comment, b"-->").unwrap_or(comment.len())..];

@@ -51,7 +51,8 @@ pub(crate) fn files_below<'a>(
         let MemberKind::File { real, bytes, .. } = &member.kind else {
             return None;
         };
-        let (path, bytes) = (real.clone(), *bytes);
+        let path = real.clone();
+        let bytes = *bytes;
         (!name.is_empty()).then_some((name, PackageFile { path, bytes }))
     })
 }

@@ -17,16 +17,15 @@ pub(crate) fn expand(source: &str, language: &str, directory: &mut Directory<'_,
     let commands = in_tex!(
         r"(?<frame>\\(?:begin|end)\{example\w*\})|\\exmp(?<files>file)?[\s%]*\{(?<input>(?:\\[\s\S]|[^\\{}]|\{[^{}]*\})*)\}[\s%]*\{(?<output>(?:\\[\s\S]|[^\\{}]|\{[^{}]*\})*)\}"
     );
-    let ([input_word, output_word, ..], mut number) = (words::of(language), 0);
+    let [input_word, output_word, ..] = words::of(language);
+    let mut number = 0;
     let replace = |it: &Captures<'_>| {
         let Some((input, output)) = it.name("input").zip(it.name("output")) else {
             return it.name("frame").map_or(&it[0], |_| r"\relax ").to_owned();
         };
         number += 1;
-        let (arguments, has_files) = (
-            [input.as_str(), output.as_str()],
-            it.name("files").is_some(),
-        );
+        let arguments = [input.as_str(), output.as_str()];
+        let has_files = it.name("files").is_some();
         let texts = arguments.map(|argument| match has_files {
             true => directory::text(&directory.find(argument)?).ok(),
             false => plain_text(argument),

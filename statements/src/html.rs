@@ -37,7 +37,9 @@ type Attributes = BTreeMap<String, String>;
 
 /// Checks that a converter's HTML is cheap enough to sanitise.
 pub(crate) fn check_size(html: &str) -> Result<(), String> {
-    let (mut tags, mut depth, mut deepest) = (0, 0_usize, 0);
+    let mut tags = 0;
+    let mut depth = 0_usize;
+    let mut deepest = 0;
     for tag in html.split('<').skip(1) {
         let is_void = tag.split('>').next().is_some_and(|it| it.ends_with('/'));
         depth = match tag.starts_with('/') {

@@ -14,7 +14,8 @@ impl Pattern {
     /// end. When the budget is spent, the text is therefore truncated, and the caller of
     /// [`budget::is_spent`] discards it.
     pub(crate) fn replace_all<'t>(&self, text: &'t str, mut with: impl Replacer) -> Cow<'t, str> {
-        let (mut replaced, mut copied) = (String::new(), 0);
+        let mut replaced = String::new();
+        let mut copied = 0;
         for found in self.0.captures_iter(text) {
             if !budget::allows(replaced.len()) {
                 return Cow::Owned(replaced);
@@ -80,7 +81,8 @@ mod tests {
     #[test]
     fn a_text_cannot_grow_without_bound() {
         budget::start(Duration::from_secs(60));
-        let (source, long) = ("a".repeat(1000), "b".repeat(1 << 20));
+        let source = "a".repeat(1000);
+        let long = "b".repeat(1 << 20);
         let grown = pattern!("a").replace_all(&source, regex_lite::NoExpand(&long));
         assert!(grown.len() < 10 << 20 && budget::is_spent());
     }

@@ -11,7 +11,8 @@ const MAX_LINK_BYTES: usize = 16_000;
 /// description, and links lead only to web pages and mail addresses.
 #[must_use]
 pub fn prose_to_html(source: &str) -> String {
-    let (mut open, mut link_bytes) = (Vec::new(), 0);
+    let mut open = Vec::new();
+    let mut link_bytes = 0;
     let parser = Parser::new_ext(source, Options::ENABLE_STRIKETHROUGH);
     let events = parser.filter_map(|event| match event {
         Event::Start(tag) => {

@@ -155,7 +155,8 @@ fn render<'a>(
     let pending = directory.jobs.pending;
     let pdf = file("pdf").filter(|_| !budget::is_spent());
     let pdf = pdf.and_then(|(_, path)| directory.pdf(path));
-    let (mut html, mut text) = (None::<String>, None);
+    let mut html = None::<String>;
+    let mut text = None;
     if let Some((format, path)) = file("md").or_else(|| file("tex")) {
         directory.path = Path::parent(path).unwrap_or(directory.root);
         let source = directory.text(path).map_err(|error| error.to_string());

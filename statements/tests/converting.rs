@@ -83,10 +83,8 @@ fn run(job: Job) -> Result<Converted, ConverterError> {
 
 /// Returns the defects of a statement that should have been converted completely.
 fn faults(name: &str, made: &Rendered, parts: &str) -> Option<String> {
-    let (html, kept) = (
-        made.html.clone().unwrap_or_default(),
-        Path::new(env!("CARGO_TARGET_TMPDIR")).join("statements"),
-    );
+    let html = made.html.clone().unwrap_or_default();
+    let kept = Path::new(env!("CARGO_TARGET_TMPDIR")).join("statements");
     fs::create_dir_all(&kept).unwrap();
     fs::write(kept.join(format!("{name}.html")), &html).unwrap();
     let absent = parts.split(" | ").filter(|it| !html.contains(it));
@@ -282,7 +280,8 @@ fn a_result_without_a_converter_is_not_final() {
         (ConverterError::Failed(String::new()), true, false),
     ] {
         let all = Statements::of(&package, "", &mut |_| Err(error.clone())).unwrap();
-        let (tex, markdown) = (&all.by_language["en"], &all.by_language["de"]);
+        let tex = &all.by_language["en"];
+        let markdown = &all.by_language["de"];
         assert_eq!((all.is_final, tex.is_pending), (is_final, is_pending));
         assert_eq!(tex.text.as_deref(), Some("Text "));
         assert!(markdown.html.is_some() && !markdown.is_pending);

@@ -42,7 +42,8 @@ pub(crate) fn marker(id: &str) -> Vec<u8> {
 impl Batch<'_> {
     /// Applies an amendment.
     pub(crate) fn amended(&mut self, amendment: &Amendment) -> Result<Option<Ignored>, StoreError> {
-        let (id, marker) = (amendment.submission, marker(&amendment.id));
+        let id = amendment.submission;
+        let marker = marker(&amendment.id);
         if !self.has(Table::Meta, &marker)? {
             self.writes
                 .insert(Table::Meta.key(&marker), Some(vec![VOID]));
@@ -113,7 +114,8 @@ impl Store {
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
     pub fn summary_of(&self, current: &Current) -> Result<Option<VerdictSummary>, StoreError> {
-        let (newest, key) = (self.shared.last_seq(), keys::judgement(current.measured));
+        let newest = self.shared.last_seq();
+        let key = keys::judgement(current.measured);
         let record = self
             .shared
             .with(|db| read::<JudgementRecord>(db, Table::Judgements, &key))?;

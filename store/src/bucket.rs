@@ -170,7 +170,8 @@ impl Bucket {
         let failed = |error| BucketError(format!("failed to start the client: {error}"));
         let mut builder = tokio::runtime::Builder::new_current_thread();
         let runtime = builder.enable_all().build().map_err(failed)?;
-        let (handle, (running, dropped)) = (runtime.handle().clone(), oneshot::channel());
+        let handle = runtime.handle().clone();
+        let (running, dropped) = oneshot::channel();
         let thread = std::thread::Builder::new().name("s3-client".to_owned());
         thread
             .spawn(move || runtime.block_on(dropped))
@@ -267,7 +268,8 @@ impl Bucket {
     }
 
     fn list(&self, directory: &str) -> Result<ListResult, BucketError> {
-        let (client, directory) = (Arc::clone(&self.client), path(directory)?);
+        let client = Arc::clone(&self.client);
+        let directory = path(directory)?;
         self.wait(async move { Ok(client.list_with_delimiter(Some(&directory)).await?) })
     }
 

@@ -35,11 +35,10 @@ pub fn remains_after(dir: &Path, bytes: u64) -> bool {
 
 pub(crate) fn free_and_reserved(dir: &Path, reserve: u64) -> Option<(u64, u64)> {
     let disk = rustix::fs::statvfs(dir).ok()?;
-    let (free, whole) = (disk.f_bavail * disk.f_frsize, disk.f_blocks * disk.f_frsize);
-    let (reserved, inodes) = (
-        reserve.min(whole / 20),
-        RESERVED_INODES.min(disk.f_files / 20),
-    );
+    let free = disk.f_bavail * disk.f_frsize;
+    let whole = disk.f_blocks * disk.f_frsize;
+    let reserved = reserve.min(whole / 20);
+    let inodes = RESERVED_INODES.min(disk.f_files / 20);
     if disk.f_favail < inodes {
         // Free blocks are useless without inodes.
         return Some((free.min(reserved / inodes * disk.f_favail), reserved));

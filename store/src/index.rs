@@ -190,7 +190,8 @@ impl Batch<'_> {
             self.put_numbers(term, older[ROW_NUMBERS - 1], older)?;
             numbers = newer;
         }
-        let (key, mut previous) = (keys::in_list(term, bound), 0);
+        let key = keys::in_list(term, bound);
+        let mut previous = 0;
         if numbers.is_empty() {
             self.remove(Table::Index, key);
             return Ok(());
@@ -207,7 +208,8 @@ fn judgement_in(value: Option<&[u8]>) -> Option<JudgementBody> {
 
 fn numbers_in(row: &[u8]) -> Vec<u64> {
     let record = decode_among::<IndexRecord>("index", row).unwrap_or_default();
-    let (mut numbers, mut sum) = (record.distances, 0_u64);
+    let mut numbers = record.distances;
+    let mut sum = 0_u64;
     for number in &mut numbers {
         sum = sum.saturating_add(*number);
         *number = sum;

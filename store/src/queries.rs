@@ -159,7 +159,8 @@ impl Store {
         since: u64,
         limit: usize,
     ) -> Result<Vec<Arc<Sequenced>>, StoreError> {
-        let (newest, artifacts) = (self.shared.last_seq(), &self.shared.artifacts);
+        let newest = self.shared.last_seq();
+        let artifacts = &self.shared.artifacts;
         self.shared.with(|db| {
             let accepted = read::<SubmissionRecord>(db, Table::Submissions, &keys::submission(id))?;
             let accepted = accepted
@@ -174,10 +175,8 @@ impl Store {
             let amended = durable_rows(db, id, newest)?.into_iter();
             seqs.extend(amended.map(|row| row.seq).filter(|seq| *seq > since));
             // Add the progress events. Older versions also indexed verdicts in this table.
-            let (from, below) = (
-                keys::topic(id, since.saturating_add(1)),
-                keys::topic(id, newest.saturating_add(1)),
-            );
+            let from = keys::topic(id, since.saturating_add(1));
+            let below = keys::topic(id, newest.saturating_add(1));
             if from < below {
                 for item in db.range(Table::Topics, &from, &below).take(limit) {
                     seqs.extend(keys::last_u64(&item?.0));
@@ -335,10 +334,8 @@ impl Store {
                         score.is_some() || current.overridden.is_some(),
                     )
                 });
-                let (problem, received_at) = (
-                    record.problem.as_str().into(),
-                    Timestamp(record.received_at),
-                );
+                let problem = record.problem.as_str().into();
+                let received_at = Timestamp(record.received_at);
                 entries.push(ContestEntry {
                     submission,
                     team,

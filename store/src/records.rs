@@ -204,7 +204,8 @@ impl Records {
             let all = self.all(&workspaces.all())?.into_iter();
             return Ok((all.map(|(_, value)| value).collect(), Vec::new(), next));
         };
-        let (mut written, mut deleted) = (Vec::new(), Vec::new());
+        let mut written = Vec::new();
+        let mut deleted = Vec::new();
         for (_, key) in keys {
             match self.get(&workspaces.stored_key(&key))? {
                 Some(value) => written.push(value),

@@ -126,7 +126,8 @@ impl StoppedStore {
         kind: &str,
         progress: &dyn Progress,
     ) -> Result<Vec<String>, StoreError> {
-        let (dir, mut values) = (self.data.join("store"), Vec::new());
+        let dir = self.data.join("store");
+        let mut values = Vec::new();
         let database = OfflineDatabase::read(&dir, progress)?;
         for record in audit::readable_records(&database) {
             let record = record?;
@@ -175,7 +176,8 @@ impl StoppedStore {
         revoke: Revoke,
         progress: &dyn Progress,
     ) -> Result<(Report, Option<PathBuf>), StoreError> {
-        let (dir, next) = (self.data.join("store"), self.data.join("store.next"));
+        let dir = self.data.join("store");
+        let next = self.data.join("store.next");
         let recovered = self.data.join(damage::RECOVERED);
         if recovered.exists() && !dir.exists() {
             let report = Report {
@@ -237,7 +239,8 @@ impl StoppedStore {
 
     /// Renames the recovered database, which was built as `next`, to `store`.
     fn install(&self, next: &Path, recovered: &Path) -> Result<(), StoreError> {
-        let (dir, failed) = (self.data.join("store"), StoreError::file(&self.data));
+        let dir = self.data.join("store");
+        let failed = StoreError::file(&self.data);
         if Checkpoint::path(next).exists() {
             fs::rename(Checkpoint::path(next), Checkpoint::path(&dir)).map_err(&failed)?;
         }
@@ -284,7 +287,8 @@ impl StoppedStore {
         progress: &dyn Progress,
     ) -> Result<BTreeSet<(SubmissionId, ContentHash)>, StoreError> {
         let artifacts = Artifacts::at(&self.data, self.tier.clone())?;
-        let (mut lost, mut bytes) = (BTreeSet::new(), 0);
+        let mut lost = BTreeSet::new();
+        let mut bytes = 0;
         let hashes = Vec::from_iter(findings.artifacts.keys().copied());
         artifacts.read_each(&hashes, |hash, content| {
             match content {

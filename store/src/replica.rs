@@ -125,14 +125,17 @@ fn fold(
     new: &mut Vec<Arc<Sequenced>>,
 ) -> Result<Vec<Folded>, StoreError> {
     let stored = batch.read::<PositionRecord>(Table::Meta, keys::POSITION)?;
-    let (mut offset, mut last, now) = (stored.map(|it| it.offset), None, batch.now);
+    let mut offset = stored.map(|it| it.offset);
+    let mut last = None;
+    let now = batch.now;
     let stored = batch.read::<DigestRecord>(Table::Meta, keys::DIGEST)?;
     batch.digest = stored.unwrap_or_default().digest;
     batch.has_history = batch.has(Table::Meta, keys::HISTORY)?;
     batch.is_expiry_shared = batch.has_shared_expiry()?;
     let mut folded = Vec::with_capacity(entries.len());
     for entry in entries {
-        let (own, mut applied) = (Some(entry.position.offset), false);
+        let own = Some(entry.position.offset);
+        let mut applied = false;
         if own > offset {
             (offset, last) = (own, Some(entry.position.clone()));
             applied = fold_entry(batch, entry, new)?;

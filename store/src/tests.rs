@@ -170,7 +170,8 @@ fn thirty() -> Vec<Event> {
 
 /// Pages through a list in steps of four.
 fn all(store: &Store, filter: &Filter) -> Vec<u64> {
-    let (mut found, mut before) = (Vec::new(), None);
+    let mut found = Vec::new();
+    let mut before = None;
     loop {
         let page = store.list(filter, before, 4).expect("it lists");
         let number = |id_| (1..=30).find(|n| id(*n) == id_).expect("known");
@@ -273,7 +274,8 @@ async fn ids_that_tell_no_time_hinder_neither_lists_nor_retention() {
     };
     let events = (1..=40).flat_map(|n| [accepted(n), judged(n)]).collect();
     store.log().append(events).await.expect("it appends");
-    let (mut listed, mut before) = (Vec::new(), None);
+    let mut listed = Vec::new();
+    let mut before = None;
     for late in 41.. {
         let page = store.list(&Filter::default(), before, 7).expect("it lists");
         listed.extend(page.items.into_iter().map(|view| view.submission.id));

@@ -68,8 +68,10 @@ pub(crate) fn run(shared: &Shared, beat: &Heartbeat) {
     if let Err(error) = (shared.config.raise_priority)() {
         tracing::debug!(%error, "failed to raise the store thread's scheduling priority");
     }
-    let (mut news, mut rush) = (WakeSchedule::default(), LoadEstimate::default());
-    let (mut is_idle, mut is_unsettled) = (false, false);
+    let mut news = WakeSchedule::default();
+    let mut rush = LoadEstimate::default();
+    let mut is_idle = false;
+    let mut is_unsettled = false;
     let mut ballast = Ballast::new(&shared.config);
     check_disk(shared, &mut ballast, false);
     let mut pause: Option<Arc<Instant>> = None;
@@ -210,7 +212,8 @@ fn commit(
     let before = shared.last_seq();
     let mut batch = Batch::new(database, before, shared.clock.now());
     batch.concealed = std::mem::take(&mut shared.concealed.lock());
-    let (mut events, mut replies) = (Vec::new(), Vec::with_capacity(requests.len()));
+    let mut events = Vec::new();
+    let mut replies = Vec::with_capacity(requests.len());
     for request in requests {
         match request {
             Request::Append {

@@ -186,7 +186,8 @@ pub(crate) fn start(
         .name("root".to_owned())
         .spawn(move || {
             runtime.block_on(async {
-                let (mut is_watching, mut escalated_at) = (true, None);
+                let mut is_watching = true;
+                let mut escalated_at = None;
                 loop {
                     tokio::time::sleep(config.every).await;
                     let Some(inner) = weak.upgrade() else { return };
@@ -235,7 +236,8 @@ impl Watch {
 
     /// Checks all actors and threads once. Returns false if it escalated.
     pub(crate) async fn round(&mut self, supervision: &Supervision, config: RootConfig) -> bool {
-        let (registry, beats) = (supervision.registry(), &supervision.inner.beats);
+        let registry = supervision.registry();
+        let beats = &supervision.inner.beats;
         self.rounds += 1;
         if self.rounds.is_multiple_of(ROUNDS_PER_PERIOD) {
             registry.begin_period();

@@ -80,7 +80,8 @@ impl TaskGroup {
 
     fn start_actor(&self, name: &'static str, work: Work) {
         let (starting, started) = mpsc::sync_channel(0);
-        let (supervision, stopped) = (self.supervision.clone(), self.stopped.subscribe());
+        let supervision = self.supervision.clone();
+        let stopped = self.stopped.subscribe();
         let arbiter = self.arbiter.get_or_init(|| Arbiter::new().handle());
         arbiter.spawn_fn(move || {
             supervision.supervise(name, MAILBOX, |ctx| Task {
@@ -104,7 +105,8 @@ impl TaskGroup {
                 .unwrap_or_else(|error| panic!("failed to start a runtime: {error}"));
             let ended = catch_unwind(AssertUnwindSafe(|| {
                 runtime.block_on(async {
-                    let (turns, mut work) = (registry.turns(name), work());
+                    let turns = registry.turns(name);
+                    let mut work = work();
                     let work = std::future::poll_fn(|cx| turns.measure(|| work.poll_unpin(cx)));
                     tokio::select! {
                         () = work => {}
@@ -135,7 +137,8 @@ impl Actor for Task {
 
     fn started(&mut self, ctx: &mut Self::Context) {
         let _starting = self.starting.take();
-        let (work, mut stopped) = ((self.work)(), self.stopped.clone());
+        let work = (self.work)();
+        let mut stopped = self.stopped.clone();
         let run = async move {
             tokio::select! {
                 () = work.then(|()| std::future::pending()) => {}
@@ -160,7 +163,8 @@ mod tests {
     #[actix::test]
     async fn a_panic_restarts_one_task_and_a_stop_ends_all() {
         let tree = Supervision::new(Faults::on(), |escalation| panic!("{escalation:?}"));
-        let (group, (starts, mut started)) = (TaskGroup::new(&tree), tokio::sync::mpsc::channel(8));
+        let group = TaskGroup::new(&tree);
+        let (starts, mut started) = tokio::sync::mpsc::channel(8);
         let work = |(name, starts): (&'static str, tokio::sync::mpsc::Sender<_>)| async move {
             starts.send(name).await.unwrap();
             std::future::pending::<()>().await;

@@ -327,7 +327,8 @@ async fn the_root_escalates_a_thread_whose_beat_stops() {
 #[tokio::test(start_paused = true)]
 async fn a_thread_that_answers_wakes_once_for_each_look_and_is_missed_when_it_stops() {
     let (tree, escalations) = tree();
-    let (beat, config) = (tree.inner.beats.add("apps"), ROOT);
+    let beat = tree.inner.beats.add("apps");
+    let config = ROOT;
     let mut watch = root::Watch::new(|_| Activity::Asleep);
     let mut look = async || {
         tokio::time::sleep(config.every).await;
@@ -409,10 +410,8 @@ fn signs_of_life_end_when_the_root_gives_up() {
         every: Duration::from_millis(1),
         ..ROOT
     };
-    let (watch, (exit, exited)) = (
-        root::Watch::new(|_| Activity::Asleep),
-        std::sync::mpsc::channel(),
-    );
+    let watch = root::Watch::new(|_| Activity::Asleep);
+    let (exit, exited) = std::sync::mpsc::channel();
     root::start(
         &tree,
         config,

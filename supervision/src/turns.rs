@@ -35,7 +35,8 @@ mod tests {
 
     #[test]
     fn the_longest_turn_is_remembered_for_two_periods() {
-        let (turns, long) = (Turns::default(), Duration::from_millis(5));
+        let turns = Turns::default();
+        let long = Duration::from_millis(5);
         turns.measure(|| std::thread::sleep(long));
         turns.measure(|| ());
         turns.begin_period();

@@ -26,7 +26,8 @@ fn gavel(args: &[&str], dir: &Path, input: &[u8]) -> Output {
 
 fn check(output: &Output, code: i32, stdout: &str, stderr: &str) {
     let text = |bytes: &[u8]| String::from_utf8_lossy(bytes).into_owned();
-    let (out, err) = (text(&output.stdout), text(&output.stderr));
+    let out = text(&output.stdout);
+    let err = text(&output.stderr);
     assert_eq!(output.status.code(), Some(code), "{out}\n{err}");
     assert!(out.contains(stdout), "{stdout:?} is not in {out}");
     assert!(err.contains(stderr), "{stderr:?} is not in {err}");

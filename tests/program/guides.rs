@@ -118,7 +118,8 @@ impl Site {
 
     /// Runs a script, and returns its standard output and standard error as one text.
     pub(crate) fn run(&self, script: &str) -> String {
-        let (dir, script) = (self.dir.path(), self.addressed(script));
+        let dir = self.dir.path();
+        let script = self.addressed(script);
         let bin = dir.join("bin");
         fs::create_dir(&bin).unwrap();
         symlink(GAVEL, bin.join("gavel")).unwrap();

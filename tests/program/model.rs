@@ -86,10 +86,8 @@ fn no_sequence_of_operations_breaks_an_invariant() {
     let count = number("GAVEL_MODEL_SEEDS").unwrap_or(first.map_or(DEFAULT_SEEDS, |_| 1));
     let seeds = Mutex::new((0..count).map(|it| it + first.unwrap_or(0)));
     let next_seed = || seeds.lock().next();
-    let (origin, totals) = (
-        std::sync::LazyLock::new(World::origin),
-        Mutex::new(Totals::default()),
-    );
+    let origin = std::sync::LazyLock::new(World::origin);
+    let totals = Mutex::new(Totals::default());
     std::thread::scope(|scope| {
         for _ in 0..THREADS {
             let work = || {
@@ -139,10 +137,8 @@ fn run(seed: u64, origin: &Backup, totals: &Mutex<Totals>) {
         *totals.successes.entry(what).or_default() += 1;
     }
     if let Err(panic) = outcome {
-        let (steps, why) = (
-            world.steps.take().join("\n  "),
-            supervision::panic_text(&*panic),
-        );
+        let steps = world.steps.take().join("\n  ");
+        let why = supervision::panic_text(&*panic);
         eprintln!("GAVEL_MODEL_SEED={seed} failed: {why}\n  {steps}");
         totals.failed.push(seed);
     }

@@ -46,10 +46,8 @@ fn after_an_outage_each_event_arrives_in_order() {
     panic_after_start("webhooks");
     let outage =
         Duration::from_secs(std::env::var("OUTAGE_SECONDS").map_or(3, |it| it.parse().unwrap()));
-    let (open, faults) = (
-        Open::without_accounts(&["webhooks.timeout=2s"]),
-        [FAILS, HANGS, BREAKS_OFF, REDIRECTS],
-    );
+    let open = Open::without_accounts(&["webhooks.timeout=2s"]);
+    let faults = [FAILS, HANGS, BREAKS_OFF, REDIRECTS];
     let timed = || {
         let began = Instant::now();
         let ids = open.batch("runs", vec![bash("sleep 0.05"); 40]);
@@ -57,15 +55,13 @@ fn after_an_outage_each_event_arrives_in_order() {
         (ids, began.elapsed())
     };
     let (_, alone) = timed();
-    let (sick, well) = (
-        Vec::from_iter(
-            faults
-                .map(Receiver::with)
-                .into_iter()
-                .chain([Receiver::down()]),
-        ),
-        Receiver::with(OK),
+    let sick = Vec::from_iter(
+        faults
+            .map(Receiver::with)
+            .into_iter()
+            .chain([Receiver::down()]),
     );
+    let well = Receiver::with(OK);
     for receiver in sick.iter().chain([&well]) {
         subscribe(&open, receiver);
     }
@@ -130,10 +126,8 @@ fn a_kill_loses_no_event_and_no_secret_is_stored_in_clear() {
 
 #[test]
 fn a_dead_letter_is_listed_and_sent_again() {
-    let (open, receiver) = (
-        Open::without_accounts(&["webhooks.give_up_after=1s"]),
-        Receiver::with(FAILS),
-    );
+    let open = Open::without_accounts(&["webhooks.give_up_after=1s"]);
+    let receiver = Receiver::with(FAILS);
     let more = json!({"problem": "sum", "webhook": {"url": receiver.url(), "fields": ["verdict"]}});
     let id = open
         .post("/api/v1/submissions", &merged(bash(""), &more))
@@ -151,7 +145,8 @@ fn a_dead_letter_is_listed_and_sent_again() {
             .take()
     };
     assert_eq!(resend(), false);
-    let (url, before) = (open.server.url(), receiver.heard(FAILS, 1).len());
+    let url = open.server.url();
+    let before = receiver.heard(FAILS, 1).len();
     let once = Caller::default().with("idempotency-key", "once");
     let line = "POST /api/v1/webhooks/dead-letters/1/resend";
     std::thread::scope(|scope| {
@@ -169,10 +164,8 @@ fn a_dead_letter_is_listed_and_sent_again() {
 
 #[test]
 fn loopback_is_refused_unless_it_is_listed() {
-    let (open, receiver) = (
-        Open::without_accounts(&["webhooks.allow="]),
-        Receiver::down(),
-    );
+    let open = Open::without_accounts(&["webhooks.allow="]);
+    let receiver = Receiver::down();
     has(
         &subscribe(&open, &receiver),
         &json!({"message": "~webhooks.allow"}),
@@ -221,7 +214,8 @@ fn status_410_disables_a_webhook_until_it_is_enabled() {
 
 #[test]
 fn retry_after_pauses_all_events_for_the_url() {
-    let (open, busy) = (Open::without_accounts(&[]), Receiver::with(BUSY));
+    let open = Open::without_accounts(&[]);
+    let busy = Receiver::with(BUSY);
     let run = merged(
         bash(""),
         &json!({"webhook": {"url": busy.url(), "events": ["accepted"]}}),

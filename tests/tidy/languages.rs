@@ -18,7 +18,8 @@ pub(super) fn sections() -> String {
                 .filter(|it| it.runs_tests() == runs_tests),
         )
     };
-    let (languages, frameworks) = (of_kind(false), of_kind(true));
+    let languages = of_kind(false);
+    let frameworks = of_kind(true);
     format!("\n## Programming languages\n\n{languages}\n## Test frameworks\n\n{frameworks}")
 }
 
@@ -34,7 +35,8 @@ fn table<'a>(languages: impl Iterator<Item = &'a Arc<Language>>) -> String {
             (true, files) => files,
             (false, files) => format!("{files} when asked for"),
         };
-        let (id, name) = (&language.id, &language.name);
+        let id = &language.id;
+        let name = &language.name;
         let debian = debian(language);
         table += &format!("| `{id}` | {name} | {files} | {debian} |\n");
     }

@@ -22,10 +22,12 @@ fn entry(line: &str) -> Option<[&str; 4]> {
 
 #[test]
 fn the_catalogue_has_exactly_the_metrics_of_the_code() {
-    let (catalogue, sources) = (read(CATALOGUE), sources());
+    let catalogue = read(CATALOGUE);
+    let sources = sources();
     let lines = shipped(&sources).into_iter().flat_map(|it| it.code());
     let code = String::from_iter(lines.map(|(_, line)| line.trim()));
-    let (mut listed, mut breaches) = (BTreeSet::new(), Vec::new());
+    let mut listed = BTreeSet::new();
+    let mut breaches = Vec::new();
     for [kind, name, ..] in catalogue.lines().filter_map(entry) {
         // Histograms without buckets are exported as summaries.
         listed.insert((if kind == "summary" { "histogram" } else { kind }, name));

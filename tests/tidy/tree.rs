@@ -57,7 +57,8 @@ impl Source {
             stem
         };
         let mut stems = Vec::new();
-        let (mut gated, mut file) = (false, None);
+        let mut gated = false;
+        let mut file = None;
         for line in self.text.lines().map(str::trim) {
             if line == "#[cfg(test)]" {
                 gated = true;

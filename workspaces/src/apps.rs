@@ -100,10 +100,8 @@ impl Apps {
         };
         http::serve(stream, |request| visit.response(request)).await;
         let (visitor, app, mut state) = visit.upgraded.into_inner()?;
-        let (mut visitor, mut app) = (
-            TokioIo::new(visitor.await.ok()?),
-            TokioIo::new(app.await.ok()?),
-        );
+        let mut visitor = TokioIo::new(visitor.await.ok()?);
+        let mut app = TokioIo::new(app.await.ok()?);
         tokio::select! { _ = tokio::io::copy_bidirectional(&mut visitor, &mut app) => None, _ = state.wait_for(|it| it.status.has_ended()) => None }
     }
 }

@@ -80,7 +80,8 @@ impl Directory {
 
     /// Registers a host. The returned future applies its updates until the link closes.
     pub fn hear(self: &Arc<Self>, link: Arc<dyn Link>) -> impl Future<Output = ()> + Send + use<> {
-        let (this, name) = (Arc::clone(self), link.greeting().name.clone());
+        let this = Arc::clone(self);
+        let name = link.greeting().name.clone();
         self.await_word_from(&name);
         self.hosts.lock().insert(name.clone(), Arc::clone(&link));
         self.changed.notify_one();
@@ -116,7 +117,8 @@ impl Directory {
         let entry = entries
             .entry(update.head.id)
             .or_insert_with(|| Entry::new(update.head.clone()));
-        let (mut is_stray, lives) = (false, !update.status.has_ended());
+        let mut is_stray = false;
+        let lives = !update.status.has_ended();
         entry.now.send_if_modified(|known| {
             if known.head != update.head {
                 return false;
@@ -265,7 +267,8 @@ impl Directory {
         wish: StartOptions,
     ) -> tokio::task::JoinHandle<Result<(), OrderError>> {
         for head in heads.iter().cloned() {
-            let (key, status) = (WORKSPACES.key([&head.id]), Status::default());
+            let key = WORKSPACES.key([&head.id]);
+            let status = Status::default();
             tx.set(&key, &Workspace { head, status });
         }
         let this = Arc::clone(self);

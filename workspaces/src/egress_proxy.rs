@@ -214,7 +214,8 @@ impl EgressProxy {
     }
 
     async fn reach(&self, url: &Url) -> io::Result<Metered> {
-        let ((name, port), registries) = (host(url), &self.config.registries);
+        let (name, port) = host(url);
+        let registries = &self.config.registries;
         let mut hosts = self.profile.hosts.clone();
         if self.profile.registries {
             if registries.is_mirror(name, port) {

@@ -88,10 +88,8 @@ impl Host {
         supervision: Supervision,
         thread: &ArbiterHandle,
     ) -> Result<Arc<Self>, HostError> {
-        let (profiles, config) = (
-            profiles::load(config.profiles.as_deref())?,
-            Arc::new(config),
-        );
+        let profiles = profiles::load(config.profiles.as_deref())?;
+        let config = Arc::new(config);
         let greeting = Greeting {
             name: config.name.clone(),
             boot: Uuid::new_v4(),
@@ -108,7 +106,8 @@ impl Host {
             profiles,
             config,
         });
-        let ((started, actor), its) = (oneshot::channel(), Arc::clone(&shared));
+        let (started, actor) = oneshot::channel();
+        let its = Arc::clone(&shared);
         thread.spawn_fn(move || {
             drop(started.send(Workspaces::start_on_this_thread(its, &supervision)))
         });

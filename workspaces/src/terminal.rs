@@ -91,10 +91,8 @@ impl Terminal {
     /// Sets the pty master and returns it for [`Terminal::pump`]. Earlier input is buffered until
     /// then.
     pub(crate) fn plug(&self, master: OwnedFd) -> std::io::Result<Arc<AsyncFd<OwnedFd>>> {
-        let (master, mut inner) = (
-            Arc::new(sandboxes::workspace::terminal(master)?),
-            self.inner.lock(),
-        );
+        let master = Arc::new(sandboxes::workspace::terminal(master)?);
+        let mut inner = self.inner.lock();
         inner.master = Some(Arc::clone(&master));
         inner.apply_size();
         Ok(master)
@@ -115,7 +113,8 @@ impl Terminal {
                 Some((frame, (terminal, frames, refusals)))
             },
         );
-        let (terminal, seat) = (Arc::clone(self), Arc::new(seat));
+        let terminal = Arc::clone(self);
+        let seat = Arc::new(seat);
         let keyboard = move |input| {
             if let Err(why) = terminal.take(&seat, input) {
                 // If the channel is full, a refusal is already pending, which is enough.
@@ -207,10 +206,8 @@ impl Inner {
         let mut passed = Passed::default();
         self.shown_at = Instant::now();
         while !raw.is_empty() && self.shown_at.elapsed() < Duration::from_millis(4) {
-            let (piece, known) = (
-                raw.split_off(..raw.len().min(1024)).unwrap_or_default(),
-                passed.text.len(),
-            );
+            let piece = raw.split_off(..raw.len().min(1024)).unwrap_or_default();
+            let known = passed.text.len();
             self.filter.feed(piece, &mut passed);
             self.screen.feed(&passed.text[known..]);
         }
@@ -288,7 +285,8 @@ impl Inner {
     /// Renders the scrollback as plain text and then the screen, for an empty terminal of this
     /// size.
     fn snapshot(&self) -> Frame {
-        let (primary, rows) = (self.screen.primary_screen(), usize::from(self.size.1));
+        let primary = self.screen.primary_screen();
+        let rows = usize::from(self.size.1);
         let above = primary
             .all_rows()
             .take(primary.all_rows().count().saturating_sub(rows));

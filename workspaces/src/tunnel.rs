@@ -53,7 +53,8 @@ async fn send(to: &mut (impl AsyncWrite + Unpin), message: &impl Serialize) -> i
 }
 
 async fn receive<T: DeserializeOwned>(from: &mut (impl AsyncRead + Unpin)) -> io::Result<T> {
-    let (length, mut body) = (from.read_u32().await?, Vec::new());
+    let length = from.read_u32().await?;
+    let mut body = Vec::new();
     from.take(length.min(LONGEST).into())
         .read_to_end(&mut body)
         .await?;
@@ -68,10 +69,12 @@ async fn drive(
     mut wanted: mpsc::Receiver<oneshot::Sender<Stream>>,
     mut opened: impl FnMut(Stream),
 ) -> io::Result<()> {
-    let ((ours, theirs), mut config) = (tokio::io::duplex(PIECE), yamux::Config::default());
+    let (ours, theirs) = tokio::io::duplex(PIECE);
+    let mut config = yamux::Config::default();
     // yamux closes the connection if its stream limit is exceeded, so callers get only half of it.
     config.set_max_num_streams(2 * STREAMS);
-    let (mut connection, mut waiting) = (yamux::Connection::new(ours.compat(), config, mode), None);
+    let mut connection = yamux::Connection::new(ours.compat(), config, mode);
+    let mut waiting = None;
     let streams = poll_fn(|cx| {
         loop {
             if waiting.is_none()
@@ -96,8 +99,8 @@ async fn drive(
 
 /// Transports a byte stream as binary WebSocket messages.
 async fn carry(socket: WebSocketStream<impl Io>, bytes: DuplexStream) -> io::Result<()> {
-    let ((mut sink, mut messages), (mut reader, mut writer)) =
-        (socket.split(), tokio::io::split(bytes));
+    let (mut sink, mut messages) = socket.split();
+    let (mut reader, mut writer) = tokio::io::split(bytes);
     let sending = async {
         let mut piece = vec![0; PIECE];
         loop {

@@ -45,14 +45,16 @@ impl AddressLimiter {
 
     /// Counts a request that another gateway has allowed.
     pub fn count(&self, address: IpAddr) {
-        let (place, now) = (Mark::of(network(address)).short(), self.began.elapsed());
+        let place = Mark::of(network(address)).short();
+        let now = self.began.elapsed();
         let mut buckets = self.buckets.lock();
         buckets.entry(place).or_default().take(&self.limits, now);
     }
 
     /// Counts a request. Returns the remaining limit, and a refusal if the bucket was empty.
     pub fn take(&self, address: IpAddr) -> (LimitStatus, Option<AdmissionError>) {
-        let (place, now) = (Mark::of(network(address)).short(), self.began.elapsed());
+        let place = Mark::of(network(address)).short();
+        let now = self.began.elapsed();
         let mut buckets = self.buckets.lock();
         let bucket = buckets.entry(place).or_default();
         let wait = bucket.wait(&self.limits, now);

@@ -127,7 +127,8 @@ impl Checks {
         asking: &AdmissionRequest<'_>,
         waiting: Waiting,
     ) -> bool {
-        let (submission, client) = (asking.submission, asking.client);
+        let submission = asking.submission;
+        let client = asking.client;
         if client.is_run && !submission.extras.leaves_slot {
             return false;
         }

@@ -46,7 +46,8 @@ impl Limits {
         user: &UserId,
         client: &Client,
     ) -> Self {
-        let (tenant, holder) = (Mark::of(tenant), client.key.as_ref().unwrap_or(user));
+        let tenant = Mark::of(tenant);
+        let holder = client.key.as_ref().unwrap_or(user);
         let quota = client.quota.or(config.quota).filter(|it| it.depth() > 0);
         Self {
             tenant,
@@ -283,7 +284,8 @@ mod tests {
             quota: Some((user, quota)),
         };
         let mut gateways: [(Clients, usize); 3] = Default::default();
-        let (mut log, mut wall) = (Vec::new(), Timestamp(0));
+        let mut log = Vec::new();
+        let mut wall = Timestamp(0);
         for (number, &(at, what, passed)) in (0..).zip(steps) {
             wall.0 += passed;
             let now = Duration::from_millis(wall.0.unsigned_abs());

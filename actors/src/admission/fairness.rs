@@ -50,7 +50,8 @@ pub(super) fn user_goes_direct(config: &FairnessConfig, outstanding: usize, tota
 pub fn max_min(demands: &[usize], capacity: usize) -> Vec<usize> {
     let mut order: Vec<usize> = (0..demands.len()).collect();
     order.sort_by_key(|index| demands[*index]);
-    let (mut shares, mut left) = (vec![0; demands.len()], capacity);
+    let mut shares = vec![0; demands.len()];
+    let mut left = capacity;
     for (served, index) in order.iter().enumerate() {
         let share = left / (demands.len() - served);
         shares[*index] = demands[*index].min(share);

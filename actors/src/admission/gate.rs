@@ -166,7 +166,8 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
     ) -> Result<(), AdmissionError> {
         self.count_log();
         let mut limits = Limits::of(&self.config, tenant, user, client);
-        let (at, quota) = (self.moment(&limits), limits.quota.take());
+        let at = self.moment(&limits);
+        let quota = limits.quota.take();
         let id = |number: usize| SubmissionId(uuid::Uuid::from_u128(number as u128));
         let beyond = quota.and_then(|(_, quota)| {
             let mut log = super::quota::QuotaLog::default();
@@ -248,7 +249,8 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
         if now >= *until
             || checks.load.total() <= SHORT_QUEUE && !positions.contains_key(&id.number())
         {
-            let (waiting, fairness) = (checks.load.line(), self.config.fairness);
+            let waiting = checks.load.line();
+            let fairness = self.config.fairness;
             let direct = checks
                 .has_broker
                 .then_some(fairness.alpha * fairness.buffer as f64);
@@ -286,7 +288,8 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
         if outcome == Outcome::Succeeded && checks.breaker.is_none() {
             return;
         }
-        let (breaker, now) = (checks.log_name(), self.clock.monotonic());
+        let breaker = checks.log_name();
+        let now = self.clock.monotonic();
         let core = checks.log_breaker(self.config.breaker);
         let before = core.state(now);
         match outcome {

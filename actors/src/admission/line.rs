@@ -33,7 +33,8 @@ pub(super) fn positions(mut waiting: Vec<(u128, Member)>, direct: usize) -> Hash
     ] {
         let members = || waiting.iter().filter(|(_, it)| it.priority == priority);
         let mut in_turns = in_turns_of_parties(members());
-        let (mut turns, mut class) = (ByMark::<usize>::default(), Vec::new());
+        let mut turns = ByMark::<usize>::default();
+        let mut class = Vec::new();
         for (_, member) in members() {
             let turn = turns.entry(member.tenant).or_default();
             *turn += 1;
@@ -54,10 +55,8 @@ pub(super) fn positions(mut waiting: Vec<(u128, Member)>, direct: usize) -> Hash
 fn in_turns_of_parties<'a>(
     members: impl Iterator<Item = &'a (u128, Member)>,
 ) -> ByMark<BTreeMap<(usize, u64), u128>> {
-    let (mut turns, mut all) = (
-        ByMark::<usize>::default(),
-        ByMark::<BTreeMap<_, _>>::default(),
-    );
+    let mut turns = ByMark::<usize>::default();
+    let mut all = ByMark::<BTreeMap<_, _>>::default();
     for (id, member) in members {
         let turn = turns.entry(member.party).or_default();
         *turn += 1;

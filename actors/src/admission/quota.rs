@@ -121,7 +121,8 @@ mod tests {
 
     #[test]
     fn five_per_minute_then_the_oldest_must_leave() {
-        let (limits, mut log) = (QuotaLimits::default(), QuotaLog::default());
+        let limits = QuotaLimits::default();
+        let mut log = QuotaLog::default();
         for n in 0..5 {
             assert_eq!(log.wait(&limits, Timestamp(n * 1000)), None);
             log.note(Timestamp(n * 1000), id(0), limits.depth());
@@ -148,7 +149,9 @@ mod tests {
         #[test]
         fn no_window_ever_holds_more_and_every_wait_is_honest(gaps in prop::collection::vec(0i64..4_000_000, 1..300)) {
             let limits = QuotaLimits::default();
-            let (mut log, mut now, mut taken) = (QuotaLog::default(), 0, Vec::<i64>::new());
+            let mut log = QuotaLog::default();
+            let mut now = 0;
+            let mut taken = Vec::<i64>::new();
             for (number, gap) in (0..).zip(gaps) {
                 now += gap;
                 let within = |window: i64| taken.iter().filter(|at| **at > now - window).count();

@@ -109,7 +109,8 @@ mod tests {
 
     #[test]
     fn hysteresis_between_the_marks() {
-        let (config, mut shedding) = (SheddingConfig::default(), Shedding::default());
+        let config = SheddingConfig::default();
+        let mut shedding = Shedding::default();
         let results: Vec<bool> = [1000, 1001, 1000, 500, 499, 1000, 1001]
             .map(|total| shedding.follow(&config, total))
             .into();
@@ -175,7 +176,8 @@ mod tests {
     proptest! {
         #[test]
         fn keeps_its_order(total in 0usize..4000, low in 0usize..4000, of_tenant in 0usize..4000, tenants in 1usize..50, on: bool) {
-            let (low, of_tenant) = (low.min(total), of_tenant.min(total));
+            let low = low.min(total);
+            let of_tenant = of_tenant.min(total);
             let waiting = Waiting { total, low, of_tenant, tenants };
             let shedding = Shedding { active: on };
             let refuses = |priority| shedding.refuses(&SheddingConfig::default(), priority, waiting);
@@ -190,7 +192,8 @@ mod tests {
 
         #[test]
         fn the_state_changes_only_at_the_marks(totals in prop::collection::vec(0usize..1500, 1..200)) {
-            let (config, mut shedding) = (SheddingConfig::default(), Shedding::default());
+            let config = SheddingConfig::default();
+            let mut shedding = Shedding::default();
             for total in totals {
                 let before = shedding.is_active();
                 let after = shedding.follow(&config, total);

@@ -442,7 +442,8 @@ async fn the_actor_follows_the_log_and_heals_after_a_panic() {
 
 #[tokio::test]
 async fn gateways_share_a_bucket_and_a_replay_does_not_empty_it() {
-    let (house, client) = (house(AdmissionConfig::default()), bucket_only());
+    let house = house(AdmissionConfig::default());
+    let client = bucket_only();
     let gateways = [(); 3].map(|()| {
         let clock = Arc::clone(&house.clock);
         let gate = AdmissionGate::new(AdmissionConfig::default(), &house.store, clock);

@@ -75,7 +75,8 @@ impl TokenBucket {
         limits: &BucketLimits,
         now: Duration,
     ) -> LimitStatus {
-        let (interval, missing) = (limits.interval(), self.full_at.saturating_sub(now));
+        let interval = limits.interval();
+        let missing = self.full_at.saturating_sub(now);
         let used = missing.as_nanos().div_ceil(interval.as_nanos().max(1));
         let used = u32::try_from(used).unwrap_or(u32::MAX).min(limits.burst);
         LimitStatus {
@@ -106,7 +107,8 @@ mod tests {
 
     #[test]
     fn ten_at_once_then_two_per_second() {
-        let (limits, mut bucket) = (BucketLimits::default(), TokenBucket::default());
+        let limits = BucketLimits::default();
+        let mut bucket = TokenBucket::default();
         let now = Duration::from_secs(100);
         for _ in 0..10 {
             assert_eq!(bucket.wait(&limits, now), None);
@@ -129,8 +131,11 @@ mod tests {
             // Intervals in whole milliseconds, so that the model is exact.
             let interval_ms = 1000 / u64::from(rate);
             let limits = BucketLimits { burst, refill_per_second: 1000.0 / interval_ms as f64 };
-            let (mut bucket, mut now, mut admitted) = (TokenBucket::default(), 0, 0);
-            let (mut credit_ms, full_ms) = (u64::from(burst) * interval_ms, u64::from(burst) * interval_ms);
+            let mut bucket = TokenBucket::default();
+            let mut now = 0;
+            let mut admitted = 0;
+            let mut credit_ms = u64::from(burst) * interval_ms;
+            let full_ms = u64::from(burst) * interval_ms;
             for gap in gaps {
                 now += gap;
                 credit_ms = (credit_ms + gap).min(full_ms);

@@ -262,7 +262,9 @@ mod tests {
             samples in prop::collection::vec((0u64..200, 0usize..100, 0usize..12, 0u64..20, 1u64..200), 1..200),
         ) {
             let mut need = Need::new(Bounds { min, max, spare }, 5 * S);
-            let (mut now, mut live, mut fell) = (Duration::ZERO, need.current, None::<Duration>);
+            let mut now = Duration::ZERO;
+            let mut live = need.current;
+            let mut fell = None::<Duration>;
             for (arrived, ready, running, wait, gap) in samples {
                 now += Duration::from_secs(gap);
                 let running = running.min(live);

@@ -12,7 +12,8 @@ fn config(mode: AutoscaleMode) -> AutoscaleConfig {
 }
 
 fn start(world: &World, mode: AutoscaleMode) -> Addr<Autoscaler> {
-    let (pools, jobs) = (&world.env.pools, world.env.jobs.clone());
+    let pools = &world.env.pools;
+    let jobs = world.env.jobs.clone();
     let clock = world.env.clock.clone();
     Autoscaler::start(config(mode), pools, jobs, clock, &world.supervision)
 }

@@ -68,7 +68,8 @@ impl DiskCache {
         if !self.index.lock().touch(key) {
             return None;
         }
-        let (files, dir) = (self.lock_files(key), self.entry_dir(key));
+        let files = self.lock_files(key);
+        let dir = self.entry_dir(key);
         match open_verified(&dir) {
             Ok(opened) => {
                 // Without this, the entry is only evicted sooner after a restart.
@@ -86,7 +87,8 @@ impl DiskCache {
 
     /// Stores a program and returns it opened. Blocks.
     pub(crate) fn insert(&self, key: &str, compiled: &Compiled) -> Result<Artifact, ArtifactError> {
-        let (files, place) = (self.lock_files(key), self.entry_dir(key));
+        let files = self.lock_files(key);
+        let place = self.entry_dir(key);
         let failed = |source| ArtifactError::Io {
             step: "create",
             path: place.clone(),

@@ -156,9 +156,11 @@ impl Contests {
     }
 
     fn index(&mut self, contest: &Arc<Contest>, is_served: bool) {
-        let (id, schedule) = (&contest.id, &contest.schedule);
+        let id = &contest.id;
+        let schedule = &contest.schedule;
         let end = schedule.paused_at.map_or(schedule.close().0, |_| i64::MAX);
-        let (start, value) = (schedule.start.0, is_served.then_some(contest));
+        let start = schedule.start.0;
+        let value = is_served.then_some(contest);
         set(&mut self.earliest_first, (start, id.clone()), value);
         set(&mut self.latest_first, (-start, id.clone()), value);
         set(

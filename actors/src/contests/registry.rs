@@ -320,10 +320,8 @@ impl Registry {
         if !state.unstored.contains(id) {
             return Ok(None);
         }
-        let (applied, now) = (
-            state.assemblies.get(id).and_then(Assembly::file),
-            self.files.read_at,
-        );
+        let applied = state.assemblies.get(id).and_then(Assembly::file);
+        let now = self.files.read_at;
         let Some(file) = self.files.valid.get(id) else {
             return Ok(stored.cloned().and_then(|mut contest| {
                 let file = contest.file.as_mut().filter(|it| it.removed.is_none())?;

@@ -139,10 +139,8 @@ mod tests {
     async fn only_records_that_guard_nothing_are_purged() {
         use store::samples::{accepted, id};
 
-        let (dir, clock) = (
-            tempfile::tempdir().unwrap(),
-            Arc::new(ManualClock::new(Timestamp(9))),
-        );
+        let dir = tempfile::tempdir().unwrap();
+        let clock = Arc::new(ManualClock::new(Timestamp(9)));
         let tree = Supervision::new(Faults::off(), |_| {});
         let store =
             Store::open(StoreConfig::new(dir.path()), &tree, Arc::clone(&clock) as _).unwrap();

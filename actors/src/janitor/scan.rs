@@ -94,11 +94,13 @@ pub struct DryRun {
 /// # Errors
 /// [`StoreError`] when the store cannot be read.
 pub fn dry_run(store: &Store, policy: &Policy) -> Result<DryRun, StoreError> {
-    let (mut found, now) = (DryRun::default(), store.clock().now());
+    let mut found = DryRun::default();
+    let now = store.clock().now();
     // This also works without a running server, so it reads the stored contests.
     let usage = Usage::read(store, Registry::open(store, Files::default())?.current())?;
     for target in [Target::Submissions, Target::Outputs] {
-        let (mut scan, mut read) = (Scan::new(store, policy, target, now)?, 0);
+        let mut scan = Scan::new(store, policy, target, now)?;
+        let mut read = 0;
         while let Some(chunk) = scan.next_chunk()? {
             if read >= MAX_DRY_RUN_READS {
                 found.incomplete = true;

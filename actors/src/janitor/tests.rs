@@ -52,7 +52,8 @@ async fn what_is_past_its_time_goes_with_everything_that_hangs_on_it() {
     let store = Store::open(StoreConfig::new(dir.path()), &tree, Arc::clone(&clock) as _)
         .expect("it opens");
     let cleaner = cleaner(&store, &RetentionConfig::default(), clock);
-    let (shared, own) = (vec![b's'; 9000], vec![b'o'; 9000]);
+    let shared = vec![b's'; 9000];
+    let own = vec![b'o'; 9000];
     let mut loud = report(2, Verdict::Ce);
     loud.compile = Some(compile(&"error\n".repeat(2000)));
     let mut contest = submission(5, "user");

@@ -94,7 +94,8 @@ async fn manager_party<'a>(
     let file = input_file(input);
     let files = manager.calling.data.iter().cloned().chain([file]);
     sandbox.furnish(files.collect(), true).await?;
-    let (stdin, limits) = (Some(Arc::clone(input)), manager.limits.clone());
+    let stdin = Some(Arc::clone(input));
+    let limits = manager.limits.clone();
     let run = manager.program.run(&[], stdin, limits, true);
     Ok(Party { sandbox, run })
 }

@@ -44,9 +44,11 @@ pub(super) async fn compile(
     toolchain: Arc<Toolchain>,
     lease: &SlotLease,
 ) -> Result<Compiled, JudgingFailure> {
-    let (catalogue, language) = (env.pools.catalogue(), toolchain.language());
+    let catalogue = env.pools.catalogue();
+    let language = toolchain.language();
     let bounds = compile_bounds(package, lease.pool().bounds());
-    let (mut messages, mut spent) = (Vec::new(), Duration::ZERO);
+    let mut messages = Vec::new();
+    let mut spent = Duration::ZERO;
     let mut failed: Option<(Sources, CompileReport)> = None;
     loop {
         let sources = with_driver(

@@ -106,7 +106,8 @@ async fn package_of(env: &Environment, job: &Job) -> Result<Arc<ProblemPackage>,
     if let Some(current) = env.library.get(problem).filter(|it| it.hash == hash) {
         return Ok(current);
     }
-    let (library, id) = (env.library.clone(), problem.clone());
+    let library = env.library.clone();
+    let id = problem.clone();
     let why = match supervision::blocking(move || library.version(&id, hash)).await {
         Ok(Ok(Some(package))) => return Ok(package),
         Ok(Ok(None)) => "no longer exists".to_owned(),

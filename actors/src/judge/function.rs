@@ -40,7 +40,8 @@ pub fn starter_code(
     package: &ProblemPackage,
     language: &Language,
 ) -> Option<String> {
-    let (signature, templates) = (package.function.as_ref()?, language.function.as_ref()?);
+    let signature = package.function.as_ref()?;
+    let templates = language.function.as_ref()?;
     if let Some(allowed) = &package.languages
         && !allowed.iter().any(|it| is_also(catalogue, language, it))
     {
@@ -122,11 +123,9 @@ pub(super) async fn with_driver(
         priority_queue_version: package.priority_queue_version,
         ..prototype(signature, &templates.keywords)
     };
-    let (templates, solution, messages) = (
-        templates.clone(),
-        solution.content.clone(),
-        messages.to_vec(),
-    );
+    let templates = templates.clone();
+    let solution = solution.content.clone();
+    let messages = messages.to_vec();
     let bytes = solution.len() + messages.iter().map(String::len).sum::<usize>();
     let program = sized(bytes as u64, move || {
         for message in &messages {
@@ -231,8 +230,10 @@ impl Call {
         if outcome.stdout.len > MAX_VALUE_BYTES {
             return Ok(Returned::TooLarge);
         }
-        let (call, stdout) = (self.clone(), outcome.stdout.clone());
-        let (bytes, files) = (stdout.len + self.deciding_bytes(files)?, Arc::clone(files));
+        let call = self.clone();
+        let stdout = outcome.stdout.clone();
+        let bytes = stdout.len + self.deciding_bytes(files)?;
+        let files = Arc::clone(files);
         let (printed, returned) = sized(bytes, move || call.split(&stdout, &files)).await??;
         outcome.stdout = printed;
         Ok(returned)
@@ -267,7 +268,9 @@ impl Call {
         files: &Arc<OpenTestcase>,
     ) -> io::Result<PassEnding> {
         let bytes = value.len + testcase.answer_bytes + self.deciding_bytes(files)?;
-        let (call, value, files) = (self.clone(), value.clone(), Arc::clone(files));
+        let call = self.clone();
+        let value = value.clone();
+        let files = Arc::clone(files);
         let flags = testcase.flags.clone();
         let work = move || difference(&call, &value, &files, &flags);
         let (decision, judge_message) = sized(bytes, work).await??;

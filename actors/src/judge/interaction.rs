@@ -170,7 +170,8 @@ impl SlotRuns<'_> {
         let Some(validators) = &mut self.validators else {
             return Ok(());
         };
-        let (mut output, mut has_checker_points) = (None, false);
+        let mut output = None;
+        let mut has_checker_points = false;
         for index in checkers {
             let PassEnding::Judged(decision @ Decision::Accept, feedback) = ending else {
                 return Ok(());

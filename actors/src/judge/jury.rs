@@ -298,7 +298,8 @@ pub fn testlib_here(configured: Option<&Path>) -> Result<PathBuf, String> {
 /// Reads the sources of a package's program from disk and substitutes constants (2025-09,
 /// "Constants"). They are small and are read once per judgement.
 pub(super) async fn read(package: &ProblemPackage, source: &ProgramSource) -> io::Result<Sources> {
-    let (constants, source) = (package.constants.clone(), source.clone());
+    let constants = package.constants.clone();
+    let source = source.clone();
     supervision::blocking(move || read_now(&constants, &source)).await?
 }
 
@@ -337,7 +338,8 @@ pub(super) async fn supply_testlib(
     env: &Environment,
     sources: &mut Sources,
 ) -> io::Result<Option<String>> {
-    let (configured, mut own) = (env.testlib.clone(), std::mem::take(sources));
+    let configured = env.testlib.clone();
+    let mut own = std::mem::take(sources);
     let add = move || (add_testlib(configured.as_deref(), &mut own).err(), own);
     let (lacking, own) = supervision::blocking(add).await?;
     *sources = own;

@@ -72,7 +72,9 @@ pub(super) async fn time_limits(
         longer: own.filter(|(_, own)| *own > limit).collect(),
     };
     tracing::info!(name: "routine", problem = %package.id, slowest = ?slowest.all, ?limits, "measured a time limit");
-    let (library, hash, measured) = (env.library.clone(), package.hash, limits.clone());
+    let library = env.library.clone();
+    let hash = package.hash;
+    let measured = limits.clone();
     let stored = supervision::blocking(move || library.limits().remember(hash, measured));
     if let Ok(Err(error)) = stored.await {
         tracing::warn!(problem = %package.id, %error, "failed to store a time limit");

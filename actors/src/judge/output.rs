@@ -30,7 +30,9 @@ pub(super) async fn compare_output(
     if let (Answer::Bytes(answer), true) = (&testcase.answer, output.len <= INLINE_BYTES) {
         return Ok(compare(&output.bytes()?, answer, flags));
     }
-    let (output, testcase, flags) = (output.clone(), Arc::clone(testcase), flags.clone());
+    let output = output.clone();
+    let testcase = Arc::clone(testcase);
+    let flags = flags.clone();
     let compared = supervision::blocking(move || compare_large(&output, &testcase, &flags));
     compared.await.map_err(io::Error::other)?
 }
@@ -44,7 +46,9 @@ pub(super) async fn judge_with(
     if let (Answer::Bytes(answer), true) = (&testcase.answer, output.len <= INLINE_BYTES) {
         return Ok(preset.judge(&output.bytes()?, answer));
     }
-    let (output, testcase, preset) = (output.clone(), Arc::clone(testcase), preset.clone());
+    let output = output.clone();
+    let testcase = Arc::clone(testcase);
+    let preset = preset.clone();
     let judged = supervision::blocking(move || {
         Ok(match &testcase.answer {
             Answer::Bytes(answer) => preset.judge(&output.bytes()?, answer),

@@ -148,7 +148,8 @@ impl Prepared<'_> {
         sandbox: &mut SandboxHandle,
         turn: &Turn<'_>,
     ) -> Result<(), RunError> {
-        let (testcase, beside) = (turn.testcase, self.beside());
+        let testcase = turn.testcase;
+        let beside = self.beside();
         if testcase.files.is_empty() && beside.is_empty() && !self.has_named_files() {
             return Ok(());
         }

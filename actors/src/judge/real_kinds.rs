@@ -428,7 +428,8 @@ async fn large_testcases_cost_no_memory() {
         assert_eq!(report.verdict, verdict, "{problem}: {}", describe(&report));
     }
     let mib = |bytes: u64| bytes >> 20;
-    let (import, judging) = (imported - before, peak_memory_bytes() - imported);
+    let import = imported - before;
+    let judging = peak_memory_bytes() - imported;
     println!(
         "two packages of {} MiB: {} MiB more for importing, {} MiB more for judging, {} MiB at most",
         mib(LARGE),

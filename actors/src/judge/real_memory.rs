@@ -20,7 +20,8 @@ fn package(id: &'static str, input: &str, answer: &str) -> Package {
 
 #[track_caller]
 fn check(report: &VerdictReport, what: &str, expected: Verdict) {
-    let (message, compile) = (&report.message, &report.compile);
+    let message = &report.message;
+    let compile = &report.compile;
     assert_eq!(report.verdict, expected, "{what}: {message} {compile:?}");
 }
 

@@ -76,7 +76,8 @@ fn wrong_language(
     if names.any(|name| is_also(catalogue, language, name)) {
         return None;
     }
-    let (own, allowed) = (&language.name, allowed.join(", "));
+    let own = &language.name;
+    let allowed = allowed.join(", ");
     Some(format!(
         "this problem cannot be solved in {own}, only in: {allowed}"
     ))

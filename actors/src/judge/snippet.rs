@@ -58,7 +58,8 @@ pub(super) async fn judge(
         testcase_count,
     });
     let placed = placing::place(env, job, None, lease, seat).await?;
-    let (lease, _busy) = (&placed.lease, Busy::begin());
+    let lease = &placed.lease;
+    let _busy = Busy::begin();
     reporter.fallback(placed.fallback);
     reporter.pool(lease.pool());
     let toolchain = lease.toolchain(job.submission.language.as_str()).await?;
@@ -136,7 +137,8 @@ async fn opened(job: &Job) -> Result<Result<Snippet, CompileReport>, JudgingFail
 }
 
 fn limits(snippet: &Snippet, lease: &SlotLease) -> RunLimits {
-    let (asked, bounds) = (snippet.limits, lease.pool().bounds());
+    let asked = snippet.limits;
+    let bounds = lease.pool().bounds();
     RunLimits {
         cpu: asked
             .cpu
@@ -157,7 +159,8 @@ async fn compile(
     cpu: Duration,
     lease: &SlotLease,
 ) -> Result<Build, AttemptError> {
-    let (usual, most) = (CompileBounds::default(), lease.pool().bounds());
+    let usual = CompileBounds::default();
+    let most = lease.pool().bounds();
     let bounds = CompileBounds {
         cpu,
         wall: cpu * 2,

@@ -165,7 +165,8 @@ impl Host {
 
 impl Drop for MemoryLease {
     fn drop(&mut self) {
-        let (account, bytes) = (self.account, self.bytes);
+        let account = self.account;
+        let bytes = self.bytes;
         self.host
             .ledger(|ledger| ledger.give_memory(account, bytes));
         self.host.settle_memory();

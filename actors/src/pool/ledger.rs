@@ -328,7 +328,8 @@ mod tests {
     #[test]
     fn a_big_run_waits_and_those_behind_it_do_not_starve_it() {
         let mut ledger = Ledger::new(100);
-        let (big, small) = (ledger.open(0, []), ledger.open(40, []));
+        let big = ledger.open(0, []);
+        let small = ledger.open(40, []);
         assert_eq!(ledger.try_memory(small, 30), Some(30));
         ledger.ask_memory(big, 90, "big");
         ledger.ask_memory(small, 10, "small");
@@ -364,7 +365,8 @@ mod tests {
             let mut ledger = Ledger::new(100);
             for budget in [0, 60, 30] { ledger.open(budget, []); }
             let mut held: Vec<(usize, u64)> = Vec::new();
-            let (mut asked, mut served) = (0, 0);
+            let mut asked = 0;
+            let mut served = 0;
             for (account, bytes, ask) in steps {
                 if ask {
                     ledger.ask_memory(account, bytes, ());

@@ -24,7 +24,8 @@ impl Handler<TakeSeparateSandbox> for Pool {
     type Result = ResponseActFuture<Self, Result<SandboxHandle, BackendError>>;
 
     fn handle(&mut self, message: TakeSeparateSandbox, _: &mut Self::Context) -> Self::Result {
-        let (backend, twin) = (Arc::clone(&self.backend), message.twin);
+        let backend = Arc::clone(&self.backend);
+        let twin = message.twin;
         let prepared = async move {
             let late = || BackendError::Lost("timed out while creating a sandbox".to_owned());
             let prepared = timeout(PREPARE_WITHIN, backend.prepare(twin)).await;

@@ -304,7 +304,8 @@ mod tests {
             steps in prop::collection::vec(0u8..5, 1..200),
         ) {
             let mut table = SlotTable::new(slots, slots);
-            let (mut asked, mut served) = (0u32, 0u32);
+            let mut asked = 0u32;
+            let mut served = 0u32;
             let mut held: Vec<usize> = Vec::new();
             for step in steps {
                 match step {

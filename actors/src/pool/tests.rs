@@ -76,7 +76,8 @@ async fn a_pool_that_is_shut_leaves_no_sandbox_behind() {
     assert!(shut.as_mut().now_or_never().is_none(), "one is in use");
     drop(sandbox);
     shut.await;
-    let (made, gone) = (world.script.count("prepare"), world.script.count("destroy"));
+    let made = world.script.count("prepare");
+    let gone = world.script.count("destroy");
     assert_eq!(made, gone);
     assert_eq!(
         world.supervision.registry().get("sandbox").unwrap().alive,
@@ -270,7 +271,8 @@ async fn slots_that_are_not_kept_ready_have_no_spares() {
     world.script.until("destroy").await;
     assert_eq!((world.pool.report().spares, world.pool.live()), (2, 2));
     world.pool.shut().await;
-    let (made, gone) = (world.script.count("prepare"), world.script.count("destroy"));
+    let made = world.script.count("prepare");
+    let gone = world.script.count("destroy");
     assert_eq!(made, gone);
 }
 

@@ -94,7 +94,8 @@ impl ProblemLibrary {
             |value: &String| serde_json::from_str::<Entry>(value).is_ok_and(|it| it == entry);
         if undone.map_err(RecordError::Read)?.iter().any(is_same) {
             let recorded = records.get(&key)?.map(|it| it.entry.mark);
-            let (mut state, version) = (self.state(), (entry.problem, entry.hash));
+            let mut state = self.state();
+            let version = (entry.problem, entry.hash);
             state.unrecorded.set(&version, None);
             self.set_marks(&mut state, vec![(version, recorded)]);
         }
@@ -175,9 +176,10 @@ impl ProblemLibrary {
 
     /// Applies the records that have changed since the last call.
     pub(super) fn refresh(&self) {
-        let (Some(records), followed) = (self.shared.records.get(), &self.shared.followed) else {
+        let Some(records) = self.shared.records.get() else {
             return;
         };
+        let followed = &self.shared.followed;
         if followed.load(Ordering::Acquire) == records.store().journal_count() {
             return;
         }

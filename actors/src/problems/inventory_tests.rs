@@ -39,7 +39,8 @@ fn the_latest_upload_is_judged_with_until_it_is_deleted() {
             .collect();
         assert_eq!(versions, expected, "{entries:?}");
     };
-    let (first, second) = (entry(0, 1, 10, Uploaded), entry(0, 2, 20, Uploaded));
+    let first = entry(0, 1, 10, Uploaded);
+    let second = entry(0, 2, 20, Uploaded);
     check(&[], &[]);
     check(&[first.clone(), second.clone()], &[2, 1]);
     let again = entry(0, 1, 30, Uploaded);
@@ -120,7 +121,8 @@ proptest! {
             known
         };
         let (a, b) = (bounded(a), bounded(b));
-        let (one, other) = (bounded(heard(&a, &b)), bounded(heard(&b, &a)));
+        let one = bounded(heard(&a, &b));
+        let other = bounded(heard(&b, &a));
         prop_assert_eq!(&one, &other);
         prop_assert!(one.deletions().count() <= most);
         prop_assert_eq!(&one, &bounded(heard(&one, &other)), "and go on so");

@@ -81,7 +81,8 @@ mod tests {
     fn a_limit_survives_a_restart_and_a_damaged_file_is_measured_again() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("time-limits.json");
-        let (package, other) = (ContentHash::of(b"a"), ContentHash::of(b"b"));
+        let package = ContentHash::of(b"a");
+        let other = ContentHash::of(b"b");
         let limits = RememberedLimits::open(&path);
         assert_eq!(limits.get(package), None);
         let measured = MeasuredLimits {

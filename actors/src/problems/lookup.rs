@@ -48,7 +48,8 @@ impl ProblemLibrary {
         if let Some(package) = self.active_or_configured(id, hash) {
             return Ok(Some(package));
         }
-        let (key, state) = ((id.clone(), hash), self.state());
+        let key = (id.clone(), hash);
+        let state = self.state();
         if !state.exists(&key) {
             // A deleted version is found while something still uses it.
             let is_deleted = state.known.mark(id, hash).is_some() && !state.held.contains_key(&key);
@@ -89,13 +90,12 @@ impl ProblemLibrary {
     /// If that is gone, or the jury has paused the problem since, it is the one in use now.
     #[must_use]
     pub fn version_for(&self, submission: &Submission) -> Option<ContentHash> {
-        let (id, extras) = (&submission.problem, &submission.extras);
+        let id = &submission.problem;
+        let extras = &submission.extras;
         let in_use = self.in_use(id);
         let is_kept = |hash: &ContentHash| {
-            let (key, is_configured) = (
-                (id.clone(), *hash),
-                self.active_or_configured(id, *hash).is_some(),
-            );
+            let key = (id.clone(), *hash);
+            let is_configured = self.active_or_configured(id, *hash).is_some();
             let state = self.state();
             is_configured || state.exists(&key) && !state.is_lost(&key)
         };

@@ -47,7 +47,8 @@ impl ProblemLibrary {
     /// # Errors
     /// [`Unavailable`] if the version exists and its files cannot be used.
     pub fn check_files(&self, id: &ProblemId, hash: ContentHash) -> Result<(), Unavailable> {
-        let (state, key) = (self.state(), (id.clone(), hash));
+        let state = self.state();
+        let key = (id.clone(), hash);
         state
             .missing
             .get(&key)
@@ -57,7 +58,8 @@ impl ProblemLibrary {
     /// Returns the packages in use, and the other problems with the reason why they have none.
     #[must_use]
     pub fn all(&self) -> (Vec<Arc<ProblemPackage>>, Vec<(ProblemId, Unavailable)>) {
-        let (state, contents) = (self.state(), self.shared.packages.read());
+        let state = self.state();
+        let contents = self.shared.packages.read();
         let others = contents.awaited.clone().into_iter();
         let others = others.map(|key| (key.0.clone(), reason(&state, &key)));
         (contents.by_id.values().cloned().collect(), others.collect())
@@ -110,7 +112,8 @@ impl ProblemLibrary {
     /// come first, and recent uploads come before older ones.
     #[must_use]
     pub fn wanted(&self, now: Duration) -> Vec<VersionKey> {
-        let (state, contents) = (self.state(), self.shared.packages.read());
+        let state = self.state();
+        let contents = self.shared.packages.read();
         let due = state.missing.iter().filter(|(_, it)| it.not_before <= now);
         let mut due = Vec::from_iter(due.map(|(key, _)| key.clone()));
         due.sort_by_cached_key(|(id, hash)| {

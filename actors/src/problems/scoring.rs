@@ -102,7 +102,8 @@ pub struct RuleWrites {
 impl RuleWrites {
     /// Adds the rules of a version.
     pub fn add(&mut self, problem: &ProblemId, package: &ProblemPackage) {
-        let (scale, [schemes, rules, _]) = (package.scale(), &mut self.steps);
+        let scale = package.scale();
+        let [schemes, rules, _] = &mut self.steps;
         let scheme = (scale.is_scored && !scale.minimises).then(|| {
             let text = Scheme::of(package).to_text().into_bytes();
             let hash = ContentHash::of(&text);
@@ -228,7 +229,8 @@ impl ProblemLibrary {
         writes: &mut RuleWrites,
     ) -> Result<bool, RecordError> {
         // This is read before the substitutes, because whoever changes it writes those first.
-        let (in_use, store) = (self.in_use(problem), records.store());
+        let in_use = self.in_use(problem);
+        let store = records.store();
         let mut versions = store.judged_versions(problem).map_err(RecordError::Read)?;
         if versions.contains(&None) {
             versions.extend(self.marks(|it| it.versions(problem)).into_iter().map(Some));

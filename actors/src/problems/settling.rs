@@ -27,7 +27,8 @@ impl ProblemLibrary {
         let uploads = self.uploads()?;
         self.load_awaited();
         let mut has_new_deletions = uploads.disk.lock();
-        let (keys, mut result) = (std::mem::take(&mut self.state().unsettled), Ok(()));
+        let keys = std::mem::take(&mut self.state().unsettled);
+        let mut result = Ok(());
         for key in keys {
             let settled = self.settle_version(uploads, &key, &mut has_new_deletions);
             if !matches!(settled, Ok(true)) {
@@ -84,7 +85,8 @@ impl ProblemLibrary {
         if is_paused && state.unrecorded.mark(&key.0, key.1).is_none() {
             return Ok(false);
         }
-        let (exists, mut mark) = (state.exists(key), state.known.mark(&key.0, key.1));
+        let exists = state.exists(key);
+        let mut mark = state.known.mark(&key.0, key.1);
         let stays =
             exists || is_paused || state.held.contains_key(key) || state.loaded(key).is_some();
         let is_removed = !stays && state.files.remove(key).is_some();

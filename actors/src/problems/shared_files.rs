@@ -65,7 +65,8 @@ impl SharedFiles {
 impl ProblemLibrary {
     /// Makes the staged package in `root` share its files with the problem's newest versions.
     pub fn share_files(&self, id: &ProblemId, root: &Path) {
-        let (mut shared, scratch) = (SharedFiles::default(), root.parent().unwrap_or(root));
+        let mut shared = SharedFiles::default();
+        let scratch = root.parent().unwrap_or(root);
         let versions = self.marks(|it| it.versions(id)).into_iter();
         let dirs = versions.filter_map(|it| self.version_dir(id, it));
         for dir in dirs.filter(|it| it.exists()).take(SEARCHED_VERSIONS) {
@@ -105,7 +106,8 @@ mod tests {
 
     #[test]
     fn only_files_with_the_same_content_and_mode_are_shared() {
-        let (dir, mut shared) = (tempfile::tempdir().unwrap(), SharedFiles::default());
+        let dir = tempfile::tempdir().unwrap();
+        let mut shared = SharedFiles::default();
         let files = [
             ("1", 0o644, 1),
             ("2", 0o644, 1),

@@ -83,7 +83,8 @@ impl OpenTestcases {
             return Ok(found);
         }
         let testcase = &package.testcases[index];
-        let (input, answer) = (testcase.input.clone(), testcase.answer.clone());
+        let input = testcase.input.clone();
+        let answer = testcase.answer.clone();
         let open = Arc::clone(&self.open);
         let opening = supervision::blocking(move || {
             let named = |path: &Path, error: io::Error| {
@@ -125,7 +126,8 @@ impl Lru {
         testcase: Arc<OpenTestcase>,
         copied_bytes: u64,
     ) -> Vec<Entry> {
-        let (max_open, mut closed) = (Descriptors::of_process().testcases(), Vec::new());
+        let max_open = Descriptors::of_process().testcases();
+        let mut closed = Vec::new();
         while (self.entries.len() >= max_open || self.copied_bytes() > COPIED_BYTES)
             && let Some((&oldest, _)) = self.entries.iter().min_by_key(|(_, it)| it.used)
         {

@@ -45,10 +45,8 @@ fn open(dir: &Path, store: &Store) -> ProblemLibrary {
 
 impl Fixture {
     fn new() -> Self {
-        let (dir, tree) = (
-            tempfile::tempdir().unwrap(),
-            Supervision::new(Faults::off(), |_| {}),
-        );
+        let dir = tempfile::tempdir().unwrap();
+        let tree = Supervision::new(Faults::off(), |_| {});
         let store = Store::open(
             StoreConfig::new(dir.path().join("data")),
             &tree,
@@ -99,7 +97,8 @@ impl Fixture {
 
     /// Applies the upload of a version as the first commit of a stream.
     async fn commit_first(&self, hash: ContentHash) {
-        let (id, aggregate) = (CommitId(uuid::Uuid::now_v7()), Aggregate::problem(&self.id));
+        let id = CommitId(uuid::Uuid::now_v7());
+        let aggregate = Aggregate::problem(&self.id);
         let entry = self
             .library
             .next_entry((self.id.clone(), hash), Uploaded, Timestamp(1));
@@ -140,7 +139,9 @@ impl Fixture {
 #[tokio::test]
 async fn the_latest_record_counts_and_files_stay_while_they_are_used() {
     let mut fixture = Fixture::new();
-    let (configured, first, second) = (fixture.active(), fixture.hold("3"), fixture.hold("4"));
+    let configured = fixture.active();
+    let first = fixture.hold("3");
+    let second = fixture.hold("4");
     for hash in [first, second, first] {
         fixture.record(hash, Uploaded).await;
         assert_eq!(fixture.active(), hash);
@@ -222,7 +223,8 @@ async fn nothing_replaces_a_damaged_version_until_its_files_arrive() {
     let dir = fixture.library.version_dir(&key.0, key.1).unwrap();
     fs::write(dir.join("data/secret/1.ans"), "changed").unwrap();
     fixture.restart();
-    let (library, mut now) = (&fixture.library, Duration::ZERO);
+    let library = &fixture.library;
+    let mut now = Duration::ZERO;
     for delay in [1, 2, 4, 8] {
         assert_eq!(library.current(&key.0).unwrap_err(), Unavailable::Arriving);
         assert_eq!(

@@ -143,7 +143,8 @@ impl Versions {
 
     /// Durably moves the synced directory `staged` into place, unless the version is there.
     pub(super) fn add(&self, staged: &Path, key: &VersionKey) -> io::Result<()> {
-        let (home, dir) = (self.root.join(key.0.as_str()), self.dir(&key.0, key.1));
+        let home = self.root.join(key.0.as_str());
+        let dir = self.dir(&key.0, key.1);
         if !dir.exists() {
             fs::create_dir_all(&home)?;
             fs::rename(staged, &dir)?;
@@ -235,7 +236,8 @@ impl StoredPackages {
             if dir.join(DELETED).exists() {
                 continue;
             }
-            let (package, description) = (dir.join(problem.as_str()), dir.join(DESCRIPTION));
+            let package = dir.join(problem.as_str());
+            let description = dir.join(DESCRIPTION);
             let reason = match packages::load_with(&package, &Leniency::kept()) {
                 Ok(loaded) if loaded.hash == hash => read::<Description>(&description)
                     .err()

@@ -106,10 +106,8 @@ async fn as_many_judgements_run_as_there_are_slots() {
 async fn a_drain_waits_for_what_ends_and_gives_back_the_rest() {
     let world = world(2);
     world.judge("echo", "sum").await;
-    let (ends, hangs) = (
-        world.submit("echo", "sum\n1? gate soon"),
-        world.submit("echo", "sum\n1? gate never"),
-    );
+    let ends = world.submit("echo", "sum\n1? gate soon");
+    let hangs = world.submit("echo", "sum\n1? gate never");
     while world.script.count("run 1") < 1 + 2 {
         world.script.something.notified().await;
     }

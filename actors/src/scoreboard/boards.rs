@@ -102,7 +102,8 @@ impl Boards {
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
     pub fn changes_by(&self, amendments: &[Amendment]) -> Result<Vec<Change>, StoreError> {
-        let (mut all, mut outcomes) = (Vec::new(), Outcomes::new(&self.problems));
+        let mut all = Vec::new();
+        let mut outcomes = Outcomes::new(&self.problems);
         for one in amendments {
             let found = amending::changes(&self.store, &mut outcomes, one.submission, Some(one))?;
             all.extend(found.into_iter().flat_map(|(_, changes)| changes));

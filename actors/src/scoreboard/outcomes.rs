@@ -75,7 +75,8 @@ impl<'a> Outcomes<'a> {
         let Some(Basis { version, at }) = basis else {
             return Rules::default();
         };
-        let (key, problems) = ((problem.clone(), version), self.problems);
+        let key = (problem.clone(), version);
+        let problems = self.problems;
         let found = self.rules.entry(key.clone());
         let found = found.or_insert_with(|| problems.version_rules(problem, version));
         if found.is_provisional() && !self.missing.contains(&key) {

@@ -61,7 +61,8 @@ impl Table {
     /// Returns the next version, with the changes that the scoreboard has collected.
     #[must_use]
     pub fn next(&self, scoreboard: &mut Scoreboard, public_seq: u64) -> Self {
-        let (revision, mut earlier) = (scoreboard.revision(self.view), self.earlier.clone());
+        let revision = scoreboard.revision(self.view);
+        let mut earlier = self.earlier.clone();
         for _ in self
             .earlier
             .values()

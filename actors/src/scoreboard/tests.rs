@@ -310,10 +310,8 @@ async fn the_board_of_a_past_contest_is_in_memory_only_while_it_is_used() {
 #[actix::test]
 async fn a_busy_board_does_not_hold_up_another() {
     let house = house(vec![]).await;
-    let (boards, barrier) = (
-        Arc::clone(&house.boards),
-        Arc::new(std::sync::Barrier::new(2)),
-    );
+    let boards = Arc::clone(&house.boards);
+    let barrier = Arc::new(std::sync::Barrier::new(2));
     let inside = Arc::clone(&barrier);
     let holder = std::thread::spawn(move || {
         boards.inspect(&"beside".into(), |_| [inside.wait(), inside.wait()])

@@ -71,7 +71,8 @@ impl Watchers {
     pub(super) fn send(&mut self, table: &Arc<Table>, seq: u64) {
         let Some(sent) = &mut self.sent else { return };
         let old = std::mem::replace(sent, Arc::clone(table));
-        let (messages, mut rows) = (self.sessions.len(), 0);
+        let messages = self.sessions.len();
+        let mut rows = 0;
         if self.traffic == Traffic::Heavy && old.epoch == table.epoch {
             rows = Difference::between(&old.standings, &table.standings).row_count();
         }

@@ -377,7 +377,8 @@ impl Session {
                 listeners.or_default().add(self.id, &self.outbox, interest);
             }
             Topic::Contest(contest) => {
-                let (hub, subscriber) = (&self.hub, (contest, self.id, &self.outbox));
+                let hub = &self.hub;
+                let subscriber = (contest, self.id, &self.outbox);
                 let mut notices = hub.notices.lock();
                 notices.subscribe(subscriber, &hub.boards, &hub.store);
             }

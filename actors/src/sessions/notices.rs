@@ -50,7 +50,8 @@ impl Subscribers {
     /// Returns a notice for each problem that has changed since the last call. It asks the library,
     /// because a version's record can arrive before its files.
     fn corrections(&mut self, library: &ProblemLibrary) -> Vec<Notice> {
-        let (before, mut notices) = (std::mem::take(&mut self.problems), Vec::new());
+        let before = std::mem::take(&mut self.problems);
+        let mut notices = Vec::new();
         let Some(Version(contest, ..)) = &self.known else {
             return notices;
         };
@@ -158,7 +159,8 @@ impl Notices {
                 notices.push(notice);
             }
         }
-        let (contests, now) = (boards.registry().current(), store.clock().now());
+        let contests = boards.registry().current();
+        let now = store.clock().now();
         for (id, subscribers) in &mut self.by_contest {
             let version = Version::of(&contests, id, now);
             let mut first = match keys {

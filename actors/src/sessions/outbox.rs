@@ -123,7 +123,8 @@ impl Outbox {
 
     /// Takes the next step. The hub must have queued all its frames up to `published`.
     pub(super) fn next(&self, published: u64) -> Next {
-        let (mut caught_up, mut queue) = (self.caught_up.lock(), self.queue.lock());
+        let mut caught_up = self.caught_up.lock();
+        let mut queue = self.queue.lock();
         // Among equals the first wins, which keeps the order of each topic.
         let waiting = caught_up.front().into_iter().chain(queue.iter());
         let first = waiting.map(turn).enumerate().min_by_key(|(_, turn)| *turn);

@@ -210,7 +210,8 @@ impl World {
             id: first_uid + slot.index,
         });
         let accounts: Vec<_> = accounts.collect();
-        let (host, catalogue) = (Host::this(), Catalogue::load().unwrap());
+        let host = Host::this();
+        let catalogue = Catalogue::load().unwrap();
         let root = RootPlan::of_host(&host, &catalogue, &accounts);
         let config = NativeConfig {
             first_uid,
@@ -249,7 +250,8 @@ impl World {
         let host = Machine::new(8 << 30);
         let config = pool_config(&host, toolchains.next().unwrap(), slots, live);
         let others = toolchains.map(|toolchains| {
-            let (kind, config) = (PoolKind::Trusted, config.clone());
+            let kind = PoolKind::Trusted;
+            let config = config.clone();
             // On CPUs of its own, so that it is never busy because the first one is.
             let after = config.slots.len() as u32;
             let slots = config.slots.iter().map(|slot| Slot {

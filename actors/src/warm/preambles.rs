@@ -135,7 +135,8 @@ impl<R: Clone, F> PreambleCache<R, F> {
             remove_least(&mut self.ready, |it| (it.demand, it.used));
         }
         let demand = self.tracked.remove(&key).map_or(0, |it| it.misses);
-        let (files, used) = (Arc::new(files), now);
+        let files = Arc::new(files);
+        let used = now;
         self.ready.insert(
             key,
             Ready {
@@ -185,7 +186,8 @@ mod tests {
 
     #[test]
     fn a_preamble_is_built_once_it_recurs_and_a_failure_is_not_repeated() {
-        let (mut cache, now) = (PreambleCache::new(100), Instant::now());
+        let mut cache = PreambleCache::new(100);
+        let now = Instant::now();
         for misses in 1..=8 {
             cache.find(&["a"], || (), now);
             let is_frequent = cache.candidate().map(|it| it.is_frequent);
@@ -200,10 +202,12 @@ mod tests {
 
     #[test]
     fn hundreds_of_preambles_do_not_evict_each_other() {
-        let (mut cache, now) = (PreambleCache::new(16), Instant::now());
+        let mut cache = PreambleCache::new(16);
+        let now = Instant::now();
         // Each round has its own 600 preambles, whose popularity follows Zipf's law.
         for round in 0..2 {
-            let (mut built, mut hits) = (0, 0);
+            let mut built = 0;
+            let mut hits = 0;
             for number in 0..6000 {
                 let rank = 600_f64
                     .powf((f64::from(number) * 0.618_034).fract())
@@ -227,7 +231,8 @@ mod tests {
 
     #[test]
     fn the_preamble_in_least_demand_is_evicted() {
-        let (mut cache, now) = (PreambleCache::new(100), Instant::now());
+        let mut cache = PreambleCache::new(100);
+        let now = Instant::now();
         cache.insert("a".to_owned(), (), 40, now);
         cache.insert("b".to_owned(), (), 40, now + SECOND);
         cache.used("a", now + 2 * SECOND);
@@ -238,7 +243,8 @@ mod tests {
 
     #[test]
     fn the_number_of_entries_is_bounded() {
-        let (mut cache, now) = (PreambleCache::new(u64::MAX), Instant::now());
+        let mut cache = PreambleCache::new(u64::MAX);
+        let now = Instant::now();
         for number in 0..600 {
             cache.find(&[&format!("seen {number}")], || (), now);
             cache.insert(format!("built {number}"), (), 1, now);

@@ -76,7 +76,8 @@ impl Work {
     /// Releases what has expired, and all spare compilers if a program needs their memory.
     fn release(&self) {
         let warm = &self.warm;
-        let (mut preambles, mut spares) = (warm.preambles.lock(), warm.spares.lock());
+        let mut preambles = warm.preambles.lock();
+        let mut spares = warm.spares.lock();
         preambles.expire(warm.config.idle_timeout, Instant::now());
         spares.expire(warm.config.idle_timeout);
         if self.pools.iter().any(PoolHandle::lacks_memory) {
@@ -119,7 +120,8 @@ impl Work {
         };
         match built.await {
             Ok(files) => {
-                let (bytes, now) = (files.bytes(), Instant::now());
+                let bytes = files.bytes();
+                let now = Instant::now();
                 self.warm.preambles.lock().insert(key, files, bytes, now);
                 self.warm.is_active.send_replace(true);
             }
@@ -151,7 +153,8 @@ impl Work {
         match started.unwrap_or_else(late) {
             Ok(compiler) => self.warm.spares.lock().insert(demand, compiler, memory),
             Err(error) => {
-                let (language, reason) = (&demand.language, in_full(&error));
+                let language = &demand.language;
+                let reason = in_full(&error);
                 tracing::warn!(language, reason, "failed to start a spare compiler");
                 self.warm.spares.lock().failed(demand);
             }

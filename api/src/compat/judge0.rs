@@ -65,10 +65,8 @@ impl FromRequest for Call {
     type Future = LocalBoxFuture<'static, actix_web::Result<Self>>;
 
     fn from_request(request: &HttpRequest, payload: &mut Payload) -> Self::Future {
-        let (payload, request) = (
-            web::Payload::from_request(request, payload),
-            request.clone(),
-        );
+        let payload = web::Payload::from_request(request, payload);
+        let request = request.clone();
         Box::pin(async move {
             let foreign = web::Data::<Foreign>::extract(&request).await?;
             let caller = foreign.caller(Api::Judge0, &request).await?;

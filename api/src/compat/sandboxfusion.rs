@@ -99,7 +99,8 @@ async fn run_code(
 /// If the request's language is an environment, returns it and puts SandboxFusion's name of the
 /// environment's language in its place.
 fn take_environment(service: &Service, json: &mut Value) -> Option<String> {
-    let (catalogue, named) = (service.catalogue(), json.get_mut("language")?);
+    let catalogue = service.catalogue();
+    let named = json.get_mut("language")?;
     let recipe = catalogue.get(named.as_str()?)?.as_environment()?;
     let is_base = |name: &&str| {
         catalogue
@@ -139,7 +140,8 @@ fn body(mut json: Value) -> Result<SnippetBody, Failure> {
     let mut needed = |name| {
         field::<String>(&mut json, name)?.ok_or_else(|| invalid(name, "Field required", "missing"))
     };
-    let (code, name) = (needed("code")?, needed("language")?);
+    let code = needed("code")?;
+    let name = needed("language")?;
     if !LANGUAGES.split(' ').any(|it| it == name) {
         return Err(invalid(
             "language",
@@ -151,7 +153,8 @@ fn body(mut json: Value) -> Result<SnippetBody, Failure> {
         field::<f64>(&mut json, name)
             .map(|it| Duration::from_secs_f64(it.unwrap_or(10.0).clamp(0.0, 1e6)))
     };
-    let (compile, wall) = (time("compile_timeout")?, time("run_timeout")?);
+    let compile = time("compile_timeout")?;
+    let wall = time("run_timeout")?;
     let memory_bytes = field::<f64>(&mut json, "memory_limit_MB")?
         .filter(|it| *it > 0.0)
         .map(|it| (it * 1_048_576.0) as u64);

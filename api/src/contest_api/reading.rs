@@ -62,7 +62,8 @@ pub(super) async fn endpoint(
     path: web::Path<(ContestId, String)>,
     web::Query(query): web::Query<Vec<(String, String)>>,
 ) -> ApiResult {
-    let (service, (id, name)) = (system.service(), &*path);
+    let service = system.service();
+    let (id, name) = &*path;
     let json = service
         .api_endpoint(&caller, (version, id), name, query)
         .await?;
@@ -77,7 +78,8 @@ pub(super) async fn object(
     Authenticated(caller): Authenticated,
     path: web::Path<(ContestId, String, String)>,
 ) -> ApiResult {
-    let (service, (id, name, object)) = (system.service(), &*path);
+    let service = system.service();
+    let (id, name, object) = &*path;
     let json = service
         .api_object(&caller, (version, id), (name, object))
         .await?;

@@ -78,7 +78,8 @@ async fn submit(
     id: &ContestId,
     payload: web::Payload,
 ) -> Result<Value, ApiError> {
-    let (service, limit) = (system.service(), longest(system, request));
+    let service = system.service();
+    let limit = longest(system, request);
     let (caller, body) = authenticate_and_read(system, request, payload, limit).await?;
     let bodies::Body {
         bytes,

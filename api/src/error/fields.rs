@@ -51,7 +51,8 @@ impl ApiError {
         if self.field.is_some() || of_code.is_none() && self.code != Code::InvalidRequest.name() {
             return self;
         }
-        let (operation, message) = (operation_of(request), self.message.as_str());
+        let operation = operation_of(request);
+        let message = self.message.as_str();
         let field = if message.starts_with("invalid query string") {
             quoted_field(message)
                 .map(str::to_owned)

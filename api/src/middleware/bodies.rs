@@ -62,7 +62,8 @@ impl<T: DeserializeOwned> FromRequest for Json<T> {
     type Future = LocalBoxFuture<'static, Result<Self, ApiError>>;
 
     fn from_request(request: &HttpRequest, payload: &mut Payload) -> Self::Future {
-        let (request, payload) = (request.clone(), payload.take());
+        let request = request.clone();
+        let payload = payload.take();
         Box::pin(async move {
             let kind = request.mime_type().ok().flatten();
             if !kind.is_some_and(|it| {
@@ -140,7 +141,8 @@ async fn gather(
         bytes: Vec::new(),
         reservation: BUDGET.reserve(announced)?,
     };
-    let (mut decoder, mut received) = (Decoder::new(request, Sink { body, most }), 0);
+    let mut decoder = Decoder::new(request, Sink { body, most });
+    let mut received = 0;
     while let Some(chunk) = payload.next().await {
         let chunk = chunk.map_err(|error| ApiError::from(&error))?;
         received += chunk.len();

@@ -124,7 +124,8 @@ impl Digest {
         let Some(&first) = self.boundary.first() else {
             return self.hash(piece);
         };
-        let (joined, length) = ([&self.undecided[..], piece].concat(), self.boundary.len());
+        let joined = [&self.undecided[..], piece].concat();
+        let length = self.boundary.len();
         let mut rest = &joined[..];
         while let Some(at) = rest
             .windows(length)

@@ -196,7 +196,8 @@ fn normalise_error<B: MessageBody + 'static>(
     };
     let error = name_shortage(error, response.request()).with_field(response.request());
     if status.is_server_error() {
-        let (code, path) = (error.code(), response.request().path());
+        let code = error.code();
+        let path = response.request().path();
         tracing::warn!(request_id = id.as_str(), code, path, "request failed");
     }
     let error = error.for_request(id.as_str());

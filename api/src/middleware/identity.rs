@@ -56,7 +56,8 @@ pub(crate) async fn identify(
     if let Some(known) = request.extensions_mut().remove::<(Caller, Grant)>() {
         return Ok(known);
     }
-    let (access, headers) = (system.service().access(), request.headers());
+    let access = system.service().access();
+    let headers = request.headers();
     let only_reads = request.method().is_safe();
     if !DIAGNOSES.contains(&request.path()) {
         access.catch_up().await?;

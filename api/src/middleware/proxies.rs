@@ -90,7 +90,8 @@ mod tests {
 
     #[test]
     fn only_what_trusted_proxies_wrote_counts() {
-        let (usual, standard) = ("x-forwarded-for", "forwarded");
+        let usual = "x-forwarded-for";
+        let standard = "forwarded";
         check("192.0.2.9", &[(usual, "192.0.2.1")], "192.0.2.9");
         check("10.0.0.1", &[], "10.0.0.1");
         check("::ffff:10.0.0.1", &[(usual, "192.0.2.1:80")], "192.0.2.1");

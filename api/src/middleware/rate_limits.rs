@@ -50,8 +50,10 @@ fn say(headers: &mut HeaderMap, all: &[LimitStatus]) {
 
 /// Formats a limit with two parameters: `"rate";r=9;t=1`.
 fn item(name: &str, count: (&str, u32), time: (&str, u64)) -> String {
-    let (mut first, mut second) = (itoa::Buffer::new(), itoa::Buffer::new());
-    let (many, seconds) = (first.format(count.1), second.format(time.1));
+    let mut first = itoa::Buffer::new();
+    let mut second = itoa::Buffer::new();
+    let many = first.format(count.1);
+    let seconds = second.format(time.1);
     ["\"", name, "\"", count.0, many, time.0, seconds].concat()
 }
 

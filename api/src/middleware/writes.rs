@@ -110,10 +110,8 @@ async fn guard_of(
     if matches!(grant, Grant::Public) {
         return Ok(None);
     }
-    let (service, body) = (
-        system.service(),
-        key.as_ref().map(|_| HashedBody::install(request)),
-    );
+    let service = system.service();
+    let body = key.as_ref().map(|_| HashedBody::install(request));
     let sent = credentials(head.headers(), system.session_cookie);
     let key = key.zip(body.as_ref()).map(|(key, body)| {
         IdempotencyKey::new(service, (&caller, &grant, &sent), &key, body.fingerprint())
@@ -139,10 +137,8 @@ async fn run_once(
     request: ServiceRequest,
     next: Next<BoxBody>,
 ) -> Result<ServiceResponse, ApiError> {
-    let (key, head) = (
-        guard.key.as_ref().ok_or(Refusal::Failed)?,
-        request.request().clone(),
-    );
+    let key = guard.key.as_ref().ok_or(Refusal::Failed)?;
+    let head = request.request().clone();
     if let Some(claim) = key.earlier().map_err(Refusal::from)? {
         return replay(key, &claim, body, head).await;
     }

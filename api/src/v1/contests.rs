@@ -189,17 +189,15 @@ pub(crate) async fn scoreboard(
         at,
         ..
     } = query.into_inner();
-    let (id, range) = (
-        ContestId(id.into_inner()),
-        Range {
-            from,
-            to,
-            team,
-            group,
-            organization,
-            search,
-        },
-    );
+    let id = ContestId(id.into_inner());
+    let range = Range {
+        from,
+        to,
+        team,
+        group,
+        organization,
+        search,
+    };
     let board = service
         .scoreboard(&caller, (&id, view), &range, at.as_deref())
         .await?;
@@ -234,7 +232,8 @@ pub(crate) async fn own_row(
     query: web::Query<RowQuery>,
 ) -> Result<web::Json<OwnRow>, ApiError> {
     let (id, team) = path.into_inner();
-    let (id, team) = (ContestId(id), TeamId(team));
+    let id = ContestId(id);
+    let team = TeamId(team);
     let problem = query.0.problem.map(ProblemId);
     Ok(web::Json(
         service.own_row(&caller, &id, team, problem).await?,

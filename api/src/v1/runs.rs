@@ -118,7 +118,8 @@ pub(crate) async fn create(
     query: web::Query<Wait>,
     payload: web::Payload,
 ) -> Result<HttpResponse, ApiError> {
-    let (service, wait) = (system.service(), query.time()?);
+    let service = system.service();
+    let wait = query.time()?;
     let (caller, body) =
         authenticate_and_read(&system, &request, payload, system.max_run_body).await?;
     let (json, reservation) = body.json()?;

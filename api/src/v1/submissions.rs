@@ -153,7 +153,8 @@ pub(crate) async fn read(
     query: web::Query<ReadQuery>,
     wait: web::Query<Wait>,
 ) -> Result<web::Json<Seen<SubmissionView>>, ApiError> {
-    let (service, id) = (system.service(), submission_id(&id)?);
+    let service = system.service();
+    let id = submission_id(&id)?;
     if let Some(offset) = query.min_offset {
         service.read_up_to(offset).await?;
     }

@@ -355,10 +355,8 @@ pub(crate) async fn recording(
     id: web::Path<Uuid>,
     format: web::Query<RecordingFormat>,
 ) -> Result<HttpResponse, ApiError> {
-    let (file, mut response) = (
-        workspaces.recording(&caller, *id).await?,
-        HttpResponse::Ok(),
-    );
+    let file = workspaces.recording(&caller, *id).await?;
+    let mut response = HttpResponse::Ok();
     response.content_type("application/x-asciicast");
     match format.version.unwrap_or(3) {
         2 => Ok(response.streaming(workspaces::asciicast::to_version_2(file))),

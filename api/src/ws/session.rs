@@ -171,7 +171,8 @@ impl Session {
         if !needs_barrier && board.is_none() {
             return self.obey(text, ctx);
         }
-        let (system, text) = (self.system.clone(), text.to_owned());
+        let system = self.system.clone();
+        let text = text.to_owned();
         let caught_up = wrap_future::<_, Self>(async move {
             let result = match needs_barrier {
                 true => system.service().access().catch_up().await,

@@ -59,9 +59,11 @@ impl Hops {
             accepted: accepted.body(),
             judged: judged.body(),
         };
-        let (mut works, mut connections) = (JoinSet::new(), Vec::new());
+        let mut works = JoinSet::new();
+        let mut connections = Vec::new();
         for hop in 0..4 {
-            let (reads, writes) = (fixture.connect().await?, fixture.connect().await?);
+            let reads = fixture.connect().await?;
+            let writes = fixture.connect().await?;
             let hop = Hop {
                 topology: fixture.bare.clone(),
                 contents: contents.clone(),
@@ -126,7 +128,8 @@ impl Hop {
         let own = Arc::new(self);
         let mut under_way = JoinSet::new();
         while let Some(delivery) = deliveries.next().await {
-            let (own, delivery) = (Arc::clone(&own), delivery?);
+            let own = Arc::clone(&own);
+            let delivery = delivery?;
             if own.number >= 2 {
                 own.step(delivery).await?;
                 continue;
@@ -143,7 +146,8 @@ impl Hop {
     async fn step(&self, delivery: Delivery) -> anyhow::Result<()> {
         let id = delivery.properties.correlation_id().clone();
         let to = delivery.properties.reply_to().clone();
-        let (id, to) = (id.unwrap_or_default(), to.unwrap_or_default());
+        let id = id.unwrap_or_default();
+        let to = to.unwrap_or_default();
         let properties = self.contents.properties.clone();
         let properties = properties
             .with_correlation_id(id.clone())
@@ -157,7 +161,8 @@ impl Hop {
                 self.reply("submission.accepted.v1", id, &to).await;
             }
             1 => {
-                let (key, body) = ("ev.judged", &self.contents.judged);
+                let key = "ev.judged";
+                let body = &self.contents.judged;
                 let properties = properties.with_type("submission.judged.v1".into());
                 publish(&self.out, &exchange, key, body, properties).await?;
             }
@@ -219,7 +224,8 @@ async fn event(
     message: &StreamMessage,
 ) -> anyhow::Result<lapin::PublisherConfirm> {
     let options = BasicPublishOptions::default();
-    let (body, properties) = (message.body(), message.properties(now()));
+    let body = message.body();
+    let properties = message.properties(now());
     let published = channel.basic_publish(exchange.into(), "".into(), options, &body, properties);
     Ok(published.await?)
 }

@@ -83,7 +83,8 @@ impl Fixture {
     /// Starts a gateway process that serves HTTP on a free port.
     pub(super) async fn gateway(&self, name: &str) -> anyhow::Result<Server> {
         let problems = self.dir.path().join("problems");
-        let (data, url) = (self.dir(&format!("{name}/data"))?, self.url.clone());
+        let data = self.dir(&format!("{name}/data"))?;
+        let url = self.url.clone();
         let prefix = format!("amqp.prefix={}", self.topology.prefix());
         let name = name.to_owned();
         let started = tokio::task::spawn_blocking(move || {
@@ -108,7 +109,8 @@ impl Fixture {
         cpu: u32,
     ) -> anyhow::Result<Server> {
         let problems = self.dir.path().join("problems");
-        let (data, url) = (data.to_owned(), self.url.clone());
+        let data = data.to_owned();
+        let url = self.url.clone();
         let prefix = format!("amqp.prefix={}", self.topology.prefix());
         let name = name.to_owned();
         let started = tokio::task::spawn_blocking(move || {
@@ -140,7 +142,8 @@ impl Fixture {
     pub(super) async fn renew_stream(&self, topology: &Topology) -> anyhow::Result<()> {
         let connection = self.connect().await?;
         let channel = connection.create_channel().await?;
-        let (stream, options) = (topology.events(), QueueDeleteOptions::default());
+        let stream = topology.events();
+        let options = QueueDeleteOptions::default();
         channel.queue_delete(stream.into(), options).await?;
         Ok(topology.declare(&connection).await?)
     }

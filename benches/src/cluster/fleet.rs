@@ -26,8 +26,10 @@ const IDLE_TIME: Duration = Duration::from_secs(10);
 const METHOD_FRAME: u8 = 1;
 
 pub(super) async fn measure(output: &mut Output) -> anyhow::Result<()> {
-    let (url, divisor) = (fixture::url(output)?, output.divisor);
-    let (hosts, number) = (HOSTS / divisor, (SUBMISSIONS / divisor) as usize);
+    let url = fixture::url(output)?;
+    let divisor = output.divisor;
+    let hosts = HOSTS / divisor;
+    let number = (SUBMISSIONS / divisor) as usize;
     let rate = async |fixture: &Fixture| {
         let mut producer = fixture.producer(&fixture.topology).await?;
         producer.all(number / 4, WINDOW).await?;
@@ -37,10 +39,8 @@ pub(super) async fn measure(output: &mut Output) -> anyhow::Result<()> {
         }
         anyhow::Ok(median(&mut rates))
     };
-    let (one, all) = (
-        with_hosts(&url, 1, &rate).await?,
-        with_hosts(&url, hosts, &rate).await?,
-    );
+    let one = with_hosts(&url, 1, &rate).await?;
+    let all = with_hosts(&url, hosts, &rate).await?;
     output.show(&Figure::new(
         "cluster",
         format!("{hosts} judgehosts against one"),
@@ -49,17 +49,16 @@ pub(super) async fn measure(output: &mut Output) -> anyhow::Result<()> {
         all,
     ))?;
 
-    let (requests, mut proxy) = (Arc::new(AtomicU32::new(0)), JoinSet::new());
+    let requests = Arc::new(AtomicU32::new(0));
+    let mut proxy = JoinSet::new();
     let url = start_proxy(&url, Arc::clone(&requests), &mut proxy).await?;
     let idle = async |_: &Fixture| {
         requests.store(0, Ordering::Relaxed);
         sleep(IDLE_TIME).await;
         anyhow::Ok(f64::from(requests.load(Ordering::Relaxed)) / IDLE_TIME.as_secs_f64())
     };
-    let (one, all) = (
-        with_hosts(&url, 1, &idle).await?,
-        with_hosts(&url, hosts, &idle).await?,
-    );
+    let one = with_hosts(&url, 1, &idle).await?;
+    let all = with_hosts(&url, hosts, &idle).await?;
     output.show(&Figure::new(
         "cluster",
         format!("requests of {hosts} idle judgehosts"),
@@ -77,7 +76,8 @@ async fn with_hosts(
 ) -> anyhow::Result<f64> {
     let fixture = Fixture::new(url.to_owned()).await?;
     let measured = async {
-        let (_gateway, mut hosts) = (fixture.gateway("fleet").await?, Vec::new());
+        let _gateway = fixture.gateway("fleet").await?;
+        let mut hosts = Vec::new();
         for number in 0..count {
             let outbox = fixture.dir("hosts")?.join(format!("host-{number}"));
             let begun = mpsc::unbounded_channel().0;
@@ -128,8 +128,8 @@ async fn forward(
     let mut broker = TcpStream::connect(broker).await?;
     client.set_nodelay(true)?;
     broker.set_nodelay(true)?;
-    let ((mut from_client, mut to_client), (mut from_broker, mut to_broker)) =
-        (client.split(), broker.split());
+    let (mut from_client, mut to_client) = client.split();
+    let (mut from_broker, mut to_broker) = broker.split();
     let counting = async {
         // The protocol header has eight bytes.
         to_broker.write_u64(from_client.read_u64().await?).await?;

@@ -32,7 +32,8 @@ pub(super) async fn measure(fixture: &Fixture, output: &mut Output) -> anyhow::R
     tokio::task::spawn_blocking(move || test_languages(&tested)).await??;
     let mut producer = fixture.producer(&fixture.topology).await?.of(SOURCE);
     let number = (SUBMISSIONS / output.divisor).max(4) as usize;
-    let (mut baselines, mut figures) = (Vec::new(), Vec::new());
+    let mut baselines = Vec::new();
+    let mut figures = Vec::new();
     for round in 0..ROUNDS {
         let first = host(fixture, &known, one, round).await?;
         producer.all(4, WINDOW).await?;
@@ -43,7 +44,8 @@ pub(super) async fn measure(fixture: &Fixture, output: &mut Output) -> anyhow::R
         figures.push(producer.all(2 * number, WINDOW).await?);
         drop((first, second));
     }
-    let (baseline, figure) = (median(&mut baselines), median(&mut figures));
+    let baseline = median(&mut baselines);
+    let figure = median(&mut figures);
     let case = "two judgehosts against one";
     output.show(&Figure::new("cluster", case, "1/s", baseline, figure))
 }

@@ -28,17 +28,20 @@ pub(super) async fn measure(fixture: &Fixture, output: &mut Output) -> anyhow::R
     let [accepted, _] = events();
     let exchange = fixture.bare.exchange();
     let key = Topology::job_key("container", "normal");
-    let (mut baselines, mut figures) = (Vec::new(), Vec::new());
+    let mut baselines = Vec::new();
+    let mut figures = Vec::new();
     for round in 0..=ROUNDS {
         let number = if round == 0 {
             WARM
         } else {
             (REQUESTS / output.divisor) as usize
         };
-        let (mut baseline, mut figure) = (Vec::new(), Vec::new());
+        let mut baseline = Vec::new();
+        let mut figure = Vec::new();
         for _ in 0..number {
             let begun = Instant::now();
-            let (body, properties) = (accepted.body(), accepted.properties(now()));
+            let body = accepted.body();
+            let properties = accepted.properties(now());
             client::publish(&channel, &exchange, &key, &body, properties).await?;
             baseline.push(millis(begun.elapsed()));
         }
@@ -58,7 +61,8 @@ pub(super) async fn measure(fixture: &Fixture, output: &mut Output) -> anyhow::R
         }
     }
     let p99 = percentile(&mut figures, 0.99);
-    let (baseline, figure) = (median(&mut baselines), median(&mut figures));
+    let baseline = median(&mut baselines);
+    let figure = median(&mut figures);
     output.show(&Figure::new("cluster", "202, one at a time", "ms", baseline, figure).with_p99(p99))
 }
 

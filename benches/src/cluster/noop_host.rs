@@ -167,7 +167,8 @@ async fn pump(
             priority: job.submission.priority,
             at: Instant::now(),
         });
-        let (jobs, log) = (jobs.clone(), log.clone());
+        let jobs = jobs.clone();
+        let log = log.clone();
         let (work, outcome) = judge(&job);
         judges.spawn(async move {
             if !work.is_zero() {

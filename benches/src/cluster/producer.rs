@@ -100,7 +100,8 @@ impl Producer {
             mandatory: true,
             ..Default::default()
         };
-        let (exchange, key) = (self.exchange.as_str().into(), "submit.bench".into());
+        let exchange = self.exchange.as_str().into();
+        let key = "submit.bench".into();
         let published =
             self.channel
                 .basic_publish(exchange, key, options, body.as_bytes(), properties);

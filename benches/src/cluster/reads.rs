@@ -24,7 +24,8 @@ pub(super) async fn measure(output: &mut Output) -> anyhow::Result<()> {
 async fn compare(fixture: &Fixture, round: Duration) -> anyhow::Result<Figure> {
     let gateway = fixture.gateway("reads").await?;
     let _peer = fixture.gateway("peer").await?;
-    let (single_dir, gateway_dir) = (fixture.dir("single")?, fixture.dir("reads")?);
+    let single_dir = fixture.dir("single")?;
+    let gateway_dir = fixture.dir("reads")?;
     let measured = tokio::task::spawn_blocking(move || {
         problems::write_sum(&single_dir.join("problems"))?;
         let single = Server::gavel(&single_dir, &["pools.judging=false"])?;
@@ -32,16 +33,19 @@ async fn compare(fixture: &Fixture, round: Duration) -> anyhow::Result<Figure> {
         let load = |server: &Server, request: &[u8]| {
             http_load::run(server.address, request, 200, CONNECTIONS, round)
         };
-        let (mut baselines, mut figures) = (Vec::new(), Vec::new());
+        let mut baselines = Vec::new();
+        let mut figures = Vec::new();
         // The first round warms both servers up.
         for number in 0..=ROUNDS {
-            let (baseline, figure) = (load(&single, &at_single)?, load(&gateway, &at_gateway)?);
+            let baseline = load(&single, &at_single)?;
+            let figure = load(&gateway, &at_gateway)?;
             if number > 0 {
                 baselines.push(baseline.per_second);
                 figures.push(figure.per_second);
             }
         }
-        let (baseline, figure) = (median(&mut baselines), median(&mut figures));
+        let baseline = median(&mut baselines);
+        let figure = median(&mut figures);
         let case = format!("reads, {CONNECTIONS} connections");
         anyhow::Ok(Figure::new("cluster", case, "1/s", baseline, figure))
     });

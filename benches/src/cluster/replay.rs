@@ -32,12 +32,14 @@ pub(super) async fn measure(fixture: &Fixture, output: &mut Output) -> anyhow::R
         fixture.renew_stream(topology).await?;
     }
     bare::fill(fixture, &fixture.topology, events).await?;
-    let (mut baselines, mut figures) = (Vec::new(), Vec::new());
+    let mut baselines = Vec::new();
+    let mut figures = Vec::new();
     for round in 0..ROUNDS {
         baselines.push(read(fixture, &fixture.topology, events).await?);
         figures.push(fold(fixture, round, events).await?);
     }
-    let (baseline, figure) = (median(&mut baselines), median(&mut figures));
+    let baseline = median(&mut baselines);
+    let figure = median(&mut figures);
     let case = format!("replay of {events} facts");
     output.show(&Figure::new("cluster", case, "1/s", baseline, figure))
 }

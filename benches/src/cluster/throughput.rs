@@ -33,12 +33,14 @@ pub(super) async fn measure(fixture: &Fixture, output: &mut Output) -> anyhow::R
         let _hops = Hops::start(fixture, slots).await?;
         let mut bare = fixture.producer(&fixture.bare).await?;
         bare.all(number / 4, WINDOW).await?;
-        let (mut baselines, mut figures) = (Vec::new(), Vec::new());
+        let mut baselines = Vec::new();
+        let mut figures = Vec::new();
         for _ in 0..ROUNDS {
             baselines.push(bare.all(number, WINDOW).await?);
             figures.push(ours.all(number, WINDOW).await?);
         }
-        let (baseline, figure) = (median(&mut baselines), median(&mut figures));
+        let baseline = median(&mut baselines);
+        let figure = median(&mut figures);
         output.show(&Figure::new("cluster", case, "1/s", baseline, figure))?;
     }
     Ok(())

@@ -31,7 +31,8 @@ pub(super) async fn measure(fixture: &Fixture, output: &mut Output) -> anyhow::R
         let urgent = (urgent / output.divisor).max(20);
         let mut waits = waits(fixture, &name, slots, work, urgent).await?;
         let case = format!("urgent wait p95, {slots} slot(s) on low of {baseline} ms");
-        let (p95, p99) = (percentile(&mut waits, 0.95), percentile(&mut waits, 0.99));
+        let p95 = percentile(&mut waits, 0.95);
+        let p99 = percentile(&mut waits, 0.99);
         output.show(&Figure::new("cluster", case, "ms", baseline, p95).with_p99(p99))?;
     }
     Ok(())

@@ -71,7 +71,8 @@ pub(super) async fn trial(
         ArtifactRule::Files => script.push("box=$work/out".to_owned()),
         ArtifactRule::Sources => {}
     }
-    let (problem, response) = (format!("bench{}", language.id), test.output.trim_end());
+    let problem = format!("bench{}", language.id);
+    let response = test.output.trim_end();
     let case = (test.input.clone(), response.to_owned());
     let cases = std::iter::repeat_n(case, problems::SUM_TESTCASES);
     problems::write_cases(&dir.join("problems"), &problem, SECONDS, cases)?;

@@ -41,7 +41,8 @@ print(json.dumps([None] + results, separators=(',', ':')))
 ";
 
 pub(super) fn measure(output: &mut Output) -> anyhow::Result<()> {
-    let (dir, testcase) = (tempfile::tempdir()?, testcase());
+    let dir = tempfile::tempdir()?;
+    let testcase = testcase();
     let root = dir.path().join("problems");
     for id in ["ordinary", "design"] {
         problems::write_cases(&root, id, 10, std::iter::once(testcase.clone()))?;
@@ -60,20 +61,25 @@ pub(super) fn measure(output: &mut Output) -> anyhow::Result<()> {
             Ok(cpu_ms(&contestant.judged("bench", &body, "AC").await?.1))
         })
     };
-    let (mut baselines, mut figures) = (Vec::new(), Vec::new());
+    let mut baselines = Vec::new();
+    let mut figures = Vec::new();
     for _ in 0..ROUNDS.div_ceil(output.divisor) {
         baselines.push(charged("ordinary", &[CLASS, MAIN].concat())?);
         figures.push(charged("design", CLASS)?);
     }
-    let (baseline, figure) = (median(&mut baselines), median(&mut figures));
+    let baseline = median(&mut baselines);
+    let figure = median(&mut figures);
     output.show(&Figure::new("typical", "design", "ms", baseline, figure))
 }
 
 fn testcase() -> (String, String) {
-    let (mut names, mut args) = (vec!["LRUCache"], vec![json!([CAPACITY])]);
-    let (mut results, mut cache) = (vec![Value::Null], Vec::<(u64, u64)>::new());
+    let mut names = vec!["LRUCache"];
+    let mut args = vec![json!([CAPACITY])];
+    let mut results = vec![Value::Null];
+    let mut cache = Vec::<(u64, u64)>::new();
     for number in random(1).take(CALLS) {
-        let (key, value) = (number % 200, number / 10_000);
+        let key = number % 200;
+        let value = number / 10_000;
         let found = cache
             .iter()
             .position(|it| it.0 == key)

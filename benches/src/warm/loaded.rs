@@ -16,7 +16,9 @@ pub(super) fn measure(case: &Case, divisor: u32) -> anyhow::Result<Figure> {
     programs.truncate(programs.len().div_ceil(divisor as usize));
     let without = || round(case, &programs, &["warm.spare_compilers=0"]);
     let with = || round(case, &programs, &[]);
-    let (first, figure, last) = (without()?, with()?.midpoint(with()?), without()?);
+    let first = without()?;
+    let figure = with()?.midpoint(with()?);
+    let last = without()?;
     let baseline = first.midpoint(last);
     Ok(Figure::new("warm", case.name, "ms", baseline, figure))
 }

@@ -14,10 +14,12 @@ use crate::http_load::Connection;
 struct Direct(Child, SocketAddr);
 
 pub(super) async fn run(fixture: &Fixture, output: &mut Output) -> anyhow::Result<()> {
-    let (page, count) = ("<p>A page.</p>".repeat(100), 50 / output.divisor);
+    let page = "<p>A page.</p>".repeat(100);
+    let count = 50 / output.divisor;
     std::fs::write(fixture.dir.path().join("index.html"), &page)?;
     let body = json!({"files": [{"name": "index.html", "content": page}]});
-    let (direct, host) = (Direct::start(fixture)?, fixture.app(&body).await?);
+    let direct = Direct::start(fixture)?;
+    let host = fixture.app(&body).await?;
     let before = tree_mib(fixture.gavel.pid());
     for _ in 0..count {
         fixture.app(&body).await?;
@@ -38,7 +40,8 @@ pub(super) async fn run(fixture: &Fixture, output: &mut Output) -> anyhow::Resul
         ("a request through the port", true),
         ("the same on a new connection", false),
     ] {
-        let (mut open, mut times) = ([None, None], [Vec::new(), Vec::new()]);
+        let mut open = [None, None];
+        let mut times = [Vec::new(), Vec::new()];
         for at in (0..4000 / output.divisor as usize).map(|it| it % 2) {
             tokio::time::sleep(Duration::from_micros(1)).await;
             let began = Instant::now();

@@ -15,15 +15,11 @@ use crate::figures::{Output, median, micros};
 use crate::judge::judge_all;
 
 pub(super) async fn run(fixture: &Fixture, output: &mut Output) -> anyhow::Result<()> {
-    let (programs, backend) = (
-        Programs::compile(fixture.dir.path())?,
-        NativeBackend::new(NativeConfig::new(RootPlan::default()))?,
-    );
-    let (mut rates, mut runs, count) = (
-        [Vec::new(), Vec::new()],
-        [Vec::new(), Vec::new()],
-        200 / output.divisor as usize,
-    );
+    let programs = Programs::compile(fixture.dir.path())?;
+    let backend = NativeBackend::new(NativeConfig::new(RootPlan::default()))?;
+    let mut rates = [Vec::new(), Vec::new()];
+    let mut runs = [Vec::new(), Vec::new()];
+    let count = 200 / output.divisor as usize;
     judge_all(fixture.gavel.address, count).await?;
     for is_busy in (0..40 / output.divisor as usize).map(|it| it % 2) {
         let mut shells = [fixture.shell().await?, fixture.shell().await?];

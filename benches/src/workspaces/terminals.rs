@@ -45,12 +45,11 @@ pub(crate) fn bare_shell() -> io::Result<AsyncFd<OwnedFd>> {
 }
 
 pub(super) async fn run(fixture: &Fixture, output: &mut Output) -> anyhow::Result<()> {
-    let (bare, mut shells) = (Server::bare()?, Shells::default());
-    let (pids, idle, all) = (
-        [bare.pid(), fixture.gavel.pid()],
-        20 / output.divisor,
-        100 / output.divisor,
-    );
+    let bare = Server::bare()?;
+    let mut shells = Shells::default();
+    let pids = [bare.pid(), fixture.gavel.pid()];
+    let idle = 20 / output.divisor;
+    let all = 100 / output.divisor;
     open(fixture, &bare, &mut shells, 1).await?;
     let before = pids.map(tree_mib);
     let [mut baseline, mut ours] = open(fixture, &bare, &mut shells, idle).await?;
@@ -82,11 +81,10 @@ pub(super) async fn run(fixture: &Fixture, output: &mut Output) -> anyhow::Resul
     }
 
     open(fixture, &bare, &mut shells, all - idle - 1).await?;
-    let ([baseline, ours], span) = (shells, Duration::from_secs(10) / output.divisor);
-    let (baseline, ours) = (
-        chatter(baseline, pids[0], span).await?,
-        chatter(ours, pids[1], span).await?,
-    );
+    let [baseline, ours] = shells;
+    let span = Duration::from_secs(10) / output.divisor;
+    let baseline = chatter(baseline, pids[0], span).await?;
+    let ours = chatter(ours, pids[1], span).await?;
     for (at, (name, unit)) in [
         ("each arrives", "kB/s"),
         ("server's CPU", "%"),
@@ -114,7 +112,8 @@ async fn open(
 ) -> anyhow::Result<[Vec<f64>; 2]> {
     let mut times = [Vec::new(), Vec::new()];
     for _ in 0..count {
-        let (began, mut socket) = (Instant::now(), Socket::open(bare.address, None).await?);
+        let began = Instant::now();
+        let mut socket = Socket::open(bare.address, None).await?;
         socket.send("").await?;
         prompt(&mut socket).await?;
         times[0].push(began.elapsed().as_secs_f64() * 1e3);
@@ -170,7 +169,8 @@ async fn chatter(
     span: Duration,
 ) -> anyhow::Result<[f64; 3]> {
     try_join_all(shells.iter_mut().map(|it| press(it, CHATTER))).await?;
-    let (before, end) = (cpu_ms(server)?, tokio::time::Instant::now() + span);
+    let before = cpu_ms(server)?;
+    let end = tokio::time::Instant::now() + span;
     let read = try_join_all(shells.iter_mut().map(async |(socket, _)| {
         let mut letters = 0;
         while let Ok(text) = tokio::time::timeout_at(end, socket.text()).await {

@@ -116,7 +116,8 @@ impl Chunks {
         chunks.introduce(config, url).await?;
         let subscribed: GenericResponse = chunks
             .ask(|request_id| {
-                let (stream, from) = (stream.to_owned(), OffsetSpecification::Offset(from));
+                let stream = stream.to_owned();
+                let from = OffsetSpecification::Offset(from);
                 let none = Default::default();
                 SubscribeCommand::new(request_id, SUBSCRIPTION, stream, from, AHEAD, none)
             })

@@ -109,7 +109,8 @@ impl Line {
 
     /// Shuts down the socket when the node is abandoned, so that its users see a lost connection.
     pub(super) async fn ends(mut self, socket: Option<OwnedFd>) -> Infallible {
-        let (node, before) = (self.node, self.before);
+        let node = self.node;
+        let before = self.before;
         let left = self.left.wait_for(|left| left[node] > before).await;
         if let (Ok(_), Some(socket)) = (left, &socket) {
             connecting::shut(socket);

@@ -231,7 +231,8 @@ mod tests {
     #[test]
     fn a_publisher_does_not_say_what_the_broker_says() {
         let other = b"\x00\x53\x72\xc1\x18\x02\xa3\x0dx-routing-key\xa1\x06job.c1";
-        let (before, after) = ([other, MESSAGE].concat(), [MESSAGE, other].concat());
+        let before = [other, MESSAGE].concat();
+        let after = [MESSAGE, other].concat();
         assert_eq!(stored(&after).key(), Some("ev.judged"));
         assert_eq!(stored(&before).key(), Some("job.c1"));
         let twice = b"\x00\x53\x72\xc1\x2b\x04\xa3\x0dx-routing-key\xa1\x04ev.a\xa3\x0dx-routing-key\xa1\x04ev.b";

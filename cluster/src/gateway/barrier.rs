@@ -85,7 +85,8 @@ impl ReadBarrier {
     }
 
     async fn pass_within(&self, max_wait: Duration) -> Result<(), Stale> {
-        let (arrived, mut ended) = (Instant::now(), self.ended.subscribe());
+        let arrived = Instant::now();
+        let mut ended = self.ended.subscribe();
         let needed = self.begun.load(Ordering::SeqCst) + 1;
         if self.wanted.fetch_max(needed, Ordering::SeqCst) < needed {
             self.wake.notify_one();
@@ -157,12 +158,11 @@ impl ReadBarrier {
     }
 
     async fn run_rounds(&self) {
-        let (mut failing_since, mut has_reported) = (None, false);
+        let mut failing_since = None;
+        let mut has_reported = false;
         loop {
-            let (number, began) = (
-                self.begun.fetch_add(1, Ordering::SeqCst) + 1,
-                Instant::now(),
-            );
+            let number = self.begun.fetch_add(1, Ordering::SeqCst) + 1;
+            let began = Instant::now();
             let result = self.round().await;
             if result.is_ok() {
                 *self.confirmed_at.lock() = began;

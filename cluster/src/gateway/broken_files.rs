@@ -55,7 +55,8 @@ impl BrokenFileReports {
     }
 
     fn report(&self, file: &BrokenFile) -> BrokenFile {
-        let (mut file, mut room) = (file.clone(), MAX_WORD_BYTES);
+        let mut file = file.clone();
+        let mut room = MAX_WORD_BYTES;
         file.path = file.path.to_string_lossy().into_owned().into();
         file.reason = format!("at gateway {}: {:.1000}", self.name, file.reason);
         file.words.retain(|word| {

@@ -65,7 +65,8 @@ impl Copies {
         for url in self.peers() {
             copies.push(self.ask(url, (package.id.clone(), package.hash)).boxed());
         }
-        let (transfer, package) = (self.transfer.clone(), Arc::clone(package));
+        let transfer = self.transfer.clone();
+        let package = Arc::clone(package);
         let stored = tokio::spawn(async move {
             transfer.store_in_bucket(&package).await.unwrap_or_else(|error| {
                 tracing::warn!(problem = %package.id, %error, "the bucket took no copy of a version");
@@ -83,7 +84,8 @@ impl Copies {
     /// # Errors
     /// If it cannot be fetched or stored.
     pub async fn hold(&self, library: &ProblemLibrary, key: &VersionKey) -> Result<(), ShareError> {
-        let (own, wanted) = (library.clone(), key.clone());
+        let own = library.clone();
+        let wanted = key.clone();
         if supervision::blocking(move || own.hold_stored(&wanted)).await? {
             return Ok(());
         }

@@ -186,7 +186,8 @@ enum Known {
 }
 
 async fn known(shared: &Shared, envelope: &Envelope) -> Known {
-    let (id, since) = (envelope.id(), shared.now());
+    let id = envelope.id();
+    let since = shared.now();
     while shared.now().saturating_sub(since) < UNKNOWN_FOR {
         let known = Envelope::stored(&shared.store, id);
         match known.map(|known| known.map(|known| known.repeats(envelope))) {

@@ -88,7 +88,8 @@ impl Gauges {
             .iter()
             .filter(|it| !self.differing.contains(&it.judgehost))
         {
-            let (judgehost, ratio) = (&host.judgehost, host.ratio);
+            let judgehost = &host.judgehost;
+            let ratio = host.ratio;
             tracing::warn!(
                 judgehost,
                 ratio,

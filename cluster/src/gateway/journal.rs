@@ -61,7 +61,9 @@ async fn read_entries(shared: &Arc<Shared>, connection: &Connection) -> Result<(
     let mut entries: HashMap<u64, Entry> = HashMap::new();
     let mut looking = tokio::time::interval(POLL_INTERVAL);
     let mut unable = std::pin::pin!(await_can_lead(shared, false));
-    let (mut grown, mut arrived, mut due) = (shared.store_grown(), 0, None);
+    let mut grown = shared.store_grown();
+    let mut arrived = 0;
+    let mut due = None;
     loop {
         tokio::select! {
             () = &mut unable => return channel.close(200, "".into()).await,

@@ -326,7 +326,9 @@ mod tests {
 
     #[test]
     fn a_language_is_forgotten_after_ten_minutes_beside_other_judgehosts() {
-        let (nobody, only_c, since) = (table(&[]), table(&[with_c("1")]), &mut BTreeMap::new());
+        let nobody = table(&[]);
+        let only_c = table(&[with_c("1")]);
+        let since = &mut BTreeMap::new();
         assert!(nobody.expired(since, 0).is_empty());
         assert!(nobody.expired(since, AWAY_FOR).is_empty());
         assert!(only_c.expired(since, 2 * AWAY_FOR - 1).is_empty());
@@ -342,7 +344,8 @@ mod tests {
         assert_eq!(version(&[with_c("2"), with_c("1"), with_c("3")]), "1");
         let older = || json!({"languages": ["c"]});
         assert_eq!(version(&[older(), with_c("2"), older()]), "2");
-        let (mut drained, mut dynamic) = (with_c("1"), with_c("1"));
+        let mut drained = with_c("1");
+        let mut dynamic = with_c("1");
         drained["status"] = json!({"drained": true});
         assert_eq!(version(&[drained, with_c("2")]), "2");
         dynamic["toolchains"]["c"]["variant"] = json!("dynamic");

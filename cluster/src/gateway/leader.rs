@@ -82,10 +82,8 @@ async fn ticking(
 ) -> Result<(), lapin::Error> {
     let _candidacy = Candidacy(leading);
     let queue = shared.topology.leader();
-    let (out, listening) = (
-        connection.create_channel().await?,
-        connection.create_channel().await?,
-    );
+    let out = connection.create_channel().await?;
+    let listening = connection.create_channel().await?;
     listening.basic_qos(4, BasicQosOptions::default()).await?;
     let options = BasicConsumeOptions::default();
     let none = FieldTable::default();

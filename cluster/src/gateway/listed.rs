@@ -69,7 +69,8 @@ impl Members {
     /// a gateway announces no versions, because that one could not waive them.
     #[must_use]
     pub fn lists_other_version(&self, language: &str, own: &str) -> bool {
-        let (mut is_listed, mut is_allowed) = (false, false);
+        let mut is_listed = false;
+        let mut is_allowed = false;
         self.each(|member| {
             let status = member.state.status.as_ref();
             let versions = status.and_then(|it| it.listed_versions.as_ref());

@@ -232,7 +232,8 @@ impl Members {
         let mut announcement = announcement.with_valid_languages();
         let now = self.now();
         let mut presence = self.presence.lock();
-        let (role, name) = (announcement.role, announcement.name.clone());
+        let role = announcement.role;
+        let name = announcement.name.clone();
         if role == Role::Gateway && announcement.leads {
             self.led_at.store(now, Ordering::Relaxed);
         }
@@ -392,7 +393,8 @@ impl Members {
                 unable.remove(member.name);
             }
         });
-        let (mut who, mut has_language) = (Who::Nobody, false);
+        let mut who = Who::Nobody;
+        let mut has_language = false;
         self.each(|member| {
             let state = member.state;
             let speaks = has(&state.languages);

@@ -130,7 +130,8 @@ impl PeerChecks {
     /// Tells the reachable gateways that this one has started.
     pub(super) async fn report_start(&self) {
         let Some(client) = &self.client else { return };
-        let (name, mut requests) = (&self.log.shared.name, Vec::new());
+        let name = &self.log.shared.name;
+        let mut requests = Vec::new();
         for (other, peer) in self.roster() {
             if other != *name
                 && let Some(url) = peer.url

@@ -65,7 +65,8 @@ impl Sharing {
     }
 
     async fn fetch_missing(&self, mut gateways: watch::Receiver<Vec<String>>) {
-        let (mut started, mut running) = (HashSet::new(), FuturesUnordered::new());
+        let mut started = HashSet::new();
+        let mut running = FuturesUnordered::new();
         loop {
             let changed = self.library.changed();
             for key in self.library.wanted(self.clock.monotonic()) {
@@ -138,7 +139,8 @@ pub(super) async fn fetch(
     key: &VersionKey,
 ) -> Result<(), ShareError> {
     let package = transfer.package(&key.0, key.1).await?;
-    let (library, key) = (library.clone(), key.clone());
+    let library = library.clone();
+    let key = key.clone();
     let held = supervision::blocking(move || {
         let incoming = library.incoming()?;
         link(package.path(), &incoming.path().join(key.0.as_str())).map_err(UploadError::Disk)?;

@@ -218,7 +218,8 @@ impl<'a> Sweeping<'a> {
         members: &Members,
         leads: bool,
     ) -> Result<(), lapin::Error> {
-        let (shared, mut depths) = (self.shared, HashMap::new());
+        let shared = self.shared;
+        let mut depths = HashMap::new();
         let topology = &shared.topology;
         let urgent = |queue: JobQueue| JobQueue {
             priority: Priority::High,
@@ -256,7 +257,8 @@ impl<'a> Sweeping<'a> {
     }
 
     async fn sweep(&mut self, due: Vec<Sweep>) {
-        let (shared, mut lost) = (self.shared, Vec::new());
+        let shared = self.shared;
+        let mut lost = Vec::new();
         for sweep in due {
             match sweep {
                 Sweep::Resend(id) | Sweep::GiveUp(id) if !is_pending(&shared.store, id) => {
@@ -284,7 +286,8 @@ impl<'a> Sweeping<'a> {
     /// Whether the stream must be recreated. If any gateway leads, it can read the stream. The
     /// gateways take turns by name, so that none deletes what another has just created.
     fn must_reseed(&self, members: &Members) -> bool {
-        let (mut has_leader, mut turn) = (false, 1);
+        let mut has_leader = false;
+        let mut turn = 1;
         members.each(|it| {
             if it.role == Role::Gateway {
                 has_leader |= it.state.leads;

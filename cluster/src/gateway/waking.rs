@@ -131,7 +131,8 @@ impl Relay<'_> {
             hosts += usize::from(member.role == Role::Judgehost);
         });
         self.depths.retain(|_, count| *count > 0);
-        let (depths, relays) = (self.depths.clone(), hosts >= RELAY_FROM);
+        let depths = self.depths.clone();
+        let relays = hosts >= RELAY_FROM;
         self.wakes.hear_jobs(&KINDS, relays).await?;
         self.send(TO_ALL, &Notice::Queues { depths, relays });
         self.reported_at = Instant::now();
@@ -140,7 +141,8 @@ impl Relay<'_> {
 
     /// Relays for one turn, and then wakes all judgehosts if jobs of the turn before still wait.
     async fn turn(&mut self) -> Result<(), lapin::Error> {
-        let (before, end) = (std::mem::take(&mut self.fresh), Instant::now() + TURN);
+        let before = std::mem::take(&mut self.fresh);
+        let end = Instant::now() + TURN;
         while Instant::now() < end
             && let Ok(delivery) = timeout_at(end, self.wakes.receive()).await
         {
@@ -160,7 +162,8 @@ impl Relay<'_> {
         else {
             return;
         };
-        let (hosts, now) = (self.candidates(queue, &wake), self.gateway.log.shared.now());
+        let hosts = self.candidates(queue, &wake);
+        let now = self.gateway.log.shared.now();
         let host = self.waking.choose(hosts, wake.problem.as_str(), now);
         let count = self.fresh.get(&queue).map_or(0, |it| it.0);
         self.fresh.insert(queue, (count + 1, wake.clone()));
@@ -207,7 +210,8 @@ pub async fn announce_packages(
     topology: Topology,
     upcoming: impl Fn() -> UpcomingPackages,
 ) {
-    let (mut sent, mut sent_at) = (Vec::new(), Instant::now());
+    let mut sent = Vec::new();
+    let mut sent_at = Instant::now();
     loop {
         let packages = upcoming();
         if packages != sent || (!sent.is_empty() && sent_at.elapsed() >= PACKAGES_INTERVAL) {

@@ -102,7 +102,8 @@ pub struct SubmissionRequest {
 /// A problem document if the message is invalid. Retrying does not help.
 pub fn read(incoming: &Incoming, bounds: &IntakeBounds) -> Result<SubmissionRequest, Problem> {
     if incoming.body.len() > bounds.body_bytes {
-        let (has, most) = (incoming.body.len(), bounds.body_bytes);
+        let has = incoming.body.len();
+        let most = bounds.body_bytes;
         let sentence = format!("the body has {has} bytes, more than the {most} allowed");
         return Err(Problem::new(Code::BodyTooLarge, sentence));
     }

@@ -177,7 +177,8 @@ impl Intake {
                 Ok(consumer) => consumer,
                 Err(error) => return Ended::Broker(error),
             };
-            let (waiting, stop) = (Arc::default(), stop.clone());
+            let waiting = Arc::default();
+            let stop = stop.clone();
             let works = &mut line.works;
             let ended = self
                 .read_on(&mut consumer, works, &waiting, manner, stop)

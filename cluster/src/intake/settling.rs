@@ -121,7 +121,8 @@ impl Shared {
     async fn notify(&self, request: &SubmissionRequest, accepted: Accepted) {
         let Some(to) = &request.reply else {
             if !accepted.warnings.is_empty() {
-                let (submission, warnings) = (request.id, accepted.warnings.join("; "));
+                let submission = request.id;
+                let warnings = accepted.warnings.join("; ");
                 tracing::info!(%submission, warnings, "a message without a reply queue has warnings");
             }
             return;

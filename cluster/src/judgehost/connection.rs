@@ -64,7 +64,8 @@ async fn linked(
     let link = Arc::new(link);
     shared.state.lock().link = Some(Arc::clone(&link));
     let mut next_look = Instant::now();
-    let (mut has_runs, mut next_probe) = (false, next_look);
+    let mut has_runs = false;
+    let mut next_probe = next_look;
     loop {
         tokio::select! {
             delivery = wakes.receive() => {

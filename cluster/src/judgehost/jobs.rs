@@ -182,7 +182,8 @@ impl JobSource for AmqpJobs {
     }
 
     fn fetch(&self, pools: &[PoolKind]) -> BoxFuture<'static, ()> {
-        let (shared, pools) = (Arc::clone(&self.shared), pools.to_vec());
+        let shared = Arc::clone(&self.shared);
+        let pools = pools.to_vec();
         async move { fetch(&shared, &pools).await }.boxed()
     }
 

@@ -172,7 +172,8 @@ impl Outbox {
     }
 
     async fn publish(self, id: Name) {
-        let (own, judgement) = (self.clone(), id.judgement);
+        let own = self.clone();
+        let judgement = id.judgement;
         let Ok(Some(message)) = supervision::blocking(move || own.stored(id)).await else {
             tracing::error!(%judgement, "a verdict in the outbox cannot be read; its job will be redelivered");
             let error = LogError::Failed("the verdict cannot be read".to_owned());
@@ -211,7 +212,8 @@ impl Outbox {
             let body = self.file.lock().read(id)?;
             return Some(encode(&StreamMessage::read(JUDGED, &body).ok()?));
         };
-        let (message, mut file) = (encode(&verdict), self.file.lock());
+        let message = encode(&verdict);
+        let mut file = self.file.lock();
         if let Err(error) = file.made(id, &message.body) {
             // If this process ends before the confirm, the job is judged again.
             tracing::warn!(judgement = %id.judgement, %error, "failed to store a verdict; sending it anyway");

@@ -75,7 +75,8 @@ impl Shared {
     ) -> Option<String> {
         match package.cloned() {
             Some(package) if actors::judge::has_jury_programs(&package) => {
-                let (lacks, head) = (Arc::clone(&self.lacks), envelope.head().clone());
+                let lacks = Arc::clone(&self.lacks);
+                let head = envelope.head().clone();
                 let found = supervision::blocking(move || lacks(&head, Some(&*package)));
                 // After a failure, judging finds out what is missing.
                 found.await.ok().flatten()

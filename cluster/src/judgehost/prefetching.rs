@@ -31,15 +31,14 @@ struct Attempt {
 /// Prepares the packages that gateways name, until they fill half of the cache. Runs forever.
 pub async fn prefetch(jobs: AmqpJobs, env: Arc<Environment>, cache_bytes: u64) {
     let shared = &jobs.shared;
-    let (mut upcoming, mut attempts) = (
-        shared.upcoming.subscribe(),
-        HashMap::<ContentHash, Attempt>::new(),
-    );
+    let mut upcoming = shared.upcoming.subscribe();
+    let mut attempts = HashMap::<ContentHash, Attempt>::new();
     // Gateways repeat their lists, which drives the retries.
     while upcoming.changed().await.is_ok() {
         let wanted = upcoming.borrow_and_update().clone();
         attempts.retain(|_, attempt| attempt.at.elapsed() < 2 * REFRESH_INTERVAL);
-        let (mut ready, mut total_bytes) = (0_u32, 0);
+        let mut ready = 0_u32;
+        let mut total_bytes = 0;
         for (problem, hash) in wanted {
             let last = attempts.get(&hash);
             if last.is_none_or(|attempt| attempt.at.elapsed() >= attempt.next_after)
@@ -87,7 +86,8 @@ async fn prepare(
     problem: &ProblemId,
     hash: ContentHash,
 ) -> Result<Option<u64>, Box<dyn Error>> {
-    let (library, id) = (env.library.clone(), problem.clone());
+    let library = env.library.clone();
+    let id = problem.clone();
     if let Some(own) = supervision::blocking(move || library.version(&id, hash)).await?? {
         return Ok(precompile(env, &own).await.then_some(0));
     }

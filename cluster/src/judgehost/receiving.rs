@@ -271,7 +271,8 @@ async fn package(
     if envelope.head().is_snippet() {
         return Ok(None);
     }
-    let (problem, wanted) = (&envelope.head().problem, envelope.package);
+    let problem = &envelope.head().problem;
+    let wanted = envelope.package;
     let shelf = &shared.shelf;
     let broken = |why| (Lack::Content, why);
     let Some(hash) = wanted else {
@@ -282,7 +283,8 @@ async fn package(
     if shelf.has(problem, hash) {
         return shelf.package(problem, wanted).map_err(broken);
     }
-    let (own, id) = (Arc::clone(shelf), problem.clone());
+    let own = Arc::clone(shelf);
+    let id = problem.clone();
     let found = supervision::blocking(move || own.package(&id, wanted)).await;
     if let Some(package) = found.map_err(aborted)?.map_err(broken)? {
         return Ok(Some(package));
@@ -297,7 +299,8 @@ async fn package(
         package = transfer.package(problem, hash).await;
     }
     let package = package.map_err(|error| lacking(&error))?;
-    let (own, id) = (Arc::clone(shelf), problem.clone());
+    let own = Arc::clone(shelf);
+    let id = problem.clone();
     let installed = supervision::blocking(move || {
         own.install(&id, package)?;
         let installed = own.package(&id, wanted)?;

@@ -134,7 +134,8 @@ impl Envelope {
                 if file.content.len() <= INLINE_BYTES {
                     return File::Here(file);
                 }
-                let (name, hash) = (file.name, ContentHash::of(&file.content));
+                let name = file.name;
+                let hash = ContentHash::of(&file.content);
                 large.push(file.content);
                 File::Elsewhere { name, hash }
             })

@@ -39,7 +39,8 @@ impl AnnouncedPause {
         store: &Store,
         in_use: impl Fn(&ProblemId) -> Option<ContentHash>,
     ) -> Option<Vec<Self>> {
-        let (mut all, now) = (store.pauses().ok()?, store.clock().now());
+        let mut all = store.pauses().ok()?;
+        let now = store.clock().now();
         all.retain(|(_, _, ended)| ended.is_none_or(|end| now.0 - end.0 < ANNOUNCED_FOR_MS));
         // Pauses that still last sort first, then the latest ends, so the limit drops the oldest.
         all.sort_by_key(|(_, _, ended)| ended.map(Reverse));

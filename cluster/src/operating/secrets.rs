@@ -141,7 +141,8 @@ mod tests {
             } else {
                 Role::Judgehost
             };
-            let (name, url) = (name.to_owned(), None);
+            let name = name.to_owned();
+            let url = None;
             all.push(Participant {
                 role,
                 name,

@@ -71,7 +71,9 @@ impl SelfCheck {
         let mut own = self.members.own_status();
         own.is_host_drained |= self.jobs.is_some() && fs::metadata(&self.drain_file).await.is_ok();
         own.has_gateway_secret = self.has_gateway_secret;
-        let (mut probed, mut probed_at, mut stored) = (Vec::new(), Instant::now(), None);
+        let mut probed = Vec::new();
+        let mut probed_at = Instant::now();
+        let mut stored = None;
         let mut failed = Vec::new();
         own.problem_directories = self.problem_directories();
         loop {
@@ -159,7 +161,8 @@ impl SelfCheck {
     }
 
     fn targets(&self, all: &[Participant]) -> Vec<Target> {
-        let (mut targets, is_host) = (Vec::new(), self.role() == Role::Judgehost);
+        let mut targets = Vec::new();
+        let is_host = self.role() == Role::Judgehost;
         let gateways = all.iter().filter(|member| member.role == Role::Gateway);
         for other in gateways.filter(|gateway| is_host || gateway.name != self.name) {
             let target = |kind| Target {
@@ -277,7 +280,8 @@ impl SelfCheck {
         answer: Option<bool>,
         earlier: &[SecretCheck],
     ) -> Option<SecretCheck> {
-        let (gateway, kind) = (target.gateway.clone(), target.kind);
+        let gateway = target.gateway.clone();
+        let kind = target.kind;
         let earlier = earlier
             .iter()
             .find(|check| check.gateway == gateway && check.kind == kind);

@@ -46,7 +46,8 @@ impl Outbound {
         if let Some(outcome) = self.first_outcome(submission).await? {
             return Ok(Some(outcome));
         }
-        let (known, name) = (self.addresses(submission)?, name(&address.to));
+        let known = self.addresses(submission)?;
+        let name = name(&address.to);
         if known
             .iter()
             .any(|(_, address)| self::name(&address.to) == name)

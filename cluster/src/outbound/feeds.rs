@@ -212,7 +212,8 @@ impl FeedTask {
 
     /// Resumes from the stored cursor, or stores the first one.
     async fn resume(&self) -> Result<Consumer, FollowError> {
-        let (records, key) = (&self.outbound.records, self.feed.cursor_key());
+        let records = &self.outbound.records;
+        let key = self.feed.cursor_key();
         if let Some(cursor) = records.get(&key)? {
             return Consumer::resume(records, key, cursor, BATCH);
         }
@@ -271,7 +272,8 @@ impl FeedTask {
         loop {
             let attempts = messages.iter().map(|message| self.publish_one(message));
             let results = join_all(attempts).await;
-            let (before, mut sent) = (messages.len(), results.iter().map(Result::is_ok));
+            let before = messages.len();
+            let mut sent = results.iter().map(Result::is_ok);
             messages.retain(|_| sent.next() != Some(true));
             metrics::counter!("gavel_feed_messages_total")
                 .increment((before - messages.len()) as u64);

@@ -117,7 +117,8 @@ impl Outbound {
             Ok(reply.map(|reply| traced(reply, address.traceparent.as_deref())))
         };
         self.faults.deadly("reply-due");
-        let (queue, id) = (&address.to.queue, judgement.to_string());
+        let queue = &address.to.queue;
+        let id = judgement.to_string();
         self.sender.deliver(queue, &id, build).await;
     }
 }

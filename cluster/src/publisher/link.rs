@@ -102,10 +102,8 @@ impl Link {
             mandatory: true,
             ..Default::default()
         };
-        let (exchange, key) = (
-            message.exchange.as_str().into(),
-            message.key.as_str().into(),
-        );
+        let exchange = message.exchange.as_str().into();
+        let key = message.key.as_str().into();
         let confirm = channel
             .basic_publish(
                 exchange,

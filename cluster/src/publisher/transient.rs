@@ -42,7 +42,8 @@ async fn send(link: &Link, channel: &mut Option<Channel>, message: Message) -> b
         *channel = link.plain_channel().await.ok();
     }
     let Some(channel) = channel else { return false };
-    let (exchange, key) = (message.exchange.into(), message.key.into());
+    let exchange = message.exchange.into();
+    let key = message.key.into();
     let properties = message.properties.with_delivery_mode(1);
     let options = BasicPublishOptions::default();
     channel

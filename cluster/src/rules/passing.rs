@@ -276,7 +276,8 @@ mod tests {
     /// Advances the time until the job is requeued or fails. Returns the elapsed time and the
     /// outcome.
     fn rest(passed: Passed, who: impl Fn(Millis) -> Who) -> (Millis, NextStep) {
-        let (mut now, mut resting) = (7, Resting::new(passed, 7));
+        let mut now = 7;
+        let mut resting = Resting::new(passed, 7);
         loop {
             match resting.next(who(now - 7), now) {
                 NextStep::Rest(pause) => now += pause.max(1),
@@ -318,7 +319,8 @@ mod tests {
     #[test]
     fn what_could_not_be_fetched_is_asked_for_again_for_long_and_then_ends() {
         let last = |lack| {
-            let (mut passed, mut waited) = (Passed::default(), 0);
+            let mut passed = Passed::default();
+            let mut waited = 0;
             loop {
                 passed.lacked("j1", lack, "no answer");
                 match rest(passed.clone(), |_| Who::Nobody) {

@@ -418,7 +418,8 @@ mod tests {
 
     #[test]
     fn missing_jobs_are_resent_together_while_newer_ones_are_queued() {
-        let (mut sweeper, all) = (owing(&[1, 2, 3, 4, 5]), [5, 4, 3, 2, 1].map(id));
+        let mut sweeper = owing(&[1, 2, 3, 4, 5]);
+        let all = [5, 4, 3, 2, 1].map(id);
         sweeper.count(&all, 2, 1_000);
         // The first had just been pulled.
         sweeper.running("h", &[id(1)], 3_000);
@@ -435,7 +436,8 @@ mod tests {
 
     #[test]
     fn a_job_is_given_up_only_while_its_queue_is_empty() {
-        let (mut sweeper, all) = (owing(&[1, 2]), [1, 2].map(id));
+        let mut sweeper = owing(&[1, 2]);
+        let all = [1, 2].map(id);
         for minute in 1..60 {
             sweeper.count(&all, 1, minute * 60_000);
             let due = sweeper.due(minute * 60_000, true);

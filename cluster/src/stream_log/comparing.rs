@@ -21,7 +21,8 @@ const MAX_COMPARED: u64 = 20_000;
 
 /// Runs forever.
 pub(super) async fn run(shared: &Shared, source: &HistorySource) {
-    let (mut awaited, began) = (HashMap::new(), shared.clock.now());
+    let mut awaited = HashMap::new();
+    let began = shared.clock.now();
     loop {
         if tokio::time::timeout(INTERVAL, shared.standing.changed.notified())
             .await
@@ -49,7 +50,8 @@ async fn check(
 ) -> Result<(), Detached> {
     let aside = super::handover::blocking(&shared.store, Store::stores_set_aside).await?;
     shared.standing.state.lock().announced.stores_set_aside = aside.len();
-    let (own, mut earlier) = (shared.agreement().standing, std::mem::take(awaited));
+    let own = shared.agreement().standing;
+    let mut earlier = std::mem::take(awaited);
     let Some(members) = source
         .members
         .as_ref()
@@ -57,7 +59,8 @@ async fn check(
     else {
         return Ok(());
     };
-    let (peers, instance) = (source.live_peers(&shared.name), members.instance());
+    let peers = source.live_peers(&shared.name);
+    let instance = members.instance();
     let offset = |it: &Peer| it.standing.checkpoint.map(|it| it.offset);
     let mut serving = Vec::new();
     for peer in peers

@@ -51,7 +51,8 @@ mod tests {
 
     #[test]
     fn a_doubt_ages_from_the_first_try_until_it_is_settled() {
-        let (doubts, id) = (Doubts::default(), SubmissionId(uuid::Uuid::from_u128(7)));
+        let doubts = Doubts::default();
+        let id = SubmissionId(uuid::Uuid::from_u128(7));
         doubts.begin(id, 1_000);
         doubts.begin(id, 5_000);
         assert_eq!(doubts.older_than(9_000, 9_999), []);

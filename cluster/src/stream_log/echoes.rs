@@ -80,7 +80,8 @@ mod tests {
     #[tokio::test]
     async fn all_who_wait_are_told_and_nobody_is_kept() {
         let echoes = Echoes::default();
-        let (first, second) = (echoes.expect("a".to_owned()), echoes.expect("a".to_owned()));
+        let first = echoes.expect("a".to_owned());
+        let second = echoes.expect("a".to_owned());
         drop(echoes.expect("b".to_owned()));
         let folded = Folded {
             seq: 7,

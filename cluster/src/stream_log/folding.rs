@@ -64,7 +64,8 @@ pub(super) async fn replicate(
     let ids: Arc<[_]> = ids.collect();
     let mut tries = 0;
     loop {
-        let (waiting, ids) = (Arc::clone(shared), Arc::clone(&ids));
+        let waiting = Arc::clone(shared);
+        let ids = Arc::clone(&ids);
         let notify = move |folded: &[Folded]| {
             for (id, folded) in ids.iter().zip(folded) {
                 if let Some(id) = id {

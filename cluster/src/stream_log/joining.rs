@@ -58,9 +58,10 @@ pub struct HistorySource {
 impl HistorySource {
     /// Returns the live gateways other than `own`.
     pub(super) fn live_peers(&self, own: &str) -> Vec<Peer> {
-        let (Some(members), mut peers) = (&self.members, Vec::new()) else {
+        let Some(members) = &self.members else {
             return Vec::new();
         };
+        let mut peers = Vec::new();
         let is_recent = |ms| Duration::from_millis(ms) < OUTDATED;
         members.each(|member| {
             if member.role != Role::Gateway || member.name == own || !is_recent(member.silent_ms) {
@@ -119,7 +120,9 @@ pub(super) async fn join(
     shared.set_phase(Phase::Attaching);
 
     let (mut survey, mut reader) = in_time(begin_survey(shared, connection, &own)).await?;
-    let (mut waiting, mut plan, mut is_accepted) = (Waiting::new(), Plan::Read, false);
+    let mut waiting = Waiting::new();
+    let mut plan = Plan::Read;
+    let mut is_accepted = false;
     loop {
         let are_known = source.members.as_ref().is_none_or(|it| it.are_known());
         let peers = source.peers_after(&shared.name, waiting.since.elapsed());
@@ -217,7 +220,8 @@ pub(super) async fn yield_to(shared: &Shared, source: &HistorySource, peer: &str
     let reason = format!("this gateway differs from gateway {peer}, and needs its snapshot");
     shared.lose_history(reason.clone());
     shared.set_phase(Phase::Waiting);
-    let (mut waiting, names) = (Waiting::new(), [peer.to_owned()]);
+    let mut waiting = Waiting::new();
+    let names = [peer.to_owned()];
     let serves = |it: &Peer| it.name == peer && it.standing.phase == Phase::Serving;
     while source.live_peers(&shared.name).iter().any(serves)
         && let Err(error) = fetch(shared, source, &names).await
@@ -285,7 +289,8 @@ async fn read_on(
     reader: &mut Reader,
     own: &ReplicaState,
 ) -> Result<(), Detached> {
-    let (began, before) = (Instant::now(), survey.reached);
+    let began = Instant::now();
+    let before = survey.reached;
     loop {
         let group = reader.group().await?;
         group.iter().for_each(|it| note(survey, own, it));

@@ -44,7 +44,8 @@ impl Shared {
     /// Sends a marker, and returns whether it was read back in time.
     pub(crate) async fn pass_marker(&self) -> bool {
         let (id, marker) = self.new_marker();
-        let (echo, sent_at) = (pin!(self.echoes.expect(id).came()), self.now());
+        let echo = pin!(self.echoes.expect(id).came());
+        let sent_at = self.now();
         metrics::counter!("gavel_read_barriers_total").increment(1);
         self.publisher.transient(marker.clone());
         let resend = async {

@@ -190,7 +190,8 @@ impl Contents {
 impl Shared {
     /// Stores content that a later message names by its hash.
     pub(super) async fn keep(&self, content: &[u8]) -> Result<(), Detached> {
-        let (store, content) = (self.store.clone(), content.to_vec());
+        let store = self.store.clone();
+        let content = content.to_vec();
         let kept = supervision::blocking(move || store.keep_artifact(content)).await;
         kept.map_err(|error| Detached::Store(error.to_string()))??;
         Ok(())

@@ -71,7 +71,9 @@ impl Received {
 
     /// Returns `None` if the broker stored the message in an unknown format.
     pub(super) fn in_a_chunk(stored: &Stored) -> Option<Self> {
-        let (id, kind, publish) = (stored.id(), stored.kind(), stored.word(PUBLISH));
+        let id = stored.id();
+        let kind = stored.kind();
+        let publish = stored.word(PUBLISH);
         // Gateways and judgehosts set all three, so finding only some indicates an unknown format.
         // Other publishers may set none.
         if publish.is_some() && (id.is_none() || kind.is_none()) {

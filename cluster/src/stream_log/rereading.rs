@@ -33,7 +33,8 @@ pub(super) async fn reread_records(
     );
     let consumer = consume(shared, connection, Attach::FromStart).await?;
     let mut reader = Reader::over_amqp(consumer, None);
-    let (mut read, mut heard) = (None, Instant::now());
+    let mut read = None;
+    let mut heard = Instant::now();
     while read < Some(until) {
         let group = reader.group().await?;
         match group.last() {
@@ -50,7 +51,8 @@ pub(super) async fn reread_records(
 }
 
 async fn fold(shared: &Shared, group: &[Received]) -> Result<(), Detached> {
-    let (store, mut sets) = (&shared.store, Vec::new());
+    let store = &shared.store;
+    let mut sets = Vec::new();
     for received in group {
         match &received.message {
             Some(StreamMessage::Record(set)) => sets.push(set.clone()),

@@ -75,7 +75,8 @@ pub(super) fn named_log(dir: &std::path::Path, name: &str, clock: Arc<dyn Clock>
 async fn what_only_repeated_an_idempotency_key_is_known() {
     let dir = tempfile::tempdir().unwrap();
     let log = log(dir.path());
-    let (first, second) = (submission(1, "once"), submission(2, "once"));
+    let first = submission(1, "once");
+    let second = submission(2, "once");
     let entries = [&first, &second].into_iter().zip(0..);
     let entries = entries.map(|(submission, offset)| Replicated {
         position: Position {
@@ -204,7 +205,8 @@ async fn a_replica_reads_past_a_jump_in_the_offsets_only_if_no_message_was_dropp
         });
         let reader = reader::Reader::new(futures_util::stream::iter(messages), group_size);
         let ended = follow(&shared, reader, first).await;
-        let (is_lost, last) = (first > 2, SubmissionId(Uuid::from_u128(7)));
+        let is_lost = first > 2;
+        let last = SubmissionId(Uuid::from_u128(7));
         assert_eq!(matches!(ended, detached::Detached::OtherHistory), is_lost);
         assert_eq!(shared.store.has_submission(last).unwrap(), !is_lost);
     }
@@ -213,7 +215,8 @@ async fn a_replica_reads_past_a_jump_in_the_offsets_only_if_no_message_was_dropp
 /// The message's timestamp does not matter, because the writer's clock may be behind or ahead.
 #[tokio::test]
 async fn the_first_message_after_a_pause_does_not_end_the_lag() {
-    let (behind, ahead) = (Timestamp(0), Timestamp(4_000_000_000_000));
+    let behind = Timestamp(0);
+    let ahead = Timestamp(4_000_000_000_000);
     for (pause_ms, written_at, lag_ms) in [
         (300, behind, 0),
         (300, ahead, 0),

@@ -46,9 +46,11 @@ impl Turns {
     pub(super) fn folded(&self, message: &StreamMessage, route: &Route) {
         match message {
             StreamMessage::Accepted(envelope) => {
-                let (id, head) = (envelope.id(), envelope.head());
+                let id = envelope.id();
+                let head = envelope.head();
                 if envelope.deferred {
-                    let (queue, note) = (queue_of(head, route), envelope.job_note());
+                    let queue = queue_of(head, route);
+                    let note = envelope.job_note();
                     self.core.lock().deferred(id, &Claim::of(head), queue, note);
                 } else {
                     self.core.lock().direct(id, &Claim::of(head));

@@ -46,8 +46,10 @@ impl WakeQueue {
 
     /// Starts or stops receiving the messages with a routing key.
     pub(crate) async fn hear(&self, key: &str, hears: bool) -> Result<(), lapin::Error> {
-        let (queue, exchange) = (self.name.as_str().into(), self.exchange.as_str().into());
-        let (channel, none) = (&self.channel, FieldTable::default());
+        let queue = self.name.as_str().into();
+        let exchange = self.exchange.as_str().into();
+        let channel = &self.channel;
+        let none = FieldTable::default();
         if hears {
             let options = QueueBindOptions::default();
             channel

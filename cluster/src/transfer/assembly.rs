@@ -152,7 +152,8 @@ impl<'a, 'm> Assembly<'a, 'm> {
 
     fn write(&mut self, file: &ListedFile, mut content: impl Read) -> Result<(), Failure> {
         self.room.take(file.content.cost())?;
-        let (bytes, path) = (file.content.bytes, self.path(file));
+        let bytes = file.content.bytes;
+        let path = self.path(file);
         Ok(unpack::write(&mut content, bytes, &path, file.executable)?)
     }
 

@@ -65,7 +65,8 @@ impl PackageBucket {
 
     /// Stores the manifest of a version, and the files that the bucket lacks. Blocks.
     pub(super) fn store(&self, package: &ProblemPackage) -> Result<(), TransferError> {
-        let (id, unreadable) = (&package.id, || TransferError::disk("read", &package.root));
+        let id = &package.id;
+        let unreadable = || TransferError::disk("read", &package.root);
         let text = manifest_text(package).map_err(unreadable())?;
         let manifest = Manifest::read(&text[..]).map_err(unreadable())?;
         let manifests = self.manifests(id);
@@ -153,7 +154,8 @@ fn manifest_text(package: &ProblemPackage) -> io::Result<Vec<u8>> {
         return Err(io::Error::other("the files do not match their hash"));
     }
     let members = packages::members(&package.root, &package.leniency).map_err(io::Error::other)?;
-    let (mut stream, mut text) = (ManifestStream::new(members), Vec::new());
+    let mut stream = ManifestStream::new(members);
+    let mut text = Vec::new();
     while let Some(piece) = stream.next_piece()? {
         text.extend(piece);
     }

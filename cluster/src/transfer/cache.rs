@@ -55,7 +55,8 @@ impl Cache {
     /// Blocks.
     pub(super) fn open(root: &Path, limit: u64) -> Result<Self, TransferError> {
         let root = std::path::absolute(root).map_err(TransferError::disk("find", root))?;
-        let (packages, incoming) = (root.join("packages"), root.join("incoming"));
+        let packages = root.join("packages");
+        let incoming = root.join("incoming");
         fs::create_dir_all(&packages).map_err(TransferError::disk("make", &packages))?;
         let lock = lock(&root)?;
         if incoming.exists() {

@@ -50,7 +50,9 @@ fn what_was_not_used_for_longest_goes_and_what_is_held_stays() {
     let fixture = Fixture::new();
     let cache = fixture.open(3);
     let hash = |name| fixture.add(&cache, name).unwrap().hash;
-    let (a, b, c) = (hash("a"), hash("b"), hash("c"));
+    let a = hash("a");
+    let b = hash("b");
+    let c = hash("c");
     let used = cache.get(a).unwrap();
     drop(used);
     let d = hash("d");
@@ -67,10 +69,8 @@ fn what_was_not_used_for_longest_goes_and_what_is_held_stays() {
         [a, c, d, e].map(|hash| cache.has(hash)),
         [true, true, false, true]
     );
-    let (third, clone) = (
-        cache.pin(cache.get(e).unwrap(), &id("x")).unwrap(),
-        held[0].clone(),
-    );
+    let third = cache.pin(cache.get(e).unwrap(), &id("x")).unwrap();
+    let clone = held[0].clone();
     let full = fixture.add(&cache, "f").unwrap_err();
     assert!(matches!(
         full,

@@ -109,7 +109,8 @@ impl Transfer {
         hash: ContentHash,
     ) -> Result<PinnedPackage, TransferError> {
         check_id(id)?;
-        let (shared, id) = (Arc::clone(&self.shared), id.clone());
+        let shared = Arc::clone(&self.shared);
+        let id = id.clone();
         let sources = vec![Source::Gateway(gateway.to_owned())];
         supervision::blocking(move || {
             let entry = shared.download(&id, hash).run(sources)?;
@@ -128,9 +129,10 @@ impl Transfer {
         &self,
         package: &Arc<ProblemPackage>,
     ) -> Result<bool, TransferError> {
-        let (Some(bucket), package) = (self.bucket(), Arc::clone(package)) else {
+        let Some(bucket) = self.bucket() else {
             return Ok(false);
         };
+        let package = Arc::clone(package);
         supervision::blocking(move || bucket.store(&package).map(|()| true))
             .await
             .unwrap_or(Err(TransferError::Ended))
@@ -171,7 +173,8 @@ impl Transfer {
     /// # Errors
     /// [`TransferError`].
     pub async fn snapshot(&self, gateways: Vec<String>, to: &Path) -> Result<(), TransferError> {
-        let (shared, to) = (Arc::clone(&self.shared), to.to_owned());
+        let shared = Arc::clone(&self.shared);
+        let to = to.to_owned();
         supervision::blocking(move || {
             shared.ask(gateways, Wanted::Snapshot, |gateway| {
                 shared.snapshot(gateway, &to)

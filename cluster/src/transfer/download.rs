@@ -64,12 +64,14 @@ impl<'a> Download<'a> {
 
     /// Returns the package from the cache or from one of `sources`.
     pub(super) fn run(&self, sources: Vec<Source>) -> Result<Arc<Entry>, TransferError> {
-        let (shared, wanted) = (self.shared, Wanted::Package(self.hash));
+        let shared = self.shared;
+        let wanted = Wanted::Package(self.hash);
         if let Some(entry) = shared.cache.get_checked(self.hash) {
             return Ok(entry);
         }
         let has_gateway = matches!(sources.first(), Some(Source::Gateway(_)));
-        let (mut attempts, mut unsure) = (Vec::new(), false);
+        let mut attempts = Vec::new();
+        let mut unsure = false;
         for (gateway, found) in self.replies(sources) {
             let failure = match found.and_then(|found| self.receive(&gateway, found)) {
                 Ok(entry) => {
@@ -112,7 +114,9 @@ impl<'a> Download<'a> {
 
     /// Sends the first request on a thread that ends with the request's timeout at the latest.
     fn ask(&self, source: Source, reply: mpsc::SyncSender<Reply>) -> io::Result<()> {
-        let (fetch, id, hash) = (self.shared.fetch.clone(), self.id.clone(), self.hash);
+        let fetch = self.shared.fetch.clone();
+        let id = self.id.clone();
+        let hash = self.hash;
         let thread = std::thread::Builder::new().name("package-request".to_owned());
         let started = thread.spawn(move || {
             let name = source.name();

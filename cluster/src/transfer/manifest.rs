@@ -113,7 +113,8 @@ impl ManifestStream {
     /// # Errors
     /// If a file cannot be read.
     pub fn next_piece(&mut self) -> io::Result<Option<Vec<u8>>> {
-        let (mut piece, mut hashed) = (Vec::new(), 0);
+        let mut piece = Vec::new();
+        let mut hashed = 0;
         while piece.len() < PIECE
             && hashed < HASHED_PER_PIECE
             && let Some(member) = self.0.next()

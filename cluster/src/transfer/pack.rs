@@ -181,7 +181,8 @@ mod tests {
 
     #[test]
     fn a_package_gives_the_same_archive_whenever_and_wherever() {
-        let (one, other) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let one = tempfile::tempdir().unwrap();
+        let other = tempfile::tempdir().unwrap();
         let first = pack(&package(one.path()));
         let second = package(other.path());
         let old = File::options()

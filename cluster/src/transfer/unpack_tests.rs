@@ -171,16 +171,12 @@ fn a_bundled_package_arrives_as_it_was() {
         Ok(())
     })
     .unwrap();
-    let (sent, arrived) = (
-        packages::load(root).unwrap(),
-        packages::load(&into).unwrap(),
-    );
+    let sent = packages::load(root).unwrap();
+    let arrived = packages::load(&into).unwrap();
     assert_eq!(arrived.hash, sent.hash);
     assert_eq!(arrived.testcases.len(), sent.testcases.len());
-    let (before, after) = (
-        packages::members(root, &Leniency::default()).unwrap(),
-        packages::members(&into, &Leniency::kept()).unwrap(),
-    );
+    let before = packages::members(root, &Leniency::default()).unwrap();
+    let after = packages::members(&into, &Leniency::kept()).unwrap();
     let shown = |members: &[packages::Member]| {
         let kind = |kind: &packages::MemberKind| match kind {
             packages::MemberKind::Directory => "directory".to_owned(),

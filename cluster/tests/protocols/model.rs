@@ -264,7 +264,8 @@ mod tests {
 
     #[test]
     fn a_rejudging_counts_once_after_the_verdict_of_its_copy() {
-        let (mut state, first) = (State::default(), judgement(1, 1));
+        let mut state = State::default();
+        let first = judgement(1, 1);
         state.fold(&judged(1, 1, 3));
         let amendment = rejudging(first.submission, 1);
         let copy = StreamEvent::Judged {

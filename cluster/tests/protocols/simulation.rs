@@ -68,7 +68,9 @@ fn run_all(
     let failed = AtomicU64::new(u64::MAX);
     let threads = std::thread::available_parallelism().map_or(1, usize::from);
     let work = || {
-        let (mut sum, mut events, mut breach) = (Counts::default(), 0, None);
+        let mut sum = Counts::default();
+        let mut events = 0;
+        let mut breach = None;
         loop {
             let seed = next.fetch_add(1, Ordering::Relaxed);
             if seed >= seeds.end || seed > failed.load(Ordering::Relaxed) {
@@ -93,7 +95,8 @@ fn run_all(
             .map(|thread| thread.join().expect("no panic"));
         joined.collect::<Vec<_>>()
     });
-    let (mut sum, mut events) = (Counts::default(), 0);
+    let mut sum = Counts::default();
+    let mut events = 0;
     let mut breaches = Vec::new();
     for (counts, happened, breach) in ended {
         sum.add(counts);

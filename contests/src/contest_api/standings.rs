@@ -68,10 +68,8 @@ pub fn awards(contest: &Contest, rows: &[&Row]) -> Vec<Award> {
             .collect(),
     };
     let leads = |row: &Row| row.rank == 1 && has_scored(row);
-    let (mut all, medals) = (
-        vec![award("winner", "Winner", &leads)],
-        contest.settings.medals,
-    );
+    let mut all = vec![award("winner", "Winner", &leads)];
+    let medals = contest.settings.medals;
     for (id, citation, medal, count) in [
         ("gold-medal", "Gold medal", Medal::Gold, medals.gold),
         ("silver-medal", "Silver medal", Medal::Silver, medals.silver),

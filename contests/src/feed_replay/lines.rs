@@ -38,7 +38,8 @@ impl Feed {
 
 /// Windows PowerShell saves redirected output as UTF-16.
 fn from_utf16(input: impl Read) -> Result<String, FeedError> {
-    let (mut bytes, mut input) = (Vec::new(), input.take(MAX_UTF16_BYTES as u64 + 1));
+    let mut bytes = Vec::new();
+    let mut input = input.take(MAX_UTF16_BYTES as u64 + 1);
     if input.read_to_end(&mut bytes).map_err(FeedError::Read)? > MAX_UTF16_BYTES {
         return Err(FeedError::TooLarge(MAX_UTF16_BYTES >> 20, "MiB of UTF-16"));
     }
@@ -50,7 +51,9 @@ fn from_utf16(input: impl Read) -> Result<String, FeedError> {
 }
 
 fn read_lines(input: &mut dyn BufRead, skip_invalid: bool) -> Result<Feed, FeedError> {
-    let (mut feed, mut bytes, mut total) = (Feed::default(), Vec::new(), 0);
+    let mut feed = Feed::default();
+    let mut bytes = Vec::new();
+    let mut total = 0;
     // An invalid line is an error only if another line follows it.
     let mut invalid = None;
     for line in 1.. {

@@ -116,7 +116,8 @@ impl Feed {
     }
 
     pub(super) fn check_size(&self) -> Result<(), FeedError> {
-        let (teams, problems) = (self.teams.len(), self.problems.len());
+        let teams = self.teams.len();
+        let problems = self.problems.len();
         let setup = teams + problems + self.groups.len() + self.verdicts.len();
         let objects = setup + self.submissions.len() + self.judgements.len();
         for (count, most, what) in [

@@ -93,8 +93,8 @@ impl Feed {
     /// Fails if the feed does not describe a contest.
     pub fn standings(&self, cutoff: Option<Cutoff>) -> Result<Standings, FeedError> {
         let contest = Arc::new(self.build_contest()?);
-        let (mut board, mut warnings) =
-            (Scoreboard::new(Arc::clone(&contest)), self.warnings.clone());
+        let mut board = Scoreboard::new(Arc::clone(&contest));
+        let mut warnings = self.warnings.clone();
         let judgements = self.judgements.in_order().into_iter();
         let judgements = judgements.filter(|(_, it)| it.result.is_some());
         let current: HashMap<_, _> = judgements.map(|(_, it)| (&*it.submission, it)).collect();
@@ -122,7 +122,8 @@ impl Feed {
             }
         }
         for (team, minutes) in self.supplement.iter().flat_map(|it| &it.penalty_minutes) {
-            let (team, minutes) = (team.clone(), (*minutes).min(u32::MAX.into()));
+            let team = team.clone();
+            let minutes = (*minutes).min(u32::MAX.into());
             board.apply(&Change::Penalised { team, minutes });
         }
         // After a pause, the contest's clock is as if it had started later.
@@ -214,7 +215,8 @@ impl Feed {
     }
 
     fn settings(&self) -> Result<Settings, FeedError> {
-        let (data, penalty) = (&self.contest, &self.contest["penalty_time"]);
+        let data = &self.contest;
+        let penalty = &self.contest["penalty_time"];
         let (scoring, minutes) = match (&self.supplement, data["scoreboard_type"].as_str()) {
             (Some(given), _) => (given.scoring, Some(given.penalty_time.into())),
             (None, Some("score")) => (Scoring::IoiBest, Some(0.0)),
@@ -246,7 +248,8 @@ impl Feed {
 
     /// Returns the submissions of teams with their contest times and ids, oldest first.
     fn usable_submissions(&self, warnings: &mut Warnings) -> Vec<(i64, &str, &Submission)> {
-        let (mut all, start) = (Vec::new(), self.known_start());
+        let mut all = Vec::new();
+        let start = self.known_start();
         for (id, one) in self.submissions.in_order() {
             let Some(team) = &one.team else { continue };
             match one.contest_ms.or_else(|| Some(one.time?.0 - start?.0)) {

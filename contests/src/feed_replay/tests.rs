@@ -66,7 +66,8 @@ fn only_the_group_of_the_main_scoreboard_is_ranked() {
 
 #[test]
 fn the_newest_finished_and_valid_judgement_counts() {
-    let (new, better) = (judged("new", Some("YES")), "Ötters 1 5, Newts 1 270");
+    let new = judged("new", Some("YES"));
+    let better = "Ötters 1 5, Newts 1 270";
     check(&[new.clone(), judged("j1", Some("WA"))], better);
     check(&[judged("j1", Some("YES"))], better);
     check(&[judged("new", None)], USUAL);

@@ -245,7 +245,8 @@ pub(super) fn team(
     names: &mut Names,
     notes: &mut Notes,
 ) -> (ListedTeam, Option<String>) {
-    let (id, place) = (required(&mut entry, &["id"], notes), entry.place.clone());
+    let id = required(&mut entry, &["id"], notes);
+    let place = entry.place.clone();
     let mut is_hidden = entry.flag("hidden", notes) == Some(true);
     let mut groups = entry.texts(&["groups"], notes);
     for id in entry
@@ -296,7 +297,8 @@ pub(super) fn account(
     notes: &mut Notes,
 ) -> Option<ListedAccount> {
     let login = required(&mut entry, &["username", "id"], notes);
-    let (place, team) = (entry.place.clone(), entry.text(&["team_id", "team"], notes));
+    let place = entry.place.clone();
+    let team = entry.text(&["team_id", "team"], notes);
     let password = entry.text(&["password"], notes);
     let kind = entry
         .text(&["type", "role"], notes)

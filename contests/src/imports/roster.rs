@@ -53,7 +53,8 @@ struct Entry {
 impl Entry {
     /// Returns `None` if nothing in the row names a team.
     fn new(roster: &Roster, row: &Row, body: TeamBody) -> Option<Self> {
-        let (is_person, account) = (!roster.has(Field::Team), account(roster, row));
+        let is_person = !roster.has(Field::Team);
+        let account = account(roster, row);
         let of_person = |field| {
             roster
                 .cell(row, field)
@@ -115,7 +116,8 @@ impl Import {
         }
         let mut entries = self.entries(roster);
         self.check_namesakes(&entries)?;
-        let (matcher, judges) = (Matcher::new(known), std::mem::take(&mut self.accounts));
+        let matcher = Matcher::new(known);
+        let judges = std::mem::take(&mut self.accounts);
         matcher.assign_ids(&mut entries, &mut self.notes);
         let logins = entries.iter().flat_map(Entry::logins);
         let listed: HashSet<_> = logins.map(str::to_owned).collect();
@@ -173,7 +175,8 @@ impl Import {
         let Some((column, text)) = roster.cells(row, Field::Role).next() else {
             return true;
         };
-        let (role, number) = (role_name(text), row.number);
+        let role = role_name(text);
+        let number = row.number;
         let is_among = |all: &str| all.split(' ').any(|it| it == heading(&role));
         // Under "Type", other words are usual, such as "School" or "Online".
         let is_other = is_among(OTHER_ROLES) || is_unsupported_account_type(&role);
@@ -198,7 +201,8 @@ impl Import {
 
     /// Adds a further row to its team.
     fn join(&mut self, first: &mut Entry, more: Entry) {
-        let (place, row) = (more.place(), first.row);
+        let place = more.place();
+        let row = first.row;
         let organizations = first.organization.as_ref().zip(more.organization.as_ref());
         let differs =
             first.body.name.is_some() && more.body.name.is_some() && first.name != more.name;
@@ -223,7 +227,8 @@ impl Import {
             self.notes
                 .warn(format!("{place} is the same team as row {row}"));
         }
-        let (to, from) = (&mut first.body, more.body);
+        let to = &mut first.body;
+        let from = more.body;
         if to.name.is_none() {
             (first.name, to.name) = (more.name, from.name);
         }
@@ -272,7 +277,8 @@ impl Import {
     }
 
     fn add_entry(&mut self, mut entry: Entry, known: &Known) {
-        let (id, place) = (entry.body.id.clone().unwrap_or_default(), entry.place());
+        let id = entry.body.id.clone().unwrap_or_default();
+        let place = entry.place();
         let login = entry.logins().next().map(str::to_owned);
         entry
             .accounts

@@ -7,7 +7,8 @@ fn lines(import: &Import) -> Vec<String> {
     import.notes.check().unwrap();
     let join = |all: Vec<Option<String>>| Vec::from_iter(all.into_iter().flatten()).join("|");
     let problems = import.problems.iter().map(|problem| {
-        let (entry, package) = (problem.entry.clone(), problem.package.as_ref());
+        let entry = problem.entry.clone();
+        let package = problem.package.as_ref();
         let file = package.map(|it| it.file_name().unwrap().display().to_string());
         let limit = problem.time_limit_ms.map(|it| it.to_string());
         join(vec![Some(entry.id), entry.label, entry.rgb, limit, file])
@@ -15,10 +16,8 @@ fn lines(import: &Import) -> Vec<String> {
     let teams = import.teams.iter().map(|team| {
         let it = team.body.clone();
         let status = it.status.map(|it| format!("{it:?}"));
-        let (groups, logo) = (
-            it.groups.map(|it| it.join("+")),
-            it.logo.map(|_| "logo".into()),
-        );
+        let groups = it.groups.map(|it| it.join("+"));
+        let logo = it.logo.map(|_| "logo".into());
         join(vec![
             it.id,
             it.name,

@@ -189,7 +189,8 @@ impl Attempts {
     /// They are those that remain after leaving out all that change nothing, so no rule is
     /// repeated.
     pub(super) fn contributing(mut self, rule: Rule) -> Vec<(SubmissionId, Option<f64>)> {
-        let (points, mut needed) = (self.worth(rule).points, Vec::new());
+        let points = self.worth(rule).points;
+        let mut needed = Vec::new();
         for (moment, attempt) in self.all.clone() {
             self.set(rule, moment, None);
             if self.worth(rule).points != points {

@@ -252,13 +252,12 @@ impl Board {
     ) -> Option<(usize, bool)> {
         let contest = &history.contest;
         let problem = self.column(&entry.problem, contest)?;
-        let (moment, rule) = ((entry.at, id), self.problems[problem].rule);
+        let moment = (entry.at, id);
+        let rule = self.problems[problem].rule;
         let counts = is_present && !contest.excludes(id, &entry.team);
         let attempt = counts.then(|| self.attempt(rule, entry, history));
-        let (Entrant { team, tried }, column) = (
-            self.teams.get_mut(&entry.team)?,
-            &mut self.problems[problem],
-        );
+        let Entrant { team, tried } = self.teams.get_mut(&entry.team)?;
+        let column = &mut self.problems[problem];
         let clock = Some(contest.schedule.clock_of(team)).filter(|it| it.counts(entry.at))?;
         match attempt.iter().flatten().find_map(|it| it.scale()) {
             Some(scale) if !team.is_virtual => column.scales.insert(moment, scale),

@@ -52,7 +52,8 @@ impl Contest {
     /// need not wait for the scoreboard.
     #[must_use]
     pub fn may_score_unlike(&self, other: &Self) -> bool {
-        let (one, two) = (&self.schedule, &other.schedule);
+        let one = &self.schedule;
+        let two = &other.schedule;
         rules(self) != rules(other)
             || !one.has_clocks_of(two)
             || one.final_entries != two.final_entries

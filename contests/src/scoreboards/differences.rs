@@ -93,7 +93,8 @@ impl Difference {
 
     fn add_shifts(&mut self, group: Option<&String>, old: &Order, gains: BTreeMap<Score, i64>) {
         let count = |worst: Score| old.0.partition_point(|line| line.score <= worst);
-        let (mut gains, mut by) = (gains.into_iter().filter(|it| it.1 != 0).peekable(), 0);
+        let mut gains = gains.into_iter().filter(|it| it.1 != 0).peekable();
+        let mut by = 0;
         while let Some((after, gain)) = gains.next() {
             by += gain;
             let through = gains.peek().map(|it| it.0);
@@ -140,7 +141,8 @@ impl<'a> Window<'a> {
         other: &Self,
         changed: &'a [Arc<Line>],
     ) -> BTreeMap<usize, &'a Arc<Line>> {
-        let (order, Range { start, end }) = (self.order, self.positions.clone());
+        let order = self.order;
+        let Range { start, end } = self.positions.clone();
         let (Some((first, last)), Some((its_first, its_last))) = (self.ends, other.ends) else {
             return order.slice(start..end).collect();
         };

@@ -98,10 +98,8 @@ fn game() -> impl Strategy<Value = Game> {
         0..330i64,
         outcome(),
     );
-    let (tries, corrections) = (
-        prop::collection::vec(one, 1..14),
-        prop::collection::vec(correction(), 0..6),
-    );
+    let tries = prop::collection::vec(one, 1..14);
+    let corrections = prop::collection::vec(correction(), 0..6);
     let rules = prop_oneof![Just(Scoring::Ioi), select(&RULES[..])];
     (rules, any::<bool>(), tries, corrections).prop_map(
         |(rules, has_window, tries, corrections)| {
@@ -308,7 +306,8 @@ fn the_laws_find_the_faults_of_version_1() {
         (Scoring::Ioi, false),
         (Scoring::Ioi, true),
     ] {
-        let (cases, mut runner) = ((game(), any::<Index>()), TestRunner::deterministic());
+        let cases = (game(), any::<Index>());
+        let mut runner = TestRunner::deterministic();
         let is_found = (0..256).any(|_| {
             let (mut game, which) = cases.new_tree(&mut runner).unwrap().current();
             (
@@ -361,7 +360,8 @@ proptest! {
     #[test]
     fn a_correction_equals_its_preview_and_can_be_undone(game in game(), one in correction()) {
         let mut board = Scoreboard::new(Arc::new(game.contest.clone()));
-        let (before, next) = (game.update(&mut board), game.with(one.clone()));
+        let before = game.update(&mut board);
+        let next = game.with(one.clone());
         let history = board.history().clone();
         let is_affected = history.is_affected(&game.contest, &next.contest);
         let preview = history.rows_with(Arc::new(next.contest.clone()), &next.changes());

@@ -54,10 +54,8 @@ pub(super) struct Tried {
 
 impl Line {
     pub(super) fn new(team: &Arc<Team>, tried: &[Tried], history: &History, revision: u64) -> Self {
-        let (settings, clock) = (
-            &history.contest.settings,
-            history.contest.schedule.clock_of(team),
-        );
+        let settings = &history.contest.settings;
+        let clock = history.contest.schedule.clock_of(team);
         let has_points = settings.scoring != Scoring::Icpc;
         let worths = || tried.iter().map(|it| it.worth);
         let times = || worths().filter_map(|it| Some(clock.elapsed(it.at?).as_secs()));

@@ -88,7 +88,9 @@ impl World {
         let ids = Vec::from_iter(self.tries.keys().copied());
         let change = match step {
             Step::Submit(team, problem, at) => {
-                let (team, problem, at) = (TEAMS[team], PROBLEMS[problem], at * 20_000);
+                let team = TEAMS[team];
+                let problem = PROBLEMS[problem];
+                let at = at * 20_000;
                 let new = Try {
                     team,
                     problem,
@@ -173,19 +175,15 @@ impl World {
 
     /// Returns the second that a team's clock shows, or `None` if it does not run.
     fn own_second(&self, team: &str, at: i64) -> Option<u64> {
-        let (team, schedule) = (
-            self.contest.teams.get(&team.into())?,
-            &self.contest.schedule,
-        );
+        let team = self.contest.teams.get(&team.into())?;
+        let schedule = &self.contest.schedule;
         let start = if team.is_virtual || schedule.window.is_some() {
             team.started_at?.0
         } else {
             0
         };
-        let (whole, extra) = (
-            self.seconds(0, schedule.end.0),
-            team.extra_time.unwrap_or_default().as_secs(),
-        );
+        let whole = self.seconds(0, schedule.end.0);
+        let extra = team.extra_time.unwrap_or_default().as_secs();
         let second = match team.is_virtual {
             _ if at < start => return None,
             true => (at - start) as u64 / 1000,
@@ -318,7 +316,8 @@ impl World {
 
     /// Checks the cells and totals of a row, and returns its sort key.
     fn check_row(&self, view: View, row: &Row) -> ([bool; 2], i64, u64, u64) {
-        let (team, settings) = (row.team_id.as_str(), &self.contest.settings);
+        let team = row.team_id.as_str();
+        let settings = &self.contest.settings;
         let cells: Vec<_> = row
             .problems
             .iter()
@@ -400,7 +399,8 @@ fn check(scoring: Scoring, steps: Vec<Step>) {
             if is_new {
                 *mirror = Standings::default();
             }
-            let (rows, now) = (board.rows(*view), board.standings(*view));
+            let rows = board.rows(*view);
+            let now = board.standings(*view);
             let difference = Difference::between(mirror, &now);
             difference
                 .removed

@@ -94,7 +94,8 @@ impl History {
                 cells.entry(problem).or_default().push((id, entry));
             }
         }
-        let (mut steps, mut unresolved) = (Vec::new(), frozen_rows.len());
+        let mut steps = Vec::new();
+        let mut unresolved = frozen_rows.len();
         while let Some(from) = unresolved.checked_sub(1) {
             let lowest = board.standings(&self).all.slice(from..unresolved).next();
             let team = lowest.and_then(|(_, it)| start.get(&it.team.id));
@@ -109,7 +110,8 @@ impl History {
             }
             let standings = board.standings(&self);
             let line = standings.get(team).expect("the board keeps its teams");
-            let (to, row) = (standings.all.position(line), &line.results);
+            let to = standings.all.position(line);
+            let row = &line.results;
             // A team can also fall, if its last submission counts.
             unresolved = unresolved.max(to + 1);
             steps.push(ResolverStep {

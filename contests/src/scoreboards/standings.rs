@@ -154,7 +154,8 @@ impl Standings {
     #[must_use]
     pub fn row_without_cells(&self, line: &Line, contest: &Contest) -> Row {
         let (rank, groups) = self.ranks(line);
-        let (team, results) = (&line.team, &line.results);
+        let team = &line.team;
+        let results = &line.results;
         Row {
             rank,
             team_id: team.id.clone(),
@@ -177,7 +178,8 @@ impl Standings {
     #[must_use]
     pub fn compact_row(&self, line: &Line, position: usize, has_cells: bool) -> CompactRow {
         let (rank, groups) = self.ranks(line);
-        let (team, results) = (&line.team, &line.results);
+        let team = &line.team;
+        let results = &line.results;
         CompactRow {
             position: position + 1,
             rank,

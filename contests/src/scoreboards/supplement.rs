@@ -42,9 +42,11 @@ impl History {
     #[must_use]
     pub fn supplement(&self) -> Supplement {
         let settings = &self.contest.settings;
-        let (mut subtasks, mut versions) = (BTreeMap::new(), BTreeMap::new());
+        let mut subtasks = BTreeMap::new();
+        let mut versions = BTreeMap::new();
         let valued = self.entries.iter().filter_map(|(id, entry)| {
-            let (contest, outcome) = (&self.contest, &entry.judged.as_ref()?.1);
+            let contest = &self.contest;
+            let outcome = &entry.judged.as_ref()?.1;
             let valuation = Valuation::of(contest, contest.listing(&entry.problem)?);
             let matters =
                 settings.scoring != Scoring::Icpc && !contest.schedule.excludes(*id, &entry.team);

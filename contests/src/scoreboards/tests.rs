@@ -336,7 +336,9 @@ fn subtasks_with_fractional_points_add_up_to_the_full_score() {
 #[test]
 fn a_submission_that_is_stored_after_finalising_counts_only_after_reopening() {
     for count in [0, 450] {
-        let (mut board, mut assembly, now) = (board(&[]), Assembly::default(), Timestamp(i64::MAX));
+        let mut board = board(&[]);
+        let mut assembly = Assembly::default();
+        let now = Timestamp(i64::MAX);
         let mut store = |old: Option<&Contest>, new: &Contest| {
             for write in writes(old, new).concat() {
                 assembly.set(split_key(&write.key).1, &write.value).unwrap();
@@ -347,7 +349,8 @@ fn a_submission_that_is_stored_after_finalising_counts_only_after_reopening() {
             board.apply(&submitted(id, "a", "p", 2 * MINUTE));
             board.apply(&judged(id, 1, Verdict::Wa));
         }
-        let (mut contest, rows) = (contest(), board.rows(View::Jury));
+        let mut contest = contest();
+        let rows = board.rows(View::Jury);
         contest.schedule.act(Action::Finalise, now).unwrap();
         contest.schedule.final_entries = Some(board.final_entries());
         // One arrives before the commit, and one after it.
@@ -369,11 +372,9 @@ fn a_submission_that_is_stored_after_finalising_counts_only_after_reopening() {
 #[test]
 fn an_edit_of_a_team_that_no_row_shows_changes_nothing() {
     let mut board = board(&[submitted(1, "a", "p", MINUTE), judged(1, 1, Verdict::Ac)]);
-    let (mut contest, rows, revision) = (
-        contest(),
-        board.rows(View::Public),
-        board.revision(View::Public),
-    );
+    let mut contest = contest();
+    let rows = board.rows(View::Public);
+    let revision = board.revision(View::Public);
     let mut team = crate::Team::clone(contest.teams.get(&"a".into()).unwrap());
     team.location = Some("Room 1".to_owned());
     contest.teams.put(team);

@@ -66,10 +66,8 @@ impl Valuation {
     /// Returns an outcome with its scores in points.
     #[must_use]
     pub fn apply(self, outcome: &Outcome) -> Cow<'_, Outcome> {
-        let (mut valued, most) = (
-            Cow::Borrowed(outcome),
-            outcome.max_score.filter(|it| *it > 0.0),
-        );
+        let mut valued = Cow::Borrowed(outcome);
+        let most = outcome.max_score.filter(|it| *it > 0.0);
         if outcome.verdict != Verdict::Ac {
             return valued;
         }

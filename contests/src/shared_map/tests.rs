@@ -18,7 +18,9 @@ proptest! {
     fn every_version_equals_a_plain_map(
         steps in prop::collection::vec((0..60u8, prop::option::weighted(0.6, 0..3u8)), 0..150),
     ) {
-        let (mut map, mut plain, mut versions) = (SharedMap::default(), BTreeMap::new(), vec![]);
+        let mut map = SharedMap::default();
+        let mut plain = BTreeMap::new();
+        let mut versions = vec![];
         for (key, value) in steps {
             match value {
                 Some(value) => assert_eq!(map.insert(key, value), plain.insert(key, value)),

@@ -76,7 +76,8 @@ pub(super) fn read(
     let mut book = Xlsx::new(unpack(bytes, &mut context)?).map_err(|_| NotText)?;
     let mut sheets = book.sheets_metadata().to_vec();
     sheets.retain(|it| it.visible == SheetVisible::Visible && it.typ == SheetType::WorkSheet);
-    let (mut chosen, mut rows) = (1, Vec::new());
+    let mut chosen = 1;
+    let mut rows = Vec::new();
     for (number, sheet) in (1..).zip(&sheets) {
         let found = rows_of(&mut book, &sheet.name, &mut context)?;
         if rows.is_empty() || is_wanted(&found) {
@@ -112,7 +113,8 @@ fn unpack(bytes: &[u8], context: &mut Context) -> Result<Unpacked, SheetError> {
         if !is_needed && !is_styles {
             continue;
         }
-        let (mut part, left) = (Vec::new(), MAX_UNPACKED_BYTES - total);
+        let mut part = Vec::new();
+        let left = MAX_UNPACKED_BYTES - total;
         let read = file.take(left as u64 + 1).read_to_end(&mut part);
         total += read.map_err(|_| NotText)?;
         within(total, MAX_UNPACKED_BYTES, "unpacked bytes")?;
@@ -150,10 +152,12 @@ fn rows_of(
     let unsaved = unsaved_formulas(book, sheet)?;
     let merged = book.merge_cells_by_sheet_name(sheet).map_err(|_| NotText)?;
     let mut cells = book.worksheet_cells_reader(sheet).map_err(|_| NotText)?;
-    let (mut rows, mut row) = (Vec::new(), Row::new(0));
+    let mut rows = Vec::new();
+    let mut row = Row::new(0);
     while let Some((cell, style)) = cells.next_cell_with_style_id().map_err(|_| NotText)? {
         let (index, column) = cell.get_position();
-        let (number, column) = (index as usize + 1, column as usize);
+        let number = index as usize + 1;
+        let column = column as usize;
         if number != row.number {
             let last = std::mem::replace(&mut row, Row::new(number));
             rows.extend(Some(last).filter(|it| !it.cells.is_empty()));
@@ -371,7 +375,8 @@ mod tests {
 
     #[test]
     fn a_small_file_cannot_become_a_large_table() {
-        let (cell, long) = (r#"<row><c t="s"><v>0</v></c></row>"#, "a".repeat(1 << 20));
+        let cell = r#"<row><c t="s"><v>0</v></c></row>"#;
+        let long = "a".repeat(1 << 20);
         let text = Err(TooMuch(MAX_BYTES, "bytes of text"));
         check(&format!("<si><t>{long}</t></si>"), &cell.repeat(5), text);
         check(

@@ -132,7 +132,8 @@ impl<'a> Directory<'a> {
                 groups.push(id);
             }
         }
-        let (name, given) = (team.organization.as_ref(), team.organization_id.as_deref());
+        let name = team.organization.as_ref();
+        let given = team.organization_id.as_deref();
         data["organization_id"] = json!(name.map(|it| self.organizations.id(it, given)));
         data["group_ids"] = json!(groups);
         data

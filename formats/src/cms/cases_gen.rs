@@ -77,7 +77,8 @@ impl Parser {
     }
 
     fn run(&mut self, generator: Call, args: &str) -> Result<(), String> {
-        let (path, args) = (generator.path, shell_words(args)?);
+        let path = generator.path;
+        let args = shell_words(args)?;
         let variables = generator.args.into_iter().zip(args.clone()).collect();
         self.add(Origin::Generated(Call { path, args }), variables)
     }

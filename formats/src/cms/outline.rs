@@ -60,7 +60,8 @@ pub(super) fn read(task: &Settings<'_>) -> Result<Outline> {
     } else {
         return from_inputs(task, count);
     };
-    let (path, listed) = (outline.path, outline.tests.len());
+    let path = outline.path;
+    let listed = outline.tests.len();
     if listed == 0 && !scores::is_declared(task) {
         return Err(task.source.error(path, "lists no tests"));
     }

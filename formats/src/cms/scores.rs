@@ -123,7 +123,8 @@ fn dependencies(outline: &Outline) -> Result<Vec<Vec<usize>>, String> {
 
 /// Marks the nodes that can be reached from `start`. The graph may have cycles.
 fn reachable(edges: &[Vec<usize>], start: usize) -> Vec<bool> {
-    let (mut seen, mut pending) = (vec![false; edges.len()], vec![start]);
+    let mut seen = vec![false; edges.len()];
+    let mut pending = vec![start];
     while let Some(node) = pending.pop() {
         if !std::mem::replace(&mut seen[node], true) {
             pending.extend(&edges[node]);
@@ -168,7 +169,8 @@ fn declared(task: &Settings<'_>, kind: &str, outline: &Outline) -> Result<Vec<Su
             "{PARAMETERS} must list 1 to {MAX_SUBTASKS} subtasks"
         ))
     })?;
-    let (mut subtasks, mut next) = (Vec::new(), 0);
+    let mut subtasks = Vec::new();
+    let mut next = 0;
     for (row, name) in rows.iter().zip(names(outline, rows.len())) {
         let wrong = |why: &str| task.error(format!("{} in {PARAMETERS} {why}", yaml::shown(row)));
         // A row is a list or a map.

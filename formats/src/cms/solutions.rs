@@ -16,7 +16,8 @@ const STEPS_PER_MATCH: usize = 100;
 
 pub(super) fn read(source: &Source, problem: &Problem) -> Result<Vec<Solution>> {
     let main = programs::find(source, &["sol/solution", "sol/soluzione"]);
-    let (mut solutions, mut steps) = (Vec::new(), 0);
+    let mut solutions = Vec::new();
+    let mut steps = 0;
     let graders = &problem.judging.graders;
     for file in source.files("sol")? {
         let path = format!("sol/{}", file.name);

@@ -15,7 +15,8 @@ pub(super) fn add(
     let input_path = |index| format!("input/input{index}.txt");
     // An incomplete directory may be left from another list of tests.
     let is_complete = (0..outline.tests.len()).all(|index| source.is_file(&input_path(index)));
-    let (mut generators, mut validators) = (Tools::default(), Tools::default());
+    let mut generators = Tools::default();
+    let mut validators = Tools::default();
     for (index, case) in outline.tests.iter().enumerate() {
         let input = match &case.origin {
             Origin::Copied(path) if !is_complete => Input::Given(source.file(path)?),

@@ -102,7 +102,8 @@ impl<'a> Cases<'a> {
                 return Err(case.error("batched", "is inside another batch"));
             }
             init::check_keys(case, "")?;
-            let (levels, test) = (above.with(case), self.all.len());
+            let levels = above.with(case);
+            let test = self.all.len();
             case.source().check_test_count(init::PATH, test + 1)?;
             let points = match are_pretests {
                 true => 0.0,

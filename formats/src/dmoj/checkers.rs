@@ -209,7 +209,8 @@ impl Bridged {
 
 /// Splits a format string and renames its placeholders.
 fn arguments(format: &str) -> Option<Vec<String>> {
-    let (mut text, mut placeholders) = (format.to_owned(), 0);
+    let mut text = format.to_owned();
+    let mut placeholders = 0;
     for name in ["input", "output", "answer"] {
         let original = format!("{{{name}_file}}");
         placeholders += text.matches(&original).count();

@@ -72,7 +72,8 @@ fn origins(
     case: &Levels<'_>,
     generators: &mut Vec<Sources>,
 ) -> Result<(Input, Answer)> {
-    let (input, output) = (case.of("in").text("in")?, case.of("out").text("out")?);
+    let input = case.of("in").text("in")?;
+    let output = case.of("out").text("out")?;
     let is_complete = input.is_some() && output.is_some();
     if is_complete || case.of("generator").value("generator").is_none() {
         return Ok((

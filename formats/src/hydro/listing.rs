@@ -38,7 +38,8 @@ pub(super) struct Case {
 }
 
 pub(super) fn read(data: &TestData<'_>, config: &Node<'_>) -> Result<Vec<Group>> {
-    let (cases, subtasks) = (cases(config)?, config.children("subtasks")?);
+    let cases = cases(config)?;
+    let subtasks = config.children("subtasks")?;
     let mut groups = if cases.is_empty() {
         subtasks.iter().map(group).collect::<Result<Vec<_>>>()?
     } else {

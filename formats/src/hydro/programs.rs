@@ -35,7 +35,8 @@ pub(super) fn read(
             judging.interactor = Some(Checker::new(program, Protocol::HydroTestlib));
         }
         Kind::Communication => {
-            let (program, settings) = (program(data, config, "manager")?, communication(config)?);
+            let program = program(data, config, "manager")?;
+            let settings = communication(config)?;
             problem.manager = Some(ManagerProgram { program, settings });
         }
     }

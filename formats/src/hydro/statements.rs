@@ -195,7 +195,8 @@ fn embedded_pdf(text: &str, problem: &Problem) -> Option<Content> {
 /// Replaces each code block `inputN` that is directly followed by `outputN` with the mark of a
 /// sample.
 fn take_samples(text: &str) -> (String, Vec<Example>) {
-    let (mut marked, mut samples) = (String::new(), Vec::new());
+    let mut marked = String::new();
+    let mut samples = Vec::new();
     let lines = Vec::from_iter(text.split_inclusive('\n'));
     let mut rest = lines.as_slice();
     while let [line, later @ ..] = rest {

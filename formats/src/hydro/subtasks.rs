@@ -51,7 +51,8 @@ pub(super) fn add(
         problem,
         known: BTreeMap::new(),
     };
-    let (mut requirements, mut judged) = (BTreeMap::new(), Vec::new());
+    let mut requirements = BTreeMap::new();
+    let mut judged = Vec::new();
     for ((group, score), position) in groups.iter().zip(scores).zip(1..) {
         let id = group.settings.id.unwrap_or(position);
         if requirements.insert(id, group.requires.as_slice()).is_some() {
@@ -121,7 +122,8 @@ fn is_judged(config: &Node<'_>, group: &Group, id: u64, score: f64) -> Result<bo
 
 /// Returns the subtasks that `id` depends on. One that is not judged passes on its own.
 fn required(id: u64, requirements: &BTreeMap<u64, &[u64]>, judged: &BTreeSet<u64>) -> Vec<String> {
-    let (mut seen, mut pending) = (BTreeSet::new(), vec![id]);
+    let mut seen = BTreeSet::new();
+    let mut pending = vec![id];
     while let Some(next) = pending.pop() {
         for other in requirements.get(&next).copied().unwrap_or_default() {
             if seen.insert(*other) && !judged.contains(other) {

@@ -93,7 +93,8 @@ pub(crate) fn read(source: &Source, path: &str, provided: &[NamedFile]) -> Resul
 }
 
 fn check_same(source: &Source, known: &NamedFile, other: &NamedFile) -> Result<()> {
-    let (known, other) = (&known.content, &other.content);
+    let known = &known.content;
+    let other = &other.content;
     let is_other_file = known.identity().is_some() && known.identity() != other.identity();
     if is_other_file && source.text_of(known)? != source.text_of(other)? {
         let reason = format!(
@@ -135,7 +136,8 @@ fn beside(source: &Source, path: &str, name: &str) -> Option<Content> {
 fn includes(source: &Source, file: &mut NamedFile) -> Result<Vec<NamedFile>> {
     let text = source.text_of(&file.content)?;
     let mut lines: Vec<String> = text.lines().map(str::to_owned).collect();
-    let (mut used, mut is_changed) = (Vec::new(), false);
+    let mut used = Vec::new();
+    let mut is_changed = false;
     let references = lines
         .iter_mut()
         .filter_map(|line| Some((included(line)?, line)));

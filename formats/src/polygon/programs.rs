@@ -200,7 +200,8 @@ impl<'a> Resources<'a> {
         kind: &str,
         text: &str,
     ) -> Result<Option<Vec<u8>>, PackageError> {
-        let (source, path) = (self.package.source, file.path());
+        let source = self.package.source;
+        let path = file.path();
         if language(kind) == Some("java") {
             // javac refuses a Windows code page even in comments. Literals must not change.
             let is_lost = |part: &str| part.contains(char::REPLACEMENT_CHARACTER);

@@ -40,7 +40,8 @@ const CODES: &str = "afrikaans:af albanian:sq arabic:ar armenian:hy azerbaijani:
     uzbek:uz vietnamese:vi";
 
 pub(super) fn read(package: &Package<'_>, problem: &mut Problem) -> Result<(), PackageError> {
-    let (root, source) = (&package.root, package.source);
+    let root = &package.root;
+    let source = package.source;
     let mut languages = BTreeSet::from_iter(source.dirs("statement-sections")?);
     for element in [root.all("names/name"), root.all("statements/statement")].concat() {
         let language = element.get("language").unwrap_or("english");
@@ -74,7 +75,8 @@ fn statements(
     language: &str,
     problem: &mut Problem,
 ) -> Result<(), PackageError> {
-    let (source, code) = (package.source, code(language));
+    let source = package.source;
+    let code = code(language);
     let dir = format!("statement-sections/{language}");
     if let Some(name) = source.find(&format!("{dir}/name.tex"))? {
         let name = source.shown_text_of(&name)?.trim().to_owned();
@@ -211,7 +213,8 @@ fn examples(source: &Source, dir: &str) -> Result<Vec<Sample>, PackageError> {
 
 /// Publishes only what the authors marked as public. Polygon's attachments may be their notes.
 fn attachments(package: &Package<'_>, problem: &mut Problem) -> Result<(), PackageError> {
-    let (root, source) = (&package.root, package.source);
+    let root = &package.root;
+    let source = package.source;
     for element in [
         root.all("materials/material"),
         root.all("files/attachments/file"),

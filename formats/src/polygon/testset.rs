@@ -35,12 +35,11 @@ pub(super) fn read(
         executables: executables(package),
         used: Vec::new(),
     };
-    let (source, has_main) = (
-        package.source,
-        problem.solutions.iter().any(|it| it.is_main),
-    );
+    let source = package.source;
+    let has_main = problem.solutions.iter().any(|it| it.is_main);
     for (element, number) in elements.iter().zip(1..) {
-        let (input, answer) = (inputs.path(number), answers.path(number));
+        let input = inputs.path(number);
+        let answer = answers.path(number);
         let input = match element.get("cmd") {
             Some(command) if !source.is_file(&input) => {
                 Input::Generated(generators.call(command, element.get("from-file"), number)?)
@@ -162,7 +161,9 @@ impl<'a> Pattern<'a> {
     }
 
     fn path(&self, number: usize) -> String {
-        let (before, width, after) = (self.before, self.width, self.after);
+        let before = self.before;
+        let width = self.width;
+        let after = self.after;
         format!("{before}{number:0width$}{after}")
     }
 }

@@ -55,7 +55,9 @@ pub(super) fn parse(text: &str) -> Result<Element, String> {
 }
 
 fn document(reader: &mut Reader<&[u8]>) -> Result<Element, String> {
-    let (mut current, mut parents, mut count) = (Element::default(), Vec::new(), 0);
+    let mut current = Element::default();
+    let mut parents = Vec::new();
+    let mut count = 0;
     loop {
         match reader.read_event().map_err(|error| error.to_string())? {
             Event::Start(_) if parents.len() == MAX_DEPTH => {

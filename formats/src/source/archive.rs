@@ -41,10 +41,12 @@ impl Archive {
             return Err(format!("has {conflict}"));
         }
         let most = bounds.unpacked_bytes(file.bytes);
-        let (mut members, mut total) = (BTreeMap::new(), 0u64);
+        let mut members = BTreeMap::new();
+        let mut total = 0u64;
         let mut order = Vec::new();
         for entry in zips::entries(&mut zip).map_err(invalid)? {
-            let (raw, index) = (&entry.path, entry.index);
+            let raw = &entry.path;
+            let index = entry.index;
             let parts = parts(raw).map_err(|why| format!("the entry \"{raw:.200}\" {why}"))?;
             if entry.is_dir() || entry.is_macos_metadata() {
                 continue;
@@ -53,7 +55,8 @@ impl Archive {
             if total > most {
                 return Err(format!("has more than {most} unpacked bytes"));
             }
-            let (name, zip) = (parts.join("/"), Arc::clone(&shared));
+            let name = parts.join("/");
+            let zip = Arc::clone(&shared);
             let path = format!("{}/{name}", file.path.display());
             let content = Content::of_member(path, entry.declared_bytes, Member { zip, index });
             order.push(name.clone());

@@ -142,7 +142,8 @@ fn other_gaps_of_a_kattis_package_are_named() {
 /// Returns what an import says or plans to build, and the files that decide verdicts.
 fn outcome(dir: &Path) -> Result<(String, Files), PackageError> {
     let done = import(dir)?;
-    let (converted, mut package) = (&done.converted, files(&done.root));
+    let converted = &done.converted;
+    let mut package = files(&done.root);
     converted.origin.check("p", &Waiver::default())?;
     let judging = ["data/secret", "output_validator", "include", "scoring"];
     package.retain(|path, _| judging.iter().any(|it| path.starts_with(it)));
@@ -153,7 +154,8 @@ fn outcome(dir: &Path) -> Result<(String, Files), PackageError> {
 fn no_file_of_another_system_is_lost_in_silence() {
     let mut silent = Vec::new();
     for (problem, _) in crate::find(&example("")) {
-        let (all, dir) = (files(&problem), folder(&[]));
+        let all = files(&problem);
+        let dir = folder(&[]);
         let write = |name: &String| {
             fs::create_dir_all(dir.path().join(name).parent().unwrap()).unwrap();
             fs::write(dir.path().join(name), &all[name]).unwrap();

@@ -221,10 +221,8 @@ fn an_untouched_polygon_export_has_no_leftovers() {
 }
 
 fn report(config: &str, options: &Options) -> (ProblemReport, u64) {
-    let (dir, target) = (
-        folder(&[PAIRS, &[("config.yaml", config)]].concat()),
-        folder(&[]),
-    );
+    let dir = folder(&[PAIRS, &[("config.yaml", config)]].concat());
+    let target = folder(&[]);
     let converted = convert(dir.path(), target.path(), options).unwrap();
     finish(target.path()).unwrap();
     let package = packages::load(target.path()).unwrap();

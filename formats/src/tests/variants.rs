@@ -30,7 +30,8 @@ fn line_endings_encodings_and_archives_make_no_difference() {
     assert!(problems.len() >= 5);
     let mut differences = Vec::new();
     for (problem, _) in problems {
-        let (original, expected) = (files(&problem), converted(&problem));
+        let original = files(&problem);
+        let expected = converted(&problem);
         for (variant, folder, separator, encode) in VARIANTS {
             let saved = original.iter().map(|(name, bytes)| {
                 let saved = as_text(name, bytes).map_or_else(|| bytes.clone(), encode);
@@ -72,7 +73,8 @@ fn crlf(text: &str) -> String {
 }
 
 pub(super) fn files(root: &Path) -> Files {
-    let (mut files, mut pending) = (Files::new(), vec![root.to_owned()]);
+    let mut files = Files::new();
+    let mut pending = vec![root.to_owned()];
     while let Some(path) = pending.pop() {
         if path.is_dir() {
             pending.extend(fs::read_dir(path).unwrap().map(|it| it.unwrap().path()));

@@ -66,7 +66,8 @@ impl Parser {
             return Err(format!("there are more than {MAX_SUBTASKS} testsets"));
         }
         let earlier = self.testsets.iter().filter_map(|set| set.subtask).count();
-        let (name, subtask) = (name.to_owned(), is_subtask.then_some(earlier));
+        let name = name.to_owned();
+        let subtask = is_subtask.then_some(earlier);
         self.testsets.push(Testset {
             name,
             subtask,
@@ -90,7 +91,8 @@ impl Parser {
     }
 
     fn add(&mut self, line: &str) -> Result<(), String> {
-        let (index, is_output_only) = (self.tests.len(), self.is_output_only);
+        let index = self.tests.len();
+        let is_output_only = self.is_output_only;
         if index == MAX_TESTS {
             return Err(format!("there are more than {MAX_TESTS} tests"));
         }

@@ -120,10 +120,8 @@ fn scored(source: &Source, mut listing: Listing) -> Result<Outline> {
     }
     let mut subtasks = Vec::new();
     for name in all.map.keys() {
-        let (entry, tests) = (
-            all.nested(name)?,
-            listing.members.remove(name).unwrap_or_default(),
-        );
+        let entry = all.nested(name)?;
+        let tests = listing.members.remove(name).unwrap_or_default();
         subtasks.push((
             entry.count("index")?,
             subtask(name, score(&entry, name)?, tests),
@@ -186,7 +184,8 @@ fn exported(source: &Source) -> Result<Outline> {
 fn remove_unused_tests(source: &Source, outline: &mut Outline) {
     let members = outline.subtasks.iter().flat_map(|subtask| &subtask.tests);
     let used: BTreeSet<_> = members.map(|member| member.test).collect();
-    let (mut positions, mut unused) = (Vec::new(), Vec::new());
+    let mut positions = Vec::new();
+    let mut unused = Vec::new();
     for (index, test) in std::mem::take(&mut outline.tests).into_iter().enumerate() {
         positions.push(outline.tests.len());
         match used.contains(&index) {

@@ -117,7 +117,8 @@ fn public_grader(source: &Source, path: &str) -> Result<Option<Content>> {
     let Some(content) = source.find(path)? else {
         return Ok(None);
     };
-    let (mut kept, mut is_secret) = (String::new(), false);
+    let mut kept = String::new();
+    let mut is_secret = false;
     for line in source.shown_text_of(&content)?.split_inclusive('\n') {
         match (line.trim().trim_start_matches(['/', '#', ' ']), is_secret) {
             ("BEGIN SECRET", false) => is_secret = true,

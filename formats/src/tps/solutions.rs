@@ -23,7 +23,8 @@ pub(super) fn read(task: &Task<'_>, problem: &Problem) -> Result<Vec<Solution>> 
     }
     let mut solutions: Vec<Solution> = Vec::new();
     for name in all.map.keys() {
-        let (path, entry) = (format!("{dir}/{name}"), all.nested(name)?);
+        let path = format!("{dir}/{name}");
+        let entry = all.nested(name)?;
         if source.find(&path)?.is_none() || programs::language(name).is_none() {
             source.warn(
                 &path,
@@ -47,7 +48,8 @@ pub(super) fn read(task: &Task<'_>, problem: &Problem) -> Result<Vec<Solution>> 
 
 /// Lists the solutions of an export, in which each directory is named after a verdict.
 fn exported(source: &Source) -> Result<Settings<'_>> {
-    let (path, mut map) = ("solutions", Map::new());
+    let path = "solutions";
+    let mut map = Map::new();
     for file in source.files_below(path)? {
         if programs::language(&file.name).is_some() {
             let verdict = file.name.split_once('/').map(|(dir, _)| dir);
@@ -74,7 +76,8 @@ fn expectations(
             "the exception for the unknown subtask {name} is not checked"
         ));
     }
-    let (mut expected, mut others) = (Vec::new(), Vec::new());
+    let mut expected = Vec::new();
+    let mut others = Vec::new();
     for subtask in subtasks {
         match except.text(&subtask.name)? {
             Some(verdict) => {

@@ -63,7 +63,8 @@ fn wrapping(source: &Source, path: &str) -> Result<Vec<u8>> {
 
 impl Inputs<'_> {
     fn of(&mut self, case: &Case) -> Result<Input> {
-        let (source, name) = (self.source, &case.name);
+        let source = self.source;
+        let name = &case.name;
         let Some((command, args)) = case.command.split_first() else {
             return Ok(Input::Given(source.file(&format!("tests/{name}.in"))?));
         };
@@ -157,7 +158,8 @@ fn validate(source: &Source, problem: &mut Problem) -> Result<()> {
             subtask.tests.iter().map(|member| member.test).collect(),
         ));
     }
-    let (mut validators, mut seen) = (Tools::default(), HashSet::new());
+    let mut validators = Tools::default();
+    let mut seen = HashSet::new();
     for (commands, tests) in &lists {
         for (command, args) in commands.iter().filter_map(|words| words.split_first()) {
             let path = program(source, "validator", command).filter(|_| !needs_shell(args));

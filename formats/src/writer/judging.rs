@@ -107,7 +107,8 @@ fn validator_args(problem: &Problem, layout: &Layout, out: &mut Output<'_>) {
 
 /// Writes the graders and macros, and returns the languages that have a grader.
 fn graders<'a>(problem: &'a Problem, out: &mut Output<'_>) -> Result<Vec<&'a str>, PackageError> {
-    let (graders, defines) = (&problem.judging.graders, &problem.judging.defines);
+    let graders = &problem.judging.graders;
+    let defines = &problem.judging.defines;
     if !defines.is_empty() {
         let with = |flag| Vec::from_iter(defines.iter().map(|name| format!("{flag}{name}")));
         let args = json!({"c": with("-D"), "cpp": with("-D"), "pascal": with("-d")});

@@ -153,7 +153,8 @@ impl Planner<'_, '_> {
         let sizes = given.files.iter().map(|file| file.content.size());
         let bytes = sizes.fold(0, u64::saturating_add);
         if bytes > MAX_PROGRAM_BYTES {
-            let (name, mib) = (&given.main, MAX_PROGRAM_BYTES >> 20);
+            let name = &given.main;
+            let mib = MAX_PROGRAM_BYTES >> 20;
             let fault = format!("{name} and the files beside it are larger than {mib} MiB");
             return Err(self.out.error(fault));
         }

@@ -58,7 +58,8 @@ pub(super) fn attachments(
     layout: &Layout,
     out: &mut Output<'_>,
 ) -> Result<Pending, PackageError> {
-    let (mut paths, mut pending) = (Paths::default(), Pending::default());
+    let mut paths = Paths::default();
+    let mut pending = Pending::default();
     for file in &problem.attachments {
         let path = paths.claim(&format!("attachments/{}", file.name));
         out.copy(&path, &file.content)?;

@@ -117,7 +117,8 @@ fn subtask_names(
     problem: &Problem,
     out: &Output<'_>,
 ) -> Result<BTreeMap<String, String>, PackageError> {
-    let (mut names, mut taken) = (BTreeMap::new(), BTreeSet::new());
+    let mut names = BTreeMap::new();
+    let mut taken = BTreeSet::new();
     let allowed = |it: char| {
         if it.is_alphanumeric() || ".-".contains(it) {
             it
@@ -197,10 +198,8 @@ fn members(subtask: &Subtask) -> Result<BTreeMap<usize, Option<f64>>, &'static s
     };
     let mut merged = BTreeMap::<usize, Option<f64>>::new();
     for member in &subtask.tests {
-        let (points, sum) = (
-            member.points.unwrap_or(default),
-            merged.entry(member.test).or_default(),
-        );
+        let points = member.points.unwrap_or(default);
+        let sum = merged.entry(member.test).or_default();
         *sum = Some(sum.map_or(points, |before| combine(before, points)));
     }
     Ok(merged)

@@ -39,7 +39,8 @@ pub(super) fn write(
 ) -> Result<(), PackageError> {
     const SETTINGS: &str = "submissions/submissions.yaml";
     for (solution, name) in problem.solutions.iter().zip(paths(problem)) {
-        let (program, path) = (&solution.program, format!("submissions/{name}"));
+        let program = &solution.program;
+        let path = format!("submissions/{name}");
         match &program.files[..] {
             [only] => out.copy(&path, &only.content)?,
             _ => out.program(&path, program)?,

@@ -108,7 +108,8 @@ fn main() -> ExitCode {
     let here = Path::new(env!("CARGO_MANIFEST_DIR"));
     println!("seed {seed}");
     for (name, target) in fuzz::TARGETS {
-        let (seeds, mut time) = (here.join("corpus").join(name), Duration::from_secs(seconds));
+        let seeds = here.join("corpus").join(name);
+        let mut time = Duration::from_secs(seconds);
         let is_importer = fuzz::IMPORTERS.contains(&name);
         if is_importer {
             fuzz::write_seeds(name, &seeds);
@@ -118,7 +119,8 @@ fn main() -> ExitCode {
         }
         let corpus = corpus(&seeds);
         let mut random = Random(seed | 1);
-        let (begin, mut runs) = (Instant::now(), 0u64);
+        let begin = Instant::now();
+        let mut runs = 0u64;
         while begin.elapsed() < time {
             let input = match corpus.get(runs as usize) {
                 // The unit tests of the importers cover their unchanged seeds.

@@ -152,7 +152,8 @@ fn a_cms_checker_prints_its_score() {
 
 #[test]
 fn one_that_was_stopped_decided_nothing() {
-    let (stdout, stderr) = ("1", "ok");
+    let stdout = "1";
+    let stderr = "ok";
     for (convention, code) in [(GUESSED, 0), (Convention::Cms, 0), (GUESSED, 42)] {
         let evidence = Evidence {
             stop: Some(Stop::CpuLimit),

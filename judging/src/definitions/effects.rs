@@ -123,7 +123,8 @@ impl Requested {
             let warning = |it| format!("{it}: has no effect, because this problem runs no program");
             return fields.iter().map(warning).collect();
         }
-        let (output, asked) = (new.limits.output_bytes, body.output_limit_bytes);
+        let output = new.limits.output_bytes;
+        let asked = body.output_limit_bytes;
         let own = || new.testcase_limits.iter();
         applying([
             (
@@ -146,7 +147,8 @@ impl Requested {
     }
 
     fn of_comparison(&self, old: Option<&ProblemPackage>, new: &ProblemPackage) -> Vec<String> {
-        let (wanted, tolerance) = (self.settings.comparison, self.settings.tolerance);
+        let wanted = self.settings.comparison;
+        let tolerance = self.settings.tolerance;
         let is_in_force = |flags: &Flags| {
             let own = flags.absolute.as_ref().or(flags.relative.as_ref());
             let is_wanted = |it| {

@@ -62,7 +62,8 @@ impl Editor<'_> {
         }
         self.clear(body.groups.as_deref())?;
         self.fixes_line_endings = body.fix_line_endings == Some(true);
-        let (groups, mut counts) = (self.groups()?, BTreeMap::<String, usize>::new());
+        let groups = self.groups()?;
+        let mut counts = BTreeMap::<String, usize>::new();
         for (index, testcase) in testcases.iter().enumerate() {
             let at = format!("testcases[{index}].");
             let dir = directory(&at, testcase, &groups)?;

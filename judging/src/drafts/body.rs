@@ -222,7 +222,8 @@ impl Fields {
     }
 
     fn needed(&mut self, spellings: &[&str]) -> Result<String, DraftError> {
-        let (name, field) = (self.name(spellings)?, spellings[0]);
+        let name = self.name(spellings)?;
+        let field = spellings[0];
         name.ok_or_else(|| self.invalid(field, format!("{field} is missing")))
     }
 

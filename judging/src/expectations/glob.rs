@@ -84,7 +84,9 @@ fn expand(text: &str, done: String, found: &mut Vec<String>) -> Option<()> {
 
 /// Returns the alternatives up to the closing brace, and the text after it.
 fn closing(text: &str) -> Option<(Vec<&str>, &str)> {
-    let (mut depth, mut begin, mut alternatives) = (0, 0, Vec::new());
+    let mut depth = 0;
+    let mut begin = 0;
+    let mut alternatives = Vec::new();
     for (at, letter) in text.char_indices() {
         match letter {
             '{' => depth += 1,

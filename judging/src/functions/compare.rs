@@ -107,7 +107,8 @@ impl Comparison<'_> {
         if is_equal {
             return None;
         }
-        let (returned, expected) = (returned.to_string(), expected.to_string());
+        let returned = returned.to_string();
+        let expected = expected.to_string();
         // Long strings are shown from shortly before their first difference.
         let same = returned.bytes().zip(expected.bytes());
         let same = same.take_while(|(left, right)| left == right).count();
@@ -148,7 +149,9 @@ fn rest(reader: &mut Reader<'_>, mut has_more: bool, item: Type) -> Result<usize
 
 impl fmt::Display for Difference {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (place, returned, expected) = (Place(&self.path), &self.returned, &self.expected);
+        let place = Place(&self.path);
+        let returned = &self.returned;
+        let expected = &self.expected;
         write!(out, "{place}returned {returned}, expected {expected}")
     }
 }

@@ -152,7 +152,9 @@ impl<'a> Reader<'a> {
     /// a missing child, and is optional at the end.
     fn nodes(&mut self, is_tree: bool) -> Result<Item, Mismatch> {
         self.open(if is_tree { "TreeNode" } else { "ListNode" })?;
-        let (mut text, mut end, mut places) = (String::from("["), 1, 1_usize);
+        let mut text = String::from("[");
+        let mut end = 1;
+        let mut places = 1_usize;
         while self.has_next()? {
             self.skip_space();
             if is_tree && self.rest.starts_with(b"null") {

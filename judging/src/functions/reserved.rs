@@ -88,7 +88,8 @@ impl Method {
     /// Like [`escaped`], for the name of this method.
     #[must_use]
     pub fn escaped(&self, language: &str) -> String {
-        let (name, returns) = (self.name.as_str(), self.returns.to_string());
+        let name = self.name.as_str();
+        let returns = self.returns.to_string();
         let overrides = [("toString", "string"), ("hashCode", "int")].contains(&(name, &returns));
         let overloads = !self.parameters.is_empty() && name != "wait";
         match language {

@@ -80,7 +80,8 @@ impl ResultType<'_> {
     }
 
     fn rewrite(&self, json: &[u8], sorted: u8) -> Result<String, Mismatch> {
-        let (mut reader, mut out) = (Reader::new(json), String::new());
+        let mut reader = Reader::new(json);
+        let mut out = String::new();
         reader.long_as_number = self.signature.long_as_number;
         if let Some(calls) = &self.calls {
             let expected = format!("{} results, one for each call", calls.len() + 1);

@@ -103,7 +103,8 @@ impl FromStr for Type {
     type Err = String;
 
     fn from_str(written: &str) -> Result<Self, String> {
-        let (mut array, mut generic) = (written, 0_u8);
+        let mut array = written;
+        let mut generic = 0_u8;
         while let Some(item) = array
             .strip_prefix("List<")
             .and_then(|it| it.strip_suffix('>'))

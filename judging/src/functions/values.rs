@@ -44,7 +44,8 @@ impl Signature {
             let item = reader.item(Scalar::String)?;
             let is_named = |it: &&Method| matches!(&item, Item::String(name) if *name == it.name);
             let Some(method) = self.methods.iter().find(is_named) else {
-                let (number, name) = (called.len() + 2, shortened(item.to_string().as_bytes()));
+                let number = called.len() + 2;
+                let name = shortened(item.to_string().as_bytes());
                 return Err(format!("call {number}: there is no method {name}"));
             };
             called.push(method);
@@ -115,7 +116,8 @@ impl Type {
         };
         reader.open(self)?;
         out.push('[');
-        let (start, mut items) = (out.len(), Vec::new());
+        let start = out.len();
+        let mut items = Vec::new();
         while reader.has_next()? {
             if !out.ends_with('[') {
                 out.push(',');

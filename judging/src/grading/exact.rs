@@ -33,7 +33,8 @@ pub(super) fn exact(number: f64) -> Exact {
 pub(super) fn simplest(number: f64) -> Exact {
     const MAX_DENOMINATOR: f64 = 1e6;
     // The last two convergents of the continued fraction. They are whole numbers below 2^53.
-    let (mut before, mut last) = ((0.0, 1.0), (1.0, 0.0));
+    let mut before = (0.0, 1.0);
+    let mut last = (1.0, 0.0);
     let mut rest = number;
     while (0.0..=1e9).contains(&rest) {
         let term = rest.floor();

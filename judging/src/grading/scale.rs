@@ -32,7 +32,8 @@ impl ProblemPackage {
     /// Returns the range of its scores.
     #[must_use]
     pub fn scale(&self) -> Scale {
-        let (is_scored, minimises) = (self.kind.scoring, self.kind.minimise);
+        let is_scored = self.kind.scoring;
+        let minimises = self.kind.minimise;
         Scale {
             is_scored,
             minimises,

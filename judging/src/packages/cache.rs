@@ -56,7 +56,8 @@ impl PackageCache {
     /// # Errors
     /// [`PackageError`] naming the file and the rule it breaks.
     pub fn load(&self, root: &Path, leniency: &Leniency) -> Result<ProblemPackage, PackageError> {
-        let (entry, fingerprint) = (self.entry(root), Fingerprint::take(root, leniency).ok());
+        let entry = self.entry(root);
+        let fingerprint = Fingerprint::take(root, leniency).ok();
         match fingerprint.as_ref().and_then(|it| self.read(&entry, it)) {
             Some(package) => Ok(package),
             None => self.renew(&entry, fingerprint, || load_with(root, leniency)),

@@ -64,7 +64,9 @@ pub fn find(
     };
     let root = dir.canonicalize().map_err(|error| failed("", error))?;
     let is_allowed = |real: &PathBuf| linked.iter().chain([&root]).any(|it| real.starts_with(it));
-    let (mut found, mut seen, mut count) = (Vec::new(), HashSet::new(), 0);
+    let mut found = Vec::new();
+    let mut seen = HashSet::new();
+    let mut count = 0;
     let mut pending = vec![(String::new(), root.clone())];
     while let Some((above, dir)) = pending.pop() {
         for entry in fs::read_dir(&dir).map_err(|error| failed(&above, error))? {
@@ -72,7 +74,8 @@ pub fn find(
             let name = entry.file_name().to_string_lossy().into_owned();
             count += 1;
             if count > MAX_ENTRIES {
-                let (path, limit) = (shown(""), MAX_ENTRIES);
+                let path = shown("");
+                let limit = MAX_ENTRIES;
                 return Err(PackageError::TooMany {
                     path,
                     what: "files",

@@ -88,7 +88,8 @@ fn inference(
         let given = map.as_ref().map(|map| map.positive(key, 1e6)).transpose()?;
         Ok(given.flatten())
     };
-    let (mut multiplier, mut margin) = (of("ac_to_time_limit")?, of("time_limit_to_tle")?);
+    let mut multiplier = of("ac_to_time_limit")?;
+    let mut margin = of("time_limit_to_tle")?;
     if let Some(map) = &map {
         map.warn_unknown();
     }

@@ -306,7 +306,8 @@ fn time_limit(tree: &Tree, metadata: &Metadata, ini: &Ini) -> Result<TimeLimit, 
     };
     for (other, elsewhere) in &found[1..] {
         if *other != limit {
-            let (file, first) = (elsewhere.file(), source.file());
+            let file = elsewhere.file();
+            let first = source.file();
             tree.warn(
                 file.as_ref(),
                 format!("sets a different time limit from {first}, which takes precedence"),

@@ -38,7 +38,8 @@ impl NamedFiles {
             ))),
             name => Ok(name),
         };
-        let (input, output) = (name("input_file")?, name("output_file")?);
+        let input = name("input_file")?;
+        let output = name("output_file")?;
         if input.is_some() && input == output {
             return Err(fields.rule("input_file and output_file must differ".to_owned()));
         }
@@ -48,7 +49,8 @@ impl NamedFiles {
 
 /// Checks that the named files fit into the working directory of each testcase.
 pub(super) fn check(tree: &Tree, package: &ProblemPackage) -> Result<(), PackageError> {
-    let (input, output) = (package.input_file.as_ref(), package.output_file.as_ref());
+    let input = package.input_file.as_ref();
+    let output = package.output_file.as_ref();
     let broken = |rule| {
         let path = tree.shown(Path::new("problem.yaml"));
         Err(PackageError::Rule { path, rule })

@@ -72,7 +72,8 @@ impl Waiver {
 
     fn covers(&self, problem: &str, path: &str) -> bool {
         let name = problem.rsplit('~').next().unwrap_or(problem);
-        let (short, long) = (Path::new(path), Path::new(name).join(path));
+        let short = Path::new(path);
+        let long = Path::new(name).join(path);
         self.all
             || self
                 .paths

@@ -56,7 +56,8 @@ fn is_include(line: &str) -> bool {
 
 /// C source without comments, and without literals except for the names of included files.
 fn code(source: &str) -> String {
-    let (mut code, mut rest) = (String::new(), source);
+    let mut code = String::new();
+    let mut rest = source;
     while let Some(at) = rest.find(['/', '"', '\'']) {
         code.push_str(&rest[..at]);
         rest = &rest[at..];

@@ -146,7 +146,8 @@ fn testcases(package: &ProblemPackage) -> String {
             .to_string()
     };
     for testcase in &package.testcases {
-        let (input, answer) = (below(&testcase.input), below(&testcase.answer));
+        let input = below(&testcase.input);
+        let answer = below(&testcase.answer);
         let kind = if testcase.is_sample {
             "sample"
         } else {

@@ -57,7 +57,8 @@ impl<V, const N: usize> RecordType<V, N> {
     /// At compile time, unless the pattern has `N` parts.
     #[must_use]
     pub const fn new(kind: &'static str, pattern: &'static str) -> Self {
-        let (mut bytes, mut parts) = (pattern.as_bytes(), 0);
+        let mut bytes = pattern.as_bytes();
+        let mut parts = 0;
         while let [first, rest @ ..] = bytes {
             parts += (*first == b'{') as usize;
             bytes = rest;

@@ -105,7 +105,8 @@ impl Snippet {
     /// # Errors
     /// Fails if the archive is damaged.
     pub fn extract(&mut self) -> Result<(), DraftError> {
-        let (is_source, mut files) = (!self.files.iter().any(|file| file.is_source), Vec::new());
+        let is_source = !self.files.iter().any(|file| file.is_source);
+        let mut files = Vec::new();
         self.each_entry(|path, bytes, entry| {
             let mut content = Vec::new();
             entry

@@ -84,7 +84,8 @@ fn newer_fields_are_packed_only_if_they_are_set() {
 proptest! {
     #[test]
     fn it_is_unpacked_as_it_was(path: String, content: Vec<u8>, stdin: Vec<u8>, expected: Option<Vec<u8>>, archive: Vec<u8>) {
-        let (files, inputs) = (vec![File::source(&path, content)], vec![Input { stdin, expected }; 2]);
+        let files = vec![File::source(&path, content)];
+        let inputs = vec![Input { stdin, expected }; 2];
         let snippet = Snippet { files, archive, inputs, args: vec!["\n".into()], ..Snippet::default() };
         prop_assert_eq!(Snippet::unpack(&snippet.clone().pack()), Some(snippet));
     }

@@ -16,9 +16,11 @@ impl TestReport {
     pub fn read_junit(&mut self, xml: &str) -> Option<()> {
         let mut reader = Reader::from_str(xml);
         reader.config_mut().expand_empty_elements = true;
-        let (mut test, mut depth) = (TestResult::default(), 0_usize);
+        let mut test = TestResult::default();
+        let mut depth = 0_usize;
         // The `message` attribute and the text of the current element.
-        let (mut summary, mut text) = (String::new(), String::new());
+        let mut summary = String::new();
+        let mut text = String::new();
         let mut failed = HashSet::new();
         loop {
             match reader.read_event().ok()? {

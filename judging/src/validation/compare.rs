@@ -70,10 +70,8 @@ pub enum DifferenceKind {
 
 impl fmt::Display for Difference {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let (expected, got) = (
-            self.expected.as_deref().unwrap_or("the end"),
-            self.got.as_deref().unwrap_or("the end"),
-        );
+        let expected = self.expected.as_deref().unwrap_or("the end");
+        let got = self.got.as_deref().unwrap_or("the end");
         write!(f, "line {}, token {}: ", self.line, self.token)?;
         match self.kind {
             DifferenceKind::Text => write!(f, "expected \"{expected}\", got \"{got}\""),
@@ -126,13 +124,16 @@ pub fn compare(output: &[u8], answer: &[u8], flags: &Flags) -> Comparison {
     while flags.line_sensitive && start > 0 && is_space(output[start - 1]) {
         start -= 1;
     }
-    let (mut mine, mut theirs) = (Cursor::at(output, start), Cursor::at(answer, start));
+    let mut mine = Cursor::at(output, start);
+    let mut theirs = Cursor::at(answer, start);
     loop {
-        let (space, expected_space) = (mine.space(), theirs.space());
+        let space = mine.space();
+        let expected_space = theirs.space();
         if flags.space_change_sensitive && space != expected_space {
             return reject(DifferenceKind::Space, &mine, space, expected_space);
         }
-        let (got, expected) = (mine.token(), theirs.token());
+        let got = mine.token();
+        let expected = theirs.token();
         let kind = match (got.is_empty(), expected.is_empty()) {
             (true, true) => return Comparison::Accepted,
             (true, false) => DifferenceKind::Missing,

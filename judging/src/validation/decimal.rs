@@ -46,7 +46,8 @@ impl Decimal {
     /// `|self - other|`; `None` when aligning the two takes too many digits.
     pub(super) fn distance(&self, other: &Self) -> Option<Self> {
         let exponent = self.exponent.min(other.exponent);
-        let (a, b) = (self.aligned(exponent)?, other.aligned(exponent)?);
+        let a = self.aligned(exponent)?;
+        let b = other.aligned(exponent)?;
         let digits = if self.negative != other.negative {
             add(&a, &b)
         } else if compare(&a, &b) == Ordering::Less {
@@ -85,7 +86,8 @@ impl Decimal {
     /// Whether `|self| <= |other|`; `None` when aligning the two takes too many digits.
     pub(super) fn at_most(&self, other: &Self) -> Option<bool> {
         let exponent = self.exponent.min(other.exponent);
-        let (a, b) = (self.aligned(exponent)?, other.aligned(exponent)?);
+        let a = self.aligned(exponent)?;
+        let b = other.aligned(exponent)?;
         Some(compare(&a, &b) != Ordering::Greater)
     }
 
@@ -174,10 +176,8 @@ mod tests {
     fn too_many_digits_are_refused() {
         assert!(Decimal::parse(&[b'1'; 513]).is_none());
         assert!(Decimal::parse(b"1e9999999").is_none());
-        let (small, large) = (
-            Decimal::parse(b"1e-9999").unwrap(),
-            Decimal::parse(b"1e9999").unwrap(),
-        );
+        let small = Decimal::parse(b"1e-9999").unwrap();
+        let large = Decimal::parse(b"1e9999").unwrap();
         assert!(small.distance(&large).is_none());
         assert_eq!(Decimal::parse(b"0e-9999").unwrap().at_most(&large), None);
     }

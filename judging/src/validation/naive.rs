@@ -7,7 +7,8 @@ use super::{Comparison, DifferenceKind, Flags, compare};
 /// Splits into alternating white space and tokens, beginning and ending with white space (possibly
 /// empty).
 fn pieces(text: &[u8]) -> (Vec<Vec<u8>>, Vec<Vec<u8>>) {
-    let (mut spaces, mut tokens) = (vec![Vec::new()], Vec::new());
+    let mut spaces = vec![Vec::new()];
+    let mut tokens = Vec::new();
     let mut in_token = false;
     for &byte in text {
         if b" \x0c\n\r\t\x0b".contains(&byte) {
@@ -33,7 +34,8 @@ fn pieces(text: &[u8]) -> (Vec<Vec<u8>>, Vec<Vec<u8>>) {
 /// A state machine for the number grammar: sign, integer digits, point, fraction digits, exponent
 /// mark, exponent sign and exponent digits.
 fn is_number(token: &[u8]) -> bool {
-    let (mut state, mut digits) = (0, 0);
+    let mut state = 0;
+    let mut digits = 0;
     for &byte in token {
         state = match (state, byte) {
             (0, b'+' | b'-') => 1,

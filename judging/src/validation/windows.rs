@@ -31,7 +31,8 @@ fn compare_windows(
     flags: &Flags,
     mut window: usize,
 ) -> io::Result<Comparison> {
-    let (mut lines, mut tokens) = (0, 0);
+    let mut lines = 0;
+    let mut tokens = 0;
     // The length of the prefix that is known to be equal and in which no token ends.
     let mut known = 0;
     loop {
@@ -67,7 +68,8 @@ fn compare_windows(
         };
         if !both_end && common == 0 {
             // One input may have no tokens left while the other has a complete token in its window.
-            let (mine, theirs) = (output.whole_tokens(), answer.whole_tokens());
+            let mine = output.whole_tokens();
+            let theirs = answer.whole_tokens();
             if (output.ended && mine == 0 && theirs > 0)
                 || (answer.ended && theirs == 0 && mine > 0)
             {
@@ -255,14 +257,16 @@ mod tests {
             window in 1_usize..12,
         ) {
             // Most gaps have equal line breaks, so that differences also occur late.
-            let (mut output, mut answer) = (String::new(), String::new());
+            let mut output = String::new();
+            let mut answer = String::new();
             for (gap, padding, dice) in &gaps {
                 output += &format!("{gap}{padding}{}a", if *dice == 0 { "\n" } else { " " });
                 answer += &format!("{gap} {}", if *dice == 1 { "" } else { "a" });
             }
             let flags = flags("line_sensitive");
             for (output, answer) in [(&output, &answer), (&answer, &output)] {
-                let (output, answer) = (output.as_bytes(), answer.as_bytes());
+                let output = output.as_bytes();
+                let answer = answer.as_bytes();
                 let whole = compare(output, answer, &flags);
                 prop_assert_eq!(windowed(output, answer, &flags, window), whole);
             }

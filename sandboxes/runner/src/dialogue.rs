@@ -165,7 +165,9 @@ impl Dialogue {
             // A pump does not hold the program's ends, so it notices directly when they are closed.
             return;
         };
-        let (mut reads, mut writes, mut seen) = (false, false, false);
+        let mut reads = false;
+        let mut writes = false;
+        let mut seen = false;
         for (pipe, mode) in members.iter().flat_map(|pid| open_files(proc, *pid)) {
             seen = true;
             let is = |end: &Option<End>| end.as_ref().is_some_and(|end| end.pipe == pipe);

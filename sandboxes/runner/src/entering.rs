@@ -220,7 +220,8 @@ fn conversation(slot: &Slot, socket: OwnedFd) -> Step<Channel> {
 
 fn make_directories(base: &str, name: &str, uid: Option<u32>) -> Step<(OwnedFd, OwnedFd)> {
     let root = format!("{base}/{name}");
-    let (work, place) = (format!("{root}/work"), format!("{root}/box"));
+    let work = format!("{root}/work");
+    let place = format!("{root}/box");
     for path in [&root, &work, &place] {
         std::fs::create_dir(path).step("make the directories of the sandbox")?;
     }

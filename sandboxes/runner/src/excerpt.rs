@@ -37,7 +37,8 @@ pub fn excerpt(text: &[u8], most: usize) -> Vec<u8> {
             .iter()
             .any(|word| text[*at..].starts_with(word.as_bytes()))
     };
-    let (mut kept, last) = (Vec::new(), text.len() - 2 * quarter);
+    let mut kept = Vec::new();
+    let last = text.len() - 2 * quarter;
     // An early match may be a debug line, and is a part of the start anyway.
     let line = (quarter / 2..last).find(names_error).map_or(0, |at| {
         let earliest = at - quarter / 2;

@@ -250,7 +250,8 @@ mod tests {
 
     /// Interprets a filter for one system call, as the kernel would.
     fn run(program: &[sock_filter], architecture: u32, call: u32, arguments: [u64; 6]) -> u32 {
-        let (mut at, mut loaded) = (0, 0);
+        let mut at = 0;
+        let mut loaded = 0;
         loop {
             let sock_filter { code, jt, jf, k } = program[at];
             at += 1;
@@ -260,7 +261,8 @@ mod tests {
                         NUMBER_OFFSET => call,
                         ARCHITECTURE_OFFSET => architecture,
                         _ => {
-                            let (index, half) = ((k - 16) / 8, (k - 16) % 8);
+                            let index = (k - 16) / 8;
+                            let half = (k - 16) % 8;
                             (arguments[index as usize] >> (8 * half)) as u32
                         }
                     };

@@ -50,7 +50,8 @@ pub(crate) fn send(socket: RawFd, bytes: &[u8], descriptors: &[RawFd]) -> Result
             }
         }
     }
-    let (at, flags) = (&raw const message as c_long, libc::MSG_NOSIGNAL.into());
+    let at = &raw const message as c_long;
+    let flags = libc::MSG_NOSIGNAL.into();
     // SAFETY: every pointer in `message` is to memory that lives until the call returns, with its
     // true length.
     unsafe { bare::call(libc::SYS_sendmsg, [socket.into(), at, flags, 0, 0]) }.map(drop)
@@ -70,7 +71,8 @@ pub(crate) fn receive(socket: RawFd, bytes: &mut [u8]) -> Result<(usize, Descrip
     message.msg_control = control.0.as_mut_ptr().cast();
     // SAFETY: no pointers are followed. The kernel closes descriptors that do not fit.
     message.msg_controllen = unsafe { libc::CMSG_LEN(size_of::<[RawFd; MOST]>() as u32) } as usize;
-    let (at, flags) = (&raw mut message as c_long, libc::MSG_CMSG_CLOEXEC.into());
+    let at = &raw mut message as c_long;
+    let flags = libc::MSG_CMSG_CLOEXEC.into();
     // SAFETY: every pointer in `message` is to memory that lives until the call returns, with its
     // true length.
     let count = unsafe { bare::call(libc::SYS_recvmsg, [socket.into(), at, flags, 0, 0]) }?;

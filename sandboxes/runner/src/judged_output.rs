@@ -123,7 +123,8 @@ impl JudgedOutput {
         {
             self.watch_named(file)?;
         }
-        let (mut written, mut read) = (0, 0);
+        let mut written = 0;
+        let mut read = 0;
         for watched in self
             .stdout
             .iter()

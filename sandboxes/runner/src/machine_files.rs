@@ -33,7 +33,8 @@ impl MachineFiles {
         let mut mounts = Vec::new();
         for entry in fs::read_dir("/proc")? {
             let entry = entry?;
-            let (name, kind) = (entry.file_name(), entry.file_type()?);
+            let name = entry.file_name();
+            let kind = entry.file_type()?;
             let name = name.to_string_lossy();
             let source = match &*name {
                 name if kind.is_symlink() || name.parse::<u32>().is_ok() => continue,

@@ -65,7 +65,8 @@ fn send_reply(channel: &mut Channel, made: Step<Option<OwnedFd>>) -> Result<()> 
 }
 
 fn serve(mut channel: Channel, programs: &Programs, proc_files: &ProcFiles) -> Result<()> {
-    let (deaths, mut awaited) = (sys::watch_children()?, HashMap::new());
+    let deaths = sys::watch_children()?;
+    let mut awaited = HashMap::new();
     loop {
         while let Some((request, mut beside)) = channel.buffered()? {
             let made = match request {

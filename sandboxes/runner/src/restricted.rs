@@ -203,7 +203,8 @@ impl<'a> Restricted<'a> {
     }
 
     fn sample_memory(&mut self, members: &[Member]) {
-        let (run, files) = (&mut self.run, self.storage.memory_bytes());
+        let run = &mut self.run;
+        let files = self.storage.memory_bytes();
         let sizes = Vec::from_iter(members.iter().map(|member| {
             let input = run
                 .input

@@ -252,7 +252,8 @@ impl Worker<'_> {
     /// Reads an input into the page cache, whose pages a cgroup charges to the first reader. After
     /// an error, the program reads the rest itself.
     fn preload(&self, input: &OwnedFd) {
-        let (null, input) = (self.null.as_raw_fd(), input.as_raw_fd());
+        let null = self.null.as_raw_fd();
+        let input = input.as_raw_fd();
         if matches!(self.jail, Jail::Native { .. })
             && sys::fstat(input).is_ok_and(|stat| stat.st_size >= PRELOADED_BYTES)
         {

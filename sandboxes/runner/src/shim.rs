@@ -84,7 +84,8 @@ fn prepare_slot(mut setup: Setup) -> Step<Slot> {
     if setup.isolation.in_user_namespace() {
         proc = users::own_processes(&mut setup.isolation).step("make a PID namespace")?;
     }
-    let (mut network, mut network_owner) = (None, None);
+    let mut network = None;
+    let mut network_owner = None;
     let parents = match &setup.isolation {
         Isolation::Native {
             groups,

@@ -125,7 +125,8 @@ pub(crate) fn start_with(
             .chain(std::iter::once(std::ptr::null()))
             .collect()
     };
-    let (argv, envp) = (pointers(&launch.args), pointers(&launch.env));
+    let argv = pointers(&launch.args);
+    let envp = pointers(&launch.env);
     let context = Context {
         launch,
         argv: argv.as_ptr(),
@@ -237,7 +238,8 @@ fn make_process_group(session: bool) -> bool {
 /// Pins the process to a CPU. A process created in a cgroup gets that cgroup's CPUs, which may be
 /// all of them.
 fn pin(processor: &libc::cpu_set_t) -> bool {
-    let (own, size) = (0, size_of_val(processor));
+    let own = 0;
+    let size = size_of_val(processor);
     // SAFETY: the pointer is to a whole set and its size is passed.
     let pinned = unsafe {
         libc::syscall(

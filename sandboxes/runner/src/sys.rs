@@ -120,10 +120,8 @@ fn open_component(directory: RawFd, path: &CStr, flags: libc::c_int, mode: u32) 
         return Err(Error::from_raw_os_error(libc::EXDEV));
     }
     let opened = openat(directory, path, flags | libc::O_NOFOLLOW, mode)?;
-    let (has, named) = (
-        fstat(opened.as_raw_fd())?,
-        fstatat(directory, path, libc::AT_SYMLINK_NOFOLLOW)?,
-    );
+    let has = fstat(opened.as_raw_fd())?;
+    let named = fstatat(directory, path, libc::AT_SYMLINK_NOFOLLOW)?;
     if (has.st_dev, has.st_ino) != (named.st_dev, named.st_ino) {
         return Err(Error::from_raw_os_error(libc::ELOOP));
     }

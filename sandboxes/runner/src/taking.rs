@@ -58,7 +58,8 @@ fn take_matching(directory: &OwnedFd, pattern: &FileWanted) -> Step<Vec<(FileTak
         .filter(|name| matches(&pattern.name, name))
         .collect();
     found.sort_unstable();
-    let (mut taken, mut room) = (Vec::new(), pattern.most_bytes);
+    let mut taken = Vec::new();
+    let mut room = pattern.most_bytes;
     for name in found.into_iter().take(MAX_MATCHES) {
         let flags = libc::O_PATH | libc::O_NOFOLLOW;
         let probe =

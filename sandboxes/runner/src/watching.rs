@@ -126,7 +126,8 @@ impl Worker<'_> {
     fn watched(&self) -> [libc::pollfd; 7] {
         let deaths = self.forking.child().unwrap_or(self.deaths.as_raw_fd());
         let calls = self.supervisor.descriptor();
-        let (errors, host) = (self.stderr.reader(), self.channel.raw());
+        let errors = self.stderr.reader();
+        let host = self.channel.raw();
         [deaths, errors, host, -1, -1, calls, -1].map(sys::readable)
     }
 

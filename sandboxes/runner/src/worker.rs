@@ -289,7 +289,8 @@ impl Worker<'_> {
     }
 
     fn run_and_reply(&mut self, run: RunRequest, descriptors: Vec<OwnedFd>) -> Step<()> {
-        let (number, keep_work) = (run.number, run.keep_work);
+        let number = run.number;
+        let keep_work = run.keep_work;
         let attached = run.stdout == Output::Attached;
         let result = self.run(run, descriptors).map(Box::new);
         let is_long =

@@ -99,7 +99,8 @@ pub async fn dialogues(
     rounds: usize,
 ) -> std::result::Result<Dialogues, BackendError> {
     let program = Arc::new(File::open(talk).map_err(step("open the program"))?);
-    let (mut asks, mut answers) = (backend.prepare(slot).await?, backend.prepare(slot).await?);
+    let mut asks = backend.prepare(slot).await?;
+    let mut answers = backend.prepare(slot).await?;
     let mut times = Dialogues::default();
     for _ in 0..rounds {
         let bare = bare(talk, slot, exchanges).map_err(step("run the baseline dialogue"))?;
@@ -134,7 +135,8 @@ fn ends(slot: Slot, recorded: bool) -> Result<(Ends, Option<Recorder>)> {
         let (ends, recorder) = Recorder::start(slot, RECORD_BYTES)?;
         return Ok((ends, Some(recorder)));
     }
-    let (there, back) = (Pipe::new()?, Pipe::new()?);
+    let there = Pipe::new()?;
+    let back = Pipe::new()?;
     let ends = Ends {
         first: (back.reader, there.writer),
         second: (there.reader, back.writer),
@@ -156,7 +158,8 @@ fn half(program: &Arc<File>, args: &[&str], (stdin, stdout): (Arc<File>, Arc<Fil
 
 async fn succeeds(sandbox: &mut dyn Sandbox) -> std::result::Result<(), BackendError> {
     let outcome = sandbox.finish().await?;
-    let (exit, stop): (Exit, Option<Stop>) = (outcome.exit, outcome.stop);
+    let exit: Exit = outcome.exit;
+    let stop: Option<Stop> = outcome.stop;
     match (exit, stop) {
         (Exit::Code(0), None) => Ok(()),
         other => Err(BackendError::Refused(format!(
@@ -166,7 +169,8 @@ async fn succeeds(sandbox: &mut dyn Sandbox) -> std::result::Result<(), BackendE
 }
 
 fn bare(talk: &Path, slot: Slot, exchanges: u32) -> Result<u64> {
-    let (cpu, times) = (slot.cpu.to_string(), exchanges.to_string());
+    let cpu = slot.cpu.to_string();
+    let times = exchanges.to_string();
     let output = Command::new(talk).args(["bare", &cpu, &times]).output()?;
     let text = String::from_utf8_lossy(&output.stdout);
     match text.trim().parse() {

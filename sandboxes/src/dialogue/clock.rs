@@ -131,7 +131,9 @@ impl DialogueClock {
         {
             return Ok(None);
         }
-        let (count, mut wall, mut cpu) = (running.len() as u32, Duration::ZERO, Duration::ZERO);
+        let count = running.len() as u32;
+        let mut wall = Duration::ZERO;
+        let mut cpu = Duration::ZERO;
         for mut readings in running {
             let Readings {
                 latest, counted, ..

@@ -176,10 +176,8 @@ impl Shared {
             let Some(parent) = parent.flatten() else {
                 return Ok((None, None));
             };
-            let (memory, processes) = (
-                container::memory_bytes(config),
-                container::processes(config),
-            );
+            let memory = container::memory_bytes(config);
+            let processes = container::processes(config);
             (memory, processes, Some(parent))
         };
         let made = SandboxGroups::make(instance, name, memory, processes)?;

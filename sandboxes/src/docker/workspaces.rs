@@ -71,10 +71,8 @@ impl Containers {
             .map_err(step("create the container's socket"))?;
         let path = tempfile::TempPath::try_from_path(path)
             .map_err(step("create the container's socket"))?;
-        let (docker, body) = (
-            self.engine.docker().clone(),
-            self.plan(image, uid, &path, binds),
-        );
+        let docker = self.engine.docker().clone();
+        let body = self.plan(image, uid, &path, binds);
         let made = self.engine.wait(DEADLINE, async move {
             docker
                 .create_container(None::<CreateContainerOptions>, body)
@@ -84,7 +82,8 @@ impl Containers {
             owner: Arc::clone(self),
             id: made.map_err(failed("create the container"))?.id,
         };
-        let (docker, id) = (self.engine.docker().clone(), container.id.clone());
+        let docker = self.engine.docker().clone();
+        let id = container.id.clone();
         let started = self.engine.wait(DEADLINE, async move {
             docker
                 .start_container(&id, None::<StartContainerOptions>)
@@ -159,7 +158,8 @@ impl Containers {
 
 impl Drop for Container {
     fn drop(&mut self) {
-        let (docker, id) = (self.owner.engine.docker().clone(), self.id.clone());
+        let docker = self.owner.engine.docker().clone();
+        let id = self.id.clone();
         if let Err(error) = self
             .owner
             .engine

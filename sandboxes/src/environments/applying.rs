@@ -109,7 +109,8 @@ fn named(mut language: Language, recipe: &Recipe) -> Language {
 }
 
 fn apply(base: &Language, recipe: &Arc<Recipe>, build: &Build, host: &Host) -> Language {
-    let (mut language, root) = (base.clone(), build.root());
+    let mut language = base.clone();
+    let root = build.root();
     for paths in language.programs.values_mut() {
         let places = paths.iter().flat_map(|path| places_of(base, path));
         let mut found = places.flat_map(|place| host.expand(&format!("{root}/{place}")));

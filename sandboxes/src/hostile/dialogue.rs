@@ -71,7 +71,8 @@ pub(super) fn pair(
     limits: &Limits,
 ) -> Result<(Run, Run), SuiteError> {
     let pipe = || Pipe::new().map_err(host("create a pipe"));
-    let (there, back) = (pipe()?, pipe()?);
+    let there = pipe()?;
+    let back = pipe()?;
     let half = |plan: &RunPlan, input: &Pipe, output: &Pipe| -> Result<Run, SuiteError> {
         Ok(Run {
             stdin: Some(Arc::clone(&input.reader)),

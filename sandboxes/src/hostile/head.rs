@@ -103,7 +103,8 @@ impl Header {
         };
         let one = |part: &str| {
             let mut words = part.split_whitespace();
-            let (name, number) = (words.next()?, words.next()?.parse::<u64>().ok()?);
+            let name = words.next()?;
+            let number = words.next()?.parse::<u64>().ok()?;
             let unit = match words.next() {
                 None => 1,
                 Some("s") => 1000,

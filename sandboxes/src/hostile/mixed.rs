@@ -319,7 +319,8 @@ fn series(
     kind: &'static str,
     [alone, beside_honest, beside_hostile]: [&Vec<Duration>; 3],
 ) -> Series {
-    let (alone, quiet) = (bound(alone), bound(beside_honest));
+    let alone = bound(alone);
+    let quiet = bound(beside_honest);
     let allowed = CpuStats {
         runs: quiet.runs,
         median_ms: (quiet.median_ms * MEDIAN_FACTOR).max(quiet.median_ms + FLOOR_MS),

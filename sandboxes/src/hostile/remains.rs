@@ -73,8 +73,8 @@ impl HostSnapshot {
     pub(super) fn left_since(view: HostView, before: &Self) -> Vec<String> {
         let after = Self::look(view);
         let mut left = things_left(view, before);
-        let ((files, sockets), (files_before, sockets_before)) =
-            (after.descriptors, before.descriptors);
+        let (files, sockets) = after.descriptors;
+        let (files_before, sockets_before) = before.descriptors;
         let spare = if view.containers { CONNECTIONS } else { 0 };
         if files > files_before || sockets > sockets_before + spare {
             left.push(format!(

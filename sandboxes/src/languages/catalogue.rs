@@ -81,7 +81,8 @@ impl Catalogue {
         let mut own: Vec<(String, String)> = Vec::new();
         for entry in std::fs::read_dir(directory).map_err(failed(directory))? {
             let entry = entry.map_err(failed(directory))?;
-            let (path, name) = (entry.path(), entry.file_name());
+            let path = entry.path();
+            let name = entry.file_name();
             let name = name.to_string_lossy();
             let plain = name.to_lowercase();
             if plain.ends_with(".toml") {
@@ -106,7 +107,8 @@ impl Catalogue {
 
     /// Reads definitions, of which the first `bundled` are embedded ones.
     fn read(texts: Vec<(String, String)>, bundled: usize) -> Result<Self, CatalogueError> {
-        let (mut all, mut errors) = (Vec::new(), Vec::new());
+        let mut all = Vec::new();
+        let mut errors = Vec::new();
         for (file, text) in texts {
             match Parsed::new(&file, &text) {
                 Ok(parsed) => all.push(parsed),

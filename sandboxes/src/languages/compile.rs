@@ -116,7 +116,8 @@ impl CompileFailure {
         {
             return Ok(true);
         }
-        let (language, message) = (Arc::clone(&plan.language), message.to_owned());
+        let language = Arc::clone(&plan.language);
+        let message = message.to_owned();
         search_message(message.len(), move || {
             let mut prepared = language.prepare.iter();
             prepared.any(|made| Pattern::any(&made.may_cause, &message))
@@ -249,8 +250,10 @@ async fn next_dialect(
     first: &str,
     latest: &str,
 ) -> Result<Option<usize>, BackendError> {
-    let (language, tried) = (Arc::clone(&plan.language), tried.to_vec());
-    let (first, latest) = (first.to_owned(), latest.to_owned());
+    let language = Arc::clone(&plan.language);
+    let tried = tried.to_vec();
+    let first = first.to_owned();
+    let latest = latest.to_owned();
     let bytes = first.len().max(latest.len());
     search_message(bytes, move || {
         language.next_dialect(&tried, &first, &latest)
@@ -272,7 +275,8 @@ impl CompileReport {
 
     /// Prepends the language's hints for confusing compiler messages.
     async fn explain(&mut self, plan: &CompilePlan) -> Result<(), BackendError> {
-        let (language, version) = (Arc::clone(&plan.language), plan.version.clone());
+        let language = Arc::clone(&plan.language);
+        let version = plan.version.clone();
         let mut message = std::mem::take(&mut self.message);
         self.message = search_message(message.len(), move || {
             for hint in &language.hints {

@@ -79,7 +79,8 @@ impl Language {
             let all = self.dialects.iter().enumerate();
             all.filter(|(index, _)| !tried.contains(index))
         };
-        let (first, latest) = (&with_both_quotes(first), &with_both_quotes(latest));
+        let first = &with_both_quotes(first);
+        let latest = &with_both_quotes(latest);
         let known = untried().rfind(|(_, dialect)| Pattern::any(&dialect.fixes, latest));
         let guess = || untried().find(|(_, dialect)| Pattern::any(&dialect.may_fix, first));
         known.or_else(guess).map(|(index, _)| index)

@@ -160,7 +160,9 @@ pub(crate) fn public_class(source: &[u8]) -> Option<String> {
 /// The words outside braces, comments and literals.
 fn top_level_words(text: &str) -> Vec<&str> {
     let bytes = text.as_bytes();
-    let (mut words, mut depth, mut at) = (Vec::new(), 0_usize, 0);
+    let mut words = Vec::new();
+    let mut depth = 0_usize;
+    let mut at = 0;
     while at < bytes.len() {
         let rest = &text.as_bytes()[at..];
         at += match rest[0] {

@@ -211,7 +211,8 @@ impl FunctionTemplates {
             }))
         };
         let methods = prototype.methods.iter().map(|method| {
-            let (name, returns) = (method.name.as_str(), describe(&method.returns));
+            let name = method.name.as_str();
+            let returns = describe(&method.returns);
             let key = method.key.as_str();
             context! { name => name, key => key, parameters => parameters(method), returns => returns }
         });
@@ -253,7 +254,8 @@ impl FunctionTemplates {
 impl TypeNames {
     /// Returns a type as templates see it.
     fn describe(&self, written: &str, long_as_number: bool) -> Value {
-        let (arrays, generic) = (written.matches('[').count(), written.matches('<').count());
+        let arrays = written.matches('[').count();
+        let generic = written.matches('<').count();
         let base = base_of(written);
         let item: &str = match base {
             _ if arrays == 0 && generic > 0 && self.boxed.contains_key(base) => &self.boxed[base],
@@ -364,7 +366,8 @@ fn code(text: &str) -> Result<String, Error> {
 fn replace_tokens(text: &str, pattern: &str, replacement: &str) -> Result<String, Error> {
     let blank = |found: &regex_lite::Captures<'_>| " ".repeat(found[0].len());
     let tokens = regex(NOT_TOKENS)?.replace_all(text, blank);
-    let (mut result, mut done) = (String::new(), 0);
+    let mut result = String::new();
+    let mut done = 0;
     for found in regex(pattern)?.captures_iter(&tokens) {
         if let Some(group) = found.iter().skip(1).flatten().next()
             && let (Some(before), Some(old)) =

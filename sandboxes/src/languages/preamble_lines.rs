@@ -18,7 +18,8 @@ impl PreambleRule {
         let mut rest = &*text;
         let all = std::iter::from_fn(|| next_line(&mut rest)).filter(|line| !line.is_empty());
         let all = all.take_while(|line| line.len() <= MAX_LINE_BYTES);
-        let (mut lines, mut end) = (Vec::new(), 0);
+        let mut lines = Vec::new();
+        let mut end = 0;
         for line in all.take(MAX_LINES) {
             let is_before_headers = end == 0;
             let matches = |patterns: &[Pattern]| Pattern::any(patterns, &line);

@@ -178,7 +178,8 @@ mod tests {
 
     #[test]
     fn a_restart_recalls_and_a_change_does_not() {
-        let (fixture, definition) = (Fixture::new(), toy("toy", "toy"));
+        let fixture = Fixture::new();
+        let definition = toy("toy", "toy");
         assert!(!fixture.recalls("native", &definition), "nothing yet");
         let located = Toolchain::locate(&Fixture::language(&definition), &fixture.host).unwrap();
         let toolchain = located.with_version("toy 1".to_owned());
@@ -211,7 +212,8 @@ mod tests {
 
     #[test]
     fn a_damaged_record_is_no_record() {
-        let (fixture, definition) = (Fixture::new(), toy("toy", "toy"));
+        let fixture = Fixture::new();
+        let definition = toy("toy", "toy");
         std::fs::create_dir_all(fixture.home.path().join("cache/languages")).unwrap();
         std::fs::write(
             fixture.home.path().join("cache/languages/toy.toml"),

@@ -73,7 +73,8 @@ enum Piece<'a> {
 
 fn pieces(template: &str) -> Vec<Piece<'_>> {
     let mut pieces = Vec::new();
-    let (mut literal_from, mut search_from) = (0, 0);
+    let mut literal_from = 0;
+    let mut search_from = 0;
     while let Some(open) = template[search_from..].find('{').map(|at| at + search_from) {
         let rest = &template[open + 1..];
         let name_length = rest

@@ -256,7 +256,8 @@ fn the_cache_key_covers_what_the_result_depends_on() {
     let key = |toolchain: &Toolchain, sources: &Sources| {
         toolchain.compile_plan(sources, &bounds).unwrap().cache_key
     };
-    let (gcc, one) = (toolchain("c"), sources(&["a.c", "b.c"], None));
+    let gcc = toolchain("c");
+    let one = sources(&["a.c", "b.c"], None);
     let base = key(&gcc, &one);
     assert_eq!(
         base,

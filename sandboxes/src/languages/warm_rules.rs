@@ -68,7 +68,8 @@ impl Toolchain {
 /// Returns the errors in both tables, each with its key.
 pub(super) fn problems(language: &Language) -> Vec<(&'static str, String)> {
     let entry = |name: &str| language.prepare.iter().find(|entry| entry.name == name);
-    let (mut found, mut commands) = (Vec::new(), Vec::new());
+    let mut found = Vec::new();
+    let mut commands = Vec::new();
     if let Some(rule) = &language.preamble
         && entry(&rule.needs).is_some()
     {

@@ -117,7 +117,8 @@ impl RunnerSandbox {
     async fn read_clock(&mut self) -> Result<(), BackendError> {
         let mut quickest = Duration::MAX;
         for _ in 0..CLOCK_READINGS {
-            let (asked, asked_ns) = (Instant::now(), host_now_ns());
+            let asked = Instant::now();
+            let asked_ns = host_now_ns();
             self.pending_responses += 1;
             self.send(&Request::Clock, Vec::new()).await?;
             let (Reply::Clock { now_ns }, _) = self.response().await? else {

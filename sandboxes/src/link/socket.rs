@@ -171,7 +171,8 @@ impl Socket {
                 }
             }
             let fd = self.state.join(Interest::READABLE)?;
-            let (bytes, descriptors) = (&mut self.bytes, &mut self.descriptors);
+            let bytes = &mut self.bytes;
+            let descriptors = &mut self.descriptors;
             match fill(fd.get_ref(), bytes, descriptors) {
                 Err(error) if error.kind() == ErrorKind::WouldBlock => {
                     fd.async_io(Interest::READABLE, |fd| fill(fd, bytes, descriptors))

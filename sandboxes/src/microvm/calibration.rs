@@ -101,7 +101,8 @@ fn keep_quickest(best: &mut Option<Measured>, new: Measured) {
 /// Computes the factor, rounded up to a tenth so that rounding favours the program.
 fn factor(here: &Measured, there: &Measured) -> Result<f64, BackendError> {
     if here.sum != there.sum {
-        let (here, there) = (&here.sum, &there.sum);
+        let here = &here.sum;
+        let there = &there.sum;
         return Err(broken(&format!(
             "the checksums are different: {here} on the host, {there} in the virtual machine"
         )));

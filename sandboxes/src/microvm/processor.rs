@@ -83,7 +83,8 @@ pub(crate) fn model() -> String {
 mod tests {
     #[test]
     fn the_counter_is_as_fast_as_processors_are() {
-        let (first, second) = (super::counter_khz(), super::counter_khz());
+        let first = super::counter_khz();
+        let second = super::counter_khz();
         assert!((400_000..10_000_000).contains(&first), "{first} kHz");
         assert!(first.abs_diff(second) * 1000 < first, "{first} {second}");
     }

@@ -183,7 +183,8 @@ fn load(path: &Path, memory_bytes: u64) -> std::io::Result<Template> {
     let memory = memory_file("gavel-machine-memory", memory_bytes)?;
     let mut buffer = vec![0_u8; PIECE];
     loop {
-        let (offset, length) = (input.number()?, input.number()?);
+        let offset = input.number()?;
+        let length = input.number()?;
         let length = usize::try_from(length).map_err(|_| broken())?;
         if length == 0 {
             break;

@@ -78,7 +78,8 @@ fn unique_name() -> String {
 
 /// Whether `path` still refers to the open `directory`.
 fn is_at(directory: &OwnedFd, path: &Path) -> bool {
-    let (held, found) = (rustix::fs::fstat(directory), rustix::fs::stat(path));
+    let held = rustix::fs::fstat(directory);
+    let found = rustix::fs::stat(path);
     matches!((held, found), (Ok(held), Ok(found)) if (held.st_dev, held.st_ino) == (found.st_dev, found.st_ino))
 }
 
@@ -224,7 +225,9 @@ impl SandboxGroups {
                 pids,
                 cpuacct,
             } => {
-                let (memory, pids, cpuacct) = (own(&memory), own(&pids), own(&cpuacct));
+                let memory = own(&memory);
+                let pids = own(&pids);
+                let cpuacct = own(&cpuacct);
                 let limit = "memory.limit_in_bytes";
                 (
                     (memory.clone(), limit),

@@ -33,7 +33,8 @@ impl CgroupLimits {
     fn read(read: &dyn Fn(&Path) -> String) -> Self {
         let own = read(Path::new("/proc/self/cgroup"));
         let mounts = read(Path::new("/proc/self/mountinfo"));
-        let (mut quotas, mut memory) = (Vec::new(), Vec::new());
+        let mut quotas = Vec::new();
+        let mut memory = Vec::new();
         for mount in mounts.lines().filter_map(Mount::parse) {
             let Some(own) = own_group(&mount, &own) else {
                 continue;

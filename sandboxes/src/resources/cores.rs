@@ -39,7 +39,8 @@ impl Cores {
     /// Splits CPUs into the first of each core and the rest, keeping their order.
     #[must_use]
     pub fn split(&self, cpus: &[u32]) -> (Vec<u32>, Vec<u32>) {
-        let (mut first, mut rest) = (Vec::new(), Vec::new());
+        let mut first = Vec::new();
+        let mut rest = Vec::new();
         for cpu in cpus {
             match first.iter().any(|other| self.are_siblings(*other, *cpu)) {
                 true => rest.push(*cpu),

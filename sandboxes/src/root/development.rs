@@ -22,7 +22,8 @@ impl RootPlan {
     /// Plans the root of workspaces.
     #[must_use]
     pub fn for_development(host: &Host, catalogue: &Catalogue) -> Self {
-        let (mut plan, mut copies) = (Self::of_host(host, catalogue, &[]), Copies::default());
+        let mut plan = Self::of_host(host, catalogue, &[]);
+        let mut copies = Copies::default();
         for path in CONFIGURATION
             .iter()
             .flat_map(|pattern| host.expand(pattern))

@@ -36,7 +36,8 @@ pub(crate) fn keep_only(cache: &[u8], is_shown: impl Fn(&Path) -> bool) -> Optio
 
 fn build(cache: &[u8], kept: &[(&[u8], &[u8], &[u8])]) -> Option<Vec<u8>> {
     let strings_at = HEADER + kept.len() * ENTRY;
-    let (mut entries, mut strings) = (Vec::new(), Vec::new());
+    let mut entries = Vec::new();
+    let mut strings = Vec::new();
     let mut put = |bytes: &[u8]| -> Option<u32> {
         let at = u32::try_from(strings_at + strings.len()).ok()?;
         strings.extend_from_slice(bytes);

@@ -58,7 +58,8 @@ impl Sample {
     }
 
     fn withheld_since(&self, last: &Self) -> Duration {
-        let (elapsed, used) = (self.at - last.at, self.used.saturating_sub(last.used));
+        let elapsed = self.at - last.at;
+        let used = self.used.saturating_sub(last.used);
         let gap = elapsed.saturating_sub(used);
         let throttled = self.throttled.saturating_sub(last.throttled).min(gap);
         match (&last.runnable, &self.runnable) {

@@ -17,7 +17,8 @@ struct Pair {
 }
 
 fn pair(first: &[&str], second: &[&str]) -> Pair {
-    let (there, back) = (Pipe::new().unwrap(), Pipe::new().unwrap());
+    let there = Pipe::new().unwrap();
+    let back = Pipe::new().unwrap();
     let meters = [Arc::new(Meter::default()), Arc::new(Meter::default())];
     let half = |args: &[&str], input: &Pipe, output: &Pipe, meter: &Arc<Meter>| Run {
         stdin: Some(Arc::clone(&input.reader)),
@@ -38,7 +39,8 @@ fn pair(first: &[&str], second: &[&str]) -> Pair {
 impl Pair {
     async fn run(self, test_backend: &TestBackend) -> (Outcome, Outcome) {
         let Self { first, second, .. } = self;
-        let (mut one, mut other) = (test_backend.sandbox().await, test_backend.sandbox().await);
+        let mut one = test_backend.sandbox().await;
+        let mut other = test_backend.sandbox().await;
         one.start(first).await.unwrap();
         other.start(second).await.unwrap();
         let (first, second) = tokio::join!(one.finish(), other.finish());
@@ -63,7 +65,8 @@ impl Pair {
 
 /// Measurements of one dialogue do not affect the next one in the same sandboxes.
 pub(crate) async fn dialogues_do_not_mix(test_backend: Arc<TestBackend>) {
-    let (mut one, mut other) = (test_backend.sandbox().await, test_backend.sandbox().await);
+    let mut one = test_backend.sandbox().await;
+    let mut other = test_backend.sandbox().await;
     for _ in 0..5 {
         let pair = pair(&["nap-and-ask", "100"], &["answer"]);
         one.start(pair.first).await.unwrap();
@@ -202,7 +205,8 @@ pub(crate) async fn pipes_can_be_opened_again(test_backend: Arc<TestBackend>) {
     pair(&["reopen"], &["answer"]).succeeds(&test_backend).await;
     // This also works for a program that starts before its partner.
     let Pair { first, second, .. } = pair(&["reopen"], &["answer"]);
-    let (mut one, mut other) = (test_backend.sandbox().await, test_backend.sandbox().await);
+    let mut one = test_backend.sandbox().await;
+    let mut other = test_backend.sandbox().await;
     one.start(first).await.unwrap();
     tokio::time::sleep(Duration::from_millis(100)).await;
     other.start(second).await.unwrap();

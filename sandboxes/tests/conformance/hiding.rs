@@ -78,7 +78,8 @@ async fn another_kernel_answers(test_backend: &TestBackend) {
         );
     }
     for file in ["/proc/version", "/proc/meminfo", "/proc/uptime"] {
-        let (here, there) = (std::fs::read_to_string(file).unwrap(), cat(file).await);
+        let here = std::fs::read_to_string(file).unwrap();
+        let there = cat(file).await;
         assert_ne!(here.lines().next(), there.lines().next(), "{file}");
     }
     let places = [

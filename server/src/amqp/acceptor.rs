@@ -36,7 +36,8 @@ pub(super) struct Orders {
 impl Acceptor for Orders {
     fn accept(&self, order: SubmissionRequest) -> BoxFuture<'static, Result<Accepted, Refused>> {
         let own = self.clone();
-        let (arrived_at, at) = (order.arrived_at, order.at);
+        let arrived_at = order.arrived_at;
+        let at = order.at;
         let taken = async move { own.take(order).await };
         taken
             .map(move |taken| taken.map_err(|refusal| refused(refusal, arrived_at, at)))
@@ -81,7 +82,8 @@ impl Orders {
             }
             webhook => webhook?,
         };
-        let (id, traceparent) = (order.id, order.traceparent.clone());
+        let id = order.id;
+        let traceparent = order.traceparent.clone();
         let reply = order.reply.take().map(|to| ReplyTo {
             warnings: warnings.clone(),
             ..to
@@ -130,7 +132,8 @@ impl Orders {
         order: SubmissionRequest,
         webhook: Option<Box<WebhookRequest>>,
     ) -> Result<Receipt, Refusal> {
-        let (id, priority) = (order.id, Some(order.priority));
+        let id = order.id;
+        let priority = Some(order.priority);
         match order.work {
             Work::Submission(body) => {
                 let draft = Draft {

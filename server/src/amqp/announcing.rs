@@ -74,9 +74,11 @@ pub(crate) fn gateway_announcer(
     problems: &ProblemLibrary,
     builds: Arc<BuildQueue>,
 ) -> Announcer {
-    let (name, url) = (gateway.link.name.clone(), Arc::clone(&gateway.url));
+    let name = gateway.link.name.clone();
+    let url = Arc::clone(&gateway.url);
     let log = gateway.log.clone();
-    let (leading, inventory) = (gateway.leading.clone(), problems.inventory().ok());
+    let leading = gateway.leading.clone();
+    let inventory = problems.inventory().ok();
     Box::new(move |draining| Announcement {
         // A draining gateway withholds its URL so that it receives no more requests.
         url: url.lock().clone().filter(|_| !draining),
@@ -112,7 +114,8 @@ pub(crate) fn host_announcer(
         empty.reads.extend(tries_uploads.then(|| TRIALS.to_owned()));
         empty.reads.push(RELAYED_WAKES.to_owned());
         // In this order, a language whose test ends meanwhile is never missing from both.
-        let (testing, toolchains) = (is_testing(&pools), toolchains(&pools));
+        let testing = is_testing(&pools);
+        let toolchains = toolchains(&pools);
         let backends = pools.all().iter();
         let backends = backends.map(|pool| (pool.kind(), pool.backend().to_owned()));
         Announcement {
@@ -171,7 +174,8 @@ pub(crate) fn lacks(pools: &Pools, testlib: Option<PathBuf>) -> Lacks {
 
 /// Returns a function that compares the toolchains that a job needs with the listed ones.
 pub(crate) fn differences(pools: &Pools, members: &Arc<Members>) -> Differences {
-    let (pools, members) = (pools.clone(), Arc::clone(members));
+    let pools = pools.clone();
+    let members = Arc::clone(members);
     Arc::new(move |submission, package| {
         let differs = |id: &str| is_unlisted(&pools, &members, id);
         // Finding the languages of a package reads its programs.

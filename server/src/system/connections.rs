@@ -44,7 +44,9 @@ impl ConnectionLimits {
             .saturating_sub(PER_WORKER * workers * listeners)
             / PER_CONNECTION;
         let share = |max| (all / 16).clamp(MIN_CONNECTIONS, max);
-        let (apps, members, refused) = (share(2048), share(1024), share(64));
+        let apps = share(2048);
+        let members = share(1024);
+        let refused = share(64);
         let in_use = apps + if config.amqp.is_on() { members } else { 0 };
         let api = (all.saturating_sub(in_use) / listeners).saturating_sub(refused);
         Self {

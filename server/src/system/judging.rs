@@ -143,7 +143,8 @@ impl SubsystemBuilder<'_> {
         backends: Vec<pools::StartedBackend>,
         catalogue: &Catalogue,
     ) -> anyhow::Result<Judging> {
-        let (config, cache) = (self.config, &self.launch.cache);
+        let config = self.config;
+        let cache = &self.launch.cache;
         if self.launch.in_background {
             for ((kind, settings), started) in config.pools.on().zip(&backends) {
                 features::export(kind, &features::of(config, settings, started, catalogue));
@@ -183,7 +184,8 @@ impl SubsystemBuilder<'_> {
     ) -> anyhow::Result<Judging> {
         let transfer = link.transfer(self.config)?;
         let shelf = LocalShelf::new(self.problems.clone(), store);
-        let (own, members) = (pools.clone(), Arc::clone(&link.members));
+        let own = pools.clone();
+        let members = Arc::clone(&link.members);
         let parts = HostParts {
             broker: link.broker.clone(),
             topology: link.topology.clone(),
@@ -232,7 +234,8 @@ impl SubsystemBuilder<'_> {
         jobs: Arc<dyn JobSource>,
         amqp: Option<AmqpJobs>,
     ) -> anyhow::Result<Judging> {
-        let (config, supervision) = (self.config, self.supervision);
+        let config = self.config;
+        let supervision = self.supervision;
         let options = OptionsBySubmission::default();
         let warm = || Arc::new(Warm::new(warm_config(&self.launch.compiled, config)));
         let warm = self.launch.in_background.then(warm);
@@ -308,7 +311,8 @@ fn self_test(pools: &Pools) -> SelfTest {
 /// Returns a function that chooses a submission's pool from what is known before its package is
 /// opened for judging.
 fn classify(problems: &ProblemLibrary, pools: &Pools) -> Classify {
-    let (problems, pools) = (problems.clone(), pools.clone());
+    let problems = problems.clone();
+    let pools = pools.clone();
     Arc::new(move |submission| {
         let package = problems.get(&submission.problem);
         pools.wanted(submission, package.as_deref())

@@ -29,7 +29,8 @@ pub(super) fn stop_here(judging: Option<&Judging>) -> Stop {
 /// Returns a function that broadcasts a cancellation to all judgehosts. A judgehost that misses it
 /// is notified again when it reports the judgement.
 pub(super) fn stop_anywhere(link: &ClusterLink) -> Stop {
-    let (publisher, topology) = (link.publisher.clone(), link.topology.clone());
+    let publisher = link.publisher.clone();
+    let topology = link.topology.clone();
     let name = link.name.clone();
     Arc::new(move |judgement| publisher.transient(cancellation(&topology, &name, judgement)))
 }
@@ -116,7 +117,8 @@ impl System {
         let Some((storage, gateway)) = self.storage.as_ref().zip(self.gateway()) else {
             return Arc::new(|_| {});
         };
-        let (gate, outbox) = (Arc::clone(&storage.gate), Arc::clone(&gateway.usage));
+        let gate = Arc::clone(&storage.gate);
+        let outbox = Arc::clone(&gateway.usage);
         let access = Arc::clone(self.service().access());
         Arc::new(move |report| {
             for usage in outbox.foreign_uses(report) {
@@ -150,7 +152,8 @@ fn settings_announcer(config: &Config) -> impl Fn(Announcement) -> Announcement 
 
 /// Returns a handler that publishes judgehosts' progress and stops work on cancelled judgements.
 fn progress_handler(storage: &Storage, stop: Stop) -> impl Fn(News) + use<> {
-    let (store, hub) = (storage.store.clone(), Arc::clone(&storage.hub));
+    let store = storage.store.clone();
+    let hub = Arc::clone(&storage.hub);
     let gate = Arc::clone(&storage.gate);
     move |news| match news {
         News::Held(judgement)

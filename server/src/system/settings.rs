@@ -88,7 +88,8 @@ pub fn linking_to(directories: &[PathBuf]) -> anyhow::Result<Leniency> {
 
 /// Loads the languages and their environments.
 pub fn catalogue(config: &Config) -> anyhow::Result<Catalogue> {
-    let (definitions, directory) = (definitions(config)?, config.environments());
+    let definitions = definitions(config)?;
+    let directory = config.environments();
     let store = match EnvironmentStore::open(&directory) {
         Ok(store) => store,
         // A full or read-only disk must not stop a server that has no environments.

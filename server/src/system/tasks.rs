@@ -104,7 +104,8 @@ impl System {
     }
 
     fn start_service_tasks(&self, config: &Config, storage: &Storage) {
-        let (tasks, service) = (&self.tasks.service, || Arc::clone(self.service()));
+        let tasks = &self.tasks.service;
+        let service = || Arc::clone(self.service());
         let duty = || self.duty();
         tasks.actor(
             "webhooks",
@@ -189,7 +190,8 @@ impl System {
     }
 
     fn start_erasure_tasks(&self) {
-        let (tasks, programs) = (&self.tasks.service, || Arc::clone(&self.programs));
+        let tasks = &self.tasks.service;
+        let programs = || Arc::clone(&self.programs);
         if let Some(service) = &self.service {
             let state = (Arc::clone(service), programs());
             tasks.actor("erasures", state, |(service, programs)| async move {
@@ -235,13 +237,11 @@ impl System {
             (None, _) => {}
         }
         if let Some(service) = &self.service {
-            let (state, keep) = (
-                (
-                    Arc::clone(service.workspaces().directory()),
-                    self.host_may_live(),
-                ),
-                config.workspaces.keep.0,
+            let state = (
+                Arc::clone(service.workspaces().directory()),
+                self.host_may_live(),
             );
+            let keep = config.workspaces.keep.0;
             self.tasks
                 .early
                 .actor("workspace-records", state, move |(directory, may_live)| {
@@ -303,7 +303,8 @@ impl System {
     fn start_prefetching(&self, config: &Config) {
         let tasks = &self.tasks.early;
         if let (Some(storage), Some(link)) = (&self.storage, &self.link) {
-            let (problems, contests) = (self.problems.clone(), Arc::clone(&storage.contests));
+            let problems = self.problems.clone();
+            let contests = Arc::clone(&storage.contests);
             let store = storage.store.clone();
             let upcoming = move || problems.upcoming(&contests.current(), store.clock().now());
             let state = (link.publisher.clone(), link.topology.clone(), upcoming);
@@ -350,8 +351,10 @@ impl System {
         storage: &Storage,
         gateway: &Gateway,
     ) -> anyhow::Result<()> {
-        let (tasks, link) = (&self.tasks.cluster, &gateway.link);
-        let (peers, changed) = (link.transfer(config)?, judging::measure(self.judging()));
+        let tasks = &self.tasks.cluster;
+        let link = &gateway.link;
+        let peers = link.transfer(config)?;
+        let changed = judging::measure(self.judging());
         if let Some(sharing) = gateway.sharing(config, peers.as_ref(), &self.problems, changed) {
             let state = (sharing, link.members.gateways());
             tasks.thread("packages", state, |(sharing, gateways)| {
@@ -407,7 +410,8 @@ impl System {
     }
 
     fn share_limits_and_languages(&self, storage: &Storage, gateway: &Gateway) {
-        let (link, outbox) = (&gateway.link, Arc::clone(&gateway.usage));
+        let link = &gateway.link;
+        let outbox = Arc::clone(&gateway.usage);
         storage.gate.share_limits(Arc::clone(&outbox));
         self.service().access().share_limits(&outbox);
         let state = (outbox, link.publisher.clone(), link.topology.clone());
@@ -445,7 +449,8 @@ impl System {
     }
 
     fn start_housekeeping(&self, config: &Config, gateway: &Gateway) -> anyhow::Result<()> {
-        let (tasks, state) = (&self.tasks.cluster, || gateway.housekeeping(config));
+        let tasks = &self.tasks.cluster;
+        let state = || gateway.housekeeping(config);
         tasks.thread("leader", state(), |it| with_history(it, Housekeeping::lead))?;
         tasks.thread("waking", state(), Housekeeping::wake_judgehosts)?;
         tasks.actor("consumer-counts", state(), Housekeeping::count_consumers);

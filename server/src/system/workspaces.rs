@@ -91,7 +91,8 @@ pub fn workspace_program(
 }
 
 fn host_config(config: &Config, name: String) -> anyhow::Result<HostConfig> {
-    let (keys, machine) = (config.workspaces.clone(), Machine::this());
+    let keys = config.workspaces.clone();
+    let machine = Machine::this();
     Ok(HostConfig {
         name,
         directory: config.paths.data.join("workspaces"),

@@ -260,7 +260,8 @@ impl<'a> PackageVerifier<'a> {
         files: Vec<SourceFile>,
         mut options: JudgingOptions,
     ) -> anyhow::Result<Done> {
-        let (system, ledger) = (self.bench.system, &self.bench.ledger);
+        let system = self.bench.system;
+        let ledger = &self.bench.ledger;
         let is_measuring = options.time_limit.is_some() && !self.package.kind.submit_answer;
         // Time limits are measured with the implementation that juries use. Otherwise that one is
         // tried second and decides the result, because implementations differ in speed and
@@ -368,7 +369,8 @@ impl<'a> PackageVerifier<'a> {
         let Some((slowest, limit)) = limits::closest(&self.package, &judged.report, telling) else {
             return;
         };
-        let (cpu, stopped) = (slowest.evidence.cpu, slowest.evidence.stop.is_some());
+        let cpu = slowest.evidence.cpu;
+        let stopped = slowest.evidence.stop.is_some();
         let measured = Measured::new(&jury.name, cpu, limit, stopped);
         let mut margins = self.margins.borrow_mut();
         match verdict {

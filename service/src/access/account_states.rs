@@ -54,7 +54,8 @@ impl Access {
     ) -> Result<UserView, Refusal> {
         retrying(|| async {
             let (mut tx, mut account) = self.begin_on(caller, login, None).await?;
-            let (mut new, all) = (new.clone(), self.participations(&account.id)?);
+            let mut new = new.clone();
+            let all = self.participations(&account.id)?;
             let shown = account.rights.clone().shown_with(&all).team;
             if new.team.is_some() && new.team != shown {
                 self.end_participations(&mut tx, &account, |it| Some(&it.team) == shown.as_ref())?;
@@ -95,7 +96,8 @@ impl Access {
         check_password(Some(&new)).map_err(|it| it.at("/newPassword"))?;
         let account = self.account(key)?.ok_or(Refusal::NoSuch("account"))?;
         // No login has this name, so changes cannot lock the account out.
-        let (name, stored) = (format!(":{key}"), Some(account.password.clone()));
+        let name = format!(":{key}");
+        let stored = Some(account.password.clone());
         if !self
             .logins
             .check(&name, caller.address, old, stored)
@@ -171,10 +173,8 @@ impl Access {
     ) -> Result<UserView, Refusal> {
         retrying(|| async {
             let (mut tx, account) = self.begin_on(caller, login, None).await?;
-            let (key, subject) = (
-                DISABLED_AT.key([&account.id]),
-                Subject::Tenant(&account.tenant),
-            );
+            let key = DISABLED_AT.key([&account.id]);
+            let subject = Subject::Tenant(&account.tenant);
             if disabled && !account.disabled {
                 self.check_may_disable(caller, &account)?;
                 tx.claim(validity_of(&account))?;
@@ -221,13 +221,15 @@ impl Access {
 
     /// Records a sign-in in the background. The request works even if that fails.
     pub(super) fn record_sign_in(&self, account: &Account) {
-        let (now, id) = (Instant::now(), account.id.clone());
+        let now = Instant::now();
+        let id = account.id.clone();
         let mut due = self.sign_ins_due.lock();
         if due.get(&id).is_some_and(|at| now < *at) {
             return;
         }
         due.insert(id.clone(), now + RETRY_INTERVAL);
-        let (records, due) = (self.records.clone(), self.sign_ins_due.clone());
+        let records = self.records.clone();
+        let due = self.sign_ins_due.clone();
         tokio::spawn(async move {
             match records
                 .set(&SIGNED_IN_AT.key([&id]), &records.store().clock().now())

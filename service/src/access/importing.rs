@@ -130,7 +130,8 @@ impl Existing<'_> {
             } else {
                 format!("team{team}")
             };
-            let (mut name, mut number) = (stem.clone(), 1);
+            let mut name = stem.clone();
+            let mut number = 1;
             while self.by_name.contains_key(name.as_str()) || !taken.insert(name.clone()) {
                 name = if number == 1 {
                     format!("team-{team}")
@@ -216,7 +217,8 @@ impl Access {
             contest,
             by_name: all.iter().map(|it| (&*it.name, it)).collect(),
         };
-        let (mut plan, mut seen) = (Vec::new(), HashSet::new());
+        let mut plan = Vec::new();
+        let mut seen = HashSet::new();
         let logins = existing.new_logins(listed);
         for entry in listed {
             let given = entry.password.clone().map(Secret);
@@ -315,7 +317,9 @@ impl Access {
         tx.claim(Aggregate::accounts_of(tenant))?;
         tx.claim(credentials())?;
         self.managed(caller, Some(tenant), Role::Admin)?;
-        let (mut accounts, mut rights, mut passwords) = (Vec::new(), Vec::new(), Vec::new());
+        let mut accounts = Vec::new();
+        let mut rights = Vec::new();
+        let mut passwords = Vec::new();
         let mut changed = Vec::new();
         let mut accounts_with_new_ids = Vec::new();
         for one in plan {
@@ -355,7 +359,9 @@ impl Access {
         let names = changed
             .iter()
             .map(|(role, name)| format!("{name} ({role:?})"));
-        let (new, reset, names) = (accounts.len(), passwords.len(), Vec::from_iter(names));
+        let new = accounts.len();
+        let reset = passwords.len();
+        let names = Vec::from_iter(names);
         if !names.is_empty() {
             let detail = format!(
                 "{contest}: {new} created, {reset} reset: {}",

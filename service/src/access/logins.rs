@@ -193,7 +193,8 @@ impl Logins {
         password: Secret,
         stored: Option<String>,
     ) -> Result<bool, Refusal> {
-        let (name, from) = (digest(name), from.map(network));
+        let name = digest(name);
+        let from = from.map(network);
         let tried = Hash::of(&format!("{}{stored:?}{}", self.salt, password.0));
         if self.remembers((&name, from), tried)? {
             return Ok(true);
@@ -307,7 +308,9 @@ mod tests {
 
     #[test]
     fn guesses_from_elsewhere_lock_nobody_out_who_has_signed_in() {
-        let (mut tries, who, right) = (Tries::default(), ("ada", None), Hash::of("right"));
+        let mut tries = Tries::default();
+        let who = ("ada", None);
+        let right = Hash::of("right");
         tries.note(who, Some(right), Duration::ZERO);
         looked_at(&mut tries, |n| ("ada".into(), n));
         assert!(tries.remembers(who, right, Duration::ZERO).unwrap());

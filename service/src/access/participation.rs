@@ -115,7 +115,8 @@ impl Access {
             .account
             .as_deref()
             .and_then(|id| self.participations(id).ok());
-        let (all, mut rights) = (all.unwrap_or_default(), caller.rights.clone());
+        let all = all.unwrap_or_default();
+        let mut rights = caller.rights.clone();
         rights.team.take_if(|_| all.iter().any(|it| it.is_running));
         rights.shown_with(&all)
     }

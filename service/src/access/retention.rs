@@ -255,7 +255,8 @@ impl Access {
         if let Some(tenant) = &body.tenant {
             self.check_has_periods(caller, tenant)?;
         }
-        let (mut policy, store) = (self.policy()?, self.records.store().clone());
+        let mut policy = self.policy()?;
+        let store = self.records.store().clone();
         for (index, period) in body.periods.parse()? {
             match &body.tenant {
                 Some(tenant) => policy.tenants.entry(tenant.clone()).or_default()[index] = period,

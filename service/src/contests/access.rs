@@ -115,7 +115,8 @@ impl Service {
         &self,
         prefix: Prefix<T>,
     ) -> Result<Vec<(String, T)>, Refusal> {
-        let (records, length) = (self.contests.records.clone(), prefix.text.len());
+        let records = self.contests.records.clone();
+        let length = prefix.text.len();
         let all = self.blocking(move |_| Ok(records.all(&prefix))).await??;
         let all = all.into_iter();
         Ok(all

@@ -73,14 +73,16 @@ impl Service {
 
     /// Makes the scores independent of the packages, and returns warnings about outdated verdicts.
     async fn prepare_final_scores(&self, contest: &Contest) -> Result<Vec<String>, Refusal> {
-        let (doubts, mut warnings) = (self.doubts_in(contest).await?, Vec::new());
+        let doubts = self.doubts_in(contest).await?;
+        let mut warnings = Vec::new();
         for (listed, doubts) in contest.problems.iter().zip(doubts) {
             self.preserve_scores(&self.contests.library.listed_id(contest, &listed.id))
                 .await?;
             if doubts.outdated > 0 {
                 let group =
                     OutdatedGroup::new(Some(&contest.id), listed.id.as_str(), doubts.outdated);
-                let (label, what) = (&listed.label, group.warning(false));
+                let label = &listed.label;
+                let what = group.warning(false);
                 warnings.push(format!(
                     "problem {label} has {what} after you reopen the contest"
                 ));
@@ -92,7 +94,8 @@ impl Service {
     /// Fails while a submission is unjudged or a judge error, a question is unanswered, or a
     /// rejudging is open. Returns the submissions that it has checked.
     async fn check_settled(&self, id: &ContestId) -> Result<FinalEntries, Refusal> {
-        let (boards, contest) = (std::sync::Arc::clone(&self.contests.boards), id.clone());
+        let boards = std::sync::Arc::clone(&self.contests.boards);
+        let contest = id.clone();
         let found = self.blocking(move |_| {
             Ok(boards.inspect(&contest, |it| (it.unsettled(), it.final_entries())))
         });

@@ -79,14 +79,14 @@ impl Service {
         page: &PageQuery,
     ) -> Result<Balloons, Refusal> {
         self.may_deliver(caller, id, Scope::Read)?;
-        let (search, delivered) = (Search::new(query.search.as_deref())?, query.delivered);
-        let (pager, is_whole) = (page.open::<Key>("balloons")?, page.is_whole());
+        let search = Search::new(query.search.as_deref())?;
+        let delivered = query.delivered;
+        let pager = page.open::<Key>("balloons")?;
+        let is_whole = page.is_whole();
         self.contests.boards.prepare(id).await;
         let table = self.balloon_table(id)?;
-        let (indexes, records) = (
-            Arc::clone(&self.contests.balloons),
-            self.contests.records.clone(),
-        );
+        let indexes = Arc::clone(&self.contests.balloons);
+        let records = self.contests.records.clone();
         let read = move || {
             indexes
                 .current(&records, &table)
@@ -119,10 +119,8 @@ impl Service {
             if !is_earned {
                 return Err(Refusal::NoSuch("balloon"));
             }
-            let (key, detail) = (
-                DELIVERED_BALLOONS.key([id, &team, &problem]),
-                format!("{problem} for {team}"),
-            );
+            let key = DELIVERED_BALLOONS.key([id, &team, &problem]);
+            let detail = format!("{problem} for {team}");
             if !is_delivered {
                 audit::add(
                     &mut tx,

@@ -112,7 +112,8 @@ impl Service {
         let doubts = self.doubts_in(&contest).await?;
         let statement_faults = self.statement_faults(caller, &contest).await;
         let held = self.held_warning(caller, &contest).await?;
-        let (service, caller) = (Arc::clone(self), caller.clone());
+        let service = Arc::clone(self);
+        let caller = caller.clone();
         blocking(move || {
             let mut check = Check {
                 service: &service,
@@ -184,7 +185,8 @@ impl Check<'_> {
     }
 
     fn file(&mut self) {
-        let (files, id) = (self.service.contests.registry.files(), &self.contest.id);
+        let files = self.service.contests.registry.files();
+        let id = &self.contest.id;
         for broken in self.service.contests.registry.current().broken.iter() {
             let name = broken.path.file_name().unwrap_or_default().display();
             let message = format!("the contest file {name} is broken: {}", broken.reason);
@@ -214,12 +216,14 @@ impl Check<'_> {
     }
 
     fn times(&mut self) {
-        let (service, contest) = (self.service, self.contest);
+        let service = self.service;
+        let contest = self.contest;
         let has_submissions = service
             .contests
             .boards
             .inspect(&contest.id, |it| it.has_submissions());
-        let (start, end) = (iso(contest.schedule.start), iso(contest.schedule.end));
+        let start = iso(contest.schedule.start);
+        let end = iso(contest.schedule.end);
         let (code, message) = match self.phase {
             Phase::Before if contest.schedule.paused_at.is_some() => (
                 "countdown_held",
@@ -240,7 +244,8 @@ impl Check<'_> {
     }
 
     fn judging(&mut self) {
-        let (service, allowed) = (self.service, &self.contest.settings.languages);
+        let service = self.service;
+        let allowed = &self.contest.settings.languages;
         if !service.contests.is_judging {
             let message = "judging is turned off (pools.judging), so submissions would wait";
             self.add(Severity::Warning, "judging_off", message);

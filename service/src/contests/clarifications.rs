@@ -270,7 +270,8 @@ impl Service {
         let get = |records: RecordType<Message, 2>| {
             self.contests.records.get(&records.key([contest, &id]))
         };
-        let (id, answer) = (id.to_owned(), get(ANSWERS)?);
+        let id = id.to_owned();
+        let answer = get(ANSWERS)?;
         Ok(get(MESSAGES)?.map(|first| Clarification { id, first, answer }))
     }
 

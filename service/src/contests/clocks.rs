@@ -81,7 +81,8 @@ pub struct ClockBody {
 
 impl OwnView {
     fn new(caller: &Caller, contest: &Contest, now: Timestamp) -> Self {
-        let (settings, schedule) = (&contest.settings, &contest.schedule);
+        let settings = &contest.settings;
+        let schedule = &contest.schedule;
         let own = caller
             .team_in(contest)
             .map(|id| match contest.teams.find(&id) {
@@ -159,7 +160,8 @@ impl Service {
         retrying(|| async {
             let mut tx = self.contests.records.begin(aggregates.clone()).await?;
             tx.rely_on(Aggregate::contest(id))?;
-            let (contest, now) = (self.visible_contest(caller, id)?, self.now());
+            let contest = self.visible_contest(caller, id)?;
+            let now = self.now();
             let team = match plan(caller, &contest, &body, now)? {
                 Start::Known(team) => return Ok(ClockView::new(&contest, &team, now)),
                 Start::New(team) => team,
@@ -202,7 +204,8 @@ impl Service {
     /// Whether a virtual start would reveal a problem of a contest that is not over.
     fn has_reused_problems(&self, contest: &Contest) -> bool {
         contest.problems.iter().any(|listed| {
-            let (id, now) = (self.listed_problem(contest, &listed.id), self.now());
+            let id = self.listed_problem(contest, &listed.id);
+            let now = self.now();
             self.is_hidden_by_mistake(&id, now)
                 || self
                     .contests_with(&id)
@@ -241,7 +244,8 @@ fn plan(
     body: &ClockBody,
     now: Timestamp,
 ) -> Result<Start, Refusal> {
-    let (schedule, phase) = (&contest.schedule, contest.phase(now));
+    let schedule = &contest.schedule;
+    let phase = contest.phase(now);
     let mut team = starting_team(caller, contest, body, phase)?;
     let obstacle = match phase {
         _ if team.status == TeamStatus::Disqualified => Some(EntryError::Disqualified),

@@ -11,7 +11,8 @@ impl Service {
     /// Returns a warning for each problem that this contest cannot hide, or that it reveals before
     /// the start of another contest.
     pub(super) fn conflict_warnings(&self, caller: &Caller, contest: &Contest) -> Vec<String> {
-        let (now, mut all) = (self.now(), Vec::new());
+        let now = self.now();
+        let mut all = Vec::new();
         let mut replayed = BTreeSet::new();
         for listed in &contest.problems {
             let id = self.listed_problem(contest, &listed.id);

@@ -37,7 +37,8 @@ struct Summary {
 pub fn load(directories: &[PathBuf], data: &Path, now: Timestamp) -> Files {
     let mut seen: BTreeMap<String, i64> = recall(&data.join(FIRST_SEEN));
     let before: BTreeMap<ContestId, Summary> = recall(&data.join(LAST_READ));
-    let (known, mut summaries) = (seen.len(), before.clone());
+    let known = seen.len();
+    let mut summaries = before.clone();
     let mut found = Files {
         read_at: now,
         ..Files::default()
@@ -133,10 +134,8 @@ fn read(
     // Older versions used the hash of the whole file as the key.
     let hash = ContentHash::of(text.as_bytes()).to_string();
     let known = seen.get(&hash).copied().unwrap_or(now.0);
-    let (anchor, remarks) = (
-        Timestamp(*seen.entry(name).or_insert(known)),
-        Contest::remarks(&text),
-    );
+    let anchor = Timestamp(*seen.entry(name).or_insert(known));
+    let remarks = Contest::remarks(&text);
     let file = ContestFile::parse(text.to_string(), anchor);
     Ok((file.map_err(|errors| errors.to_string())?, remarks))
 }
@@ -240,7 +239,8 @@ mod tests {
     #[test]
     fn a_relative_start_survives_a_restart_and_broken_files_are_named() {
         let dir = tempfile::tempdir().unwrap();
-        let (contests, data) = (dir.path().join("contests"), dir.path().join("data"));
+        let contests = dir.path().join("contests");
+        let data = dir.path().join("data");
         std::fs::create_dir_all(contests.join("nested")).unwrap();
         std::fs::create_dir_all(&data).unwrap();
         std::fs::write(contests.join("demo.yaml"), DEMO).unwrap();

@@ -145,7 +145,8 @@ impl Service {
         self.forget_empty_rejudgings(&mut edit.tx, id).await?;
         audit::close(&mut edit.tx, id);
         self.access().dismiss_judges(&mut edit.tx, &edit.old)?;
-        let (records, id) = (self.contests.records.clone(), id.clone());
+        let records = self.contests.records.clone();
+        let id = id.clone();
         let deletions = self
             .blocking(move |_| Ok(deletions(&records, &id)))
             .await??;

@@ -139,7 +139,8 @@ impl Service {
         let mut edit = self
             .begin_any_edit(caller, id, form, parts.as_slice())
             .await?;
-        let (old, now) = (Arc::clone(&edit.old), self.now());
+        let old = Arc::clone(&edit.old);
+        let now = self.now();
         let is_other_id = |it: &String| *it != old.id.0 && old.external_id.as_ref() != Some(it);
         if body.id.as_ref().is_some_and(is_other_id)
             || body.tenant.as_ref().is_some_and(|it| *it != old.tenant)
@@ -296,11 +297,9 @@ impl Service {
             }
         }
         edit.new.update_overtime();
-        let (boards, old, new) = (
-            Arc::clone(&self.contests.boards),
-            Arc::clone(&edit.old),
-            edit.new.clone(),
-        );
+        let boards = Arc::clone(&self.contests.boards);
+        let old = Arc::clone(&edit.old);
+        let new = edit.new.clone();
         let caller = caller.clone();
         let warnings =
             self.blocking(move |_| Ok(previews::edit_warnings(&boards, &caller, &old, &new)));

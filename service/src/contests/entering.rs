@@ -170,7 +170,8 @@ impl Service {
         contest: &Contest,
         submission: &Submission,
     ) -> Result<(), Refusal> {
-        let (allowed, used) = (&contest.settings.languages, submission.language.as_str());
+        let allowed = &contest.settings.languages;
+        let used = submission.language.as_str();
         let catalogue = &self.contests.catalogue;
         let package = self.contests.library.get(&submission.problem);
         let of_problem = package.as_ref().and_then(|it| it.languages.as_deref());

@@ -149,17 +149,16 @@ impl Service {
         }
         let permit = self.export_permit(caller.tenant.owner())?;
         if !is_table {
-            let (records, subject) = (&self.contests.records, Subject::Contest(id));
+            let records = &self.contests.records;
+            let subject = Subject::Contest(id);
             audit::note(records, caller, subject, "export", name).await;
         }
         let feed = match file {
             Feed | Package => self.whole_event_feed(caller, id).await?,
             _ => String::new(),
         };
-        let (results, caller) = (
-            self.exported_results(id, query.frozen).await?,
-            caller.clone(),
-        );
+        let results = self.exported_results(id, query.frozen).await?;
+        let caller = caller.clone();
         let written = supervision::blocking(move || {
             let (content, bytes) = self.write_export(&caller, file, (&results, &feed))?;
             Ok(Export {
@@ -243,7 +242,8 @@ impl Service {
 }
 
 fn add_results(zip: &mut Archive<CheckedFile>, results: &Results) -> Result<(), Refusal> {
-    let (contest, rows) = (&results.contest, ranked(&results.rows));
+    let contest = &results.contest;
+    let rows = ranked(&results.rows);
     let scoreboard = json!({
         "time": times::iso(results.at),
         "contest_time": contest_api::contest_time(&contest.schedule, results.at),

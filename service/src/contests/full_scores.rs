@@ -37,10 +37,8 @@ impl<'a> FullScores<'a> {
         listed: &ContestProblem,
         package: Option<&ProblemPackage>,
     ) -> Option<Scale> {
-        let (judged, current) = (
-            self.judged.get(&listed.id).copied(),
-            package.map(ProblemPackage::scale),
-        );
+        let judged = self.judged.get(&listed.id).copied();
+        let current = package.map(ProblemPackage::scale);
         match self.contest.schedule.finalised {
             Some(_) => judged.or(current),
             None => current.or(judged),

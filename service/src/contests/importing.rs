@@ -117,7 +117,9 @@ impl Service {
     ) -> Result<PreparedImport, Refusal> {
         self.may_organise(caller)?;
         options.overrides.now = self.now();
-        let (service, by, how) = (self.clone(), caller.clone(), options.clone());
+        let service = self.clone();
+        let by = caller.clone();
+        let how = options.clone();
         let target = match &source {
             ImportSource::Sheet(id, ..) => Some(self.organised(caller, id)?),
             _ => None,
@@ -152,7 +154,8 @@ impl Service {
             accounts: Vec::new(),
             turn,
         };
-        let (service, by) = (self.clone(), caller.clone());
+        let service = self.clone();
+        let by = caller.clone();
         blocking(move || {
             service.plan_import(&by, &mut prepared, bundle)?;
             prepared.import.notes.check().map_err(Refusal::invalid)?;
@@ -253,7 +256,9 @@ impl Service {
         let _turn = self.access().turn_for(&prepared.accounts).await?;
         let (mut edit, is_new) = self.begin_import(caller, prepared).await?;
         // Thousands of teams would delay the other requests of this thread.
-        let (service, by, plan) = (Arc::clone(self), caller.clone(), Arc::clone(prepared));
+        let service = Arc::clone(self);
+        let by = caller.clone();
+        let plan = Arc::clone(prepared);
         let applied = blocking(move || {
             let mut notes = Notes::default();
             plan.check_ids_are_free(&edit.old.teams)?;
@@ -266,7 +271,9 @@ impl Service {
         });
         let (mut edit, mut notes) = applied.await?;
         let versions = self.add_versions(&mut edit.tx, caller, held).await?;
-        let (service, by, plan) = (Arc::clone(self), caller.clone(), Arc::clone(prepared));
+        let service = Arc::clone(self);
+        let by = caller.clone();
+        let plan = Arc::clone(prepared);
         let written = blocking(move || service.write_import(&by, &plan, edit));
         let Editing { old, new, tx, .. } = written.await?;
         notes.warnings.extend(self.conflict_warnings(caller, &new));
@@ -311,7 +318,8 @@ impl Service {
         caller: &Caller,
         prepared: &PreparedImport,
     ) -> Result<(Editing, bool), Refusal> {
-        let (tenant, body) = (&prepared.new.tenant, &prepared.import.contest);
+        let tenant = &prepared.new.tenant;
+        let body = &prepared.import.contest;
         let requested = || self.contest_requested_as(tenant, body.id.as_deref()?);
         if let Some(old) = prepared.old.clone().or_else(requested) {
             let edit = self

@@ -78,19 +78,18 @@ impl Service {
             .clone()
             .or_limit(USUAL_PAGE)
             .open::<u64>("late-submissions")?;
-        let (service, tenant) = (
-            Arc::clone(&self),
-            caller
-                .tenant
-                .name()
-                .map(|_| TenantId::named(&contest.tenant)),
-        );
+        let service = Arc::clone(&self);
+        let tenant = caller
+            .tenant
+            .name()
+            .map(|_| TenantId::named(&contest.tenant));
         let filter = Filter {
             tenant,
             snippets: Some(false),
             ..Filter::default()
         };
-        let (before, limit) = (pager.after, pager.limit);
+        let before = pager.after;
+        let limit = pager.limit;
         let (submissions, next) = self
             .blocking(move |_| Ok(service.search_late(&contest, &filter, before, limit)))
             .await??;
@@ -165,7 +164,8 @@ impl Service {
         mut before: Option<u64>,
         limit: usize,
     ) -> Result<(Vec<LateSubmission>, Option<u64>), Refusal> {
-        let (mut all, mut last) = (Vec::new(), None);
+        let mut all = Vec::new();
+        let mut last = None;
         for _ in 0..MAX_BATCHES {
             let page = self.with_held(filter, before)?;
             for found in &page.items {
@@ -219,8 +219,10 @@ impl Service {
         found: &Stored,
         named: Option<TeamId>,
     ) -> Result<Option<(LateSubmission, Timestamp)>, Refusal> {
-        let (one, store) = (&found.submission, &self.contests.store);
-        let (at, listed) = (one.received_at, contest.listing(&one.problem));
+        let one = &found.submission;
+        let store = &self.contests.store;
+        let at = one.received_at;
+        let listed = contest.listing(&one.problem);
         let Some(listed) = listed.filter(|it| self.listed_problem(contest, &it.id) == one.problem)
         else {
             return Ok(None);

@@ -79,8 +79,10 @@ impl Service {
         page: &PageQuery,
     ) -> Result<ContestList, Refusal> {
         caller.needs(Scope::Read)?;
-        let (search, phases) = (Search::new(query.search.as_deref())?, query.phases()?);
-        let (contests, now) = (self.contests.registry.current(), self.now());
+        let search = Search::new(query.search.as_deref())?;
+        let phases = query.phases()?;
+        let contests = self.contests.registry.current();
+        let now = self.now();
         let is_listed = |it: &&Arc<Contest>| {
             caller.watches(it)
                 && (phases.is_empty() || phases.contains(&it.phase(now)))
@@ -176,7 +178,8 @@ impl Service {
                 .then(|| caller.view_of_team(&contest, it, self.now()))
                 .flatten()
         };
-        let (all, key) = (&contest.teams, |it: &Team| it.id.clone());
+        let all = &contest.teams;
+        let key = |it: &Team| it.id.clone();
         let page = match ids {
             Some(ids) => pager.sorted(ids.iter().filter_map(|id| view(all.get(id)?)), key),
             None => pager.take(all.after(pager.after.as_ref()).filter_map(view), key),

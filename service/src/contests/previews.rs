@@ -142,7 +142,8 @@ impl Service {
         versions: [Arc<Contest>; 2],
         changes: Vec<Change>,
     ) -> Result<[Vec<Row>; 2], Refusal> {
-        let (boards, id) = (Arc::clone(&self.contests.boards), versions[0].id.clone());
+        let boards = Arc::clone(&self.contests.boards);
+        let id = versions[0].id.clone();
         let rows = self.blocking(move |_| Ok(rows_around(&boards, versions, &changes)));
         rows.await?.ok_or_else(|| self.no_board(&id))
     }

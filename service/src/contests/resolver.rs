@@ -59,7 +59,8 @@ impl Service {
     ) -> Result<T, Refusal> {
         let turn = Arc::clone(&self.contests.past_scoreboards);
         let turn = turn.acquire_owned().await;
-        let (boards, own) = (Arc::clone(&self.contests.boards), id.clone());
+        let boards = Arc::clone(&self.contests.boards);
+        let own = id.clone();
         let done = self.blocking(move |_| {
             let _turn = turn;
             let found = boards

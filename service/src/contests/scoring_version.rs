@@ -29,7 +29,8 @@ impl Service {
             it.settings.scoring_version < Settings::SCORING_VERSION
                 && it.phase(self.now()) == Phase::Before
         };
-        let (all, server) = (self.contests.registry.current(), Caller::command("server"));
+        let all = self.contests.registry.current();
+        let server = Caller::command("server");
         for contest in Vec::from_iter(all.by_id.values().filter(|it| is_due(it))) {
             self.check_scoring_support(Settings::SCORING_VERSION)?;
             let form = ContestForm { summary: true };

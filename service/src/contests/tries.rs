@@ -75,10 +75,8 @@ impl Service {
     ) -> Result<Option<Receipt>, Refusal> {
         // The board is read second, so a submission that is stored meanwhile is never missed.
         let (mut tx, mut others) = self.other_reservations(entrant, submission.id).await?;
-        let (boards, problem) = (
-            Arc::clone(&self.contests.boards),
-            submission.problem.clone(),
-        );
+        let boards = Arc::clone(&self.contests.boards);
+        let problem = submission.problem.clone();
         let (contest, team) = entrant.clone();
         let left = self
             .blocking(move |_| Ok(boards.inspect(&contest, |it| it.tries_left(&team, &problem))));
@@ -123,7 +121,8 @@ impl Service {
         (contest, team): &Entrant,
         own: SubmissionId,
     ) -> Result<(Transaction, Vec<Reservation>), Refusal> {
-        let (records, key) = (&self.contests.records, RESERVED_TRIES.key([contest, team]));
+        let records = &self.contests.records;
+        let key = RESERVED_TRIES.key([contest, team]);
         let mut tx = records.begin([Aggregate::new("tries", &key.text)]).await?;
         tx.rely_on(Aggregate::contest(contest))?;
         let mut others = Vec::new();

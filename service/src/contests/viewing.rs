@@ -77,13 +77,12 @@ impl Service {
         contest: &Contest,
         form: ContestForm,
     ) -> ContestView {
-        let (mut view, all) = (self.view_without_teams(caller, contest), &contest.teams);
+        let mut view = self.view_without_teams(caller, contest);
+        let all = &contest.teams;
         let own = caller.team_in(contest).and_then(|id| all.find(&id));
         let own = own.as_ref();
-        let (is_staff, sees_others) = (
-            caller.is_staff_of(contest),
-            caller.sees_scoreboard(contest, self.now()),
-        );
+        let is_staff = caller.is_staff_of(contest);
+        let sees_others = caller.sees_scoreboard(contest, self.now());
         let listed = match sees_others && !form.summary {
             true => all.in_order(),
             false => Vec::from_iter(own),
@@ -111,8 +110,11 @@ impl Service {
     }
 
     fn view_without_teams(&self, caller: &Caller, contest: &Contest) -> ContestView {
-        let (settings, schedule, now) = (&contest.settings, &contest.schedule, self.now());
-        let (is_staff, own) = (caller.is_staff_of(contest), caller.team_in(contest));
+        let settings = &contest.settings;
+        let schedule = &contest.schedule;
+        let now = self.now();
+        let is_staff = caller.is_staff_of(contest);
+        let own = caller.team_in(contest);
         let problems = match caller.sees_problems(contest, self.now()) {
             true => contest.problems.clone(),
             false => Vec::new(),

@@ -93,7 +93,8 @@ impl Service {
         id: &ProblemId,
         deleted_at: Option<Timestamp>,
     ) -> Result<(), Refusal> {
-        let (parts, key) = (&self.identities, PROBLEM_HOLDERS.key([id]));
+        let parts = &self.identities;
+        let key = PROBLEM_HOLDERS.key([id]);
         let mut tx = parts.records.begin([Aggregate::problem(id)]).await?;
         if parts.records.get(&key)?.is_some() {
             return Ok(());
@@ -164,7 +165,8 @@ impl Service {
         if names.iter().all(|it| contest.bindings.contains_key(it)) {
             return Ok(());
         }
-        let (key, tenant) = (id.clone(), contest.tenant.clone());
+        let key = id.clone();
+        let tenant = contest.tenant.clone();
         let attempts = self
             .blocking(move |store| last_attempts(store, &key, &tenant))
             .await?;
@@ -198,7 +200,8 @@ impl Service {
                     "problem.bind",
                     &detail,
                 );
-                let (contest, problem) = (id.to_string(), name.to_string());
+                let contest = id.to_string();
+                let problem = name.to_string();
                 tx.set(
                     &DIFFERENCES.key([id, name]),
                     &IdentityDifference {
@@ -226,7 +229,8 @@ impl Service {
         (at, submission, id): &Attempt,
     ) -> Result<Binding, Refusal> {
         let store = &self.identities.store;
-        let (holder, today) = (store.problem_holder(id)?, self.binding_of(contest, id)?);
+        let holder = store.problem_holder(id)?;
+        let today = self.binding_of(contest, id)?;
         let own = store
             .head(*submission)?
             .map_or(0, |it| it.submission.extras.incarnations.problem);

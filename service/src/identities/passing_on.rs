@@ -23,7 +23,8 @@ impl Service {
         id: &ProblemId,
         asked: Option<Visibility>,
     ) -> Result<Vec<String>, Refusal> {
-        let (parts, now) = (&self.identities, self.now());
+        let parts = &self.identities;
+        let now = self.now();
         let holder = parts.store.problem_holder(id)?;
         let filter = Filter {
             problem: Some(id.clone()),
@@ -65,10 +66,8 @@ impl Service {
         id: &ProblemId,
         asked: Option<Visibility>,
     ) -> Result<String, Refusal> {
-        let (name, store) = (
-            ProblemId::from(id.name_for(&contest.tenant)),
-            &self.identities.store,
-        );
+        let name = ProblemId::from(id.name_for(&contest.tenant));
+        let store = &self.identities.store;
         let would_leak = asked == Some(Visibility::Private) && contest.is_open(self.now());
         let effect = if contest.file.is_none()
             || binding.problem == *id
@@ -98,7 +97,9 @@ impl Service {
         tx: &mut Transaction,
         id: &ProblemId,
     ) -> Result<Vec<String>, Refusal> {
-        let (mut running, mut upcoming, now) = (0, 0, self.now());
+        let mut running = 0;
+        let mut upcoming = 0;
+        let now = self.now();
         for (contest, binding) in self.bind_references(tx, id)? {
             let name = ProblemId::from(id.name_for(&contest.tenant));
             let is_borrowed = contest.listing(id).is_some_and(|it| !it.is_granted)
@@ -160,7 +161,8 @@ impl Service {
         for aggregate in Aggregate::uses_of(id) {
             tx.rely_on(aggregate)?;
         }
-        let (all, mut found) = (parts.registry.current(), Vec::new());
+        let all = parts.registry.current();
+        let mut found = Vec::new();
         for contest in all.by_id.values().chain(all.withheld.values()) {
             let name = ProblemId::from(id.name_for(&contest.tenant));
             match contest.bindings.get(&name) {

@@ -47,7 +47,8 @@ impl Service {
     pub async fn identity_report(&self, caller: &Caller) -> Result<IdentityReport, Refusal> {
         caller.needs(Scope::Admin)?;
         self.prepare_identities().await?;
-        let (mut differences, mut reused_ids) = (Vec::new(), Vec::new());
+        let mut differences = Vec::new();
+        let mut reused_ids = Vec::new();
         let all = self.identities.registry.current();
         for contest in all.by_id.values() {
             if caller.is_of(&contest.tenant) {

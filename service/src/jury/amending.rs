@@ -116,7 +116,8 @@ impl Service {
     ) -> Result<Generations, Refusal> {
         caller.needs(Scope::Read)?;
         let (found, visibility) = self.find(caller, id)?;
-        let (pager, mut judgements) = (page.open::<usize>("judgements")?, Vec::new());
+        let pager = page.open::<usize>("judgements")?;
+        let mut judgements = Vec::new();
         if !matches!(found.state, State::Judged(_)) || found.submission.is_snippet() {
             return Ok(Generations {
                 judgements,

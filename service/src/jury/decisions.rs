@@ -136,7 +136,8 @@ impl Service {
                     .after
                     .as_ref()
                     .and_then(|Reverse((at, _))| parse_time(at));
-                let (until, count) = (until.unwrap_or(Timestamp(i64::MAX)), pager.limit + 1);
+                let until = until.unwrap_or(Timestamp(i64::MAX));
+                let count = pager.limit + 1;
                 all.extend(
                     self.decisions_about_submissions_of(caller, id, until, count)
                         .await?,
@@ -203,7 +204,8 @@ fn check_fields(body: &DecisionBody) -> Result<(), Refusal> {
         ("problem", body.problem.is_some()),
     ] {
         if is_given != needed.contains(&field) {
-            let (kind, verb) = (body.kind.name(), if is_given { "has no" } else { "needs" });
+            let kind = body.kind.name();
+            let verb = if is_given { "has no" } else { "needs" };
             let sentence = format!("a decision of the type {kind} {verb} {field}");
             return Err(Refusal::invalid(sentence).at(format!("/{field}")));
         }

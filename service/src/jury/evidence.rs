@@ -84,7 +84,8 @@ impl Service {
 
     /// Returns the problem version with which a judgement was made, or `None` if it is gone.
     async fn package_of(&self, of: &Inspected) -> Result<Option<Arc<ProblemPackage>>, Refusal> {
-        let (library, problem) = (self.jury.library.clone(), of.submission.problem.clone());
+        let library = self.jury.library.clone();
+        let problem = of.submission.problem.clone();
         let hash = of.version()?;
         if !library.is_for_current(&of.submission) {
             return Ok(None);

@@ -43,7 +43,8 @@ impl Deletions {
 
 impl Service {
     pub(super) async fn deletions(&self) -> Result<Deletions, Refusal> {
-        let (contests, is_replica) = (self.jury.registry.current(), self.is_replica());
+        let contests = self.jury.registry.current();
+        let is_replica = self.is_replica();
         self.blocking(move |store| {
             let expires_locally =
                 is_replica && !store.expires_through_stream()? && !store.is_retention_held();
@@ -79,7 +80,8 @@ impl Service {
         caller: &Caller,
         id: SubmissionId,
     ) -> Result<Option<(ContestId, KeptResult)>, Refusal> {
-        let (deletions, library) = (self.deletions().await?, self.jury.library.clone());
+        let deletions = self.deletions().await?;
+        let library = self.jury.library.clone();
         let mut contests = self.staffed_contests(caller);
         self.blocking(move |store| {
             // The submission is read first, because the janitor may turn it into a kept result.

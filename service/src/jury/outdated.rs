@@ -42,7 +42,8 @@ impl Service {
         name: &ProblemId,
     ) -> Result<OutdatedVerdicts, Refusal> {
         let id = self.managed_id(caller, name, Scope::Read)?;
-        let (service, caller) = (Arc::clone(self), caller.clone());
+        let service = Arc::clone(self);
+        let caller = caller.clone();
         blocking(move || service.count_outdated(&caller, &id, MAX_PAGES)).await
     }
 
@@ -54,7 +55,9 @@ impl Service {
         id: &ProblemId,
         replaced: Option<ContentHash>,
     ) -> Vec<String> {
-        let (service, caller, id) = (Arc::clone(self), caller.clone(), id.clone());
+        let service = Arc::clone(self);
+        let caller = caller.clone();
+        let id = id.clone();
         let warnings = blocking(move || {
             let library = &service.jury.library;
             let tests = |version| tests_of(library, &id, version);
@@ -98,10 +101,8 @@ impl Service {
         id: &ProblemId,
         pages: usize,
     ) -> Result<OutdatedVerdicts, Refusal> {
-        let (mut filter, mut counts) = (
-            Filter::default(),
-            BTreeMap::<Option<ContestId>, usize>::new(),
-        );
+        let mut filter = Filter::default();
+        let mut counts = BTreeMap::<Option<ContestId>, usize>::new();
         caller.narrow(&mut filter)?;
         let sources = (&self.jury.store, &self.jury.library);
         let is_complete = scan(sources, id, filter, pages, |head, one| {
@@ -179,7 +180,8 @@ fn scan(
     pages: usize,
     mut visit: impl FnMut(&Submission, Doubts),
 ) -> Result<bool, StoreError> {
-    let (in_use, mut outcomes) = (library.in_use(problem), Outcomes::new(library));
+    let in_use = library.in_use(problem);
+    let mut outcomes = Outcomes::new(library);
     let tests = tests_of(library, problem, in_use);
     // Returns whether a judgement is outdated, and whether its rules are estimated.
     let mut compare = |basis: Basis| {
@@ -187,10 +189,8 @@ fn scan(
         let differs = Some(basis.version) != in_use && (rules.is_estimated || rules.tests != tests);
         (differs && tests.is_some(), rules.is_estimated)
     };
-    let (mut versions, at) = (
-        store.judged_versions(problem)?.into_iter().flatten(),
-        Timestamp(0),
-    );
+    let mut versions = store.judged_versions(problem)?.into_iter().flatten();
+    let at = Timestamp(0);
     if versions.all(|version| compare(Basis { version, at }) == (false, false)) {
         return Ok(true);
     }

@@ -251,7 +251,8 @@ impl Service {
             .records
             .get(&LOG_STARTS.key([&subject.name()]))?;
         let start = format!("{prefix}{}", start.unwrap_or_default()).min(end.clone());
-        let (length, mut older) = (prefix.len(), Vec::new());
+        let length = prefix.len();
+        let mut older = Vec::new();
         let sets =
             self.blocking(move |store| store.last_records(AUDIT, &start[..]..&end[..], limit + 1));
         for mut set in sets.await? {

@@ -143,7 +143,8 @@ impl Source {
                     .collect()
             }
         };
-        let (root, mut missing) = (self.paths.data.join(PACKAGES), Vec::new());
+        let root = self.paths.data.join(PACKAGES);
+        let mut missing = Vec::new();
         for Entry {
             problem,
             hash,

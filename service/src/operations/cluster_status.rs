@@ -78,7 +78,8 @@ impl Service {
             .workspaces()
             .directory()
             .select(|it| (!it.status.has_ended()).then(|| it.head.host.clone()));
-        let (instance, mut hears_itself) = (Some(members.instance()), false);
+        let instance = Some(members.instance());
+        let mut hears_itself = false;
         members.each(|member| {
             let is_own = member.state.status.as_ref().map(|it| it.instance) == instance;
             hears_itself |= is_own && member.silent_ms < SILENT_MS;
@@ -178,7 +179,8 @@ impl ClusterStatus {
 
     fn check_members(&mut self) {
         for same in self.members.chunk_by(|one, next| one.id() == next.id()) {
-            let (id, count) = (same[0].id(), same.len());
+            let id = same[0].id();
+            let count = same.len();
             if count > 1 {
                 self.warnings.push(format!(
                     "{id}: {count} processes have this name; give each its own cluster.name"
@@ -232,10 +234,8 @@ impl ClusterStatus {
                 ));
             }
             for check in status.secret_checks.iter().filter(|it| !it.accepted) {
-                let (other, setting) = (
-                    MemberName::new(Role::Gateway, &check.gateway),
-                    check.kind.setting(),
-                );
+                let other = MemberName::new(Role::Gateway, &check.gateway);
+                let setting = check.kind.setting();
                 if !wrong.contains(&other) {
                     self.warnings
                         .push(format!("{id}: {other} refuses its {setting}"));
@@ -276,7 +276,8 @@ impl ClusterStatus {
             if self.with_role(role).any(|it| it.says.name == *name) {
                 continue;
             }
-            let (drained, stopped) = (drained.contains(role, name), gateway.stopped.is_some());
+            let drained = drained.contains(role, name);
+            let stopped = gateway.stopped.is_some();
             if has_heard_all && !drained && !stopped {
                 self.warn(format!(
                     "gateway {name}: it is absent; start it or remove it"

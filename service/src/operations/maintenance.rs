@@ -54,7 +54,8 @@ impl Service {
                 .windows(2)
                 .skip(NEWEST_VERSIONS - 1)
             {
-                let (successor, version) = (inventory.mark(problem, pair[0]), pair[1]);
+                let successor = inventory.mark(problem, pair[0]);
+                let version = pair[1];
                 if successor.is_some_and(|it| it.at < replaced_before) {
                     retrying(|| self.prune_version(problem, version)).await?;
                 }

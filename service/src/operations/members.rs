@@ -55,7 +55,8 @@ impl Service {
     ) -> Result<DrainView, Refusal> {
         let members = self.members_to_operate(caller).await?;
         let is_named = |role, other: &str| other == name && query.role.is_none_or(|it| it == role);
-        let (mut live, mut older) = (BTreeSet::new(), None);
+        let mut live = BTreeSet::new();
+        let mut older = None;
         let mut present = BTreeSet::new();
         members.each(|member| {
             present.insert(MemberName::new(member.role, member.name));

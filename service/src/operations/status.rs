@@ -34,7 +34,8 @@ impl Service {
     /// Returns the number of slots and the number of submissions without a verdict, across all
     /// tenants.
     pub fn capacity(&self) -> (usize, usize) {
-        let (availability, mut slots) = (&self.operations.availability, 0);
+        let availability = &self.operations.availability;
+        let mut slots = 0;
         match (&availability.members, &availability.pools) {
             (Some(members), _) => members.each(|member| slots += member.state.slots),
             (None, pools) => slots = pools.as_ref().map_or(0, |it| it.slots()),

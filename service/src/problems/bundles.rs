@@ -49,7 +49,8 @@ impl Service {
         choices: ImportChoices,
     ) -> Result<Bundle, Refusal> {
         let failed = |error| Refusal::failed("open an upload", &error);
-        let (file, mut left) = (File::open(archive.path()), self.archive_bounds(caller));
+        let file = File::open(archive.path());
+        let mut left = self.archive_bounds(caller);
         archives::unpack_all(file.map_err(failed)?, &archive.unpacked(), left)?;
         // An archive in an archive must not multiply the compression ratio.
         let packed = disk_bytes(&archive.path()).saturating_mul(left.ratio);
@@ -93,7 +94,8 @@ impl Service {
             source => source,
         };
         let source_format = source.source_format();
-        let (incoming, is_package) = (self.problems.library.incoming()?, source.is_package());
+        let incoming = self.problems.library.incoming()?;
+        let is_package = source.is_package();
         let current = self.problems.library.get(id);
         let (warnings, origin) = self.write_version(
             source,
@@ -146,7 +148,8 @@ impl Service {
         } else {
             bundle.extract(path, &archive.unpacked())?;
             if formats::find(&archive.unpacked()).is_empty() {
-                let (name, file_name) = (id.to_string(), None);
+                let name = id.to_string();
+                let file_name = None;
                 return Ok(Source::Archive {
                     archive,
                     name,

@@ -57,9 +57,11 @@ impl Service {
         pending: PendingVersion,
     ) -> Result<UploadedView, Refusal> {
         let held = self.hold_version(pending).await?;
-        let (id, visibility) = (&held.pending.id, held.pending.visibility);
+        let id = &held.pending.id;
+        let visibility = held.pending.visibility;
         let replaced = self.problems.library.in_use(id);
-        let (name, hash) = (format!("version {id}"), held.package.hash.to_string());
+        let name = format!("version {id}");
+        let hash = held.package.hash.to_string();
         let mut view = retrying(|| async {
             let mut tx = self
                 .problems
@@ -107,7 +109,8 @@ impl Service {
         self.prepare_identities().await?;
         self.check_unchanged(&pending)?;
         let Some((incoming, staged)) = pending.files.take() else {
-            let (package, bytes) = (pending.base.clone().ok_or(Refusal::NoProblem)?, None);
+            let package = pending.base.clone().ok_or(Refusal::NoProblem)?;
+            let bytes = None;
             return Ok(HeldVersion {
                 pending,
                 package,
@@ -115,10 +118,8 @@ impl Service {
             });
         };
         self.preserve_scores(&pending.id).await?;
-        let (library, key) = (
-            self.problems.library.clone(),
-            (pending.id.clone(), staged.package.hash),
-        );
+        let library = self.problems.library.clone();
+        let key = (pending.id.clone(), staged.package.hash);
         let (bytes, package) = blocking(move || {
             let package = library.hold(&incoming, &key)?;
             Ok((Some(disk_bytes(&package.root)), package))
@@ -174,7 +175,8 @@ impl Service {
         held: &HeldVersion,
         visibility: Option<Visibility>,
     ) -> Result<UploadedView, Refusal> {
-        let (id, package) = (&held.pending.id, &held.package);
+        let id = &held.pending.id;
+        let package = &held.package;
         self.check_unchanged(&held.pending)?;
         let change = self.visibility_change(id, visibility);
         let warnings = match self.problems.library.in_use(id) {
@@ -249,7 +251,8 @@ impl Service {
             return Ok(());
         }
         tx.claim(Aggregate::problems_of(owner))?;
-        let (service, owner) = (Arc::clone(self), owner.to_owned());
+        let service = Arc::clone(self);
+        let owner = owner.to_owned();
         blocking(move || {
             service
                 .check_quota(&owner, new.iter().map(Arc::as_ref), 0)
@@ -298,7 +301,8 @@ impl Service {
     }
 
     fn is_new_version(&self, held: &HeldVersion) -> bool {
-        let (id, hash) = (&held.pending.id, held.package.hash);
+        let id = &held.pending.id;
+        let hash = held.package.hash;
         held.bytes.is_some() && !self.problems.library.marks(|it| it.has(id, hash))
     }
 

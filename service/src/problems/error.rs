@@ -108,7 +108,8 @@ impl From<UploadError> for Refusal {
     fn from(error: UploadError) -> Self {
         match error {
             UploadError::Package(broken) => {
-                let (code, message) = (broken.code, broken.message);
+                let code = broken.code;
+                let message = broken.message;
                 ProblemError::Package { code, message }.into()
             }
             UploadError::NoVersion => ProblemError::NoVersion.into(),
@@ -123,7 +124,8 @@ impl From<ArchiveError> for Refusal {
         if let ArchiveError::Disk { .. } = error {
             return Self::failed("unpack a package", &error);
         }
-        let (code, message) = (error.code(), error.to_string());
+        let code = error.code();
+        let message = error.to_string();
         ProblemError::Package { code, message }.into()
     }
 }

@@ -75,7 +75,8 @@ mod tests {
         let [old, new] = [0, 1].map(|it| dirs[it].path().to_owned());
         fs::write(old.join("1.in"), [0; 5000]).unwrap();
         fs::hard_link(old.join("1.in"), new.join("2.in")).unwrap();
-        let (alone, more) = (3 * BLOCK_BYTES, BLOCK_BYTES + LINK_BYTES);
+        let alone = 3 * BLOCK_BYTES;
+        let more = BLOCK_BYTES + LINK_BYTES;
         let mut footprint = Footprint::default();
         assert_eq!(footprint.measure(vec![old.clone()]), alone);
         assert_eq!(footprint.growth(&new), more);

@@ -76,7 +76,8 @@ impl Service {
         settings: Box<ProblemBody>,
         choices: ImportChoices,
     ) -> Result<Contents, Refusal> {
-        let (service, caller) = (Arc::clone(self), caller.clone());
+        let service = Arc::clone(self);
+        let caller = caller.clone();
         blocking(move || {
             refuse_fps(&archive.head(HEAD_BYTES)?)?;
             let layout = service.unpack(&caller, &archive)?;
@@ -127,9 +128,11 @@ impl Service {
         problem: ForeignProblem,
     ) -> Result<ConvertedProblem, Refusal> {
         let id = self.new_problem_id(caller, &problem.name)?;
-        let (service, max_bytes) = (Arc::clone(self), self.archive_bounds(caller).bytes);
+        let service = Arc::clone(self);
+        let max_bytes = self.archive_bounds(caller).bytes;
         blocking(move || {
-            let (mut dir, mut top) = (problem.dir, problem.archive.unpacked());
+            let mut dir = problem.dir;
+            let mut top = problem.archive.unpacked();
             if dir == top {
                 top = problem.archive.rename_after(&id)?;
                 dir.clone_from(&top);
@@ -187,7 +190,8 @@ pub fn refuse_fps(head: &[u8]) -> Result<(), Refusal> {
     if !formats::is_fps(head) {
         return Ok(());
     }
-    let (code, message) = ("package_unsupported", formats::FPS_REFUSAL.to_owned());
+    let code = "package_unsupported";
+    let message = formats::FPS_REFUSAL.to_owned();
     Err(ProblemError::Package { code, message }.into())
 }
 

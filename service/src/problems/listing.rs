@@ -161,7 +161,8 @@ impl Service {
         let pager = page.open::<String>("problems")?;
         let after = pager.after.as_ref().or(query.after.as_ref());
         let (packages, unavailable) = self.problems.library.all();
-        let (broken, mut found) = (self.broken_views(caller, query, unavailable)?, Vec::new());
+        let broken = self.broken_views(caller, query, unavailable)?;
+        let mut found = Vec::new();
         for package in packages {
             let id = self.id_for(caller, &package.id);
             if after.is_none_or(|after| id > *after)
@@ -288,7 +289,8 @@ impl Service {
     }
 
     fn problem_view(&self, caller: &Caller, package: &ProblemPackage) -> ProblemView {
-        let (id, owner) = (self.id_for(caller, &package.id), self.owner_of(&package.id));
+        let id = self.id_for(caller, &package.id);
+        let owner = self.owner_of(&package.id);
         let manages = self.manages(caller, owner);
         let mut warnings = Vec::new();
         if manages {

@@ -128,9 +128,11 @@ impl Service {
         new: impl IntoIterator<Item = &'a ProblemPackage>,
         pending_bytes: u64,
     ) -> Result<u64, Refusal> {
-        let (used, quota) = (self.used_bytes(owner), self.problems.problem_quota);
+        let used = self.used_bytes(owner);
+        let quota = self.problems.problem_quota;
         let tenant = self.problems.uploading.of(owner);
-        let (sizes, none) = (tenant.sizes.lock(), Size::default());
+        let sizes = tenant.sizes.lock();
+        let none = Size::default();
         let growth = |it: &ProblemPackage| {
             sizes
                 .get(&it.id)
@@ -153,7 +155,8 @@ impl Service {
 
     /// Returns the disk space of a tenant's versions. Blocks.
     pub(super) fn used_bytes(&self, owner: &str) -> u64 {
-        let (library, tenant) = (&self.problems.library, self.problems.uploading.of(owner));
+        let library = &self.problems.library;
+        let tenant = self.problems.uploading.of(owner);
         let mut sizes = tenant.sizes.lock();
         let problems: HashMap<_, Versions> = library.marks(|all| {
             let versions = |id| {
@@ -177,7 +180,8 @@ impl Service {
                 continue;
             }
             // Versions that have not arrived probably share most of their files with each other.
-            let (mut dirs, mut largest_absent) = (Vec::new(), None);
+            let mut dirs = Vec::new();
+            let mut largest_absent = None;
             for &(hash, _) in &versions {
                 if let Some(dir) = library.version_dir(&id, hash).filter(|it| it.exists()) {
                     dirs.push(dir);

@@ -38,7 +38,8 @@ impl ImportChoices {
             if self.pass_fail && package.kind.scoring {
                 let message = "passFail is for the problems of other systems; change the type in \
                     problem.yaml instead";
-                let (code, message) = ("package_rule", message.to_owned());
+                let code = "package_rule";
+                let message = message.to_owned();
                 return Err(ProblemError::Package { code, message }.into());
             }
             Origin::of_package(&package)
@@ -65,7 +66,8 @@ impl Service {
         else {
             return Ok(());
         };
-        let (service, here) = (Arc::clone(self), environment.map(Tools::of));
+        let service = Arc::clone(self);
+        let here = environment.map(Tools::of);
         let report = blocking(move || {
             if let Some(here) = here {
                 missing.extend(here.missing_for_package(&package));

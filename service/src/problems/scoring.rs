@@ -35,7 +35,9 @@ impl Service {
 
     /// Runs forever.
     pub(super) async fn keep_rules(&self) {
-        let (mut due, mut seen, mut is_listed) = (BTreeSet::new(), HashMap::new(), false);
+        let mut due = BTreeSet::new();
+        let mut seen = HashMap::new();
+        let mut is_listed = false;
         loop {
             let library = &self.problems.library;
             for package in library.list() {
@@ -83,9 +85,11 @@ impl Service {
         problems: Vec<ProblemId>,
         unknown: Unknown,
     ) -> Result<Vec<ProblemId>, Refusal> {
-        let (library, records) = (self.problems.library.clone(), self.problems.records.clone());
+        let library = self.problems.library.clone();
+        let records = self.problems.records.clone();
         let (writes, complete) = blocking(move || {
-            let (mut writes, mut complete) = (RuleWrites::default(), Vec::new());
+            let mut writes = RuleWrites::default();
+            let mut complete = Vec::new();
             for problem in problems {
                 if library.add_missing_rules(&records, &problem, unknown, &mut writes)? {
                     complete.push(problem);

@@ -219,7 +219,8 @@ impl Service {
                 .and_then(|()| std::fs::rename(copy, root))
                 .map_err(failed)
         };
-        let (mut warnings, mut origin) = (Vec::new(), None);
+        let mut warnings = Vec::new();
+        let mut origin = None;
         match source {
             Source::Json(body) => Editor::create(root, *body, &source_name)?,
             Source::Edit { edit, .. } => {
@@ -293,7 +294,8 @@ pub(super) fn broken(error: packages::PackageError) -> Refusal {
     if store::disk_space::is_cause_of(&error) {
         return Refusal::DiskFull;
     }
-    let (code, message) = (error.code(), actors::in_full(&error));
+    let code = error.code();
+    let message = actors::in_full(&error);
     ProblemError::Package { code, message }.into()
 }
 

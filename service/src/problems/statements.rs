@@ -105,17 +105,16 @@ impl Service {
         let one = one.cloned().unwrap_or_default();
         let is_staff = self.is_problem_staff(caller, &package.id);
         // Statements are rendered once for all callers, who may know the problem by other ids.
-        let (rendered, url) = (
-            url_of(package.id.as_str()),
-            url_of(&self.id_for(caller, &package.id)),
-        );
+        let rendered = url_of(package.id.as_str());
+        let url = url_of(&self.id_for(caller, &package.id));
         let downloads = &all.downloads;
         let offered = |route: &str, (name, file): (&String, &PackageFile)| OfferedFile {
             name: name.clone(),
             bytes: file.bytes,
             url: format!("{url}/{route}/{}", segment(name)),
         };
-        let (attachments, samples) = (downloads.attachments.iter(), downloads.samples.iter());
+        let attachments = downloads.attachments.iter();
+        let samples = downloads.samples.iter();
         Ok(RenderedStatement {
             name: language
                 .and_then(|it| package.names.get(it).cloned())

@@ -48,7 +48,9 @@ impl Service {
     }
 
     async fn reconcile_versions(&self) -> Result<(), Refusal> {
-        let (library, records, now) = (&self.problems.library, &self.problems.records, self.now());
+        let library = &self.problems.library;
+        let records = &self.problems.records;
+        let now = self.now();
         if !library.has_expired_holds(now) && library.unrecorded(1).is_empty() {
             return Ok(());
         }

@@ -93,7 +93,8 @@ impl Service {
         expected: Expected,
     ) -> Result<PendingVersion, Refusal> {
         self.may_upload(caller)?;
-        let (service, by) = (Arc::clone(self), caller.clone());
+        let service = Arc::clone(self);
+        let by = caller.clone();
         let (id, source) = blocking(move || Ok((service.target(&by, &source)?, source))).await?;
         let owner = self.owner_of(&id).to_owned();
         let mut pending = PendingVersion {
@@ -157,7 +158,8 @@ impl Service {
         visibility: Visibility,
         created: bool,
     ) -> UploadedView {
-        let (id, package) = (&held.pending.id, &held.package);
+        let id = &held.pending.id;
+        let package = &held.package;
         UploadedView {
             id: id.name_for(caller.tenant.owner()).to_owned(),
             name: title(package),

@@ -53,7 +53,8 @@ impl Service {
         name: &ProblemId,
     ) -> Result<ProblemUses, Refusal> {
         let id = self.managed_id(caller, name, Scope::Read)?;
-        let (uses, now) = (self.uses(Object::Problem(id)).await?, self.now());
+        let uses = self.uses(Object::Problem(id)).await?;
+        let now = self.now();
         let (shown, others) = split(caller, &uses, LISTED, self.now());
         let view = |contest: &Arc<Contest>| UsingContest {
             id: contest.id.to_string(),
@@ -72,10 +73,8 @@ impl Service {
 
     /// Returns what uses an object, in all tenants.
     pub(crate) async fn uses(&self, object: Object) -> Result<Uses, Refusal> {
-        let (library, contests) = (
-            self.problems.library.clone(),
-            self.problems.registry.current(),
-        );
+        let library = self.problems.library.clone();
+        let contests = self.problems.registry.current();
         self.blocking(move |store| Usage::read(store, contests)?.of(&library, &object))
             .await
     }

@@ -84,7 +84,8 @@ impl Service {
         let page = pager.take(uploaded.chain(configured.as_ref().map(|_| None)), |it| {
             it.map_or((None, None), |(_, (hash, at))| (Some(hash), at))
         });
-        let (next_cursor, uploaded) = (page.next_cursor, page.items.into_iter().flatten());
+        let next_cursor = page.next_cursor;
+        let uploaded = page.items.into_iter().flatten();
         let configured = configured.filter(|_| next_cursor.is_none());
         let uploaded = uploaded.map(move |(index, (hash, at))| {
             let summary = library.summary(&id, hash).unwrap_or_default();
@@ -192,7 +193,8 @@ impl Service {
                     return Err(Refusal::Contended);
                 }
             }
-            let (library, problem) = (library.clone(), id.clone());
+            let library = library.clone();
+            let problem = id.clone();
             // The version that comes into use is loaded first, so that no request waits for it.
             let load = move || {
                 Ok(kept

@@ -116,10 +116,8 @@ impl Service {
         let tenant = contest
             .as_ref()
             .map_or(caller.tenant.owner(), |it| it.tenant.as_str());
-        let (id, own) = (
-            self.resolve_for(tenant, name),
-            ProblemId::of_tenant(tenant, name.as_str()),
-        );
+        let id = self.resolve_for(tenant, name);
+        let own = ProblemId::of_tenant(tenant, name.as_str());
         let is_deleted = self.problems.library.in_use(&id).is_none() && name.split().is_none();
         if is_deleted && self.decided_visibility(&own).is_some() {
             own
@@ -253,7 +251,8 @@ impl Service {
         if caller.is_operator() || self.is_problem_staff(caller, id) {
             return true;
         }
-        let (owner, now) = (self.owner_of(id), self.now());
+        let owner = self.owner_of(id);
+        let now = self.now();
         let decided = self.decided_visibility(id);
         let is_undecided = decided.is_none() && owner == OPERATOR;
         if is_undecided && caller.is_stray() {
@@ -314,7 +313,8 @@ impl Service {
         if is_staff_of_owner(caller, self.owner_of(id)) {
             return true;
         }
-        let (mut contests, now) = (self.contests_with(id), self.now());
+        let mut contests = self.contests_with(id);
+        let now = self.now();
         // The judges of an earlier contest may be contestants in this one.
         if contests.iter().any(|it| it.phase(now) != Phase::Over) {
             contests.retain(|it| it.phase(now) != Phase::Over);
@@ -335,7 +335,8 @@ impl Service {
 
     /// Returns the audience of a caller who is staff of a submission.
     pub(crate) fn staff_audience(&self, caller: &Caller, submission: &Submission) -> Audience {
-        let (id, now) = (&submission.problem, self.now());
+        let id = &submission.problem;
+        let now = self.now();
         let is_in_no_contest = || {
             self.contests_with(id)
                 .iter()

@@ -54,7 +54,8 @@ impl Quota {
         now: Timestamp,
         take: impl FnOnce(&mut Allowance) -> T,
     ) -> T {
-        let (tenant, mut state) = (caller.tenant.owner(), self.0.lock());
+        let tenant = caller.tenant.owner();
+        let mut state = self.0.lock();
         if state.0 != now.0 / DAY_MS {
             *state = (now.0 / DAY_MS, HashMap::new());
         }
@@ -77,7 +78,8 @@ mod tests {
     fn a_user_exhausts_only_their_own_allowance_until_the_next_day() {
         let [ada, bob] =
             ["ada", "bob"].map(|it| Caller::new("school/".into(), it.into(), Role::User.into()));
-        let (quota, now) = (Quota::default(), Timestamp(DAY_MS - 1000));
+        let quota = Quota::default();
+        let now = Timestamp(DAY_MS - 1000);
         assert!((0..OF_USER.keys).all(|_| quota.take_key(&ada, now).is_ok()));
         assert_eq!(quota.take_key(&ada, now), Err(Duration::from_secs(1)));
         assert!(quota.take_bytes(&ada, now, OF_USER.bytes));

@@ -51,12 +51,14 @@ pub enum Replay {
 impl IdempotencyKey {
     /// Returns the response to an earlier request. `has_body` says whether its route sends one.
     pub async fn replay(&self, claim: &Claim, has_body: bool) -> Result<Replay, Refusal> {
-        let (records, first) = (&self.requests.records, self.part(&claim.attempt, "0"));
+        let records = &self.requests.records;
+        let first = self.part(&claim.attempt, "0");
         let is_running = || -> Result<bool, Refusal> {
             Ok(self.requests.now().0 - claim.at.0 < RUNNING_MS
                 && records.store().record(REQUEST, &first.text)?.is_none())
         };
-        let (deadline, mut runs) = (Instant::now() + WAIT, is_running()?);
+        let deadline = Instant::now() + WAIT;
+        let mut runs = is_running()?;
         while runs && Instant::now() < deadline {
             tokio::time::sleep(POLL_INTERVAL).await;
             runs = is_running()?;

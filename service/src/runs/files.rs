@@ -66,7 +66,8 @@ impl Runs<'_> {
                 "a file can have at most {MOST_FILE_BYTES} bytes"
             )));
         }
-        let (records, key) = (&self.parts.records, key_of(caller, id));
+        let records = &self.parts.records;
+        let key = key_of(caller, id);
         let file = RunFile {
             bytes: content.len(),
             hash: hash_for(caller, content),

@@ -104,13 +104,11 @@ impl Runs<'_> {
         mut look: impl FnMut(Stored),
     ) -> Result<(), Refusal> {
         caller.needs(Scope::Read)?;
-        let (mut filter, mut before) = (
-            Filter {
-                snippets: Some(true),
-                ..Filter::default()
-            },
-            None,
-        );
+        let mut filter = Filter {
+            snippets: Some(true),
+            ..Filter::default()
+        };
+        let mut before = None;
         caller.narrow(&mut filter)?;
         loop {
             let asked = filter.clone();

@@ -35,7 +35,8 @@ impl Service {
                 if let Some(contest) = &found.submission.contest {
                     let head = &found.submission;
                     let about = audit::submission(head.team.as_ref(), head.problem_name());
-                    let (subject, detail) = (Subject::Contest(contest), format!("{about} ({id})"));
+                    let subject = Subject::Contest(contest);
+                    let detail = format!("{about} ({id})");
                     audit::note(
                         &self.submissions.records,
                         caller,
@@ -95,10 +96,8 @@ impl Service {
             at: self.now(),
         };
         let verdict = Event::Judged(Box::new(cancellation.verdict(judgement)));
-        let (appended, stop) = (
-            self.submissions.log.append(vec![verdict]),
-            Arc::clone(&self.submissions.stop),
-        );
+        let appended = self.submissions.log.append(vec![verdict]);
+        let stop = Arc::clone(&self.submissions.stop);
         // Use a separate task, so that the sandbox is killed even if the caller disconnects.
         let ended = tokio::spawn(async move { appended.await.map(|_| stop(judgement)) });
         let ended = self.unless_stalled(ended).await;

@@ -221,11 +221,14 @@ impl Service {
         if let Some(named) = &mut filter.problem {
             *named = self.filtered_problem(caller, filter.contest.as_ref(), named);
         }
-        let (mut submissions, mut last, mut scanned) = (Vec::new(), 0, 0);
+        let mut submissions = Vec::new();
+        let mut last = 0;
+        let mut scanned = 0;
         loop {
             // Each store call scans a bounded number of rows, so an abandoned request stops costing
             // work.
-            let (asked, most) = (filter.clone(), limit.max(USUAL_PAGE) + 1);
+            let asked = filter.clone();
+            let most = limit.max(USUAL_PAGE) + 1;
             let library = self.submissions.library.clone();
             let read = move |store: &Store| {
                 let mut page = store.list(&asked, before, most)?;
@@ -270,7 +273,8 @@ impl Service {
 
     /// Whether a filter means a newer problem or user than the one with its name in a submission.
     fn is_of_namesake(&self, filter: &Filter, one: &Submission) -> bool {
-        let (store, library) = (&self.submissions.store, &self.submissions.library);
+        let store = &self.submissions.store;
+        let library = &self.submissions.library;
         let has_other_problem =
             || library.in_use(&one.problem).is_some() && !library.is_for_current(one);
         let has_other_user = || {

@@ -51,10 +51,8 @@ impl Service {
         self.resolve_draft(caller, &mut draft);
         let package = self.await_package(caller, &draft.body.problem).await?;
         let submission = self.submission(caller, draft, package.as_deref())?;
-        let (problem, language) = (
-            submission.problem_name().into(),
-            submission.language.clone(),
-        );
+        let problem = submission.problem_name().into();
+        let language = submission.language.clone();
         let metadata = submission.extras.metadata.clone();
         let receipt = match self.may_be_new(caller, &submission, package.as_deref()) {
             Ok(()) => {
@@ -208,7 +206,8 @@ impl Service {
     }
 
     fn under_the_id_of(&self, own: &Identity) -> Result<Option<Receipt>, Refusal> {
-        let (store, id) = (&self.submissions.store, own.id);
+        let store = &self.submissions.store;
+        let id = own.id;
         let Some((known, fingerprint)) = store.fingerprint(id)? else {
             return Ok(None);
         };

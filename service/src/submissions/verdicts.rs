@@ -69,7 +69,8 @@ impl Service {
             return Err(caller.may_not("read the verdicts of other users"));
         }
         let pager = page.open::<VerdictCursor>("verdicts")?.or_size(USUAL_PAGE);
-        let (service, caller) = (Arc::clone(self), caller.clone());
+        let service = Arc::clone(self);
+        let caller = caller.clone();
         self.blocking(move |store| service.read_verdicts(store, &caller, &pager))
             .await
     }
@@ -81,7 +82,9 @@ impl Service {
         pager: &Pager<VerdictCursor>,
     ) -> Result<VerdictPage, StoreError> {
         let mut position = store.resume_verdicts(&pager.after.clone().unwrap_or_default())?;
-        let (mut verdicts, mut has_more, mut read) = (Vec::new(), true, position.seq());
+        let mut verdicts = Vec::new();
+        let mut has_more = true;
+        let mut read = position.seq();
         let mut tenants = vec![caller.tenant.clone()];
         tenants.extend(caller.inherits.map(|_| TenantId::from("")));
         'page: for _ in 0..MAX_CHUNKS {

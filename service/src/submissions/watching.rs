@@ -63,7 +63,8 @@ impl Service {
         if self.find(caller, id)?.1.audience != Audience::Jury {
             return Err(caller.may_not("see all of a verdict"));
         }
-        let (mut grown, mut since) = (self.submissions.log.watch(), 0);
+        let mut grown = self.submissions.log.watch();
+        let mut since = 0;
         loop {
             grown.borrow_and_update();
             // The caller may share its thread with the actors, and a verdict can be large.
@@ -198,7 +199,8 @@ impl Watch {
     /// Returns a message for each submission whose queue position changed, or `None` if none is
     /// queued any more.
     pub fn moves(&mut self) -> Option<Vec<String>> {
-        let (service, mut messages) = (&self.service, Vec::new());
+        let service = &self.service;
+        let mut messages = Vec::new();
         self.positions.retain(|id, last_position| {
             // An unknown submission either arrives later or is unsubscribed.
             let Ok((found, visibility)) = service.find(&self.caller, *id) else {

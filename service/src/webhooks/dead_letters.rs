@@ -68,7 +68,8 @@ impl Webhooks {
         page: &PageQuery,
     ) -> Result<Page<DeadLetter>, Refusal> {
         let tenant = managed_tenant(caller, Scope::Read)?;
-        let (pager, ids) = (page.open::<u64>("dead-letters")?, self.dead_ids(tenant)?);
+        let pager = page.open::<u64>("dead-letters")?;
+        let ids = self.dead_ids(tenant)?;
         let later = ids[ids.partition_point(|it| Some(it.0) <= pager.after)..].iter();
         let letters = later.filter_map(|it| self.dead_letter(tenant, it.0).transpose());
         pager.try_take(letters, |it: &DeadLetter| it.id)
@@ -82,7 +83,8 @@ impl Webhooks {
         id: u64,
     ) -> Result<Resent, Refusal> {
         let tenant = managed_tenant(caller, Scope::Submit)?;
-        let (key, find) = (key(tenant, id), || self.dead_letter(tenant, id));
+        let key = key(tenant, id);
+        let find = || self.dead_letter(tenant, id);
         let dead = find()?.ok_or(Refusal::NoSuch("dead letter"))?;
         claim_key(&self.records).await?;
         let sent = self.send(service, &dead.letter).await;

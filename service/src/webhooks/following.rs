@@ -158,10 +158,8 @@ impl Following {
             under_way: Arc::new(Semaphore::new(MAX_CONCURRENT_REQUESTS)),
             newest: HashMap::new(),
         };
-        let (receiver, id) = (
-            self.receivers.entry(name.clone()).or_insert_with(new),
-            letter.submission,
-        );
+        let receiver = self.receivers.entry(name.clone()).or_insert_with(new);
+        let id = letter.submission;
         let sender = self
             .senders
             .entry(tenant.to_owned())

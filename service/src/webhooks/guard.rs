@@ -65,7 +65,8 @@ impl<R: Resolver> Resolver for Guarded<R> {
         config: &ureq::config::Config,
         timeout: NextTimeout,
     ) -> Result<ResolvedSocketAddrs, ureq::Error> {
-        let (found, mut admitted) = (self.1.resolve(uri, config, timeout)?, self.empty());
+        let found = self.1.resolve(uri, config, timeout)?;
+        let mut admitted = self.empty();
         let admits =
             |address: &&SocketAddr| self.0.admits(uri.host().unwrap_or_default(), address.ip());
         found

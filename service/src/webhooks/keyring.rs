@@ -107,7 +107,8 @@ impl Keyring {
     /// stored one has that property. Keys that are older than the history are recognised by the
     /// `sealed` secrets that they open.
     fn resealed(&self, sealed: &[&str]) -> Option<Vec<Generation>> {
-        let (current, mut history) = (self.keys[0], self.history.clone());
+        let current = self.keys[0];
+        let mut history = self.history.clone();
         let place_of = |key: Key| {
             self.history
                 .iter()
@@ -276,7 +277,8 @@ mod tests {
 
     #[test]
     fn other_gateways_get_the_key_of_a_single_server_even_if_they_started_first() {
-        let (cluster, single) = (Key([1; 32]), Key([9; 32]));
+        let cluster = Key([1; 32]);
+        let single = Key([9; 32]);
         for (is_origin, base) in [(true, single), (false, cluster)] {
             let history = &mut Vec::new();
             start(&[1], &[], history);

@@ -138,7 +138,8 @@ impl Key {
     }
 
     pub(crate) fn seal(&self, secret: &[u8]) -> String {
-        let (nonce, mut bytes) = (random_bytes(), secret.to_vec());
+        let nonce = random_bytes();
+        let mut bytes = secret.to_vec();
         let sealed = self.cipher().seal_in_place_append_tag(
             Nonce::assume_unique_for_key(nonce),
             Aad::empty(),
@@ -177,10 +178,8 @@ pub(super) fn spelled(bytes: &[u8]) -> Secret {
 fn cluster_keys(source: &KeySource) -> Vec<[u8; 32]> {
     let path = source.directory.join(CLUSTER_KEYS_FILE);
     checksummed::verify(&path);
-    let (stored, mut keys) = (
-        std::fs::read(&path).unwrap_or_default(),
-        Vec::<[u8; 32]>::new(),
-    );
+    let stored = std::fs::read(&path).unwrap_or_default();
+    let mut keys = Vec::<[u8; 32]>::new();
     let configured = source.of_secrets.iter().filter(|_| source.is_in_cluster);
     for key in configured.chain(stored.as_chunks::<32>().0) {
         if keys.len() < MAX_CLUSTER_KEYS && !keys.contains(key) {

@@ -219,20 +219,18 @@ fn request(
     secret: Option<Vec<u8>>,
     body: String,
 ) -> ureq::http::Result<ureq::http::Request<String>> {
-    let (id, now) = (
-        format!(
-            "{}_{:?}{}_{}",
-            letter.submission,
-            letter.event,
-            letter
-                .generation
-                .map(|it| it.to_string())
-                .unwrap_or_default(),
-            letter.webhook.as_deref().unwrap_or("request")
-        )
-        .to_lowercase(),
-        times::now().0 / 1000,
-    );
+    let id = format!(
+        "{}_{:?}{}_{}",
+        letter.submission,
+        letter.event,
+        letter
+            .generation
+            .map(|it| it.to_string())
+            .unwrap_or_default(),
+        letter.webhook.as_deref().unwrap_or("request")
+    )
+    .to_lowercase();
+    let now = times::now().0 / 1000;
     let method = if webhook.form == Form::Judge0 {
         "PUT"
     } else {

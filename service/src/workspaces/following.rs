@@ -93,7 +93,9 @@ impl Workspaces {
     ) -> Result<Following, Refusal> {
         caller.needs(Scope::Read)?;
         let all = Some(self.contenders(caller, id)).filter(|it| !it.is_empty());
-        let (mut streams, mut keyboards, followed) = (Vec::new(), Vec::new(), id);
+        let mut streams = Vec::new();
+        let mut keyboards = Vec::new();
+        let followed = id;
         for one in all.map_or_else(|| self.find(caller, id, Scope::Read).map(|it| vec![it]), Ok)? {
             let Head {
                 id, job, profile, ..

@@ -85,7 +85,8 @@ impl Workspaces {
         }
         self.check_limits(caller, &limits, (&caller.tenant, &caller.user))?;
         has_token.store(true, Ordering::Relaxed);
-        let (id, mut wish) = (heads[0].id, asked.wish.clone());
+        let id = heads[0].id;
+        let mut wish = asked.wish.clone();
         wish.app_host = self.addresses.get().map(|it| it.host(id));
         let started = self.directory.start(tx, heads, wish).await;
         started.map_err(|error| Refusal::failed("start a workspace", &error))??;
@@ -117,7 +118,9 @@ impl Workspaces {
         profiles: &[String],
         asked: &WorkspaceRequest,
     ) -> Result<Vec<Head>, Refusal> {
-        let (wish, job, now) = (&asked.wish, asked.is_race.then(Uuid::new_v4), self.now());
+        let wish = &asked.wish;
+        let job = asked.is_race.then(Uuid::new_v4);
+        let now = self.now();
         let title = wish
             .repository
             .clone()
@@ -187,7 +190,8 @@ impl Workspaces {
     }
 
     fn admit(&self, caller: &Caller, more: usize) -> Result<(), Refusal> {
-        let (config, directory) = (&self.config, &self.directory);
+        let config = &self.config;
+        let directory = &self.directory;
         let of_tenant = |it: &Head| it.tenant == caller.tenant;
         let of_user = |it: &Head| of_tenant(it) && it.user == caller.user;
         let per_user = if caller.rights.role < Role::Service {

@@ -166,7 +166,8 @@ impl WorkspaceView {
 
 fn notices(status: &Status) -> Vec<String> {
     let why = "because judging has priority; set workspaces.cpus to reserve CPUs for workspaces";
-    let (mut all, seconds) = (status.refusals.clone(), status.throttled_for.as_secs_f64());
+    let mut all = status.refusals.clone();
+    let seconds = status.throttled_for.as_secs_f64();
     if !status.has_ended() {
         all.extend(
             status

@@ -66,10 +66,8 @@ impl Location {
             true => format!("{}{}", self.key, dated_name()),
             false => self.key.clone(),
         };
-        let (writer, url) = (
-            self.bucket.writer(&key, max_archive_bytes(config)),
-            self.bucket.url(&key),
-        );
+        let writer = self.bucket.writer(&key, max_archive_bytes(config));
+        let url = self.bucket.url(&key);
         Ok((
             writer.with_context(|| format!("failed to create {url}"))?,
             url,

@@ -101,7 +101,8 @@ impl Backup {
     }
 
     fn write(&self, config: Config, out: &mut dyn Write) -> anyhow::Result<Summary> {
-        let (progress, data_only) = (ProgressDisplay::new(), self.data_only);
+        let progress = ProgressDisplay::new();
+        let data_only = self.data_only;
         let request = LongRequest::Backup { data_only };
         match streaming::ask(&config.paths.data, request, out, &progress)? {
             Some(summary) => Ok(summary),
@@ -155,14 +156,16 @@ impl Restore {
             });
             anstream::println!("{shown}");
         } else {
-            let (time, shown) = (&manifest.created_at, data.display());
+            let time = &manifest.created_at;
+            let shown = data.display();
             anstream::println!("Restored the backup of {time} into {shown}.");
             for (flag, copies, originals) in [
                 ("--problems", &problems, &manifest.problems),
                 ("--contests", &contests, &manifest.contests),
             ] {
                 for (copy, original) in copies.iter().zip(originals) {
-                    let (copy, original) = (copy.display(), original.display());
+                    let copy = copy.display();
+                    let original = original.display();
                     anstream::println!("To serve the copy of {original}, use {flag} {copy}");
                 }
             }

@@ -37,7 +37,8 @@ impl Check {
             return self.verify_backup(file);
         }
         let config = self.place.config()?;
-        let (data, progress) = (config.paths.data.clone(), ProgressDisplay::new());
+        let data = config.paths.data.clone();
+        let progress = ProgressDisplay::new();
         let asked = streaming::ask(&data, LongRequest::Check, &mut std::io::sink(), &progress)?;
         let checked = match asked {
             Some(checked) => checked,

@@ -119,7 +119,8 @@ impl Drop for AdminClient {
 
 /// Fails unless this user owns the store. Another user's files would keep the server from starting.
 pub(super) fn ensure_owner(data: &Path) -> anyhow::Result<()> {
-    let (own, shown) = (rustix::process::geteuid().as_raw(), data.display());
+    let own = rustix::process::geteuid().as_raw();
+    let shown = data.display();
     let found = data.join("store").metadata().or_else(|_| data.metadata());
     let owner = found.map_or(own, |it| it.uid());
     ensure!(

@@ -14,7 +14,8 @@ use super::progress::ProgressDisplay;
 
 /// Compacts the store of a running or a stopped server.
 pub(super) fn run(place: &ServerOptions) -> anyhow::Result<ExitCode> {
-    let (data, progress) = (place.config()?.paths.data, ProgressDisplay::new());
+    let data = place.config()?.paths.data;
+    let progress = ProgressDisplay::new();
     let asked = streaming::ask(&data, LongRequest::Compact, &mut std::io::sink(), &progress)?;
     let compacted = asked.map_or_else(|| compact_stopped(&data, &progress), Ok)?;
     drop(progress);

@@ -51,7 +51,9 @@ pub(super) fn answer(
         }
         AdminRequest::AddKey(_) => {
             let key: KeyView = parse(answer)?;
-            let (id, role, tenant) = (text(&key.id), text(&key.role), text(&key.tenant));
+            let id = text(&key.id);
+            let role = text(&key.role);
+            let tenant = text(&key.tenant);
             eprintln!("key {id}: {role} of tenant {tenant}; its token cannot be shown again");
             if let Some(Secret(token)) = key.token {
                 println!("{token}");

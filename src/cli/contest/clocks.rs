@@ -51,7 +51,8 @@ impl Args {
                 )
             }
             Self::Late(target) => {
-                let (mut all, mut next) = (Vec::new(), Some(String::new()));
+                let mut all = Vec::new();
+                let mut next = Some(String::new());
                 while let Some(cursor) = next {
                     let rest = format!("/late-submissions?cursor={}", escaped(&cursor));
                     let page: LateSubmissions = parse(&target.ask("GET", &rest, None)?)?;

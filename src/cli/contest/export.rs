@@ -24,7 +24,8 @@ pub(crate) struct Args {
 
 impl Args {
     pub(super) fn run(self) -> anyhow::Result<()> {
-        let (name, connection) = (self.file.name(), &self.target.connection);
+        let name = self.file.name();
+        let connection = &self.target.connection;
         let output = self.output.unwrap_or_else(|| name.into());
         let path = self
             .target

@@ -153,7 +153,8 @@ impl Options {
             ("accounts", Some((!self.no_accounts).to_string())),
             ("passwords", self.passwords.clone()),
         ]);
-        let (api, path) = (connection.server.api()?, format!("{path}{query}"));
+        let api = connection.server.api()?;
+        let path = format!("{path}{query}");
         let report: Value = api
             .upload(&path, "application/octet-stream", file)?
             .read()?;

@@ -114,9 +114,11 @@ fn csv(accounts: &[&ImportedAccount]) -> anyhow::Result<Vec<u8>> {
 }
 
 fn html(accounts: &[&ImportedAccount], report: &ImportReport, url: &str) -> String {
-    let (contest, url) = (escaped(&report.name), escaped(url));
+    let contest = escaped(&report.name);
+    let url = escaped(url);
     let slips = accounts.iter().map(|account| {
-        let (login, password) = (escaped(&account.login), escaped(password(account)));
+        let login = escaped(&account.login);
+        let password = escaped(password(account));
         let title = escaped(account.team_name.as_ref().unwrap_or(&text(&account.role)));
         let place = account.organization.iter().chain(&account.location);
         let place = Vec::from_iter(place.map(|it| escaped(it))).join(" · ");

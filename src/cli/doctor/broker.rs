@@ -20,7 +20,8 @@ pub(super) async fn examine(config: &Config) -> Finding {
         Topology::new(config.amqp.prefix.clone()).with_stream_bytes(config.amqp.stream_size.0);
     match topology.check(&broker).await {
         Ok(events) => {
-            let (version, node) = (events.version, events.node);
+            let version = events.version;
+            let node = events.node;
             let queues = match (events.queues, events.missing) {
                 (known, 0) => format!("its {known} queues are configured correctly"),
                 (0, missing) => format!("the first start creates its {missing} queues"),

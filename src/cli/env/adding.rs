@@ -234,7 +234,8 @@ fn add(
             is_same,
             "another version is built here; omit --no-build to replace it"
         );
-        let (recipe, build) = (recipe.clone(), old.and_then(|it| it.build));
+        let recipe = recipe.clone();
+        let build = old.and_then(|it| it.build);
         return publish(store, Environment { recipe, build });
     }
     let tester = Tester::start(config, definitions, store)?;

@@ -34,7 +34,8 @@ impl Tester {
             "environments need a pool with the native backend; for others, extend their image",
         )?;
         let catalogue = definitions.clone().with_environments(store.clone(), &[]);
-        let (scratch, system) = (tempfile::tempdir()?, actix::System::new());
+        let scratch = tempfile::tempdir()?;
+        let system = actix::System::new();
         let cache = scratch.path();
         let started =
             system.block_on(async { pools::backend(kind, pool, &catalogue, cache, cache) })?;
@@ -65,7 +66,8 @@ impl Tester {
                 "it has no toolchain or libraries that {id} would find; point to them with --variable"
             );
         }
-        let (backend, slot) = (&*self.started.backend, Slot::in_turn(0));
+        let backend = &*self.started.backend;
+        let slot = Slot::in_turn(0);
         let toolchain =
             match self
                 .system

@@ -25,7 +25,8 @@ pub(super) fn names(directory: &Path) -> anyhow::Result<Vec<String>> {
 
 /// Lists everything below `root` except entries with a `skipped` name, sorted by path.
 fn walk(root: &Path, skipped: &[&str]) -> anyhow::Result<Vec<(PathBuf, Metadata)>> {
-    let (mut found, mut pending) = (Vec::new(), vec![root.to_owned()]);
+    let mut found = Vec::new();
+    let mut pending = vec![root.to_owned()];
     while let Some(directory) = pending.pop() {
         let failed = || format!("failed to list {}", directory.display());
         for entry in fs::read_dir(&directory).with_context(failed)? {
@@ -112,7 +113,8 @@ pub(super) fn relocate(root: &Path, from: &Path, to: &Path) -> anyhow::Result<()
 /// Replaces `old` where it is not part of another name.
 fn replace_path(text: &str, old: &str, new: &str) -> String {
     let is_name = |it: char| it.is_alphanumeric() || "._-".contains(it);
-    let (mut replaced, mut done) = (String::new(), 0);
+    let mut replaced = String::new();
+    let mut done = 0;
     for (at, _) in text.match_indices(old) {
         let end = at + old.len();
         if !text[..at].ends_with(is_name) && !text[end..].starts_with(is_name) {

@@ -10,7 +10,8 @@ pub(super) fn render(mut root: Command) -> String {
     root.build();
     let mut text = "\n## Overview\n\n| Command | Purpose |\n|---|---|\n".to_owned();
     for command in subcommands(&root) {
-        let (name, about) = (command.get_name(), plain(command.get_about()));
+        let name = command.get_name();
+        let about = plain(command.get_about());
         text += &format!("| [`gavel {name}`](#gavel-{name}) | {about} |\n");
     }
     if let Some(client) = root.find_subcommand("submit") {

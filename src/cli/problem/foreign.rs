@@ -13,7 +13,8 @@ use judging::packages::{Member, MemberKind};
 pub(super) fn members(root: &Path, linked: &[PathBuf], echo: &Path) -> anyhow::Result<Vec<Member>> {
     let mut allowed = vec![root.to_owned()];
     allowed.extend(linked.iter().flat_map(|it| it.canonicalize()));
-    let (mut found, mut dirs) = (Vec::new(), vec![(PathBuf::new(), root.to_owned())]);
+    let mut found = Vec::new();
+    let mut dirs = vec![(PathBuf::new(), root.to_owned())];
     let most = Bounds::default().entries;
     while let Some((dir, real_dir)) = dirs.pop() {
         for entry in std::fs::read_dir(&real_dir)? {
@@ -24,7 +25,8 @@ pub(super) fn members(root: &Path, linked: &[PathBuf], echo: &Path) -> anyhow::R
             if is_hidden || !real_dir.join(&name).try_exists()? {
                 continue;
             }
-            let (path, mut real) = (dir.join(&name), real_dir.join(&name).canonicalize()?);
+            let path = dir.join(&name);
+            let mut real = real_dir.join(&name).canonicalize()?;
             let target = real_dir.join(&name).read_link().unwrap_or_default();
             if is_echo(&path.to_string_lossy(), &target.to_string_lossy()) {
                 echo.clone_into(&mut real);
@@ -41,8 +43,8 @@ pub(super) fn members(root: &Path, linked: &[PathBuf], echo: &Path) -> anyhow::R
             ensure!(found.len() < most, "it has more than {most} files");
             let metadata = real.metadata()?;
             let kind = if metadata.is_file() {
-                let (bytes, executable) =
-                    (metadata.len(), metadata.permissions().mode() & 0o111 != 0);
+                let bytes = metadata.len();
+                let executable = metadata.permissions().mode() & 0o111 != 0;
                 MemberKind::File {
                     real,
                     bytes,

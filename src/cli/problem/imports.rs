@@ -110,7 +110,8 @@ fn follow(api: &Api, mut body: Value) -> anyhow::Result<Value> {
     let mut job: ImportView = parse(&body)?;
     eprintln!("{}", started(&job));
     let path = format!("{IMPORTS}/{}", escaped(&text(&job.id)));
-    let (mut answered, mut shown) = (Instant::now(), 0);
+    let mut answered = Instant::now();
+    let mut shown = 0;
     while matches!(job.status, ImportStatus::Queued | ImportStatus::Running) {
         std::thread::sleep(POLL_INTERVAL);
         match api.ask("GET", &path, None, &[]) {
@@ -125,7 +126,8 @@ fn follow(api: &Api, mut body: Value) -> anyhow::Result<Value> {
                 bail!("{error:#}; the job may continue, see `gavel problem imports`");
             }
         }
-        let (done, total) = (job.done, job.total);
+        let done = job.done;
+        let total = job.total;
         let tenths = done.saturating_mul(10) / total.max(1);
         if std::mem::replace(&mut shown, tenths) != tenths {
             eprintln!("{}: {done} of {total} tests", text(&job.problem));

@@ -72,8 +72,10 @@ pub(super) fn uploaded(response: &Value, json: bool) -> anyhow::Result<()> {
         return Ok(());
     }
     let version: UploadedView = parse(response)?;
-    let (id, hash) = (text(&version.id), text(&version.hash));
-    let (testcases, visibility) = (version.testcases, text(&version.visibility));
+    let id = text(&version.id);
+    let hash = text(&version.hash);
+    let testcases = version.testcases;
+    let visibility = text(&version.visibility);
     let what = if version.created { "new" } else { "existing" };
     println!(
         "{id}: {what} version {hash:.12} is in use; testcases: {testcases}; visibility: {visibility}"

@@ -108,7 +108,8 @@ impl Args {
 }
 
 pub(super) fn run(args: &Args) -> anyhow::Result<()> {
-    let (api, shown) = (args.server.api()?, args.path.display());
+    let api = args.server.api()?;
+    let shown = args.path.display();
     let path = args
         .path
         .canonicalize()

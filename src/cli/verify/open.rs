@@ -90,7 +90,9 @@ impl Opener {
         path: &Path,
         into: &Path,
     ) -> Result<(ProblemPackage, BuildReport, ProblemReport), OpenError> {
-        let (given, into, opening) = (path.to_owned(), into.to_owned(), self.opening.clone());
+        let given = path.to_owned();
+        let into = into.to_owned();
+        let opening = self.opening.clone();
         let tools = Tools::of(env);
         let (pending, located) = blocking(move || {
             let located = opening.locate(&given, &into)?;
@@ -105,7 +107,8 @@ impl Opener {
                     .await?
             }
             None => {
-                let (given, opening) = (path.to_owned(), self.opening.clone());
+                let given = path.to_owned();
+                let opening = self.opening.clone();
                 let package = blocking(move || load(&given, &located, &opening)).await?;
                 (package, BuildReport::default())
             }

@@ -14,7 +14,8 @@ use crate::patterns::pattern;
 const ROUNDS: usize = 4;
 
 pub(crate) fn strip(source: &str) -> Stripped {
-    let (mut text, mut is_cut) = (source.to_owned(), false);
+    let mut text = source.to_owned();
+    let mut is_cut = false;
     for round in 1..=ROUNDS {
         let code = if round < ROUNDS {
             code_in(&text)
@@ -46,7 +47,10 @@ fn code_in(text: &str) -> Vec<Range<usize>> {
 fn outside(text: &str, code: &[Range<usize>]) -> Stripped {
     let mut code = code.iter().peekable();
     let last_end = text.rfind("-->");
-    let (mut kept, mut at, mut starts_line, mut is_cut) = (String::new(), 0, true, false);
+    let mut kept = String::new();
+    let mut at = 0;
+    let mut starts_line = true;
+    let mut is_cut = false;
     while let Some(letter) = text[at..].chars().next() {
         let rest = &text[at..];
         while code.next_if(|it| it.start < at).is_some() {}

@@ -49,7 +49,8 @@ impl Store {
     /// Deletes the objects of some erased artifacts whose files are gone. Blocks, and must not
     /// overlap with uploads.
     pub(super) fn delete_erased_objects(&self) -> Result<(), StoreError> {
-        let (artifacts, mut unused) = (&self.shared.artifacts, Vec::new());
+        let artifacts = &self.shared.artifacts;
+        let mut unused = Vec::new();
         for hash in self.erased_files()? {
             if !artifacts.files.has(&hash) && !self.shared.refers_to(&hash)? {
                 unused.push(hash);

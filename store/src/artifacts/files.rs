@@ -104,7 +104,8 @@ impl Files {
     }
 
     fn create_shards(&self, numbers: impl Iterator<Item = u8>) -> io::Result<()> {
-        let (mut durable, mut new) = (self.durable_shards.lock(), Vec::new());
+        let mut durable = self.durable_shards.lock();
+        let mut new = Vec::new();
         for number in numbers {
             let dir = shard(&self.dir, number);
             if !durable.contains(&number) || !dir.exists() {
@@ -136,7 +137,8 @@ impl Files {
     /// keep the sweep from the last ones.
     pub(super) fn names(&self) -> Result<impl Iterator<Item = Found> + Send + use<>, StoreError> {
         let unsharded = fs::read_dir(&self.dir).map_err(StoreError::file(&self.dir))?;
-        let (dir, first) = (self.dir.clone(), Uuid::new_v4().as_bytes()[0]);
+        let dir = self.dir.clone();
+        let first = Uuid::new_v4().as_bytes()[0];
         let open = move |step| fs::read_dir(shard(&dir, first.wrapping_add(step))).ok();
         let entries = (0..=u8::MAX).filter_map(open).flatten().chain(unsharded);
         Ok(entries.flatten().filter_map(|entry| {

@@ -158,7 +158,8 @@ impl Remote {
     }
 
     pub(super) fn put(&self, files: Vec<(ContentHash, Vec<u8>)>) -> Result<(), BucketError> {
-        let ((tier, id), count) = (self.location()?, files.len());
+        let (tier, id) = self.location()?;
+        let count = files.len();
         let object = |(hash, content)| (tier.key_of(id, &hash), content);
         tier.bucket
             .put_all(files.into_iter().map(object).collect())?;

@@ -42,7 +42,8 @@ impl Store {
 
     async fn sweep_postponed(&self) -> Result<usize, LogError> {
         let artifacts = &self.shared.artifacts;
-        let (mut postponed, mut removed) = (artifacts.postponed.hashes(), 0);
+        let mut postponed = artifacts.postponed.hashes();
+        let mut removed = 0;
         loop {
             let hashes = Vec::from_iter(postponed.by_ref().take(BATCH_SIZE));
             if hashes.is_empty() {
@@ -74,7 +75,8 @@ mod tests {
         let tree = Supervision::new(Faults::off(), |_| {});
         let store =
             Store::open(StoreConfig::new(dir.path()), &tree, SystemClock::shared()).unwrap();
-        let (artifacts, bound) = (&store.shared.artifacts, BATCH_SIZE * BATCHES_PER_PASS);
+        let artifacts = &store.shared.artifacts;
+        let bound = BATCH_SIZE * BATCHES_PER_PASS;
         let pause = artifacts.pause_removals();
         for n in 0..bound + 30 {
             let hash = ContentHash::of(&n.to_le_bytes());

@@ -108,7 +108,8 @@ impl Tiering {
 
     /// Deletes queued objects. Returns whether there may be more.
     fn delete_objects(&self) -> Result<bool, StoreError> {
-        let (shared, artifacts) = (&self.store.shared, &self.store.shared.artifacts);
+        let shared = &self.store.shared;
+        let artifacts = &self.store.shared.artifacts;
         let queued = artifacts
             .unused_objects
             .hashes()

@@ -76,7 +76,8 @@ impl Store {
         after: Option<Cursor>,
         age: Duration,
     ) -> Result<Due, StoreError> {
-        let (now, local) = (self.clock().now().0, &self.shared.artifacts.files);
+        let now = self.clock().now().0;
+        let local = &self.shared.artifacts.files;
         let cutoff = now.saturating_sub(i64::try_from(age.as_millis()).unwrap_or(i64::MAX));
         self.shared.with(|db| {
             let commit = db.get_full(&Commit::key())?;
@@ -139,7 +140,8 @@ impl Store {
                 artifacts.claim(&hash);
             }
         }
-        let (mut group, mut bytes) = (Vec::new(), 0);
+        let mut group = Vec::new();
+        let mut bytes = 0;
         for hash in due
             .files
             .iter()
@@ -210,7 +212,8 @@ fn sources(db: &Database, id: SubmissionId) -> Result<Vec<ContentHash>, StoreErr
 /// Returns the sources and outputs of a submission, except those that equal one of its messages or
 /// other attachments.
 fn movable(db: &Database, id: SubmissionId) -> Result<Vec<ContentHash>, StoreError> {
-    let (mut movable, mut staying) = (sources(db, id)?, HashSet::new());
+    let mut movable = sources(db, id)?;
+    let mut staying = HashSet::new();
     for row in db.prefix(Table::Runs, &keys::submission(id)) {
         let (_, value) = row?;
         let Some(entry) = decode_among::<RunEntry>("runs", &value) else {

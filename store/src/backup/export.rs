@@ -99,7 +99,8 @@ impl<'a> Export<'a> {
     }
 
     pub(crate) fn flush(&mut self) -> Result<(), StoreError> {
-        let (artifacts, files) = (self.artifacts, std::mem::take(&mut self.files));
+        let artifacts = self.artifacts;
+        let files = std::mem::take(&mut self.files);
         artifacts.read_each(&files, |hash, content| self.artifact(hash, content))?;
         self.sink.rows(&self.chunk).map_err(StoreError::Export)?;
         self.chunk.clear();

@@ -119,7 +119,8 @@ impl Restoring {
     /// # Errors
     /// [`StoreError::NotEmpty`], [`StoreError::InUse`], or an error of the file system.
     pub fn begin(data: &Path) -> Result<Self, StoreError> {
-        let (marker, failed) = (data.join(damage::RESTORING), StoreError::file(data));
+        let marker = data.join(damage::RESTORING);
+        let failed = StoreError::file(data);
         let is_usable = || Ok(marker.exists() || contents(data)?.is_empty());
         let ensure_usable = || match is_usable().map_err(&failed)? {
             true => Ok(()),

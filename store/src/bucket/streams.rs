@@ -37,7 +37,8 @@ impl Bucket {
     /// # Errors
     /// [`BucketError`] if the object store refuses it.
     pub fn writer(&self, key: &str, max_bytes: u64) -> Result<ObjectWriter, BucketError> {
-        let (client, path) = (Arc::clone(&self.client), path(key)?);
+        let client = Arc::clone(&self.client);
+        let path = path(key)?;
         Ok(ObjectWriter {
             upload: Some(self.wait(async move { Ok(client.put_multipart(&path).await?) })?),
             bucket: self.clone(),
@@ -51,7 +52,8 @@ impl Bucket {
     /// # Errors
     /// [`BucketError`] if it is missing or the object store fails.
     pub fn reader(&self, key: &str) -> Result<ObjectReader, BucketError> {
-        let (client, path) = (Arc::clone(&self.client), path(key)?);
+        let client = Arc::clone(&self.client);
+        let path = path(key)?;
         Ok(ObjectReader {
             object: self.wait(async move { Ok(client.head(&path).await?) })?,
             bucket: self.clone(),
@@ -125,10 +127,8 @@ impl Drop for ObjectWriter {
 
 impl ObjectReader {
     fn fetch_part(&mut self) -> Result<(), BucketError> {
-        let (client, path) = (
-            Arc::clone(&self.bucket.client),
-            self.object.location.clone(),
-        );
+        let client = Arc::clone(&self.bucket.client);
+        let path = self.object.location.clone();
         let end = self.object.size.min(self.position + PART_BYTES as u64);
         let options = GetOptions {
             if_match: self.object.e_tag.clone(),

@@ -90,7 +90,8 @@ impl Store {
     /// # Errors
     /// [`StoreError::Compaction`] if it cannot be done now. No error loses data.
     pub fn compact(&self, progress: &dyn Progress) -> Result<Compacted, StoreError> {
-        let (shared, data) = (&*self.shared, &self.shared.config.dir);
+        let shared = &*self.shared;
+        let data = &self.shared.config.dir;
         let only = shared.compacting.try_lock();
         let _only = only.ok_or(StoreError::Compaction("another compaction is running"))?;
         let bytes_before = shared.with(|_| files::clean_up(data).map(|()| files::bytes(data)))?;
@@ -195,7 +196,9 @@ impl<'a> Duplicate<'a> {
     }
 
     fn replace_original(mut self) -> Result<(), StoreError> {
-        let (shared, mut setbacks, mut shortest) = (self.shared, 0, u64::MAX);
+        let shared = self.shared;
+        let mut setbacks = 0;
+        let mut shortest = u64::MAX;
         while setbacks < MAX_SETBACKS {
             self.progress
                 .report("Copying new commits", self.copied_bytes, None);
@@ -229,7 +232,8 @@ impl<'a> Duplicate<'a> {
         counts.peak = counts.submissions;
         self.put(&Table::Meta.key(keys::INDEXED), Some(&encode(&counts)?))?;
         self.flush()?;
-        let (config, faults) = (&self.shared.config, self.shared.supervision.faults());
+        let config = &self.shared.config;
+        let faults = self.shared.supervision.faults();
         drop((self.database, slot.take()));
         files::commit(&config.dir)?;
         files::install(&config.dir, &|point| faults.deadly(point))?;

@@ -109,8 +109,10 @@ impl Inspection {
         }
         // From this segment on, sled takes the first flaw or missing segment for the end.
         let mut expected = snapshot.max(log.stable) / SEGMENT_BYTES;
-        let (mut missing_blobs, mut has_bad_blob) = (HashSet::new(), false);
-        let (mut end, mut continues) = (None, false);
+        let mut missing_blobs = HashSet::new();
+        let mut has_bad_blob = false;
+        let mut end = None;
+        let mut continues = false;
         for (&number, &segment) in log.segments.range(snapshot / SEGMENT_BYTES..) {
             if end.is_some() || number > expected {
                 continues = true;

@@ -69,14 +69,17 @@ impl RedoContents {
 /// Reads the redo files in `dir` without changing them. A missing file is empty.
 pub(crate) fn read(dir: &Path) -> Result<RedoContents, StoreError> {
     let mut contents = RedoContents::default();
-    let (mut rounds, mut newest_stray) = (Vec::new(), None);
+    let mut rounds = Vec::new();
+    let mut newest_stray = None;
     for path in NAMES.map(|name| dir.join(name)) {
         let bytes = match std::fs::read(&path) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => continue,
             bytes => bytes.map_err(StoreError::file(&path))?,
         };
         // The round that starts the file, and where its next entry would be.
-        let (mut round, mut entries, mut next) = (0, Vec::new(), 0);
+        let mut round = 0;
+        let mut entries = Vec::new();
+        let mut next = 0;
         let mut offset = 0;
         while offset < bytes.len() {
             let Some(entry) = Entry::parse(&bytes[offset..])? else {

@@ -88,7 +88,8 @@ impl Batch<'_> {
 
 /// Returns the row that would contain the submission with this sequence number.
 fn row_of(database: &Database, list: &[u8], seq: u64) -> Option<Row> {
-    let (from, end) = (keys::in_list(list, seq), keys::in_list(list, u64::MAX));
+    let from = keys::in_list(list, seq);
+    let end = keys::in_list(list, u64::MAX);
     database.range(Table::Arrivals, &from, &end).next()
 }
 

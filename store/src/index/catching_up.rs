@@ -17,7 +17,8 @@ const CHUNK: usize = 1024;
 
 /// Brings the index up to date with the log. The database must not be in use.
 pub(crate) fn catch_up(database: &Database) -> Result<(), StoreError> {
-    let (indexed, end) = (IndexedRecord::read(database)?.seq, applied(database)?);
+    let indexed = IndexedRecord::read(database)?.seq;
+    let end = applied(database)?;
     let listed = database.get(Table::Meta, keys::INDEXED_VERDICTS)?;
     let listed = listed.and_then(|it| decode_among::<AppliedRecord>("meta", &it));
     let mut reached = listed.map_or(0, |it| it.seq.min(indexed));
@@ -25,7 +26,8 @@ pub(crate) fn catch_up(database: &Database) -> Result<(), StoreError> {
         tracing::info!("indexing the stored submissions; this is done once");
     }
     while reached < end {
-        let (mut batch, mut count) = (Batch::new(database, end, Timestamp(0)), 0);
+        let mut batch = Batch::new(database, end, Timestamp(0));
+        let mut count = 0;
         for row in database.from(Table::Events, &keys::event(reached + 1)) {
             let (key, value) = row?;
             let record = decode_among::<EventRecord>("events", &value);

@@ -68,7 +68,8 @@ impl<'a> Search<'a> {
 
     /// Moves each list once.
     pub(crate) fn step(&mut self) -> Result<Step, StoreError> {
-        let (mut seq, mut first) = (self.before.saturating_sub(1), None);
+        let mut seq = self.before.saturating_sub(1);
+        let mut first = None;
         for lists in &mut self.conditions {
             let mut newest = None;
             for list in lists {
@@ -284,9 +285,11 @@ impl Store {
     /// [`StoreError`] when the store cannot be read.
     pub fn submitted_problems(&self) -> Result<Vec<ProblemId>, StoreError> {
         let behind = |name: &str| [Term::Problem(name).key(), vec![u8::MAX; 9]].concat();
-        let (name_at, end) = (Term::Problem("").key().len(), Term::AnyProblem.key());
+        let name_at = Term::Problem("").key().len();
+        let end = Term::AnyProblem.key();
         self.shared.with(|db| {
-            let (mut all, mut from) = (Vec::new(), behind(""));
+            let mut all = Vec::new();
+            let mut from = behind("");
             loop {
                 let Some((key, _)) = db.range(Table::Index, &from, &end).next().transpose()? else {
                     return Ok(all);
@@ -317,8 +320,8 @@ impl Store {
                 Ok::<_, StoreError>(all)
             };
             let mut left = BTreeSet::from_iter(numbers(Term::Problem(problem.as_str()))?);
-            let (mut search, mut found) =
-                (Search::new(db, &Filter::default(), 0)?, BTreeSet::new());
+            let mut search = Search::new(db, &Filter::default(), 0)?;
+            let mut found = BTreeSet::new();
             while let Some(seq) = left.pop_last() {
                 let Some(id) = search.accepted_at(seq)? else {
                     continue;

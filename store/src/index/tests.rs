@@ -120,8 +120,10 @@ fn check(store: &Store) {
     };
     let all: Vec<(_, SubmissionRecord)> = (0..COUNT).rev().filter_map(stored).collect();
     for narrow in filters {
-        let (mut filter, mut found, mut before, mut scanned) =
-            (Filter::default(), Vec::new(), None, 0);
+        let mut filter = Filter::default();
+        let mut found = Vec::new();
+        let mut before = None;
+        let mut scanned = 0;
         narrow(&mut filter);
         loop {
             let page = store.list(&filter, before, 100).unwrap();

@@ -73,7 +73,8 @@ impl Store {
         since: u64,
         limit: usize,
     ) -> Result<Vec<LoggedVerdict>, StoreError> {
-        let (newest, mut all) = (self.shared.last_seq(), Vec::new());
+        let newest = self.shared.last_seq();
+        let mut all = Vec::new();
         for tenant in tenants {
             all.extend(
                 self.shared
@@ -103,7 +104,8 @@ impl Store {
         let [from, last] = [Timestamp(0), until].map(|at| decisions_at(contest.as_str(), at));
         let end = [&last[..], &[u8::MAX; 17]].concat();
         self.shared.with(|db| {
-            let (mut found, mut earlier) = (BTreeSet::new(), 0);
+            let mut found = BTreeSet::new();
+            let mut earlier = 0;
             for row in db.range(Table::Index, &from, &end).rev() {
                 let (key, value) = row?;
                 let Some(id) = key.last_chunk::<16>() else {

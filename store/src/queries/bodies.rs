@@ -199,7 +199,8 @@ impl Store {
         &self,
         id: SubmissionId,
     ) -> Result<Option<(Submission, Vec<ContentHash>)>, StoreError> {
-        let (shared, key) = (&self.shared, keys::submission(id));
+        let shared = &self.shared;
+        let key = keys::submission(id);
         let record = shared.with(|db| read::<SubmissionRecord>(db, Table::Submissions, &key))?;
         let Some(record) = record.filter(|it| it.seq <= shared.last_seq()) else {
             return Ok(None);

@@ -69,7 +69,8 @@ impl Store {
             let Some(current) = generations::generation(db, id, u64::MAX)? else {
                 return Ok(None);
             };
-            let (key, mut runs) = (keys::judgement(current.measured), Vec::new());
+            let key = keys::judgement(current.measured);
+            let mut runs = Vec::new();
             for row in db.prefix(Table::Runs, &key) {
                 if let Some(entry) = decode_among("runs", &row?.1) {
                     runs.push(run_entry_from(entry, &NoContent)?);

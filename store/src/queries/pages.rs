@@ -27,7 +27,8 @@ impl Store {
         let newest = self.shared.last_seq();
         self.shared.with(|db| {
             let before = before.unwrap_or(u64::MAX).min(newest + 1);
-            let (mut search, mut items) = (Search::new(db, filter, before)?, Vec::new());
+            let mut search = Search::new(db, filter, before)?;
+            let mut items = Vec::new();
             let next = loop {
                 let reached = search.before;
                 if search.scanned >= MAX_SCANNED_PER_PAGE {

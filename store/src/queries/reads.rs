@@ -98,10 +98,8 @@ pub(crate) fn events(
     newest: u64,
     limit: usize,
 ) -> Result<Vec<Arc<Sequenced>>, StoreError> {
-    let (from, below) = (
-        keys::event(since.saturating_add(1)),
-        keys::event(newest.saturating_add(1)),
-    );
+    let from = keys::event(since.saturating_add(1));
+    let below = keys::event(newest.saturating_add(1));
     let mut found = Vec::new();
     if from >= below {
         return Ok(found);

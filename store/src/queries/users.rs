@@ -126,7 +126,8 @@ impl UserPage<'_> {
     /// reads until the names are beyond the page.
     fn add(&mut self, db: &Database, table: Table, tenant: &TenantId) -> Result<(), StoreError> {
         let prefix = of_tenant(tenant.as_str());
-        let (mut from, end) = (prefix.clone(), keys::behind_tenant(&prefix));
+        let mut from = prefix.clone();
+        let end = keys::behind_tenant(&prefix);
         while let Some(row) = db.range(table, &from, &end).next() {
             let key = row?.0;
             let Some(name) = text_at(&key, prefix.len()) else {

@@ -75,7 +75,8 @@ impl Store {
     /// [`StoreError`] when the store cannot be read.
     pub fn resume_verdicts(&self, cursor: &VerdictCursor) -> Result<VerdictCursor, StoreError> {
         let own_branch = branch_of(&self.replica_state()?);
-        let (seq, (name, branch)) = (cursor.seq(), cursor.parts());
+        let seq = cursor.seq();
+        let (name, branch) = cursor.parts();
         let is_own = branch.is_empty() || branch == own_branch;
         let start = VerdictCursor::new(0, "", &own_branch);
         let same = VerdictCursor::new(seq, name, &own_branch);

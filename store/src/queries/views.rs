@@ -91,7 +91,8 @@ impl VerdictSummary {
     /// Returns what selects its scoring rules, unless judging failed before it had a package.
     #[must_use]
     pub fn basis(&self) -> Option<Basis> {
-        let (version, at) = (self.package?, self.ended_at);
+        let version = self.package?;
+        let at = self.ended_at;
         Some(Basis { version, at })
     }
 }

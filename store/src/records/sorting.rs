@@ -85,7 +85,8 @@ mod tests {
         let records = Records::new(&store, store.clone());
         for kind in [KEY, DELIVERY] {
             let numbers = RecordType::<u64, 2>::new(kind, "{list}/{name}");
-            let (order, reads) = (SortedKeys::<u64>::default(), Cell::new(0));
+            let order = SortedKeys::<u64>::default();
+            let reads = Cell::new(0);
             let read = || {
                 let sorted = order.get(&records, &numbers.below([&"a"]), |it| {
                     reads.set(reads.get() + 1);

@@ -108,7 +108,8 @@ async fn the_last_in_the_log_wins_whatever_the_clocks_say() {
 async fn a_sweep_reads_only_the_workspaces_that_changed() {
     let dir = tempfile::tempdir().unwrap();
     let store = open(dir.path());
-    let (records, mut cursor) = (Records::new(&store, store.clone()), None);
+    let records = Records::new(&store, store.clone());
+    let mut cursor = None;
     for number in 0..3_u8 {
         records.set(&NUMBERS.key([&number]), &number).await.unwrap();
         let (changed, _, next) = records.changed_workspaces(&NUMBERS, cursor).unwrap();

@@ -140,7 +140,8 @@ impl Transaction {
     }
 
     async fn commit_with_hook(mut self) -> Result<(), RecordError> {
-        let (hook, response) = (hooks::current(), self.response.take());
+        let hook = hooks::current();
+        let response = self.response.take();
         if let Some(hook) = &hook {
             hook.prepare(&mut self, response)?;
         }
@@ -172,7 +173,8 @@ impl Transaction {
 
     fn condition(&mut self, aggregate: Aggregate) -> Result<&mut Condition, RecordError> {
         // This also waits until the caches of records know of the commit with this revision.
-        let (records, key) = (&self.records, REVISIONS.key([&aggregate]));
+        let records = &self.records;
+        let key = REVISIONS.key([&aggregate]);
         let revision = records.consistently(|| records.get(&key))?;
         let known = self.conditions.entry(aggregate.clone());
         Ok(known.or_insert(Condition {

@@ -185,7 +185,8 @@ impl Audit<'_, '_> {
 
     fn submissions(&mut self) -> Result<(), StoreError> {
         self.each_record(Table::Submissions, Some(16), |audit, key, record| {
-            let (id, record): (_, SubmissionRecord) = (submission_of(key), record);
+            let id = submission_of(key);
+            let record: SubmissionRecord = record;
             if audit.submissions.insert(id, false).is_some() {
                 return Ok(());
             }

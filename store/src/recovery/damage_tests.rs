@@ -170,7 +170,8 @@ impl ExportSink for Discard {
 #[tokio::test]
 async fn an_export_is_consistent_while_submissions_are_added_and_deleted() {
     let fixture = Fixture::new().await;
-    let (store, target) = (open(&fixture.stopped()), fixture.scratch());
+    let store = open(&fixture.stopped());
+    let target = fixture.scratch();
     let restoring = Restoring::begin(&target).unwrap();
     fs::create_dir(target.join("artifacts")).unwrap();
     let mut sink = Disturbing {

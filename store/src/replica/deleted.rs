@@ -90,7 +90,8 @@ impl Store {
                 .results_without_source(contest, Some(submission.id))?
                 .is_empty()),
             (None, Some(guard)) if !self.is_retention_held() => {
-                let (policy, now) = (Policy::read(self, guard.periods())?, self.clock().now());
+                let policy = Policy::read(self, guard.periods())?;
+                let now = self.clock().now();
                 Ok(submission.received_at < policy.cutoff(Target::Submissions, submission, now))
             }
             (None, _) => Ok(false),

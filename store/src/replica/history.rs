@@ -56,7 +56,8 @@ pub struct Digest {
 
 impl Digest {
     pub(crate) fn add(&mut self, bytes: &[u8]) {
-        let (mut hasher, mut hash) = (blake3::Hasher::new(), [0; 8]);
+        let mut hasher = blake3::Hasher::new();
+        let mut hash = [0; 8];
         hasher.update(&self.hash.to_le_bytes()).update(bytes);
         hasher.finalize_xof().fill(&mut hash);
         self.hash = u64::from_le_bytes(hash);
@@ -166,7 +167,8 @@ impl Batch<'_> {
         &mut self,
         event: Event,
     ) -> Result<Option<Arc<Sequenced>>, StoreError> {
-        let (submission, before) = (event.submission(), self.seq);
+        let submission = event.submission();
+        let before = self.seq;
         let (time, is_amendment) = match &event {
             Event::Judged(report) => (report.ended_at, false),
             Event::Amended(amendment) => (amendment.at, true),

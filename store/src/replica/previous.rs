@@ -25,10 +25,8 @@ const REPORT: &str = "not-handed-over.txt";
 
 /// Moves the closed database of a data directory into a new previous directory.
 pub(super) fn retire(data: &Path) -> io::Result<()> {
-    let (from, dir) = (
-        data.join("store"),
-        data.join(format!("{PREVIOUS}{}", Uuid::now_v7())),
-    );
+    let from = data.join("store");
+    let dir = data.join(format!("{PREVIOUS}{}", Uuid::now_v7()));
     let to = dir.join("store");
     fs::DirBuilder::new().mode(0o700).create(&dir)?;
     fs::rename(&from, &to)?;
@@ -78,7 +76,8 @@ impl Store {
     /// # Errors
     /// [`StoreError`] when it does not open.
     pub fn open_previous(&self, dir: &Path) -> Result<Self, StoreError> {
-        let (own, mut config) = (&self.shared, self.shared.config.clone());
+        let own = &self.shared;
+        let mut config = self.shared.config.clone();
         let artifacts = Artifacts::at(&config.dir, config.object_tier.clone())?;
         let database = Database::open(&dir.join("store"), config.cache_bytes)?;
         dir.clone_into(&mut config.dir);

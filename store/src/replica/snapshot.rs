@@ -196,8 +196,10 @@ mod tests {
 
     #[tokio::test]
     async fn commits_continue_during_an_export_and_the_snapshot_is_consistent() {
-        let (here, there) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
-        let (store, peer) = (open(here.path()), open(there.path()));
+        let here = tempfile::tempdir().unwrap();
+        let there = tempfile::tempdir().unwrap();
+        let store = open(here.path());
+        let peer = open(there.path());
         // The artifact is written while the rows are still being read.
         let mut large = submission(1000, "user");
         large.files[0].content = vec![b'x'; 50_000];
@@ -223,7 +225,8 @@ mod tests {
 
     #[tokio::test]
     async fn a_peer_becomes_what_the_other_one_is() {
-        let (here, there) = (tempfile::tempdir().unwrap(), tempfile::tempdir().unwrap());
+        let here = tempfile::tempdir().unwrap();
+        let there = tempfile::tempdir().unwrap();
         let store = open(here.path());
         let mut large = submission(2, "user");
         large.files[0].content = vec![b'x'; 50_000];

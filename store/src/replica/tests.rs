@@ -81,7 +81,8 @@ async fn the_time_of_a_purge_changes_neither_numbers_nor_the_digest() {
     let mut results = Vec::new();
     for purged in [0, 1] {
         let dir = tempfile::tempdir().unwrap();
-        let (store, origin) = (open(dir.path()), Origin::Log { compared_after: 0 });
+        let store = open(dir.path());
+        let origin = Origin::Log { compared_after: 0 };
         store
             .start_history(History::default(), origin, entry(0, Vec::new()).position)
             .await

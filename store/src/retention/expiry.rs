@@ -67,7 +67,8 @@ impl Store {
     /// Returns the tenants that have rows of this kind in the index.
     pub fn indexed_owners(&self, kind: Kind) -> Result<Vec<String>, StoreError> {
         self.shared.with(|db| {
-            let (mut owners, mut from) = (Vec::new(), vec![kind as u8]);
+            let mut owners = Vec::new();
+            let mut from = vec![kind as u8];
             while let Some(row) = db.range(Table::Expiry, &from, &[kind as u8 + 1]).next() {
                 let key = row?.0;
                 let owner = key[1..].split(|byte| *byte == 0).next().unwrap_or_default();

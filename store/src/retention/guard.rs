@@ -83,9 +83,11 @@ impl Guard {
     /// Returns one sentence for each reason why this server may delete nothing now.
     fn holds(&self) -> Vec<String> {
         let mut state = self.state.lock();
-        let (now, monotonic) = (self.clock.now(), self.clock.monotonic_ms());
+        let now = self.clock.now();
+        let monotonic = self.clock.monotonic_ms();
         let elapsed = monotonic.saturating_sub(std::mem::replace(&mut state.checked_ms, monotonic));
-        let (accepted, mut holds) = (&mut state.accepted, Vec::new());
+        let accepted = &mut state.accepted;
+        let mut holds = Vec::new();
         accepted.time.0 = accepted.time.0.saturating_add_unsigned(elapsed);
         if accepted.time < self.max_jump.cutoff(now) {
             let days =

@@ -184,7 +184,8 @@ impl Policy {
 
     /// Returns the times of an owner's data that has expired.
     pub fn expired(&self, owner: &str, kind: Kind, now: Timestamp) -> Vec<Range<Timestamp>> {
-        let (mut ranges, mut from) = (Vec::new(), BEGINNING);
+        let mut ranges = Vec::new();
+        let mut from = BEGINNING;
         if let ("", Some(adoption)) = (owner, &self.adoption) {
             from = adoption.since;
             ranges.push(BEGINNING..self.period(&adoption.heir, kind).cutoff(now).min(from));

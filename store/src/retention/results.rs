@@ -115,7 +115,8 @@ impl Store {
         contest: &ContestId,
         only: Option<SubmissionId>,
     ) -> Result<Vec<KeptResult>, StoreError> {
-        let (mut all, mut prefix) = (BTreeMap::new(), keys::of_contest(contest.as_str()));
+        let mut all = BTreeMap::new();
+        let mut prefix = keys::of_contest(contest.as_str());
         prefix.extend(only.into_iter().flat_map(keys::submission));
         self.shared.with(|db| {
             for row in db.prefix(Table::Results, &prefix) {

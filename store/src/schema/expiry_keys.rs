@@ -57,7 +57,8 @@ impl Target {
 
     /// The key of a submission's row in the index.
     pub(crate) fn key(self, submission: &Submission) -> Vec<u8> {
-        let (kind, owner) = (self.kind_of(submission), submission.tenant.data_owner());
+        let kind = self.kind_of(submission);
+        let owner = submission.tenant.data_owner();
         let start = index_key(kind, owner, submission.received_at);
         [start, keys::submission(submission.id)].concat()
     }

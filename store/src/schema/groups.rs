@@ -57,7 +57,8 @@ impl Batch<'_> {
 
     /// Writes the judgements that this batch has queued.
     pub(crate) fn write_queued(&mut self) -> Result<(), StoreError> {
-        let (mut entries, mut bytes) = (Vec::with_capacity(self.queued.len()), 0);
+        let mut entries = Vec::with_capacity(self.queued.len());
+        let mut bytes = 0;
         for entry in std::mem::take(&mut self.queued) {
             let size = 32 + entry.tenant.len() + entry.user.len();
             if bytes + size > ROW_BYTES && !entries.is_empty() {

@@ -79,7 +79,8 @@ pub(crate) fn everybody() -> Vec<u8> {
 
 /// The list of one user's submissions within a tenant.
 pub(crate) fn of_user(tenant: &str, user: &str) -> Vec<u8> {
-    let (tenant, user) = (tenant.as_bytes(), user.as_bytes());
+    let tenant = tenant.as_bytes();
+    let user = user.as_bytes();
     [&[1][..], &length(tenant), tenant, &length(user), user].concat()
 }
 

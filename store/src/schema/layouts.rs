@@ -227,7 +227,8 @@ pub(crate) struct AcceptedRow {
 impl EventRecord {
     /// Iterates over the events of the row at `seq`, in order, with their sequence numbers.
     pub(crate) fn entries(self, seq: u64) -> impl Iterator<Item = (u64, EventEntry)> {
-        let (at, count) = (self.entry.at, self.before.len() as u64);
+        let at = self.entry.at;
+        let count = self.before.len() as u64;
         let before = self
             .before
             .into_iter()

@@ -130,7 +130,8 @@ pub(crate) fn outermost(
 pub(crate) fn sort_out<'a>(
     writes: impl Iterator<Item = Write<'a>>,
 ) -> (BTreeMap<Vec<u8>, Vec<Write<'a>>>, Vec<Write<'a>>) {
-    let (mut packs, mut others) = (BTreeMap::<_, Vec<_>>::new(), Vec::new());
+    let mut packs = BTreeMap::<_, Vec<_>>::new();
+    let mut others = Vec::new();
     for write in writes {
         match pack_of(write.0) {
             Some(pack) => packs.entry(pack).or_default().push(write),
@@ -241,7 +242,8 @@ mod tests {
             ),
             (from, length) in (0..96u8, 1..26usize),
         ) {
-            let ((tree, rows), mut expected) = (open(), BTreeMap::new());
+            let (tree, rows) = open();
+            let mut expected = BTreeMap::new();
             for key in of_older_version.into_iter().map(key) {
                 tree.insert(&key, &[9]).unwrap();
                 expected.insert(key, Some(vec![9]));

@@ -90,9 +90,12 @@ impl Intake {
         };
         self.arrived
             .wait_while_for(&mut waiting, is_coming, GATHERING);
-        let (mut taken, mut records, mut bytes) = (Vec::new(), 0, 0);
+        let mut taken = Vec::new();
+        let mut records = 0;
+        let mut bytes = 0;
         while let Some((request, size)) = waiting.requests.front() {
-            let (next_records, next_bytes) = (records + request.records(), bytes + size);
+            let next_records = records + request.records();
+            let next_bytes = bytes + size;
             if !taken.is_empty() && (next_records > max_records || next_bytes > max_bytes) {
                 break;
             }

@@ -12,7 +12,8 @@ fn site() -> Site {
 #[test]
 fn a_user_changes_their_password_and_keeps_only_this_session() {
     let site = site();
-    let (url, made) = (site.url(), site.admin("user add a/ada"));
+    let url = site.url();
+    let made = site.admin("user add a/ada");
     let [here, there] = [(); 2].map(|()| Caller::signed_in(url, &made).0);
     let change = |old: &Value, new: &str| {
         let body = json!({"oldPassword": old, "newPassword": new});
@@ -37,7 +38,8 @@ fn a_user_changes_their_password_and_keeps_only_this_session() {
 #[test]
 fn a_disabled_account_loses_all_access_at_once() {
     let site = site();
-    let (url, boss) = (site.url(), site.who("user add a/boss --role admin"));
+    let url = site.url();
+    let boss = site.who("user add a/boss --role admin");
     let made = site.admin("user add a/ada");
     let key = site.admin("key add --user a/ada");
     let callers = [

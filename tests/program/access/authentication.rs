@@ -184,7 +184,8 @@ fn basic_credentials_that_a_browser_remembers_do_not_outrank_its_session() {
 #[test]
 fn of_a_thousand_passwords_a_handful_are_looked_at() {
     let site = Site::proxied(&[]);
-    let (url, ada) = (site.url(), site.who("user add a/ada"));
+    let url = site.url();
+    let ada = site.who("user add a/ada");
     let from = |who: &Caller, address| {
         who.with("x-forwarded-for", address)
             .with("x-request-id", "same")

@@ -171,7 +171,8 @@ fn the_configurations_of_the_guide_fit_their_providers_tokens() {
 
 #[test]
 fn mistakes_in_an_issuer_are_named() {
-    let (dir, provider) = (tempfile::tempdir().unwrap(), Receiver::down());
+    let dir = tempfile::tempdir().unwrap();
+    let provider = Receiver::down();
     for (more, expected) in [
         ("claims.team = 'team'", r#"write "/team""#),
         ("claims.team = '/https://a.test/t'", "/https:~1~1a.test~1t"),
@@ -196,7 +197,8 @@ fn mistakes_in_an_issuer_are_named() {
 #[test]
 fn every_subject_can_be_named_by_a_service_and_have_an_account() {
     let site = site_with(&entry(&Receiver::with(key_set(&[1])), ""));
-    let (url, admin) = (site.url(), site.who("key add --tenant a --role admin"));
+    let url = site.url();
+    let admin = site.who("key add --tenant a --role admin");
     for name in [
         "auth0|123",
         "a+b@example.org",

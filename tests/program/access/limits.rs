@@ -26,7 +26,8 @@ fn an_address_is_limited_for_strangers_only() {
             .filter(|_| ask(site, who, "2001:db8::1").status == 200)
             .count()
     };
-    let (site, nobody) = (Site::open(&few), Caller::default());
+    let site = Site::open(&few);
+    let nobody = Caller::default();
     assert_eq!(passing(&site, &nobody), 9);
     let site = Site::proxied(&few);
     assert_eq!(
@@ -118,7 +119,8 @@ fn unknown_fields_are_named_or_refused() {
 #[test]
 fn who_waits_is_told_its_position() {
     let site = Site::open(&["pools.judging=false"]);
-    let (url, anybody) = (site.url(), Caller::default());
+    let url = site.url();
+    let anybody = Caller::default();
     let all = [
         ("many", "normal"),
         ("many", "normal"),

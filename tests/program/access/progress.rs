@@ -71,7 +71,8 @@ fn progress_follows_rejudgings_overrides_retention_and_erasures() {
     let lucky = platform.judged(2, &json!({"problem": "own", "source": LUCKY}));
     assert_eq!(platform.solved_at(), platform.received_at(&lucky[0]));
 
-    let (jury, url) = (&platform.jury, platform.site.url());
+    let jury = &platform.jury;
+    let url = platform.site.url();
     let overridden = json!({"type": "override", "submission": right[4], "verdict": "AC"});
     let decision = jury.decide(url, overridden);
     assert_eq!(platform.solved_at(), platform.received_at(&right[4]));
@@ -122,7 +123,8 @@ fn progress_follows_rejudgings_overrides_retention_and_erasures() {
 #[test]
 fn progress_follows_a_freeze_that_is_set_after_the_attempts_were_read() {
     let platform = Platform::start();
-    let (jury, url) = (&platform.jury, platform.site.url());
+    let jury = &platform.jury;
+    let url = platform.site.url();
     let entry = |source| {
         let contest = &jury.contest;
         json!({"problem": "own", "source": source, "contest": contest, "team": "otters"})

@@ -76,10 +76,8 @@ fn every_route_of_other_judges_but_the_lists_asks_for_a_key() {
 
 #[test]
 fn a_key_works_from_any_page_and_for_its_own_tenant() {
-    let (site, page) = (
-        Site::open(&["pools.judging=false"]).closed(),
-        Caller::default().with("origin", PAGE),
-    );
+    let site = Site::open(&["pools.judging=false"]).closed();
+    let page = Caller::default().with("origin", PAGE);
     let [own, other, admin] = ["a", "b", "a --role admin"].map(|it| {
         site.admin(&format!("key add --tenant {it}"))["token"]
             .as_str()

@@ -22,7 +22,8 @@ fn connect(url: &str, token: &str) -> Feed {
 fn a_token_in_a_message_counts_until_it_expires_or_is_renewed() {
     let provider = Receiver::with(key_set(&[1]));
     let site = site_with(&entry(&provider, "[log]\nfilter = 'debug'"));
-    let (url, lasting) = (site.url(), signed(1, &json!({})));
+    let url = site.url();
+    let lasting = signed(1, &json!({}));
     let id = Caller::bearer(&lasting).submit(url, &json!({}));
     // The subscription arrives while the server fetches the new key.
     provider.answers(key_set(&[1, 2]));

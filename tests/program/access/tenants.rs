@@ -7,7 +7,8 @@ use crate::common::feed::types;
 use crate::common::people::{Caller, assert_disconnected};
 
 fn listed(site: &Site, who: &Caller, query: &str) -> Vec<String> {
-    let (mut ids, mut before) = (Vec::new(), String::new());
+    let mut ids = Vec::new();
+    let mut before = String::new();
     loop {
         let page = who
             .get(site.url(), &format!("submissions?limit=1&{query}{before}"))
@@ -23,7 +24,8 @@ fn listed(site: &Site, who: &Caller, query: &str) -> Vec<String> {
 
 /// Returns everything that a caller can read about a submission and a contest.
 fn feed_messages(site: &Site, who: &Caller, submission: &str, contest: &str) -> Vec<Value> {
-    let (url, who) = (site.url(), who.with("x-request-id", "same"));
+    let url = site.url();
+    let who = who.with("x-request-id", "same");
     let paths = [
         format!("submissions/{submission}"),
         format!("submissions/{submission}/source"),
@@ -106,7 +108,8 @@ fn to_another_tenant_it_is_as_if_nothing_were_there() {
 #[test]
 fn the_public_a_team_and_a_judge_see_one_submission_each_in_its_way() {
     let site = Site::open(&[]).closed();
-    let (url, public) = (site.url(), Caller::default());
+    let url = site.url();
+    let public = Caller::default();
     let team = site.who("user add a/otter --team otters");
     let rival = site.who("user add a/newt --team newts");
     let judge = site.who("user add a/judy --judge-of open,frozen");

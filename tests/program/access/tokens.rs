@@ -33,7 +33,8 @@ fn hmac(secret: &[u8]) -> Signer {
 /// Writes an issuer with a key of each kind: one in a file of its own, two in a set, one in the
 /// configuration.
 pub(super) fn issuer(dir: &Path) -> [(&'static str, Signer); 4] {
-    let (random, own) = (SystemRandom::new(), dir.to_owned());
+    let random = SystemRandom::new();
+    let own = dir.to_owned();
     openssl(dir, "genrsa -out rsa.pem 2048");
     let der = openssl(dir, "rsa -in rsa.pem -RSAPublicKey_out -outform DER");
     let made = EcdsaKeyPair::generate_pkcs8(&P256, &random).unwrap();
@@ -92,14 +93,12 @@ fn only_genuine_tokens_count() {
     let site = Site::of(dir, &[]).closed();
     site.admin("user add a/boss --role admin");
     let role = |token: &str| Caller::bearer(token).role(site.url());
-    let (usual, mut bad) = (
-        json!({}),
-        vec![
-            "..".to_owned(),
-            "e30.e30.".to_owned(),
-            "W10.MQ.AA".to_owned(),
-        ],
-    );
+    let usual = json!({});
+    let mut bad = vec![
+        "..".to_owned(),
+        "e30.e30.".to_owned(),
+        "W10.MQ.AA".to_owned(),
+    ];
     for (algorithm, sign) in &signers {
         let header = json!({"alg": algorithm, "kid": algorithm});
         let [user, judge] = [
@@ -112,10 +111,8 @@ fn only_genuine_tokens_count() {
             ["user", "judge"],
             "{algorithm}"
         );
-        let (claimed, signature) = (
-            judge.rsplit_once('.').unwrap().0,
-            user.rsplit_once('.').unwrap().1,
-        );
+        let claimed = judge.rsplit_once('.').unwrap().0;
+        let signature = user.rsplit_once('.').unwrap().1;
         bad.extend([format!("{claimed}.{signature}"), format!("{claimed}.")]);
         let claims = json!([
             {"exp": now() - 1}, {"exp": null}, {"nbf": now() + 600}, {"aud": "others"}, {"aud": null}, {"iss": "others"},
@@ -138,7 +135,8 @@ fn only_genuine_tokens_count() {
             sign,
         ));
     }
-    let (unsigned, rsa): (Signer, _) = (Box::new(|_| Vec::new()), &signers[1].1);
+    let unsigned: Signer = Box::new(|_| Vec::new());
+    let rsa = &signers[1].1;
     let public = openssl(site.dir.path(), "rsa -in rsa.pem -pubout");
     bad.push(token(&json!({"alg": "none"}), &usual, &unsigned));
     bad.push(token(
@@ -156,7 +154,8 @@ fn only_genuine_tokens_count() {
 fn a_token_ends_with_its_time_or_its_key() {
     let dir = tempfile::tempdir().unwrap();
     let [_, (_, rsa), ..] = &issuer(dir.path());
-    let (site, usual) = (Site::of(dir, &[super::NO_CONTESTS]).closed(), json!({}));
+    let site = Site::of(dir, &[super::NO_CONTESTS]).closed();
+    let usual = json!({});
     let role = |token: &str| Caller::bearer(token).role(site.url());
     let brief = token(&json!({"alg": "RS256"}), &json!({"exp": now() + 3}), rsa);
     assert_disconnected(Caller::bearer(&brief).feed(site.url()).unwrap());
@@ -170,7 +169,8 @@ fn a_token_ends_with_its_time_or_its_key() {
 
 #[test]
 fn a_key_verifies_only_the_algorithms_that_it_is_for() {
-    let (dir, random) = (tempfile::tempdir().unwrap(), SystemRandom::new());
+    let dir = tempfile::tempdir().unwrap();
+    let random = SystemRandom::new();
     openssl(dir.path(), "genrsa -out rsa.pem 2048");
     let der = openssl(dir.path(), "rsa -in rsa.pem -RSAPublicKey_out -outform DER");
     let made = EcdsaKeyPair::generate_pkcs8(&P384, &random).unwrap();

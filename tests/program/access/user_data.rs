@@ -76,7 +76,8 @@ fn a_user_is_exported_and_erased_and_their_team_keeps_its_rank() {
     let mut site = Site::open(&[]).closed();
     let ada = site.who("user add a/ada --team otters");
     let key = site.admin("key add --tenant a --role admin");
-    let (admin, namesake) = (Caller::of(&key), site.who("user add b/ada"));
+    let admin = Caller::of(&key);
+    let namesake = site.who("user add b/ada");
     let source = format!("{RIGHT} # {}", "PRIVATE ".repeat(1000));
     let id = site.judged_for(
         &ada,
@@ -143,7 +144,8 @@ fn a_user_is_exported_and_erased_and_their_team_keeps_its_rank() {
 
 #[test]
 fn data_from_before_the_first_account_belongs_to_the_tenant_that_adopts_it() {
-    let (site, anybody) = (Site::open(&[NO_CONTESTS]), Caller::default());
+    let site = Site::open(&[NO_CONTESTS]);
+    let anybody = Caller::default();
     for user in ["zo", "ada", "b", "adam"] {
         site.judged_for(
             &anybody.with("x-gavel-user", user),

@@ -39,7 +39,8 @@ fn creates_once(request: impl Fn() -> Response + Sync) {
 }
 
 fn check_foreign_import(site: &Site, admin: &Caller) {
-    let (dir, who) = (tempfile::tempdir().unwrap(), keyed(admin, "import"));
+    let dir = tempfile::tempdir().unwrap();
+    let who = keyed(admin, "import");
     write(dir.path(), "problem.yaml", "title: Sum\npid: P1\n");
     write(dir.path(), "testdata/a1.in", "1 2\n");
     write(dir.path(), "testdata/a1.out", "3\n");

@@ -11,17 +11,16 @@ use crate::common::receiver::{OK, Receiver};
 
 #[test]
 fn metadata_returns_to_the_sender_and_staff_with_each_verdict() {
-    let (site, receiver) = (
-        Site::open(&["webhooks.allow=127.0.0.1", "languages.only=bash"]).closed(),
-        Receiver::with(OK),
-    );
+    let site = Site::open(&["webhooks.allow=127.0.0.1", "languages.only=bash"]).closed();
+    let receiver = Receiver::with(OK);
     let [ada, mate] = ["ada", "mate"].map(|it| site.who(&format!("user add a/{it} --team otters")));
     let [admin, stranger] =
         ["a", "b"].map(|it| site.who(&format!("key add --tenant {it} --role admin")));
     let metadata = json!({"attempt": "17", "row": 5});
     let body = json!({"problem": "sum", "language": "bash", "source": "echo 0", "contest": "frozen",
         "team": "otters", "metadata": metadata, "webhook": {"url": receiver.url()}});
-    let (request, once) = (format!("POST submissions?wait=60 {body}"), keyed(&ada, "k"));
+    let request = format!("POST submissions?wait=60 {body}");
+    let once = keyed(&ada, "k");
     let judged = ok(&site, &once, &request);
     assert_eq!(
         (&judged["verdict"], &judged["metadata"]),
@@ -29,7 +28,8 @@ fn metadata_returns_to_the_sender_and_staff_with_each_verdict() {
     );
     send(&site, &once, &request.replace("attempt", "other")).refused(409, "idempotency_conflict");
     assert_eq!(receiver.heard(OK, 1)[0].body["data"]["metadata"], metadata);
-    let (id, public) = (judged["id"].as_str().unwrap(), Caller::default());
+    let id = judged["id"].as_str().unwrap();
+    let public = Caller::default();
     for (who, expected) in [
         (&ada, &metadata),
         (&admin, &metadata),

@@ -96,7 +96,8 @@ impl Walk {
     /// Sends each write twice with one key.
     fn fill(&mut self) {
         for (index, line) in section("writes").iter().enumerate() {
-            let (who, line) = (keyed(&self.who, &index.to_string()), self.with_ids(line));
+            let who = keyed(&self.who, &index.to_string());
+            let line = self.with_ids(line);
             let [first, mut second] = [(); 2].map(|()| ok(&self.site, &who, &line));
             if let Some(fields) = second.as_object_mut() {
                 fields.remove("repeated");
@@ -206,13 +207,12 @@ impl Walk {
         let with = |tag: &str, body: &str| {
             send(&self.site, &self.who.with("if-match", tag), &it.with(body))
         };
-        let (mut seen, mut expected) = (vec![with("\"stale\"", "{}").status], vec![412]);
+        let mut seen = vec![with("\"stale\"", "{}").status];
+        let mut expected = vec![412];
         if it.method == "PATCH" {
             let read = send(&self.site, &self.who, &format!("GET {}", it.url));
-            let (tag, edit) = (
-                read.header("etag").unwrap_or("none"),
-                it.example("edits").unwrap_or("{}".to_owned()),
-            );
+            let tag = read.header("etag").unwrap_or("none");
+            let edit = it.example("edits").unwrap_or("{}".to_owned());
             let edited = with(tag, &edit);
             seen.extend([
                 edited.status,
@@ -266,7 +266,8 @@ impl Walk {
         let refuses = get("limit=0")["field"] == "limit"
             && get("limit=x")["field"] == "limit"
             && get("cursor=x")["field"] == "cursor";
-        let (whole, mut pages) = (get("limit=200"), vec![get("limit=1")]);
+        let whole = get("limit=200");
+        let mut pages = vec![get("limit=1")];
         while let Some(cursor) = pages.last().unwrap()["nextCursor"].as_str() {
             let next = get(&format!("limit=1&cursor={cursor}"));
             pages.push(next);

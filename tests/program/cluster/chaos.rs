@@ -110,7 +110,8 @@ fn judge_errors(replica: &crate::cluster::fixture::replica::Replica, submitted: 
 
 /// Waits until no submission is pending.
 fn settle(fixture: &Fixture, crew: &Crew) {
-    let (began, mut last_report) = (Instant::now(), Instant::now());
+    let began = Instant::now();
+    let mut last_report = Instant::now();
     loop {
         let pending = crew.pending(fixture);
         if pending == Some(0) {
@@ -130,7 +131,8 @@ fn settle(fixture: &Fixture, crew: &Crew) {
 /// Returns the number of submissions without a verdict at a gateway, or `None` if it does not
 /// respond.
 fn pending_at(url: &str) -> Option<usize> {
-    let (mut pending, mut before) = (0, String::new());
+    let mut pending = 0;
+    let mut before = String::new();
     loop {
         let reply = client::get(url, &format!("/api/v1/submissions?limit=200{before}"))?;
         let page = (reply.status == 200).then(|| reply.json())?;

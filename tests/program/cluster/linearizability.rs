@@ -49,7 +49,8 @@ fn three_gateways_are_linearizable_during_faults() {
 
 #[test]
 fn the_checker_notices_commits_without_conditions() {
-    let (fixture, mut random) = (Fixture::new(), Random::new(seed()));
+    let fixture = Fixture::new();
+    let mut random = Random::new(seed());
     let cluster = Cluster::start(&fixture, |start| {
         start
             .set("debug.faults=true")
@@ -65,7 +66,8 @@ fn the_checker_notices_commits_without_conditions() {
 
 #[test]
 fn the_checker_notices_reads_without_the_barrier() {
-    let (fixture, mut relay) = (Fixture::new(), None);
+    let fixture = Fixture::new();
+    let mut relay = None;
     let cluster = Cluster::start(&fixture, |mut start| {
         if start.name == "g3" {
             relay = Some(Relay::before(&mut start));

@@ -21,10 +21,8 @@ impl Disk {
 
     /// Creates one on a loop device, which can be frozen.
     pub(crate) fn with_ext4(mib: u64) -> Self {
-        let (at, image) = (
-            tempfile::tempdir().unwrap(),
-            tempfile::NamedTempFile::new().unwrap(),
-        );
+        let at = tempfile::tempdir().unwrap();
+        let image = tempfile::NamedTempFile::new().unwrap();
         image.as_file().set_len(mib << 20).unwrap();
         run(Command::new("mkfs.ext4").arg("-q").arg(image.path()));
         run(Command::new("mount")

@@ -15,7 +15,8 @@ pub(crate) fn package(
     signature: &Value,
     testcases: &[(String, String)],
 ) -> PathBuf {
-    let (package, root) = (Package::new(dir, id, 256), dir.join(id));
+    let package = Package::new(dir, id, 256);
+    let root = dir.join(id);
     fs::remove_file(root.join("submissions/accepted/sum.py")).unwrap();
     fs::write(root.join(".timelimit"), "10\n").unwrap();
     fs::write(root.join("function.json"), signature.to_string()).unwrap();

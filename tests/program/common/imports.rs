@@ -25,10 +25,8 @@ pub(crate) fn write(dir: &Path, name: &str, text: &str) {
 /// Writes a standard package with one generated test for each delay in seconds.
 pub(crate) fn polygon(dir: &Path, delays: &[&str]) {
     let test = |(index, delay)| format!(r#"<test method="generated" cmd="gen {index} {delay}"/>"#);
-    let (tests, count) = (
-        String::from_iter(delays.iter().enumerate().map(test)),
-        delays.len(),
-    );
+    let tests = String::from_iter(delays.iter().enumerate().map(test));
+    let count = delays.len();
     let source = |path| format!(r#"<source path="{path}.py" type="python.3"/>"#);
     let [generator, checker, solution] = ["files/gen", "files/check", "solutions/sum"].map(source);
     let xml = format!(
@@ -88,7 +86,8 @@ impl Caller {
         field: &str,
         value: impl Into<Value>,
     ) -> Value {
-        let (began, value) = (Instant::now(), value.into());
+        let began = Instant::now();
+        let value = value.into();
         loop {
             let view = self.get(base, job).json();
             if view[field] == value {

@@ -83,7 +83,8 @@ impl Receiver {
             return;
         }
         rustix::net::listen(&self.socket, 128).unwrap();
-        let (socket, state) = (self.socket.try_clone().unwrap(), Arc::clone(&self.state));
+        let socket = self.socket.try_clone().unwrap();
+        let state = Arc::clone(&self.state);
         std::thread::spawn(move || {
             for stream in socket.incoming().flatten() {
                 let state = Arc::clone(&state);

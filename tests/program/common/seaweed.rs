@@ -35,7 +35,8 @@ impl Seaweed {
             Path::new(WEED).exists(),
             "{WEED} is missing: run deploy/test"
         );
-        let (dir, port) = (tempfile::tempdir().unwrap(), free_ports());
+        let dir = tempfile::tempdir().unwrap();
+        let port = free_ports();
         let key = json!({"accessKey": KEY_ID, "secretKey": SECRET_KEY});
         let user = json!({"name": "gavel", "credentials": [key], "actions": ["Admin"]});
         fs::write(

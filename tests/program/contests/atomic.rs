@@ -28,22 +28,28 @@ fn stored_teams(arena: &Arena) -> usize {
 
 #[test]
 fn neither_a_reader_nor_a_kill_finds_half_an_edit() {
-    let (mut arena, large) = (Arena::open(), roster(3000));
+    let mut arena = Arena::open();
+    let large = roster(3000);
     arena.create(&roster(500));
-    let (who, url) = (arena.organiser.clone(), arena.url());
-    let (line, mut took) = ("PATCH /api/v1/contests/final", Duration::ZERO);
+    let who = arena.organiser.clone();
+    let url = arena.url();
+    let line = "PATCH /api/v1/contests/final";
+    let mut took = Duration::ZERO;
     let edit = || {
-        let (began, response) = (Instant::now(), who.send(url, line, &large));
+        let began = Instant::now();
+        let response = who.send(url, line, &large);
         took = began.elapsed();
         response
     };
     read_during(edit, || who.get(url, "contests/final"));
 
     // A binary search moves the kills towards the moment at which the edit is stored.
-    let (mut early, mut late) = (Duration::ZERO, took);
+    let mut early = Duration::ZERO;
+    let mut late = took;
     for _ in 0..6 {
         arena.edit(&roster(500));
-        let (url, delay) = (arena.url(), (early + late) / 2);
+        let url = arena.url();
+        let delay = (early + late) / 2;
         let response = std::thread::scope(|scope| {
             let editor = scope.spawn(|| Client::new(url).ask(line, &who.headers(), &large));
             std::thread::sleep(delay);

@@ -69,7 +69,8 @@ fn balloons_and_accounts_are_filtered_before_they_are_paged() {
     let arena = Arena::open();
     arena.create(&json!({"teams": [{"id": "otters", "location": "Café"}, {"id": "newts"}]}));
     let walk = |path: &str, list: &str, field: &str| {
-        let (mut found, mut cursor) = (Vec::new(), String::new());
+        let mut found = Vec::new();
+        let mut cursor = String::new();
         loop {
             let page = arena.get(&arena.organiser, &format!("{path}&limit=1{cursor}"));
             found.extend(page[list][0][field].as_str().map(str::to_owned));

@@ -19,7 +19,8 @@ fn the_demo_creates_one_contest_with_a_judged_history() {
         contests: vec![contests],
         ..Options::default()
     });
-    let (url, shown) = (server.url(), problems.display());
+    let url = server.url();
+    let shown = problems.display();
     let list = || get(url, "/api/v1/contests").json()["contests"].take();
     for _ in 0..2 {
         let line = format!("demo --every 1ms --url {url} --problems {shown}");

@@ -27,7 +27,8 @@ impl Arena {
 #[test]
 fn a_file_wins_only_where_it_changed_and_never_moves_a_freeze() {
     panic_after_start("contest-files scoring-rules");
-    let (mut arena, text) = (Arena::open(), text(-250));
+    let mut arena = Arena::open();
+    let text = text(-250);
     arena.restart_with(&text);
     let id = arena.judged(&arena.otters, "otters", RIGHT);
     let teams = json!([{"id": "otters"}, {"id": "late"}]);
@@ -63,7 +64,8 @@ fn a_file_wins_only_where_it_changed_and_never_moves_a_freeze() {
 
 #[test]
 fn no_mistake_in_a_file_opens_the_problems_of_an_upcoming_contest() {
-    let (mut arena, text) = (Arena::open(), text(3000));
+    let mut arena = Arena::open();
+    let text = text(3000);
     // The first version is broken already, so the server knows nothing but its text.
     for (version, is_broken) in [
         (text.replace("problems", "problem"), true),

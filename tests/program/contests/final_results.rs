@@ -207,7 +207,8 @@ fn outdated_verdicts_are_reported_until_they_are_rejudged() {
 
 #[test]
 fn an_edited_contest_file_waits_until_final_results_are_reopened() {
-    let (mut arena, start) = (Arena::open(), in_minutes(-60));
+    let mut arena = Arena::open();
+    let start = in_minutes(-60);
     let restart_with = |arena: &mut Arena, problems: &str| {
         let text = format!(
             "id: final\ntenant: a\nstart_time: {start}\nduration: 5h\nscoring: ioi\n\

@@ -79,7 +79,8 @@ fn a_new_problem_has_no_contests_and_no_submissions() {
 #[test]
 fn a_new_account_team_or_contest_reads_nothing_of_its_namesake() {
     let mut arena = Arena::open();
-    let (boss, data) = (arena.organiser.clone(), arena.server.data());
+    let boss = arena.organiser.clone();
+    let data = arena.server.data();
     arena.create(&json!({"startTime": in_minutes(60), "name": "Forgotten"}));
     arena.ok(&boss, "DELETE contests/final", &Value::Null);
     assert_eq!(arena.create(&json!({}))["id"], "final");

@@ -32,10 +32,8 @@ impl Organiser {
     }
 
     fn upload(&self, path: &str, body: impl AsRef<[u8]>) -> Response {
-        let (path, headers) = (
-            format!("/api/v1/{path}"),
-            [("authorization", &*self.boss.0[0].1)],
-        );
+        let path = format!("/api/v1/{path}");
+        let headers = [("authorization", &*self.boss.0[0].1)];
         post_bytes(
             self.site.url(),
             &path,
@@ -128,7 +126,8 @@ fn column(list: &Value, field: &str) -> Value {
 #[test]
 fn a_package_is_imported_whole_or_not_at_all_and_never_twice() {
     let it = Organiser::new();
-    let (root, url) = (it.package(), it.site.url());
+    let root = it.package();
+    let url = it.site.url();
     let everything = || ["contests", "problems", "admin/users"].map(|path| it.get(path));
     let before = everything();
     let dry = it.import("contest-imports?dryRun=true", zipped(&root, "cup/"));
@@ -186,10 +185,8 @@ fn a_package_is_imported_whole_or_not_at_all_and_never_twice() {
 #[test]
 fn lost_passwords_are_replaced_only_on_request() {
     let it = Organiser::new();
-    let (id, url) = (
-        it.import("contest-imports", CONTEST)["contest"].clone(),
-        it.site.url(),
-    );
+    let id = it.import("contest-imports", CONTEST)["contest"].clone();
+    let url = it.site.url();
     let path = format!("contests/{}/import-teams", id.as_str().unwrap());
     let names = String::from_iter((0..300).map(|number| format!("Crew {number};Kessel\r\n")));
     let sheet = format!("Registrations;\r\n;\r\nTeam name;University\r\n{names}");
@@ -233,7 +230,8 @@ fn lost_passwords_are_replaced_only_on_request() {
     );
     it.import(&format!("{path}?passwords=all"), "Login,Role\nboss,judge");
     assert_eq!(admin.role(url), "admin");
-    let (service, sheet) = (it.site.who("key add --tenant a"), b"Team\nLate");
+    let service = it.site.who("key add --tenant a");
+    let sheet = b"Team\nLate";
     let send = |query: &str| {
         let headers = [("authorization", &*service.0[0].1)];
         post_bytes(
@@ -251,7 +249,8 @@ fn lost_passwords_are_replaced_only_on_request() {
 #[test]
 fn a_logo_is_as_visible_as_its_team() {
     let it = Organiser::new();
-    let (url, logo) = (it.site.url(), "contests/open/teams/otters/logo");
+    let url = it.site.url();
+    let logo = "contests/open/teams/otters/logo";
     // The test client reads only text, and HEAD has no body.
     let head =
         |who: &Caller, path: &str| who.send(url, &format!("HEAD /api/v1/{path}"), &Value::Null);

@@ -25,7 +25,8 @@ fn seconds() -> u64 {
 #[test]
 fn ten_thousand_teams_submit_as_fast_as_they_can() {
     let dir = tempfile::tempdir().unwrap();
-    let (problems, contests) = (dir.path().join("problems"), dir.path().join("contests"));
+    let problems = dir.path().join("problems");
+    let contests = dir.path().join("contests");
     packages::sum(&problems);
     std::fs::create_dir(&contests).unwrap();
     let mut yaml = "id: big\nstart_time: now-1:00:00\nduration: 9:00:00\nproblems: [{id: sum, label: A}]\nteams:\n".to_owned();

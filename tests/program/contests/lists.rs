@@ -8,7 +8,8 @@ use crate::common::people::Caller;
 /// Reads a list in pages of two, and returns one field of its items.
 fn listed(arena: &Arena, who: &Caller, path: &str, field: &str) -> String {
     let name = path.split('?').next().unwrap().rsplit('/').next().unwrap();
-    let (mut all, mut cursor) = (Vec::new(), String::new());
+    let mut all = Vec::new();
+    let mut cursor = String::new();
     loop {
         let page = who
             .get(arena.url(), &format!("{path}&limit=2&cursor={cursor}"))
@@ -39,7 +40,8 @@ fn lists_have_pages_and_filters_and_keep_hidden_teams_hidden() {
         {"id": "testers", "organization": "Secret", "status": "hidden"},
     ]);
     arena.create(&json!({"teams": teams}));
-    let (public, judge) = (&Caller::default(), &arena.judge);
+    let public = &Caller::default();
+    let judge = &arena.judge;
     for (who, path, field, expected) in [
         (public, "/final/teams?", "id", "guests newts otters"),
         (judge, "/final/teams?", "id", "guests newts otters testers"),
@@ -123,7 +125,9 @@ fn check_summaries(arena: &Arena) {
 
 fn check_clarifications(arena: &Arena) {
     let path = "contests/final/clarifications";
-    let (otters, newts, judge) = (&arena.otters, &arena.newts, &arena.judge);
+    let otters = &arena.otters;
+    let newts = &arena.newts;
+    let judge = &arena.judge;
     let ids = [(otters, "a"), (newts, "b"), (otters, "c"), (newts, "d")].map(|(who, text)| {
         let asked = arena.ok(who, &format!("POST {path}"), &json!({"text": text}));
         asked["id"].as_str().unwrap().to_owned()

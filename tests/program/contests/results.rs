@@ -56,10 +56,8 @@ fn play() -> Arena {
 }
 
 fn upload(arena: &Arena, path: &str, body: &[u8]) -> Value {
-    let (path, headers) = (
-        format!("/api/v1/{path}"),
-        [("authorization", &*arena.operator.0[0].1)],
-    );
+    let path = format!("/api/v1/{path}");
+    let headers = [("authorization", &*arena.operator.0[0].1)];
     let response = post_bytes(
         arena.url(),
         &path,
@@ -93,7 +91,8 @@ pub(super) fn export_command(arena: &Arena, key: &str, arguments: &str) -> Outpu
 pub(super) fn unzipped(bytes: &[u8]) -> BTreeMap<String, Vec<u8>> {
     let mut zip = zip::ZipArchive::new(Cursor::new(bytes)).unwrap();
     let files = (0..zip.len()).map(|index| {
-        let (mut file, mut content) = (zip.by_index(index).unwrap(), Vec::new());
+        let mut file = zip.by_index(index).unwrap();
+        let mut content = Vec::new();
         file.read_to_end(&mut content).unwrap();
         (file.enclosed_name().unwrap().display().to_string(), content)
     });
@@ -171,10 +170,8 @@ fn check_tables(arena: &Arena) {
 }
 
 fn check_archives(arena: &Arena) {
-    let (key, file) = (
-        "--tenant a --role admin",
-        arena.dir.path().join("sources.zip"),
-    );
+    let key = "--tenant a --role admin";
+    let file = arena.dir.path().join("sources.zip");
     assert!(export_command(arena, key, "sources.zip").status.success());
     assert_eq!(
         export_command(arena, key, "results.tsv -o sources.zip")

@@ -9,7 +9,8 @@ use crate::common::people::{Caller, admin, assert_disconnected};
 use crate::common::rejudging::expect;
 
 fn upload(arena: &Arena, path: &str, file: impl AsRef<[u8]>) -> Value {
-    let (path, headers) = (format!("/api/v1/{path}"), arena.organiser.headers());
+    let path = format!("/api/v1/{path}");
+    let headers = arena.organiser.headers();
     expect(
         200,
         post_bytes(
@@ -108,7 +109,8 @@ fn a_different_team_cannot_take_an_id_that_has_a_history() {
         ("newts", [409; 2]),
         ("idle", [201, 200]),
     ] {
-        let (who, team) = (&arena.organiser, json!({"id": id, "name": "Larks"}));
+        let who = &arena.organiser;
+        let team = json!({"id": id, "name": "Larks"});
         let added = arena.send(who, "POST contests/final/teams", &team);
         let listed = arena.send(who, "PATCH contests/final", &json!({"teams": [team]}));
         assert_eq!([added.status, listed.status], statuses, "{id}");
@@ -125,7 +127,8 @@ fn a_different_team_cannot_take_an_id_that_has_a_history() {
 
 #[test]
 fn imported_ids_come_out_of_the_contest_api_and_the_results() {
-    let (arena, dir) = (Arena::open(), tempfile::tempdir().unwrap());
+    let arena = Arena::open();
+    let dir = tempfile::tempdir().unwrap();
     let team = |id: &str, name: &str| {
         json!({"id": id, "icpc_id": format!("87{id}"), "label": format!("L{id}"), "name": "Otters",
             "display_name": name, "organization_id": format!("I-{id}"), "group_ids": [id], "hidden": false})

@@ -10,7 +10,8 @@ use crate::common::waiting::until;
 #[test]
 fn a_contest_runs_from_its_creation_to_final_results_without_a_restart() {
     let mut arena = Arena::open();
-    let (public, none) = (Caller::default(), Value::Null);
+    let public = Caller::default();
+    let none = Value::Null;
     arena.create(&json!({"startTime": in_minutes(30), "languages": ["bash"]}));
     let mut feed = public.feed(arena.url()).unwrap();
     feed.follow_contest("final", 0);
@@ -124,11 +125,9 @@ fn a_tenant_creates_clones_and_deletes_contests_and_conflicting_edits_get_412() 
     assert_eq!(read.header("etag"), created.header("etag"));
     let careful = boss.with("if-match", read.header("etag").unwrap());
     let mut statuses = std::thread::scope(|scope| {
-        let (url, line, careful) = (
-            arena.url(),
-            format!("PATCH /api/v1/contests/{id}"),
-            &careful,
-        );
+        let url = arena.url();
+        let line = format!("PATCH /api/v1/contests/{id}");
+        let careful = &careful;
         let edits = ["A", "B", "C", "D"].map(|name| {
             let line = line.clone();
             scope.spawn(move || careful.send(url, &line, &json!({"name": name})).status)

@@ -22,7 +22,8 @@ const NAMES: [&str; 6] = ["Team", "team", "Ölbaum", "zebra", "ﬁsh", "𝒜lpha
 /// problems `p0`, `p1` and so on, whose answer is 1. `more` adds keys to its file.
 fn start(teams: usize, problems: usize, more: &Value) -> (TempDir, Server) {
     let dir = tempfile::tempdir().unwrap();
-    let (packages, contests) = (dir.path().join("problems"), dir.path().join("contests"));
+    let packages = dir.path().join("problems");
+    let contests = dir.path().join("contests");
     let problem = |n: usize| {
         Package::new(&packages, &format!("p{n}"), 64).testcase("secret/1", "\n", "1\n");
         json!({"id": format!("p{n}"), "label": char::from(b'A' + n as u8)})

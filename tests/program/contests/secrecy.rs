@@ -266,7 +266,8 @@ fn recorded(response: &Response) -> Value {
 /// Returns the request lines for an entry of [`ROUTES`].
 fn requests(entry: &str, frozen: &[String]) -> Vec<String> {
     let mut words = entry.split(' ');
-    let (method, path) = (words.next().unwrap(), words.next().unwrap());
+    let method = words.next().unwrap();
+    let path = words.next().unwrap();
     let ids = match path.split('/').nth(3) {
         Some("contests") => vec!["final".to_owned()],
         Some("problems") => vec!["sum".to_owned()],
@@ -476,7 +477,8 @@ fn nothing_that_others_receive_depends_on_a_frozen_verdict() {
     let source = include_str!("../../../api/src/contest_api.rs").split("all.add(");
     let routes = source.skip(1).map(|it| it.split('"').nth(1).unwrap());
     assert_eq!(Vec::from_iter(routes), CONTEST_API_ROUTES);
-    let (one, other) = (play([RIGHT, RIGHT, ALMOST]), play([WRONG, "if", WRONG]));
+    let one = play([RIGHT, RIGHT, ALMOST]);
+    let other = play([WRONG, "if", WRONG]);
     for (one, other) in one.iter().zip(&other) {
         assert_eq!(Vec::from_iter(one.keys()), Vec::from_iter(other.keys()));
         assert_eq!(

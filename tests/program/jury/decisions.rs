@@ -22,17 +22,16 @@ fn penalise_once(url: &str, jury: &Jury) -> Value {
 #[test]
 fn decisions_change_the_scoreboard_until_they_are_undone() {
     let (mut site, jury, key) = contest(&[]);
-    let (url, team) = (site.url(), site.who("user add a/ada --team otters"));
+    let url = site.url();
+    let team = site.who("user add a/ada --team otters");
     let ids = [RIGHT, LUCKY].map(|source| jury.judged(url, "otters", source));
     until("the scoreboard has them", || {
         jury.row(url, "otters")["numSolved"] == 1
     });
     let first = jury.row(url, "otters");
     let time = |url: &str| jury.row(url, "otters")["totalTime"].as_i64().unwrap();
-    let (start, line) = (
-        time(url),
-        format!("decide ignore {} --reason SECRET-why --json", ids[0]),
-    );
+    let start = time(url);
+    let line = format!("decide ignore {} --reason SECRET-why --json", ids[0]);
 
     let ignore: Value = serde_json::from_str(&command(&site, &key, &line)).unwrap();
     assert_eq!(time(url), start - 20);
@@ -141,7 +140,8 @@ fn a_paused_problem_is_judged_with_its_correction() {
 #[test]
 fn finalising_needs_an_override_for_a_judge_error_and_no_open_rejudging() {
     let (site, jury, _) = contest(&[]);
-    let (url, contest) = (site.url(), format!("contests/{}", jury.contest));
+    let url = site.url();
+    let contest = format!("contests/{}", jury.contest);
     // A problem that is deleted while a submission waits gives a judge error.
     let pause = jury.decide(
         url,
@@ -204,7 +204,8 @@ fn finalising_needs_an_override_for_a_judge_error_and_no_open_rejudging() {
 #[test]
 fn a_dry_run_names_the_team_and_changes_nothing() {
     let (site, jury, key) = contest(&[]);
-    let (url, id) = (site.url(), &jury.contest);
+    let url = site.url();
+    let id = &jury.contest;
     let submission = jury.judged(url, "otters", LUCKY);
     let penalty = penalise_once(url, &jury);
     let before = jury.row(url, "otters");

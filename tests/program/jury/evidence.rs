@@ -66,7 +66,8 @@ fn the_jury_runs_the_remaining_testcases_unnoticed() {
     let site = Site::open(&[]).closed();
     let team = site.who("user add a/ada --team otters");
     let jury = site.who("user add a/judge --judge-of open");
-    let (url, admin) = (site.url(), site.who("user add a/boss --role admin"));
+    let url = site.url();
+    let admin = site.who("user add a/boss --role admin");
     let id = judged(
         &site,
         &team,
@@ -128,7 +129,8 @@ fn the_jury_runs_the_remaining_testcases_unnoticed() {
 #[test]
 fn evidence_uses_the_version_that_was_judged_and_says_when_it_is_gone() {
     let site = Site::open(&[]).closed();
-    let (url, owner) = (site.url(), site.who("user add b/boss --role admin"));
+    let url = site.url();
+    let owner = site.who("user add b/boss --role admin");
     let upload = |last: &str| {
         let testcases =
             json!([{"input": "1 2\n", "output": "4\n"}, {"input": last, "output": "0\n"}]);
@@ -182,10 +184,8 @@ fn the_owner_of_a_problem_sees_all_that_its_validator_wrote() {
     std::fs::create_dir(root.join("output_validators")).unwrap();
     std::fs::write(root.join("output_validators/check.py"), validator).unwrap();
     let site = Site::of(dir, &[]).closed();
-    let (operator, tenant) = (
-        site.admin("key add --role operator"),
-        site.who("key add --tenant b"),
-    );
+    let operator = site.admin("key add --role operator");
+    let tenant = site.who("key add --tenant b");
     let id = judged(&site, &tenant, &json!({"problem": "checked"}));
     let path = format!("submissions/{id}/runs/1");
     // The problem is shared with this tenant, but its data is not.
@@ -222,10 +222,8 @@ fn the_owner_of_a_problem_sees_all_that_its_validator_wrote() {
 #[test]
 fn a_narrow_miss_is_measured_twice_and_the_machine_is_calibrated() {
     let site = Site::open(&["judging.repeat_margin=0.5"]).closed();
-    let (user, operator) = (
-        site.who("user add b/ada"),
-        site.who("key add --role operator"),
-    );
+    let user = site.who("user add b/ada");
+    let operator = site.who("key add --role operator");
     let problem = json!({"id": "tight", "name": "Tight", "timeLimitMs": 400, "testcases": [{"input": "", "output": ""}]});
     assert_eq!(
         operator

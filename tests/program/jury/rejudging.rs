@@ -68,7 +68,8 @@ fn three_submissions(url: &str, jury: &Jury) -> [String; 3] {
 fn the_preview_is_what_applying_does() {
     panic_after_start("rejudgings");
     let (mut site, jury, _) = contest(&[]);
-    let (url, team) = (site.url(), site.who("user add a/ada --team otters"));
+    let url = site.url();
+    let team = site.who("user add a/ada --team otters");
     let ids = three_submissions(url, &jury);
     let totals = |team| {
         let row = jury.row(url, team);
@@ -159,7 +160,8 @@ fn check_generations(url: &str, jury: &Jury, team: &Caller, ids: &[String], firs
 #[test]
 fn an_applied_rejudging_is_announced_with_types_of_its_own() {
     let (site, jury, _) = contest(&["webhooks.allow=127.0.0.1"]);
-    let (url, team) = (site.url(), site.who("user add a/ada --team otters"));
+    let url = site.url();
+    let team = site.who("user add a/ada --team otters");
     let [old, new] = [json!([]), json!(["accepted", "finished", "rejudged"])].map(|events| {
         let receiver = Receiver::with(OK);
         let made = jury.post(
@@ -171,7 +173,8 @@ fn an_applied_rejudging_is_announced_with_types_of_its_own() {
         receiver
     });
     let ids = three_submissions(url, &jury);
-    let (mut own, mut board) = (team.feed(url).unwrap(), team.feed(url).unwrap());
+    let mut own = team.feed(url).unwrap();
+    let mut board = team.feed(url).unwrap();
     own.follow_submission(&ids[2], 0);
     own.until("verdict");
     board.follow_contest(&jury.contest, 0);
@@ -225,7 +228,8 @@ fn an_applied_rejudging_is_announced_with_types_of_its_own() {
 #[test]
 fn discarding_changes_nothing_and_the_freeze_holds() {
     let (site, jury, key) = contest(&[]);
-    let (url, contest) = (site.url(), format!("contests/{}", jury.contest));
+    let url = site.url();
+    let contest = format!("contests/{}", jury.contest);
     let teams =
         ["ada --team otters", "bob --team newts"].map(|it| site.who(&format!("user add a/{it}")));
     let viewers = [&teams[0], &teams[1], &Caller::default()];
@@ -235,7 +239,8 @@ fn discarding_changes_nothing_and_the_freeze_holds() {
         jury.row(url, "otters")["numSolved"] == 1
     });
     let all_seen = || viewers.map(|who| seen(url, &jury, who, &ids));
-    let (before, mut feed) = (all_seen(), teams[1].feed(url).unwrap());
+    let before = all_seen();
+    let mut feed = teams[1].feed(url).unwrap();
     feed.follow_submission(&ids[0], 0);
     feed.follow_contest(&jury.contest, 0);
     for _ in 0..2 {
@@ -287,7 +292,8 @@ fn discarding_changes_nothing_and_the_freeze_holds() {
 #[test]
 fn a_selection_matches_every_field_and_stays_within_the_callers_reach() {
     let (site, jury, _) = contest(&[]);
-    let (url, contest) = (site.url(), &jury.contest);
+    let url = site.url();
+    let contest = &jury.contest;
     let ids = three_submissions(url, &jury);
     let practice = jury.who.submit(url, &json!({"problem": "own"}));
     let samples = jury
@@ -298,10 +304,8 @@ fn a_selection_matches_every_field_and_stays_within_the_callers_reach() {
     }
     let second = jury.get(url, &format!("submissions/{}", ids[1]));
     let judge = site.who(&format!("user add a/judge --judge-of {contest}"));
-    let (other, stranger) = (
-        site.who("user add a/other --judge-of open"),
-        site.who("key add --tenant b"),
-    );
+    let other = site.who("user add a/other --judge-of open");
+    let stranger = site.who("key add --tenant b");
     let start = |who: &Caller, body: &Value| who.send(url, "POST /api/v1/rejudgings", body);
     for (who, body, total) in [
         (&jury.who, json!({"problem": "own"}), 4),
@@ -345,7 +349,8 @@ fn a_selection_matches_every_field_and_stays_within_the_callers_reach() {
 }
 
 fn check_refusals(url: &str, jury: &Jury, [other, stranger]: [&Caller; 2], ids: [&str; 2]) {
-    let (contest, samples) = (&jury.contest, ids[1]);
+    let contest = &jury.contest;
+    let samples = ids[1];
     let start = |who: &Caller, body: &Value| who.send(url, "POST /api/v1/rejudgings", body);
     for (who, body, status) in [
         (&jury.who, json!({}), 400),
@@ -429,7 +434,8 @@ fn a_paused_rejudging_waits_and_a_judge_error_is_not_applied() {
 fn kills_at_each_stage_lose_nothing_and_apply_nothing_twice() {
     let seed = std::env::var("CHAOS_SEED").map_or(1, |seed| seed.parse().unwrap());
     eprintln!("CHAOS_SEED={seed}");
-    let (mut random, (mut site, jury, key)) = (Random::new(seed), contest(&[]));
+    let mut random = Random::new(seed);
+    let (mut site, jury, key) = contest(&[]);
     let source = format!("sleep 0.02; {RIGHT}");
     let ids = [(); 12].map(|()| jury.submit(site.url(), "otters", &source));
     until("all are judged", || {
@@ -448,7 +454,8 @@ fn kills_at_each_stage_lose_nothing_and_apply_nothing_twice() {
     kill(&mut site, 1);
     assert_eq!(jury.verdicts(site.url(), &ids), ["WA.1"; 12]);
     for within_ms in [5, 15, 50] {
-        let (client, apply) = (Client::new(site.url()), format!("/api/v1/{path}/apply"));
+        let client = Client::new(site.url());
+        let apply = format!("/api/v1/{path}/apply");
         let bearer = format!("Bearer {key}");
         let response = std::thread::scope(|scope| {
             let sent =

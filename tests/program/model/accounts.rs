@@ -67,11 +67,9 @@ impl World {
         let who = self.pick_user().filter(|_| self.site.is_judging())?;
         let Person { tenant, name, .. } = self.state.people[who];
         self.note("erase user", &who.to_string());
-        let (caller, query, boards) = (
-            self.caller(admin_of(tenant)),
-            body(&json!({})),
-            self.boards(),
-        );
+        let caller = self.caller(admin_of(tenant));
+        let query = body(&json!({}));
+        let boards = self.boards();
         let mut records = self.site.store().watch_records();
         let cleaning = async {
             while records.changed().await.is_ok() {
@@ -105,11 +103,10 @@ impl World {
                 .all(|it| it.is_removed || it.login() != old.login())
         };
         let Person { tenant, name, .. } = people[self.pick(&those(people, is_free))?];
-        let (new, team) = (
-            people.len(),
-            self.pick(&TEAMS)
-                .filter(|_| name != JUDGE && !self.one_in(3)),
-        );
+        let new = people.len();
+        let team = self
+            .pick(&TEAMS)
+            .filter(|_| name != JUDGE && !self.one_in(3));
         self.note(
             "re-create account",
             &format!("{new}: {tenant}/{name}, {team:?}"),

@@ -198,7 +198,8 @@ impl Game {
             self.model.teams[team].used = Some(130);
             return;
         }
-        let (caller, model) = (self.caller(team), &mut self.model);
+        let caller = self.caller(team);
+        let model = &mut self.model;
         let call = self
             .world
             .service()
@@ -221,7 +222,8 @@ impl Game {
     }
 
     fn step(&mut self, may_end: bool) {
-        let (team, model) = (usize::from(self.world.one_in(2)), &mut self.model);
+        let team = usize::from(self.world.one_in(2));
+        let model = &mut self.model;
         match self.world.pick(&Vec::from_iter(0..14)).unwrap() {
             0..=2 if model.is_paused => {
                 model.is_paused = false;
@@ -275,10 +277,12 @@ impl Game {
     }
 
     fn check(&self) {
-        let (world, model) = (&self.world, &self.model);
+        let world = &self.world;
+        let model = &self.model;
         assert!(self.check_board(&world.operator(), View::Jury));
         for who in 0..PEOPLE.len() {
-            let (caller, team) = (self.caller(who), model.teams.get(who));
+            let caller = self.caller(who);
+            let team = model.teams.get(who);
             let is_told =
                 !model.has_window || model.is_over() || team.is_some_and(|it| it.used.is_some());
             assert_eq!(
@@ -300,7 +304,8 @@ impl Game {
 
     /// Neither a line nor its presence in a filtered list may tell a frozen verdict.
     fn check_lists(&self, who: usize, sees_others: bool) {
-        let (caller, page) = (self.caller(who), PageQuery::default());
+        let caller = self.caller(who);
+        let page = PageQuery::default();
         for (verdict, phase) in [
             (None, None),
             (Some(Verdict::Ac), None),
@@ -358,7 +363,8 @@ impl Game {
                 .iter()
                 .find(|it| it["teamId"] == id)
                 .unwrap();
-            let (cell, tries) = (&row["problems"][0], self.model.counted(team));
+            let cell = &row["problems"][0];
+            let tries = self.model.counted(team);
             let hides = view == View::Public && self.model.is_frozen;
             let pending = those(&tries, |it| hides && it.is_frozen).len();
             assert_eq!(cell["numPending"], pending);
@@ -379,7 +385,8 @@ impl Game {
 #[test]
 fn personal_clocks_follow_the_model_through_pauses_and_freezes() {
     let play = || {
-        let (origin, mut seen) = (World::origin(), BTreeSet::new());
+        let origin = World::origin();
+        let mut seen = BTreeSet::new();
         for seed in 0..SEEDS {
             let mut world = World::new(seed);
             world.load(&origin);

@@ -25,7 +25,8 @@ impl World {
         let (who, phase, mut request) = self.plan_contest(tenant)?;
         let mut problems = vec![self.pick_listable(who)?, self.pick_listable(who)?];
         problems.dedup_by_key(|it| self.state.problems[*it].id_in(tenant));
-        let (is_public, scoring) = (self.one_in(2), self.pick(&["icpc", "ioi", "ioi"])?);
+        let is_public = self.one_in(2);
+        let scoring = self.pick(&["icpc", "ioi", "ioi"])?;
         request["problems"] = problems.iter().map(|it| self.entry(tenant, *it)).collect();
         request["teams"] = json!(TEAMS.map(|id| json!({"id": id})));
         request["public"] = json!(is_public);
@@ -126,10 +127,8 @@ impl World {
 
     pub(super) fn edit_contest(&mut self) -> Option<()> {
         let (index, contest) = self.pick_contest(&[Upcoming, Running, Over, Final])?;
-        let (is_public, teams) = (
-            self.one_in(2),
-            self.pick(&[&TEAMS[..], &TEAMS[..1], &TEAMS[1..]])?,
-        );
+        let is_public = self.one_in(2);
+        let teams = self.pick(&[&TEAMS[..], &TEAMS[..1], &TEAMS[1..]])?;
         let entries = Vec::from_iter(teams.iter().map(|id| json!({"id": id})));
         let request = json!({"public": is_public, "teams": entries});
         self.patch("edit contest", admin_of(contest.tenant), index, &request)?;
@@ -145,8 +144,10 @@ impl World {
         let accounts = those(&self.state.people, |it| {
             it.has_account() && it.tenant == contest.tenant && it.name != JUDGE
         });
-        let (who, team) = (self.pick(&accounts)?, self.pick(&TEAMS)?);
-        let (caller, id) = (self.caller(admin_of(contest.tenant)), TeamId::from(team));
+        let who = self.pick(&accounts)?;
+        let team = self.pick(&TEAMS)?;
+        let caller = self.caller(admin_of(contest.tenant));
+        let id = TeamId::from(team);
         let name = self.state.people[who].name;
         let call =
             self.service()
@@ -281,7 +282,8 @@ impl World {
     }
 
     fn patch(&self, what: Name, who: usize, contest: usize, request: &Value) -> Option<Value> {
-        let (caller, id) = (self.caller(who), &self.state.contests[contest].id);
+        let caller = self.caller(who);
+        let id = &self.state.contests[contest].id;
         let call = self
             .service()
             .edit_contest(&caller, id, ContestForm::WHOLE, body(request));

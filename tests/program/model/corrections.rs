@@ -106,7 +106,8 @@ impl Olympiad {
 
     /// Returns the rank and totals of each team, by its id.
     fn results(&self) -> Value {
-        let (caller, all) = (self.world.operator(), Range::default());
+        let caller = self.world.operator();
+        let all = Range::default();
         let call = self
             .world
             .service()
@@ -137,7 +138,8 @@ impl Olympiad {
     }
 
     async fn apply(&self, by: &Caller, correction: &Value) -> Result<Value, Refusal> {
-        let (service, id) = (self.world.service(), &self.id);
+        let service = self.world.service();
+        let id = &self.id;
         let (kind, it) = correction
             .as_object()
             .unwrap()
@@ -173,7 +175,9 @@ impl Olympiad {
 
     /// Returns the response to a correction, or the code of its refusal.
     fn correct(&self, correction: &Value) -> Result<Value, &'static str> {
-        let (site, by, before) = (&self.world.site, self.world.operator(), self.results());
+        let site = &self.world.site;
+        let by = self.world.operator();
+        let before = self.results();
         let preview = site
             .wait(
                 self.world
@@ -190,7 +194,9 @@ impl Olympiad {
             response.as_ref().err(),
             "{correction}"
         );
-        let (preview, response, mut expected) = (preview?, response?, before.clone());
+        let preview = preview?;
+        let response = response?;
+        let mut expected = before.clone();
         for it in preview.ranks {
             assert_eq!(before[&it.team], json!(it.before));
             let is_told = response["warnings"].to_string().contains(&it.team);
@@ -283,7 +289,9 @@ fn only_versions_with_the_same_points_are_added() {
 #[test]
 fn random_corrections_equal_their_previews() {
     play(&json!({"window": "1h"}), |game| {
-        let (world, mut submissions, mut decisions) = (&game.world, Vec::new(), Vec::new());
+        let world = &game.world;
+        let mut submissions = Vec::new();
+        let mut decisions = Vec::new();
         for (team, id) in TEAMS.into_iter().enumerate() {
             game.correct(&json!({"team": {"id": id, "startedAt": game.in_minutes(0)}}))
                 .unwrap();
@@ -294,12 +302,11 @@ fn random_corrections_equal_their_previews() {
         }
         let mut changes = 0;
         for _ in 0..150 {
-            let (team, one) = (world.pick(&TEAMS), world.pick(&submissions));
+            let team = world.pick(&TEAMS);
+            let one = world.pick(&submissions);
             let number = world.pick(&[5, 25, 45, 75]).unwrap();
-            let (length, rules) = (
-                format!("{number}m"),
-                ["icpc", "ioi", "ioi-best", "ioi-last", "atcoder"],
-            );
+            let length = format!("{number}m");
+            let rules = ["icpc", "ioi", "ioi-best", "ioi-last", "atcoder"];
             let decision = |mut fields: Value| {
                 fields["reason"] = json!("Appeal");
                 json!({"decision": fields})
@@ -326,7 +333,8 @@ fn random_corrections_equal_their_previews() {
                 ),
                 json!({"undo": world.pick(&decisions).unwrap_or(json!("none"))}),
             ];
-            let (before, response) = (game.results(), game.correct(&world.pick(&all).unwrap()));
+            let before = game.results();
+            let response = game.correct(&world.pick(&all).unwrap());
             decisions.extend(
                 response
                     .ok()

@@ -56,10 +56,8 @@ impl World {
         }
         for one in self.state.submissions.iter().filter(|it| !it.is_gone) {
             let view = self.must(self.service().read(&self.operator(), one.id));
-            let (used, problem) = (
-                &view["provenance"]["package"],
-                &self.state.problems[one.problem],
-            );
+            let used = &view["provenance"]["package"];
+            let problem = &self.state.problems[one.problem];
             let is_right = problem.hashes.contains(used) || used.is_null() && problem.is_deleted;
             assert!(
                 is_right,
@@ -69,7 +67,8 @@ impl World {
     }
 
     pub(super) fn rows(&self, contest: usize) -> Value {
-        let (caller, all) = (self.operator(), Range::default());
+        let caller = self.operator();
+        let all = Range::default();
         let board = (&self.state.contests[contest].id, View::Jury);
         let document = self
             .site
@@ -87,7 +86,8 @@ impl World {
     }
 
     fn check_scoreboard(&self, index: usize) {
-        let (contest, rows) = (&self.state.contests[index], self.rows(index));
+        let contest = &self.state.contests[index];
+        let rows = self.rows(index);
         if contest.phase == Phase::Final {
             assert_eq!(
                 rows, contest.final_rows,
@@ -124,7 +124,8 @@ impl World {
     }
 
     fn check_problems(&self, who: usize) {
-        let (service, caller) = (self.service(), self.caller(who));
+        let service = self.service();
+        let caller = self.caller(who);
         for index in self.state.live_problems() {
             let problem = &self.state.problems[index];
             let id = problem.long_id();
@@ -157,7 +158,8 @@ impl World {
                 "{who} reads contest {index}"
             );
             let Ok(view) = view else { continue };
-            let (role, is_staff) = (json!(view.role), self.state.is_staff(who, index));
+            let role = json!(view.role);
+            let is_staff = self.state.is_staff(who, index);
             assert_eq!(
                 role == "organiser" || role == "jury",
                 is_staff,
@@ -205,7 +207,8 @@ impl World {
     }
 
     pub(super) fn check_submissions(&self, who: usize) {
-        let (service, caller) = (self.service(), self.caller(who));
+        let service = self.service();
+        let caller = self.caller(who);
         for one in &self.state.submissions {
             let reads = self.allows(service.sources(&caller, one.id));
             assert_eq!(
@@ -258,7 +261,8 @@ impl World {
     }
 
     pub(super) fn check_new_contest(&self, id: &ContestId) {
-        let (service, caller) = (self.service(), self.operator());
+        let service = self.service();
+        let caller = self.operator();
         let audit = self.must(service.contest_audit(&caller, id, body(&json!({}))));
         assert_eq!(
             items(&audit["entries"]).len(),
@@ -304,7 +308,8 @@ impl World {
             ..Filter::default()
         };
         self.check_list(who, &filter, |it| it.author == who);
-        let (caller, query) = (self.caller(admin_of(tenant)), body(&json!({})));
+        let caller = self.caller(admin_of(tenant));
+        let query = body(&json!({}));
         let progress = self.must(self.service().user_progress(&caller, name, &query));
         for line in items(&progress["problems"]) {
             let name = text(&line["problem"]).rsplit('~').next().unwrap();

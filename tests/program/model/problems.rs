@@ -106,7 +106,8 @@ impl World {
     }
 
     pub(super) fn set_visibility(&mut self) -> Option<()> {
-        let (problem, new) = (self.pick_problem()?, self.pick(&VISIBILITIES)?);
+        let problem = self.pick_problem()?;
+        let new = self.pick(&VISIBILITIES)?;
         (self.state.problems[problem].visibility != new).then_some(())?;
         let shows_failed_testcase = new != "tenant";
         let fields = json!({"visibility": new, "showFailedTestcase": shows_failed_testcase});
@@ -145,7 +146,8 @@ impl World {
     }
 
     pub(super) fn delete_problem(&mut self) -> Option<()> {
-        let (problem, force) = (self.pick(&self.state.live_problems())?, self.one_in(2));
+        let problem = self.pick(&self.state.live_problems())?;
+        let force = self.one_in(2);
         let what = if force {
             "force deletion"
         } else {
@@ -211,7 +213,8 @@ impl World {
         owner: Name,
         source: Source,
     ) -> Option<Value> {
-        let (service, caller) = (self.service(), self.caller(admin_of(owner)));
+        let service = self.service();
+        let caller = self.caller(admin_of(owner));
         let stored = self.attempt(what, detail, async {
             let pending = service
                 .stage_version(&caller, source, Expected::Anything)
@@ -229,7 +232,8 @@ impl World {
         force: bool,
     ) -> Option<Value> {
         let known = &self.state.problems[problem];
-        let (caller, id) = (self.caller(admin_of(known.owner)), known.long_id());
+        let caller = self.caller(admin_of(known.owner));
+        let id = known.long_id();
         let call = self.service().delete_problem(&caller, &id, only, force);
         self.attempt(what, &format!("{problem}: {only:?}"), call)
     }

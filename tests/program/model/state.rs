@@ -190,7 +190,8 @@ impl State {
 
     /// The team may have been removed from the contest.
     pub(super) fn team_of(&self, who: usize, contest: usize) -> Option<Name> {
-        let (person, contest) = (&self.people[who], &self.contests[contest]);
+        let person = &self.people[who];
+        let contest = &self.contests[contest];
         let team = contest.members.get(&who).copied().or(person.team);
         team.filter(|_| person.tenant == contest.tenant && !person.is_removed)
     }

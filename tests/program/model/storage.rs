@@ -40,7 +40,8 @@ impl World {
     pub(super) fn expire(&mut self) -> Option<()> {
         let tenant = self.state.people[self.pick(&self.state.submissions)?.author].tenant;
         self.note("expire", tenant);
-        let (store, boards) = (self.site.store().clone(), self.boards());
+        let store = self.site.store().clone();
+        let boards = self.boards();
         self.expire_all_of(tenant);
         for index in those(&self.state.submissions, |it| {
             !it.is_gone && !store.has_submission(it.id).unwrap()

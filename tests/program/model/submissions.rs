@@ -15,7 +15,8 @@ type Chance = (usize, usize, Option<usize>);
 
 impl World {
     pub(super) fn submit(&mut self) -> Option<()> {
-        let (chance, source) = (self.pick(&self.chances())?, self.pick(&ANSWERS)?);
+        let chance = self.pick(&self.chances())?;
+        let source = self.pick(&ANSWERS)?;
         self.note("submit", &format!("{source} as {chance:?}"));
         let caller = self.caller(chance.0);
         self.send(&caller, chance, source)
@@ -31,7 +32,8 @@ impl World {
             .copied()
             .filter(|it| self.state.sees_problem(*it, problem));
         let who = self.prefer(&Vec::from_iter(readers), &accounts)?;
-        let (caller, source) = (self.caller(who), self.pick(&ANSWERS)?);
+        let caller = self.caller(who);
+        let source = self.pick(&ANSWERS)?;
         let sent = self.send(&caller, (who, problem, None), source);
         self.attempt(
             "practise",
@@ -80,10 +82,8 @@ impl World {
             (contest.tenant, json!({"contest": contest.id}), own)
         } else {
             let one = self.pick(submissions)?;
-            let (tenant, id) = (
-                self.state.people[one.author].tenant,
-                self.state.problems[one.problem].long_id(),
-            );
+            let tenant = self.state.people[one.author].tenant;
+            let id = self.state.problems[one.problem].long_id();
             let problem = self.state.resolve(tenant, id.as_str())?;
             (
                 tenant,
@@ -106,7 +106,8 @@ impl World {
     }
 
     pub(super) fn end_rejudging(&mut self) -> Option<()> {
-        let (id, caller) = (self.pick(&self.state.open_rejudgings)?, self.operator());
+        let id = self.pick(&self.state.open_rejudgings)?;
+        let caller = self.operator();
         if self.one_in(3) {
             self.attempt(
                 "discard rejudging",
@@ -154,7 +155,8 @@ impl World {
 
     /// Returns every contest submission that the server must accept now.
     fn chances(&self) -> Vec<Chance> {
-        let (state, mut all) = (&self.state, Vec::new());
+        let state = &self.state;
+        let mut all = Vec::new();
         for contest in those(&state.contests, |it| it.phase == Running) {
             for listing in &state.contests[contest].listings {
                 if listing.right != Right::Lost && !state.problems[listing.problem].is_deleted {

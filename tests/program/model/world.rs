@@ -62,7 +62,8 @@ impl World {
         let weighted = operations
             .iter()
             .flat_map(|(weight, it)| vec![*it; *weight]);
-        let (weighted, before) = (Vec::from_iter(weighted), self.steps.borrow().len());
+        let weighted = Vec::from_iter(weighted);
+        let before = self.steps.borrow().len();
         let old = self.state.clone();
         while self.steps.borrow().len() == before {
             let operation = self.pick(&weighted).unwrap();

@@ -172,7 +172,8 @@ fn many_small_values_are_refused_on_every_route() {
 fn compressed_bodies_are_inflated_only_up_to_the_limit() {
     let server = Measured::with(&["runs.max_body=2MiB", "http.max_body=2MiB"]);
     // Small enough for the limit of the routes that take 4 KiB, and far too large for them.
-    let (small, large) = (gzip(&vec![b' '; 3 * MIB]), gzip(&vec![b' '; 100 * MIB]));
+    let small = gzip(&vec![b' '; 3 * MIB]);
+    let large = gzip(&vec![b' '; 100 * MIB]);
     server.within(30, || {
         for (path, status, _) in ROUTES {
             let response = server.post_gzip(path, &large);

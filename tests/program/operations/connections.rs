@@ -67,7 +67,8 @@ fn what_stops_half_way_holds_no_connection() {
         "POST /api/v1/submissions HTTP/1.1\r\nhost: gavel\r\ncontent-type: application/json\r\n";
     let body = connect(&server, &format!("{head}content-length: 100\r\n\r\n{{"));
     let unread = connect(&server, &head.replace("/submissions", "/nowhere"));
-    let (mut unread, mut second) = (unread, connect(&server, REQUEST_MORE));
+    let mut unread = unread;
+    let mut second = connect(&server, REQUEST_MORE);
     unread
         .write_all(b"transfer-encoding: chunked\r\n\r\n5\r\nab")
         .unwrap();

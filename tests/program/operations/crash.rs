@@ -103,7 +103,8 @@ fn one_crash(server: &mut Server, delay: Duration, from: From) {
     let url = server.url().to_owned();
     std::thread::scope(|scope| {
         for client in 0..CLIENTS {
-            let (url, accepted) = (&url, &accepted);
+            let url = &url;
+            let accepted = &accepted;
             scope.spawn(move || {
                 let http = Client::new(url);
                 for _ in 0..IN_FLIGHT / CLIENTS {
@@ -127,7 +128,8 @@ fn one_crash(server: &mut Server, delay: Duration, from: From) {
         std::thread::sleep(at.saturating_duration_since(Instant::now()));
         server.kill();
     });
-    let (accepted, seen) = (accepted.into_inner().unwrap(), seen.into_inner().unwrap());
+    let accepted = accepted.into_inner().unwrap();
+    let seen = seen.into_inner().unwrap();
     server.start_again();
     eprintln!(
         "  {} accepted, {} verdicts seen before the crash",

@@ -47,7 +47,8 @@ impl Site {
             .with("http.quotas=false")
             .with("webhooks.allow=127.0.0.1");
         let server = Server::start(options.clone());
-        let (url, data) = (server.url(), server.data());
+        let url = server.url();
+        let data = server.data();
         for (version, response) in ["4\n", "3\n"].into_iter().enumerate() {
             let root = uploads.join(version.to_string());
             Package::new(&root, "own", 64).testcase("secret/1", "1 2\n", response);

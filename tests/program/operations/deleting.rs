@@ -112,7 +112,8 @@ fn an_erasure_survives_a_crash_and_the_jury_decides_on_its_results() {
     let jury = Jury::new(site.who("key add --tenant a --role admin"), site.url());
     let ada = site.who("user add a/ada --team otters");
     let [wrong, lucky] = [RIGHT, LUCKY].map(|it| site.judged_for(&ada, &entry(&jury, it)));
-    let (rejudging, compiled) = (jury.start(site.url()), site.server.data().join("compiled"));
+    let rejudging = jury.start(site.url());
+    let compiled = site.server.data().join("compiled");
     jury.awaits(site.url(), &rejudging, "ready");
     assert!(has_text(&compiled, LUCKY));
     let key = site.admin("key add --tenant a --role admin");
@@ -161,7 +162,8 @@ fn an_erasure_survives_a_crash_and_the_jury_decides_on_its_results() {
     );
 
     site.stop_and_start();
-    let (url, undo) = (site.url(), format!("decisions/{ignored}/undo"));
+    let url = site.url();
+    let undo = format!("decisions/{ignored}/undo");
     assert_eq!(
         jury.post(url, &undo, &json!({"reason": "late"})).status,
         409
@@ -175,11 +177,10 @@ fn an_erasure_survives_a_crash_and_the_jury_decides_on_its_results() {
 fn a_removed_tenant_is_not_served_and_stops_no_other_contest() {
     panic_after_start("tenant-data");
     let site = Site::open(&[NO_CONTESTS]).closed();
-    let (url, key) = (site.url(), site.admin("key add --tenant a --role admin"));
-    let (owner, operator) = (
-        Jury::new(Caller::of(&key), url),
-        site.who("key add --role operator"),
-    );
+    let url = site.url();
+    let key = site.admin("key add --tenant a --role admin");
+    let owner = Jury::new(Caller::of(&key), url);
+    let operator = site.who("key add --role operator");
     let source = format!("submissions/{}", owner.judged(url, "otters", RIGHT));
     let public = json!({"visibility": "public"});
     assert!(
@@ -205,10 +206,8 @@ fn a_removed_tenant_is_not_served_and_stops_no_other_contest() {
     assert!(refused.text.contains("1 other contest"), "{refused:?}");
     assert!(!format!("{uses}{}", refused.text).contains(&other));
 
-    let (team, user) = (
-        site.who("user add b/red --team red"),
-        site.who("user add b/bob"),
-    );
+    let team = site.who("user add b/red --team red");
+    let user = site.who("user add b/bob");
     let served =
         |who: &Caller| [contest.as_str(), "problems/a~own"].map(|it| who.get(url, it).status);
     assert_eq!(served(&user), [200, 200]);

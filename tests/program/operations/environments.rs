@@ -56,7 +56,8 @@ fn judge0(server: &Server, id: u32, source: &str) -> Value {
 #[test]
 fn an_environment_is_added_replaced_and_removed_while_the_server_runs() {
     panic_after_start("environments");
-    let (mut server, dir) = (start("python3"), module_folder(1));
+    let mut server = start("python3");
+    let dir = module_folder(1);
     let data = server.data();
     let gavel = |line| env(dir.path(), &data, line).unwrap();
     gavel("add lib -l py --path modules --judge0-id 10 --piston-version 3.12.0");
@@ -132,7 +133,8 @@ fn check_compatible_apis(server: &Server) {
 
 #[test]
 fn a_problem_or_contest_selects_an_environment() {
-    let (server, dir) = (start("python3"), module_folder(1));
+    let server = start("python3");
+    let dir = module_folder(1);
     env(
         dir.path(),
         &server.data(),
@@ -179,7 +181,8 @@ fn a_problem_or_contest_selects_an_environment() {
 #[test]
 fn mistakes_in_an_environment_are_explained() {
     let dir = module_folder(1);
-    let (dir, data) = (dir.path(), Path::new("data"));
+    let dir = dir.path();
+    let data = Path::new("data");
     env(
         dir,
         data,
@@ -213,7 +216,8 @@ fn mistakes_in_an_environment_are_explained() {
 
 #[test]
 fn an_npm_package_is_found_by_import_and_require() {
-    let (server, dir) = (start("javascript"), tempfile::tempdir().unwrap());
+    let server = start("javascript");
+    let dir = tempfile::tempdir().unwrap();
     let package = dir.path().join("answer");
     fs::create_dir(&package).unwrap();
     let manifest = json!({"name": "answer", "version": "1.0.0", "main": "index.js"});
@@ -244,7 +248,8 @@ fn load(texts: &[&str]) -> Result<Catalogue, String> {
 fn a_definition_extends_another() {
     let child = "id='mine'\nextend='cpp'\nunset=['function']\nappend.run.env=['B=2']";
     let patched = load(&[child, "id='cpp'\nextend='cpp'\nrun.env=['A=1']"]).unwrap();
-    let (cpp, mine) = (patched.get("c++").unwrap(), patched.get("mine").unwrap());
+    let cpp = patched.get("c++").unwrap();
+    let mine = patched.get("mine").unwrap();
     assert_eq!(mine.run.env, ["A=1", "B=2"]);
     assert_eq!(mine.run.args, cpp.run.args);
     assert!(cpp.detect && cpp.function.is_some());
@@ -290,7 +295,8 @@ mod rare_languages {
 
 #[test]
 fn header_libraries_come_from_directories_and_archives() {
-    let (server, dir) = (start("c"), tempfile::tempdir().unwrap());
+    let server = start("c");
+    let dir = tempfile::tempdir().unwrap();
     for (folder, name, text) in [
         ("one/kit", "string", "#define A 40"),
         ("two/include", "b.h", "#define B 2"),
@@ -323,7 +329,8 @@ fn header_libraries_come_from_directories_and_archives() {
 
 #[test]
 fn a_default_keeps_the_packages_of_the_host_or_names_their_loss() {
-    let (server, dir) = (start("python3"), module_folder(1));
+    let server = start("python3");
+    let dir = module_folder(1);
     let warnings = |line: &str| {
         let mut command = Command::new(crate::common::server::GAVEL);
         command

@@ -181,7 +181,8 @@ fn contest(teams: usize) -> Value {
 
 #[test]
 fn writers_keep_the_reserve_and_deleting_frees_a_full_disk() {
-    let (disk, dir) = (Disk::new(96), tempfile::tempdir().unwrap());
+    let disk = Disk::new(96);
+    let dir = tempfile::tempdir().unwrap();
     let options = Options {
         data: Some(disk.path().join("data")),
         ..Options::default()
@@ -208,10 +209,8 @@ fn writers_keep_the_reserve_and_deleting_frees_a_full_disk() {
     is_refused("POST problems", &problem("large", 1000, 1));
     is_refused("POST contests", &contest(3000));
     Package::new(dir.path(), "large", 64).testcase("secret/1", &"1".repeat(1 << 20), "1");
-    let (path, zip) = (
-        "/api/v1/problems?id=large",
-        packages::zipped(&dir.path().join("large"), ""),
-    );
+    let path = "/api/v1/problems?id=large";
+    let zip = packages::zipped(&dir.path().join("large"), "");
     post_bytes(server.url(), path, &zip, "application/zip", &[]).refused(503, "store_full");
     judged(&server, &submit(&server, "print(1)"));
 

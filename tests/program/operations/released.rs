@@ -172,10 +172,8 @@ fn responds_as_noted(dir: &Path, data: &Path) {
         ..keeping_everything(data)
     });
     let noted = std::fs::read(dir.join("noted.json")).unwrap();
-    let (url, noted) = (
-        server.url(),
-        serde_json::from_slice::<Value>(&noted).unwrap(),
-    );
+    let url = server.url();
+    let noted = serde_json::from_slice::<Value>(&noted).unwrap();
     let mut who = Caller::default();
     if noted["key"].is_object() {
         who = Caller::of(&noted["key"]);

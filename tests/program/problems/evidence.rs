@@ -10,7 +10,8 @@ use crate::common::receiver::{OK, Receiver};
 fn a_checker_is_tried_at_upload() {
     const PRINTS: &str = "cmp -s $2 $3 && echo ok || echo wrong answer";
     let site = Site::open(&[]).closed();
-    let (url, key) = (site.url(), uploader(&site.server.data(), "a"));
+    let url = site.url();
+    let key = uploader(&site.server.data(), "a");
     for (convention, source, expected) in [
         (None, "cmp -s $2 $3 && echo ok >&2", "[]"),
         (Some("cms"), "cmp -s $2 $3 && echo 1 || echo 0", "[]"),
@@ -50,7 +51,8 @@ fn a_checker_is_tried_at_upload() {
 #[test]
 fn every_interface_tells_a_partial_score_from_a_solution() {
     let site = Site::open(&["webhooks.allow=127.0.0.1"]).closed();
-    let (url, key) = (site.url(), uploader(&site.server.data(), "a"));
+    let url = site.url();
+    let key = uploader(&site.server.data(), "a");
     let case = |group: &str| json!({"group": group, "input": group, "output": group});
     let body = json!({"id": "own", "timeLimitMs": 5000,
         "groups": [{"name": "a", "points": 30}, {"name": "b", "points": 70}],

@@ -63,7 +63,8 @@ pub(crate) fn assert_verified(
 /// the judgements.
 #[track_caller]
 pub(crate) fn assert_judged(name: &str, args: &[&str], expected: &[Outcome<'_>]) -> Vec<Value> {
-    let (problem, mut judgements) = (example(name), Vec::new());
+    let problem = example(name);
+    let mut judgements = Vec::new();
     for wanted in expected {
         let file = problem.join(wanted.0);
         let args = [&[file.to_str().unwrap()], args].concat();

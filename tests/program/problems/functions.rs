@@ -169,7 +169,8 @@ fn a_testcase_that_breaks_the_signature_is_the_fault_of_the_package() {
     let dir = tempfile::tempdir().unwrap();
     let root = identity(dir.path(), "same", "int[]", &["[1]", "[1, \"2\"]"]);
     let server = serve(dir.path());
-    let (path, archive) = ("/api/v1/problems?id=same", zipped(&root, ""));
+    let path = "/api/v1/problems?id=same";
+    let archive = zipped(&root, "");
     let refused = post_bytes(server.url(), path, &archive, "application/zip", &[]);
     assert_eq!(refused.status, 422, "{refused:?}");
     assert!(refused.json().to_string().contains(ERROR), "{refused:?}");
@@ -208,10 +209,8 @@ fn verify_judges_the_jury_solutions_and_checks_the_testcases() {
 fn long_lists_are_taken_and_a_long_traceback_names_its_error() {
     let dir = tempfile::tempdir().unwrap();
     let server = serve_with(dir.path(), "python3");
-    let (list, parameters) = (
-        vec![7; 200_000],
-        json!([{"name": "value", "type": "int[]"}]),
-    );
+    let list = vec![7; 200_000];
+    let parameters = json!([{"name": "value", "type": "int[]"}]);
     let body = json!({
         "id": "same", "timeLimitMs": 20_000,
         "function": {"name": "sameValue", "parameters": parameters, "returns": "int[]"},

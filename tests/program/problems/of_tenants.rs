@@ -38,7 +38,8 @@ fn two_tenants_with_equal_problem_names_learn_nothing_of_each_other() {
 #[test]
 fn visibility_is_a_decision_and_a_contest_restricts_it() {
     let site = Site::open(&["pools.judging=false"]).closed();
-    let (url, key) = (site.url(), uploader(&site.server.data(), "a"));
+    let url = site.url();
+    let key = uploader(&site.server.data(), "a");
     let readers = ["user add a/ada", "user add b/bob", "key add --tenant a"].map(|it| site.who(it));
     let sees = |id: &str| {
         readers
@@ -88,7 +89,8 @@ fn visibility_is_a_decision_and_a_contest_restricts_it() {
 #[test]
 fn a_contest_scores_the_tenants_own_problem_under_its_name() {
     let site = Site::open(&[]).closed();
-    let (url, key) = (site.url(), uploader(&site.server.data(), "a"));
+    let url = site.url();
+    let key = uploader(&site.server.data(), "a");
     let mut body = smallest("sum");
     body["testcases"][0]["output"] = json!("0\n");
     assert_eq!(create(&site, &key, &body).status, 201);
@@ -152,7 +154,8 @@ fn refused_edits() -> [(Value, &'static str, &'static str); 6] {
 #[test]
 fn every_edit_is_a_version_and_a_refused_one_changes_nothing() {
     let site = Site::open(&["access.problem_quota=330KiB"]).closed();
-    let (url, key) = (site.url(), uploader(&site.server.data(), "a"));
+    let url = site.url();
+    let key = uploader(&site.server.data(), "a");
     let first = create(&site, &key, &smallest("own")).json();
     assert_eq!(first["warnings"], json!([]));
     let edit = |line: &str, body: Value| {
@@ -230,7 +233,8 @@ fn groups_and_a_checker_decide_the_score() {
 #[test]
 fn a_function_problem_is_created_as_json_and_offers_starter_code() {
     let site = Site::open(&[]).closed();
-    let (url, key) = (site.url(), uploader(&site.server.data(), "a"));
+    let url = site.url();
+    let key = uploader(&site.server.data(), "a");
     let parameters = json!([{"name": "value", "type": "long"}]);
     let mut body = json!({"id": "next",
         "function": {"name": "nextOf", "parameters": parameters, "returns": "long"},
@@ -261,7 +265,8 @@ fn a_function_problem_is_created_as_json_and_offers_starter_code() {
 #[test]
 fn a_statement_links_to_its_own_files_when_two_problems_share_a_name() {
     let site = Site::open(&["pools.judging=false"]).closed();
-    let (url, key) = (site.url(), uploader(&site.server.data(), "a"));
+    let url = site.url();
+    let key = uploader(&site.server.data(), "a");
     let mut body = smallest("sum");
     body["testcases"][0]["input"] = json!("ours\n");
     assert_eq!(create(&site, &key, &body).status, 201);
@@ -278,7 +283,8 @@ fn a_statement_links_to_its_own_files_when_two_problems_share_a_name() {
 #[test]
 fn problems_are_paged_and_searched() {
     let site = Site::open(&["pools.judging=false"]).closed();
-    let (url, key) = (site.url(), uploader(&site.server.data(), "a"));
+    let url = site.url();
+    let key = uploader(&site.server.data(), "a");
     for (id, name) in [("p1", "Long Walk"), ("p2", "Short walk"), ("sum", "Ours")] {
         let mut body = smallest(id);
         body["name"] = json!(name);

@@ -34,8 +34,10 @@ fn hydro(dir: &Path, config: &str) {
 
 #[test]
 fn a_job_survives_its_client_and_a_kill() {
-    let (mut server, anyone) = (Server::start(Options::default()), Caller::default());
-    let (body, host) = (archive(&["0", "3"]), server.url().replace("http://", ""));
+    let mut server = Server::start(Options::default());
+    let anyone = Caller::default();
+    let body = archive(&["0", "3"]);
+    let host = server.url().replace("http://", "");
     let head = format!(
         "POST /api/v1/problems?id=sum&timeLimitMs=1500 HTTP/1.1\r\nhost: {host}\r\n\
          content-type: application/zip\r\ncontent-length: {}\r\n\r\n",
@@ -67,11 +69,13 @@ fn a_job_survives_its_client_and_a_kill() {
 
 #[test]
 fn a_retry_after_a_kill_does_not_undo_later_changes() {
-    let (mut server, anyone) = (Server::start(Options::default()), Caller::default());
+    let mut server = Server::start(Options::default());
+    let anyone = Caller::default();
     let dir = tempfile::tempdir().unwrap();
     hydro(&dir.path().join("1"), "time: 1s\n");
     polygon(&dir.path().join("2"), &SLOW);
-    let (body, host) = (zipped(dir.path(), ""), server.url().replace("http://", ""));
+    let body = zipped(dir.path(), "");
+    let host = server.url().replace("http://", "");
     let head = format!(
         "POST /api/v1/problems?id=set HTTP/1.1\r\nhost: {host}\r\nidempotency-key: k\r\n\
          content-type: application/zip\r\ncontent-length: {}\r\n\r\n",
@@ -89,7 +93,8 @@ fn a_retry_after_a_kill_does_not_undo_later_changes() {
     server.kill();
     server.start_again();
 
-    let (url, edit) = (server.url(), json!({"name": "Later"}));
+    let url = server.url();
+    let edit = json!({"name": "Later"});
     anyone.send(url, "PATCH /api/v1/problems/set-1", &edit);
     let job = format!("problem-imports/{}", newest(url)["id"].as_str().unwrap());
     assert_eq!(anyone.cancel_import(url, &job).status, 200);
@@ -106,10 +111,8 @@ fn a_retry_after_a_kill_does_not_undo_later_changes() {
 fn a_job_is_private_and_gives_way_to_later_changes() {
     panic_after_start("imports");
     let site = Site::open(&["access.problem_quota=1MiB"]).closed();
-    let (url, [key, other]) = (
-        site.url(),
-        ["a", "b"].map(|it| uploader(&site.server.data(), it)),
-    );
+    let url = site.url();
+    let [key, other] = ["a", "b"].map(|it| uploader(&site.server.data(), it));
     let first = key.start_import(url, "own", &SLOW);
     assert_eq!(key.start_import(url, "own", &SLOW), first);
     other.get(url, &first).refused(404, "not_found");
@@ -152,8 +155,10 @@ fn a_job_is_private_and_gives_way_to_later_changes() {
 
 #[test]
 fn collections_contests_and_the_command_take_other_formats() {
-    let (dir, anyone) = (tempfile::tempdir().unwrap(), Caller::default());
-    let (set, contest) = (dir.path().join("set"), dir.path().join("contest"));
+    let dir = tempfile::tempdir().unwrap();
+    let anyone = Caller::default();
+    let set = dir.path().join("set");
+    let contest = dir.path().join("contest");
     hydro(&set.join("1"), "time: 1s\n");
     hydro(&set.join("2"), "type: objective\n");
     hydro(&set.join("3"), "time: 2s\n");

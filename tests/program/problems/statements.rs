@@ -53,7 +53,8 @@ fn no_copy_of_a_package_turns_a_link_to_a_secret_into_an_attachment() {
     let link = dir.path().join("sum/attachments/answer");
     std::os::unix::fs::symlink("../data/secret/01.ans", link).unwrap();
     let server = Server::start(options(dir.path()));
-    let (url, change) = (server.url(), json!({"name": "New"}));
+    let url = server.url();
+    let change = json!({"name": "New"});
     let edit = Caller::default().send(url, &format!("PATCH {SUM}"), &change);
     edit.refused(422, "package_rule");
 
@@ -136,17 +137,16 @@ fn teams_get_public_files_and_no_comments() {
     let link = dir.path().join("sum/attachments/answer");
     std::os::unix::fs::symlink("../data/secret/01.ans", link).unwrap();
     let server = Server::start(options(dir.path()));
-    let (url, data) = (server.url(), server.data());
+    let url = server.url();
+    let data = server.data();
     admin(&data, "init");
     admin(&data, "tenant add a");
     let client = |line| {
         let caller = Caller::of(&admin(&data, line));
         move |path: &str| caller.send(url, &format!("GET {path}"), &Value::Null)
     };
-    let (user, operator) = (
-        client("key add --tenant a"),
-        client("key add --role operator"),
-    );
+    let user = client("key add --tenant a");
+    let operator = client("key add --role operator");
 
     assert_eq!(operator(SUM).text.matches("JURYNOTE").count(), 2);
     for path in ["", "/statement", "/statement?language=de"] {
@@ -195,7 +195,8 @@ fn teams_get_public_files_and_no_comments() {
 
 #[test]
 fn conversions_are_runs_that_no_client_sees_and_that_survive_a_restart() {
-    let (dir, receiver) = (tempfile::tempdir().unwrap(), Receiver::with(OK));
+    let dir = tempfile::tempdir().unwrap();
+    let receiver = Receiver::with(OK);
     let figure = include_str!("../../../statements/tests/written/field.pdf");
     let source = r"\emph{Mow} \includegraphics{field} \unknown";
     package(
@@ -212,10 +213,8 @@ fn conversions_are_runs_that_no_client_sees_and_that_survive_a_restart() {
         post(server.url(), "/api/v1/webhooks", &webhook, &[]).status,
         201
     );
-    let (path, archive) = (
-        "/api/v1/problems?id=sum",
-        zipped(&dir.path().join("sum"), ""),
-    );
+    let path = "/api/v1/problems?id=sum";
+    let archive = zipped(&dir.path().join("sum"), "");
     let made = post_bytes(server.url(), path, &archive, "application/zip", &[]);
     assert_eq!(made.status, 201, "{made:?}");
     let converted = statement(&server, "en");

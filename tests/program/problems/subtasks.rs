@@ -64,20 +64,23 @@ fn column(list: &Value, field: &str) -> Value {
 
 fn upload(arena: &Arena, root: &Path, status: u16) {
     let headers = [("authorization", &*arena.organiser.0[0].1)];
-    let (path, zip) = ("/api/v1/problems?id=sum", zipped(root, ""));
+    let path = "/api/v1/problems?id=sum";
+    let zip = zipped(root, "");
     let response = post_bytes(arena.url(), path, &zip, "application/zip", &headers);
     assert_eq!(response.status, status, "{}", response.json());
 }
 
 #[test]
 fn shared_testcases_count_in_views_scoreboards_and_rejudgings() {
-    let (arena, dir) = (Arena::open(), scored_package());
+    let arena = Arena::open();
+    let dir = scored_package();
     upload(&arena, dir.path(), 201);
     arena.create(&json!({"scoring": "ioi"}));
     let first = arena.judged(&arena.otters, "otters", &earning("1 1 0.3 0.5"));
     arena.judged(&arena.otters, "otters", &earning("0 0.5 0 1"));
     let view = |who| arena.get(who, &format!("submissions/{first}"));
-    let (own, staff) = (view(&arena.otters), view(&arena.organiser));
+    let own = view(&arena.otters);
+    let staff = view(&arena.organiser);
     assert_eq!(
         own["subtaskScores"],
         json!([20.0, 6.0, 0.0, 0.0]),
@@ -139,7 +142,8 @@ fn shared_testcases_count_in_views_scoreboards_and_rejudgings() {
 
 #[test]
 fn only_the_full_score_solves_under_icpc_rules() {
-    let (arena, dir) = (Arena::open(), scored_package());
+    let arena = Arena::open();
+    let dir = scored_package();
     upload(&arena, dir.path(), 201);
     arena.create(&json!({"scoring": "icpc"}));
     let get = |path: &str| arena.get(&arena.guest, &format!("contests/final/{path}"));
@@ -164,7 +168,8 @@ fn only_the_full_score_solves_under_icpc_rules() {
 }
 
 fn check_edits(arena: &Arena) {
-    let (who, testcase) = (&arena.organiser, json!({"input": "1\n", "output": "2\n"}));
+    let who = &arena.organiser;
+    let testcase = json!({"input": "1\n", "output": "2\n"});
     for (line, body) in [
         ("POST problems/sum/testcases", &testcase),
         ("DELETE problems/sum/testcases/1", &Value::Null),
@@ -200,7 +205,8 @@ fn verify_checks_the_expectations_of_subtasks() {
         // The sample is skipped at first, because its subtask has failed already.
         ("0 0 1 1", "sample: {permitted: [AC]}", false),
     ];
-    let (dir, mut expectations) = (scored_package(), String::new());
+    let dir = scored_package();
+    let mut expectations = String::new();
     for (number, (fractions, expected, _)) in cases.iter().enumerate() {
         write(
             dir.path(),

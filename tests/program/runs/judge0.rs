@@ -99,7 +99,8 @@ fn files_come_in_archives() {
 
 #[test]
 fn base64_is_rubys_and_callbacks_are_put() {
-    let (open, receiver) = (Open::with(&[]), Receiver::with(OK));
+    let open = Open::with(&[]);
+    let receiver = Receiver::with(OK);
     let response = waited(
         &open,
         &json!({"source_code": "printf '\\377%.0s' {1..46}", "callback_url": receiver.url()}),

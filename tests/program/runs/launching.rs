@@ -84,7 +84,8 @@ fn judge0_runs_sql_on_the_supplied_database() {
 
 #[test]
 fn a_plain_build_and_a_contest_build_do_not_share_a_cache_entry() {
-    let (open, plain) = (Open::with(&[]), json!({"stdout": "201703"}));
+    let open = Open::with(&[]);
+    let plain = json!({"stdout": "201703"});
     has(
         &judge0(&open, &json!({"language_id": 54, "source_code": PLAIN_CPP})),
         &plain,

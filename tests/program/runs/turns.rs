@@ -57,7 +57,8 @@ fn a_stopped_run_starts_again_without_the_traces_of_its_first_turn() {
 /// Sends a request without reading the response. Returns the connection and the id of the new run.
 fn begin(open: &Open, path: &str, headers: &str, body: &Value) -> (TcpStream, String) {
     let newest = || open.get("/judge0/submissions?fields=token")["submissions"][0]["token"].clone();
-    let (before, body) = (newest(), body.to_string());
+    let before = newest();
+    let body = body.to_string();
     let address = open.server.url().trim_start_matches("http://");
     let mut stream = TcpStream::connect(address).unwrap();
     let credentials = open.credentials(path).0.into_iter();
@@ -95,7 +96,8 @@ fn a_run_is_cancelled_only_if_nobody_can_get_its_result() {
             has(&open.ended(&id), &json!({"message": "~cancelled"}));
         }
     }
-    let (path, slow) = ("/api/v1/runs?wait=60", bash("sleep 1"));
+    let path = "/api/v1/runs?wait=60";
+    let slow = bash("sleep 1");
     let (_, repeatable) = begin(&open, path, "Idempotency-Key: a\r\n", &slow);
     assert_eq!(open.ended(&repeatable)["outcome"], "OK");
 

@@ -83,7 +83,8 @@ fn at_every_stage_there_is_one_verdict_and_nothing_is_left() {
     let seed = std::env::var("CANCEL_SEED").unwrap_or_else(|_| "1".to_owned());
     eprintln!("CANCEL_SEED={seed}");
     let dir = tempfile::tempdir().unwrap();
-    let (mut left, mut server) = (LeakCheck::begin("native"), start(dir.path(), true));
+    let mut left = LeakCheck::begin("native");
+    let mut server = start(dir.path(), true);
     let pid = server.pid();
     let runs = |mark: &str| descendants(pid).iter().any(|(_, line)| line.contains(mark));
     let mut answers = Vec::new();

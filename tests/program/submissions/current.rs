@@ -108,10 +108,8 @@ impl Judge {
 
     /// Waits until a `[[prepare]]` entry has been built.
     fn await_prepared(&self, name: &str) {
-        let (directory, prefix) = (
-            self.server.data().join("prepared/container"),
-            format!("{}.{name}.", self.language),
-        );
+        let directory = self.server.data().join("prepared/container");
+        let prefix = format!("{}.{name}.", self.language);
         within(name, Duration::from_secs(540), || {
             let mut names = fs::read_dir(&directory)
                 .unwrap()

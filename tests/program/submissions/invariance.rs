@@ -113,10 +113,8 @@ fn result(server: &Server, path: &str) -> Value {
 /// Judges the programs in one combination, and returns what was wrong.
 fn mistakes(host: Host, backend: &str, is_warm: bool) -> Vec<String> {
     let all = programs();
-    let (dir, quota) = (
-        problems::write(),
-        (host == Host::Quota).then(Quota::of_half_a_cpu),
-    );
+    let dir = problems::write();
+    let quota = (host == Host::Quota).then(Quota::of_half_a_cpu);
     let mut options = options(backend, is_warm, dir.path());
     if let Some(quota) = &quota {
         // Two slots share the quota, as after it was lowered.
@@ -134,7 +132,8 @@ fn mistakes(host: Host, backend: &str, is_warm: bool) -> Vec<String> {
         .filter(|it| it.slice || host == Host::Idle || is_full());
     let paths =
         Vec::from_iter(chosen.map(|it| (it, submit(&server, it, &all.preludes[&it.language]))));
-    let (mut mistakes, mut shows_withheld) = (Vec::new(), false);
+    let mut mistakes = Vec::new();
+    let mut shows_withheld = false;
     for (program, path) in paths {
         let result = result(&server, &path);
         let verdict = result.get("outcome").unwrap_or(&result["verdict"]);

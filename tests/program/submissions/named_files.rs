@@ -42,7 +42,8 @@ fn upload(server: &Server, id: &str, files: &[(String, String)]) {
         fs::create_dir_all(path.parent().unwrap()).unwrap();
         fs::write(path, content).unwrap();
     }
-    let (path, archive) = (format!("/api/v1/problems?id={id}"), zipped(dir.path(), ""));
+    let path = format!("/api/v1/problems?id={id}");
+    let archive = zipped(dir.path(), "");
     let response = post_bytes(server.url(), &path, &archive, "application/zip", &[]);
     assert_eq!(response.status, 201, "{response:?}");
 }

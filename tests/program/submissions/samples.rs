@@ -10,7 +10,8 @@ use crate::jury::evidence::judged;
 #[test]
 fn a_team_tries_the_samples_during_a_contest_and_it_never_counts() {
     let site = Site::open(&[]).closed();
-    let (url, team) = (site.url(), site.who("user add a/ada --team otters"));
+    let url = site.url();
+    let team = site.who("user add a/ada --team otters");
     assert_eq!(team.offer(url, &json!({})).status, 403);
     let id = judged(
         &site,
@@ -90,7 +91,8 @@ fn all_samples_are_judged_and_the_first_failure_decides() {
 #[test]
 fn the_runs_of_a_team_leave_a_slot_to_the_contest() {
     let site = Site::open(&["pools.container.max_concurrent=2"]).closed();
-    let (url, operator) = (site.url(), site.who("key add --role operator"));
+    let url = site.url();
+    let operator = site.who("key add --role operator");
     let members = ["ada", "bob"].map(|it| site.who(&format!("user add a/{it} --team otters")));
     let rival = site.who("user add a/cyd --team newts");
     let run = json!({"language": "bash", "source": "sleep 14", "wallTimeLimitMs": 15_000});

@@ -87,10 +87,8 @@ sys.exit(42 if input() == answer else 43)
 #[test]
 fn a_forked_checker_sees_only_its_own_testcase() {
     let dir = tempfile::tempdir().unwrap();
-    let (package, root) = (
-        Package::new(dir.path(), "echo", 64),
-        dir.path().join("echo"),
-    );
+    let package = Package::new(dir.path(), "echo", 64);
+    let root = dir.path().join("echo");
     for number in 1..=6 {
         // Large files are mounted, and small ones are copied.
         let text = format!("{number}\n{}", " ".repeat(number % 2 * 1_500_000));

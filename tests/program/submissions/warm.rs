@@ -85,7 +85,8 @@ fn metric(server: &Server, part: &str) -> usize {
 
 fn observe(server: &Server, work: impl FnOnce() -> Value) -> (Value, Compiled) {
     let counts = || ["result=\"used\"", "result=\"repeated\""].map(|it| metric(server, it));
-    let (before, result) = (counts(), work());
+    let before = counts();
+    let result = work();
     let compiled = match counts() {
         after if after == before => Compiled::Plainly,
         after if after[1] == before[1] => Compiled::Warm,

@@ -62,7 +62,8 @@ fn the_cache_has_no_data_of_an_app_and_can_be_bypassed() {
 #[test]
 fn a_change_is_applied_or_leaves_the_working_version() {
     let (mock, id, app) = running_app();
-    let (key, second) = (page(&app, "/session.key"), APP.replace("first", "second"));
+    let key = page(&app, "/session.key");
+    let second = APP.replace("first", "second");
     ask(&mock, &id, " ").refused(400, "invalid_request");
     assert_eq!(ask(&mock, &id, "count on").status, 202);
     let call = mock.call();

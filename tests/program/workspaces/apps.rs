@@ -22,7 +22,8 @@ fn a_prompt_becomes_an_app_that_is_reused_extended_and_gone_afterwards() {
     let profile =
         include_str!("../../../workspaces/profiles/static-site.toml").replace("spares = 1", "");
     let yard = WorkspaceFixture::with(&[("profiles/static-site.toml", &profile)], &[]);
-    let (base, pid) = (yard.url(), yard.server.pid());
+    let base = yard.url();
+    let pid = yard.server.pid();
 
     until("languages are tested", || {
         !get(base, "/api/v1/languages").text.contains("testing")
@@ -122,10 +123,8 @@ fn an_app_is_served_under_its_name_alone_and_not_trusted() {
         )
         .contains("x-forwarded-proto: http")
     );
-    let (cookies, body) = (
-        format!("gavel_session=s; own=1; {token}"),
-        json!("x".repeat(1 << 20)),
-    );
+    let cookies = format!("gavel_session=s; own=1; {token}");
+    let body = json!("x".repeat(1 << 20));
     let seen = visit(
         &app,
         "POST /",

@@ -63,7 +63,8 @@ fn the_key_of_an_agent_arrives_and_is_nowhere_inside() {
 
 #[test]
 fn only_listed_hosts_are_reached_private_ones_if_allowed_and_not_for_ever() {
-    let (listed, other) = (Receiver::with(OK), Receiver::with(OK));
+    let listed = Receiver::with(OK);
+    let other = Receiver::with(OK);
     let profile = format!("{SHELL}hosts = ['*:{}']\nrequests = 5", port(&listed));
     for (allow, expected) in [
         ("", "000403 000403 403000 000403 403000 000429"),

@@ -57,8 +57,9 @@ impl Mock {
             .connections
             .recv_timeout(Duration::from_secs(60))
             .unwrap();
-        let (mut reader, mut head, mut body) =
-            (BufReader::new(&stream), String::new(), String::new());
+        let mut reader = BufReader::new(&stream);
+        let mut head = String::new();
+        let mut body = String::new();
         while reader.read_line(&mut head).unwrap() > 2 {}
         let length = head
             .lines()
@@ -172,7 +173,8 @@ fn a_rate_limit_is_waited_for_but_not_for_ever() {
     let mock = Mock::with(&["apps.model=m"]);
     let busy = json!({"error": {"message": "slow down"}});
     let id = mock.prompt("one");
-    let (first, began) = (mock.call(), Instant::now());
+    let first = mock.call();
+    let began = Instant::now();
     first.json("429 Busy\r\nRetry-After: 2", &busy);
     let second = mock.call();
     assert!(began.elapsed().as_secs() >= 2);

@@ -11,12 +11,10 @@ fn a_program_finds_neither_the_host_nor_a_neighbour_nor_the_viewer() {
     let yard = WorkspaceFixture::with(&[], &[]);
     yard.shell("shell").runs("echo mine | tee /tmp/kept >kept");
     let mut seat = yard.shell("shell");
-    let (data, port) = (
-        format!("ls {}", yard.server.data().display()),
-        format!(
-            "echo >/dev/tcp/127.0.0.1/{}",
-            yard.url().rsplit(':').next().unwrap()
-        ),
+    let data = format!("ls {}", yard.server.data().display());
+    let port = format!(
+        "echo >/dev/tcp/127.0.0.1/{}",
+        yard.url().rsplit(':').next().unwrap()
     );
     let python = |code| format!("python3 -c 'import ctypes, fcntl, socket, termios; {code}'");
     let calls = [
@@ -77,7 +75,8 @@ fn a_flood_and_a_fork_bomb_hold_up_nobody() {
         .parse::<u64>()
         .unwrap()
     };
-    let (mut honest, before) = (yard.shell("shell"), resident());
+    let mut honest = yard.shell("shell");
+    let before = resident();
     // None of their viewers keeps reading.
     let hostile = [
         "yes",

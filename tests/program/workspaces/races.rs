@@ -227,7 +227,9 @@ fn contenders_have_a_cpu_each_and_end_with_a_cancel_or_their_server() {
     );
     assert_eq!(yard.processes(), [0; 0]);
 
-    let ((_, ids), processes, dead) = (running(&yard), yard.processes(), yard.server.pid());
+    let (_, ids) = running(&yard);
+    let processes = yard.processes();
+    let dead = yard.server.pid();
     assert!(processes.len() >= 8);
     yard.server.kill();
     until("all are dead", || {

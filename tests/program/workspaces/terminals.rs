@@ -186,12 +186,10 @@ mod on_docker {
             &[],
         );
         is_a_real_terminal(&yard, "boxed");
-        let (pid, id) = (
-            yard.server.pid(),
-            make(
-                yard.url(),
-                &json!({"profile": "boxed", "repositoryUrl": yard.repository()}),
-            ),
+        let pid = yard.server.pid();
+        let id = make(
+            yard.url(),
+            &json!({"profile": "boxed", "repositoryUrl": yard.repository()}),
         );
 
         let mut seat = TerminalClient::at(yard.url(), &id);

@@ -49,7 +49,9 @@ struct Field {
 /// serde skips.
 fn structs(source: &str) -> BTreeMap<String, Vec<Field>> {
     let mut structs: BTreeMap<String, Vec<Field>> = BTreeMap::new();
-    let (mut inside, mut comment, mut is_key) = (None, String::new(), true);
+    let mut inside = None;
+    let mut comment = String::new();
+    let mut is_key = true;
     let mut renamed = None;
     for line in source.lines().map(str::trim) {
         let public = line.strip_prefix("pub(crate) ");

@@ -19,7 +19,8 @@ impl Directory {
     /// Ends and deletes the workspaces of erased users. One whose host does not respond stays until
     /// the next call.
     pub async fn forget_erased(&self) -> Result<(), RecordError> {
-        let (store, mut heads) = (self.records.store(), Vec::new());
+        let store = self.records.store();
+        let mut heads = Vec::new();
         for head in self.select(|it| Some(it.head.clone())) {
             match store.erasure(&Erasure::key(&head.tenant, &head.user)) {
                 Ok(Some(erasure)) if erasure.covers_time(head.created_at) => heads.push(head),

@@ -117,7 +117,8 @@ impl Life {
         args: &[String],
         mut generated: Option<Bytes>,
     ) -> Result<End, Failure> {
-        let (most, mut restarts) = (self.running.profile.restarts, 0);
+        let most = self.running.profile.restarts;
+        let mut restarts = 0;
         loop {
             // A release command may reset the app's data, so it runs once for each version.
             match self.was_ready() && !self.running.saved.has_draft() {
@@ -188,7 +189,8 @@ impl Life {
 
     /// Waits until the app responds, and watches it until a follow-up prompt arrives.
     async fn attend(&self, room: &ActiveSandbox, generated: Option<Bytes>) -> Result<String, Exit> {
-        let (running, profile) = (&self.running, &self.running.profile);
+        let running = &self.running;
+        let profile = &self.running.profile;
         // The limit of the first start includes the generator, so `Life::watch` enforces it.
         let limit = if self.was_ready() {
             profile.ready_within.0

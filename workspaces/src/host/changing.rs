@@ -75,7 +75,8 @@ impl Life {
         room: &mut ActiveSandbox,
         prompt: &str,
     ) -> Result<(), Failure> {
-        let (running, profile) = (&self.running, &self.running.profile);
+        let running = &self.running;
+        let profile = &self.running.profile;
         running.change(|it| {
             it.restarting = true;
             it.logs.retain(|line| !line.starts_with(WARNING));

@@ -23,7 +23,8 @@ const BELL_DELAY: Duration = Duration::from_secs(2);
 impl Life {
     /// Returns how a contender ends whose own command ended with `end`.
     pub(super) async fn check_build(&self, room: ActiveSandbox, end: End) -> Result<End, Failure> {
-        let (running, has_succeeded) = (&self.running, end.0 == Reason::Completed);
+        let running = &self.running;
+        let has_succeeded = end.0 == Reason::Completed;
         let named = running
             .options
             .check

@@ -62,7 +62,8 @@ pub(super) fn of(
     path: &str,
     memory_bytes: u64,
 ) -> Vec<(String, String)> {
-    let (proxy, prompt) = (format!("http://127.0.0.1:{PORT}"), format!("{OWN}/prompt"));
+    let proxy = format!("http://127.0.0.1:{PORT}");
+    let prompt = format!("{OWN}/prompt");
     let mut all = CONSTANT.to_vec();
     all.extend([("PATH", path), ("GAVEL_PROMPT_FILE", &prompt)]);
     all.extend(["HTTP_PROXY", "HTTPS_PROXY", "http_proxy", "https_proxy"].map(|it| (it, &*proxy)));

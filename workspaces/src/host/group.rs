@@ -86,7 +86,8 @@ pub(super) fn plan(
         places: None.into(),
         started: None.into(),
     };
-    let (members, starts) = (heads.into_iter().zip(profiles), archives.into_iter());
+    let members = heads.into_iter().zip(profiles);
+    let starts = archives.into_iter();
     Ok(members.zip(starts.zip(limits)).map(life).collect())
 }
 

@@ -24,8 +24,10 @@ impl Life {
     /// Repeats the health check until it passes, and notes what prevents that. Returns false if a
     /// changed app keeps failing it.
     pub(super) async fn responds(&self, room: &ActiveSandbox) -> bool {
-        let (port, path) = (self.port(), &self.running.profile.health);
-        let (mut pause, mut listed_at) = (Duration::from_millis(10), Instant::now());
+        let port = self.port();
+        let path = &self.running.profile.health;
+        let mut pause = Duration::from_millis(10);
+        let mut listed_at = Instant::now();
         let mut unchanged = Stopwatch::start(&room.sandbox);
         let mirrors = Vec::from_iter(self.shared.config.registries.on_loopback().into_keys());
         self.wait_because(format!("nothing responds on port {port} ($PORT)"));

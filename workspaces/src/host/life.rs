@@ -100,12 +100,11 @@ impl Life {
         &self,
         plug: impl FnOnce(std::os::fd::OwnedFd) -> std::io::Result<()>,
     ) -> Result<ActiveSandbox, Failure> {
-        let (running, beginning) = (
-            &self.running,
-            self.beginning
-                .take()
-                .expect("a workspace is provisioned only once"),
-        );
+        let running = &self.running;
+        let beginning = self
+            .beginning
+            .take()
+            .expect("a workspace is provisioned only once");
         if beginning.places.clone().now_or_never().is_none() {
             running.change(|it| it.log("Waiting: the host is full (workspaces.at_once)"));
         }
@@ -122,7 +121,8 @@ impl Life {
             .await?;
         *running.sandbox.lock() = Some(Arc::clone(&made.sandbox));
         plug(master).map_err(Failure::step("open the terminal"))?;
-        let (reported, refusing) = (Arc::clone(running), Arc::clone(running));
+        let reported = Arc::clone(running);
+        let refusing = Arc::clone(running);
         let egress_proxy = EgressProxy {
             id: running.head.id,
             profile: Arc::clone(&running.profile),
@@ -148,7 +148,8 @@ impl Life {
     }
 
     async fn work(&self, room: ActiveSandbox) -> Result<End, Failure> {
-        let (head, now) = (&self.running.head, wall_now());
+        let head = &self.running.head;
+        let now = wall_now();
         self.running.files.enable(&room);
         self.started.set(Some(Stopwatch::start(&room.sandbox)));
         self.running.change(|it| {
@@ -186,9 +187,11 @@ impl Life {
 
     /// Returns when a time limit or the idle timeout ends the workspace.
     async fn watch(&self) -> (Reason, &'static str) {
-        let (running, born) = (&*self.running, Instant::now());
+        let running = &*self.running;
+        let born = Instant::now();
         let tick = running.head.job.map_or(TICK, |_| SAMPLE_INTERVAL);
-        let (mut start_within, mut used_at) = (START_WITHIN, born);
+        let mut start_within = START_WITHIN;
+        let mut used_at = born;
         loop {
             let left = running.status.borrow().expires_at.map_or(self.ttl, until);
             sleep(left.clamp(tick / 20, tick)).await;
@@ -217,7 +220,8 @@ impl Life {
                 }
                 continue;
             };
-            let (is_starting, is_starved) = (status.state < State::Ready, status.starved);
+            let is_starting = status.state < State::Ready;
+            let is_starved = status.starved;
             let is_serving = running.head.is_app && !is_starting && !status.restarting;
             drop(status);
             if is_starting && watch.counted(&sandbox) > running.profile.ready_within.0 {

@@ -139,7 +139,8 @@ impl Repository {
         let mut profile = Profile::clone(&shared.profiles[CLONE]);
         let bind = self.prepare(&mut profile, &shared.config.repositories);
         profile.env.extend(git_ref.map(|it| ("REF".to_owned(), it)));
-        let (profile, terminal) = (Arc::new(profile), Terminal::new(None, false, false));
+        let profile = Arc::new(profile);
+        let terminal = Terminal::new(None, false, false);
         let (made, master) = shared.supply.make(&profile, bind).await?;
         let master = terminal
             .plug(master)

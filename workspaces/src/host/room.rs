@@ -42,8 +42,10 @@ impl ActiveSandbox {
         egress_proxy: EgressProxy,
     ) -> Result<Self, Failure> {
         made.sandbox.limit(limits.memory_bytes, limits.processes)?;
-        let (proxy, mut tasks) = (Arc::new(egress_proxy), JoinSet::new());
-        let (profile, registries) = (&proxy.profile, &proxy.config.registries);
+        let proxy = Arc::new(egress_proxy);
+        let mut tasks = JoinSet::new();
+        let profile = &proxy.profile;
+        let registries = &proxy.config.registries;
         tasks.spawn(Arc::clone(&proxy).serve(made.listener, None));
         if profile.registries {
             for (port, url) in registries.on_loopback() {
@@ -144,10 +146,8 @@ impl ActiveSandbox {
     }
 
     pub(super) async fn output(&self, args: &[&str], most: usize) -> Result<Bytes, Failure> {
-        let ((process, output), mut bytes) = (
-            self.sandbox.start_piped(self.command(args)).await?,
-            Vec::new(),
-        );
+        let (process, output) = self.sandbox.start_piped(self.command(args)).await?;
+        let mut bytes = Vec::new();
         output
             .take(most as u64 + 1)
             .read_to_end(&mut bytes)

@@ -233,10 +233,8 @@ impl Running {
     }
 
     fn count(&self, status: &Status, reason: Reason) {
-        let (profile, reason) = (
-            self.head.profile.clone(),
-            format!("{reason:?}").to_lowercase(),
-        );
+        let profile = self.head.profile.clone();
+        let reason = format!("{reason:?}").to_lowercase();
         tracing::info!(workspace = %self.head.id, profile, reason, why = status.message, "a workspace has ended");
         for (name, seconds) in [
             ("gavel_build_seconds", status.seconds()),

@@ -62,10 +62,8 @@ pub(super) struct Saved {
 pub(super) fn load(shared: &Shared) -> Vec<Manifest> {
     let listed = shared.config.directory.join(DIRECTORY).read_dir();
     let read = |entry: std::fs::DirEntry| {
-        let (id, path) = (
-            entry.file_name().to_str()?.parse::<Uuid>().ok()?,
-            entry.path(),
-        );
+        let id = entry.file_name().to_str()?.parse::<Uuid>().ok()?;
+        let path = entry.path();
         let bytes = std::fs::read(path.join(MANIFEST)).unwrap_or_default();
         let manifest = serde_json::from_slice::<Manifest>(&bytes).ok();
         let usable = manifest

@@ -67,7 +67,8 @@ impl Supply {
             let spares = all.entry(name.to_owned()).or_default();
             let spare = spares.pop_front_if(|it| it.is_finished());
             spares.resize_with(profile.spares, || {
-                let (this, profile) = (Arc::clone(self), Arc::clone(profile));
+                let this = Arc::clone(self);
+                let profile = Arc::clone(profile);
                 tokio::spawn(async move {
                     tokio::time::sleep(LATER).await;
                     this.make(&profile, None).await
@@ -123,7 +124,8 @@ impl Supply {
         if let Some(site) = &*site {
             return Ok(Arc::clone(site));
         }
-        let (config, catalogue) = (Arc::clone(&self.config), self.catalogue.clone());
+        let config = Arc::clone(&self.config);
+        let catalogue = self.catalogue.clone();
         let opened = supervision::blocking(move || {
             let mut root = RootPlan::for_development(&root::Host::this(), &catalogue);
             root.files.push(environment::node_watcher());

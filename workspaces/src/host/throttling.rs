@@ -47,7 +47,8 @@ pub(super) async fn within<T>(
     limit: Duration,
     work: impl Future<Output = T>,
 ) -> Option<T> {
-    let (mut work, watch) = (pin!(work), Stopwatch::start(sandbox));
+    let mut work = pin!(work);
+    let watch = Stopwatch::start(sandbox);
     while watch.counted(sandbox) < limit {
         if let Ok(done) = tokio::time::timeout(SAMPLE_INTERVAL, work.as_mut()).await {
             return Some(done);

@@ -19,7 +19,8 @@ const RESERVED: [&str; 7] = [NUMBERED, WORK, OWN, "/box", "/dev", "/etc", "/proc
 /// Every directory appears at `/opt/tools/N`. Installed programs contain absolute paths, so it also
 /// appears at its own path, unless it would hide something there.
 pub(super) fn mount(tools: &[PathBuf], root: Option<&[Bind]>) -> (Vec<Bind>, String) {
-    let (mut binds, mut path) = (Vec::new(), Vec::new());
+    let mut binds = Vec::new();
+    let mut path = Vec::new();
     for (number, host) in tools.iter().enumerate() {
         let bind = |inside| Bind {
             host: host.clone(),

@@ -148,7 +148,8 @@ mod tests {
     /// Checks the filter's output with the input split into chunks of every size.
     fn check(input: &[u8], expected: &str) {
         for size in 1..=input.len() {
-            let (mut filter, mut out) = (Filter::default(), Passed::default());
+            let mut filter = Filter::default();
+            let mut out = Passed::default();
             input
                 .chunks(size)
                 .for_each(|piece| filter.feed(piece, &mut out));

@@ -36,7 +36,9 @@ impl Terminal {
     }
 
     async fn read(&self, master: &AsyncFd<OwnedFd>, rang: impl Fn()) {
-        let (mut frame_ends, mut in_frame, mut paid_until) = (Instant::now(), 0, Instant::now());
+        let mut frame_ends = Instant::now();
+        let mut in_frame = 0;
+        let mut paid_until = Instant::now();
         let mut is_open = true;
         while is_open {
             let mut raw = Vec::new();

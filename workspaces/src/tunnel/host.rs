@@ -31,10 +31,13 @@ pub async fn dial(
     roots.add_parsable_certificates(authorities);
     let tls = ClientConfig::builder().with_root_certificates(roots);
     let tls = &Arc::new(tls.with_no_client_auth());
-    let (mut open, mut called, mut failing) =
-        (FuturesUnordered::new(), HashSet::new(), HashSet::new());
+    let mut open = FuturesUnordered::new();
+    let mut called = HashSet::new();
+    let mut failing = HashSet::new();
     let mut again = tokio::time::interval(Duration::from_millis(500));
-    let (host, path, credentials) = (&host, &path, &credentials);
+    let host = &host;
+    let path = &path;
+    let credentials = &credentials;
     let call = |gateway: String| async move {
         (
             serve(

@@ -84,7 +84,8 @@ impl Cleaner {
 
 #[actix::test]
 async fn a_clock_far_ahead_deletes_nothing_until_it_is_right_or_confirmed() {
-    let (dir, config) = (tempfile::tempdir().unwrap(), RetentionConfig::default());
+    let dir = tempfile::tempdir().unwrap();
+    let config = RetentionConfig::default();
     for (day, is_held) in [(1, false), (9, true), (9, true), (2, false), (400, true)] {
         let (cleaner, _) = start(&dir, day, &config);
         cleaner.append(solved(1, |_| {})).await;
@@ -140,7 +141,8 @@ async fn contest_submissions_and_their_copies_are_not_read_again_until_they_expi
     });
     cleaner.append([copy, solved(302, |_| {})].concat()).await;
     assert_eq!(cleaner.deletes().await, 1);
-    let (store, periods) = (&cleaner.store, cleaner.guard.periods());
+    let store = &cleaner.store;
+    let periods = cleaner.guard.periods();
     for target in [Target::Submissions, Target::Outputs] {
         let scan = Scan::new(
             store,
@@ -242,7 +244,8 @@ async fn replayed_submissions_count_once() {
 async fn an_erasure_waits_for_verdicts_and_survives_a_replay() {
     let dir = tempfile::tempdir().unwrap();
     let (cleaner, _) = start(&dir, 8, &RetentionConfig::default());
-    let (store, mut waiting) = (&cleaner.store, solved(2, |_| {}));
+    let store = &cleaner.store;
+    let mut waiting = solved(2, |_| {});
     let verdict = waiting.split_off(1);
     cleaner.append([solved(1, |_| {}), waiting].concat()).await;
     assert_eq!(cleaner.deletes().await, 1);

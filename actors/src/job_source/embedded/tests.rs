@@ -107,7 +107,8 @@ async fn work_for_one_pool_is_not_in_the_way_of_another() {
         .append(events.collect())
         .await
         .expect("it appends");
-    let (vm, container) = ([PoolKind::Microvm], [PoolKind::Container]);
+    let vm = [PoolKind::Microvm];
+    let container = [PoolKind::Container];
     let take = |source: &EmbeddedJobSource, pools: &[PoolKind]| {
         source.take(pools).map(|job| job.judgement)
     };

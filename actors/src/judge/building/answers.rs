@@ -95,9 +95,11 @@ impl Builder<'_> {
             answers: solution.limits.cpu,
             validator: solution.limits.wall,
         };
-        let (sandbox, run) = (&mut ours, solution.run(&[], None));
+        let sandbox = &mut ours;
+        let run = solution.run(&[], None);
         let first = Half { sandbox, run };
-        let (sandbox, run) = (&mut theirs, interactor.run(&args, None));
+        let sandbox = &mut theirs;
+        let run = interactor.run(&args, None);
         let talked = talk(first, Half { sandbox, run }, limits, None).await?;
         let mut judged = talked.validator?;
         if judged.exit == Exit::Code(POINTS_CODE) {

@@ -70,7 +70,8 @@ impl Files {
         request: BuildRequest<'_>,
         cache: &Path,
     ) -> Result<Self, BuildFailure> {
-        let (plan, total_bytes) = (request.plan.clone(), request.limits.total_bytes);
+        let plan = request.plan.clone();
+        let total_bytes = request.limits.total_bytes;
         let [root, work, cache] = [request.package, request.work, cache].map(Path::to_owned);
         blocking(move || {
             fs::create_dir_all(&cache)?;
@@ -137,7 +138,8 @@ impl Files {
         if let Some(known) = self.paths[index].get() {
             return Ok(known.clone());
         }
-        let (test, input) = (&self.plan.tests[index], self.input(index)?);
+        let test = &self.plan.tests[index];
+        let input = self.input(index)?;
         let content = hash(&input)?;
         let validators = self.programs_of(test.checks.iter().map(|check| &check.command));
         let validated = format!("{}.valid", key(&(content, &test.checks, validators))?);

@@ -40,7 +40,8 @@ impl Builder<'_> {
         let run = manager.run(&[], Some(input));
         let rules = Rules::new(settings, &solution.limits);
         let exchanged = exchange(Party { sandbox, run }, processes.collect(), rules).await?;
-        let (managed, title) = (exchanged.manager?, self.solution_title());
+        let managed = exchanged.manager?;
+        let title = self.solution_title();
         let managers_title = format!("manager with the {title}");
         let mut ended = Vec::from_iter(exchanged.processes.iter().map(|it| (it, solution, &title)));
         ended.push((&managed, &manager, &managers_title));

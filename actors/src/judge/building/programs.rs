@@ -146,7 +146,8 @@ impl Builder<'_> {
     }
 
     async fn compile_solution(&self, lease: &SlotLease) -> Result<Runnable, BuildFailure> {
-        let (env, package) = (self.env, &self.files.package);
+        let env = self.env;
+        let package = &self.files.package;
         self.report(format!("compiling the {}", self.solution_title()));
         let unknown = || BuildFailure::Problem("is not a program in a known language".to_owned());
         let main = main_solution(self.request.plan, package).ok_or_else(unknown)?;
@@ -161,7 +162,8 @@ impl Builder<'_> {
             .among(data_files(env, package, &toolchain).await?);
         (solution.support, solution.program) = (program.beside().to_vec(), program);
         if let TimeLimit::Given { limit, .. } = package.time_limit {
-            let (pool, limits) = (lease.pool(), &mut solution.limits);
+            let pool = lease.pool();
+            let limits = &mut solution.limits;
             let limit = package.highest_time_limit(limit);
             let own = (limit * SOLUTION_FACTOR).mul_f64(pool.time_factor());
             limits.cpu = limits.cpu.max(own.min(pool.bounds().max_cpu));
@@ -176,7 +178,8 @@ impl Builder<'_> {
         mut sources: Sources,
         lease: &SlotLease,
     ) -> Result<Runnable, BuildFailure> {
-        let (pool, own) = (lease.pool(), &self.files.package.limits);
+        let pool = lease.pool();
+        let own = &self.files.package.limits;
         let bounds = CompileBounds {
             memory_bytes: pool.bounds().max_compile_memory_bytes,
             output_bytes: pool.bounds().max_program_bytes,

@@ -162,7 +162,8 @@ impl<'a> Running<'a> {
         let manager_wall = limits.wall + rules.wall + HUNG;
         // `check` enforces the real limits. This one is a fallback.
         limits.wall = manager_wall + max_withheld(rules.wall);
-        let (mut links, mut processes) = (Vec::new(), Vec::new());
+        let mut links = Vec::new();
+        let mut processes = Vec::new();
         for (index, mut party) in parties.into_iter().enumerate() {
             party.run.stdin = None;
             party.run.manner.private_futexes = rules.settings.processes > 1;

@@ -35,7 +35,8 @@ impl Link {
     /// Opens the standard input and output of the process.
     pub(super) fn streams(&mut self) -> Result<(Arc<File>, Arc<File>)> {
         self.reader = Some(self.to_manager.reader()?);
-        let (input, output) = (self.to_process.reader()?, self.to_manager.writer()?);
+        let input = self.to_process.reader()?;
+        let output = self.to_manager.writer()?;
         Ok((Arc::new(input), Arc::new(output)))
     }
 

@@ -140,7 +140,8 @@ impl Wiring {
                 to_submission: None,
             });
         }
-        let (to_validator, to_submission) = (Pipe::new()?, Pipe::new()?);
+        let to_validator = Pipe::new()?;
+        let to_submission = Pipe::new()?;
         Ok(Self {
             to_validator: Some(Arc::clone(&to_validator.reader)),
             to_submission: Some(Arc::clone(&to_submission.reader)),

@@ -58,7 +58,8 @@ impl SlotRuns<'_> {
                 (verdict, message, feedback, scores, fault)
             }
         };
-        let (budget, is_accepted) = (&self.prepared.trace_budget, verdict == Verdict::Ac);
+        let budget = &self.prepared.trace_budget;
+        let is_accepted = verdict == Verdict::Ac;
         attachments.extend(budget.keep_images(feedback.attachments, is_accepted));
         attachments.extend(self.prepared.limits_attachment(testcase));
         if !before.is_empty() {
@@ -107,7 +108,8 @@ impl SlotRuns<'_> {
         if self.prepared.custom().is_some() {
             return Ok((decision, Scores::default()));
         }
-        let (score, multiplier) = (&feedback.score, &feedback.score_multiplier);
+        let score = &feedback.score;
+        let multiplier = &feedback.score_multiplier;
         let has_files = score.is_some() || multiplier.is_some();
         if decision == Decision::Accept {
             if feedback.scores_differ || (has_files && feedback.points.is_some()) {

@@ -45,7 +45,8 @@ impl SlotRuns<'_> {
         let most = kind.multi_pass.then_some(package.limits.validation_passes);
         let files = self.files(index).await?;
         let mut turn = Turn::first(&package.testcases[index], &files);
-        let (mut before, mut first_measurement) = (Vec::new(), None);
+        let mut before = Vec::new();
+        let mut first_measurement = None;
         loop {
             let pass = match (dialogue.as_deref_mut(), first.take()) {
                 (Some(conditions), _) => self.dialogue_pass(sandbox, &turn, conditions).await,
@@ -166,7 +167,8 @@ impl SlotRuns<'_> {
         let mut no_output = self.prepared.collect_output(sandbox, &mut outcome).await?;
         let (mut outcome, mut evidence, mut verdict) = self.verdict(turn, outcome)?;
         let limits = self.prepared.limits_for(turn.testcase);
-        let (first, mut repeats) = (evidence, Repeats::default());
+        let first = evidence;
+        let mut repeats = Repeats::default();
         loop {
             let mut next = repeats.after(&outcome, &limits, printed.max(outcome.stdout.len));
             next.narrow_miss |= self.is_narrow_miss(turn.testcase, &evidence, verdict.as_ref());

@@ -31,10 +31,8 @@ fn sanitizers(snippet: &Snippet) -> impl Iterator<Item = &str> {
 
 /// Returns the toolchain with its definition changed as the snippet needs.
 pub(super) fn toolchain(usual: Arc<Toolchain>, snippet: &Snippet) -> Arc<Toolchain> {
-    let (is_sanitized, unchanged) = (
-        sanitizers(snippet).next().is_some(),
-        DefinitionChanges::default(),
-    );
+    let is_sanitized = sanitizers(snippet).next().is_some();
+    let unchanged = DefinitionChanges::default();
     let changes = snippet.launch.changes.as_deref();
     let Some(changes) = changes.or(is_sanitized.then_some(&unchanged)) else {
         return usual;

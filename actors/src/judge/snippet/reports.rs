@@ -71,10 +71,8 @@ impl Reports {
         let state = &mut *self.state.borrow_mut();
         state.early.insert(index, (run, room));
         while let Some((index, (run, given))) = state.early.remove_entry(&state.settled.len()) {
-            let (kept, room) = (
-                run.kept_output_bytes(),
-                self.room_after(state.settled_bytes, index),
-            );
+            let kept = run.kept_output_bytes();
+            let room = self.room_after(state.settled_bytes, index);
             if kept > room && given != room {
                 state.is_tight = true;
                 state.waiting.insert(index);
@@ -133,7 +131,8 @@ mod tests {
 
     /// Returns what each input keeps. `picks` choose the slot that ends next, or is interrupted.
     fn kept(written: &[u64], slots: usize, picks: &[(usize, bool)]) -> Vec<u64> {
-        let (reports, mut picks) = (Reports::new(written.len()), picks.iter().copied());
+        let reports = Reports::new(written.len());
+        let mut picks = picks.iter().copied();
         let mut running = Vec::new();
         while !reports.is_complete() {
             while running.len() < slots

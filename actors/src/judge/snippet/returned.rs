@@ -17,7 +17,8 @@ pub(super) async fn files(
     supplied: &[PlacedFile],
     mut room: u64,
 ) -> Result<Vec<Attachment>, AttemptError> {
-    let (mut attachments, mut seen) = (Vec::new(), Vec::new());
+    let mut attachments = Vec::new();
+    let mut seen = Vec::new();
     for wanted in &snippet.fetch {
         let directory = wanted.trim_end_matches(|letter| letter != '/');
         for (name, content) in read(sandbox, &format!("{FURNISHED_DIR}/{wanted}"), room).await? {

@@ -73,7 +73,8 @@ impl Running<'_> {
         env: &Environment,
         job: &Job,
     ) -> Result<Vec<RunReport>, AttemptError> {
-        let (pool, inputs) = (self.lease.pool(), self.snippet.inputs.len());
+        let pool = self.lease.pool();
+        let inputs = self.snippet.inputs.len();
         let memory_bytes = pool.memory_of(&[self.limits.memory_bytes], false);
         let _memory = self.lease.memory(memory_bytes).await;
         let mut sandbox = self.sandbox(self.lease).await?;
@@ -142,7 +143,8 @@ impl Running<'_> {
         mut first: Option<Taken<'r>>,
     ) -> Result<(), AttemptError> {
         while let Some(taken) = first.take().or_else(|| reports.take()) {
-            let (input, room) = (&self.snippet.inputs[taken.index], reports.room(taken.index));
+            let input = &self.snippet.inputs[taken.index];
+            let room = reports.room(taken.index);
             let run = self.repeated(sandbox, input, room).await?;
             reports.record(taken.index, run, room);
         }
@@ -303,7 +305,8 @@ impl Running<'_> {
     fn judged(&self, input: &Input, outcome: &Outcome) -> io::Result<RunReport> {
         let evidence = evidence(outcome)
             .ok_or_else(|| io::Error::other("a run was cancelled unexpectedly"))?;
-        let (program, processes) = (&self.program, self.processes());
+        let program = &self.program;
+        let processes = self.processes();
         let failure = |failed: RunVerdict| report(failed.verdict, &failed.message, evidence);
         if let Some(failed) = program.verdict(&evidence, &self.limits, outcome, processes) {
             return Ok(failure(failed));

@@ -198,7 +198,8 @@ async fn results_are_those_of_one_slot_although_other_jobs_interrupt() {
     tokio::time::pause();
     let mut results = Vec::new();
     for slots in [1, 4, 32] {
-        let (world, mut ids) = (world(slots).await, Vec::new());
+        let world = world(slots).await;
+        let mut ids = Vec::new();
         for seed in 0..45 {
             let problem = ["many", "checked", "subtasks"][usize::from(seed % 3)];
             ids.push(world.submit(problem, &random_program(seed)));

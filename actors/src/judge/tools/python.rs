@@ -26,10 +26,8 @@ pub(super) fn missing_modules(
     }
     let mut wanted = BTreeSet::new();
     let files = || sources.files.iter().chain(&sources.beside);
-    let (mut pending, mut others) = (
-        Vec::from_iter(&sources.files),
-        Vec::from_iter(&sources.beside),
-    );
+    let mut pending = Vec::from_iter(&sources.files);
+    let mut others = Vec::from_iter(&sources.beside);
     while let Some(file) = pending.pop() {
         if file.name.contains(".py") {
             wanted.extend(imports(&String::from_utf8_lossy(&file.content)).map(str::to_owned));
@@ -63,7 +61,8 @@ fn installed(tools: &Tools, language: &Arc<Language>, parts: &[&str]) -> Option<
     let program = tools
         .host
         .behind(language, toolchain.programs().get("python")?)?;
-    let (prefix, name) = (program.parent()?.parent()?, program.file_name()?.to_str()?);
+    let prefix = program.parent()?.parent()?;
+    let name = program.file_name()?.to_str()?;
     let mut libraries =
         Vec::from(["lib", "lib64", "local/lib"].map(|it| prefix.join(it).join(name)));
     // Debian's packages are shared by all minor versions.

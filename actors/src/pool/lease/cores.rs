@@ -30,9 +30,11 @@ impl PoolHandle {
 impl SlotLease {
     /// Waits until nothing else runs on this slot's core. Nothing may run on the slot meanwhile.
     pub(crate) async fn whole_core(&self) -> CoreClaim<'_> {
-        let (host, cpu) = (self.pool.host(), self.slot().cpu);
+        let host = self.pool.host();
+        let cpu = self.slot().cpu;
         host.ledger(|it| it.set_claim(cpu, true));
-        let (claim, began) = (CoreClaim(self), Instant::now());
+        let claim = CoreClaim(self);
+        let began = Instant::now();
         while !host.ledger(|it| it.has_core(cpu)) {
             if began.elapsed() >= CLAIM_TIMEOUT {
                 tracing::warn!(cpu, "repeating a run although its core is still shared");

@@ -57,8 +57,10 @@ impl Boards {
 
     /// Like [`Boards::catch_up`]. It reads at least one batch.
     pub(super) fn catch_up_within(&self, timeout: Duration) -> bool {
-        let (log, began) = (self.store.log(), Instant::now());
-        let (newest, mut queued) = (log.last_seq(), self.state.lock().seq);
+        let log = self.store.log();
+        let began = Instant::now();
+        let newest = log.last_seq();
+        let mut queued = self.state.lock().seq;
         while queued < newest {
             // The actor reads the same events, and logs the error.
             let Ok(events) = log.read(queued, CHUNK) else {
@@ -76,12 +78,11 @@ impl Boards {
 
     /// Locks the state, and brings it up to date with the records.
     pub(super) fn current(&self) -> MutexGuard<'_, State> {
-        let (mut state, contests) = (self.state.lock(), self.registry.current());
+        let mut state = self.state.lock();
+        let contests = self.registry.current();
         self.route_decisions(&mut state);
-        let (old, now) = (
-            std::mem::replace(&mut state.contests, Arc::clone(&contests)),
-            self.clock.now(),
-        );
+        let old = std::mem::replace(&mut state.contests, Arc::clone(&contests));
+        let now = self.clock.now();
         for (id, [_, contest]) in contests.by_id.differences(&old.by_id, Arc::ptr_eq) {
             match contest.map(|it| it.phase(now)) {
                 None => state.close(id),

@@ -64,9 +64,11 @@ impl Boards {
     }
 
     fn update_due(self: &Arc<Self>) {
-        let (mut state, now) = (self.state.lock(), Instant::now());
+        let mut state = self.state.lock();
+        let now = Instant::now();
         let due = Vec::from_iter(state.due.extract_if(|_, at| *at <= now));
-        let (closed, seq) = (std::mem::take(&mut state.closed), state.seq);
+        let closed = std::mem::take(&mut state.closed);
+        let seq = state.seq;
         drop(state);
         for shared in closed {
             // The board may be busy, and freeing a large one takes long.

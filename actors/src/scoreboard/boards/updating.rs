@@ -42,7 +42,8 @@ impl Boards {
             seq: state.seq,
         };
         let (slot, contest) = state.slot_of(shared)?;
-        let (work, contest) = (std::mem::take(&mut slot.work), Arc::clone(contest));
+        let work = std::mem::take(&mut slot.work);
+        let contest = Arc::clone(contest);
         slot.applying = work.events.first().map(|it| it.seq);
         slot.is_busy = !board
             .as_ref()
@@ -88,7 +89,8 @@ impl Boards {
     /// Returns whether all changes could be read.
     fn apply(&self, board: &mut Board, work: &Work, contest: &Arc<Contest>, at: Instant) -> bool {
         let seq = work.events.first().map_or(at.seq, |it| it.seq - 1);
-        let (mut at, mut outcomes) = (Instant { seq, ..at }, Outcomes::new(&self.problems));
+        let mut at = Instant { seq, ..at };
+        let mut outcomes = Outcomes::new(&self.problems);
         if !Arc::ptr_eq(board.scoreboard.contest(), contest) {
             board.edit(contest, at);
         }
@@ -124,7 +126,8 @@ impl Boards {
         reread: Reread,
         at: Instant,
     ) -> Result<(), StoreError> {
-        let (id, mut changes) = (&board.scoreboard.contest().id, Vec::new());
+        let id = &board.scoreboard.contest().id;
+        let mut changes = Vec::new();
         if reread >= Reread::KeptResults {
             changes.extend(self.store.kept_results(id)?);
         }

@@ -30,7 +30,8 @@ impl RunSpec {
         let fields = json.as_object_mut().ok_or_else(|| invalid(NOT_JSON))?;
         let spec = fields.get_mut("run_spec").filter(|it| it.is_object());
         let spec = spec.ok_or_else(|| invalid("No run_spec attribute found in post data"))?;
-        let (source, id) = (needed(spec, "sourcecode")?, needed(spec, "language_id")?);
+        let source = needed(spec, "sourcecode")?;
+        let id = needed(spec, "language_id")?;
         let language = LANGUAGES
             .iter()
             .find(|it| it.id.eq_ignore_ascii_case(&id) && service.offered(it.ours).is_some())

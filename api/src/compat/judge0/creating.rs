@@ -34,8 +34,10 @@ pub(super) async fn one(mut call: Call) -> CompatResult {
             wanted.is_base64,
         )?
     };
-    let (service, token) = (call.foreign.service(), draft.id);
-    let (caller, reservation) = (&call.caller, call.reservation.take());
+    let service = call.foreign.service();
+    let token = draft.id;
+    let caller = &call.caller;
+    let reservation = call.reservation.take();
     let accept = async |draft| {
         let receipt = service
             .runs()
@@ -81,7 +83,9 @@ pub(super) async fn batch(mut call: Call) -> CompatResult {
             .await;
         Ok::<_, Failure>(json!({"token": taken.map_err(refused)?.submission}))
     };
-    let (mut answers, mut has_any, mut of_all) = (Vec::new(), false, None);
+    let mut answers = Vec::new();
+    let mut has_any = false;
+    let mut of_all = None;
     for taken in call
         .foreign
         .service()

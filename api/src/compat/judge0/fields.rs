@@ -68,7 +68,8 @@ impl Wanted {
 
     /// Returns `None` if a field is not UTF-8 and base64 is off.
     pub(super) async fn of(&self, call: &Call, ran: &RunState) -> Result<Option<Value>, Failure> {
-        let (service, mut shown) = (call.foreign.service(), Shown::new(ran, self.is_base64));
+        let service = call.foreign.service();
+        let mut shown = Shown::new(ran, self.is_base64);
         if OF_REQUEST.split(' ').any(|it| self.names.contains(&it)) {
             shown.snippet = service
                 .runs()
@@ -133,7 +134,8 @@ impl<'a> Shown<'a> {
 
     fn field(&self, name: &str, run: Option<&RunReport>) -> Option<Value> {
         let Self { ran, snippet, .. } = self;
-        let (used, input) = (run.map(|it| it.evidence), snippet.inputs.first());
+        let used = run.map(|it| it.evidence);
+        let input = snippet.inputs.first();
         let seconds = |time: Duration| format!("{:?}", time.as_millis() as f64 / 1e3);
         let ended = run.map(|it| match exit(it) {
             Exit::Code(code) => (code, None),

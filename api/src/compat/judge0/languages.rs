@@ -177,7 +177,8 @@ pub(super) async fn one(call: PublicCall, id: web::Path<String>) -> CompatResult
         .ok()
         .and_then(|id| Language::find(call.foreign.service(), id))
         .ok_or_else(not_found)?;
-    let (ours, mut view) = (found.ours.as_ref().map(|it| &it.language), found.listed());
+    let ours = found.ours.as_ref().map(|it| &it.language);
+    let mut view = found.listed();
     let compile = ours
         .filter(|it| !it.is_script() && !it.internal)
         .and_then(|it| it.compile.first());

@@ -51,8 +51,10 @@ pub(super) async fn list(call: Call) -> CompatResult {
         value if value < least => Err(error(400, format!("invalid {name}: {value}"))),
         value => Ok(value as usize),
     };
-    let (page, per_page) = (number("page", 1, 1)?, number("per_page", 20, 0)?.min(PAGE));
-    let (mut count, mut ids) = (0_usize, Vec::new());
+    let page = number("page", 1, 1)?;
+    let per_page = number("per_page", 20, 0)?.min(PAGE);
+    let mut count = 0_usize;
+    let mut ids = Vec::new();
     let runs = call.foreign.service().runs();
     let counted = runs.each_run(&call.caller, |found| {
         if count.checked_div(per_page) == Some(page - 1) {
@@ -110,7 +112,9 @@ async fn find(call: &Call, id: Option<SubmissionId>) -> Result<Option<RunState>,
 }
 
 async fn many(call: &Call, ids: Vec<Option<SubmissionId>>) -> Result<Vec<Value>, Failure> {
-    let (wanted, mut all, mut bytes) = (Wanted::by(call)?, Vec::new(), 0);
+    let wanted = Wanted::by(call)?;
+    let mut all = Vec::new();
+    let mut bytes = 0;
     for id in ids {
         let one = match find(call, id).await? {
             Some(ran) => wanted

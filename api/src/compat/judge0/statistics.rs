@@ -24,12 +24,11 @@ const DAY_MS: i64 = 86_400_000;
 pub(crate) struct Statistics(Mutex<HashMap<String, (Timestamp, Value)>>);
 
 pub(super) async fn read(call: Call) -> CompatResult {
-    let (caller, mut kept) = (&call.caller, call.foreign.statistics.0.lock().await);
+    let caller = &call.caller;
+    let mut kept = call.foreign.statistics.0.lock().await;
     caller.needs(Scope::Read).map_err(refused)?;
-    let (key, now) = (
-        format!("{} {} {:?}", caller.tenant, caller.user, caller.rights.role),
-        times::now(),
-    );
+    let key = format!("{} {} {:?}", caller.tenant, caller.user, caller.rights.role);
+    let now = times::now();
     kept.retain(|_, (at, _)| now.0 - at.0 < KEPT_MS);
     let must_refresh =
         call.params.flag("invalidate_cache") == Some(true) && caller.needs(Scope::Admin).is_ok();
@@ -41,8 +40,9 @@ pub(super) async fn read(call: Call) -> CompatResult {
 
 async fn counted(call: &Call, now: Timestamp) -> Result<Value, Failure> {
     let service = call.foreign.service();
-    let (mut days, mut languages, mut statuses) =
-        (BTreeMap::new(), BTreeMap::new(), BTreeMap::new());
+    let mut days = BTreeMap::new();
+    let mut languages = BTreeMap::new();
+    let mut statuses = BTreeMap::new();
     let runs = service.runs();
     let all = runs.each_run(&call.caller, |found| {
         let status = match found.state {

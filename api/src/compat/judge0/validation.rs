@@ -216,7 +216,8 @@ impl Reading<'_> {
     /// Reads a number that is at least `least` (or positive, if `None`) and at most its configured
     /// maximum.
     fn number(&mut self, field: &'static str, least: Option<u32>) -> f64 {
-        let (settings, most) = (&self.foreign.settings, format!("max_{field}"));
+        let settings = &self.foreign.settings;
+        let most = format!("max_{field}");
         let value = self
             .params
             .present(field)

@@ -77,7 +77,9 @@ fn csharp(source: &mut Vec<u8>, snippet: &mut Snippet) {
 /// Inserts the imports after any `#define`, which must come first, and keeps the line numbers.
 fn with_usings(source: &[u8]) -> Vec<u8> {
     let source = judging::text::for_compilers(source.to_vec());
-    let (mut offset, mut at, mut next_line) = (0, 0, 1);
+    let mut offset = 0;
+    let mut at = 0;
+    let mut next_line = 1;
     for (line, next) in source.split_inclusive(|byte| *byte == b'\n').zip(2_usize..) {
         offset += line.len();
         let line = line.trim_ascii();

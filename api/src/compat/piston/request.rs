@@ -19,7 +19,8 @@ pub(super) fn read(foreign: &Foreign, json: &Value) -> Result<(Runtime, SnippetB
             .filter(|it| !it.is_empty())
             .ok_or_else(|| invalid(format!("{name} is required as a string")))
     };
-    let (name, version) = (needed("language")?, needed("version")?);
+    let name = needed("language")?;
+    let version = needed("version")?;
     let files = json["files"]
         .as_array()
         .ok_or_else(|| invalid("files is required as an array"))?;
@@ -145,7 +146,8 @@ fn limits(json: &Value, config: &Piston) -> Result<Limits, Failure> {
         ms if ms > most.as_millis() as f64 => Err(above_limit(name, most)),
         ms => Ok(Duration::from_millis(ms as u64)),
     };
-    let (run, compile) = (config.run_timeout.0, config.compile_timeout.0);
+    let run = config.run_timeout.0;
+    let compile = config.compile_timeout.0;
     number("compile_memory_limit")?;
     Ok(Limits {
         memory_bytes: Some(number("run_memory_limit")? as u64).filter(|it| *it > 0),

@@ -80,7 +80,8 @@ impl Reservation {
     /// # Errors
     /// [`Code::TooManyBodies`]; the reservation stays as it was.
     pub(crate) fn grow(&mut self, more: usize) -> Result<(), ApiError> {
-        let (budget, bytes) = (self.budget, self.bytes + more);
+        let budget = self.budget;
+        let bytes = self.bytes + more;
         if bytes > FREE_BYTES {
             let grown = |used: usize| {
                 let others = used - self.charged();

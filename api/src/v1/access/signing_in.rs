@@ -75,7 +75,8 @@ pub(crate) async fn sign_in(
     Authenticated(before): Authenticated,
     login: Json<Login>,
 ) -> Result<HttpResponse, ApiError> {
-    let (access, login) = (system.service().access(), login.0);
+    let access = system.service().access();
+    let login = login.0;
     let unknown = Vec::from_iter(login.unknown.keys().map(|name| format!("/{name}")));
     let warnings = unknown_fields::warnings(&request, &unknown)?;
     let (caller, value, lasts) = access
@@ -111,7 +112,8 @@ pub(crate) async fn change_password(
     Json(change): Json<PasswordChange>,
 ) -> Result<HttpResponse, ApiError> {
     let (caller, grant) = identify(&system, &request).await?;
-    let (access, who) = (system.service().access(), (&caller, &grant));
+    let access = system.service().access();
+    let who = (&caller, &grant);
     access
         .change_password(who, change.old_password, change.new_password)
         .await?;
@@ -155,7 +157,8 @@ fn cookie(
     let is_secure = system.http.tls.is_on()
         || system.http.public_url.starts_with("https:")
         || proxies::client(request, &system.proxies, system.http.proxy_header).is_secure;
-    let (seconds, secure) = (lasts.as_secs(), if is_secure { "; Secure" } else { "" });
+    let seconds = lasts.as_secs();
+    let secure = if is_secure { "; Secure" } else { "" };
     let name = system.session_cookie;
     let line = format!("{name}={value}; Path=/; Max-Age={seconds}; HttpOnly; SameSite=Lax{secure}");
     (SET_COOKIE, line)

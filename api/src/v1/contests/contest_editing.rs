@@ -88,10 +88,8 @@ pub(crate) async fn edit(
     body: web::Payload,
 ) -> ApiResult {
     service.may_organise(&caller)?;
-    let (body, form) = (
-        read(&request, body, MAX_CONTEST_BYTES).await?,
-        form_of(&request)?,
-    );
+    let body = read(&request, body, MAX_CONTEST_BYTES).await?;
+    let form = form_of(&request)?;
     let contest = service.edit_contest(&caller, &id, form, body).await?;
     Ok(respond(StatusCode::OK, &contest))
 }
@@ -139,10 +137,8 @@ pub(crate) async fn add_team(
     body: web::Payload,
 ) -> ApiResult {
     service.may_organise(&caller)?;
-    let (body, form) = (
-        read(&request, body, MAX_SMALL_BYTES).await?,
-        form_of(&request)?,
-    );
+    let body = read(&request, body, MAX_SMALL_BYTES).await?;
+    let form = form_of(&request)?;
     let contest = service.add_team(&caller, &id, form, body).await?;
     Ok(respond(StatusCode::CREATED, &contest))
 }
@@ -159,10 +155,8 @@ pub(crate) async fn edit_team(
     body: web::Payload,
 ) -> ApiResult {
     service.may_organise(&caller)?;
-    let (body, form) = (
-        read(&request, body, MAX_SMALL_BYTES).await?,
-        form_of(&request)?,
-    );
+    let body = read(&request, body, MAX_SMALL_BYTES).await?;
+    let form = form_of(&request)?;
     let contest = service
         .edit_team(&caller, (&path.0, &path.1), form, body)
         .await?;

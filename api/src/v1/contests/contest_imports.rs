@@ -109,7 +109,8 @@ pub(crate) async fn contest(
     query: web::Query<ContestQuery>,
     body: web::Payload,
 ) -> ApiResult {
-    let (service, query) = (system.service(), query.into_inner());
+    let service = system.service();
+    let query = query.into_inner();
     service.may_organise(&caller)?;
     let options = ImportOptions {
         dry_run: query.dry_run == Some(true),

@@ -57,10 +57,8 @@ pub(crate) async fn set(
     body: web::Payload,
 ) -> ApiResult {
     service.may_organise(&caller)?;
-    let (body, form) = (
-        read_file(&request, body, MAX_BODY_BYTES).await?,
-        form_of(&request)?,
-    );
+    let body = read_file(&request, body, MAX_BODY_BYTES).await?;
+    let form = form_of(&request)?;
     let contest = service.set_team_logo(&caller, (&path.0, &path.1), form, Some(&body.bytes));
     Ok(respond(StatusCode::OK, &contest.await?))
 }

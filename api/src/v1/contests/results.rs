@@ -39,7 +39,8 @@ pub(crate) async fn export(
     query: web::Query<ExportQuery>,
 ) -> Result<HttpResponse, ApiError> {
     let (id, name) = path.into_inner();
-    let (id, service) = (ContestId(id), service.into_inner());
+    let id = ContestId(id);
+    let service = service.into_inner();
     let export = service.export_contest(&caller, &id, &name, &query).await?;
     let next = |export: &mut Export| next_piece(&mut export.content);
     Ok(HttpResponse::Ok()

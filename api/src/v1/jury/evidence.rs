@@ -52,7 +52,8 @@ pub(crate) async fn testcase(
     query: web::Query<JudgementQuery>,
     which: web::Query<RerunQuery>,
 ) -> Result<web::Json<TestcaseEvidence>, ApiError> {
-    let ((id, ordinal), rerun) = (parse(&path)?, which.rerun.unwrap_or(false));
+    let (id, ordinal) = parse(&path)?;
+    let rerun = which.rerun.unwrap_or(false);
     let found = service.testcase_evidence(&caller, id, query.generation, ordinal, rerun);
     Ok(web::Json(found.await?))
 }
@@ -80,7 +81,8 @@ pub(crate) async fn input(
     path: web::Path<(String, String)>,
     query: web::Query<JudgementQuery>,
 ) -> Result<HttpResponse, ApiError> {
-    let ((id, ordinal), wanted) = (parse(&path)?, TestcaseFile::Input);
+    let (id, ordinal) = parse(&path)?;
+    let wanted = TestcaseFile::Input;
     let (name, file) = service
         .testcase_file(&caller, id, query.generation, ordinal, wanted)
         .await?;
@@ -97,7 +99,8 @@ pub(crate) async fn answer(
     path: web::Path<(String, String)>,
     query: web::Query<JudgementQuery>,
 ) -> Result<HttpResponse, ApiError> {
-    let ((id, ordinal), wanted) = (parse(&path)?, TestcaseFile::Answer);
+    let (id, ordinal) = parse(&path)?;
+    let wanted = TestcaseFile::Answer;
     let (name, file) = service
         .testcase_file(&caller, id, query.generation, ordinal, wanted)
         .await?;
@@ -142,7 +145,8 @@ pub(crate) async fn run_times(
     path: web::Path<(String, String)>,
 ) -> Result<web::Json<RunTimes>, ApiError> {
     let (contest, problem) = path.into_inner();
-    let (contest, problem) = (ContestId(contest), ProblemId(problem));
+    let contest = ContestId(contest);
+    let problem = ProblemId(problem);
     Ok(web::Json(
         service.run_times(&caller, &contest, &problem).await?,
     ))

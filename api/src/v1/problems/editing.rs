@@ -126,7 +126,8 @@ pub(crate) async fn delete_testcase(
 async fn apply(system: &System, caller: &Caller, id: String, edit: Edit) -> Edited {
     let began = Instant::now();
     loop {
-        let (problem, edit) = (ProblemId(id.clone()), edit.clone());
+        let problem = ProblemId(id.clone());
+        let edit = edit.clone();
         let source = Source::Edit { problem, edit };
         let pending = stage_and_try(system, caller, source, Expected::Anything).await?;
         match system.service().store_version(caller, pending).await {

@@ -135,7 +135,9 @@ pub(crate) async fn import(
         () = system.stopping() => {}
         () = connections::closed(request) => {}
     }
-    let (mut all, mut first_error, has_several) = (Collection::default(), None, stages.len() > 1);
+    let mut all = Collection::default();
+    let mut first_error = None;
+    let has_several = stages.len() > 1;
     for (id, stage) in stages {
         match stage.and_then(refresh) {
             Ok(Stage::Stored(version)) => all.stored.push(version),
@@ -144,13 +146,15 @@ pub(crate) async fn import(
                     .push(system.service().problem_import(caller, job.id()).await?);
             }
             Err(error) => {
-                let (code, message) = (error.code(), error.message().to_owned());
+                let code = error.code();
+                let message = error.message().to_owned();
                 all.refused.push(RefusedProblem { id, code, message });
                 first_error.get_or_insert(error);
             }
         }
     }
-    let (job, version) = (all.building.first().cloned(), all.stored.first().cloned());
+    let job = all.building.first().cloned();
+    let version = all.stored.first().cloned();
     let collection = has_several.then_some(all);
     match (job, version) {
         (Some(first), _) => Ok(HttpResponse::Accepted()
@@ -199,7 +203,8 @@ fn refresh(stage: Stage) -> Result<Stage, ApiError> {
 
 /// Reads `respond-async` and `wait=SECONDS` (RFC 7240, 4.1 and 4.3).
 fn preferred_wait<'a>(lines: impl Iterator<Item = &'a str>) -> Duration {
-    let (mut given, mut usual) = (None, MAX_WAIT);
+    let mut given = None;
+    let mut usual = MAX_WAIT;
     for preference in lines.flat_map(|line| line.split(',')) {
         let mut words = preference
             .split(['=', ';'])

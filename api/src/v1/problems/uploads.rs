@@ -124,7 +124,8 @@ pub(crate) async fn upload(
             query.waive.as_deref().unwrap_or_default(),
         ),
     };
-    let (service, settings) = (system.service(), ProblemBody::from(query.into_inner()));
+    let service = system.service();
+    let settings = ProblemBody::from(query.into_inner());
     let view = if bodies::is_of_type(&request, "application/json") {
         let (problem, _reservation) = read_json(&system, &caller, &request, body).await?;
         if settings != ProblemBody::default() || choices != ImportChoices::default() {
@@ -224,7 +225,8 @@ pub(super) async fn stage_and_try(
         let warning = warning.map_err(|why| ApiError::package(why.code, why.message))?;
         pending.warnings.extend(warning);
     }
-    let (service, here) = (system.service(), system.environment());
+    let service = system.service();
+    let here = system.environment();
     service
         .report_import(here, &mut pending, BTreeSet::new())
         .await?;

@@ -138,7 +138,8 @@ pub(crate) async fn delete_version(
     query: web::Query<DeleteQuery>,
 ) -> Result<HttpResponse, ApiError> {
     let (id, version) = path.into_inner();
-    let (id, only) = (ProblemId(id), Some(hash(&version)?));
+    let id = ProblemId(id);
+    let only = Some(hash(&version)?);
     system
         .service()
         .delete_problem(&caller, &id, only, query.force)

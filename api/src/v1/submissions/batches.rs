@@ -252,7 +252,8 @@ async fn take_all<D>(
         .await?;
         Ok::<_, ApiError>((receipt, warnings))
     };
-    let (mut drafts, mut all) = (drafts.into_iter().enumerate(), Vec::new());
+    let mut drafts = drafts.into_iter().enumerate();
+    let mut all = Vec::new();
     for (items, _) in groups {
         let group = drafts.by_ref().take(items).map(&one);
         all.extend(system.service().together(group).await);
@@ -318,7 +319,8 @@ async fn read_all<T: Serialize>(
     )?;
     service.read_up_to(query.min_offset.unwrap_or(0)).await?;
     let items = stream::iter(ids).enumerate().then(move |(index, id)| {
-        let (service, caller) = (service.clone(), caller.clone());
+        let service = service.clone();
+        let caller = caller.clone();
         async move {
             let mut text = Vec::from(if index == 0 { r#"{"items":["# } else { "," });
             let written = match async { read(&service, &caller, id?).await }.await {

@@ -197,10 +197,8 @@ fn view(pools: &Pools, language: &Language) -> LanguageView {
         ToolchainState::On { toolchain, .. } => Some(toolchain.variant()),
         _ => None,
     };
-    let (compile_command, run_command) = (
-        compile_command(language, variant),
-        command(language, variant, &language.run.args),
-    );
+    let compile_command = compile_command(language, variant);
+    let run_command = command(language, variant, &language.run.args);
     let (state, version, reason) = words(&state);
     let pools = pools.all().iter().filter_map(|pool| {
         let (_, here) = pool.toolchains().state(&language.id)?;

@@ -42,7 +42,8 @@ impl Session {
     /// Closes the connection when the current grant becomes invalid.
     pub(super) fn watch_grant(&mut self, ctx: &mut WebsocketContext<Self>) {
         let access = Arc::clone(self.system.service().access());
-        let (caller, grant) = (self.watch.caller().clone(), self.grant.clone());
+        let caller = self.watch.caller().clone();
+        let grant = self.grant.clone();
         let lapsed = wrap_future::<_, Self>(async move { access.lapsed(&caller, &grant).await });
         let expiry = ctx.spawn(lapsed.map(|(), _, ctx| {
             let reason = "the credentials of this connection are no longer valid";

@@ -38,10 +38,13 @@ impl Round {
                 .map(|it| it.borrow().bytes)
                 .sum::<usize>() as f64
         };
-        let (began, cpu, bytes) = (Instant::now(), of_gateways(cpu_ms)?, received());
+        let began = Instant::now();
+        let cpu = of_gateways(cpu_ms)?;
+        let bytes = received();
         let count = self.size.submissions / 2;
         self.submit_all(0..count).await?;
-        let (seconds, cpu) = (began.elapsed().as_secs_f64(), of_gateways(cpu_ms)? - cpu);
+        let seconds = began.elapsed().as_secs_f64();
+        let cpu = of_gateways(cpu_ms)? - cpu;
         self.check().await?;
         let kilobytes = (received() - bytes) / 1e3 / self.size.watchers as f64;
         Ok(vec![
@@ -73,7 +76,8 @@ impl Round {
     pub(super) async fn latency(&self) -> anyhow::Result<Figure> {
         let bare = Server::bare()?;
         let mut listeners = open_all(bare.address, self.size.watchers, None).await?;
-        let (mut baselines, mut figures) = (Vec::new(), Vec::new());
+        let mut baselines = Vec::new();
+        let mut figures = Vec::new();
         for probe in 0..self.size.probes {
             let one = Try {
                 team: self.size.teams + probe,
@@ -99,20 +103,16 @@ impl Round {
             .await?;
             figures.extend(arrivals.iter().map(|it| (it.0 - ended).as_secs_f64() * 1e3));
             let bytes = arrivals.iter().map(|it| it.1).sum::<usize>() / arrivals.len();
-            let (mut connection, request) = (
-                Connection::open(bare.address).await?,
-                post("/broadcast", &"x".repeat(bytes)),
-            );
+            let mut connection = Connection::open(bare.address).await?;
+            let request = post("/broadcast", &"x".repeat(bytes));
             let trigger = async { connection.ask(&request).await.map(drop) };
             let (sockets, latencies, _) = receive_all(listeners, trigger, |_| true).await?;
             listeners = sockets;
             baselines.extend(latencies);
         }
         bare.kill()?;
-        let (baseline, p99) = (
-            percentile(&mut baselines, 0.99),
-            percentile(&mut figures, 0.99),
-        );
+        let baseline = percentile(&mut baselines, 0.99);
+        let p99 = percentile(&mut figures, 0.99);
         Ok(Figure::new("round", "verdict to watchers, p99", "ms", baseline, p99).with_p99(p99))
     }
 }

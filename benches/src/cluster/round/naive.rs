@@ -50,10 +50,8 @@ impl Round {
                     &window[..window.len().min(WINDOW)],
                     by_id.get(&watcher.team).copied(),
                 );
-                let (found, error) = (
-                    (watcher.rows.as_slice(), watcher.own.as_ref()),
-                    &watcher.error,
-                );
+                let found = (watcher.rows.as_slice(), watcher.own.as_ref());
+                let error = &watcher.error;
                 ensure!(
                     found == expected,
                     "a watcher has {found:?} instead of {expected:?} {error}"
@@ -66,7 +64,9 @@ impl Round {
 
     /// Lists the submissions in order, with their times, ids and whether they were accepted.
     async fn stored(&self) -> anyhow::Result<Vec<(i64, String, Try, bool)>> {
-        let (mut client, mut all, mut before) = (self.client(0), Vec::new(), String::new());
+        let mut client = self.client(0);
+        let mut all = Vec::new();
+        let mut before = String::new();
         let (mut missing, is_corrected) = (
             self.sent.borrow().clone(),
             self.synthetic.is_corrected.load(Ordering::Relaxed),
@@ -130,10 +130,8 @@ fn ranked(cells: &[[Cell; PROBLEMS]]) -> Vec<Row> {
             it.cells.iter().filter_map(|cell| cell.time).max(),
         )
     };
-    let (mut rows, mut ranks) = (
-        Vec::from_iter(cells.iter().enumerate().map(row)),
-        HashMap::new(),
-    );
+    let mut rows = Vec::from_iter(cells.iter().enumerate().map(row));
+    let mut ranks = HashMap::new();
     rows.sort_by_key(score);
     for (index, row) in rows.iter_mut().enumerate() {
         row.position = index + 1;

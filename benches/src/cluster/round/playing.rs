@@ -103,11 +103,10 @@ impl Round {
             problems::write(&fixture.dir("problems")?, id, 1)?;
         }
         let synthetic = Arc::new(SyntheticJudge::default());
-        let (own, outbox) = (Arc::clone(&synthetic), fixture.dir("host")?.join("outbox"));
-        let (judge, begun) = (
-            Arc::new(move |job: &Job| own.judge(job)),
-            mpsc::unbounded_channel().0,
-        );
+        let own = Arc::clone(&synthetic);
+        let outbox = fixture.dir("host")?.join("outbox");
+        let judge = Arc::new(move |job: &Job| own.judge(job));
+        let begun = mpsc::unbounded_channel().0;
         let mut round = Self {
             size,
             watchers: Vec::new(),
@@ -191,7 +190,8 @@ impl Round {
             Ok(())
         })
         .await?;
-        let (team, problem) = (team_id(one.team), format!("p{}", one.problem));
+        let team = team_id(one.team);
+        let problem = format!("p{}", one.problem);
         let body = json!({
             "contest": "round", "team": team, "problem": problem, "language": "c",
             "source": one.source,
@@ -275,10 +275,8 @@ impl Round {
 
     async fn rejudge(&self) -> anyhow::Result<()> {
         self.synthetic.is_corrected.store(true, Ordering::Relaxed);
-        let (mut client, body) = (
-            self.client(0),
-            json!({"contest": "round", "problem": "p0", "verdicts": ["WA"]}),
-        );
+        let mut client = self.client(0);
+        let body = json!({"contest": "round", "problem": "p0", "verdicts": ["WA"]});
         let created = client.post("/api/v1/rejudgings", "jury", &body).await?;
         let path = format!(
             "/api/v1/rejudgings/{}",

@@ -102,7 +102,8 @@ impl World {
                 return false;
             }
         }
-        let (store, now) = (self.gateways[at].store().clone(), self.clock.now());
+        let store = self.gateways[at].store().clone();
+        let now = self.clock.now();
         let heads = store.heads_after(0).unwrap();
         let recent = heads.iter().nth_back(self.random.below(3));
         match (self.random.below(20), recent) {
@@ -207,11 +208,10 @@ impl World {
     }
 
     async fn commit(&mut self, at: usize, recent: Option<Submission>) {
-        let (store, now) = (self.gateways[at].store().clone(), self.clock.now());
-        let (records, name) = (
-            Records::new(&store, store.clone()),
-            self.random.below(NAMES),
-        );
+        let store = self.gateways[at].store().clone();
+        let now = self.clock.now();
+        let records = Records::new(&store, store.clone());
+        let name = self.random.below(NAMES);
         let mut amendments = Vec::new();
         let (aggregate, writes) = match &recent {
             Some(it) if self.random.permille(250) => {
@@ -269,7 +269,8 @@ impl World {
     /// Checks gateways that are all ready and at the end of the stream.
     pub(super) fn check(&mut self) {
         self.collect_reports();
-        let (ledger, store) = (&mut self.ledger, self.gateways[0].store());
+        let ledger = &mut self.ledger;
+        let store = self.gateways[0].store();
         ledger.consume(store, usize::MAX);
         ledger.list(store, usize::MAX);
 
@@ -354,7 +355,8 @@ fn stamp(store: &Store, Write { kind, key, value }: Write) -> RecordSet {
 }
 
 fn build(records: &Records, aggregate: Aggregate, mut writes: Vec<Write>) -> Commit {
-    let (store, key) = (records.store(), REVISIONS.key([&aggregate]));
+    let store = records.store();
+    let key = REVISIONS.key([&aggregate]);
     let now = store.clock().now();
     let id = CommitId(Uuid::from_u128(now.0 as u128));
     writes.extend([key.write(&id), AUDITS.key([&id.0]).write(&id)]);

@@ -41,7 +41,9 @@ impl PackageBucket {
                 records.set(&key, &uuid::Uuid::new_v4().to_string()).await?;
                 continue;
             };
-            let (own, versions, now) = (self.clone(), Inventory::recorded(records)?, clock.now());
+            let own = self.clone();
+            let versions = Inventory::recorded(records)?;
+            let now = clock.now();
             let swept = supervision::blocking(move || {
                 own.bucket.add_user(&own.root, &user)?;
                 own.bucket
@@ -107,7 +109,8 @@ impl PackageBucket {
         id: &ProblemId,
         is_expired: &dyn Fn(ContentHash, Timestamp) -> bool,
     ) -> Result<(), TransferError> {
-        let (manifests, files) = (self.manifests(id), self.files(id));
+        let manifests = self.manifests(id);
+        let files = self.files(id);
         let mut unused = HashSet::<String>::from_iter(self.bucket.names_in(&files)?);
         let mut expired = Vec::new();
         for (name, written) in self.bucket.objects_in(&manifests)? {

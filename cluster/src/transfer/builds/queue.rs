@@ -64,7 +64,8 @@ impl BuildQueue {
         excluded: &[String],
         progress: &ProgressSender,
     ) -> Attempt {
-        let (token, (result, mut ended)) = (Uuid::new_v4(), oneshot::channel());
+        let token = Uuid::new_v4();
+        let (result, mut ended) = oneshot::channel();
         self.offers.lock().push(Offer {
             token,
             spec: spec.clone(),
@@ -171,8 +172,10 @@ mod tests {
 
     #[tokio::test]
     async fn a_build_goes_to_one_judgehost_until_it_is_withdrawn() {
-        let (queue, spec) = (BuildQueue::default(), BuildSpec::default());
-        let (excluded, progress) = (["a".to_owned()], ProgressSender::default());
+        let queue = BuildQueue::default();
+        let spec = BuildSpec::default();
+        let excluded = ["a".to_owned()];
+        let progress = ProgressSender::default();
         let mut offer = Box::pin(queue.offer(&spec, Path::new("files"), &excluded, &progress));
         assert!((&mut offer).now_or_never().is_none());
         assert!(queue.claim("a".into()).is_none());

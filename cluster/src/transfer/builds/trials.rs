@@ -85,7 +85,9 @@ impl TrialQueue {
     /// Has judgehosts try a package until one has a result that does not depend on its languages.
     /// Returns `None` if no judgehost is available. The caller sets the timeout.
     pub async fn try_out(&self, package: &Arc<ProblemPackage>) -> Option<TrialReport> {
-        let (mut tried, mut last, mut warnings) = (Vec::new(), None, Vec::new());
+        let mut tried = Vec::new();
+        let mut last = None;
+        let mut warnings = Vec::new();
         while let Some((host, report)) = self.offer(package, &tried).await {
             match report {
                 Some(TrialReport::Passed | TrialReport::BrokenProgram(_)) => return report,
@@ -107,7 +109,8 @@ impl TrialQueue {
         excluded: &[String],
     ) -> Option<(String, Option<TrialReport>)> {
         let (_, announce) = self.cluster.get()?;
-        let (token, (result, mut ended)) = (Uuid::new_v4(), oneshot::channel());
+        let token = Uuid::new_v4();
+        let (result, mut ended) = oneshot::channel();
         self.offers.lock().push(Offer {
             token,
             package: Arc::clone(package),

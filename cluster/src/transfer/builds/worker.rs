@@ -91,10 +91,8 @@ impl BuildWorker {
     }
 
     async fn work(&self, gateway: &str, claim: &Claim) {
-        let (progress, path) = (
-            ProgressSender::default(),
-            wire::build(claim.token, "report"),
-        );
+        let progress = ProgressSender::default();
+        let path = wire::build(claim.token, "report");
         let while_wanted = async {
             let mut confirmed = Instant::now();
             while confirmed.elapsed() < REPORT_TIMEOUT {
@@ -129,7 +127,8 @@ impl BuildWorker {
         let internal = |error: io::Error| Failure::Internal(format!("a transfer failed: {error}"));
         let token = claim.token;
         let scratch = self.scratch.join(token.to_string());
-        let (files, tests) = (scratch.join(PACKAGE), scratch.join("tests"));
+        let files = scratch.join(PACKAGE);
+        let tests = scratch.join("tests");
         let into = files.clone();
         let downloaded = self.request(gateway, move |fetch, gateway| {
             fs::create_dir_all(scratch)?;
@@ -174,7 +173,8 @@ impl BuildWorker {
         gateway: &str,
         work: impl FnOnce(&Fetch, &str) -> io::Result<T> + Send + 'static,
     ) -> io::Result<T> {
-        let (fetch, gateway) = (self.transfer.shared.fetch.clone(), gateway.to_owned());
+        let fetch = self.transfer.shared.fetch.clone();
+        let gateway = gateway.to_owned();
         supervision::blocking(move || work(&fetch, &gateway)).await?
     }
 

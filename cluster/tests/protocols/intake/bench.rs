@@ -69,7 +69,8 @@ impl Acceptor for Fake {
             let retry_after = Duration::from_secs(30);
             return Box::pin(async move { Err(Refused::Later { retry_after }) });
         }
-        let (script, offered) = (self.script.clone(), self.offered.clone());
+        let script = self.script.clone();
+        let offered = self.offered.clone();
         Box::pin(async move {
             let before = offered
                 .lock()

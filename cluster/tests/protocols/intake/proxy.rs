@@ -33,7 +33,8 @@ impl Proxy {
         assert_eq!(from.len(), to.len());
         let (rest, address) = url.rsplit_once('@').unwrap();
         let (address, vhost) = address.split_once('/').unwrap_or((address, "%2f"));
-        let (address, vhost) = (address.to_owned(), vhost.to_owned());
+        let address = address.to_owned();
+        let vhost = vhost.to_owned();
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let port = listener.local_addr().unwrap().port();
         let cut = Arc::new(Notify::new());
@@ -67,7 +68,8 @@ impl Proxy {
 }
 
 async fn carry(mut client: TcpStream, mut server: TcpStream, from: &[u8], to: &[u8], gate: &Gate) {
-    let (mut up, mut down) = (vec![0; 1 << 16], vec![0; 1 << 16]);
+    let mut up = vec![0; 1 << 16];
+    let mut down = vec![0; 1 << 16];
     loop {
         tokio::select! {
             read = client.read(&mut up) => match read {

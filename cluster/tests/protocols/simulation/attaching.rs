@@ -113,7 +113,8 @@ impl Gateway {
 impl World {
     /// Takes a peer's snapshot or starts a history, if either is possible now.
     pub(crate) fn join(&mut self, index: usize) {
-        let (own, core) = (&self.gateways[index], &mut self.core);
+        let own = &self.gateways[index];
+        let core = &mut self.core;
         let (Reading::Joining, Some(session)) = (own.reading, own.session) else {
             return;
         };

@@ -312,7 +312,8 @@ impl Broker {
             Route::Event => Some(Queue::Journal),
             Route::Repair => None,
         };
-        let (mut to_queue, mut to_stream) = (queue.is_some(), route.leads_to_the_stream());
+        let mut to_queue = queue.is_some();
+        let mut to_stream = route.leads_to_the_stream();
         let mut reply = Some(BrokerMessage::Confirm(token));
         if core.random.permille(self.trouble) {
             match core.random.below(4) {

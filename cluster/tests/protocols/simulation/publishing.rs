@@ -43,7 +43,8 @@ impl Gateway {
 
     /// Returns what a rejudging publishes next: the copy, and after its verdict the amendment.
     fn next_step(&self, submission: SubmissionId, number: u32) -> Option<StreamEvent> {
-        let (amendment, state) = (rejudging(submission, number), &self.replica.state);
+        let amendment = rejudging(submission, number);
+        let state = &self.replica.state;
         let copy = copy_id(&amendment.id, submission);
         state.current(submission)?;
         match self.replica.payload(copy) {

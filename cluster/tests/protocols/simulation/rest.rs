@@ -96,7 +96,8 @@ impl World {
             }
         }
         for amendment in core.check.amendments.clone() {
-            let (id, submission) = (&amendment.id, amendment.submission);
+            let id = &amendment.id;
+            let submission = amendment.submission;
             let all = state
                 .get(&submission)
                 .into_iter()

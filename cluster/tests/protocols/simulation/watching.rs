@@ -30,7 +30,8 @@ impl Watchers {
     ) {
         let Watch { since, connection } = watch;
         let is_believed = core.broken(Mutation::SinceIsBelieved);
-        let (known, verdicts) = (replica.log.len() as u64, replica.verdicts());
+        let known = replica.log.len() as u64;
+        let verdicts = replica.verdicts();
         let is_new = |seq: u64, id: EventId| {
             let verdict = verdicts.get(&id.1.submission).map(|(seq, _)| *seq);
             let from = match is_believed {

@@ -22,7 +22,9 @@ async fn a_package_is_fetched_once_for_all_and_stays_over_a_restart() {
     let transfer = fixture.open();
     let waiting: Vec<_> = (0..10)
         .map(|_| {
-            let (transfer, id, hash) = (transfer.clone(), package.id.clone(), package.hash);
+            let transfer = transfer.clone();
+            let id = package.id.clone();
+            let hash = package.hash;
             tokio::spawn(async move { transfer.package(&id, hash).await })
         })
         .collect();
@@ -79,7 +81,9 @@ async fn a_fetch_goes_on_when_nobody_waits_any_more() {
     let gateway = Gateway::of(package.path(), held);
     let fixture = Fixture::new(&[&gateway]);
     let transfer = fixture.open();
-    let (own, id, hash) = (transfer.clone(), package.id.clone(), package.hash);
+    let own = transfer.clone();
+    let id = package.id.clone();
+    let hash = package.hash;
     let waiting = tokio::spawn(async move { own.package(&id, hash).await });
     wait(&barrier).await;
     waiting.abort();
@@ -99,10 +103,8 @@ async fn check_skipped(name: &str, break_it: impl Fn(&Package) -> MockResponse) 
     let bad = wanted
         .iter()
         .map(|package| (package.path(), break_it(package)));
-    let (good, bad) = (
-        Gateway::start(good.collect()),
-        Gateway::start(bad.collect()),
-    );
+    let good = Gateway::start(good.collect());
+    let bad = Gateway::start(bad.collect());
     let fixture = Fixture::new(&[&bad, &good]);
     let transfer = fixture.open();
     for package in &wanted {
@@ -181,10 +183,8 @@ async fn the_secret_follows_no_redirect() {
 #[tokio::test]
 async fn what_nobody_has_is_told_from_what_nobody_could_send() {
     let package = Package::new("1 2\n");
-    let (one, other) = (
-        Gateway::start(HashMap::new()),
-        Gateway::start(HashMap::new()),
-    );
+    let one = Gateway::start(HashMap::new());
+    let other = Gateway::start(HashMap::new());
     let fixture = Fixture::new(&[]);
     let transfer = fixture.open();
     let ask = || transfer.package(&package.id, package.hash);
@@ -232,7 +232,8 @@ async fn what_nobody_has_is_told_from_what_nobody_could_send() {
 
 #[tokio::test]
 async fn a_package_that_does_not_fit_removes_no_other() {
-    let (small, large) = (Package::new("1 2\n"), Package::new(&"1 ".repeat(20_000)));
+    let small = Package::new("1 2\n");
+    let large = Package::new(&"1 ".repeat(20_000));
     let responses = [&small, &large].map(|package| (package.path(), package.sent()));
     let gateway = Gateway::start(HashMap::from(responses));
     let fixture = Fixture::new(&[&gateway]);

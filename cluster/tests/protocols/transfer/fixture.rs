@@ -47,7 +47,8 @@ impl Gateway {
         let counter = Arc::clone(&asked);
         std::thread::spawn(move || {
             for stream in listener.incoming() {
-                let (responses, counter) = (responses.clone(), Arc::clone(&counter));
+                let responses = responses.clone();
+                let counter = Arc::clone(&counter);
                 std::thread::spawn(move || serve(&stream.unwrap(), &responses, &counter));
             }
         });

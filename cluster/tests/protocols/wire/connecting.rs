@@ -198,9 +198,10 @@ async fn a_connection_that_ends_with_the_error_of_a_channel_is_down() {
                 let Ok(channel) = connection.create_channel().await else {
                     continue;
                 };
-                let (exchange, key) = ("no.such.exchange".into(), "x".into());
-                let (options, properties) =
-                    (BasicPublishOptions::default(), BasicProperties::default());
+                let exchange = "no.such.exchange".into();
+                let key = "x".into();
+                let options = BasicPublishOptions::default();
+                let properties = BasicProperties::default();
                 let _ = channel
                     .basic_publish(exchange, key, options, b"", properties)
                     .await;

@@ -17,7 +17,8 @@ async fn connections_closed_under_many_messages_lose_none() {
     let bench = Bench::new().await;
     let closed = AtomicBool::new(false);
     let publishing = join_all((0..50).map(|task| {
-        let (bench, closed) = (&bench, &closed);
+        let bench = &bench;
+        let closed = &closed;
         async move {
             let mut published = Vec::new();
             // Publish until after the last close, so that every close hits messages in flight.

@@ -43,7 +43,8 @@ fn job() -> StreamMessage {
 #[tokio::test]
 async fn who_stops_gives_back_at_once_what_nobody_has_begun() {
     let _together = together().await;
-    let (bench, outbox) = (Bench::new().await, tempfile::tempdir().unwrap());
+    let bench = Bench::new().await;
+    let outbox = tempfile::tempdir().unwrap();
     let jobs = AmqpJobs::open(HostParts {
         broker: bench.broker.clone(),
         topology: bench.topology.clone(),

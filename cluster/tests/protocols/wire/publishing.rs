@@ -137,7 +137,8 @@ async fn a_full_queue_refuses_and_the_others_may_have_it() {
         .queue_declare(small.as_str().into(), options, arguments)
         .await
         .unwrap();
-    let (exchange, key) = (bench.topology.exchange(), "ev.small");
+    let exchange = bench.topology.exchange();
+    let key = "ev.small";
     let bound = channel.queue_bind(
         small.as_str().into(),
         exchange.into(),
@@ -274,14 +275,16 @@ async fn a_publish_that_is_abandoned_does_not_cost_the_connection() {
 async fn any_thread_may_publish() {
     let _together = together().await;
     let bench = Bench::new().await;
-    let (publisher, message) = (bench.publisher.clone(), bench.message("ev.x", "m"));
+    let publisher = bench.publisher.clone();
+    let message = bench.message("ev.x", "m");
     let plain =
         std::thread::spawn(move || wait_without_runtime(publisher.publish(message, TEST_TIMEOUT)));
     tokio::task::spawn_blocking(move || plain.join().unwrap())
         .await
         .unwrap()
         .unwrap();
-    let (publisher, message) = (bench.publisher.clone(), bench.message("ev.x", "n"));
+    let publisher = bench.publisher.clone();
+    let message = bench.message("ev.x", "n");
     let other = std::thread::spawn(move || {
         let runtime = tokio::runtime::Builder::new_current_thread()
             .build()

@@ -218,7 +218,8 @@ impl Layout {
             _ => error.to_string(),
         })?;
         if self.columns.len() > sheet.width() {
-            let (width, assigned) = (sheet.width(), self.columns.len());
+            let width = sheet.width();
+            let assigned = self.columns.len();
             return Err(format!(
                 "it has {width} columns, but {assigned} are assigned"
             ));

@@ -28,7 +28,9 @@ const LETTERS: [(&str, &str); 18] = [
 
 /// Makes an id from a name. If letters are lost, it ends with a hash of the name.
 pub(in crate::imports) fn id_from(name: &str, fallback: &str) -> String {
-    let (name, mut spelled, mut is_lossy) = (folded(name), String::new(), false);
+    let name = folded(name);
+    let mut spelled = String::new();
+    let mut is_lossy = false;
     for letter in name.chars() {
         match LETTERS.iter().find(|(all, _)| all.contains(letter)) {
             Some((_, plain)) => spelled.push_str(plain),
@@ -49,7 +51,8 @@ pub(in crate::imports) fn id_from(name: &str, fallback: &str) -> String {
 }
 
 pub(super) fn with_hash(stem: &str, text: &str) -> String {
-    let (stem, hash) = (format!("{stem:.23}"), ContentHash::of(text.as_bytes()));
+    let stem = format!("{stem:.23}");
+    let hash = ContentHash::of(text.as_bytes());
     format!("{}-{:.6}", stem.trim_end_matches('-'), hash.to_string())
 }
 

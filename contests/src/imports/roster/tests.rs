@@ -79,7 +79,8 @@ fn the_order_of_rows_changes_nothing() {
 
 #[test]
 fn people_are_matched_by_login_or_by_name_and_organisation() {
-    let (sam, owls) = ("Name,Login\nSam,s1", "Team,School,Login\nOwls,North,n");
+    let sam = "Name,Login\nSam,s1";
+    let owls = "Team,School,Login\nOwls,North,n";
     check(after(sam), "Name,Login\nSamuel,s1", "sam=s1");
     check(after(sam), "Name,Login\nSam,s2", "sam-");
     check(after("Team,Login\nBär,b"), "Team\nＢa\u{308}r", "bar=b");

@@ -36,7 +36,8 @@ impl Fields {
     pub fn snippet(&mut self, most: MaxLimits) -> Result<SnippetBody, DraftError> {
         const TEXTS: &str = "a list of strings";
         let source = self.bytes("source")?;
-        let (input, listed) = (self.input()?, self.inputs()?);
+        let input = self.input()?;
+        let listed = self.inputs()?;
         if listed.is_some() && input != Input::default() {
             let sentence = "with inputs, stdin and expectedOutput belong in each input";
             return Err(self.invalid("inputs", sentence));
@@ -130,7 +131,8 @@ impl Fields {
         };
         let read = |(index, file)| {
             let mut fields = Self::within(file, format!("/files/{index}"), self.names)?;
-            let (name, content) = (fields.needed(&["name"])?, fields.bytes("content")?);
+            let name = fields.needed(&["name"])?;
+            let content = fields.bytes("content")?;
             let content = content.ok_or_else(|| {
                 fields.invalid("content", "a file needs content or contentBase64")
             })?;

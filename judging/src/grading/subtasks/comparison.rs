@@ -72,7 +72,8 @@ fn cap(rules: &Scoring, subtask: &Subtask, known: Outcomes<'_>) -> usize {
 }
 
 fn score(rules: &Scoring, subtask: &Subtask, known: Outcomes<'_>) -> Exact {
-    let (members, full) = (members(subtask, known), whole(subtask.points as usize));
+    let members = members(subtask, known);
+    let full = whole(subtask.points as usize);
     let cap = cap(rules, subtask, known);
     let fraction = |outcome: Option<usize>| whole(outcome.unwrap_or(0).min(cap)) / whole(FULL);
     let scores = members.iter().map(|it| whole(it.0) * fraction(it.1));
@@ -93,7 +94,9 @@ fn score(rules: &Scoring, subtask: &Subtask, known: Outcomes<'_>) -> Exact {
 
 /// Returns the testcases that are run, and the score of each subtask.
 fn naive(rules: &Scoring, outcomes: Outcomes<'_>) -> (Vec<usize>, Vec<Exact>) {
-    let (mut run, mut known, mut is_stopped) = (Vec::new(), Vec::new(), false);
+    let mut run = Vec::new();
+    let mut known = Vec::new();
+    let mut is_stopped = false;
     for (testcase, &outcome) in outcomes.iter().enumerate() {
         let has_it = |it: &&Subtask| it.testcases.iter().any(|it| it.0 == testcase);
         let own = Vec::from_iter(rules.subtasks.iter().filter(has_it));
@@ -177,7 +180,8 @@ proptest! {
         let mut grading = SubtaskGrading::new(Arc::new(rules.clone()));
         let mut replay = grading.clone();
         grading.judge_all = judge_all;
-        let (mut running, mut run) = (Vec::new(), Vec::new());
+        let mut running = Vec::new();
+        let mut run = Vec::new();
         while !grading.is_finished() {
             let free = slots - running.len();
             running.extend(std::iter::from_fn(|| grading.take_next()).take(free));

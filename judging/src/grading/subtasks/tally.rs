@@ -148,10 +148,8 @@ impl Tally {
         if self.is_blocked {
             return Exact::zero();
         }
-        let (mut value, full) = (
-            self.value.clone().unwrap_or_default(),
-            simplest(subtask.points),
-        );
+        let mut value = self.value.clone().unwrap_or_default();
+        let full = simplest(subtask.points);
         if subtask.aggregation == Aggregation::Sum {
             let repeats = self.repeats.iter().filter(|(_, count)| **count > 0);
             let scores =

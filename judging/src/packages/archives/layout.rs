@@ -78,7 +78,8 @@ pub(super) fn place(names: &[String]) -> Result<Option<String>, ArchiveError> {
         return Ok(top(names));
     }
     let with_data = parents_of(&present, "/data/");
-    let (packages, others) = (highest(&present, &PACKAGES), highest(&present, &MARKERS));
+    let packages = highest(&present, &PACKAGES);
+    let others = highest(&present, &MARKERS);
     let is_hydro = !parents_of(&present, "/testdata/").is_empty();
     let has_kattis = packages.iter().any(|dir| with_data.contains(dir));
     match (&packages[..], &others[..]) {

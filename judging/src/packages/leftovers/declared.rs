@@ -42,7 +42,8 @@ impl<'a> Declarations<'a> {
 
     /// Returns the keys of DOMjudge's file that would change how the problem is judged.
     pub(super) fn unapplied_keys(&self) -> impl Iterator<Item = Unused> {
-        let (limits, testcases) = (&self.package.limits, &self.package.testcases);
+        let limits = &self.package.limits;
+        let testcases = &self.package.testcases;
         let differs = move |kib: &str, key: &str, bytes: u64| {
             self.metadata["limits"][key].is_null() && kib.parse() != Ok(bytes >> 10)
         };
@@ -115,7 +116,8 @@ impl<'a> Declarations<'a> {
     }
 
     fn absent_tests(&self, leftovers: &[Leftover]) -> Result<Option<String>, PackageError> {
-        let (tree, testcases) = (&self.tree, self.package.testcases.iter());
+        let tree = &self.tree;
+        let testcases = self.package.testcases.iter();
         let found = testcases
             .filter(|it| !it.is_sample && it.static_validation.is_none())
             .count() as u64;

@@ -54,7 +54,8 @@ impl<'a> Writer<'a> {
     }
 
     fn transfer(&mut self, file: &File, path: &str, is_data: bool) -> Result<u64, PackageError> {
-        let (target, key) = (self.target.join(path), (file.real.clone(), is_data));
+        let target = self.target.join(path);
+        let key = (file.real.clone(), is_data);
         let written = match self.written.get(&key) {
             Some(first) => create_parent(&target).and_then(|()| fs::hard_link(first, &target)),
             None => copy(file, &target, is_data),

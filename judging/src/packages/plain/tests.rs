@@ -120,7 +120,8 @@ fn wrapping_and_stray_files_do_not_change_the_package() {
 #[test]
 fn text_from_windows_is_converted_and_binary_data_is_not() {
     let long = "x".repeat((64 << 10) - 1);
-    let (split, joined) = (format!("{long}\r\ny"), format!("{long}\ny"));
+    let split = format!("{long}\r\ny");
+    let joined = format!("{long}\ny");
     for (given, expected) in [
         (&b"1\r\n2\r3\r\n\r"[..], &b"1\n2\n3\n\n"[..]),
         (b"\xef\xbb\xbf1\r\n", b"1\n"),

@@ -30,7 +30,8 @@ impl Names {
         fields: &Fields<'_>,
         key: &'static str,
     ) -> Result<Vec<usize>, PackageError> {
-        let (mut all, mut seen) = (Vec::new(), BTreeSet::new());
+        let mut all = Vec::new();
+        let mut seen = BTreeSet::new();
         for pattern in fields.words(key)?.unwrap_or_default() {
             let found = self.matching(fields, &pattern)?;
             all.extend(found.into_iter().filter(|index| seen.insert(*index)));

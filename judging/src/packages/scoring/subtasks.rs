@@ -20,7 +20,8 @@ pub(super) fn read(fields: &Fields<'_>, names: &mut Names) -> Result<Vec<Subtask
     if entries.len() > MAX_SUBTASKS {
         return Err(fields.rule(format!("there can be at most {MAX_SUBTASKS} subtasks")));
     }
-    let (mut subtasks, mut indexes) = (Vec::new(), BTreeMap::new());
+    let mut subtasks = Vec::new();
+    let mut indexes = BTreeMap::new();
     for entry in &entries {
         let subtask = subtask(entry, names)?;
         if indexes

@@ -101,7 +101,8 @@ fn a_package_is_found_however_it_was_packed() {
 fn problems_that_are_not_imported_are_named() {
     let left_out = |names: &str, imported: &str| {
         let files = Vec::from_iter(names.split(' ').map(|name| (name, "")));
-        let (bytes, dir) = (Cursor::new(archive(&files, &[])), TempDir::new().unwrap());
+        let bytes = Cursor::new(archive(&files, &[]));
+        let dir = TempDir::new().unwrap();
         let layout = unpack(bytes, dir.path(), Bounds::default()).unwrap();
         layout.left_out([imported.as_ref()])
     };

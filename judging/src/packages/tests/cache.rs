@@ -30,7 +30,8 @@ fn entries(draft: &Draft) -> Vec<PathBuf> {
 #[test]
 fn bundled_packages_are_the_same_from_the_cache() {
     let dir = TempDir::new().unwrap();
-    let (cache, strict) = (PackageCache::new(dir.path().into()), Leniency::default());
+    let cache = PackageCache::new(dir.path().into());
+    let strict = Leniency::default();
     let problems = Path::new(env!("CARGO_MANIFEST_DIR")).join("../testdata/problems");
     let names = ["coins", "hello", "pebbles"];
     for root in names.map(|name| problems.join(name)) {

@@ -243,11 +243,9 @@ fn the_hash_is_that_of_paths_and_contents() {
         .unwrap();
     old.set_modified(std::time::UNIX_EPOCH).unwrap();
     assert_eq!(hash(draft), plain);
-    let (linked, copied) = (
-        Draft::minimal().link("data/sample", "secret"),
-        Draft::minimal()
-            .file("data/sample/1.in", "")
-            .file("data/sample/1.ans", "Hello World!\n"),
-    );
+    let linked = Draft::minimal().link("data/sample", "secret");
+    let copied = Draft::minimal()
+        .file("data/sample/1.in", "")
+        .file("data/sample/1.ans", "Hello World!\n");
     assert_eq!(hash(linked), hash(copied));
 }

@@ -25,7 +25,8 @@ fn draft(scoring: &str) -> Draft {
 /// verdict, the score and the testcases that were run.
 fn grade(draft: &Draft, results: &str) -> String {
     let package = draft.load().unwrap();
-    let (mut grading, mut run) = (Grading::new(&package), String::new());
+    let mut grading = Grading::new(&package);
+    let mut run = String::new();
     while let Some(index) = grading.take_next() {
         let number = &package.testcases[index].name["secret/".len()..];
         run += number;
@@ -228,7 +229,8 @@ fn limits_are_inherited_and_scale_with_the_problems() {
         )
         .file("data/secret/2.yaml", "limits: {time_limit: 0.5}")
         .file("data/secret/3.yaml", "limits: {memory: 512}");
-    let (package, doubled) = (draft.load().unwrap(), Duration::from_secs(4));
+    let package = draft.load().unwrap();
+    let doubled = Duration::from_secs(4);
     let limits = package.testcases.iter().map(|it| {
         let time = package.testcase_time_limit(it.limits, doubled);
         (time.as_millis(), it.limits.memory_bytes.unwrap_or(0) >> 20)

@@ -71,7 +71,8 @@ impl Rule {
             Self::All(word) => (word, usize::MAX),
             Self::Unordered => (Word::Long, usize::MAX),
         };
-        let (output, answer) = (words(output), words(answer).take(count));
+        let output = words(output);
+        let answer = words(answer).take(count);
         let invalid = |it: &[u8]| format!("{} is not a valid value", shown(Some(it)));
         if let Some(found) = answer.clone().find(|it| !word.matches(it, it)) {
             return Err(Mismatch::Answer(invalid(found)));

@@ -56,7 +56,8 @@ pub(super) fn pairwise<'a>(
             (None, None) => return Ok(()),
             (Some(got), Some(expected)) if matches(got, expected) => number += 1,
             (got, expected) => {
-                let (got, expected) = (shown(got), shown(expected));
+                let got = shown(got);
+                let expected = shown(expected);
                 let message = format!("{unit} {number}: expected {expected}, got {got}");
                 return Err(Mismatch::Output(message));
             }
@@ -106,6 +107,7 @@ pub(super) fn same_count(unit: &str, got: usize, expected: usize) -> Result<(), 
 
 /// Returns whether `got` differs from `expected` by at most the fraction `tolerance`.
 pub(super) fn is_relatively_close(got: f64, expected: f64, tolerance: f64) -> bool {
-    let (one, other) = (expected * (1.0 - tolerance), expected * (1.0 + tolerance));
+    let one = expected * (1.0 - tolerance);
+    let other = expected * (1.0 + tolerance);
     (one.min(other)..=one.max(other)).contains(&got)
 }

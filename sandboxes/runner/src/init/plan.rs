@@ -27,7 +27,8 @@ pub(super) struct Plan {
 
 impl Plan {
     pub(super) fn of(setup: &Setup) -> Result<Self> {
-        let (size, files) = (setup.work_bytes, setup.work_files);
+        let size = setup.work_bytes;
+        let files = setup.work_files;
         let uid = setup.uid.unwrap_or(0);
         let work_options = format!("size={size},nr_inodes={files},mode=700,uid={uid},gid={uid}");
         let box_options = format!("size={},nr_inodes=65536,mode=755", setup.box_bytes);

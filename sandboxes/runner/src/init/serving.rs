@@ -97,7 +97,8 @@ fn kill_all() -> Result<()> {
 
 fn send_socket_pair() -> Result<()> {
     let mut pair: [RawFd; 2] = [-1; 2];
-    let (domain, kind) = (libc::AF_UNIX.into(), libc::SOCK_SEQPACKET.into());
+    let domain = libc::AF_UNIX.into();
+    let kind = libc::SOCK_SEQPACKET.into();
     let arguments = [domain, kind, 0, pair.as_mut_ptr() as c_long, 0];
     // SAFETY: the pointer is to two integers.
     unsafe { bare::call(libc::SYS_socketpair, arguments) }?;
@@ -196,7 +197,8 @@ fn ignore_children() -> Result<()> {
     // The kernel's `struct sigaction`: handler, flags, restorer, mask.
     let action = [libc::SIG_IGN, 0, 0, 0];
     let mask_bytes = size_of::<u64>() as c_long;
-    let (signal, action) = (libc::SIGCHLD.into(), action.as_ptr() as c_long);
+    let signal = libc::SIGCHLD.into();
+    let action = action.as_ptr() as c_long;
     // SAFETY: the pointer is to a whole action, which installs no handler.
     unsafe { bare::call(libc::SYS_rt_sigaction, [signal, action, 0, mask_bytes, 0]) }.map(drop)
 }
@@ -208,7 +210,8 @@ fn prepare(given: &Given) -> Result<[OwnedFd; 3]> {
     // Programs must not share the init's session. Within a session, any process can send `SIGCONT`
     // to any other, regardless of its user (kill(2)).
     plain(libc::SYS_setsid, 0, 0)?;
-    let (prctl, kill) = (libc::SYS_prctl, libc::SIGKILL.into());
+    let prctl = libc::SYS_prctl;
+    let kill = libc::SIGKILL.into();
     plain(prctl, libc::PR_SET_PDEATHSIG.into(), kill)?;
     plain(prctl, libc::PR_SET_DUMPABLE.into(), 0)?;
     sys::name_process(c"gavel-init");

@@ -23,7 +23,8 @@ pub(super) struct ProcFiles(Vec<File>);
 impl ProcFiles {
     /// Mounts `/proc` in the tree. No program may be running yet.
     pub(super) fn mount() -> Result<Self> {
-        let (proc, covers) = (format!("{TREE}/proc"), format!("{TREE}/box"));
+        let proc = format!("{TREE}/proc");
+        let covers = format!("{TREE}/box");
         let flags = libc::MS_NODEV | libc::MS_NOEXEC | libc::MS_NOSUID;
         sys::mount("proc", &proc, "proc", flags | libc::MS_RDONLY, "hidepid=2")?;
         sys::mount("tmpfs", &covers, "tmpfs", flags, "size=4m,mode=755")?;
@@ -40,7 +41,8 @@ impl ProcFiles {
             .collect::<Result<_>>()?;
         for entry in fs::read_dir(&proc)? {
             let entry = entry?;
-            let (name, kind) = (entry.file_name(), entry.file_type()?);
+            let name = entry.file_name();
+            let kind = entry.file_type()?;
             let name = name.to_string_lossy();
             if kind.is_symlink() || name.parse::<u32>().is_ok() {
                 continue;

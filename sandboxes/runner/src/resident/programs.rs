@@ -56,12 +56,10 @@ impl Programs {
             .stdout(copy(stream.as_ref())?)
             .stderr(copy(None)?);
         let groups: Vec<RawFd> = self.groups.iter().map(AsRawFd::as_raw_fd).collect();
-        let (uid, shares_user, cpus, has_terminal) = (
-            self.uid,
-            self.shares_user,
-            command.cpus.clone(),
-            stream.is_none(),
-        );
+        let uid = self.uid;
+        let shares_user = self.shares_user;
+        let cpus = command.cpus.clone();
+        let has_terminal = stream.is_none();
         let confine = move || {
             groups
                 .iter()

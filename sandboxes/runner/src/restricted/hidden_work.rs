@@ -65,7 +65,8 @@ mod tests {
 
     /// Each window has its forks, and the idle milliseconds in it and in its probe.
     fn is_found(windows: &[(u64, u64, u64)]) -> bool {
-        let (mut search, mut reading) = (HiddenWork::default(), CpuReading::default());
+        let mut search = HiddenWork::default();
+        let mut reading = CpuReading::default();
         search.examine(reading, 0, || None);
         let mut pass = |forks: u64, millis: u64, idle: u64| {
             reading.forks += forks;
@@ -82,7 +83,9 @@ mod tests {
 
     #[test]
     fn only_work_that_stops_with_the_run_is_its_own() {
-        let (own, busy, quota) = ((25, 0, 50), (25, 0, 0), (25, 200, 50));
+        let own = (25, 0, 50);
+        let busy = (25, 0, 0);
+        let quota = (25, 200, 50);
         assert!(is_found(&[own, own]));
         assert!(is_found(&[own, quota, own]));
         assert!(!is_found(&[own, busy, own]));

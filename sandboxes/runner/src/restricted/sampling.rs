@@ -50,7 +50,8 @@ impl Member {
         if shared.min(size) < 1 << 20 {
             return (0, 0);
         }
-        let (major, minor) = (libc::major(input.st_dev), libc::minor(input.st_dev));
+        let major = libc::major(input.st_dev);
+        let minor = libc::minor(input.st_dev);
         let file = [format!("{major:02x}:{minor:02x}"), input.st_ino.to_string()];
         let smaps = read_proc(proc, &format!("{}/smaps", self.thread)).unwrap_or_default();
         let is_other = |line: &&str| line.split_whitespace().skip(3).take(2).ne(&file);
@@ -77,7 +78,8 @@ impl Member {
 pub(super) fn members(proc: &OwnedFd, most_threads: usize) -> Option<Vec<Member>> {
     let mut waiting = children(proc).unwrap_or_default();
     let mut seen: HashSet<pid_t> = waiting.iter().copied().collect();
-    let (mut found, mut count) = (Vec::new(), 0);
+    let mut found = Vec::new();
+    let mut count = 0;
     while let Some(pid) = waiting.pop() {
         let Ok((_, names)) = list(proc, &format!("{pid}/task")) else {
             continue;

@@ -139,7 +139,8 @@ impl Storage {
 
     /// Counts deleted files and memfds. Returns false at a limit.
     fn unnamed(&self, proc: &OwnedFd, members: &[Member], count: &mut Count) -> bool {
-        let (mut hidden_ns, mut mapped) = (0, HashSet::new());
+        let mut hidden_ns = 0;
+        let mut mapped = HashSet::new();
         // The descriptor of the executable is always a memfd.
         let memfds = self.given.first().map(|(device, _)| *device);
         for member in members {

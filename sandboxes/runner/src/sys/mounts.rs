@@ -48,7 +48,8 @@ pub(crate) fn mount_named(
 /// Attaches a detached mount at `target`.
 pub(crate) fn attach(mount: &OwnedFd, target: &CStr) -> Result<()> {
     const MOVE_MOUNT_F_EMPTY_PATH: c_long = 4;
-    let (from, here) = (mount.as_raw_fd().into(), libc::AT_FDCWD.into());
+    let from = mount.as_raw_fd().into();
+    let here = libc::AT_FDCWD.into();
     let arguments = [from, at(c""), here, at(target), MOVE_MOUNT_F_EMPTY_PATH];
     // SAFETY: both paths are NUL-terminated and outlive the call.
     unsafe { call(libc::SYS_move_mount, arguments) }

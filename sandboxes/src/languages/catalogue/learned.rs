@@ -74,7 +74,8 @@ impl Learned {
     }
 
     fn combine(&self, catalogue: &Catalogue, recipes: &[Recipe]) -> Languages {
-        let (mut all, previous) = (catalogue.local().clone(), self.revisions.latest());
+        let mut all = catalogue.local().clone();
+        let previous = self.revisions.latest();
         let local = all
             .values()
             .filter_map(|language| language.as_environment());

@@ -141,7 +141,8 @@ impl WorkspaceGroups {
     pub(crate) fn judged_by_others(&self) -> impl Fn() -> Duration + use<> {
         let (Hierarchy::V1 { cpuacct: top, .. } | Hierarchy::V2 { unified: top }) =
             &self.instance.hierarchy;
-        let (judging, own) = (top.join(JUDGING), format!("{}-", std::process::id()));
+        let judging = top.join(JUDGING);
+        let own = format!("{}-", std::process::id());
         move || {
             let all = std::fs::read_dir(&judging).into_iter().flatten().flatten();
             all.filter(|entry| entry.file_type().is_ok_and(|kind| kind.is_dir()))

@@ -135,7 +135,8 @@ fn read(key: &Value) -> Result<Option<Key>, String> {
         _ if key.get("use").is_some_and(|purpose| purpose != "sig") => return Ok(None),
         (Some("oct"), _) => (vec!["HS256"], secret(&bytes("k")?)?),
         (Some("RSA"), _) => {
-            let (n, e) = (number("n")?, number("e")?);
+            let n = number("n")?;
+            let e = number("e")?;
             (
                 RSA.iter().map(|it| it.0).collect(),
                 Material::Rsa(RsaPublicKeyComponents { n, e }),

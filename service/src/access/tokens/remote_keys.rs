@@ -95,7 +95,9 @@ impl RemoteKeys {
 
     /// Runs forever.
     pub(super) async fn run(&self) {
-        let (issuer, interval, mut last) = (&self.fetcher.issuer, self.fetcher.interval, None);
+        let issuer = &self.fetcher.issuer;
+        let interval = self.fetcher.interval;
+        let mut last = None;
         loop {
             let fetcher = Arc::clone(&self.fetcher);
             let fetched = supervision::blocking(move || fetcher.fetch(&fetcher.agent())).await;

@@ -82,7 +82,8 @@ impl Service {
         query: &TenantQuery,
     ) -> Result<ErasureView, Refusal> {
         let person = self.person(caller, Scope::Admin, user, query)?;
-        let (tenant, counted) = (&person.owner.name, person.clone());
+        let tenant = &person.owner.name;
+        let counted = person.clone();
         let submissions = self
             .blocking(move |store| counted.submissions(store))
             .await?
@@ -130,7 +131,8 @@ impl Service {
     /// Makes the second commit of an erasure, unless that has happened. It covers what the account
     /// sent before the first one took effect.
     pub(super) async fn follow_up_erasure(&self, key: &str, extent: Extent) -> Result<(), Refusal> {
-        let (records, mark) = (&self.users.records, FOLLOW_UPS.key([&key]));
+        let records = &self.users.records;
+        let mark = FOLLOW_UPS.key([&key]);
         let (tenant, user) = key.split_once('/').unwrap_or_default();
         if records.get(&mark)?.is_some() {
             self.requests().erase_responses(tenant).await?;

@@ -26,7 +26,8 @@ type Rounds = HashMap<String, (Erasure, i64)>;
 impl Service {
     /// Runs forever.
     pub async fn finish_erasures(&self, programs: &Arc<ProgramErasure>) {
-        let (mut begun, mut asked) = (Rounds::new(), Vec::new());
+        let mut begun = Rounds::new();
+        let mut asked = Vec::new();
         loop {
             if let Err(error) = self
                 .advance_erasures(programs, &mut begun, &mut asked)
@@ -47,7 +48,8 @@ impl Service {
         begun: &mut Rounds,
         asked: &mut Vec<String>,
     ) -> Result<(), Refusal> {
-        let (store, records) = (&self.users.store, &self.users.records);
+        let store = &self.users.store;
+        let records = &self.users.records;
         let unfinished = store.unfinished_erasures()?;
         let follow_ups = FOLLOW_UPS.all();
         if unfinished.is_empty() && records.all(&follow_ups)?.is_empty() {
@@ -70,7 +72,8 @@ impl Service {
         if !store.remove_erased_files().await? {
             return Ok(());
         }
-        let (reached, mut steps) = (self.round_of_judgehosts(), Vec::new());
+        let reached = self.round_of_judgehosts();
+        let mut steps = Vec::new();
         for (key, (erasure, round)) in &*begun {
             if *round <= reached
                 && !self.has_workspaces(key, *erasure)

@@ -33,7 +33,8 @@ impl Service {
         force: bool,
     ) -> Result<(), Refusal> {
         caller.operates(Scope::Admin)?;
-        let (access, records) = (self.access(), &self.users.records);
+        let access = self.access();
+        let records = &self.users.records;
         retrying(|| async {
             let mut tx = records.begin([Aggregate::site(), credentials()]).await?;
             if access.has_tenant(name)? || !access.had_tenant(name)? {
@@ -134,7 +135,8 @@ impl Service {
         retrying(|| async {
             let mut tx = self.users.records.begin([erasures()]).await?;
             for user in users {
-                let (owner, user) = (owner.clone(), user.clone());
+                let owner = owner.clone();
+                let user = user.clone();
                 self.write_erasures(
                     &mut tx,
                     &Person { owner, user },

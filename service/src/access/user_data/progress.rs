@@ -151,11 +151,13 @@ impl Service {
         &self,
         person: Person,
     ) -> Result<UserProgressView, Refusal> {
-        let (problems, contests) = (self.users.library.clone(), self.users.registry.current());
+        let problems = self.users.library.clone();
+        let contests = self.users.registry.current();
         let boards = Arc::clone(&self.users.boards);
         let read = move |store: &Store| {
             let holder = person.owner.holder(store, &person.user)?;
-            let (tenants, tenant) = (person.tenants(store)?, person.owner.name);
+            let tenants = person.tenants(store)?;
+            let tenant = person.owner.name;
             let mut reader = Reader::new(store, &problems, &boards, contests, person.owner.unnamed);
             let progress = reader.read((&person.user, holder), &tenants)?;
             Ok(UserProgressView {
@@ -182,13 +184,15 @@ impl Service {
             return Err(caller.may_not("read the data of other users"));
         }
         let owner = self.data_owner(caller, query.tenant.as_deref())?;
-        let (limit, is_operator) = (query.limit.unwrap_or(USUAL_PAGE), caller.is_operator());
+        let limit = query.limit.unwrap_or(USUAL_PAGE);
+        let is_operator = caller.is_operator();
         if !(1..=MAX_PAGE).contains(&limit) {
             return Err(Refusal::invalid(format!(
                 "limit must be between 1 and {MAX_PAGE}"
             )));
         }
-        let (problems, contests) = (self.users.library.clone(), self.users.registry.current());
+        let problems = self.users.library.clone();
+        let contests = self.users.registry.current();
         let page = PageQuery {
             limit: query.limit,
             cursor: query.cursor.clone(),
@@ -200,7 +204,8 @@ impl Service {
             let tenants = owner.tenants(store)?;
             let mut reader =
                 Reader::new(store, &problems, &boards, contests, owner.unnamed.clone());
-            let (mut users, mut is_visible) = (Vec::new(), false);
+            let mut users = Vec::new();
+            let mut is_visible = false;
             loop {
                 let found = store.users(&tenants, &after, limit + 1)?;
                 if found.is_empty() {

@@ -171,7 +171,8 @@ impl Index {
     /// Adds or removes the balloons of a team.
     fn set(&mut self, line: &Arc<Line>, is_added: bool) {
         for cell in solves(line) {
-            let (team, problem) = (&line.team.id, &self.contest.problems[cell.problem].id);
+            let team = &line.team.id;
+            let problem = &self.contest.problems[cell.problem].id;
             let sections = match self.deliveries.get(&format!("{team}/{problem}")) {
                 Some(it) => vec![Section::Delivered, Section::Latest(Reverse(it.at.0))],
                 None => vec![Section::Due],
@@ -224,7 +225,8 @@ mod tests {
 
     /// Reads the list in pages of one balloon.
     fn teams(index: &Index) -> String {
-        let (mut query, mut found) = (PageQuery::default().or_limit(1), String::new());
+        let mut query = PageQuery::default().or_limit(1);
+        let mut found = String::new();
         loop {
             let pager = query.open("balloons").unwrap();
             let page = index.page(&pager, false, &Search::default(), None);
@@ -247,7 +249,8 @@ mod tests {
         let mut index = Index::empty(&table);
         index.follow(&table);
         assert_eq!(teams(&index), "ba");
-        let (at, by) = (Timestamp(0), "runner".to_owned());
+        let at = Timestamp(0);
+        let by = "runner".to_owned();
         index.deliver("b/p", Some(Delivery { at, by }));
         assert_eq!(teams(&index), "ab");
         board.apply(&Change::Withdrawn { submission });

@@ -86,7 +86,9 @@ impl Service {
 
 impl Check<'_> {
     pub(super) fn people(&mut self) -> Result<Vec<TeamReadiness>, Refusal> {
-        let (service, contest, caller) = (self.service, self.contest, self.caller);
+        let service = self.service;
+        let contest = self.contest;
+        let caller = self.caller;
         let mut teams = Vec::from_iter(contest.teams.in_order().into_iter().map(|it| &**it));
         teams.retain(|it| it.status != TeamStatus::Disqualified);
         if teams.is_empty() && !contest.settings.open_registration {
@@ -171,7 +173,8 @@ impl Check<'_> {
         own: &[&EnabledAccount],
         foreign: &[&EnabledAccount],
     ) -> Result<(), Refusal> {
-        let (service, contest) = (self.service, self.contest);
+        let service = self.service;
+        let contest = self.contest;
         let lacking = teams
             .iter()
             .filter(|it| it.accounts.is_empty() && !it.submitted);

@@ -58,7 +58,8 @@ impl Service {
 impl Check<'_> {
     /// `statement_faults` has an entry for each problem.
     pub(super) fn problems(&mut self, statement_faults: &[Option<String>]) {
-        let (service, contest) = (self.service, self.contest);
+        let service = self.service;
+        let contest = self.contest;
         if contest.problems.is_empty() {
             self.add(Error, "no_problems", "the contest has no problems");
         }
@@ -131,7 +132,8 @@ impl Check<'_> {
         let mut add = |holds: bool, severity, code, what: &str| {
             faults.extend(holds.then(|| (severity, code, what.to_owned())));
         };
-        let (kind, is_icpc) = (package.kind, self.contest.settings.scoring == Scoring::Icpc);
+        let kind = package.kind;
+        let is_icpc = self.contest.settings.scoring == Scoring::Icpc;
         if package.lacks_time_limit() {
             let what = "has no time limit, and no accepted solution to measure one";
             add(true, Error, "no_time_limit", what);
@@ -184,7 +186,9 @@ impl Check<'_> {
     }
 
     fn secrecy(&self, id: &ProblemId) -> Vec<Fault> {
-        let (service, contest, now) = (self.service, self.contest, self.service.now());
+        let service = self.service;
+        let contest = self.contest;
+        let now = self.service.now();
         let (own, others): (Vec<_>, Vec<_>) = service
             .contests_with(id)
             .into_iter()
@@ -243,7 +247,8 @@ impl Check<'_> {
 
     /// Says why teams could have seen a problem before the start.
     fn how_known(&self, id: &ProblemId, others: &[Arc<Contest>]) -> Option<String> {
-        let (service, now) = (self.service, self.service.now());
+        let service = self.service;
+        let now = self.service.now();
         let was_used = || {
             others
                 .iter()

@@ -11,7 +11,8 @@ use crate::jury::views::rejudgings::OutdatedGroup;
 impl Check<'_> {
     /// Reports the results that the newest scoring rules would change.
     pub(super) fn scoring_version(&mut self) {
-        let (mut upgraded, newest) = (self.contest.clone(), Settings::SCORING_VERSION);
+        let mut upgraded = self.contest.clone();
+        let newest = Settings::SCORING_VERSION;
         upgraded.settings.scoring_version = newest;
         let changes = edit_warnings(
             &self.service.contests.boards,
@@ -30,7 +31,8 @@ impl Check<'_> {
 
     /// `doubts` has an entry for each problem.
     pub(super) fn results(&mut self, doubts: &[Doubts]) {
-        let (service, contest) = (self.service, self.contest);
+        let service = self.service;
+        let contest = self.contest;
         let reopen = contest
             .schedule
             .finalised

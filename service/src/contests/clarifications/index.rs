@@ -54,7 +54,8 @@ impl Index {
         };
         for (tags, is_added) in [(old, false), (new, true)] {
             for tag in tags.as_deref().unwrap_or_default() {
-                let (mut ids, key) = (self.ids(tag), Reverse(id.to_owned()));
+                let mut ids = self.ids(tag);
+                let key = Reverse(id.to_owned());
                 match is_added {
                     true => ids.insert(key, ()),
                     false => ids.remove(&key),
@@ -67,7 +68,8 @@ impl Index {
 
 impl Clarification {
     fn tags(&self) -> Arc<[Tag]> {
-        let (first, mut tags) = (&self.first, Vec::new());
+        let first = &self.first;
+        let mut tags = Vec::new();
         for team in [None, first.team.clone()] {
             tags.extend(first.is_question.then(|| Tag::Questions(team.clone())));
             tags.extend(
@@ -91,7 +93,8 @@ impl Clarification {
 impl Service {
     /// Returns an index that has every change which the store had when the call began.
     pub(super) async fn clarification_index(&self, contest: &ContestId) -> Result<Index, Refusal> {
-        let (store, Indexes(all)) = (&self.contests.store, &self.contests.clarifications);
+        let store = &self.contests.store;
+        let Indexes(all) = &self.contests.clarifications;
         let known = all.lock().get(contest).cloned();
         let (count, keys) = store.journal_since(known.as_ref().map_or(u64::MAX, |it| it.count));
         let mut index = Index::default();

@@ -86,7 +86,8 @@ impl Service {
                     .chain(&it.answer)
                     .any(|text| search.finds(text))
         };
-        let (mut found, mut rest) = (Vec::new(), ids.after(pager.after.as_ref()));
+        let mut found = Vec::new();
+        let mut rest = ids.after(pager.after.as_ref());
         while found.len() <= pager.limit
             && let Some((Reverse(which), ())) = rest.next()
         {

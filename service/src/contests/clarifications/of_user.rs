@@ -72,7 +72,8 @@ impl Service {
         tenant: &str,
         user: &str,
     ) -> Result<Vec<(ContestId, Clarification)>, Refusal> {
-        let (contests, mut found) = (self.contests.registry.current(), Vec::new());
+        let contests = self.contests.registry.current();
+        let mut found = Vec::new();
         for (id, contest) in contests.by_id.iter().chain(&contests.withheld) {
             if contest.tenant == tenant {
                 let all = self.all_clarifications(id).await?.into_iter();

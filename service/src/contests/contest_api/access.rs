@@ -17,10 +17,8 @@ pub(super) fn access(
     let organises = service.organised(caller, &contest.id).is_ok();
     let competes = may(Scope::Submit) && caller.team_in(contest).is_some();
     let proxies = may(Scope::Submit) && viewer.is_staff && caller.rights.role >= Role::Service;
-    let (judges, is_2023) = (
-        may(Scope::Judge) && viewer.is_staff,
-        viewer.version == Version::V2023,
-    );
+    let judges = may(Scope::Judge) && viewer.is_staff;
+    let is_2023 = viewer.version == Version::V2023;
     let capabilities = [
         ("contest_start", organises),
         ("contest_thaw", organises),
@@ -79,7 +77,8 @@ pub(super) fn properties(kind: Kind, contest: &Contest, viewer: &Viewer) -> Vec<
         }
         Kind::Awards => "id citation team_ids",
     };
-    let (is_pass_fail, version) = (contest.settings.scoring == Scoring::Icpc, viewer.version);
+    let is_pass_fail = contest.settings.scoring == Scoring::Icpc;
+    let version = viewer.version;
     let applies = |name: &&str| match *name {
         "penalty_time" => is_pass_fail,
         "score" | "max_score" => !is_pass_fail,
@@ -99,7 +98,8 @@ pub(super) fn account(
     if caller.rights.role == Role::Public {
         return Err(Refusal::NoSuch("account"));
     }
-    let (name, team) = (caller.user.as_str(), caller.team_in(contest));
+    let name = caller.user.as_str();
+    let team = caller.team_in(contest);
     let mut data =
         without_nulls(json!({"id": identifier(name), "username": name, "team_id": team}));
     data["type"] = json!(match caller.is_staff_of(contest) {

@@ -39,7 +39,8 @@ impl Service {
         body: NewClarification,
     ) -> Result<Value, Refusal> {
         let contest = self.visible_contest(caller, id)?;
-        let (is_staff, to) = (caller.is_staff_of(&contest), body.recipient()?);
+        let is_staff = caller.is_staff_of(&contest);
+        let to = body.recipient()?;
         check_absent("id", &body.id)?;
         if !is_staff {
             check_absent("time", &body.time)?;

@@ -28,7 +28,8 @@ impl Service {
     /// client needs no option if there is only one.
     pub fn domjudge_contests(&self, caller: &Caller) -> Result<Value, Refusal> {
         caller.needs(Scope::Read)?;
-        let (contests, now) = (self.contests.registry.current(), self.now());
+        let contests = self.contests.registry.current();
+        let now = self.now();
         let visible = contests.by_id.values().filter(|it| caller.watches(it));
         let (active, others): (Vec<_>, Vec<_>) = visible.partition(|it| {
             matches!(it.phase(now), Phase::Running | Phase::Frozen) && caller.team_in(it).is_some()
@@ -46,7 +47,8 @@ impl Service {
     /// extension, and rejects the list if one has no extension.
     pub fn domjudge_languages(&self, caller: &Caller, id: &ContestId) -> Result<Value, Refusal> {
         caller.needs(Scope::Read)?;
-        let (contest, catalogue) = (self.visible_contest(caller, id)?, &self.contests.catalogue);
+        let contest = self.visible_contest(caller, id)?;
+        let catalogue = &self.contests.catalogue;
         let mut all: Vec<Arc<Language>> = match &contest.settings.languages[..] {
             [] => self.all_offered().map(|it| it.language).collect(),
             names => names

@@ -107,7 +107,8 @@ impl EventFeed {
     }
 
     fn read(&mut self) -> Option<String> {
-        let (id, viewer) = (&self.projection.id, self.cursor.viewer());
+        let id = &self.projection.id;
+        let viewer = self.cursor.viewer();
         let contest = self.service.watched(&self.caller, id, View::Public).ok()?;
         let is_same =
             Viewer::new(&self.caller, viewer.version, &contest, self.service.now()) == *viewer;

@@ -98,7 +98,8 @@ impl History {
 impl<'a> HistoryView<'a> {
     /// Returns the partition of an entry, or `None` if the viewer never sees it.
     pub(super) fn partition(&self, entry: &Entry) -> Option<usize> {
-        let (head, schedule) = (&entry.head, &self.contest.schedule);
+        let head = &entry.head;
+        let schedule = &self.contest.schedule;
         let team = self.contest.teams.get(&head.team)?;
         let is_rival = self.audience(entry) == Audience::Public;
         let is_shown = self.has_started
@@ -143,7 +144,9 @@ impl<'a> HistoryView<'a> {
         if position.is_clearing || position.counts[FROZEN] > 0 && !self.is_thawed {
             return None;
         }
-        let (mut left, mut cursors, mut sum) = (position.counts, [0; 2], 0_u32);
+        let mut left = position.counts;
+        let mut cursors = [0; 2];
+        let mut sum = 0_u32;
         let mut entries = (1..).zip(self.entries);
         while left != [0; 2] {
             let (after, entry) = entries.next()?;

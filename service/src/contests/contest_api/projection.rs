@@ -142,7 +142,8 @@ impl Projection {
             inputs.clarifications = all.clarifications;
         }
         // The update finishes even if its client disconnects.
-        let (projection, owner) = (Arc::clone(self), Arc::clone(service));
+        let projection = Arc::clone(self);
+        let owner = Arc::clone(service);
         service
             .blocking(move |_| Ok(updater.finish(&owner, &projection, inputs)))
             .await?
@@ -152,7 +153,8 @@ impl Projection {
 impl Service {
     /// Keeps the projections up to date for their event feeds. Runs forever.
     pub async fn update_event_feeds(self: Arc<Self>) {
-        let (mut started, mut running) = (HashSet::new(), FuturesUnordered::new());
+        let mut started = HashSet::new();
+        let mut running = FuturesUnordered::new();
         loop {
             for projection in self.contests.projections.by_contest.lock().values() {
                 let address = Arc::as_ptr(projection);

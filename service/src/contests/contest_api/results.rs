@@ -93,9 +93,11 @@ impl Rules {
             Object::new(Kind::Submissions, &id, whole).seen_by(Owner..=Staff),
         ];
         let submitted = |seq| Entry::new(seq, &head, Step::Submitted, forms.clone());
-        let (mut entries, mut counted) = (vec![submitted(history.seq)], true);
+        let mut entries = vec![submitted(history.seq)];
+        let mut counted = true;
         for generation in history.generations {
-            let (seq, summary) = (generation.seq, generation.summary);
+            let seq = generation.seq;
+            let summary = generation.summary;
             let counts = !summary.ignored && summary.cancelled.is_none();
             if counts {
                 entries.extend((!counted).then(|| submitted(seq)));
@@ -224,10 +226,12 @@ impl Rules {
         data["max_run_time"] = json!(judgement.runs.iter().map(|it| it.cpu).max().map(seconds));
         objects.push(Object::new(Kind::Judgements, &id, &data).seen_by(with_time));
         // Most objects are runs, and none of their values needs escaping.
-        let (time, elapsed) = (&data["end_time"], &data["end_contest_time"]);
+        let time = &data["end_time"];
+        let elapsed = &data["end_contest_time"];
         let shared = format!(r#""judgement_id":"{id}","time":{time},"contest_time":{elapsed}"#);
         for run in judgement.runs {
-            let (ordinal, verdict) = (run.ordinal, run.verdict);
+            let ordinal = run.ordinal;
+            let verdict = run.verdict;
             let id = format!("{id}-{ordinal}");
             let own = format!(r#""id":"{id}","ordinal":{ordinal},"judgement_type_id":"{verdict}""#);
             let form = |cpu| {

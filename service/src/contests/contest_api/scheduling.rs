@@ -45,7 +45,9 @@ impl Service {
             if patch.start_time != Some(None) {
                 check_absent("countdown_pause_time", &patch.countdown_pause_time)?;
             }
-            let (schedule, now, mut has_body) = (&mut edit.new.schedule, self.now(), true);
+            let schedule = &mut edit.new.schedule;
+            let now = self.now();
+            let mut has_body = true;
             match (&patch.start_time, &patch.scoreboard_thaw_time) {
                 (Some(Some(start)), None) => set_start(schedule, time("start_time", start)?, now)?,
                 (Some(None), None) => hold(schedule, patch.countdown_pause_time.as_deref(), now)?,

@@ -43,7 +43,8 @@ pub(super) fn update(
     held: u32,
     sent: Option<Section>,
 ) -> Pieces {
-    let (viewer, new) = (viewer.clone(), Arc::clone(new));
+    let viewer = viewer.clone();
+    let new = Arc::clone(new);
     match (prefix_length(&viewer, &new, held), sent) {
         (Some(length), _) => remainder(viewer, new, length, held),
         (None, Some(old)) => difference(&viewer, old, new, held),
@@ -72,7 +73,8 @@ fn remainder(viewer: Viewer, section: Section, from: usize, mut held: u32) -> Pi
 fn difference(viewer: &Viewer, old: Section, new: Section, mut held: u32) -> Pieces {
     let known = old.iter().enumerate().filter(|(_, it)| viewer.sees(it));
     let mut known: HashMap<_, _> = known.map(|(index, it)| (it.key(), index)).collect();
-    let (mut changed, mut deleted) = (Vec::new(), Vec::new());
+    let mut changed = Vec::new();
+    let mut deleted = Vec::new();
     for (index, object) in new.iter().enumerate().filter(|(_, it)| viewer.sees(it)) {
         let before = known.remove(object.key()).map(|at| &old[at]);
         if before.is_none_or(|it| it.line != object.line) {
@@ -101,7 +103,9 @@ fn replacement(viewer: Viewer, section: Section, kinds: &'static [Kind]) -> Piec
     let complete = digest(section.iter().filter(|it| viewer.sees(it)));
     let lines_left = (0..kinds.len() as u32).rev();
     Box::new(kinds.iter().zip(lines_left).flat_map(move |(&kind, left)| {
-        let (viewer, section, mut separator) = (viewer.clone(), Arc::clone(&section), "");
+        let viewer = viewer.clone();
+        let section = Arc::clone(&section);
+        let mut separator = "";
         let elements = (0..section.len()).filter_map(move |index| {
             let object = Some(&section[index]).filter(|it| it.kind == kind && viewer.sees(it))?;
             let text = [std::mem::replace(&mut separator, ","), object.data()].concat();

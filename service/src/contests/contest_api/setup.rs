@@ -59,7 +59,8 @@ pub(super) fn problems(
     now: Timestamp,
 ) -> Vec<Object> {
     let mut objects = Vec::from(JUDGEMENT_TYPES.map(|(id, name)| {
-        let (penalty, solved) = (id.is_penalised(), id == Verdict::Ac);
+        let penalty = id.is_penalised();
+        let solved = id == Verdict::Ac;
         let data = json!({"id": id, "name": name, "penalty": penalty, "solved": solved});
         Object::new(Kind::JudgementTypes, id.code(), data)
     }));
@@ -148,7 +149,8 @@ fn describe_package(
 }
 
 fn languages(service: &Service, contest: &Contest, mut ids: BTreeSet<String>) -> Vec<Object> {
-    let (catalogue, allowed) = (&service.contests.catalogue, &contest.settings.languages);
+    let catalogue = &service.contests.catalogue;
+    let allowed = &contest.settings.languages;
     ids.extend(
         allowed
             .iter()
@@ -158,7 +160,8 @@ fn languages(service: &Service, contest: &Contest, mut ids: BTreeSet<String>) ->
         ids.extend(service.all_offered().map(|it| it.language.id.clone()));
     }
     let object = |name: &String| {
-        let (id, known) = (identifier(name), catalogue.get(name));
+        let id = identifier(name);
+        let known = catalogue.get(name);
         let version = service.offered(name).and_then(|it| it.version);
         let extensions = known.iter().flat_map(|it| &it.extensions);
         let data = json!({
@@ -192,7 +195,8 @@ pub(super) fn teams(
     contest: &Contest,
     logos: &mut Logos,
 ) -> Result<Vec<Object>, Refusal> {
-    let (directory, mut objects) = (Directory::new(&contest.teams), Vec::new());
+    let directory = Directory::new(&contest.teams);
+    let mut objects = Vec::new();
     for (id, (data, members)) in directory.groups() {
         objects.push(shown_with(Object::new(Kind::Groups, &id, data), &members));
     }
@@ -332,7 +336,8 @@ mod tests {
         let text = "{id: c, start_time: now, duration: 2h, problems: [{id: p}], teams: [{id: a}]}";
         let old = Contest::parse(text, Timestamp(0)).unwrap();
         let appended = |id: &str, change: fn(&mut Team)| {
-            let (mut new, known) = (old.clone(), old.teams.get(&id.into()));
+            let mut new = old.clone();
+            let known = old.teams.get(&id.into());
             let mut team = known.map_or_else(|| Team::new(id.into(), 9), |it| Team::clone(it));
             change(&mut team);
             new.teams.put(team);

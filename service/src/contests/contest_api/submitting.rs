@@ -117,7 +117,8 @@ impl Service {
         id: &ContestId,
         packed: PackedDraft,
     ) -> Result<Value, Refusal> {
-        let (contest, mut draft) = (self.visible_contest(caller, id)?, packed.draft);
+        let contest = self.visible_contest(caller, id)?;
+        let mut draft = packed.draft;
         if let Source::Lone(archive) = &draft.body.source
             && !packed.has_answers
         {

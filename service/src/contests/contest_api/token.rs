@@ -46,7 +46,8 @@ pub(super) struct Tokens {
 impl Tokens {
     pub(super) fn new(contest: &ContestId, viewer: &Viewer, serial: u32) -> Self {
         let team = viewer.team.as_ref().map_or("", TeamId::as_str);
-        let (version, is_staff) = (viewer.version.name(), viewer.is_staff);
+        let version = viewer.version.name();
+        let is_staff = viewer.is_staff;
         Self {
             serial,
             seed: short_hash(&format!("{FORMAT} {contest} {version} {is_staff} {team}")),
@@ -55,12 +56,14 @@ impl Tokens {
 
     pub(super) fn write(&mut self, position: &Position, out: &mut String) {
         self.serial = self.serial.wrapping_add(1);
-        let ([a, b, c, d, e], [open, frozen]) = (position.sections, position.counts);
+        let [a, b, c, d, e] = position.sections;
+        let [open, frozen] = position.counts;
         let flags = u32::from(position.partition == 1)
             | u32::from(position.is_clearing) << 1
             | u32::from(position.is_closed) << 2
             | self.serial << FLAG_BITS;
-        let (history, missing) = (position.history, position.missing_lines);
+        let history = position.history;
+        let missing = position.missing_lines;
         let mut words = [flags, a, b, c, d, e, open, frozen, history, missing, 0];
         words[WORDS - 1] = self.checksum(&words);
         let mut text = [0; (WORDS * 16).div_ceil(3)];
@@ -115,7 +118,8 @@ mod tests {
             seed: short_hash("1 c 2023-06 true "),
             serial: 7,
         };
-        let (position, mut next) = (tokens.resume(RELEASED).unwrap(), String::new());
+        let position = tokens.resume(RELEASED).unwrap();
+        let mut next = String::new();
         assert_eq!(position.counts, [2, 0]);
         tokens.write(&position, &mut next);
         assert!(next != RELEASED && next.len() == RELEASED.len());

@@ -81,15 +81,14 @@ impl Updater {
 
     /// Finds out what has changed.
     pub(super) fn begin(&self, service: &Service, id: &ContestId) -> Result<Inputs, Refusal> {
-        let (began, seq, last) = (
-            Instant::now(),
-            service.contests.log.last_seq(),
-            self.last.as_ref(),
-        );
+        let began = Instant::now();
+        let seq = service.contests.log.last_seq();
+        let last = self.last.as_ref();
         let since = last.map_or(0, |it| it.journal_count);
         let (journal_count, records) = service.contests.store.journal_since(since);
         let contest = service.find_contest(id).ok_or(Refusal::NoContest)?;
-        let (now, rules) = (service.now(), Rules::of(&contest));
+        let now = service.now();
+        let rules = Rules::of(&contest);
         let is_new_contest = last.is_none_or(|it| {
             !Arc::ptr_eq(&it.contest, &contest)
                 || (it.now < contest.schedule.end) != (now < contest.schedule.end)
@@ -205,7 +204,9 @@ impl Updater {
         teams: Option<Vec<Object>>,
     ) -> Result<[Option<Vec<Object>>; SECTIONS], Refusal> {
         let messages = std::mem::take(&mut inputs.clarifications);
-        let (contest, now, is_new) = (&inputs.contest, inputs.now, inputs.is_new_contest);
+        let contest = &inputs.contest;
+        let now = inputs.now;
+        let is_new = inputs.is_new_contest;
         let table = |view| Some(service.contests.boards.snapshot(&contest.id, view)?.table);
         let tables: Option<Vec<_>> = [View::Public, View::Jury].into_iter().map(table).collect();
         let tables = tables.ok_or_else(|| service.no_board(&contest.id))?;
@@ -246,7 +247,8 @@ fn changed_submissions(
     mut since: u64,
     until: u64,
 ) -> Option<BTreeSet<SubmissionId>> {
-    let (content, mut ids) = (projection.content.read(), BTreeSet::new());
+    let content = projection.content.read();
+    let mut ids = BTreeSet::new();
     for _ in 0..MAX_BATCHES {
         if since >= until {
             return Some(ids);
@@ -294,7 +296,8 @@ fn read_all_entries(
     inputs: &mut Inputs,
     outcomes: &mut Outcomes<'_>,
 ) -> Result<Vec<Entry>, Refusal> {
-    let (store, id) = (&service.contests.store, &inputs.contest.id.clone());
+    let store = &service.contests.store;
+    let id = &inputs.contest.id.clone();
     let mut entries = read_entries(service, inputs, outcomes, store.contest_submission_ids(id)?)?;
     let decided = store.decided_results(id, None)?;
     let decided: HashSet<_> = decided.iter().map(|it| it.judgement.submission).collect();

@@ -16,7 +16,8 @@ const HEAD: &str = r#"<!doctype html>
 const STYLE: &str = include_str!("scoreboard.css");
 
 pub(super) fn page(results: &Results) -> String {
-    let (contest, settings) = (&results.contest, &results.contest.settings);
+    let contest = &results.contest;
+    let settings = &results.contest.settings;
     let name = escape(settings.formal_name.as_ref().unwrap_or(&settings.name));
     let state = match (&results.freeze_notice, contest.schedule.finalised) {
         (Some(notice), _) => notice.clone(),
@@ -31,15 +32,14 @@ pub(super) fn page(results: &Results) -> String {
         .chain(total_headings(settings.scoring));
     let mut headings = String::from_iter(headings.map(|it| format!("<th scope=\"col\">{it}</th>")));
     for problem in &contest.problems {
-        let (colour, label) = (
-            escape(problem.rgb.as_deref().unwrap_or("#858b9c")),
-            escape(&problem.label),
-        );
+        let colour = escape(problem.rgb.as_deref().unwrap_or("#858b9c"));
+        let label = escape(&problem.label);
         headings +=
             &format!("<th scope=\"col\" style=\"box-shadow: inset 0 -5px {colour}\">{label}</th>");
     }
     let rows = String::from_iter(results.rows.iter().map(row));
-    let (start, awards) = (iso(contest.schedule.start), list_of_awards(results));
+    let start = iso(contest.schedule.start);
+    let awards = list_of_awards(results);
     format!(
         "{HEAD}\n<title>{name}</title>\n<style>\n{STYLE}</style>\n<main>\n\
          <h1 dir=\"auto\">{name}</h1>\n<p>{start:.10} · {state}</p>\n\

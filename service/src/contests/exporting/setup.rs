@@ -50,7 +50,9 @@ impl Service {
         contest: &Contest,
     ) -> Result<(), Refusal> {
         self.check_arrived(contest)?;
-        let (mut list, mut missing, mut used) = (Vec::new(), String::new(), HashSet::new());
+        let mut list = Vec::new();
+        let mut missing = String::new();
+        let mut used = HashSet::new();
         for (ordinal, listed) in contest.problems.iter().enumerate() {
             // An import cannot name owners, and two owners may use the same name.
             let mut id = listed
@@ -92,7 +94,8 @@ impl Service {
 }
 
 fn settings(contest: &Contest, now: Timestamp) -> Value {
-    let (settings, schedule) = (&contest.settings, &contest.schedule);
+    let settings = &contest.settings;
+    let schedule = &contest.schedule;
     let duration = schedule.elapsed(schedule.end);
     let frozen = schedule
         .freeze

@@ -112,7 +112,9 @@ impl Service {
             contest: Some(contest.id.clone()),
             ..Filter::default()
         };
-        let (store, mut all, mut before) = (&self.contests.store, Vec::new(), Some(u64::MAX));
+        let store = &self.contests.store;
+        let mut all = Vec::new();
+        let mut before = Some(u64::MAX);
         // `contest` has only the official teams.
         let whole = self.find_contest(&contest.id).ok_or(Refusal::NoContest)?;
         let is_virtual = |it: &Submission| it.team.iter().any(|team| whole.is_virtual(team));

@@ -129,7 +129,8 @@ pub(super) fn tsv(results: &Results) -> String {
 
 /// With `members`, the last columns say who plays for each team.
 pub(super) fn csv(results: &Results, members: Option<&MembersByTeam>) -> Result<Vec<u8>, Refusal> {
-    let (contest, scoring) = (&results.contest, results.contest.settings.scoring);
+    let contest = &results.contest;
+    let scoring = results.contest.settings.scoring;
     let first = [
         "Rank",
         "Team ID",

@@ -64,7 +64,8 @@ pub(super) fn apply(import: &Import, teams: &mut Teams, notes: &mut Notes) {
             notes.error("the contest", rule);
         }
     }
-    let (mut seen, before) = (HashSet::new(), teams.len());
+    let mut seen = HashSet::new();
+    let before = teams.len();
     for (position, listed) in (teams.next_position()..).zip(&import.teams) {
         match listed.body.clone().over(teams, position, "the team's ") {
             Err(error) => notes.error(&listed.place, error),

@@ -23,7 +23,8 @@ impl Service {
         prepared: &mut PreparedImport,
         bundle: Option<Bundle>,
     ) -> Result<(), Refusal> {
-        let (import, new) = (&mut prepared.import, &mut prepared.new);
+        let import = &mut prepared.import;
+        let new = &mut prepared.new;
         let is_new = prepared.old.is_none();
         if is_new {
             self.new_id(caller, new, import.contest.id.as_deref())?;
@@ -40,7 +41,8 @@ impl Service {
         if !prepared.options.without_accounts && !import.accounts.is_empty() {
             let whose = (caller, &*new.tenant, prepared.old.as_deref());
             let passwords = prepared.options.passwords;
-            let (listed, notes) = (&import.accounts, &mut import.notes);
+            let listed = &import.accounts;
+            let notes = &mut import.notes;
             prepared.accounts = self
                 .access()
                 .plan_accounts(whose, listed, passwords, notes)?;
@@ -108,10 +110,12 @@ impl Service {
         prepared: &mut PreparedImport,
         mut bundle: Option<Bundle>,
     ) -> Result<(), Refusal> {
-        let (tenant, notes) = (&prepared.new.tenant, &mut prepared.import.notes);
+        let tenant = &prepared.new.tenant;
+        let notes = &mut prepared.import.notes;
         for listed in &prepared.import.problems {
             let name = ProblemId(listed.entry.id.clone());
-            let (place, known) = (format!("problem {name}"), self.resolve_for(tenant, &name));
+            let place = format!("problem {name}");
+            let known = self.resolve_for(tenant, &name);
             let package = self.version_in_use(caller, &known);
             let staged = bundle.as_mut().map(|bundle| {
                 self.stage_listed((caller, tenant), (bundle, &prepared.turn), listed)

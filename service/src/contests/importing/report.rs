@@ -60,7 +60,9 @@ pub enum State {
 impl ImportReport {
     /// Blocks.
     pub(super) fn of(prepared: PreparedImport, access: &Access) -> Result<Self, Refusal> {
-        let (old, new, dry_run) = (prepared.old, prepared.new, prepared.options.dry_run);
+        let old = prepared.old;
+        let new = prepared.new;
+        let dry_run = prepared.options.dry_run;
         let problems = new.problems.iter().filter_map(|listed| {
             Some(ImportedProblem {
                 state: *prepared.problem_states.get(listed.id.as_str())?,

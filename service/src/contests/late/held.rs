@@ -120,7 +120,8 @@ impl Service {
 
     /// Names the open contest, the team and the problem for which a submission is too late.
     fn late_place(&self, caller: &Caller, submission: &Submission) -> Option<String> {
-        let (problem, at) = (&submission.problem, submission.received_at);
+        let problem = &submission.problem;
+        let at = submission.received_at;
         if submission.is_snippet() || submission.extras.samples_only || !self.shows(caller, problem)
         {
             return None;

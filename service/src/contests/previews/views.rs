@@ -142,10 +142,8 @@ pub(super) fn clock_changes(
         let (had, has) = had
             .zip(has)
             .filter(|it| is_listed(it.0) || is_listed(it.1))?;
-        let (before, after) = (
-            old.schedule.clock_of(had).span,
-            new.schedule.clock_of(has).span,
-        );
+        let before = old.schedule.clock_of(had).span;
+        let after = new.schedule.clock_of(has).span;
         let view = |(start, end)| ClockSpan {
             start_time: iso(start),
             end_time: iso(end),

@@ -73,10 +73,13 @@ pub enum CompactMessage {
 impl Update<'_> {
     /// Returns the message, unless nothing has changed for the client.
     pub(super) fn compact(&self) -> Option<String> {
-        let (table, matches, positions) =
-            (self.table, &self.new.matches, &self.selection.positions);
-        let (contest_id, view) = (table.contest.id.to_string(), table.view);
-        let (cursor, team_count) = (self.new.cursor.to_string(), matches.team_count());
+        let table = self.table;
+        let matches = &self.new.matches;
+        let positions = &self.selection.positions;
+        let contest_id = table.contest.id.to_string();
+        let view = table.view;
+        let cursor = self.new.cursor.to_string();
+        let team_count = matches.team_count();
         let has_cells = self.selection.has_cells(table);
         let row =
             |(at, line): (usize, &Arc<Line>)| table.standings.compact_row(line, at, has_cells);
@@ -106,10 +109,8 @@ impl Update<'_> {
         let totals = totals
             .zip(old.standings.totals())
             .filter(|(new, old)| new != old);
-        let (totals, shifts) = (
-            Vec::from_iter(totals.map(|it| it.0)),
-            difference.shifts(&had),
-        );
+        let totals = Vec::from_iter(totals.map(|it| it.0));
+        let shifts = difference.shifts(&had);
         let has_news = rows.len() + removed.len() + totals.len() + shifts.len() > 0
             || team_count != old.matches.team_count();
         let delta = CompactMessage::Delta {
@@ -127,7 +128,8 @@ impl Update<'_> {
 }
 
 pub(super) fn own_message(table: &Table, seq: u64, row: Option<CompactRow>) -> String {
-    let (contest_id, view) = (table.contest.id.to_string(), table.view);
+    let contest_id = table.contest.id.to_string();
+    let view = table.view;
     encode(
         seq,
         &CompactMessage::Own {

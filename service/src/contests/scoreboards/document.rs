@@ -84,7 +84,9 @@ impl Service {
             .boards
             .inspect(&current.contest.id, |it| it.history().clone());
         let history = history.ok_or_else(|| self.no_board(&current.contest.id))?;
-        let (view, phase, seq) = (current.view, current.phase, current.public_seq);
+        let view = current.view;
+        let phase = current.phase;
+        let seq = current.public_seq;
         let began = current.began;
         let table = move || {
             // The work goes on if the client disconnects.
@@ -124,7 +126,8 @@ impl BoardDocument {
 
 /// Returns the view of a scoreboard without its range and rows.
 pub(super) fn head(table: &Table, seq: u64, selection: &Selection) -> StandingsView {
-    let (contest, schedule) = (&table.contest, &table.contest.schedule);
+    let contest = &table.contest;
+    let schedule = &table.contest.schedule;
     let freeze_notice = schedule.freeze_notice(table.began);
     StandingsView {
         contest_id: contest.id.to_string(),

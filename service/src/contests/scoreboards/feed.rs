@@ -124,7 +124,8 @@ impl BoardFeed {
             .is_none_or(|it| !it.cursor.leads_to(&held.cursor));
         self.held = Some(held);
         if self.is_compact {
-            let (standings, has_cells) = (&table.standings, self.selection.has_cells(table));
+            let standings = &table.standings;
+            let has_cells = self.selection.has_cells(table);
             let own = self
                 .selection
                 .own(standings)
@@ -141,7 +142,8 @@ impl BoardFeed {
     }
 
     fn update(&self, frame: &Frame, table: &Table) -> (Arc<Held>, Vec<ByteString>) {
-        let (selection, standings) = (&self.selection, &table.standings);
+        let selection = &self.selection;
+        let standings = &table.standings;
         let cursor = Cursor::new(table, &self.key);
         let old = self.held.clone().or_else(|| self.resume(table));
         let old = old.as_deref().filter(|it| it.cursor.leads_to(&cursor));

@@ -17,7 +17,8 @@ const TRAILER_BYTES: usize = 80;
 impl Update<'_> {
     /// Returns the messages, each of at most `piece_bytes`.
     pub(super) fn full(&self, piece_bytes: usize) -> Vec<String> {
-        let (selection, now) = (self.selection, &self.table.standings);
+        let selection = self.selection;
+        let now = &self.table.standings;
         let lines = || selection.lines(now, &self.new.matches);
         let Some((old, difference)) = self.old else {
             return self.pieces(lines(), Vec::new(), piece_bytes);
@@ -25,7 +26,8 @@ impl Update<'_> {
         let (changed, removed) = if selection.is_whole && !difference.has_shifts() {
             (Vec::from_iter(&difference.added), Vec::new())
         } else {
-            let (had, mut has) = (selection.lines(&old.standings, &old.matches), lines());
+            let had = selection.lines(&old.standings, &old.matches);
+            let mut has = lines();
             let ids: HashSet<_> = has.iter().map(|it| &it.team.id).collect();
             let removed = had
                 .iter()
@@ -51,7 +53,9 @@ impl Update<'_> {
         removed: Vec<String>,
         piece_bytes: usize,
     ) -> Vec<String> {
-        let (table, seq, cursor) = (self.table, self.seq, self.new.cursor);
+        let table = self.table;
+        let seq = self.seq;
+        let cursor = self.new.cursor;
         let mut removed = removed.into_iter().peekable();
         let has_cells = self.selection.has_cells(table);
         let mut rows = changed
@@ -62,7 +66,8 @@ impl Update<'_> {
             range: self.selection.view(table, &self.new.matches),
             ..head(table, seq, self.selection)
         });
-        let (mut pieces, at) = (Vec::new(), times::now());
+        let mut pieces = Vec::new();
+        let at = times::now();
         loop {
             let standings = head.take();
             let encode = |removed, more, cursor| {

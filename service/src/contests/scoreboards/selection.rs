@@ -57,7 +57,8 @@ impl Selection {
         contest: &Contest,
         view: View,
     ) -> Result<Self, Refusal> {
-        let (from, to) = (range.from.unwrap_or(1), range.to.unwrap_or(LAST_POSITION));
+        let from = range.from.unwrap_or(1);
+        let to = range.to.unwrap_or(LAST_POSITION);
         if from < 1 || from > to || to > LAST_POSITION {
             return Err(Refusal::invalid(format!(
                 "from and to must be between 1 and {LAST_POSITION}, and from must not exceed to"

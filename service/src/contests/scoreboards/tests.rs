@@ -176,7 +176,8 @@ fn check(mut options: BoardOptions, steps: Vec<Step>) {
     };
     let mut board = Scoreboard::new(Arc::clone(&contest));
     let mut table = Table::first(&mut board, View::Public, Phase::Running, 0, Timestamp(0));
-    let (mut feed, mut rows) = (subscribe(&options), BTreeMap::new());
+    let mut feed = subscribe(&options);
+    let mut rows = BTreeMap::new();
     let mut client = compact::Client::default();
     for (n, step) in steps.into_iter().chain([Step::Deliver]).enumerate() {
         match step {

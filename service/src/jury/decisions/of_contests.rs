@@ -27,10 +27,8 @@ impl Service {
     ) -> Result<Plan, Refusal> {
         let id = ContestId::from(body.contest.as_deref().unwrap_or_default());
         let (tx, contest) = self.begin_as_staff(caller, &id, &[Part::Decisions]).await?;
-        let (effect, known) = (
-            self.effect_of(&contest, body)?,
-            self.stored_decisions(&id).await?,
-        );
+        let effect = self.effect_of(&contest, body)?;
+        let known = self.stored_decisions(&id).await?;
         if let Some((_, earlier)) = known.iter().find(|(other, _)| other == token) {
             let view = view(&contest, token, earlier.clone());
             let reversed = ContestDecision {
@@ -104,7 +102,8 @@ impl Service {
         (action, detail): (&str, String),
     ) -> Result<Plan, Refusal> {
         check_provisional(contest)?;
-        let (id, action) = (&contest.id, format!("decision.{action}"));
+        let id = &contest.id;
+        let action = format!("decision.{action}");
         let detail = format!("{detail} ({token}.{id})");
         audit::add(&mut tx, caller, Subject::Contest(id), &action, &detail);
         tx.set(&decision.key(id, token), &decision);

@@ -37,7 +37,8 @@ impl Service {
             overridden: Some((Verdict::Ac, None)),
             ..Current::of(head.id, &known)
         };
-        let (library, problem) = (self.jury.library.clone(), head.problem.clone());
+        let library = self.jury.library.clone();
+        let problem = head.problem.clone();
         let found = self.blocking(move |store| {
             let Some(report) = store.report_with(&current, Fetch::Nothing)? else {
                 return Ok(None);
@@ -97,7 +98,8 @@ fn action(
     outcome: &Outcome,
     (named, score): Request<'_>,
 ) -> Result<Action, Refusal> {
-    let (parts, mut scores) = (scheme.passed_subtasks(), outcome.earned_subtasks().to_vec());
+    let parts = scheme.passed_subtasks();
+    let mut scores = outcome.earned_subtasks().to_vec();
     if !(1..=MAX_SUBTASKS).contains(&scores.len()) {
         return Err(no_subtasks());
     }

@@ -111,7 +111,8 @@ impl Service {
         };
         self.take(&jury, Box::new(copy)).await?;
         if let Some(contest) = &inspected.submission.contest {
-            let (subject, detail) = (Subject::Contest(contest), id.to_string());
+            let subject = Subject::Contest(contest);
+            let detail = id.to_string();
             audit::note(
                 &self.jury.records,
                 caller,
@@ -121,7 +122,8 @@ impl Service {
             )
             .await;
         }
-        let (status, report) = (Status::Queued, None);
+        let status = Status::Queued;
+        let report = None;
         Ok(Rerun { status, report }.view(judgement))
     }
 
@@ -146,7 +148,8 @@ impl Service {
 
     /// Returns the latest rerun, and an idempotency key for another one.
     async fn reruns(&self, of: &Inspected) -> Result<(Option<Rerun>, Option<String>), Refusal> {
-        let (tenant, judgement) = (of.submission.tenant.for_reruns(), of.report.judgement);
+        let tenant = of.submission.tenant.for_reruns();
+        let judgement = of.report.judgement;
         self.blocking(move |store| look_up(store, &tenant, judgement))
             .await
     }
@@ -157,7 +160,8 @@ fn look_up(
     tenant: &TenantId,
     of: JudgementId,
 ) -> Result<(Option<Rerun>, Option<String>), StoreError> {
-    let (mut known, mut unused_key) = (Vec::new(), None);
+    let mut known = Vec::new();
+    let mut unused_key = None;
     for number in 1..=MAX_RERUNS {
         let key = format!("{of} {number}");
         match store.known(tenant, &key)? {

@@ -34,7 +34,8 @@ impl Service {
             problem: Some(problem),
             ..Filter::default()
         };
-        let (mut submissions, mut before) = (Vec::new(), None);
+        let mut submissions = Vec::new();
+        let mut before = None;
         loop {
             let filter = filter.clone();
             let page = self

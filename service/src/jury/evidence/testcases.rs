@@ -43,7 +43,8 @@ impl Service {
         let mut inspected = self
             .judgement_for_jury(caller, id, generation, Scope::Read)
             .await?;
-        let (version, package) = (inspected.version()?, self.package_of(&inspected).await?);
+        let version = inspected.version()?;
+        let package = self.package_of(&inspected).await?;
         let among = |runs: Vec<RunReport>| runs.into_iter().find(|it| it.ordinal == ordinal);
         let own = among(std::mem::take(&mut inspected.report.runs));
         let rerun = match own.is_none() || prefers_rerun {
@@ -104,7 +105,8 @@ impl Service {
         let inspected = self
             .judgement_for_jury(caller, id, generation, Scope::Read)
             .await?;
-        let (version, package) = (inspected.version()?, self.package_of(&inspected).await?);
+        let version = inspected.version()?;
+        let package = self.package_of(&inspected).await?;
         let package = package.ok_or_else(|| Refusal::Conflict(gone(version)))?;
         let found = testcase(&package, ordinal)?;
         let path = match wanted {
@@ -215,7 +217,8 @@ pub(super) fn has_expected_output(package: &ProblemPackage) -> bool {
 /// Reads the beginning of a file, and also returns it as bytes.
 pub(super) fn beginning(path: &Path, max_bytes: u64) -> io::Result<(Excerpt, Vec<u8>)> {
     let file = File::open(path)?;
-    let (bytes, mut content) = (file.metadata()?.len(), Vec::new());
+    let bytes = file.metadata()?.len();
+    let mut content = Vec::new();
     file.take(max_bytes).read_to_end(&mut content)?;
     let kept = if bytes > max_bytes {
         Kept::Cut

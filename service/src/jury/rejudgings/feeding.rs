@@ -71,8 +71,10 @@ fn window(slots: usize, urgent: usize) -> usize {
 impl Service {
     /// Queues the jobs of rejudgings. After an error, the next call resumes from the records.
     pub async fn run_rejudgings(&self) -> Result<Infallible, Refusal> {
-        let (mut records, mut log) = (self.jury.records.watch(), self.jury.log.watch());
-        let (mut feeds, mut is_stale) = (Feeds::default(), true);
+        let mut records = self.jury.records.watch();
+        let mut log = self.jury.log.watch();
+        let mut feeds = Feeds::default();
+        let mut is_stale = true;
         loop {
             if is_stale {
                 self.refresh(&mut feeds).await?;
@@ -116,14 +118,16 @@ impl Service {
     /// Completes the records of a rejudging that has ended. Older versions write them one by one,
     /// and may have been interrupted.
     async fn close(&self, id: &str, head: &Head) -> Result<(), Refusal> {
-        let (records, open) = (&self.jury.records, OPEN_MARKS.key([&id]));
+        let records = &self.jury.records;
+        let open = OPEN_MARKS.key([&id]);
         let mut tx = records.begin([head.aggregate()]).await?;
         let (status, end) = self.reader().state(id)?;
         if status.is_open() || records.get(&open)?.is_none() {
             return Ok(());
         }
         if end.is_none() {
-            let (own, head) = (id.to_owned(), head.clone());
+            let own = id.to_owned();
+            let head = head.clone();
             let end = self
                 .with_reader(move |reader| reader.end_of_applied(&own, &head))
                 .await?;
@@ -136,9 +140,12 @@ impl Service {
     async fn load_feed(&self, id: String) -> Result<Feed, Refusal> {
         let library = (!self.is_replica()).then(|| self.jury.library.clone());
         self.with_reader(move |reader| {
-            let (mut waiting, mut out, mut packages) = (VecDeque::new(), Vec::new(), Vec::new());
+            let mut waiting = VecDeque::new();
+            let mut out = Vec::new();
+            let mut packages = Vec::new();
             for members in reader.members(&id)? {
-                let (problem, version) = (&members.problem, members.version);
+                let problem = &members.problem;
+                let version = members.version;
                 packages.extend(
                     library
                         .as_ref()
@@ -224,7 +231,8 @@ impl Service {
         version: ContentHash,
     ) -> Result<Option<Vec<Event>>, Refusal> {
         let store = &self.jury.store;
-        let (id, mut failure) = (copy_id(rejudging, submission), None);
+        let id = copy_id(rejudging, submission);
+        let mut failure = None;
         let found = match store.fetching(move |it| it.submission(submission)).await {
             // The copy of damaged sources ends as a judge error, so that it blocks nothing.
             Err(error) if error.is_of_a_record() => {

@@ -120,7 +120,8 @@ impl Service {
     ) -> Result<Seen<SubmissionView>, Refusal> {
         self.find_rejudging(caller, id, Scope::Read).await?;
         let audience = self.staff_audience(caller, &self.amendable(caller, submission)?.submission);
-        let (id, by) = (id.to_owned(), caller.user.clone());
+        let id = id.to_owned();
+        let by = caller.user.clone();
         let (found, report) = self
             .with_reader(move |reader| {
                 let members = reader.members(&id)?;
@@ -159,7 +160,8 @@ impl Service {
         caller: &Caller,
         id: &str,
     ) -> Result<Vec<Rejudged>, Refusal> {
-        let (id, by) = (id.to_owned(), caller.user.clone());
+        let id = id.to_owned();
+        let by = caller.user.clone();
         self.with_reader(move |reader| {
             let mut all = Vec::new();
             for submission in reader

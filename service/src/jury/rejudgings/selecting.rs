@@ -270,7 +270,8 @@ impl Service {
             return Err(caller.may_not("choose a version of another owner's problem"));
         }
         self.await_version(problem, hash).await?;
-        let (library, problem) = (self.jury.library.clone(), problem.clone());
+        let library = self.jury.library.clone();
+        let problem = problem.clone();
         let found = self.blocking(move |_| Ok(library.version(&problem, hash)));
         found.await??.ok_or(ProblemError::NoVersion)?;
         Ok(hash)
@@ -292,7 +293,8 @@ impl Service {
             }
             return Ok(selected);
         }
-        let (mut before, deletions) = (None, self.deletions().await?);
+        let mut before = None;
+        let deletions = self.deletions().await?;
         loop {
             let filter = criteria.filter.clone();
             let page = self.blocking(move |store| store.list(&filter, before, PAGE));
@@ -377,7 +379,8 @@ impl Criteria {
         fn fits<T: PartialEq>(wanted: Option<&T>, found: Option<&T>) -> bool {
             wanted.is_none() || wanted == found
         }
-        let (head, filter) = (&found.submission, &self.filter);
+        let head = &found.submission;
+        let filter = &self.filter;
         let summary = match &found.state {
             State::Judged(summary) if summary.cancelled.is_some() => return false,
             State::Judged(summary) => Some(summary),

@@ -53,7 +53,8 @@ impl Service {
         });
         let page = pager.try_take(wanted, |it| it.0.clone())?;
         let page = page.map(|(mut key, head)| (key.split_off(prefix.text.len()), head));
-        let (wanted, next_cursor) = (page.items, page.next_cursor);
+        let wanted = page.items;
+        let next_cursor = page.next_cursor;
         let rejudgings = self.with_reader(|reader| {
             let each = wanted.into_iter();
             each.map(|(id, head)| Ok(reader.load(id, head)?.into()))

@@ -212,7 +212,8 @@ impl Reader {
 
     /// Reads from the amendments who applied a rejudging, for one that lacks its last record.
     pub(super) fn end_of_applied(&self, id: &str, head: &Head) -> Result<End, Refusal> {
-        let (mut at, mut by) = (self.store.clock().now(), head.by.clone());
+        let mut at = self.store.clock().now();
+        let mut by = head.by.clone();
         for submission in self.members(id)?.into_iter().flat_map(|it| it.submissions) {
             let mut amendments = self.store.amendments(submission)?.into_iter();
             if let Some(own) = amendments.find(|it| it.id == id) {

@@ -92,7 +92,8 @@ impl<'a> Writer<'a> {
     pub(super) fn finish(mut self) -> io::Result<u64> {
         self.tar.get_mut().flush()?;
         let hasher = &self.tar.get_ref().get_ref().hasher;
-        let (hash, bytes) = (hasher.finalize(), hasher.count());
+        let hash = hasher.finalize();
+        let bytes = hasher.count();
         append_checksum(&mut self.tar, hash)?;
         self.tar.into_inner()?.flush()?;
         Ok(bytes + TRAILER_BYTES)
@@ -144,8 +145,10 @@ impl Archive {
 
     /// Checks that this is a complete and unchanged backup that this version can restore.
     pub fn verify(&mut self, progress: &dyn Progress) -> Result<Manifest, BackupError> {
-        let (path, content) = (&self.path, &mut self.content);
-        let (failed, mut start) = (BackupError::reading(path), Vec::new());
+        let path = &self.path;
+        let content = &mut self.content;
+        let failed = BackupError::reading(path);
+        let mut start = Vec::new();
         let read = content.take(MAX_MANIFEST_BYTES).read_to_end(&mut start);
         read.map_err(&failed)?;
         let other = "it is not a backup of Gavel, or its start is damaged; decompress it if needed";
@@ -194,7 +197,8 @@ fn has_store(start: &[u8]) -> bool {
 
 fn matches_checksum(file: &mut impl Content, progress: &dyn Progress) -> io::Result<bool> {
     let total = size_and_rewind(file)?.saturating_sub(TRAILER_BYTES);
-    let (mut hasher, mut buffer) = (blake3::Hasher::new(), vec![0; BUFFER_BYTES]);
+    let mut hasher = blake3::Hasher::new();
+    let mut buffer = vec![0; BUFFER_BYTES];
     let mut content = file.take(total);
     loop {
         let read = content.read(&mut buffer)?;

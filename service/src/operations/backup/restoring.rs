@@ -60,12 +60,14 @@ fn unpack(
     data: &Path,
     progress: &dyn Progress,
 ) -> Result<(), BackupError> {
-    let (path, mut file) = (archive.path.as_path(), archive.content);
+    let path = archive.path.as_path();
+    let mut file = archive.content;
     let unreadable = BackupError::reading(path);
     let total = size_and_rewind(&mut file).map_err(&unreadable)?;
     let mut loader = Loader::create(&data.join("store"))?;
     let mut archive = tar::Archive::new(BufReader::with_capacity(BUFFER_BYTES, file));
-    let (mut has_rows, mut copies) = (false, Copies::default());
+    let mut has_rows = false;
+    let mut copies = Copies::default();
     for entry in archive.entries().map_err(&unreadable)? {
         let mut entry = entry.map_err(&unreadable)?;
         progress.report("Restoring", entry.raw_file_position(), Some(total));
@@ -154,7 +156,8 @@ mod tests {
     fn the_copies_in_an_old_archive_are_merged_within_a_problem() {
         let manifest = br#"{"format":1,"version":"","createdAt":"","problems":[],"contests":[]}"#;
         let names = ["packages/a/1/in", "packages/a/2/in", "packages/b/1/in"];
-        let (data, mut bytes) = (tempfile::tempdir().unwrap(), Vec::new());
+        let data = tempfile::tempdir().unwrap();
+        let mut bytes = Vec::new();
         let mut writer = Writer::new(&mut bytes, &(), 1);
         writer.add(MANIFEST, manifest).unwrap();
         writer.add("rows/1", b"").unwrap();

@@ -30,7 +30,8 @@ impl Service {
         let _permit = permits.acquire().await;
         let mut spec = job.description.spec.clone();
         spec.max_bytes = self.room_for_tests(spec.max_bytes)?;
-        let (mut unable, mut failures) = (Vec::new(), 0);
+        let mut unable = Vec::new();
+        let mut failures = 0;
         loop {
             let (host, built) = match here.filter(|_| !self.is_host_paused()) {
                 Some(env) => {
@@ -79,7 +80,8 @@ impl Service {
         unable: &[String],
         progress: &ProgressSender,
     ) -> (String, Result<(), Failure>) {
-        let (package, job) = (job.package(), Arc::clone(job));
+        let package = job.package();
+        let job = Arc::clone(job);
         let (host, tests) = self
             .problems
             .imports
@@ -87,7 +89,8 @@ impl Service {
             .offer(spec, &package, unable, progress)
             .await;
         let moved = supervision::blocking(move || {
-            let (tests, plan) = (tests?, &job.description.spec.plan);
+            let tests = tests?;
+            let plan = &job.description.spec.plan;
             let moved = builds::move_tests(plan, &tests.path().join(PACKAGE), &package);
             moved.map_err(|error| Failure::Internal(error.to_string()))
         });

@@ -55,7 +55,8 @@ impl ImportRunner {
 
     async fn run_jobs(&self) {
         let imports = &self.service.problems.imports;
-        let (mut started, mut running) = (HashSet::new(), FuturesUnordered::new());
+        let mut started = HashSet::new();
+        let mut running = FuturesUnordered::new();
         loop {
             for job in imports.jobs() {
                 let id = job.id().to_owned();
@@ -71,7 +72,8 @@ impl ImportRunner {
     }
 
     async fn run_job(&self, job: Arc<ImportJob>) {
-        let (service, first) = (Arc::clone(&self.service), &job.description.record);
+        let service = Arc::clone(&self.service);
+        let first = &job.description.record;
         let mut record = self.latest_record(first).await;
         // If the job ended just before a crash, nobody is waiting for it.
         let mut outcome = Err(Refusal::NoSuch("import"));
@@ -172,14 +174,16 @@ impl ImportRunner {
 
     /// Checks and stores the built problem like an upload.
     async fn store(&self, job: &Arc<ImportJob>) -> Result<UploadedView, Refusal> {
-        let (service, description) = (&self.service, &job.description);
+        let service = &self.service;
+        let description = &job.description;
         // The request was authorised when the job started.
         let caller = Caller::new(
             description.tenant.clone(),
             description.user.clone(),
             Role::Operator.into(),
         );
-        let (own, copied) = (Arc::clone(service), Arc::clone(job));
+        let own = Arc::clone(service);
+        let copied = Arc::clone(job);
         let source = Source::Converted(blocking(move || copy(&own, &copied)).await?);
         let mut pending = service
             .stage_version(&caller, source, Expected::Anything)
@@ -191,8 +195,10 @@ impl ImportRunner {
             message: why.message,
         })?;
         pending.warnings.extend(warning);
-        let (here, built) = (self.environment.as_deref(), Arc::clone(job));
-        let (tools, work) = (here.map(Tools::of), job.package().join(formats::WORK_DIR));
+        let here = self.environment.as_deref();
+        let built = Arc::clone(job);
+        let tools = here.map(Tools::of);
+        let work = job.package().join(formats::WORK_DIR);
         let missing = blocking(move || {
             Ok(tools.map(|it| it.missing_for_plan(&built.description.spec.plan, &work)))
         });
@@ -216,7 +222,8 @@ impl ImportRunner {
         caller: &Caller,
         held: &HeldVersion,
     ) -> Result<UploadedView, Refusal> {
-        let (service, mut record) = (&self.service, job.description.record.clone());
+        let service = &self.service;
+        let mut record = job.description.record.clone();
         let id = &job.description.record.problem;
         let mut tx = service.begin_jobs(&record.owner).await?;
         tx.claim(Aggregate::problem(id))?;
@@ -279,7 +286,8 @@ impl ImportRunner {
 
 /// Links the built package into a staging directory, so that the job keeps its own. Blocks.
 fn copy(service: &Service, job: &ImportJob) -> Result<ConvertedProblem, Refusal> {
-    let (dir, description) = (service.problems.library.incoming()?, &job.description);
+    let dir = service.problems.library.incoming()?;
+    let description = &job.description;
     let members = packages::members(&job.package(), &Leniency::kept()).map_err(broken)?;
     Editor::copy(&members, &dir.path().join(PACKAGE), true)
         .map_err(|error| Refusal::failed("stage a package", &error))?;

@@ -63,7 +63,8 @@ impl Service {
         expected: Expected,
         turn: Turn,
     ) -> Result<StartedImport, Refusal> {
-        let (service, by) = (Arc::clone(self), caller.clone());
+        let service = Arc::clone(self);
+        let by = caller.clone();
         let (mut new, problem) =
             blocking(move || Ok((service.describe(&by, &problem)?, problem))).await?;
         // Any change after `describe` cancels the job.
@@ -72,7 +73,8 @@ impl Service {
             Recorded::Repeated(job) => return Ok(job),
             Recorded::New { max_bytes } => new.spec.max_bytes = max_bytes,
         }
-        let (service, record) = (Arc::clone(self), Box::new(new.record.clone()));
+        let service = Arc::clone(self);
+        let record = Box::new(new.record.clone());
         blocking(move || {
             let _turn = turn;
             let added = service.problems.imports.add(new, &problem.dir);
@@ -89,14 +91,13 @@ impl Service {
 
     /// Commits a new job together with the cancellation of its rivals.
     async fn record_job(self: &Arc<Self>, new: &Description) -> Result<Recorded, Refusal> {
-        let (owner, bytes) = (new.record.owner.clone(), new.bytes);
+        let owner = new.record.owner.clone();
+        let bytes = new.bytes;
         let mut tx = self.begin_jobs(&owner).await?;
         let earlier = self.job_records(Some(&owner)).await?.into_iter();
         let (mut rivals, ended): (Vec<_>, Vec<_>) = earlier.partition(JobRecord::is_open);
-        let (name, input) = (
-            format!("job {}", new.record.problem),
-            &new.record.fingerprint,
-        );
+        let name = format!("job {}", new.record.problem);
+        let input = &new.record.fingerprint;
         let step = RequestStep::begin(&self.problems.records, &mut tx, &name)?;
         let is_own = |it: &&JobRecord| step.earlier_result() == Some(it.id.as_str());
         let own = rivals.iter().chain(&ended).find(is_own);
@@ -174,7 +175,8 @@ impl Service {
         let Some(current) = self.problems.library.get(&problem.id) else {
             return Ok(false);
         };
-        let (fingerprint, hash) = (fingerprint(problem)?, current.hash.to_string());
+        let fingerprint = fingerprint(problem)?;
+        let hash = current.hash.to_string();
         let all = self.read_job_records(Some(self.owner_of(&problem.id)))?;
         let mut same = all.into_iter().filter(|it| it.fingerprint == fingerprint);
         Ok(same.any(|it| it.result.is_some_and(|version| version.hash == hash)))
@@ -203,7 +205,8 @@ impl Service {
             return Ok(most);
         }
         let used = self.used_bytes(owner) + own().map(|it| it.bytes).sum::<u64>();
-        let (needed, quota) = (bytes, self.problems.problem_quota);
+        let needed = bytes;
+        let quota = self.problems.problem_quota;
         let left = quota.checked_sub(used + needed);
         Ok(left
             .ok_or(ProblemError::OverQuota {

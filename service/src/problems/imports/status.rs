@@ -268,7 +268,8 @@ impl Service {
         self: &Arc<Self>,
         owner: Option<&str>,
     ) -> Result<Vec<JobRecord>, Refusal> {
-        let (service, owner) = (Arc::clone(self), owner.map(str::to_owned));
+        let service = Arc::clone(self);
+        let owner = owner.map(str::to_owned);
         blocking(move || service.read_job_records(owner.as_deref())).await
     }
 

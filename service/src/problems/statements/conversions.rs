@@ -170,7 +170,8 @@ impl Conversions {
     }
 
     fn permits_of(&self, problem: &ProblemId) -> Arc<Permits> {
-        let (mut owners, owner) = (self.owners.lock(), owner_of(problem));
+        let mut owners = self.owners.lock();
+        let owner = owner_of(problem);
         owners.retain(|_, permits| permits.strong_count() > 0);
         owners
             .get(owner)
@@ -218,7 +219,8 @@ impl Permits {
 impl Task {
     async fn run(&self) -> Result<(), Refusal> {
         let mut permit = self.permits.converting.try_acquire().ok();
-        let (mut results, mut allowance) = (Results::new(), Allowance::default());
+        let mut results = Results::new();
+        let mut allowance = Allowance::default();
         loop {
             let (statements, jobs);
             (statements, jobs, results) = self.render(results).await?;

@@ -107,7 +107,8 @@ impl Service {
                     .map(|it| it.evidence.cpu)
                     .sum::<Duration>();
                 result_of(&report).ok_or_else(|| {
-                    let (verdict, reason) = (report.verdict.code(), report.staff_message);
+                    let verdict = report.verdict.code();
+                    let reason = report.staff_message;
                     tracing::warn!(%problem, verdict, reason, "a converter could not be run");
                     let why = match report.verdict {
                         Verdict::Tle => "the machine was too busy to finish it",
@@ -128,7 +129,8 @@ impl Service {
     /// Checks that a single server has the converter. Judgehosts do not announce internal
     /// languages, and pass on the jobs that they cannot run.
     fn check_installed(&self, converter: Converter) -> Result<(), ConverterError> {
-        let (name, availability) = (converter.name(), &self.problems.availability);
+        let name = converter.name();
+        let availability = &self.problems.availability;
         let (Some(pools), None) = (&availability.pools, &availability.members) else {
             return Ok(());
         };
@@ -217,7 +219,8 @@ fn submission_of(caller: &Caller, job: Job, now: Timestamp) -> Submission {
 fn result_of(report: &VerdictReport) -> Option<Result<Converted, ConverterError>> {
     let run = report.runs.first()?;
     let failed = |why: String| Some(Err(ConverterError::Failed(why)));
-    let (output, log) = (run.output(STDOUT)?, run.output(STDERR)?);
+    let output = run.output(STDOUT)?;
+    let log = run.output(STDERR)?;
     let text = |bytes| String::from_utf8_lossy(bytes).into_owned();
     match run.verdict {
         // The run only exceeded its wall-clock time, so the machine was overloaded.

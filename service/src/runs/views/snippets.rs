@@ -155,7 +155,8 @@ impl From<&RunReport> for Outputs {
 
 impl From<&RunState> for SnippetView {
     fn from(ran: &RunState) -> Self {
-        let (report, run) = (ran.report.as_ref(), ran.deciding());
+        let report = ran.report.as_ref();
+        let run = ran.deciding();
         let ended = run.map(|run| EvidenceView::from(&run.evidence));
         Self {
             id: ran.id.to_string(),

@@ -145,7 +145,8 @@ pub(crate) fn event(
     snippet: Option<Head>,
     achieved: &Achieved,
 ) -> Option<String> {
-    let (seq, at) = (sequenced.seq, sequenced.at);
+    let seq = sequenced.seq;
+    let at = sequenced.at;
     Some(match &sequenced.event {
         Event::SubmissionAccepted(submission) => envelope(
             "submission_queued",

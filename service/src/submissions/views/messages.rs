@@ -29,7 +29,8 @@ pub fn outcome(
         let achieved = achieved::of_report(library, &found.submission, &report);
         return Outcome::of_submission(&found.submission, &report, &achieved);
     }
-    let (run, judgement) = (found.submission.clone(), report.judgement);
+    let run = found.submission.clone();
+    let judgement = report.judgement;
     let mut view = SnippetView::from(&RunState::of(found, Some(report), Audience::Owner));
     let share = MAX_OUTPUT_BYTES / view.contents().count();
     for (streams, artifacts) in view.contents() {

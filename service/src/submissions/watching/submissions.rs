@@ -81,7 +81,9 @@ impl Watch {
         let Event::Judged(report) = &one.event else {
             return None;
         };
-        let (seq, at, judgement) = (one.seq, one.at, report.judgement);
+        let seq = one.seq;
+        let at = one.at;
+        let judgement = report.judgement;
         let mut outputs = report.runs.iter().flat_map(|run| run.outputs());
         outputs.find(|(_, output)| output.kept == Kept::Expired)?;
         let (found, _) = self.service.find(&self.caller, judgement.submission).ok()?;
@@ -99,7 +101,8 @@ impl Watch {
     }
 
     pub(super) fn event_message(&mut self, frame: &Frame, one: &Sequenced) -> Option<ByteString> {
-        let (service, id) = (&self.service, one.event.submission());
+        let service = &self.service;
+        let id = one.event.submission();
         let followed = self.followed.get_mut(&id)?;
         if followed.found.is_none() {
             followed.found = Some(Box::new(service.find(&self.caller, id).ok()?.0));
@@ -110,7 +113,8 @@ impl Watch {
         if visibility.frozen && !matches!(one.event, Event::SubmissionAccepted(_)) {
             return None;
         }
-        let (seq, audience) = (followed.number(one)?, visibility.audience);
+        let seq = followed.number(one)?;
+        let audience = visibility.audience;
         frame.encoded(audience, |_| {
             let library = &service.submissions.library;
             if let Event::Amended(amendment) = &one.event {

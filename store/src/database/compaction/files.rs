@@ -26,7 +26,8 @@ pub(super) fn commit(data: &Path) -> Result<(), StoreError> {
 
 /// Puts a complete new database in place, if there is one. Calls `reached` around each step.
 pub(crate) fn install(data: &Path, reached: &dyn Fn(&str)) -> Result<(), StoreError> {
-    let (store, complete) = (data.join("store"), data.join(COMPLETE));
+    let store = data.join("store");
+    let complete = data.join(COMPLETE);
     if !exists(&complete)? {
         return Ok(());
     }

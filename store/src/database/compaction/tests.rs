@@ -113,7 +113,8 @@ fn a_compaction_waits_for_an_export_and_refuses_a_second_one() {
         .shared
         .with(|db| db.copy_commits_to(&changes))
         .unwrap();
-    let (export, reports) = (Cell::new(Some(changes)), Cell::new(0));
+    let export = Cell::new(Some(changes));
+    let reports = Cell::new(0);
     let progress = OnProgress(|_: &str| {
         assert!(matches!(store.compact(&()), Err(StoreError::Compaction(_))));
         reports.set(reports.get() + 1);

@@ -167,8 +167,10 @@ impl Log {
     pub(crate) fn contents(&self, number: u64, at: Segment) -> io::Result<Contents> {
         let mut bytes = self.read(at.offset, SEGMENT)?;
         let mut first_flaw = (!at.has_header).then_some(0);
-        let (mut messages, mut at) = (Vec::new(), SEGMENT_HEADER);
-        let (mut has_gap, mut is_cut_short) = (false, false);
+        let mut messages = Vec::new();
+        let mut at = SEGMENT_HEADER;
+        let mut has_gap = false;
+        let mut is_cut_short = false;
         while at <= SEGMENT - MESSAGE_HEADER {
             let next = intact(&bytes, at, Some(number)).or_else(|| {
                 first_flaw.get_or_insert(at);
@@ -274,7 +276,8 @@ fn header(bytes: &[u8], start: usize) -> Option<Message> {
     let kind = Kind::of(*bytes.get(start + 4)?)?;
     let mut rest = &bytes[start + 5..];
     let length = usize::try_from(varint(&mut rest)?).ok()?;
-    let (segment, page) = (varint(&mut rest)?, varint(&mut rest)?);
+    let segment = varint(&mut rest)?;
+    let page = varint(&mut rest)?;
     let body = bytes.len() - rest.len();
     (length <= rest.len()).then(|| Message {
         kind,

@@ -56,8 +56,10 @@ pub(crate) struct Tree {
 impl Tree {
     pub(crate) fn new(pages: Pages) -> io::Result<Self> {
         let leaves = leaves_by_low_key(&pages)?;
-        let (mut spans, mut broken_links) = (Vec::new(), 0);
-        let (mut low, mut expected) = ((!leaves.is_empty()).then(Vec::new), 0);
+        let mut spans = Vec::new();
+        let mut broken_links = 0;
+        let mut low = (!leaves.is_empty()).then(Vec::new);
+        let mut expected = 0;
         while let Some(key) = low.take() {
             let mut later = leaves.range::<Vec<u8>, _>((Bound::Excluded(&key), Bound::Unbounded));
             let candidates = leaves.get(&key).into_iter().flatten();
@@ -117,7 +119,8 @@ impl Tree {
 
 fn leaves_by_low_key(pages: &Pages) -> io::Result<BTreeMap<Vec<u8>, Vec<Leaf>>> {
     let mut leaves = BTreeMap::<_, Vec<Leaf>>::new();
-    let (mut linked, mut merging) = (HashSet::new(), HashSet::new());
+    let mut linked = HashSet::new();
+    let mut merging = HashSet::new();
     for (&id, page) in &pages.by_id {
         let Some(node) = read_node(pages, page)? else {
             continue;
@@ -163,8 +166,10 @@ fn read_node(pages: &Pages, page: &Page) -> io::Result<Option<Node>> {
 /// Returns the node and the prefix that is left out of all its keys.
 fn parse_node(mut rest: &[u8]) -> Option<(Node, Vec<u8>)> {
     let rest = &mut rest;
-    let (next, merging_child) = (varint(rest)?, varint(rest)?);
-    let (is_merging, prefix_length) = (*rest.split_off_first()?, *rest.split_off_first()?);
+    let next = varint(rest)?;
+    let merging_child = varint(rest)?;
+    let is_merging = *rest.split_off_first()?;
+    let prefix_length = *rest.split_off_first()?;
     let mut node = Node {
         next,
         merging_child,

@@ -21,7 +21,8 @@ pub(super) fn churn(
     random: &mut Random,
     value_bytes: usize,
 ) {
-    let (first, removes) = (random.below(1500), random.below(3) == 0);
+    let first = random.below(1500);
+    let removes = random.below(3) == 0;
     let mut writes = Writes::new();
     for n in first..first + if removes { 90 } else { 30 } {
         let key = Table::Notes.key(&n.to_be_bytes());
@@ -50,8 +51,11 @@ pub(super) fn assert_readable(dir: &Path, expected: &Rows, context: &str) {
 #[test]
 fn the_reader_agrees_with_sled_after_splits_merges_blobs_and_reused_segments() {
     let dir = tempfile::tempdir().unwrap();
-    let (path, mut expected, mut random) = (dir.path().join("store"), Rows::new(), Random(1));
-    let (mut has_blob, mut has_reused_segment) = (false, false);
+    let path = dir.path().join("store");
+    let mut expected = Rows::new();
+    let mut random = Random(1);
+    let mut has_blob = false;
+    let mut has_reused_segment = false;
     for round in 0..4 {
         let database = Database::open(&path, 1 << 20).unwrap();
         for _ in 0..60 {
@@ -101,11 +105,13 @@ fn a_log_that_ends_inside_a_split_or_merge_lacks_no_page() {
 #[test]
 fn a_power_cut_is_not_damage_and_loses_nothing() {
     let dir = tempfile::tempdir().unwrap();
-    let (mut expected, mut random) = (Rows::new(), Random(2));
+    let mut expected = Rows::new();
+    let mut random = Random(2);
     let store = |round: u32| dir.path().join(round.to_string()).join("store");
     fs::create_dir(dir.path().join("0")).unwrap();
     for round in 0..40 {
-        let (path, crashed) = (store(round), store(round + 1));
+        let path = store(round);
+        let crashed = store(round + 1);
         let database = Database::open(&path, 1 << 20).unwrap();
         for _ in 0..4 {
             churn(&database, &mut expected, &mut random, 2000);

@@ -78,7 +78,8 @@ fn lacks_segments(store: &Path, start: u64, end: u64) -> bool {
 fn the_snapshot_is_the_one_that_sled_writes() {
     let mut site = Site::new(1);
     let path = site.path();
-    let (mut has_blob, mut has_reused_segment) = (false, false);
+    let mut has_blob = false;
+    let mut has_reused_segment = false;
     for round in 0..6_u8 {
         site.churn(30, 3000);
         site.churn(3, 40_000);

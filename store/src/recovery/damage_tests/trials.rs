@@ -32,7 +32,8 @@ fn damage(data: &Path, kind: &str, random: &mut Random) -> String {
     let mut files = Vec::from_iter(listing(data));
     files.retain(|(path, _)| path.to_string_lossy().starts_with(&prefix));
     let (path, mut bytes) = files.swap_remove(random.below(files.len()));
-    let (at, length) = (random.below(bytes.len()), bytes.len());
+    let at = random.below(bytes.len());
+    let length = bytes.len();
     let mut zero =
         |size: usize| bytes[at / size * size..length.min(at / size * size + size)].fill(0);
     let how = [
@@ -98,7 +99,8 @@ fn assert_accounted_for(data: &Path, lost: &Losses, context: &str) {
         lost.records || valid.is_some_and(|it| !it.value.is_empty()),
         "{context}"
     );
-    let (pending, mut present) = (store.pending().unwrap(), 0);
+    let pending = store.pending().unwrap();
+    let mut present = 0;
     for n in 0..SUBMISSIONS {
         let lacks_file = lost.files.iter().any(|(it, _)| *it == id(n));
         match store.submission(id(n)) {

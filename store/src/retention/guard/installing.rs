@@ -25,7 +25,8 @@ impl Guard {
         others: &[Setting],
         clock: Arc<dyn Clock>,
     ) -> Result<Arc<Self>, StoreError> {
-        let (periods, defaults) = (config.periods(), RetentionConfig::default().periods());
+        let periods = config.periods();
+        let defaults = RetentionConfig::default().periods();
         let own = [0, 1, 2].map(|at| Setting {
             key: KEYS[at],
             value: periods[at],
@@ -65,7 +66,8 @@ fn infer(store: &Store, periods: Periods, now: Timestamp) -> Result<Accepted, St
         .map_or(now, |it| it.submission.received_at);
     let earlier = Period::of_seconds(DAY_SECONDS).cutoff(time);
     let policy = Policy::read(store, periods)?;
-    let (mut periods, mut after) = (BTreeMap::new(), 0);
+    let mut periods = BTreeMap::new();
+    let mut after = 0;
     for _ in 0..EXAMINED_CHUNKS {
         for head in store.heads_after(after)? {
             after = head.seq;

@@ -12,7 +12,8 @@ use crate::common::waiting::within;
 fn row_07_no_acknowledgement_goes_to_another_channel() {
     let _row = row(7, "all connections closed by the broker, with jobs in hand");
     let fixture = Fixture::new();
-    let (first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
+    let first = fixture.gateway("g1");
+    let second = fixture.gateway("g2");
     let hosts = [fixture.judgehost("j1"), fixture.judgehost("j2")];
     let before = fixture.broker.log(1).len();
     let load = Load::start(&fixture.directory, Duration::from_millis(100));
@@ -59,7 +60,8 @@ fn row_03_a_replica_that_hears_nothing_attaches_anew() {
         "the stream falls silent at one gateway, and its connection stands",
     );
     let fixture = Fixture::new();
-    let (first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
+    let first = fixture.gateway("g1");
+    let second = fixture.gateway("g2");
     let _host = fixture.judgehost("j1");
     let before = fixture.submit(&Program::right("before"));
     fixture.all_agree(&[&first, &second], &[before]);

@@ -23,19 +23,16 @@ fn row_13_a_full_intake_says_no_and_loses_nothing_it_took() {
     let mut gateway = fixture.gateway("g1");
     gateway.kill();
     let wire = fixture.wire();
-    let (exchange, user) = (
-        fixture.topology.intake_exchange(),
-        user(&fixture.broker.urls()[0]),
-    );
+    let exchange = fixture.topology.intake_exchange();
+    let user = user(&fixture.broker.urls()[0]);
     let mut judged = Vec::new();
-    let (mut wrong, mut refused) = (0, 0);
+    let mut wrong = 0;
+    let mut refused = 0;
     for number in 0..FULL + 200 {
         let program = Program::right(&format!("order {number}"));
         // Only a few submissions can be judged. The others name an unknown problem.
-        let (problem, id) = (
-            if number % 250 == 0 { "sum" } else { "nothing" },
-            uuid::Uuid::now_v7().to_string(),
-        );
+        let problem = if number % 250 == 0 { "sum" } else { "nothing" };
+        let id = uuid::Uuid::now_v7().to_string();
         let order =
             json!({"id": id, "problem": problem, "language": "bash", "source": program.source});
         let properties = BasicProperties::default()

@@ -145,7 +145,8 @@ fn a_producer_that_was_started_anew_hears_its_verdict_where_it_is_now() {
     let fixture = Fixture::new();
     let _gateway = fixture.gateway("g1");
     let producer = Producer::new(&fixture);
-    let (before, now) = (producer.queue(), producer.queue());
+    let before = producer.queue();
+    let now = producer.queue();
     producer.submit("same", &before);
     producer.expect_reply(&before, ACCEPTED);
     producer.wire.delete_queue(&before);
@@ -171,7 +172,8 @@ fn orders_are_listed_as_they_came_and_not_by_their_ids() {
             producer.expect_reply(&replies, ACCEPTED)["id"].clone()
         })
         .collect();
-    let (mut listed, mut before) = (Vec::new(), String::new());
+    let mut listed = Vec::new();
+    let mut before = String::new();
     loop {
         let path = format!("/api/v1/submissions?limit=5{before}");
         let page = client::get(gateway.url(), &path).unwrap().json();

@@ -75,10 +75,8 @@ fn row_12_a_dead_letter_waits_for_its_queue() {
     let lost = fixture.submit(&Program::right("nobody can judge this"));
     gateway.kill();
     let wire = fixture.wire();
-    let (dead, quarantine) = (
-        fixture.topology.dead(),
-        fixture.topology.quarantine("container"),
-    );
+    let dead = fixture.topology.dead();
+    let quarantine = fixture.topology.quarantine("container");
     wire.delete_queue(&dead);
     reject_until_gone(&wire, &fixture.topology.job_queue("container", "normal"));
     within("it is in quarantine", WAIT_TIMEOUT, || {
@@ -112,11 +110,10 @@ fn row_14_what_no_queue_takes_is_not_accepted() {
     let fixture = Fixture::new();
     let gateway = fixture.gateway("g1");
     let wire = fixture.wire();
-    let (queue, stream) = (
-        fixture.topology.job_queue("container", "normal"),
-        fixture.topology.events(),
-    );
-    let (exchange, key) = (fixture.topology.exchange(), "job.container.normal");
+    let queue = fixture.topology.job_queue("container", "normal");
+    let stream = fixture.topology.events();
+    let exchange = fixture.topology.exchange();
+    let key = "job.container.normal";
     for bound in [&queue, &stream] {
         wire.unbind(bound, &exchange, key);
     }
@@ -126,7 +123,8 @@ fn row_14_what_no_queue_takes_is_not_accepted() {
         PublishResult::Returned,
         "the stream is bound to exact keys only"
     );
-    let (mark, program) = (client::random(), Program::right("unroutable"));
+    let mark = client::random();
+    let program = Program::right("unroutable");
     let reply = client::submit(gateway.url(), &program, Some(&mark)).unwrap();
     assert!(matches!(reply.status, 500 | 503), "{reply:?}");
     let _host = fixture.judgehost("j1");
@@ -145,14 +143,13 @@ fn row_15_a_job_that_one_of_its_queues_refuses_gets_one_verdict() {
         "one of the queues of a job refuses it: stored in the others, one verdict",
     );
     let fixture = Fixture::new();
-    let (first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
+    let first = fixture.gateway("g1");
+    let second = fixture.gateway("g2");
     let _host = fixture.judgehost("j1");
     let wire = fixture.wire();
     // Bind an extra queue that is full and rejects publishes.
-    let (full, exchange) = (
-        format!("{}.full", fixture.topology.prefix()),
-        fixture.topology.exchange(),
-    );
+    let full = format!("{}.full", fixture.topology.prefix());
+    let exchange = fixture.topology.exchange();
     let mut arguments = FieldTable::default();
     for (name, value) in [
         ("x-queue-type", AMQPValue::LongString("quorum".into())),

@@ -14,7 +14,8 @@ fn row_06_a_broker_that_restarts_loses_nothing() {
         "a single broker stopped, then killed, and started again: all come back",
     );
     let fixture = Fixture::new();
-    let (first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
+    let first = fixture.gateway("g1");
+    let second = fixture.gateway("g2");
     let _host = fixture.judgehost("j1");
     fixture.broker.run("settle", &[]);
     let load = Load::start(&fixture.directory, Duration::from_millis(100));
@@ -35,7 +36,8 @@ fn gateways_are_ready_to_be_read_while_the_broker_is_away() {
     let taken = fixture.submit(&Program::right("before"));
     let path = format!("/api/v1/submissions/{}", taken.id);
     fixture.broker.run("halt", &["1"]);
-    let (away, mut refused) = (Instant::now(), false);
+    let away = Instant::now();
+    let mut refused = false;
     while away.elapsed() < Duration::from_secs(10) {
         assert!(gateway.is_ready(), "after {:?}", away.elapsed());
         assert_eq!(client::get(gateway.url(), &path).unwrap().status, 200);

@@ -44,7 +44,8 @@ fn setting(bytes: &str) -> String {
 fn refused_messages_are_shortened_or_reported_and_block_nothing() {
     let fixture = Fixture::new();
     let _limit = SizeLimit::set(&fixture, 200_000);
-    let (gateway, _host) = (fixture.gateway("g1"), fixture.judgehost("j1"));
+    let gateway = fixture.gateway("g1");
+    let _host = fixture.judgehost("j1");
     let run = |source: &str, stdin: &str| {
         let body = json!({"language": "bash", "source": source, "stdin": stdin,
             "outputLimitBytes": 1_000_000});

@@ -97,7 +97,8 @@ impl Crew {
         let starting = Arc::<Starting>::default();
         let all = gateways.iter().chain(&judgehosts);
         let starters = all.map(|post| {
-            let (post, starting) = (Arc::clone(post), Arc::clone(&starting));
+            let post = Arc::clone(post);
+            let starting = Arc::clone(&starting);
             std::thread::spawn(move || starting.keep(&post))
         });
         Self {

@@ -128,7 +128,8 @@ impl Client {
         let mut done = Done::default();
         while !self.end.load(Ordering::Relaxed) {
             let program = self.program(done.waits.len());
-            let (first, began) = (self.random.below(3), Instant::now());
+            let first = self.random.below(3);
+            let began = Instant::now();
             match self.until_taken(first, &program) {
                 Some(one) => {
                     self.seen.lock().push(one.id.clone());
@@ -146,7 +147,8 @@ impl Client {
 
     /// Submits with one key to one gateway after the other.
     fn until_taken(&self, first: usize, program: &Program) -> Option<Acknowledged> {
-        let (began, key) = (Instant::now(), random());
+        let began = Instant::now();
+        let key = random();
         let mut refused = 0;
         while began.elapsed() < RETRY_TIMEOUT {
             let gateways: Vec<String> = self.directory.lock().values().cloned().collect();

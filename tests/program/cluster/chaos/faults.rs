@@ -77,7 +77,8 @@ impl<'a> Chaos<'a> {
             std::thread::sleep(random.between(1.0, 3.0));
             // The loop soon draws a fault that is always possible.
             loop {
-                let (fault, victim) = (ALL[random.below(ALL.len())], random.below(3));
+                let fault = ALL[random.below(ALL.len())];
+                let victim = random.below(3);
                 if self.inflict(fault, victim) {
                     done += 1;
                     *self.done.entry(fault).or_default() += 1;
@@ -164,7 +165,8 @@ impl<'a> Chaos<'a> {
         if self.hurt.swap(true, Ordering::Relaxed) {
             return false;
         }
-        let (broker, hurt) = (Arc::clone(&self.broker), Arc::clone(&self.hurt));
+        let broker = Arc::clone(&self.broker);
+        let hurt = Arc::clone(&self.hurt);
         self.healers.push(std::thread::spawn(move || {
             fault(&broker, &(victim + 1).to_string());
             let deadline = Instant::now() + WHOLE;

@@ -25,7 +25,8 @@ pub(super) struct Watcher {
 
 impl Watcher {
     pub(super) fn start(directory: &Directory) -> Self {
-        let (end, seen) = (Arc::<AtomicBool>::default(), Seen::default());
+        let end = Arc::<AtomicBool>::default();
+        let seen = Seen::default();
         let own = (Arc::clone(directory), Arc::clone(&end), Arc::clone(&seen));
         let thread = std::thread::spawn(move || watch(&own.0, &own.1, &own.2));
         Self {
@@ -54,7 +55,9 @@ impl Drop for Watcher {
 }
 
 fn watch(directory: &Mutex<BTreeMap<String, String>>, end: &AtomicBool, seen: &Seen) -> Verdicts {
-    let (mut verdicts, mut waiting, mut turn) = (Verdicts::new(), Vec::new(), 0usize);
+    let mut verdicts = Verdicts::new();
+    let mut waiting = Vec::new();
+    let mut turn = 0usize;
     while !end.load(Ordering::Relaxed) {
         waiting.append(&mut seen.lock());
         let gateways: Vec<String> = directory.lock().values().cloned().collect();

@@ -189,7 +189,8 @@ impl Shared {
 
     /// Returns the objects of a kind. Only the last one is still written to.
     fn objects(&self, kind: Kind) -> Vec<Object> {
-        let (history, mut objects) = (self.history.lock(), Vec::new());
+        let history = self.history.lock();
+        let mut objects = Vec::new();
         loop {
             let name = format!("r{}n{}", self.round, objects.len());
             let object = Object { kind, name };

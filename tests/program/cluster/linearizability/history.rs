@@ -157,7 +157,9 @@ fn table(steps: &[Step]) -> String {
             } else {
                 " (not placed)"
             };
-            let (gateway, request, outcome) = (it.gateway, it.request, it.outcome);
+            let gateway = it.gateway;
+            let request = it.request;
+            let outcome = it.outcome;
             format!("{began:9.4} {ended:9.4} {gateway} {request:?} -> {outcome:?}{note}")
         },
     );

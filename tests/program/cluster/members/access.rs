@@ -17,7 +17,8 @@ fn keys_and_sessions_hold_at_every_gateway() {
     let first = fixture.gateway("g1");
     let data = &first.start.data;
     let facing = fixture.member("gateway", "g2").set("http.listen=0.0.0.0:0");
-    let (log, its_data) = (facing.log.clone(), facing.data.clone());
+    let log = facing.log.clone();
+    let its_data = facing.data.clone();
     let starting = std::thread::spawn(move || Member::start(facing, Default::default()));
     within("it names the command", WAIT_TIMEOUT, || {
         std::fs::read_to_string(&log)
@@ -37,10 +38,8 @@ fn keys_and_sessions_hold_at_every_gateway() {
     session.send(url, "DELETE /api/v1/session", &Value::Null);
     becomes(&session, first.url(), "public");
 
-    let (wire, body) = (
-        fixture.wire(),
-        json!({"problem": "sum", "language": "bash", "source": ""}),
-    );
+    let wire = fixture.wire();
+    let body = json!({"problem": "sum", "language": "bash", "source": ""});
     let produce = || wait_for_reply(&wire, &order(&wire, &fixture, &body), "queued")["id"].take();
     let stray = produce();
     admin(
@@ -82,8 +81,10 @@ fn keys_and_sessions_hold_at_every_gateway() {
 #[test]
 fn two_tenants_keep_their_problems_apart_at_two_gateways() {
     let fixture = Fixture::new();
-    let (first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
-    let (_host, data) = (fixture.judgehost("j1"), &first.start.data);
+    let first = fixture.gateway("g1");
+    let second = fixture.gateway("g2");
+    let _host = fixture.judgehost("j1");
+    let data = &first.start.data;
     let with_producer = format!("tenant add a --broker-user {}", producer(&fixture));
     for line in ["init", &with_producer, "tenant add b"] {
         admin(data, line);

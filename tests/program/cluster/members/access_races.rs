@@ -10,7 +10,8 @@ use crate::common::waiting::within;
 
 /// Runs `work` with each index at the same time.
 fn at_once<T: Send, const N: usize>(work: impl Fn(usize) -> T + Sync) -> [T; N] {
-    let (work, barrier) = (&work, &std::sync::Barrier::new(N));
+    let work = &work;
+    let barrier = &std::sync::Barrier::new(N);
     std::thread::scope(|scope| {
         let threads = std::array::from_fn(|index| {
             scope.spawn(move || {

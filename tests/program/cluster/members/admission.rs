@@ -42,7 +42,8 @@ fn no_rate_limit_is_multiplied_or_divided_by_the_number_of_gateways() {
         fixture.start(start)
     });
     both.iter().for_each(|gateway| gateway.ready());
-    let (urls, data) = (both.each_ref().map(|it| it.url()), &both[0].start.data);
+    let urls = both.each_ref().map(|it| it.url());
+    let data = &both[0].start.data;
     let admits_three = |caller: &Caller, gateways: usize| {
         let statuses = [0, 1, 2, 3, 4].map(|n| caller.offer(urls[n % gateways], &json!({})).status);
         assert_eq!(statuses, [202, 202, 202, 429, 429]);

@@ -31,7 +31,8 @@ fn a_gateway_that_misses_a_commit_under_load_is_found_and_heals() {
     let fixture = Fixture::new();
     // It leads, and is the older process, so only the missed message speaks against it.
     let (mut first, relay) = relayed(&fixture, fixture.member("gateway", "g1"));
-    let (second, _host) = (fixture.gateway("g2"), fixture.judgehost("j1"));
+    let second = fixture.gateway("g2");
+    let _host = fixture.judgehost("j1");
     let load = Load::start(&fixture.directory, Duration::from_millis(200));
     compare_equal(&second, 2);
     first.may_differ = true;
@@ -59,11 +60,9 @@ fn a_gateway_that_misses_a_commit_under_load_is_found_and_heals() {
 #[test]
 fn a_gateway_joins_while_reads_leave_no_pause_in_the_stream() {
     let fixture = Fixture::new();
-    let (first, has_joined, began) = (
-        fixture.gateway("g1"),
-        AtomicBool::new(false),
-        Instant::now(),
-    );
+    let first = fixture.gateway("g1");
+    let has_joined = AtomicBool::new(false);
+    let began = Instant::now();
     std::thread::scope(|scope| {
         scope.spawn(|| {
             let client = Client::new(first.url());

@@ -13,7 +13,8 @@ fn a_backup_of_one_gateway_restores_a_cluster_on_an_empty_broker() {
     let file = dir.path().join("backup.tar");
     let mut submitted = {
         let fixture = Fixture::new();
-        let (gateway, mut host) = (fixture.gateway("g1"), fixture.judgehost("j1"));
+        let gateway = fixture.gateway("g1");
+        let mut host = fixture.judgehost("j1");
         let load = Load::start(&fixture.directory, Duration::from_millis(50));
         load.take(10);
         let mut submitted = load.stop();
@@ -28,7 +29,8 @@ fn a_backup_of_one_gateway_restores_a_cluster_on_an_empty_broker() {
     let fixture = Fixture::new();
     let data = fixture.member("gateway", "g1").data;
     admin(&data, &format!("restore {}", file.display()));
-    let (restored, empty) = (fixture.gateway("g1"), fixture.gateway("g2"));
+    let restored = fixture.gateway("g1");
+    let empty = fixture.gateway("g2");
     let _host = fixture.judgehost("j1");
     submitted
         .acknowledged

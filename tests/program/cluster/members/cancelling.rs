@@ -14,7 +14,8 @@ use crate::common::waiting::within;
 #[test]
 fn a_sandbox_on_a_judgehost_dies_and_a_job_in_a_queue_is_dropped() {
     let fixture = Fixture::new();
-    let (first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
+    let first = fixture.gateway("g1");
+    let second = fixture.gateway("g2");
     let endless = |mark| fixture.submit(&Program::asleep(mark, 4321.0));
     let cancel = |taken: Acknowledged| {
         let path = format!("/api/v1/submissions/{}/cancel", taken.id);

@@ -35,7 +35,8 @@ impl Pair<'_> {
         let start = &Barrier::new(2);
         std::thread::scope(|scope| {
             let both = [0, 1].map(|n| {
-                let (line, body) = (requests[n].0.replacen(' ', " /api/v1/", 1), &requests[n].1);
+                let line = requests[n].0.replacen(' ', " /api/v1/", 1);
+                let body = &requests[n].1;
                 scope.spawn(move || {
                     start.wait();
                     who.send(self.urls[n], &line, body).status
@@ -59,7 +60,8 @@ impl Pair<'_> {
     }
 
     fn edits(&self, round: usize) {
-        let (who, path) = (&self.jury.who, self.create(&format!("edited{round}")));
+        let who = &self.jury.who;
+        let path = self.create(&format!("edited{round}"));
         let started = expect(200, self.jury.act(self.urls[1], &path, "start"));
         let [freeze, extend] = ["freeze", "extend"].map(|it| format!("POST {path}/{it}"));
         let both = [(&*freeze, Value::Null), (&*extend, json!({"by": "15m"}))];
@@ -70,12 +72,14 @@ impl Pair<'_> {
 
         let read = who.get(self.urls[0], &path);
         let careful = who.with("if-match", read.header("etag").unwrap());
-        let (edit, add) = (format!("PATCH {path}"), format!("POST {path}/teams"));
+        let edit = format!("PATCH {path}");
+        let add = format!("POST {path}/teams");
         let both = [
             (&*edit, json!({"name": "New"})),
             (&*add, json!({"id": "late"})),
         ];
-        let (statuses, changed) = (self.race(&careful, both), self.read(&path));
+        let statuses = self.race(&careful, both);
+        let changed = self.read(&path);
         assert!(matches!(statuses, [200, 412] | [412, 201]), "{statuses:?}");
         assert_eq!(changed["name"] == "New", statuses[0] == 200);
         assert_eq!(changed["teams"][0]["id"] == "late", statuses[1] == 201);
@@ -88,7 +92,8 @@ impl Pair<'_> {
 
     /// An edit that loses against a deletion finds no contest, and not a changed one.
     fn edit_and_deletion(&self, round: usize) {
-        let (who, path) = (&self.jury.who, self.create(&format!("deleted{round}")));
+        let who = &self.jury.who;
+        let path = self.create(&format!("deleted{round}"));
         let read = who.get(self.urls[0], &path);
         let careful = who.with("if-match", read.header("etag").unwrap());
         let [edit, delete] = ["PATCH", "DELETE"].map(|it| format!("{it} {path}"));
@@ -122,10 +127,12 @@ impl Pair<'_> {
     /// A contest never gets a problem that is deleted at the same moment.
     fn listing_and_deleting(&self, round: usize) {
         let id = format!("listed{round}");
-        let (path, testcases) = (self.create(&id), json!([{"input": "1", "output": "1"}]));
+        let path = self.create(&id);
+        let testcases = json!([{"input": "1", "output": "1"}]);
         let problem = json!({"id": id, "name": id, "timeLimitMs": 1000, "testcases": testcases});
         expect(201, self.jury.post(self.urls[1], "problems", &problem));
-        let (list, delete) = (format!("PATCH {path}"), format!("DELETE problems/{id}"));
+        let list = format!("PATCH {path}");
+        let delete = format!("DELETE problems/{id}");
         let both = [
             (&*list, json!({"problems": [{"id": id}]})),
             (&*delete, Value::Null),
@@ -137,10 +144,8 @@ impl Pair<'_> {
     /// Ten questions of a team may wait for an answer.
     fn questions(&self) {
         let path = format!("contests/{}/clarifications", self.jury.contest);
-        let (line, body) = (
-            format!("POST {path}"),
-            json!({"team": "newts", "text": "Why?"}),
-        );
+        let line = format!("POST {path}");
+        let body = json!({"team": "newts", "text": "Why?"});
         expect(201, self.jury.post(self.urls[0], &path, &body));
         let ask = || self.race(&self.jury.who, [(); 2].map(|()| (&*line, body.clone())));
         assert_eq!([(); 4].map(|()| ask()), [[201; 2]; 4]);
@@ -148,7 +153,8 @@ impl Pair<'_> {
     }
 
     fn results(&self) {
-        let (jury, [first, second]) = (&self.jury, self.urls);
+        let jury = &self.jury;
+        let [first, second] = self.urls;
         let solved = || [second, first].map(|url| jury.row(url, "otters")["numSolved"] == 1);
         let id = jury.judged(first, "otters", LUCKY);
         assert_eq!(solved(), [true; 2]);
@@ -175,7 +181,8 @@ impl Pair<'_> {
 
     /// The commit travels in parts.
     fn large_edit(&self) {
-        let (who, path) = (&self.jury.who, self.create("large"));
+        let who = &self.jury.who;
+        let path = self.create("large");
         let edit = |teams| {
             who.send(
                 self.urls[0],
@@ -196,7 +203,8 @@ impl Pair<'_> {
 
     fn starts(&self) {
         const TEAMS: usize = 200;
-        let (jury, path) = (&self.jury, &self.create("exam"));
+        let jury = &self.jury;
+        let path = &self.create("exam");
         let known = Vec::from_iter((0..TEAMS / 2).map(|n| json!({"id": format!("t{n}")})));
         let edit = json!({"window": "1h", "openRegistration": true, "teams": known});
         expect(
@@ -248,8 +256,10 @@ impl Pair<'_> {
 #[test]
 fn two_gateways_decide_as_one_server() {
     let fixture = Fixture::new();
-    let (first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
-    let (_host, [admin, _]) = (fixture.judgehost("j1"), tenants(&fixture, &first));
+    let first = fixture.gateway("g1");
+    let second = fixture.gateway("g2");
+    let _host = fixture.judgehost("j1");
+    let [admin, _] = tenants(&fixture, &first);
     let pair = Pair {
         jury: Jury::new(admin, first.url()),
         urls: [first.url(), second.url()],

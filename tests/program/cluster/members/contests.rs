@@ -78,10 +78,8 @@ impl Play {
         within(expected, WAIT_TIMEOUT, || {
             let board = self.read(at, &format!("/scoreboard?view={view}"));
             let rows = board["rows"].as_array().into_iter().flatten().map(|row| {
-                let (team, pending) = (
-                    row["teamId"].as_str().unwrap(),
-                    &row["problems"][0]["numPending"],
-                );
+                let team = row["teamId"].as_str().unwrap();
+                let pending = &row["problems"][0]["numPending"];
                 format!("{team} {} {pending}", row["numSolved"])
             });
             Vec::from_iter(rows).join(", ") == expected
@@ -92,12 +90,11 @@ impl Play {
 #[test]
 fn a_contest_goes_on_when_a_gateway_is_killed() {
     let fixture = Fixture::new();
-    let (mut first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
-    let (_host, data, none) = (
-        fixture.judgehost("j1"),
-        first.start.data.clone(),
-        Value::Null,
-    );
+    let mut first = fixture.gateway("g1");
+    let second = fixture.gateway("g2");
+    let _host = fixture.judgehost("j1");
+    let data = first.start.data.clone();
+    let none = Value::Null;
     admin(&data, "init");
     admin(&data, "tenant add a");
     let organiser = Caller::of(&admin(&data, "key add --tenant a"));
@@ -156,7 +153,8 @@ fn a_contest_goes_on_when_a_gateway_is_killed() {
 #[test]
 fn a_correction_reaches_the_subscribers_of_another_gateway() {
     let fixture = Fixture::new();
-    let (first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
+    let first = fixture.gateway("g1");
+    let second = fixture.gateway("g2");
     let send = |line: &str, body: Value| {
         let response = Caller::default().send(first.url(), line, &body);
         assert!(response.status < 300, "{line}: {response:?}");

@@ -25,7 +25,8 @@ fn row_28_a_judgehost_that_is_asked_to_end_finishes_and_takes_nothing_more() {
         "SIGTERM of a judgehost: stops pulling, finishes, exits 0; no submission judged twice",
     );
     let fixture = Fixture::new();
-    let (first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
+    let first = fixture.gateway("g1");
+    let second = fixture.gateway("g2");
     let mut old = fixture.judgehost("j1");
     let new = fixture.judgehost("j2");
     let taken = asleep(&fixture, 12, 3.0);
@@ -67,7 +68,8 @@ fn row_28_what_does_not_end_in_time_is_given_back() {
         "SIGTERM of a judgehost whose jobs take too long: given back, judged elsewhere, exit 0",
     );
     let fixture = Fixture::new();
-    let (first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
+    let first = fixture.gateway("g1");
+    let second = fixture.gateway("g2");
     let start = fixture.member("judgehost", "j1").set("shutdown.drain=1s");
     let mut old = fixture.start(start);
     old.ready();
@@ -93,7 +95,8 @@ fn a_gateway_that_ends_sends_its_watchers_on_and_they_miss_nothing() {
         "SIGTERM of a gateway: /readyz flips, 1012 with a number, watchers resume elsewhere, nothing missed",
     );
     let fixture = Fixture::new();
-    let (mut first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
+    let mut first = fixture.gateway("g1");
+    let second = fixture.gateway("g2");
     let _host = fixture.judgehost("j1");
     let taken: Vec<Acknowledged> = (0..24)
         .map(|at| fixture.submit(&Program::right(&format!("watched {at}"))))

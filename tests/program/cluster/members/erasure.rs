@@ -13,7 +13,8 @@ use crate::operations::deleting::has_text;
 #[test]
 fn an_erased_user_stays_erased_at_new_and_returning_gateways() {
     let fixture = Fixture::new();
-    let (first, mut away) = (fixture.gateway("g1"), fixture.gateway("g2"));
+    let first = fixture.gateway("g1");
+    let mut away = fixture.gateway("g2");
     let mut host = fixture.judgehost("j1");
     let mut ids = Vec::new();
     let jury = Jury::new(Caller::default(), first.url());

@@ -58,7 +58,8 @@ fn teams_take_turns_after_a_restart_of_their_gateway() {
 #[test]
 fn testcases_are_selected_on_judgehosts_and_a_slow_one_is_reported() {
     let fixture = Fixture::new();
-    let (first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
+    let first = fixture.gateway("g1");
+    let second = fixture.gateway("g2");
     let _host = fixture.judgehost("j1");
     let samples = json!({"problem": "sum", "source": "echo 3", "samplesOnly": true});
     let id = submit(&first, samples);
@@ -99,7 +100,8 @@ fn testcases_are_selected_on_judgehosts_and_a_slow_one_is_reported() {
     let calibration = json!({"cpuMs": 9000, "fastestMs": 30, "tolerance": 0.2, "program": 1});
     let old =
         json!({"role": "judgehost", "name": "old", "version": "0", "calibration": calibration});
-    let (wire, exchange) = (fixture.wire(), fixture.topology.live_exchange());
+    let wire = fixture.wire();
+    let exchange = fixture.topology.live_exchange();
     within("the gateway reports it", WAIT_TIMEOUT, || {
         let properties = BasicProperties::default().with_type("member.announced.v1".into());
         wire.publish(

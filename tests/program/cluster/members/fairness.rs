@@ -55,7 +55,8 @@ fn row_29_a_tenant_that_floods_does_not_drown_the_others() {
         "one tenant floods: no victim is refused, and the p95 of their verdicts is bounded",
     );
     let fixture = Fixture::new();
-    let (first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
+    let first = fixture.gateway("g1");
+    let second = fixture.gateway("g2");
     let gateways = [&first, &second];
     let _host = fixture.judgehost("j1");
     let end = AtomicBool::new(false);
@@ -146,7 +147,8 @@ fn row_29_what_is_over_a_share_waits_for_its_turn() {
         "one tenant has more than its share accepted: its surplus waits, the others do not, and all is judged",
     );
     let fixture = Fixture::new();
-    let (mut first, second) = (generous(&fixture, "g1"), generous(&fixture, "g2"));
+    let mut first = generous(&fixture, "g1");
+    let second = generous(&fixture, "g2");
     let took = |gateway: &Member, at: usize| {
         let reply = submit_as(gateway, "flooder", &Program::right(&format!("flood {at}")));
         assert_eq!(reply.status, 202, "{reply:?}");

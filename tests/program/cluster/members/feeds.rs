@@ -38,7 +38,8 @@ pub(super) fn add_feed(gateway: &Member, arguments: &str) -> String {
 /// Submits over HTTP, and retries while the cluster recovers.
 fn submit(gateway: &Member, key: &Caller) -> String {
     let key = key.with("idempotency-key", &client::random());
-    let (key, mut id) = (key.with("x-gavel-user", &client::random()), Value::Null);
+    let key = key.with("x-gavel-user", &client::random());
+    let mut id = Value::Null;
     within("a submission is accepted", WAIT_TIMEOUT, || {
         id = key.offer(gateway.url(), &json!({})).json()["id"].take();
         id.is_string()
@@ -71,7 +72,8 @@ fn read_feed(
 fn a_feed_is_complete_after_kills_of_gateways_and_the_broker() {
     let seed = std::env::var("CHAOS_SEED").map_or(1, |seed| seed.parse().unwrap());
     eprintln!("CHAOS_SEED={seed}");
-    let (fixture, mut random) = (Fixture::new(), Random::new(seed));
+    let fixture = Fixture::new();
+    let mut random = Random::new(seed);
     let mut gateways = [fixture.gateway("g1"), fixture.gateway("g2")];
     let _host = fixture.judgehost("j1");
     let keys = tenants(&fixture, &gateways[0]);
@@ -114,8 +116,11 @@ fn a_feed_is_complete_after_kills_of_gateways_and_the_broker() {
 fn a_feed_has_history_runs_and_messages_and_stays_with_its_tenant() {
     panic_after_start("feeds");
     let fixture = Fixture::new();
-    let (gateway, _host) = (fixture.gateway("g1"), fixture.judgehost("j1"));
-    let (wire, url, data) = (fixture.wire(), gateway.url(), &gateway.start.data);
+    let gateway = fixture.gateway("g1");
+    let _host = fixture.judgehost("j1");
+    let wire = fixture.wire();
+    let url = gateway.url();
+    let data = &gateway.start.data;
     let [a, b] = tenants(&fixture, &gateway);
     let [early, of_b] = [&a, &b].map(|key| submit(&gateway, key));
     a.follow(url, &early);

@@ -63,7 +63,8 @@ fn the_leader_polls_and_wakes_for_the_judgehosts_but_no_job_depends_on_it() {
 
 #[test]
 fn the_first_submission_of_a_contest_waits_for_no_package_and_no_checker() {
-    let (fixture, anyone) = (Fixture::new(), Caller::default());
+    let fixture = Fixture::new();
+    let anyone = Caller::default();
     let problems = fixture.dir.join("problems");
     Package::new(&problems, "checked", 64).testcase("secret/1", "20 22\n", "0\n");
     let root = problems.join("checked");

@@ -17,7 +17,8 @@ use crate::common::waiting::within;
 fn row_18_a_killed_gateway_resumes_where_it_was() {
     let _row = row(18, "kill -9 of a gateway: resumes at its anchor, identical");
     let fixture = Fixture::new();
-    let (mut first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
+    let mut first = fixture.gateway("g1");
+    let second = fixture.gateway("g2");
     let _host = fixture.judgehost("j1");
     let load = Load::start(&fixture.directory, Duration::from_millis(50));
     for _ in 0..3 {
@@ -39,7 +40,8 @@ fn row_19_a_gateway_without_its_replica_builds_it_from_the_stream() {
         "the replica of a gateway is deleted: rebuilt, identical",
     );
     let fixture = Fixture::new();
-    let (mut first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
+    let mut first = fixture.gateway("g1");
+    let second = fixture.gateway("g2");
     let _host = fixture.judgehost("j1");
     let load = Load::start(&fixture.directory, Duration::from_millis(50));
     for _ in 0..2 {
@@ -57,7 +59,8 @@ fn row_19_a_gateway_without_its_replica_builds_it_from_the_stream() {
 fn row_23_a_corrupt_replica_is_moved_aside_and_built_anew() {
     let _row = row(23, "a corrupt replica: moved aside, rebuilt, identical");
     let fixture = Fixture::new();
-    let (mut first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
+    let mut first = fixture.gateway("g1");
+    let second = fixture.gateway("g2");
     let _host = fixture.judgehost("j1");
     let load = Load::start(&fixture.directory, Duration::from_millis(50));
     let store = first.start.data.join("store");
@@ -110,7 +113,9 @@ fn row_24_one_key_given_to_two_gateways_is_one_submission() {
         };
         let replies = std::thread::scope(|scope| {
             let submit = |at: usize| {
-                let (gateway, key, program) = (gateways[at].url(), &key, programs[at]);
+                let gateway = gateways[at].url();
+                let key = &key;
+                let program = programs[at];
                 scope.spawn(move || client::submit(gateway, program, Some(key)).unwrap())
             };
             [submit(0), submit(1)].map(|thread| thread.join().unwrap())
@@ -161,7 +166,8 @@ fn row_26_a_slow_gateway_lags_says_so_and_catches_up() {
         "a slow gateway lags alone: nothing grows in the broker, /readyz says it, then it catches up",
     );
     let fixture = Fixture::new();
-    let (first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
+    let first = fixture.gateway("g1");
+    let second = fixture.gateway("g2");
     let _host = fixture.judgehost("j1");
     fixture.directory.lock().remove("g2");
     let load = Load::start(&fixture.directory, Duration::from_millis(20));

@@ -7,8 +7,10 @@ use crate::common::people::Caller;
 
 #[test]
 fn a_judgehost_builds_the_tests_and_every_gateway_knows_the_job() {
-    let (fixture, anyone) = (Fixture::new(), Caller::default());
-    let (first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
+    let fixture = Fixture::new();
+    let anyone = Caller::default();
+    let first = fixture.gateway("g1");
+    let second = fixture.gateway("g2");
     let unwanted = anyone.start_import(first.url(), "unwanted", &["0"]);
     let job = anyone.start_import(first.url(), "built", &["0", "0"]);
     assert_eq!(anyone.start_import(second.url(), "built", &["0", "0"]), job);

@@ -14,7 +14,8 @@ use crate::common::waiting::within;
 fn row_08_what_a_killed_judgehost_had_is_judged_elsewhere() {
     let _row = row(8, "kill -9 of a judgehost: judged elsewhere, one verdict");
     let fixture = Fixture::new();
-    let (first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
+    let first = fixture.gateway("g1");
+    let second = fixture.gateway("g2");
     let mut victim = fixture.judgehost("j1");
     let asleep = |mark: &str| fixture.submit(&Program::asleep(mark, 8.0));
     let held = [asleep("one"), asleep("two")];
@@ -50,7 +51,8 @@ fn row_09_the_verdict_of_a_zombie_comes_second_and_changes_nothing() {
         "a judgehost that froze and wakes as a zombie: its verdict is a counted duplicate",
     );
     let fixture = Fixture::new();
-    let (first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
+    let first = fixture.gateway("g1");
+    let second = fixture.gateway("g2");
     let zombie = fixture.judgehost("j1");
     let held = fixture.submit(&Program::asleep("undead", 6.0));
     within("it works", WAIT_TIMEOUT, || running(&first, "j1") == 1);
@@ -79,7 +81,8 @@ fn row_10_a_verdict_whose_job_was_not_acknowledged_counts_once() {
         "a judgehost dies between confirm and ack: exactly one verdict",
     );
     let fixture = Fixture::new();
-    let (first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
+    let first = fixture.gateway("g1");
+    let second = fixture.gateway("g2");
     let mut taken = Vec::new();
     // Crash before and after the judgehost records that its verdict is published.
     for (point, republished) in [("verdict-confirmed", 1.0), ("verdict-noted", 0.0)] {

@@ -51,7 +51,8 @@ fn descriptions(member: &Member) -> Vec<Value> {
 
 #[test]
 fn gateways_learn_languages_and_wait_for_a_judgehost_that_is_away() {
-    let (fixture, dir) = (Fixture::new(), module_folder(7));
+    let fixture = Fixture::new();
+    let dir = module_folder(7);
     let contest = "{id: open, name: Open, start_time: 2020-01-01T00:00:00Z, duration: '1:00:00', \
         problems: [{id: sum, label: A}], teams: [{id: otters, name: Otters}]}";
     std::fs::write(fixture.dir.join("none/open.yaml"), contest).unwrap();
@@ -105,7 +106,8 @@ fn gateways_learn_languages_and_wait_for_a_judgehost_that_is_away() {
 
 /// Submits over HTTP and RabbitMQ and starts a run, while the only judgehost has no Python.
 fn submit_everywhere(fixture: &Fixture, gateways: [&Member; 2]) -> (Vec<String>, String) {
-    let (anyone, wire) = (Caller::default(), fixture.wire());
+    let anyone = Caller::default();
+    let wire = fixture.wire();
     let source = "print(sum(map(int, input().split())))";
     let body = json!({"problem": "sum", "language": "python3", "source": source});
     let mut ids = Vec::from(gateways.map(|gateway| {

@@ -63,7 +63,8 @@ impl Consumers {
 #[test]
 fn consumers_keep_their_places_while_a_server_grows_gets_a_new_stream_and_shrinks() {
     let fixture = Fixture::new();
-    let (alone, receiver) = (start(&fixture, "serve", "g1"), Receiver::with(OK));
+    let alone = start(&fixture, "serve", "g1");
+    let receiver = Receiver::with(OK);
     let webhook = post(
         alone.url(),
         "/api/v1/webhooks",
@@ -118,7 +119,8 @@ fn a_gateway_hands_over_what_it_did_alone_beside_the_cluster() {
     let cursor = get(alone.url(), "/api/v1/verdicts").json()["resumeCursor"].take();
     stop(alone);
 
-    let (second, _host) = (fixture.gateway("g2"), fixture.judgehost("j1"));
+    let second = fixture.gateway("g2");
+    let _host = fixture.judgehost("j1");
     create(&second, "cluster");
     taken.push(fixture.submit(&Program::right("cluster")));
     verdict(&second, &taken[1].id, WAIT_TIMEOUT);
@@ -141,7 +143,8 @@ fn a_gateway_hands_over_what_it_did_alone_beside_the_cluster() {
 fn after_a_restore_an_old_gateway_repeats_only_restrictions() {
     let fixture = Fixture::new();
     let [first, second] = ["g1", "g2"].map(|it| fixture.gateway(it));
-    let (data, file) = (first.start.data.clone(), fixture.dir.join("backup.tar"));
+    let data = first.start.data.clone();
+    let file = fixture.dir.join("backup.tar");
     admin(&data, "init");
     let [kept, revoked] = [(); 2].map(|()| admin(&data, "key add --role operator"));
     admin(&data, "tenant add acme");
@@ -153,12 +156,10 @@ fn after_a_restore_an_old_gateway_repeats_only_restrictions() {
     admin(&data, "user set acme/eve --role user");
     admin(&data, "user remove acme/ada");
     admin(&data, "user add acme/ada");
-    let (operator, line) = (
-        Caller::of(&kept),
-        format!(
-            "DELETE /api/v1/admin/keys/{}",
-            revoked["id"].as_str().unwrap()
-        ),
+    let operator = Caller::of(&kept);
+    let line = format!(
+        "DELETE /api/v1/admin/keys/{}",
+        revoked["id"].as_str().unwrap()
     );
     assert!(operator.send(second.url(), &line, &Value::Null).status < 300);
     let later = admin(&second.start.data, "key add --role operator");
@@ -228,7 +229,8 @@ fn a_cluster_with_data_refuses_an_unrelated_server() {
     let set_up = |member: &Member| {
         ["init", "tenant add acme", "user add acme/ada"].map(|it| admin(&member.start.data, it))
     };
-    let (cluster, _host) = (fixture.gateway("g1"), fixture.judgehost("j1"));
+    let cluster = fixture.gateway("g1");
+    let _host = fixture.judgehost("j1");
     let [_, _, ada] = set_up(&cluster);
     let ada = Caller::of(&ada);
     let program = json!({"problem": "sum", "language": "bash", "source": "echo 0"});

@@ -106,7 +106,8 @@ fn row_27_another_gateway_leads_when_the_leader_dies_or_freezes() {
 #[test]
 fn a_lost_backlog_is_queued_again_at_once_behind_newer_jobs() {
     let fixture = Fixture::new();
-    let (gateway, wire) = (fixture.gateway("g1"), fixture.wire());
+    let gateway = fixture.gateway("g1");
+    let wire = fixture.wire();
     let queue = fixture.topology.job_queue("container", "normal");
     let lost = Vec::from_iter((0..12).map(|it| lost_job(&fixture, &gateway, &it.to_string())));
     let slow = |it: u32| fixture.submit(&Program::asleep(&it.to_string(), 18.0));
@@ -127,7 +128,8 @@ fn a_lost_backlog_is_queued_again_at_once_behind_newer_jobs() {
 
 #[test]
 fn a_leader_with_a_full_disk_resigns_and_says_why() {
-    let (fixture, disk) = (Fixture::new(), Disk::new(256));
+    let fixture = Fixture::new();
+    let disk = Disk::new(256);
     let mut start = fixture.member("gateway", "g1");
     start.data = disk.path().join("data");
     let full = fixture.start(start);

@@ -42,8 +42,10 @@ fn assert_has_source(gateway: &Member, id: &str) {
 
 #[test]
 fn a_new_stream_keeps_evicted_sources_and_an_outage_stops_no_judging() {
-    let (fixture, mut s3) = (Fixture::new(), Seaweed::start());
-    let (mut first, _host) = (gateway(&fixture, &s3, "g1"), fixture.judgehost("j1"));
+    let fixture = Fixture::new();
+    let mut s3 = Seaweed::start();
+    let mut first = gateway(&fixture, &s3, "g1");
+    let _host = fixture.judgehost("j1");
     let taken = submit_long(&fixture, "early", 3);
     fixture.all_agree(&[&first], &taken);
     wait_for_eviction(&first);
@@ -72,9 +74,11 @@ fn a_new_stream_keeps_evicted_sources_and_an_outage_stops_no_judging() {
 
 #[test]
 fn a_snapshot_includes_evicted_sources_and_each_gateway_has_its_own_objects() {
-    let (fixture, s3) = (Fixture::new(), Seaweed::start());
+    let fixture = Fixture::new();
+    let s3 = Seaweed::start();
     let policy = keep_little(&fixture);
-    let (first, _host) = (gateway(&fixture, &s3, "g1"), fixture.judgehost("j1"));
+    let first = gateway(&fixture, &s3, "g1");
+    let _host = fixture.judgehost("j1");
     let taken = submit_long(&fixture, "early", 30);
     fixture.all_agree(&[&first], &taken);
     wait_for_eviction(&first);
@@ -92,7 +96,8 @@ fn a_snapshot_includes_evicted_sources_and_each_gateway_has_its_own_objects() {
 #[test]
 fn the_bucket_stores_each_file_once_and_removes_only_what_deleted_versions_had() {
     const DAY: i64 = 86_400_000;
-    let (fixture, s3) = (Fixture::new(), Seaweed::start());
+    let fixture = Fixture::new();
+    let s3 = Seaweed::start();
     crate::common::tasks::panic_after_start("package-bucket");
     let gateway = gateway(&fixture, &s3, "g1");
     let bucket = PackageBucket::new(s3.tier());
@@ -101,7 +106,8 @@ fn the_bucket_stores_each_file_once_and_removes_only_what_deleted_versions_had()
         config.bucket = Some(bucket.clone());
         Transfer::new(config).unwrap()
     };
-    let (runtime, writer) = (actix_web::rt::Runtime::new().unwrap(), client("writer"));
+    let runtime = actix_web::rt::Runtime::new().unwrap();
+    let writer = client("writer");
     let [old, new] = ["1\n", "2\n"].map(|answer| {
         let dir = fixture.dir.join(answer.trim());
         Package::new(&dir, "p", 64).testcase("secret/1", &"1 ".repeat(600_000), &answer.repeat(2));
@@ -152,7 +158,8 @@ fn the_bucket_stores_each_file_once_and_removes_only_what_deleted_versions_had()
 
 #[test]
 fn a_cluster_does_not_sweep_a_prefix_that_another_uses() {
-    let (fixture, s3) = (Fixture::new(), Seaweed::start());
+    let fixture = Fixture::new();
+    let s3 = Seaweed::start();
     s3.tier().bucket.add_user("site/packages", "other").unwrap();
     gateway(&fixture, &s3, "g1").logs("another cluster uses the same objects", WAIT_TIMEOUT);
 }

@@ -131,7 +131,8 @@ fn a_drain_lasts_until_it_is_resumed_and_only_an_absent_gateway_is_removed() {
 fn an_older_gateway_returns(fixture: &Fixture, gateway: &Member) {
     let message = json!({"role": "gateway", "name": "old", "version": "0.1.0"}).to_string();
     let kind = BasicProperties::default().with_type("member.announced.v1".into());
-    let (wire, exchange) = (fixture.wire(), fixture.topology.live_exchange());
+    let wire = fixture.wire();
+    let exchange = fixture.topology.live_exchange();
     wire.publish(&exchange, "host.gateway.old", kind, message.as_bytes());
     shows(gateway, "gateway old: it is older than 0.4.0");
     run(gateway, "drain old", 2, "cannot be drained");
@@ -158,10 +159,8 @@ fn wrong_secrets_and_duplicate_names_are_reported_and_harm_no_submission() {
         ("gateway", "g3", "cluster.gateway_secret_file"),
     ]
     .map(|(role, name, setting)| {
-        let (member, advice) = (
-            with_secret(role, name, setting),
-            format!("correct {setting}"),
-        );
+        let member = with_secret(role, name, setting);
+        let advice = format!("correct {setting}");
         fails_readiness(&member, &advice);
         member.logs(&advice, WAIT_TIMEOUT);
         shows(&gateway, &format!("{role} {name}: the "));
@@ -204,7 +203,8 @@ fn wrong_secrets_and_duplicate_names_are_reported_and_harm_no_submission() {
 #[test]
 fn a_judgehost_is_draining_while_it_has_a_workspace_and_is_unlisted_once_it_is_gone() {
     let fixture = Fixture::new();
-    let (gateway, mut second) = (fixture.gateway("g1"), fixture.gateway("g2"));
+    let gateway = fixture.gateway("g1");
+    let mut second = fixture.gateway("g2");
     let start = fixture.member("judgehost", "j1");
     let mut host = fixture.start(start.set("workspaces.host=true"));
     gateway.logs("a workspace host connected", WAIT_TIMEOUT);

@@ -22,7 +22,8 @@ fn row_11_poison_ends_as_a_judge_error_and_takes_no_innocent_along() {
         "poison that kills judgehosts: judge error, 0 innocents among the dead",
     );
     let fixture = Fixture::new();
-    let (first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
+    let first = fixture.gateway("g1");
+    let second = fixture.gateway("g2");
     let mut hosts: Vec<Member> = ["j1", "j2"]
         .map(|name| {
             let start = fixture.member("judgehost", name);

@@ -71,7 +71,8 @@ pub(super) fn of_the_future(fixture: &Fixture, routing_key: &str) {
 fn publish_record(fixture: &Fixture, routing_key: &str, kind: &str, key: &str, revision: u64) {
     let set = json!({"kind": kind, "key": key, "value": "1", "revision": revision});
     let kind = BasicProperties::default().with_type("record.set.v1".into());
-    let (exchange, body) = (fixture.topology.exchange(), set.to_string());
+    let exchange = fixture.topology.exchange();
+    let body = set.to_string();
     fixture
         .wire()
         .publish(&exchange, routing_key, kind, body.as_bytes());
@@ -85,7 +86,8 @@ fn row_30_records_survive_a_lost_stream() {
         "gateways write records at once and the stream is deleted: all end with the same",
     );
     let fixture = Fixture::new();
-    let (first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
+    let first = fixture.gateway("g1");
+    let second = fixture.gateway("g2");
     // Judgehosts may publish under the first key.
     of_the_future(&fixture, "ev.judged");
     of_the_future(&fixture, "ev.record");
@@ -154,14 +156,17 @@ fn row_30_records_outlive_the_retention_of_the_stream() {
 fn a_gateway_that_retention_overtakes_while_it_is_connected_takes_a_snapshot() {
     let fixture = Fixture::new();
     let policy = keep_little(&fixture);
-    let (first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
-    let (wire, exchange) = (fixture.wire(), fixture.topology.repair_exchange());
+    let first = fixture.gateway("g1");
+    let second = fixture.gateway("g2");
+    let wire = fixture.wire();
+    let exchange = fixture.topology.repair_exchange();
     let kind = BasicProperties::default().with_type("record.set.v1".into());
     second.signal(Signal::STOP);
     // The broker sends 1,000 messages in advance. Each step fits into the stream.
     for step in 0..20 {
         let sets = (step * 100..(step + 1) * 100).map(|key| {
-            let (key, value) = (format!("{key}"), "x".repeat(150));
+            let key = format!("{key}");
+            let value = "x".repeat(150);
             let set = json!({"kind": "future", "key": key, "value": value, "revision": 1});
             set.to_string().into_bytes()
         });

@@ -187,7 +187,8 @@ fn verify(fixture: &Fixture, body: &Value) -> Option<String> {
 #[test]
 fn every_way_in_refuses_with_one_code_and_one_sentence() {
     let fixture = Fixture::new();
-    let (server, wire) = (server(&fixture), fixture.wire());
+    let server = server(&fixture);
+    let wire = fixture.wire();
     let mut by_commands = 0;
     for (body, code) in table() {
         let body = whole(body);

@@ -39,9 +39,12 @@ fn restart(member: &mut Member, random: &mut Random, within_ms: usize) {
 fn kills_at_each_stage_lose_nothing_and_apply_nothing_twice() {
     let seed = std::env::var("CHAOS_SEED").map_or(1, |seed| seed.parse().unwrap());
     eprintln!("CHAOS_SEED={seed}");
-    let (fixture, mut random) = (Fixture::new(), Random::new(seed));
-    let (mut first, mut second) = (fixture.gateway("g1"), fixture.gateway("g2"));
-    let (mut host, jury) = (fixture.judgehost("j1"), jury(&fixture, &first));
+    let fixture = Fixture::new();
+    let mut random = Random::new(seed);
+    let mut first = fixture.gateway("g1");
+    let mut second = fixture.gateway("g2");
+    let mut host = fixture.judgehost("j1");
+    let jury = jury(&fixture, &first);
     let queue = add_feed(&first, "a");
     let ids = [(); 10].map(|()| jury.submit(first.url(), "otters", &format!("sleep 0.1; {RIGHT}")));
     all_show(&jury, &[&first, &second], &ids, &["WA.1"; 10]);
@@ -60,7 +63,8 @@ fn kills_at_each_stage_lose_nothing_and_apply_nothing_twice() {
         first.url(),
         json!({"type": "penalty", "contest": jury.contest, "team": "otters", "minutes": 1}),
     );
-    let (client, (_, bearer)) = (Client::new(first.url()), &jury.who.0[0]);
+    let client = Client::new(first.url());
+    let (_, bearer) = &jury.who.0[0];
     let apply = format!("/api/v1/{path}/apply");
     std::thread::scope(|scope| {
         scope.spawn(|| client.try_post(&apply, &json!({}), &[("authorization", bearer)]));
@@ -76,7 +80,8 @@ fn kills_at_each_stage_lose_nothing_and_apply_nothing_twice() {
     }
     all_show(&jury, &[&first, &second], &ids, &["AC.2"; 10]);
 
-    let (wire, mut messages) = (fixture.wire(), BTreeMap::new());
+    let wire = fixture.wire();
+    let mut messages = BTreeMap::new();
     within("the feed has both generations", WAIT_TIMEOUT, || {
         while let Some((properties, body)) = wire.take(&queue) {
             let body: Value = serde_json::from_slice(&body).unwrap();
@@ -113,8 +118,10 @@ fn kills_at_each_stage_lose_nothing_and_apply_nothing_twice() {
 #[test]
 fn gateways_agree_on_races_pauses_and_a_repaired_stream() {
     let fixture = Fixture::new();
-    let (first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
-    let (_host, jury) = (fixture.judgehost("j1"), jury(&fixture, &first));
+    let first = fixture.gateway("g1");
+    let second = fixture.gateway("g2");
+    let _host = fixture.judgehost("j1");
+    let jury = jury(&fixture, &first);
     let url = first.url();
     let early = jury.judged(url, "otters", LUCKY);
     let pause = jury.decide(
@@ -129,7 +136,8 @@ fn gateways_agree_on_races_pauses_and_a_repaired_stream() {
         let path = jury.start(url);
         jury.awaits(url, &path, "ready");
         jury.awaits(second.url(), &path, "ready");
-        let (jury, path) = (&jury, &path);
+        let jury = &jury;
+        let path = &path;
         let statuses = std::thread::scope(|scope| {
             let both = [(url, "apply"), (second.url(), "discard")];
             let both =

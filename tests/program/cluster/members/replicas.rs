@@ -12,11 +12,13 @@ use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT};
 #[test]
 fn a_reader_who_names_an_offset_sees_what_was_accepted_elsewhere_or_is_told_to_wait() {
     let fixture = Fixture::new();
-    let (first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
+    let first = fixture.gateway("g1");
+    let second = fixture.gateway("g2");
     for round in 0..20 {
         let program = Program::right(&format!("round {round}"));
         let reply = client::submit(first.url(), &program, None).unwrap();
-        let (id, seq) = (reply.id(), reply.json()["seq"].as_u64().unwrap());
+        let id = reply.id();
+        let seq = reply.json()["seq"].as_u64().unwrap();
         let path = format!("/api/v1/submissions/{id}?min_offset={seq}");
         let read = get(&second, &path);
         assert_eq!(read.status, 200, "{read:?}");

@@ -33,7 +33,8 @@ fn properties(fixture: &Fixture, queue: &str) -> BasicProperties {
 }
 
 fn send(wire: &AmqpClient, fixture: &Fixture, properties: BasicProperties, body: &Value) {
-    let (exchange, body) = (fixture.topology.intake_exchange(), body.to_string());
+    let exchange = fixture.topology.intake_exchange();
+    let body = body.to_string();
     let response = wire.publish(&exchange, "submit.test", properties, body.as_bytes());
     assert_eq!(response, PublishResult::Stored);
 }
@@ -116,11 +117,13 @@ fn replies_go_on_from_their_stored_cursor() {
 #[test]
 fn another_gateway_sends_the_replies_that_were_waiting_for_their_queues() {
     let fixture = Fixture::new();
-    let (mut first, wire) = (fixture.gateway("g1"), fixture.wire());
+    let mut first = fixture.gateway("g1");
+    let wire = fixture.wire();
     first.logs("this gateway now leads", WAIT_TIMEOUT);
     let [absent, restarted] = [(); 2].map(|()| queue_name(&fixture));
     // The producer restarts and repeats its request. Neither queue exists when it is cancelled.
-    let (cancelled, sent) = (wrong(), properties(&fixture, &absent));
+    let cancelled = wrong();
+    let sent = properties(&fixture, &absent);
     for queue in [&absent, &restarted] {
         wire.declare(queue, FieldTable::default());
         send(
@@ -157,7 +160,8 @@ fn a_full_queue_is_retried_and_giving_up_is_logged_and_counted() {
     let fixture = Fixture::new();
     let gateway = fixture.start(fixture.member("gateway", "g1").set("amqp.reply_retry=8s"));
     gateway.ready();
-    let (_host, wire) = (fixture.judgehost("j1"), fixture.wire());
+    let _host = fixture.judgehost("j1");
+    let wire = fixture.wire();
     let [full, absent, late] = [(); 3].map(|()| queue_name(&fixture));
     let mut arguments = FieldTable::default();
     arguments.insert("x-max-length".into(), AMQPValue::LongInt(1));
@@ -181,7 +185,8 @@ fn a_full_queue_is_retried_and_giving_up_is_logged_and_counted() {
     wait_for_reply(&wire, &late, "rejected");
 
     gateway.logs("gave up on a reply", WAIT_TIMEOUT);
-    let (log, id) = (gateway.log(), submissions[0].1["id"].as_str().unwrap());
+    let log = gateway.log();
+    let id = submissions[0].1["id"].as_str().unwrap();
     let line = log.lines().find(|line| line.contains("gave up")).unwrap();
     assert!(line.contains(&absent) && line.contains(id), "{line}");
     assert_eq!(gateway.metric("gavel_broker_untold_total"), 1.0);
@@ -192,8 +197,10 @@ fn a_full_queue_is_retried_and_giving_up_is_logged_and_counted() {
 fn a_run_gets_its_output_and_the_final_reply_has_the_warnings() {
     panic_after_start("answering intake leader live stream");
     let fixture = Fixture::new();
-    let (_gateway, _host) = (fixture.gateway("g1"), fixture.judgehost("j1"));
-    let (wire, queue) = (fixture.wire(), queue_name(&fixture));
+    let _gateway = fixture.gateway("g1");
+    let _host = fixture.judgehost("j1");
+    let wire = fixture.wire();
+    let queue = queue_name(&fixture);
     wire.declare(&queue, FieldTable::default());
     let sent = properties(&fixture, &queue).with_type("run.create.v1".into());
     let only_final = with_header(sent.clone(), "x-gavel-reply", text("final"));

@@ -60,7 +60,8 @@ fn a_jobe_file_from_one_gateway_is_used_at_another() {
 
 #[test]
 fn runs_have_their_own_queues_and_the_next_leader_delivers_their_webhooks() {
-    let (fixture, receiver) = (Fixture::new(), Receiver::with(FAILS));
+    let fixture = Fixture::new();
+    let receiver = Receiver::with(FAILS);
     let gateway = |name| {
         let mut start = fixture.member("gateway", name);
         start
@@ -113,7 +114,8 @@ fn runs_have_their_own_queues_and_the_next_leader_delivers_their_webhooks() {
 
 #[test]
 fn a_run_goes_to_the_judgehost_that_has_built_its_environment() {
-    let (fixture, dir) = (Fixture::new(), module_folder(7));
+    let fixture = Fixture::new();
+    let dir = module_folder(7);
     // This gateway judges too, but must not run what it has only learned.
     let gateway = fixture.start(fixture.member("serve", "s1"));
     gateway.ready();

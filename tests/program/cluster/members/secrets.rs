@@ -89,13 +89,14 @@ fn server(fixture: &Fixture) -> Member {
 fn secrets_are_nowhere() {
     let fixture = Fixture::new();
 
-    let (server, file) = (server(&fixture), fixture.dir.join("marked"));
+    let server = server(&fixture);
+    let file = fixture.dir.join("marked");
     std::fs::write(&file, SECRET).unwrap();
-    let (url, data, file) = (server.url(), &server.start.data, file.display());
-    let (wire, copies) = (
-        fixture.wire(),
-        format!("{}.copies", fixture.topology.prefix()),
-    );
+    let url = server.url();
+    let data = &server.start.data;
+    let file = file.display();
+    let wire = fixture.wire();
+    let copies = format!("{}.copies", fixture.topology.prefix());
     wire.declare(&copies, FieldTable::default());
     wire.bind(&copies, &fixture.topology.exchange(), "#");
     wire.bind(&copies, &fixture.topology.repair_exchange(), "");
@@ -105,9 +106,11 @@ fn secrets_are_nowhere() {
         format!("key add --role operator --token-file {file}"),
     ];
     let printed = json!(given.map(|line| admin(data, &line))).to_string();
-    let (user, key) = (admin(data, "user add ada"), admin(data, "key add"));
+    let user = admin(data, "user add ada");
+    let key = admin(data, "key add");
     let (session, cookie) = Caller::signed_in(url, &user);
-    let (operator, basic) = (Caller::bearer(SECRET), Caller::basic("admin", SECRET));
+    let operator = Caller::bearer(SECRET);
+    let basic = Caller::basic("admin", SECRET);
     for who in [&session, &Caller::of(&key), &basic, &operator] {
         let id = who.submit(url, &json!({"source": SNOOPS}));
         let events = json!(operator.follow(url, &id)).to_string();

@@ -62,10 +62,8 @@ fn webhook_secrets_survive_growing_and_shrinking_until_they_are_renewed() {
         Server::start(options.with(ALLOW))
     };
     let mut server = single("g1");
-    let (usual, mut webhooks) = (
-        default_secret(server.url()),
-        vec![add_webhook(server.url())],
-    );
+    let usual = default_secret(server.url());
+    let mut webhooks = vec![add_webhook(server.url())];
     server.terminate();
 
     let [mut first, second] = ["g1", "g2"].map(|name| gateway(&fixture, name, ALLOW));
@@ -148,7 +146,8 @@ fn a_contest_file_that_is_broken_at_one_gateway_counts_at_all() {
     const VALID: &str = "id: cup\nstart_time: now+1:00:00\nduration: 2h\nteams: [{id: a}]\n\
         problems: [{id: slow}]\n";
     let fixture = Fixture::new();
-    let (other, file) = (fixture.gateway("g2"), fixture.dir.join("none/cup.yaml"));
+    let other = fixture.gateway("g2");
+    let file = fixture.dir.join("none/cup.yaml");
     let broken = VALID.replace("[{id: slow}]", "[{id: slow}, {id: sum}");
     for (content, counts) in [(VALID, [1, 0]), (broken.as_str(), [0, 1]), (VALID, [1, 0])] {
         std::fs::write(&file, content).unwrap();

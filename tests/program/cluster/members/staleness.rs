@@ -90,7 +90,8 @@ fn without_the_broker_only_a_gateway_that_no_peer_is_ahead_of_answers() {
 #[test]
 fn a_lost_commit_is_restored_or_else_undone_whole_and_reported() {
     let fixture = Fixture::new();
-    let (mut first, mut second) = (fixture.gateway("g1"), fixture.gateway("g2"));
+    let mut first = fixture.gateway("g1");
+    let mut second = fixture.gateway("g2");
     create(&first, "kept");
     create(&first, "rival");
     assert_eq!(name(&second, "rival"), "Old");

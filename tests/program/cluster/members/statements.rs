@@ -9,12 +9,14 @@ use crate::common::waiting::within;
 #[test]
 fn a_statement_is_pending_until_a_judgehost_converts_it_for_all_gateways() {
     let fixture = Fixture::new();
-    let (first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
+    let first = fixture.gateway("g1");
+    let second = fixture.gateway("g2");
     let dir = fixture.dir.join("uploads");
     packages::sum(&dir);
     let source = dir.join("sum/problem_statement/problem.en.tex");
     std::fs::write(source, "\\emph{Add}\n% JURYNOTE\n").unwrap();
-    let (path, archive) = ("/api/v1/problems?id=add", zipped(&dir.join("sum"), ""));
+    let path = "/api/v1/problems?id=add";
+    let archive = zipped(&dir.join("sum"), "");
     let made = post_bytes(first.url(), path, &archive, "application/zip", &[]);
     assert_eq!(made.status, 201, "{made:?}");
     assert!(made.text.contains("waiting for a judgehost"), "{made:?}");

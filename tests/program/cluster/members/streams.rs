@@ -113,7 +113,8 @@ fn row_20_a_gap_is_bridged_by_a_peer() {
     let fixture = Fixture::new();
 
     let prefix = keep_little(&fixture);
-    let (first, mut second) = (fixture.gateway("g1"), fixture.gateway("g2"));
+    let first = fixture.gateway("g1");
+    let mut second = fixture.gateway("g2");
     let _host = fixture.judgehost("j1");
     let mut taken = submit_long(&fixture, "early", 4);
     fixture.all_agree(&[&first, &second], &taken);
@@ -171,10 +172,8 @@ fn an_empty_replica_reads_a_long_stream_in_chunks_over_tls() {
 fn reads_in_chunks(fixture: &Fixture) {
     let first = fixture.gateway("g1");
     let _host = fixture.judgehost("j1");
-    let (wire, copies) = (
-        fixture.wire(),
-        format!("{}.copies", fixture.topology.prefix()),
-    );
+    let wire = fixture.wire();
+    let copies = format!("{}.copies", fixture.topology.prefix());
     wire.declare(&copies, lapin::types::FieldTable::default());
     wire.bind(&copies, &fixture.topology.exchange(), "ev.judged");
     let judged = fixture.submit(&Program::right("judged once"));
@@ -220,7 +219,8 @@ fn row_21_a_recreated_stream_gets_everything_back() {
         "the stream is deleted under the gateways, and while they are down: nothing changes",
     );
     let fixture = Fixture::new();
-    let (mut first, mut second) = (fixture.gateway("g1"), fixture.gateway("g2"));
+    let mut first = fixture.gateway("g1");
+    let mut second = fixture.gateway("g2");
     let _host = fixture.judgehost("j1");
     let wire = fixture.wire();
     let load = Load::start(&fixture.directory, Duration::from_millis(100));
@@ -267,11 +267,13 @@ fn row_21_who_forgot_that_a_key_was_used_loses_nothing() {
         "one key acknowledged twice because the stream was lost in between: both are judged, everywhere",
     );
     let fixture = Fixture::new();
-    let (mut first, mut second) = (fixture.gateway("g1"), fixture.gateway("g2"));
+    let mut first = fixture.gateway("g1");
+    let mut second = fixture.gateway("g2");
     let mut taken = Vec::new();
     // The verdicts arrive first after the other gateway is back, then before.
     for judge_early in [false, true] {
-        let (key, program) = (client::random(), Program::right(&format!("{judge_early}")));
+        let key = client::random();
+        let program = Program::right(&format!("{judge_early}"));
         let submit = |gateway: &Member| {
             let reply = client::submit(gateway.url(), &program, Some(&key)).unwrap();
             assert_eq!(reply.status, 202, "{reply:?}");

@@ -13,7 +13,8 @@ use crate::common::workspaces::{TerminalClient, make};
 
 #[test]
 fn a_gateway_sends_the_webhooks_of_a_leader_that_does_not_keep_up() {
-    let (fixture, receiver) = (Fixture::new(), Receiver::with(OK));
+    let fixture = Fixture::new();
+    let receiver = Receiver::with(OK);
     let _host = fixture.judgehost("j1");
     let mut gateway = fixture.start(
         fixture
@@ -43,7 +44,8 @@ fn a_gateway_sends_the_webhooks_of_a_leader_that_does_not_keep_up() {
 
 #[test]
 fn a_member_judges_builds_and_hosts_workspaces_after_its_tasks_panicked() {
-    let (fixture, anyone) = (Fixture::new(), Caller::default());
+    let fixture = Fixture::new();
+    let anyone = Caller::default();
     panic_after_start("jobs builds tunnels prefetching");
     let _host = fixture.start(fixture.member("serve", "s1").set("workspaces.host=true"));
     let gateway = fixture.gateway("g1");

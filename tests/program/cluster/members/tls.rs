@@ -42,7 +42,8 @@ fn serving(start: Start, dir: &str) -> Start {
 
 #[test]
 fn packages_builds_workspaces_and_copies_travel_over_tls() {
-    let (fixture, anyone) = (Fixture::new(), Caller::default());
+    let fixture = Fixture::new();
+    let anyone = Caller::default();
     let dir = certificates(&fixture, "tls", "IP:127.0.0.1");
     let secure = fixture.start(serving(fixture.member("gateway", "g1"), &dir));
     let start = trusting(fixture.member("judgehost", "j1"), &dir);

@@ -48,7 +48,8 @@ fn lists_environment(gateway: &Member) -> bool {
 
 #[test]
 fn jobs_go_to_the_judgehost_with_the_listed_toolchain_while_it_can_judge_them() {
-    let (fixture, dir) = (Fixture::new(), module_folder(42));
+    let fixture = Fixture::new();
+    let dir = module_folder(42);
     write_problems(&fixture);
     let gateway = fixture.gateway("g1");
     let member = |role, name| {

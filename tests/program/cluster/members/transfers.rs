@@ -56,7 +56,8 @@ fn set_answer(gateway: &Member, answer: &str) -> ContentHash {
 #[test]
 fn an_edit_moves_only_its_testcase_to_gateways_and_judgehosts() {
     let fixture = Fixture::new();
-    let (first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
+    let first = fixture.gateway("g1");
+    let second = fixture.gateway("g2");
     let host = fixture.judgehost("j1");
     let judge = |gateway: &Member| {
         let program = Program {
@@ -99,13 +100,15 @@ fn a_download_passes_a_paused_gateway_and_links_only_intact_files() {
         fs::Permissions::from_mode(0o755),
     )
     .unwrap();
-    let (first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
+    let first = fixture.gateway("g1");
+    let second = fixture.gateway("g2");
     let configured = judging::packages::content_hash(&root).unwrap();
     let edits = ["41\n", "42\n"].map(|answer| set_answer(&first, answer));
     let mut config = client_config(&fixture, "cache", &[&first, &second]);
     // All three versions fit only if they share the large file.
     config.cache_bytes = LARGE as u64 * 3 / 2;
-    let (timeout, transfer) = (config.stalled, Transfer::new(config).unwrap());
+    let timeout = config.stalled;
+    let transfer = Transfer::new(config).unwrap();
     let runtime = actix_web::rt::Runtime::new().unwrap();
     let fetch = |hash| {
         runtime
@@ -130,7 +133,8 @@ fn a_download_passes_a_paused_gateway_and_links_only_intact_files() {
 
 #[test]
 fn an_upload_is_tried_on_a_judgehost_that_has_its_language() {
-    let (fixture, anyone) = (Fixture::new(), Caller::default());
+    let fixture = Fixture::new();
+    let anyone = Caller::default();
     let gateway = fixture.gateway("g1");
     let create = |id: &str, checker: Option<&str>| {
         let testcases = json!([{"input": "1\n", "output": "1\n"}]);
@@ -154,7 +158,8 @@ fn an_upload_is_tried_on_a_judgehost_that_has_its_language() {
         });
         host
     };
-    let (broken, began) = (Some("int main("), Instant::now());
+    let broken = Some("int main(");
+    let began = Instant::now();
     assert_eq!(warnings("plain", None), json!([]));
     let alone = warnings("alone", broken).to_string();
     assert!(alone.contains("no judgehost can try them"), "{alone}");

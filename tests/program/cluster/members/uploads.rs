@@ -59,7 +59,8 @@ pub(super) fn all_have(gateways: &[&Member], problem: &str, expected: &[&str]) {
             versions(gateway, problem) == expected
         });
     }
-    let (took, count) = (began.elapsed(), expected.len());
+    let took = began.elapsed();
+    let count = expected.len();
     eprintln!("{count} versions of {problem} at all after {took:?}");
 }
 
@@ -77,7 +78,8 @@ fn judged(gateway: &Member, problem: &'static str, mark: &str) -> String {
 fn what_is_uploaded_to_one_gateway_is_known_judged_and_deleted_at_all() {
     panic_after_start("packages");
     let fixture = Fixture::new();
-    let (first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
+    let first = fixture.gateway("g1");
+    let second = fixture.gateway("g2");
     let both = [&first, &second];
     let _host = fixture.judgehost("j1");
     let old = upload(&fixture, &first, "adding", "42\n");
@@ -114,7 +116,8 @@ fn what_is_uploaded_to_a_gateway_may_be_a_function_problem() {
     let _host = fixture.judgehost("j1");
     let dir = fixture.dir.join("uploads");
     identity(&dir, "same", "long[]", &["[9007199254740993]"]);
-    let (path, archive) = (format!("{PROBLEMS}?id=same"), zipped(&dir.join("same"), ""));
+    let path = format!("{PROBLEMS}?id=same");
+    let archive = zipped(&dir.join("same"), "");
     let made = post_bytes(gateway.url(), &path, &archive, "application/zip", &[]);
     assert_eq!(made.status, 201, "{made:?}");
     for (returned, expected) in [("value", "AC"), ("[value[0] - 1]", "WA")] {
@@ -133,7 +136,8 @@ fn what_is_uploaded_to_a_gateway_may_be_a_function_problem() {
 fn a_gateway_that_was_away_or_lost_its_disk_catches_up() {
     let fixture = Fixture::new();
     let mut first = fixture.gateway("g1");
-    let (mut away, mut wiped) = (fixture.gateway("g2"), fixture.gateway("g3"));
+    let mut away = fixture.gateway("g2");
+    let mut wiped = fixture.gateway("g3");
     let _host = fixture.judgehost("j1");
     let gone = upload(&fixture, &first, "gone", "42\n");
     let wrong = upload(&fixture, &away, "adding", "43\n");

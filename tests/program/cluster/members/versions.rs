@@ -20,7 +20,8 @@ fn at_once(gateways: [&Member; 2], send: impl Fn(&str) -> Response + Sync) -> [u
 #[test]
 fn every_gateway_uses_an_acknowledged_version_and_no_edit_is_lost() {
     let fixture = Fixture::new();
-    let (first, second) = (fixture.gateway("g1"), fixture.gateway("g2"));
+    let first = fixture.gateway("g1");
+    let second = fixture.gateway("g2");
     create(first.url(), "adding", "43");
     let queued = submit(second.url(), "adding");
     let fix = json!({"output": "42"});

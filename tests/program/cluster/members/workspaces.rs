@@ -71,10 +71,8 @@ fn either_gateway_reaches_them_and_those_of_a_dead_judgehost_end() {
 
 fn a_refused_extension_keeps_its_key(apart: &Member, connected: &Member, id: &str) {
     when(apart.url(), id, "ready");
-    let (path, key) = (
-        format!("{ALL}/{id}/extend"),
-        [("idempotency-key", "longer")],
-    );
+    let path = format!("{ALL}/{id}/extend");
+    let key = [("idempotency-key", "longer")];
     let statuses = [apart, connected].map(|it| post(it.url(), &path, &json!({}), &key).status);
     assert_eq!(statuses, [503, 200]);
 }
@@ -90,10 +88,8 @@ fn an_order_without_a_response_is_not_sent_again() {
     let start = start.set("workspaces.host=true").set("pools.judging=false");
     let host = fixture.start(start.set("languages.only=bash"));
     gateway.logs("a workspace host connected", WAIT_TIMEOUT);
-    let (url, files) = (
-        gateway.url(),
-        json!([{"name": "index.html", "content": "a"}]),
-    );
+    let url = gateway.url();
+    let files = json!([{"name": "index.html", "content": "a"}]);
     let id = make(url, &json!({"profile": "openai", "files": files}));
     when(url, &id, "ready");
 

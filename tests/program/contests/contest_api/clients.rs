@@ -14,10 +14,8 @@ use crate::contests::{Arena, RIGHT, WRONG, merged};
 #[test]
 fn icpc_tools_and_live_v3_get_what_they_need() {
     let arena = contest(&json!({}));
-    let (admin, public) = (
-        Client::new(&arena, &arena.organiser),
-        Client::public(&arena),
-    );
+    let admin = Client::new(&arena, &arena.organiser);
+    let public = Client::public(&arena);
     arena.judged(&arena.otters, "otters", "if");
     arena.judged(&arena.otters, "otters", WRONG);
     arena.act("freeze");
@@ -45,7 +43,8 @@ fn the_data_server_posts_a_submission(arena: &Arena, admin: &Client) {
     );
     let response = admin.send("POST submissions", &body);
     assert_eq!(response.status, 201, "{response:?}");
-    let (made, location) = (response.json(), response.header("location").unwrap());
+    let made = response.json();
+    let location = response.header("location").unwrap();
     assert_eq!(
         admin.get(location.strip_prefix("/api/contests/final/").unwrap()),
         made
@@ -62,7 +61,8 @@ fn the_data_server_posts_a_submission(arena: &Arena, admin: &Client) {
 
 fn presentations_get_the_logos_of_organisations(admin: &Client) {
     let image = b"\x89PNG\r\n\x1a\n\0\0\0\rIHDR\0\0\0\x40\0\0\0\x20";
-    let (path, (name, value)) = ("/api/v1/contests/final/teams/newts/logo", &admin.who.0[0]);
+    let path = "/api/v1/contests/final/teams/newts/logo";
+    let (name, value) = &admin.who.0[0];
     let stored = post_bytes(
         &admin.url,
         path,

@@ -14,7 +14,8 @@ fn a_team_finds_its_contest_and_submits_a_form() {
         base,
         ..Client::new(&arena, &arena.otters)
     };
-    let (team, strict) = (client("/domjudge/api"), client("/api"));
+    let team = client("/domjudge/api");
+    let strict = client("/api");
     assert_eq!(team.get("problems"), json!([]));
     arena.act("start");
     let list = arena

@@ -35,7 +35,8 @@ pub(super) fn solve(staff: &Caller, url: &str, team: &str) -> String {
 #[test]
 fn a_range_counts_rows_and_includes_the_callers_team() {
     let (_dir, server) = start(12, 1, &json!({"public": true}));
-    let (url, data) = (server.url(), server.data());
+    let url = server.url();
+    let data = server.data();
     let operator = Caller::of(&admin(&data, "init"));
     admin(&data, "tenant add other");
     let member = Caller::of(&admin(&data, "user add ada --team t5"));
@@ -70,13 +71,12 @@ fn an_etag_changes_with_the_content_and_not_with_a_hidden_verdict() {
     let frozen = json!({"public": true, "scoreboard_freeze_duration": "4:30:00"});
     let (_dir, server) = start(3, 1, &frozen);
     let url = server.url();
-    let (operator, public) = (
-        Caller::of(&admin(&server.data(), "init")),
-        Caller::default(),
-    );
+    let operator = Caller::of(&admin(&server.data(), "init"));
+    let public = Caller::default();
     let jury = format!("{BOARD}?view=jury");
     let tag = |response: &Response| response.header("etag").unwrap().to_owned();
-    let (empty, before) = (public.get(url, BOARD), operator.get(url, &jury));
+    let empty = public.get(url, BOARD);
+    let before = operator.get(url, &jury);
     assert_ne!(tag(&empty), tag(&before));
     let body = json!({"contest": "big", "team": "t1", "problem": "p0", "source": "sleep 1"});
     let id = operator.submit(url, &body);

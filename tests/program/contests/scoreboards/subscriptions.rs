@@ -19,7 +19,8 @@ fn subscribe(url: &str, payload: &Value) -> Feed {
 #[test]
 fn a_scoreboard_resumed_with_the_number_of_a_verdict_is_not_stale() {
     let (_dir, server) = start(5, 1, &Value::Null);
-    let (url, anyone) = (server.url(), Caller::default());
+    let url = server.url();
+    let anyone = Caller::default();
     let id = solve(&anyone, url, "t3");
     let since = anyone.follow(url, &id).pop().unwrap()["seq"].take();
     let mut feed = subscribe(url, &json!({"contestId": "big", "since": since}));

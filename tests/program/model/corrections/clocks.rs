@@ -9,7 +9,8 @@ use super::{Olympiad, TEAMS, WHOLE, body, items, play, text};
 
 impl Olympiad {
     fn start(&self, who: usize) -> Option<Value> {
-        let (world, caller) = (&self.world, self.caller(who));
+        let world = &self.world;
+        let caller = self.caller(who);
         world.attempt(
             "start",
             "",
@@ -60,7 +61,9 @@ fn a_submission_after_a_window_is_held_for_the_jury_without_feedback() {
             );
         }
         game.world.restart_with(true);
-        let (world, service, page) = (&game.world, game.world.service(), PageQuery::default());
+        let world = &game.world;
+        let service = game.world.service();
+        let page = PageQuery::default();
         let own = || {
             world.must(service.list(&game.caller(0), Filter::default(), None, &page))["submissions"]
                 .take()
@@ -92,7 +95,8 @@ fn a_submission_after_a_window_is_held_for_the_jury_without_feedback() {
 #[test]
 fn an_announcement_reaches_waiting_teams_or_says_that_it_does_not() {
     play(&json!({"window": "1h"}), |game| {
-        let (world, service) = (&game.world, game.world.service());
+        let world = &game.world;
+        let service = game.world.service();
         for is_early in [false, true] {
             let request = body(&json!({"text": "Fire drill", "beforeStart": is_early}));
             let sent = world.must(service.announce(&world.operator(), &game.id, request));
@@ -110,7 +114,8 @@ fn an_announcement_reaches_waiting_teams_or_says_that_it_does_not() {
 #[test]
 fn hidden_final_results_are_published_with_the_points_of_extra_time() {
     play(&json!({"scoreboardVisibility": "staff"}), |game| {
-        let (world, service) = (&game.world, game.world.service());
+        let world = &game.world;
+        let service = game.world.service();
         let replayed = |caller| {
             let feed = world.must(service.whole_event_feed(&caller, &game.id));
             Feed::read(text(&feed).as_bytes(), false)
@@ -141,7 +146,8 @@ fn a_clone_leaves_the_problems_to_running_virtual_teams_only() {
     play(
         &json!({"virtualParticipation": true, "teams": []}),
         |game| {
-            let (world, service) = (&game.world, game.world.service());
+            let world = &game.world;
+            let service = game.world.service();
             game.skip(301);
             game.start(0).unwrap();
             let request = body(&json!({"name": "Again", "startTime": game.in_minutes(600)}));

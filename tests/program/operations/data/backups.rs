@@ -37,16 +37,16 @@ fn add_large_file(site: &Site) {
 #[test]
 fn a_backup_under_load_restores_everything_that_was_acknowledged_before() {
     let mut site = Site::new();
-    let (file, restored) = (
-        site.dir.path().join("backup.tar"),
-        site.dir.path().join("new"),
-    );
+    let file = site.dir.path().join("backup.tar");
+    let restored = site.dir.path().join("new");
     // A package that is only linked into the configured directory.
     let linked = site.options.problems[0].join("own");
     symlink(site.dir.path().join("u/0/own"), linked).unwrap();
     let expected = site.responses(&site.server);
-    let (url, operator) = (site.server.url(), &site.operator);
-    let (stop, (acknowledge, acknowledged)) = (AtomicBool::new(false), mpsc::channel());
+    let url = site.server.url();
+    let operator = &site.operator;
+    let stop = AtomicBool::new(false);
+    let (acknowledge, acknowledged) = mpsc::channel();
     let before = std::thread::scope(|scope| {
         scope.spawn(|| {
             for n in (0..).take_while(|_| !stop.load(Ordering::Relaxed)) {
@@ -95,7 +95,8 @@ fn a_stopped_server_is_backed_up_and_only_whole_archives_go_into_empty_directori
     let mut site = Site::new();
     let expected = site.responses(&site.server);
     site.server.kill();
-    let (data, backups) = (site.server.data(), site.dir.path().join("backups"));
+    let data = site.server.data();
+    let backups = site.dir.path().join("backups");
     fs::create_dir(&backups).unwrap();
     let others = [
         "gavel-20200101T000000Z.tar",
@@ -115,9 +116,11 @@ fn a_stopped_server_is_backed_up_and_only_whole_archives_go_into_empty_directori
         [&names[0], &names[2]],
         [Path::new(others[1]), Path::new(others[2])]
     );
-    let (file, restored) = (backups.join(&names[1]), site.dir.path().join("new"));
+    let file = backups.join(&names[1]);
+    let restored = site.dir.path().join("new");
 
-    let (whole, cut) = (fs::read(&file).unwrap(), site.dir.path().join("cut.tar"));
+    let whole = fs::read(&file).unwrap();
+    let cut = site.dir.path().join("cut.tar");
     for length in [whole.len() - 1, whole.len() - 2048, whole.len() / 2] {
         fs::write(&cut, &whole[..length]).unwrap();
         says(&restore(&cut, &restored), 2, "it is truncated or damaged");
@@ -139,7 +142,8 @@ fn a_stopped_server_is_backed_up_and_only_whole_archives_go_into_empty_directori
 #[test]
 fn a_backup_never_passes_over_damage() {
     let site = Site::new();
-    let (data, file) = (site.server.data(), site.dir.path().join("backup.tar"));
+    let data = site.server.data();
+    let file = site.dir.path().join("backup.tar");
     fs::write(data.join("webhooks.key"), [0; 32]).unwrap();
     says(
         &backup(&data, &file),
@@ -196,7 +200,8 @@ fn killing_a_backup_a_restore_or_the_server_harms_nothing() {
     let mut site = Site::new();
     add_large_file(&site);
     let expected = site.responses(&site.server);
-    let (data, file) = (site.server.data(), site.dir.path().join("backup.tar"));
+    let data = site.server.data();
+    let file = site.dir.path().join("backup.tar");
     // A backup to a pipe that nobody reads stops in the middle.
     let stalled = || {
         let mut child = spawn(&data, "backup -");
@@ -251,11 +256,10 @@ fn killing_a_backup_a_restore_or_the_server_harms_nothing() {
 #[test]
 fn a_full_disk_during_a_backup_or_a_restore_harms_nothing() {
     let site = Site::new();
-    let (data, disk) = (site.server.data(), Disk::new(32));
-    let (small, file) = (
-        disk.path().join("backup.tar"),
-        site.dir.path().join("backup.tar"),
-    );
+    let data = site.server.data();
+    let disk = Disk::new(32);
+    let small = disk.path().join("backup.tar");
+    let file = site.dir.path().join("backup.tar");
     says(&backup(&data, &small), 0, "Wrote");
     let earlier = fs::read(&small).unwrap();
     add_large_file(&site);

@@ -56,7 +56,8 @@ fn restore(dir: &Path, mock: &Receiver, settings: &str) -> String {
 
 #[test]
 fn temporary_credentials_sign_requests_and_stay_out_of_errors() {
-    let (dir, mock) = (tempfile::tempdir().unwrap(), Receiver::with(EXPIRED));
+    let dir = tempfile::tempdir().unwrap();
+    let mock = Receiver::with(EXPIRED);
     for name in ["secret", "session", "identity"] {
         std::fs::write(dir.path().join(name), format!("hidden-{name}")).unwrap();
     }

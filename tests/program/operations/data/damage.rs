@@ -81,7 +81,8 @@ fn damage_to_any_file_ends_in_complete_data_or_a_reported_error() {
     copy(&site.server.data(), &stopped);
 
     for (seed, kind) in (0..trials).zip(KINDS.into_iter().cycle()) {
-        let (data, mut random) = (site.dir.path().join("trial"), Random::new(seed));
+        let data = site.dir.path().join("trial");
+        let mut random = Random::new(seed);
         copy([&killed, &stopped][random.below(2)], &data);
         let context = format!("seed {seed}: {}", damage(&data, kind, &mut random));
         let sources = files(&data.join("artifacts"));

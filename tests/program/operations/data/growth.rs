@@ -12,7 +12,8 @@ use crate::common::tasks::panic_after_start;
 #[test]
 fn compaction_changes_no_response_wherever_it_is_killed() {
     let mut site = Site::new();
-    let (data, expected) = (site.server.data(), site.responses(&site.server));
+    let data = site.server.data();
+    let expected = site.responses(&site.server);
     says(&try_admin(&data, "compact"), 0, "Compacted the store from");
     assert_eq!(site.responses(&site.server), expected);
     site.server.kill();
@@ -63,7 +64,8 @@ fn old_versions_are_deleted_unless_a_submission_was_judged_with_them() {
             .with("store.maintenance_interval=1s")
             .with("store.keep_versions=1s"),
     );
-    let (url, who) = (server.url(), Caller::default());
+    let url = server.url();
+    let who = Caller::default();
     for number in 0..13 {
         let testcases = json!([{"input": "1 2\n", "output": "3\n"}]);
         let problem = json!({"id": "sum", "name": format!("v{number}"), "timeLimitMs": 1000, "testcases": testcases});

@@ -37,10 +37,8 @@ fn admin(s3: &Seaweed, data: &Path, line: &str) -> Output {
 }
 
 fn metric(server: &Server, name: &str) -> f64 {
-    let (all, name) = (
-        get(server.url(), "/metrics").text,
-        format!("gavel_object_store_{name} "),
-    );
+    let all = get(server.url(), "/metrics").text;
+    let name = format!("gavel_object_store_{name} ");
     all.lines()
         .find_map(|it| it.strip_prefix(&name))
         .unwrap()
@@ -215,10 +213,13 @@ fn a_waiting_source_stays_on_disk_and_expired_outputs_leave_the_bucket() {
 
 #[test]
 fn an_old_directory_moves_to_a_bucket_and_is_restored_from_a_backup_there() {
-    let (s3, mut site) = (Seaweed::start(), Site::new());
-    let (expected, data) = (site.responses(&site.server), site.server.data());
+    let s3 = Seaweed::start();
+    let mut site = Site::new();
+    let expected = site.responses(&site.server);
+    let data = site.server.data();
     site.server.kill();
-    let (artifacts, restored) = (data.join("artifacts"), site.dir.path().join("new"));
+    let artifacts = data.join("artifacts");
+    let restored = site.dir.path().join("new");
     // Older versions had no shards.
     for file in files(&artifacts) {
         fs::rename(
@@ -349,7 +350,8 @@ fn the_metrics_exist_without_an_object_store() {
 #[test]
 fn an_object_is_written_in_several_parts() {
     let s3 = Seaweed::start();
-    let (bucket, content) = (s3.tier().bucket, b"seventeen letters".repeat(1 << 20));
+    let bucket = s3.tier().bucket;
+    let content = b"seventeen letters".repeat(1 << 20);
     let mut writer = bucket.writer("large", content.len() as u64).unwrap();
     std::io::copy(&mut content.as_slice(), &mut writer).unwrap();
     writer.finish().unwrap();
@@ -359,8 +361,10 @@ fn an_object_is_written_in_several_parts() {
 
 #[test]
 fn a_copy_of_a_data_directory_deletes_nothing_until_the_original_is_given_up() {
-    let (s3, dir) = (Seaweed::start(), tempfile::tempdir().unwrap());
-    let (mut original, data) = (Server::start(options(&s3)), dir.path().join("copy"));
+    let s3 = Seaweed::start();
+    let dir = tempfile::tempdir().unwrap();
+    let mut original = Server::start(options(&s3));
+    let data = dir.path().join("copy");
     run(original.url());
     wait_for_eviction(&original);
     original.terminate();

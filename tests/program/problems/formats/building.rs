@@ -282,7 +282,8 @@ fn a_build_uses_every_slot_and_gives_one_back_to_a_submission() {
     problem.set_tests(&["gen sleep 1", "gen sleep 2"]);
     let options = Options::default().with("pools.container.max_concurrent=2");
     let server = Server::start(options.with("judging.build_time_limit=600s"));
-    let (url, archive) = (server.url(), zip(&problem.root));
+    let url = server.url();
+    let archive = zip(&problem.root);
     let prefer = [("Prefer", "respond-async")];
     let accepted = post_bytes(
         url,

@@ -22,7 +22,8 @@ fn check(problem: &str, file: &str, score: f64) {
 /// Like `check`, for the four cases of `hydro/checkers` with other settings.
 #[track_caller]
 fn check_with(settings: &str, file: &str, score: f64) {
-    let (original, temporary) = (example("hydro/checkers"), tempfile::tempdir().unwrap());
+    let original = example("hydro/checkers");
+    let temporary = tempfile::tempdir().unwrap();
     let copy = temporary.path().join("twice");
     for dir in ["", "attempts"] {
         fs::create_dir_all(copy.join(dir)).unwrap();

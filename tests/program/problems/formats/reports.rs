@@ -60,7 +60,8 @@ fn every_import_gives_the_same_report() {
         assert_eq!(lines.last().unwrap().pointer(place), Some(&expected));
     }
     fs::remove_dir_all(root.join("std")).unwrap();
-    let (server, archive) = (Server::start(Options::default()), zipped(&root, ""));
+    let server = Server::start(Options::default());
+    let archive = zipped(&root, "");
     let upload = |query: &str| {
         let path = format!("/api/v1/problems?id=echo&passFail=true{query}");
         post_bytes(server.url(), &path, &archive, "application/zip", &[])
@@ -118,15 +119,14 @@ fn missing_modules_and_judge_errors_are_no_success() {
 #[test]
 fn every_command_takes_a_package_without_settings_and_a_waiver_of_one_file() {
     let dir = tempfile::tempdir().unwrap();
-    let (root, solution) = (dir.path().join("bare"), dir.path().join("near.py"));
+    let root = dir.path().join("bare");
+    let solution = dir.path().join("near.py");
     fs::write(&solution, "print(1.01)").unwrap();
     for name in ["1.in", "1.ans", "big 2.in", "big 2.ans"] {
         write(&root.join("data/secret"), &[(name, "1")]);
     }
-    let (solution, waiver) = (
-        solution.to_str().unwrap(),
-        ["--waive", "data/secret/big 2.in"],
-    );
+    let solution = solution.to_str().unwrap();
+    let waiver = ["--waive", "data/secret/big 2.in"];
     for (command, own) in [
         ("lint", &[][..]),
         ("judge", &[solution]),
@@ -141,7 +141,8 @@ fn every_command_takes_a_package_without_settings_and_a_waiver_of_one_file() {
         let (code, _, output) = gavel(command, &root, &[&args[..], &waiver].concat());
         assert_eq!(code, 0, "{output}");
     }
-    let (server, archive) = (Server::start(Options::default()), zipped(&root, ""));
+    let server = Server::start(Options::default());
+    let archive = zipped(&root, "");
     let upload = |waived: &str| {
         let path = format!("/api/v1/problems?id=bare&tolerance=0.1&waive={waived}");
         post_bytes(server.url(), &path, &archive, "application/zip", &[])

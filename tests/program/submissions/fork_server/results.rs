@@ -49,7 +49,8 @@ const BEHAVIOURS: [&str; 31] = [
 
 #[test]
 fn forked_programs_behave_like_plain_ones() {
-    let (forking, plain) = (server("runs"), server("never"));
+    let forking = server("runs");
+    let plain = server("never");
     check_behaviours(&forking, &plain);
     check_random_generators(&forking);
     check_accounting(&forking, &plain);
@@ -126,6 +127,7 @@ fn check_accounting(forking: &Server, plain: &Server) {
         "{forked} MiB against {fresh}"
     );
     // The child has not imported NumPy itself, but is charged for that.
-    let (used, [charged, _]) = (on.stdout(1).parse::<f64>().unwrap(), both(1, "cpuMs"));
+    let used = on.stdout(1).parse::<f64>().unwrap();
+    let [charged, _] = both(1, "cpuMs");
     assert!(charged > 3.0 * used + 10.0, "{charged} ms against {used}");
 }

@@ -27,7 +27,8 @@ pub(super) fn write() -> tempfile::TempDir {
         fs::write(path, text).unwrap();
     };
     let long = ("1".repeat(999) + "\n").repeat(16_000);
-    let (usual, tight) = ("memory: 256, output: 1", "memory: 32, output: 48");
+    let usual = "memory: 256, output: 1";
+    let tight = "memory: 32, output: 48";
     for (id, limits, settings, input, answer, validator) in [
         ("sum", usual, "", "1 2\n", "3\n", ""),
         ("scored", usual, "type: scoring", "1 2\n", "3\n", ""),

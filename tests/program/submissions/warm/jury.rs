@@ -65,7 +65,8 @@ fn compare(package: &Path) -> usize {
         problems: vec![dir.path().to_owned()],
         ..only("c,cpp,python3,pypy3,bash,java,kotlin")
     });
-    let (mut seen, mut warm) = (HashSet::new(), 0);
+    let mut seen = HashSet::new();
+    let mut warm = 0;
     for path in entries(&package.join("submissions"))
         .iter()
         .flat_map(|it| entries(it))
@@ -84,7 +85,8 @@ fn compare(package: &Path) -> usize {
         }
         let body = json!({"problem": name(package), "language": language, "files": files});
         let judge = |server| finish(server, "/api/v1/submissions", &body);
-        let ((with, compiled), without) = (observe(&pair.on, || judge(&pair.on)), judge(&pair.off));
+        let (with, compiled) = observe(&pair.on, || judge(&pair.on));
+        let without = judge(&pair.off);
         println!("{}: {} {compiled:?}", path.display(), with["verdict"]);
         assert!(with["verdict"].is_string(), "{with}");
         for field in ["/verdict", "/score", "/compile/message"] {

@@ -117,7 +117,8 @@ fn a_program_that_needs_the_memory_gets_it() {
         .with("pools.container.memory_budget=2GiB")
         .with("pools.container.max_run_memory=2GiB")
         .with("pools.container.max_compile_memory=1GiB");
-    let (server, mut body) = (start(options), java(""));
+    let server = start(options);
+    let mut body = java("");
     run(&server, &body);
     wait_for_spare(&server, "java");
     body["memoryLimitBytes"] = json!(2_u64 << 30);

@@ -23,7 +23,8 @@ const MAX_MESSAGE_CHARS: usize = 40_000;
 impl BuildWorker {
     /// Claims trials while it has fewer than slots. A gateway that hangs delays no other.
     pub(super) async fn run_trials(&self) {
-        let (mut claims, mut trials) = (FuturesUnordered::new(), FuturesUnordered::new());
+        let mut claims = FuturesUnordered::new();
+        let mut trials = FuturesUnordered::new();
         let mut asked = HashSet::<String>::new();
         loop {
             for gateway in self.gateways(|gateway| gateway.waiting_trials) {

@@ -84,7 +84,8 @@ impl Cursor {
 
     /// Returns the next chunk. It is empty if the client is up to date.
     pub(super) fn read(&mut self, content: &Content) -> String {
-        let (viewer, mut out) = (Arc::clone(&self.viewer), String::new());
+        let viewer = Arc::clone(&self.viewer);
+        let mut out = String::new();
         let history = content.history_for(&viewer);
         while out.len() < CHUNK_BYTES {
             let has_advanced = self.write_pending(&mut out)
@@ -134,7 +135,8 @@ impl Cursor {
         let Some(index) = indices.find(is_outdated) else {
             return false;
         };
-        let (new, held) = (&content.sections[index], self.position.sections[index]);
+        let new = &content.sections[index];
+        let held = self.position.sections[index];
         let sent = self.sent[index].replace(Arc::clone(new));
         self.pending = Some((
             index,
@@ -222,7 +224,8 @@ impl Cursor {
         wanted: u32,
         out: &mut String,
     ) {
-        let (entry, deletes) = (&history.entries[index], index >= self.deletes_from);
+        let entry = &history.entries[index];
+        let deletes = index >= self.deletes_from;
         if entry.is_superseded || entry.step == Step::Withdrawn && !deletes {
             return;
         }

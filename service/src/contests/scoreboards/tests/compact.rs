@@ -74,7 +74,8 @@ impl Client {
     }
 
     pub(super) fn check(&self, board: &Scoreboard, range: &Range) {
-        let (all, matches) = (board.rows(View::Public), matching(board, range));
+        let all = board.rows(View::Public);
+        let matches = matching(board, range);
         let window = matches.iter().take(range.to.unwrap_or(u64::MAX) as usize);
         let window = Vec::from_iter(window.skip(range.from.unwrap_or(1) as usize - 1));
         assert_eq!(

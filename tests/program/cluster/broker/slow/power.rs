@@ -38,7 +38,8 @@ impl Disk {
     fn new() -> Self {
         use std::os::unix::process::CommandExt;
         let dir = tempfile::tempdir().unwrap();
-        let (image, mount) = (dir.path().join("0.img"), dir.path().join("mount"));
+        let image = dir.path().join("0.img");
+        let mount = dir.path().join("mount");
         std::fs::create_dir(&mount).unwrap();
         let file = std::fs::File::create(&image).unwrap();
         file.set_len(4 << 30).unwrap();

@@ -89,7 +89,8 @@ impl Operator {
     /// Repeats a request until the gateway decides it. Also returns whether it was repeated.
     fn send(&self, method: &str, path: &str, body: &Value) -> (Response, bool) {
         let line = format!("{method} /api/v1/{path}");
-        let (mut response, mut tries) = (None, 0);
+        let mut response = None;
+        let mut tries = 0;
         within(&line, 2 * WAIT_TIMEOUT, || {
             let url = self.directory.lock().get(&self.gateway).cloned();
             let headers = [("authorization", self.bearer.as_str())];
@@ -201,7 +202,8 @@ struct Load {
 
 impl Load {
     fn start(operator: &Operator) -> Self {
-        let (stopped, count) = (Arc::<AtomicBool>::default(), Arc::<AtomicUsize>::default());
+        let stopped = Arc::<AtomicBool>::default();
+        let count = Arc::<AtomicUsize>::default();
         let operator = operator.clone();
         Self {
             stopped: Arc::clone(&stopped),

@@ -16,7 +16,8 @@ const SOLUTIONS: &str = include_str!("../../../../../testdata/functions/solution
 
 fn create(server: &Server, id: &str, problem: &Value) {
     let line = |step: &str| format!("[{}2]", step.repeat(99_999));
-    let (list, tree) = (line("1,"), line("1,null,"));
+    let list = line("1,");
+    let tree = line("1,null,");
     let text = |it: &Value| {
         it.as_str()
             .unwrap()
