@@ -1,6 +1,6 @@
 //! Admission control: decides whether a submission is accepted now. [`AdmissionGate`] checks rate
-//! limits, quotas, circuit breakers and load. [`Reception`] stores admitted submissions. The
-//! [`Admission`] actor keeps the gate's counts up to date.
+//! limits, quotas, circuit breakers and load. [`SubmissionAcceptor`] stores admitted submissions.
+//! The [`AdmissionActor`] actor keeps the gate's counts up to date.
 //!
 //! The order is: idempotency, token bucket, quota, circuit breaker, load shedding, expected wait,
 //! fairness, storage. Authentication and validation happen earlier. Every refusal has a stable
@@ -28,19 +28,19 @@ mod tests;
 mod token_bucket;
 mod usage;
 
-pub use actor::Admission;
-pub use addresses::{AddressLimiter, network};
+pub use actor::AdmissionActor;
+pub use addresses::{AddressLimiter, client_network};
 pub use checks::Admitted;
-pub use client::{Client, Rule};
+pub use client::{Client, LimitPolicy};
 pub use config::AdmissionConfig;
 pub use drain::DrainRate;
-pub use fairness::{FairnessConfig, goes_direct, max_min};
-pub use gate::{AdmissionGate, GateStatus, Outcome, Ticket};
+pub use fairness::{FairnessConfig, is_within_fair_share, max_min_shares};
+pub use gate::{AdmissionGate, AdmissionTicket, GateStatus, OperationOutcome};
 pub use limit_status::LimitStatus;
-pub use line::Place;
+pub use line::QueuePosition;
 pub use quota::{QuotaLimits, QuotaLog, QuotaWindow};
-pub use reception::{Receipt, Reception};
+pub use reception::{Receipt, SubmissionAcceptor};
 pub use refusal::AdmissionError;
-pub use shedding::{Shedding, SheddingConfig, Waiting};
+pub use shedding::{LoadShedder, SheddingConfig, WaitingCounts};
 pub use token_bucket::{BucketLimits, TokenBucket};
-pub use usage::{Usage, UsageOutbox, UsageReport};
+pub use usage::{LimitUsage, UsageOutbox, UsageReport};

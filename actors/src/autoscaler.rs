@@ -16,7 +16,7 @@ use actix::prelude::*;
 use supervision::Supervision;
 use supervision::clock::Clock;
 
-use self::need::{Bounds, Need, Sample};
+use self::need::{Sample, SlotBounds, SlotEstimator};
 use crate::job_source::JobSource;
 use crate::pool::{PoolHandle, Pools};
 
@@ -57,7 +57,7 @@ pub struct Autoscaler {
 /// The state kept for a pool between two samples.
 struct Watched {
     pool: PoolHandle,
-    need: Need,
+    need: SlotEstimator,
     ready: usize,
     seen_at: Duration,
 }
@@ -72,7 +72,7 @@ impl Autoscaler {
         supervision: &Supervision,
     ) -> Addr<Self> {
         let watched = pools.all().iter().map(|pool| Watched {
-            need: Need::new(bounds(pool), config.slo),
+            need: SlotEstimator::new(bounds(pool), config.slo),
             pool: pool.clone(),
             ready: 0,
             seen_at: clock.monotonic(),
@@ -92,15 +92,15 @@ impl Autoscaler {
         let now = self.clock.monotonic();
         for watched in &mut self.watched {
             let kind = watched.pool.kind();
-            let ready = self.jobs.waiting(&self.pools.served_by(kind));
+            let ready = self.jobs.waiting(&self.pools.kinds_served_by(kind));
             watched.look(now, ready, self.config.mode);
         }
     }
 }
 
-fn bounds(pool: &PoolHandle) -> Bounds {
-    let target = pool.target();
-    Bounds {
+fn bounds(pool: &PoolHandle) -> SlotBounds {
+    let target = pool.warm_target();
+    SlotBounds {
         min: target.min,
         max: pool.max_leases(),
         spare: target.spare,
@@ -148,7 +148,7 @@ impl Watched {
                 needed = advice.needed,
                 "changing the number of ready slots"
             );
-            self.pool.set_live(advice.live);
+            self.pool.set_live_slots(advice.live);
         }
     }
 }

@@ -69,7 +69,7 @@ impl Breaker {
 
     /// Returns how long a request must wait, or `None` if it is allowed now.
     #[must_use]
-    pub fn wait(&self, now: Duration) -> Option<Duration> {
+    pub fn wait_time(&self, now: Duration) -> Option<Duration> {
         let until = match self.state {
             State::Closed { .. } => return None,
             State::Open { until } => until,
@@ -78,8 +78,8 @@ impl Breaker {
         Some(until.saturating_sub(now)).filter(|wait| !wait.is_zero())
     }
 
-    /// Records the start of a request that [`Breaker::wait`] allowed.
-    pub fn enter(&mut self, now: Duration) {
+    /// Records the start of a request that [`Breaker::wait_time`] allowed.
+    pub fn record_start(&mut self, now: Duration) {
         if !matches!(self.state, State::Closed { .. }) {
             self.state = State::HalfOpen {
                 probe_until: Some(now + self.open_for()),
@@ -89,14 +89,14 @@ impl Breaker {
 
     /// Records a success and closes the breaker. While it is open, successes of earlier requests
     /// are ignored.
-    pub fn succeeded(&mut self) {
+    pub fn record_success(&mut self) {
         if !matches!(self.state, State::Open { .. }) {
             self.state = State::Closed { failures: 0 };
         }
     }
 
     /// Records a failure.
-    pub fn failed(&mut self, now: Duration) {
+    pub fn record_failure(&mut self, now: Duration) {
         let opened = State::Open {
             until: now + self.open_for(),
         };
@@ -133,33 +133,33 @@ mod tests {
     #[test]
     fn opens_after_five_probes_after_thirty_and_closes_on_success() {
         let mut breaker = Breaker::new(BreakerConfig::default());
-        (0..4).for_each(|_| breaker.failed(s(1)));
-        breaker.succeeded();
-        (0..4).for_each(|_| breaker.failed(s(2)));
-        assert_eq!(breaker.wait(s(2)), None, "never five in a row");
-        breaker.failed(s(2));
+        (0..4).for_each(|_| breaker.record_failure(s(1)));
+        breaker.record_success();
+        (0..4).for_each(|_| breaker.record_failure(s(2)));
+        assert_eq!(breaker.wait_time(s(2)), None, "never five in a row");
+        breaker.record_failure(s(2));
         assert_eq!(
-            (breaker.state(s(2)), breaker.wait(s(12))),
+            (breaker.state(s(2)), breaker.wait_time(s(12))),
             (BreakerState::Open, Some(s(20)))
         );
-        breaker.succeeded();
+        breaker.record_success();
         assert_eq!(
             breaker.state(s(12)),
             BreakerState::Open,
             "a straggler does not close it"
         );
         assert_eq!(
-            (breaker.state(s(32)), breaker.wait(s(32))),
+            (breaker.state(s(32)), breaker.wait_time(s(32))),
             (BreakerState::HalfOpen, None)
         );
-        breaker.enter(s(32));
-        assert_eq!(breaker.wait(s(33)), Some(s(29)), "one probe at a time");
-        breaker.failed(s(34));
-        assert_eq!(breaker.wait(s(34)), Some(s(30)));
-        breaker.enter(s(64));
-        breaker.succeeded();
+        breaker.record_start(s(32));
+        assert_eq!(breaker.wait_time(s(33)), Some(s(29)), "one probe at a time");
+        breaker.record_failure(s(34));
+        assert_eq!(breaker.wait_time(s(34)), Some(s(30)));
+        breaker.record_start(s(64));
+        breaker.record_success();
         assert_eq!(
-            (breaker.state(s(65)), breaker.wait(s(65))),
+            (breaker.state(s(65)), breaker.wait_time(s(65))),
             (BreakerState::Closed, None)
         );
     }
@@ -170,10 +170,10 @@ mod tests {
             failures: 1,
             open_seconds: 30,
         });
-        breaker.failed(s(0));
-        breaker.enter(s(30));
+        breaker.record_failure(s(0));
+        breaker.record_start(s(30));
         assert_eq!(
-            (breaker.wait(s(59)), breaker.wait(s(60))),
+            (breaker.wait_time(s(59)), breaker.wait_time(s(60))),
             (Some(s(1)), None)
         );
     }
@@ -190,18 +190,18 @@ mod tests {
             for (gap, step) in steps {
                 now += s(gap);
                 match step {
-                    0 => { breaker.succeeded(); in_a_row = 0; probe_at = None }
-                    1 => { breaker.failed(now); in_a_row += 1; probe_at = None }
-                    _ => match breaker.wait(now) {
+                    0 => { breaker.record_success(); in_a_row = 0; probe_at = None }
+                    1 => { breaker.record_failure(now); in_a_row += 1; probe_at = None }
+                    _ => match breaker.wait_time(now) {
                         Some(wait) => {
                             prop_assert!(in_a_row >= 5 || probe_at.is_some() || breaker.state(now) == BreakerState::Open);
                             prop_assert!(wait <= s(30));
-                            prop_assert_eq!(breaker.wait(now + wait), None, "the wait is honest");
+                            prop_assert_eq!(breaker.wait_time(now + wait), None, "the wait is honest");
                         }
                         None => {
                             let half_open = breaker.state(now) == BreakerState::HalfOpen;
                             prop_assert!(!half_open || probe_at.is_none_or(|at| now >= at + s(30)));
-                            breaker.enter(now);
+                            breaker.record_start(now);
                             probe_at = half_open.then_some(now);
                         }
                     },

@@ -28,7 +28,7 @@ pub(crate) fn remove(path: &Path) -> io::Result<()> {
 
 /// Describes the damage if a file that has a checksum is missing or does not match it.
 #[must_use]
-pub fn damage(path: &Path) -> Option<String> {
+pub fn describe_damage(path: &Path) -> Option<String> {
     let checksum = checksum_path(path);
     let expected = fs::read(&checksum).ok()?;
     let is_intact = fs::read(path).is_ok_and(|content| line(&content).as_bytes() == expected);
@@ -43,9 +43,9 @@ pub fn damage(path: &Path) -> Option<String> {
     })
 }
 
-/// Logs and counts [`damage`]. Adds a checksum to a file that has none.
+/// Logs and counts [`describe_damage`]. Adds a checksum to a file that has none.
 pub fn verify(path: &Path) {
-    if let Some(damage) = damage(path) {
+    if let Some(damage) = describe_damage(path) {
         tracing::error!("{damage}");
         metrics::counter!("gavel_store_corruptions_total").increment(1);
     } else if !checksum_path(path).exists()
@@ -91,17 +91,20 @@ mod tests {
     fn a_changed_or_missing_file_is_damage_until_its_checksum_is_deleted() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("key");
-        assert_eq!(damage(&path), None, "it never existed");
+        assert_eq!(describe_damage(&path), None, "it never existed");
         write(&path, b"first").unwrap();
         write(&path, b"second").unwrap();
-        assert_eq!(damage(&path), None);
+        assert_eq!(describe_damage(&path), None);
         fs::write(&path, b"secone").unwrap();
         verify(&path);
-        assert!(damage(&path).unwrap().contains("key.checksum"));
+        assert!(describe_damage(&path).unwrap().contains("key.checksum"));
         fs::remove_file(checksum_path(&path)).unwrap();
         verify(&path);
-        assert_eq!(damage(&path), None);
+        assert_eq!(describe_damage(&path), None);
         fs::remove_file(&path).unwrap();
-        assert!(damage(&path).is_some(), "verify has added a checksum");
+        assert!(
+            describe_damage(&path).is_some(),
+            "verify has added a checksum"
+        );
     }
 }

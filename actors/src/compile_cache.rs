@@ -16,7 +16,7 @@ use std::time::{Duration, Instant, SystemTime};
 use judging::judgements::CompileReport;
 use parking_lot::Mutex;
 use sandboxes::languages::{
-    Artifact, ArtifactError, CompileBounds, CompileFailure, CompilePlan, Compiled, Sources,
+    Artifact, ArtifactError, CompileBounds, CompileFailure, CompilePlan, CompiledProgram, Sources,
     Toolchain,
 };
 use sandboxes::sandbox::BackendError;
@@ -26,7 +26,7 @@ use tokio::task::JoinError;
 use self::disk::DiskCache;
 pub use self::erasure::ProgramErasure;
 use crate::pool::SlotLease;
-use crate::warm::{Finished, Warm, compile_plainly};
+use crate::warm::{Finished, WarmCompilers, compile_plainly};
 
 /// The result of a compilation.
 #[derive(Clone, Debug)]
@@ -63,7 +63,7 @@ pub(crate) const JURY_SCOPE: &str = "~jury";
 const JURY_SUFFIX: char = 'j';
 
 /// The retry interval while the disk is full.
-const ROOM_AGAIN: Duration = Duration::from_secs(1);
+const FULL_DISK_RETRY_INTERVAL: Duration = Duration::from_secs(1);
 
 /// How long compile errors are cached, and how many. Otherwise a package's broken validator would
 /// be compiled for every submission.
@@ -84,7 +84,7 @@ pub struct CompileCache {
     flights: Arc<Mutex<HashMap<String, Weak<Flight>>>>,
     /// Keeps recent compile errors alive, so that requests reuse them until they expire.
     refused: Arc<Mutex<Refused>>,
-    warm: Option<Arc<Warm>>,
+    warm: Option<Arc<WarmCompilers>>,
 }
 
 impl CompileCache {
@@ -103,7 +103,7 @@ impl CompileCache {
 
     /// Makes compilations use precompiled preambles and spare compilers.
     #[must_use]
-    pub fn with_warm(self, warm: Option<Arc<Warm>>) -> Self {
+    pub fn with_warm_compilers(self, warm: Option<Arc<WarmCompilers>>) -> Self {
         Self { warm, ..self }
     }
 
@@ -128,7 +128,7 @@ impl CompileCache {
             Ok(plan) => plan,
             Err(refused) => return Ok(Build::Failed(refused_sources(&refused.to_string()))),
         };
-        let key = key(&plan, lease.pool().origin(), &sources.cache_scope);
+        let key = key(&plan, lease.pool().toolchain_origin(), &sources.cache_scope);
         if let Some(artifact) = self.disk.get_open(&key) {
             return Ok(found(artifact));
         }
@@ -198,7 +198,7 @@ impl CompileCache {
     /// Returns the cached program for these sources if its entry is already open. `origin`
     /// identifies the installation that `toolchain` belongs to.
     #[must_use]
-    pub fn known(
+    pub fn get_if_open(
         &self,
         toolchain: &Toolchain,
         sources: &Sources,
@@ -242,7 +242,7 @@ impl CompileCache {
     }
 
     /// Stores a program. If the disk is full, evicts others and retries until there is space.
-    async fn keep(&self, key: String, compiled: Compiled) -> Result<Artifact, BuildError> {
+    async fn keep(&self, key: String, compiled: CompiledProgram) -> Result<Artifact, BuildError> {
         let key = Arc::new(key);
         let compiled = Arc::new(compiled);
         loop {
@@ -250,7 +250,7 @@ impl CompileCache {
             let key = key.clone();
             let compiled = compiled.clone();
             match supervision::blocking(move || disk.insert(&key, &compiled)).await? {
-                Err(ArtifactError::Io { source, .. }) if disk_space::is_lacking(&source) => {
+                Err(ArtifactError::Io { source, .. }) if disk_space::is_disk_full(&source) => {
                     tracing::warn!(
                         "the disk is full; waiting for space to store a compiled program"
                     );
@@ -258,8 +258,8 @@ impl CompileCache {
                         warm.clear_preambles();
                     }
                     let disk = Arc::clone(&self.disk);
-                    supervision::blocking(move || disk.make_room()).await?;
-                    tokio::time::sleep(ROOM_AGAIN).await;
+                    supervision::blocking(move || disk.make_space()).await?;
+                    tokio::time::sleep(FULL_DISK_RETRY_INTERVAL).await;
                 }
                 kept => return kept.map_err(BuildError::Keep),
             }

@@ -10,9 +10,9 @@ const PER_SLOT: usize = 48;
 
 /// The number of descriptors that a process may have open.
 #[derive(Clone, Copy, Debug)]
-pub struct Descriptors(pub usize);
+pub struct DescriptorLimit(pub usize);
 
-impl Descriptors {
+impl DescriptorLimit {
     /// Reads the limit of this process.
     #[must_use]
     pub fn of_process() -> Self {

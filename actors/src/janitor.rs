@@ -30,7 +30,7 @@ const CHECK_INTERVAL: Duration = Duration::from_secs(1);
 
 /// What a pass did.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Swept {
+pub struct CleanupReport {
     /// Submissions deleted.
     pub submissions: usize,
     /// Artifacts and leftovers removed.
@@ -91,7 +91,7 @@ impl Janitor {
         if self.erasing
             || cleaner
                 .store
-                .erasures_at(ErasureStage::Submissions)
+                .erasures_in_stage(ErasureStage::Submissions)
                 .unwrap_or_default()
                 .is_empty()
         {
@@ -140,7 +140,7 @@ impl Janitor {
         ctx.spawn(pass.into_actor(self).map(|outcome, janitor, _| {
             janitor.busy = false;
             match outcome {
-                Ok(swept) if swept != Swept::default() => {
+                Ok(swept) if swept != CleanupReport::default() => {
                     tracing::info!(?swept, "the janitor cleaned up")
                 }
                 Ok(_) => {}
@@ -151,7 +151,7 @@ impl Janitor {
 }
 
 /// Runs one complete cleanup pass.
-async fn pass(cleaner: Cleaner) -> Result<Swept, LogError> {
+async fn pass(cleaner: Cleaner) -> Result<CleanupReport, LogError> {
     for reason in cleaner.store.retention_holds() {
         tracing::warn!(
             "deletion is on hold because {reason}; correct that, or run gavel admin retention confirm"
@@ -162,7 +162,7 @@ async fn pass(cleaner: Cleaner) -> Result<Swept, LogError> {
         Ok(())
     };
     cleaner.blocking(save).await?;
-    let swept = Swept {
+    let swept = CleanupReport {
         submissions: cleaner.expire().await?,
         artifacts: cleaner.store.sweep_artifacts().await?,
     };
@@ -172,13 +172,13 @@ async fn pass(cleaner: Cleaner) -> Result<Swept, LogError> {
 
 /// Requests a cleanup pass now. The response is sent when it has finished.
 #[derive(Clone, Copy, Debug, Message)]
-#[rtype(result = "Result<Swept, LogError>")]
-pub struct Clean;
+#[rtype(result = "Result<CleanupReport, LogError>")]
+pub struct RunCleanup;
 
-impl Handler<Clean> for Janitor {
-    type Result = ResponseFuture<Result<Swept, LogError>>;
+impl Handler<RunCleanup> for Janitor {
+    type Result = ResponseFuture<Result<CleanupReport, LogError>>;
 
-    fn handle(&mut self, _: Clean, _: &mut Self::Context) -> Self::Result {
+    fn handle(&mut self, _: RunCleanup, _: &mut Self::Context) -> Self::Result {
         Box::pin(pass(self.cleaner.clone()))
     }
 }
@@ -186,12 +186,12 @@ impl Handler<Clean> for Janitor {
 /// Requests that the submissions of erased users are deleted now.
 #[derive(Clone, Copy, Debug, Message)]
 #[rtype(result = "Result<(), LogError>")]
-pub struct Erase;
+pub struct RunErasures;
 
-impl Handler<Erase> for Janitor {
+impl Handler<RunErasures> for Janitor {
     type Result = ResponseFuture<Result<(), LogError>>;
 
-    fn handle(&mut self, _: Erase, _: &mut Self::Context) -> Self::Result {
+    fn handle(&mut self, _: RunErasures, _: &mut Self::Context) -> Self::Result {
         let cleaner = self.cleaner.clone();
         Box::pin(async move { cleaner.erase().await })
     }

@@ -20,7 +20,7 @@ use judging::packages::ProblemPackage;
 use judging::submissions::{Priority, Submission};
 use tokio::sync::Notify;
 pub use trials::slots_for_trials;
-pub use weighted::{Choice, Weights};
+pub use weighted::{WeightedRoundRobin, Weights};
 
 use crate::pool::PoolKind;
 use crate::problems::ProblemLibrary;
@@ -41,7 +41,7 @@ pub struct Job {
 impl Job {
     /// Returns the package to judge with, or `None` if the problem no longer exists.
     #[must_use]
-    pub fn package_in(&self, library: &ProblemLibrary) -> Option<Arc<ProblemPackage>> {
+    pub fn find_package(&self, library: &ProblemLibrary) -> Option<Arc<ProblemPackage>> {
         let own = || library.get(&self.submission.problem);
         self.package.clone().or_else(own)
     }
@@ -77,7 +77,7 @@ impl QueueDepth {
 }
 
 /// Selects the pool for a submission, so that jobs for a busy pool never block other jobs.
-pub type Classify = Arc<dyn Fn(&Submission) -> PoolKind + Send + Sync>;
+pub type PoolSelector = Arc<dyn Fn(&Submission) -> PoolKind + Send + Sync>;
 
 /// A queue of jobs. Priorities are served 6:3:1, tenants take turns within a priority, and teams
 /// and users within a tenant.

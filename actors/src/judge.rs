@@ -57,9 +57,9 @@ mod refused;
 mod repeats;
 mod report;
 mod slot_runs;
-mod snippet;
 mod sources_check;
 mod spreading;
+mod standalone;
 mod testcase_limits;
 #[cfg(test)]
 mod tests;
@@ -79,18 +79,18 @@ use store::event_log::LogError;
 use tokio::sync::{Notify, oneshot};
 
 pub use self::ahead::precompile;
-pub use self::answers::ANSWERS;
-pub use self::communication::misses_pool;
-pub use self::environment::{Environment, Measuring, PrecompiledPackages};
+pub use self::answers::ANSWERS_LANGUAGE;
+pub use self::communication::missing_pool;
+pub use self::environment::{JudgeEnvironment, MeasurementLocks, PrecompiledPackages};
 use self::errors::AttemptError;
 pub use self::forking::ForkPolicy;
-pub use self::function::{lacks_templates, starter_code};
+pub use self::function::{missing_templates, starter_code};
 pub use self::jury::{
-    has_built_in_testlib, has_jury_programs, misses_language, misses_testlib, testlib_here,
+    has_built_in_testlib, has_jury_programs, locate_testlib, missing_language, missing_testlib,
 };
-pub use self::options::{HeldOptions, JudgingOptions, OptionsBySubmission, Transcripts};
+pub use self::options::{JudgingOptions, OptionsBySubmission, OptionsGuard, TranscriptMode};
 pub(crate) use self::placing::Seat;
-pub use self::placing::{lacks, needed_languages};
+pub use self::placing::{missing_requirement, needed_languages};
 use self::progress::Progress;
 pub(crate) use self::report::attempts_exhausted_report;
 use crate::job_source::Job;
@@ -119,7 +119,7 @@ pub struct Judge {
 }
 
 struct Work {
-    env: Arc<Environment>,
+    env: Arc<JudgeEnvironment>,
     job: Job,
     lease: Option<SlotLease>,
     seat: Seat,
@@ -140,7 +140,7 @@ impl Judge {
     /// Creates a judge for `job`, its seat, and a channel that receives the outcome. If the channel
     /// closes without a message, the judge has panicked or was stopped.
     pub(crate) fn new(
-        env: Arc<Environment>,
+        env: Arc<JudgeEnvironment>,
         job: Job,
         lease: SlotLease,
     ) -> (Self, Seat, oneshot::Receiver<Ended>) {
@@ -213,7 +213,7 @@ impl Work {
 /// Appends a verdict, retrying while the event log is busy or failing. If that appends it twice,
 /// the first one counts.
 pub(crate) async fn append_verdict(
-    env: &Environment,
+    env: &JudgeEnvironment,
     mut before: Vec<Event>,
     report: VerdictReport,
 ) -> Result<(), LogError> {

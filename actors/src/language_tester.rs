@@ -15,7 +15,7 @@ use actix::prelude::*;
 use backon::{BackoffBuilder, ExponentialBuilder};
 use futures_util::future::BoxFuture;
 use sandboxes::languages::{Language, LanguageState, Preparation, Toolchain, self_test};
-use sandboxes::sandbox::{Backend, BackendError, Sandbox, Slot, in_full};
+use sandboxes::sandbox::{Backend, BackendError, Sandbox, Slot, format_error_chain};
 use supervision::Supervision;
 
 use crate::pool::{PoolClosed, PoolHandle, Pools, SlotLease, Urgency};
@@ -92,8 +92,8 @@ async fn test(tested: &Tested, lease: &SlotLease) -> Result<(), String> {
 /// Runs a self-test, retrying after sandbox failures. Returns `Err` if every attempt had one.
 async fn try_out(language: &Arc<Language>, lease: &SlotLease) -> Result<LanguageState, String> {
     let pool = lease.pool();
-    let most = pool.bounds().max_compile_memory_bytes;
-    let _memory = lease.memory(pool.memory_of(&[most], false)).await;
+    let max = pool.bounds().max_compile_memory_bytes;
+    let _memory = lease.reserve_memory(pool.memory_of(&[max], false)).await;
     let mut tries = 1;
     loop {
         let before = pool.backend_failures();
@@ -226,9 +226,9 @@ async fn prepare_all(pools: &[PoolHandle]) -> Result<bool, PoolClosed> {
 /// Prepares toolchains as soon as their languages are enabled, at foreground priority. This is for
 /// commands that judge many submissions. It skips pools that have no second slot to continue
 /// judging. Never returns.
-pub async fn prepare_used(pools: &Pools) {
+pub async fn prepare_enabled_toolchains(pools: &Pools) {
     loop {
-        for pool in pools.all().iter().filter(|pool| pool.live() > 1) {
+        for pool in pools.all().iter().filter(|pool| pool.live_slots() > 1) {
             let toolchains = pool.toolchains();
             for tested in toolchains.all().filter(|tested| toolchains.lacks(tested)) {
                 if let Ok(lease) = pool.lease(Urgency::Foreground).await {
@@ -271,8 +271,8 @@ async fn prepare_essentials(tested: &Tested, lease: &SlotLease) {
 
 async fn prepare_those(is_chosen: fn(&Preparation) -> bool, tested: &Tested, lease: &SlotLease) {
     let pool = lease.pool();
-    let most = pool.bounds().max_compile_memory_bytes;
-    let _memory = lease.memory(pool.memory_of(&[most], false)).await;
+    let max = pool.bounds().max_compile_memory_bytes;
+    let _memory = lease.reserve_memory(pool.memory_of(&[max], false)).await;
     let backend = LeasedSlot(lease);
     let making = pool
         .toolchains()
@@ -283,7 +283,7 @@ async fn prepare_those(is_chosen: fn(&Preparation) -> bool, tested: &Tested, lea
         Err(error) => tracing::warn!(
             name: "routine",
             language,
-            reason = in_full(&error),
+            reason = format_error_chain(&error),
             "failed to prepare a toolchain; using it without the missing parts"
         ),
     }

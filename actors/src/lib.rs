@@ -32,4 +32,4 @@ pub mod usage;
 pub mod warm;
 mod withheld;
 
-pub use sandboxes::sandbox::in_full;
+pub use sandboxes::sandbox::format_error_chain;

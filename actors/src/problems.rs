@@ -30,22 +30,22 @@ use judging::packages::{
     self, Leniency, MeasuredLimits, PackageCache, PackageError, ProblemPackage, TimeLimit,
 };
 use parking_lot::{Mutex, RwLock, RwLockReadGuard};
-use sandboxes::sandbox::in_full;
+use sandboxes::sandbox::format_error_chain;
 use store::records::Records;
 use tokio::sync::watch;
 
-pub use self::following::{Summary, VersionRecord};
+pub use self::following::{VersionRecord, VersionSummary};
 pub(crate) use self::inventory::MAX_DELETIONS;
-pub use self::inventory::{Entry, Inventory, Mark, VersionState};
-pub use self::limits::RememberedLimits;
+pub use self::inventory::{Entry, Inventory, VersionMark, VersionState};
+pub use self::limits::MeasuredLimitsCache;
 pub use self::missing::Unavailable;
-pub use self::scoring::{RuleWrites, Rules, Unknown, VersionRules};
+pub use self::scoring::{RuleWrites, ScoringRules, UnknownVersionPolicy, VersionRules};
 pub use self::shared_files::{SharedFiles, walk_tree};
 pub use self::state::VersionKey;
 pub use self::testcases::{Answer, OpenTestcase, OpenTestcases};
 use self::uploads::Uploads;
-pub use self::uploads::{Staged, UploadError};
-pub use self::versions::{Incoming, StoredPackages, sync_all};
+pub use self::uploads::{StagedPackage, UploadError};
+pub use self::versions::{StagingDir, StoredPackages, sync_all};
 
 /// The code for a problem of another system in a configured directory.
 const FOREIGN: &str = "package_foreign";
@@ -79,7 +79,7 @@ pub struct ProblemLibrary {
 struct Shared {
     packages: RwLock<Contents>,
     cache: PackageCache,
-    limits: RememberedLimits,
+    limits: MeasuredLimitsCache,
     testcases: OpenTestcases,
     imposed: OnceLock<Duration>,
     /// How many times slower than the jury's this machine is: given limits are multiplied by it.
@@ -89,7 +89,7 @@ struct Shared {
     state: Mutex<state::State>,
     records: OnceLock<Records>,
     /// The last known holders of the ids that were reused.
-    holders: Mutex<HashMap<ProblemId, judging::identities::Holder>>,
+    holders: Mutex<HashMap<ProblemId, judging::identities::NameHolder>>,
     /// The position in the store's journal that `state` has reached.
     followed: AtomicU64,
     changed: watch::Sender<()>,
@@ -138,7 +138,7 @@ impl ProblemLibrary {
                 holders: Mutex::default(),
                 packages: RwLock::new(contents),
                 cache,
-                limits: RememberedLimits::open(&data_dir.join("time-limits.json")),
+                limits: MeasuredLimitsCache::open(&data_dir.join("time-limits.json")),
                 testcases: OpenTestcases::default(),
                 imposed: OnceLock::new(),
                 factor: OnceLock::new(),
@@ -221,7 +221,7 @@ impl ProblemLibrary {
 
     /// Overrides the time limit of all packages, for experiments. Only the first call has an
     /// effect.
-    pub fn impose_time_limit(&self, limit: Duration) {
+    pub fn override_time_limit(&self, limit: Duration) {
         self.shared.imposed.get_or_init(|| limit);
     }
 
@@ -266,7 +266,7 @@ impl ProblemLibrary {
 
     /// The time limits measured so far.
     #[must_use]
-    pub fn limits(&self) -> &RememberedLimits {
+    pub fn limits(&self) -> &MeasuredLimitsCache {
         &self.shared.limits
     }
 
@@ -470,7 +470,7 @@ fn broken(root: &Path, error: &PackageError) -> BrokenPackage {
     BrokenPackage {
         root: root.to_owned(),
         code: error.code(),
-        message: in_full(error),
+        message: format_error_chain(error),
     }
 }
 

@@ -12,17 +12,17 @@ use std::sync::Arc;
 use contests::Phase;
 use contests::kept::KeptResult;
 use judging::erasures::Erasure;
-use judging::grading::Scale;
-use judging::identities::{Holder, Incarnations};
+use judging::grading::ScoreScale;
+use judging::identities::{Incarnations, NameHolder};
 use judging::ids::{ContentHash, ContestId, ProblemId, TeamId, TenantId, Timestamp, UserId};
-use judging::judgements::Basis;
+use judging::judgements::ScoringBasis;
 use judging::submissions::Submission;
 use judging::verdicts::Verdict;
 use store::{AttemptResult, Attempts, CurrentResult, Store, StoreError, Tally};
 
 use crate::contests::Contests;
 use crate::problems::ProblemLibrary;
-use crate::scoreboard::{Boards, Outcomes};
+use crate::scoreboard::{Boards, OutcomeReader};
 
 /// The most stored submissions and runs of one user that are read singly for one request.
 pub const MAX_READS: usize = 20_000;
@@ -58,13 +58,13 @@ pub struct UserProgress {
 pub(crate) fn attempt(
     submission: &Submission,
     result: CurrentResult,
-    outcomes: &mut Outcomes<'_>,
+    outcomes: &mut OutcomeReader<'_>,
 ) -> Option<Tally> {
     scored(&Attempts::of(submission, Some(result))?, outcomes)
 }
 
 /// Returns what attempts with a verdict add to their user's progress.
-fn scored(attempts: &Attempts, outcomes: &mut Outcomes<'_>) -> Option<Tally> {
+fn scored(attempts: &Attempts, outcomes: &mut OutcomeReader<'_>) -> Option<Tally> {
     let mut tally = attempts.blank_tally();
     match attempts.result {
         AttemptResult::Pending | AttemptResult::Void => return None,
@@ -82,11 +82,11 @@ fn scored(attempts: &Attempts, outcomes: &mut Outcomes<'_>) -> Option<Tally> {
 }
 
 /// Returns the scale of the score of those attempts that were judged at this time.
-fn scale_at(attempts: &Attempts, judged_at: i64, outcomes: &mut Outcomes<'_>) -> Scale {
+fn scale_at(attempts: &Attempts, judged_at: i64, outcomes: &mut OutcomeReader<'_>) -> ScoreScale {
     let AttemptResult::Accepted { version, .. } = attempts.result else {
-        return Scale::default();
+        return ScoreScale::default();
     };
-    let basis = version.map(|hash| Basis {
+    let basis = version.map(|hash| ScoringBasis {
         version: ContentHash(hash),
         at: Timestamp(judged_at),
     });
@@ -120,10 +120,10 @@ struct Found {
 }
 
 /// Reads the progress of users. Its methods block.
-pub struct Reader<'a> {
+pub struct ProgressReader<'a> {
     store: &'a Store,
     problems: &'a ProblemLibrary,
-    outcomes: Outcomes<'a>,
+    outcomes: OutcomeReader<'a>,
     boards: &'a Boards,
     contests: Arc<Contests>,
     /// The deleted submissions about which the jury has decided, for the contests read so far.
@@ -136,7 +136,7 @@ pub struct Reader<'a> {
     pub reads: usize,
 }
 
-impl<'a> Reader<'a> {
+impl<'a> ProgressReader<'a> {
     /// Creates a reader. Data without a tenant counts if its time is within `unnamed`.
     #[must_use]
     pub fn new(
@@ -149,7 +149,7 @@ impl<'a> Reader<'a> {
         Self {
             store,
             problems,
-            outcomes: Outcomes::new(problems),
+            outcomes: OutcomeReader::new(problems),
             boards,
             contests,
             decided: HashMap::new(),
@@ -165,7 +165,7 @@ impl<'a> Reader<'a> {
     /// [`StoreError`] when the store cannot be read.
     pub fn read(
         &mut self,
-        (user, holder): (&UserId, Holder),
+        (user, holder): (&UserId, NameHolder),
         tenants: &[TenantId],
     ) -> Result<UserProgress, StoreError> {
         let mut sums = Sums::new();
@@ -195,7 +195,7 @@ impl<'a> Reader<'a> {
         &mut self,
         sums: &mut Sums,
         tenant: &TenantId,
-        (user, holder): (&UserId, Holder),
+        (user, holder): (&UserId, NameHolder),
     ) -> Result<bool, StoreError> {
         let mut stored = self.store.attempts_of(tenant, user, MAX_READS)?;
         let erasure = self.store.erasure(&Erasure::key(tenant, user))?;
@@ -271,7 +271,7 @@ impl<'a> Reader<'a> {
     fn tallies(
         &self,
         tenant: &TenantId,
-        (user, holder): (&UserId, Holder),
+        (user, holder): (&UserId, NameHolder),
     ) -> Result<Tallies, StoreError> {
         let mut kept = Tallies::new();
         for (incarnations, tally) in self.store.tallies(tenant, user)? {
@@ -293,7 +293,7 @@ impl<'a> Reader<'a> {
         if group.count == 1 {
             return false;
         }
-        let problem = self.problems.holder(&group.problem.as_str().into());
+        let problem = self.problems.holder_of_id(&group.problem.as_str().into());
         let mut turning_points = turning_points.iter().chain([&problem.since]);
         // A replayed stream can bring back submissions that a tally has counted.
         let mut tallies = kept.get(&group.problem).into_iter().flatten();
@@ -306,7 +306,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Returns `None` if the attempts do not count for this user.
-    fn found_in(&mut self, group: Attempts, holder: Holder) -> Option<Found> {
+    fn found_in(&mut self, group: Attempts, holder: NameHolder) -> Option<Found> {
         let blank = group.blank_tally();
         if !self.counts(&blank, group.incarnations(), holder) {
             return None;
@@ -358,7 +358,7 @@ impl<'a> Reader<'a> {
         let result = results[first..]
             .iter()
             .take_while(|it| it.received_at.0 == tally.last_at)
-            .find(|it| tally.is_of(it.judgement.submission));
+            .find(|it| tally.belongs_to(it.judgement.submission));
         Ok(result.map(|it| it.team.clone()))
     }
 
@@ -393,14 +393,14 @@ impl<'a> Reader<'a> {
             self.decided.insert(contest.clone(), results);
         }
         let mut results = self.decided[contest].iter();
-        let result = results.find(|it| tally.is_of(it.judgement.submission));
+        let result = results.find(|it| tally.belongs_to(it.judgement.submission));
         match result.map(KeptResult::current) {
             Some(None) => return Ok(None),
             Some(Some(outcome)) if outcome.is_overridden => {
-                let scale = Scale {
+                let scale = ScoreScale {
                     minimises: tally.minimises,
                     max_score: outcome.max_score,
-                    ..Scale::default()
+                    ..ScoreScale::default()
                 };
                 let solves = scale.solves(outcome.verdict, outcome.score);
                 tally.solved_at = solves.then_some(tally.last_at);
@@ -412,12 +412,15 @@ impl<'a> Reader<'a> {
     }
 
     /// Whether attempts are by this user, and no new problem has the id of theirs.
-    fn counts(&self, tally: &Tally, of: Incarnations, user: Holder) -> bool {
+    fn counts(&self, tally: &Tally, of: Incarnations, user: NameHolder) -> bool {
         let id = ProblemId(tally.problem.clone());
         let at = Timestamp(tally.last_at);
-        user.is_meant(of.user, at)
-            && (self.problems.in_use(&id).is_none()
-                || self.problems.holder(&id).is_meant(of.problem, at))
+        user.matches_incarnation(of.user, at)
+            && (self.problems.active_version(&id).is_none()
+                || self
+                    .problems
+                    .holder_of_id(&id)
+                    .matches_incarnation(of.problem, at))
     }
 
     fn is_frozen(&self, tally: &Tally) -> bool {
@@ -426,7 +429,7 @@ impl<'a> Reader<'a> {
             .as_deref()
             .and_then(|id| self.contests.get(&id.into()));
         let now = self.store.clock().now();
-        contest.is_some_and(|it| it.schedule.hides(Timestamp(tally.last_at), now))
+        contest.is_some_and(|it| it.schedule.hides_verdict(Timestamp(tally.last_at), now))
     }
 
     /// Whether even the problem is a secret: its contest has not started, or has a broken file.

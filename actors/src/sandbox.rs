@@ -21,8 +21,8 @@ use actix::prelude::*;
 use futures_util::future::BoxFuture;
 use sandboxes::outcome::{Outcome, max_withheld};
 use sandboxes::sandbox::{
-    BackendError, CollectLimits, CollectedFile, Content, Executable, PlacedFile, Run,
-    Sandbox as Isolated, Slot, WantedFile,
+    BackendError, CollectLimits, CollectedFile, Content, Executable, PlacedFile, RequestedFile,
+    Run, Sandbox as Isolated, Slot,
 };
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::timeout;
@@ -63,10 +63,10 @@ enum Command {
     ),
     Take(
         String,
-        Vec<WantedFile>,
+        Vec<RequestedFile>,
         oneshot::Sender<Result<Vec<CollectedFile>, BackendError>>,
     ),
-    Furnish(
+    PopulateDir(
         Vec<PlacedFile>,
         bool,
         oneshot::Sender<Result<(), BackendError>>,
@@ -82,7 +82,7 @@ impl Command {
             Content::File(file) | Content::Shown(file) => length(file),
         };
         match self {
-            Self::Place(files, _) | Self::Furnish(files, ..) => files.iter().map(placed).sum(),
+            Self::Place(files, _) | Self::PopulateDir(files, ..) => files.iter().map(placed).sum(),
             Self::Start(run) => {
                 let program = match &run.executable {
                     Executable::File(file) => length(file),
@@ -92,8 +92,8 @@ impl Command {
             }
             Self::Collect(_, limits, _) => limits.total_bytes,
             Self::Take(_, wanted, _) => {
-                let most = wanted.iter().map(|file| file.most_bytes);
-                most.fold(0, u64::saturating_add)
+                let max = wanted.iter().map(|file| file.max_bytes);
+                max.fold(0, u64::saturating_add)
             }
             Self::Cancel | Self::ResetWork(..) => 0,
         }
@@ -281,8 +281,8 @@ impl Driver {
             Command::Take(dir, wanted, reply) => {
                 answer(reply, self.sandbox.take(&dir, &wanted).await)
             }
-            Command::Furnish(files, writable, reply) => {
-                answer(reply, self.sandbox.furnish(files, writable).await)
+            Command::PopulateDir(files, writable, reply) => {
+                answer(reply, self.sandbox.populate_dir(files, writable).await)
             }
         }
     }
@@ -296,11 +296,11 @@ async fn next_outcome(
     let round = wall_limit + OUTCOME_GRACE;
     let mut waited = Duration::ZERO;
     loop {
-        let pulses = sandbox.pulses();
+        let status_updates = sandbox.status_updates();
         if let Ok(outcome) = timeout(round, sandbox.finish()).await {
             return outcome;
         }
-        if sandbox.pulses() == pulses || waited > max_withheld(wall_limit) {
+        if sandbox.status_updates() == status_updates || waited > max_withheld(wall_limit) {
             return Err(BackendError::Lost("no outcome arrived in time".to_owned()));
         }
         waited += round;
@@ -334,13 +334,13 @@ impl SandboxHandle {
 
     /// Whether another run may be started before one is finished.
     #[must_use]
-    pub fn has_room(&self) -> bool {
+    pub fn can_start_run(&self) -> bool {
         self.unfinished < self.window
     }
 
     /// Runs started and not finished.
     #[must_use]
-    pub fn unfinished(&self) -> usize {
+    pub fn unfinished_runs(&self) -> usize {
         self.unfinished
     }
 
@@ -443,19 +443,19 @@ impl Isolated for SandboxHandle {
     fn take<'a>(
         &'a mut self,
         dir: &'a str,
-        wanted: &'a [WantedFile],
+        wanted: &'a [RequestedFile],
     ) -> BoxFuture<'a, Result<Vec<CollectedFile>, BackendError>> {
         let dir = dir.to_owned();
         let wanted = wanted.to_vec();
         Box::pin(self.ask(move |reply| Command::Take(dir, wanted, reply)))
     }
 
-    fn furnish(
+    fn populate_dir(
         &mut self,
         files: Vec<PlacedFile>,
         writable: bool,
     ) -> BoxFuture<'_, Result<(), BackendError>> {
-        Box::pin(self.ask(move |reply| Command::Furnish(files, writable, reply)))
+        Box::pin(self.ask(move |reply| Command::PopulateDir(files, writable, reply)))
     }
 
     fn reset_work<'a>(

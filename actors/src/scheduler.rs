@@ -22,7 +22,7 @@ use tokio::sync::{Notify, oneshot};
 pub use self::report::{GetSchedulerReport, RunningJudgement, SchedulerReport};
 use crate::job_source::Job;
 use crate::judge::{
-    AbandonJudgement, CancelJudgement, Ended, Environment, Judge, Seat, append_verdict,
+    AbandonJudgement, CancelJudgement, Ended, Judge, JudgeEnvironment, Seat, append_verdict,
     attempts_exhausted_report,
 };
 use crate::pool::{PoolHandle, PoolKind, SlotLease, Urgency};
@@ -40,7 +40,7 @@ const MAX_CANCELLED: usize = 1024;
 
 /// The scheduler actor.
 pub struct Scheduler {
-    env: Arc<Environment>,
+    env: Arc<JudgeEnvironment>,
     supervision: Supervision,
     running: HashMap<u64, Running>,
     /// The most recently cancelled judgements, because a job cannot be removed from the broker's
@@ -50,7 +50,7 @@ pub struct Scheduler {
     /// The number of JE verdicts that the scheduler itself is still appending.
     giving_up: usize,
     draining: Option<Draining>,
-    counts: Counts,
+    counts: JobCounts,
 }
 
 /// A judgement under way.
@@ -66,7 +66,7 @@ struct Running {
 
 /// Counts of job outcomes since startup.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Counts {
+pub struct JobCounts {
     /// Settled by a verdict.
     pub settled: u64,
     /// Requeued for another attempt.
@@ -112,7 +112,7 @@ pub struct CancelSubmission(pub JudgementId);
 impl Scheduler {
     /// Starts it under supervision on the current arbiter, which must be the one its pools were
     /// started on.
-    pub fn start(env: Arc<Environment>, supervision: &Supervision) -> Addr<Self> {
+    pub fn start(env: Arc<JudgeEnvironment>, supervision: &Supervision) -> Addr<Self> {
         let scheduler = Self {
             env,
             supervision: supervision.clone(),
@@ -121,7 +121,7 @@ impl Scheduler {
             next_child: 0,
             giving_up: 0,
             draining: None,
-            counts: Counts::default(),
+            counts: JobCounts::default(),
         };
         supervision.supervise("scheduler", MAILBOX, |_| scheduler)
     }
@@ -232,9 +232,9 @@ impl Scheduler {
 }
 
 /// Wakes the pumps of all pools whenever jobs may have arrived, ended or been rerouted.
-async fn spread(env: Arc<Environment>, pumps: Vec<Arc<Notify>>) {
+async fn spread(env: Arc<JudgeEnvironment>, pumps: Vec<Arc<Notify>>) {
     let jobs = env.jobs.wake();
-    let backends = env.pools.host().changed();
+    let backends = env.pools.host().health_changed();
     loop {
         let mut changed = std::pin::pin!(jobs.notified());
         // Register before the pumps check the queue, or a job that arrives just afterwards would
@@ -253,20 +253,22 @@ async fn spread(env: Arc<Environment>, pumps: Vec<Arc<Notify>>) {
 
 /// Offers a slot of `pool` to the scheduler whenever one is free and jobs wait that it serves now.
 async fn pump(
-    env: Arc<Environment>,
+    env: Arc<JudgeEnvironment>,
     scheduler: Addr<Scheduler>,
     pool: PoolHandle,
     wake: Arc<Notify>,
 ) {
     loop {
-        if env.jobs.waiting(&env.pools.served_by(pool.kind())) == 0 {
+        if env.jobs.waiting(&env.pools.kinds_served_by(pool.kind())) == 0 {
             wake.notified().await;
             continue;
         }
         let Ok(lease) = pool.lease(Urgency::Foreground).await else {
             return;
         };
-        env.jobs.fetch(&env.pools.served_by(pool.kind())).await;
+        env.jobs
+            .fetch(&env.pools.kinds_served_by(pool.kind()))
+            .await;
         match scheduler.send(UseSlot(lease)).await {
             Ok(true) => {}
             // Another pump took the job, or the pool has enough judges. Wait for a change.
@@ -315,7 +317,11 @@ impl Handler<UseSlot> for Scheduler {
         if self.draining.is_some() || self.is_full(pool) {
             return false;
         }
-        let Some(job) = self.env.jobs.take(&self.env.pools.served_by(pool.kind())) else {
+        let Some(job) = self
+            .env
+            .jobs
+            .take(&self.env.pools.kinds_served_by(pool.kind()))
+        else {
             return false;
         };
         if self.is_running(job.judgement) {

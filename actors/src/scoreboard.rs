@@ -22,9 +22,9 @@ use store::event_log::{EventBatch, EventLog, follow};
 use supervision::impl_supervision_handlers;
 
 pub use boards::{BoardSnapshot, Boards};
-pub use outcomes::Outcomes;
+pub use outcomes::OutcomeReader;
 pub use table::Table;
-pub use watchers::Traffic;
+pub use watchers::UpdateCost;
 
 /// Events applied per batch, so that the actor can respond to pings in between.
 const CHUNK: usize = 256;

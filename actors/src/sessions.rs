@@ -22,11 +22,11 @@ use actix::prelude::*;
 use store::event_log::{EventBatch, EventLog, follow};
 use supervision::impl_supervision_handlers;
 
-pub use entrants::Interest;
-pub use frame::{Content, Delivery, Frame, Notice};
+pub use entrants::TopicFilter;
+pub use frame::{ContestNotice, Delivery, Frame, FrameContent};
 pub use hub::{Hub, Inbox, MAX_TOPICS, Session, SubscribeError, Topic};
 pub(crate) use outbox::Outbox;
-pub use resuming::resume;
+pub use resuming::resume_position;
 
 /// Events published per batch, so that the actor can respond to pings in between.
 const CHUNK: usize = 256;
@@ -52,7 +52,7 @@ impl Actor for SessionHub {
     type Context = Context<Self>;
 
     fn started(&mut self, ctx: &mut Self::Context) {
-        let published = self.hub.published();
+        let published = self.hub.last_published_seq();
         ctx.add_stream(follow(Arc::clone(&self.log), published, CHUNK));
         ctx.run_interval(NOTICE_INTERVAL, |actor, _| actor.hub.announce());
     }

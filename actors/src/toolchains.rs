@@ -9,11 +9,11 @@ use std::time::Duration;
 
 use parking_lot::Mutex;
 use sandboxes::languages::{
-    Catalogue, Language, LanguageState, PrecompileError, Preparation, Prepared, SelfTestCache,
-    Toolchain,
+    Catalogue, Language, LanguageState, PrecompileError, PrecompiledCache, Preparation,
+    SelfTestCache, Toolchain,
 };
 use sandboxes::revisions::Revisions;
-use sandboxes::root::Host;
+use sandboxes::root::HostFs;
 use sandboxes::sandbox::{Backend, Slot};
 
 /// After this many consecutive sandbox failures during self-tests, the language is assumed to be
@@ -71,18 +71,18 @@ pub struct Toolchains {
 
 struct Shared {
     catalogue: Catalogue,
-    host: Host,
-    kept: Kept,
+    host: HostFs,
+    kept: PersistedToolchains,
     languages: Revisions<BTreeMap<String, Arc<Tested>>>,
 }
 
 /// The toolchain data that persists across restarts.
 #[derive(Clone, Debug, Default)]
-pub struct Kept {
+pub struct PersistedToolchains {
     /// Results of self-tests.
     pub remembered: Option<SelfTestCache>,
     /// The files prepared for toolchains.
-    pub prepared: Option<Prepared>,
+    pub prepared: Option<PrecompiledCache>,
 }
 
 /// A language and what is known about it.
@@ -141,10 +141,10 @@ impl Tested {
     }
 }
 
-impl Kept {
+impl PersistedToolchains {
     fn equip(&self, toolchain: Arc<Toolchain>) -> Arc<Toolchain> {
         match &self.prepared {
-            Some(prepared) => Arc::new(prepared.equip(&toolchain)),
+            Some(prepared) => Arc::new(prepared.apply_to(&toolchain)),
             None => toolchain,
         }
     }
@@ -153,14 +153,14 @@ impl Kept {
 impl Toolchains {
     /// All languages of `catalogue`, none tested yet.
     #[must_use]
-    pub fn new(catalogue: Catalogue, host: Host) -> Self {
-        Self::remembering(catalogue, host, Kept::default())
+    pub fn new(catalogue: Catalogue, host: HostFs) -> Self {
+        Self::with_persistence(catalogue, host, PersistedToolchains::default())
     }
 
     /// Creates the table for all languages of `catalogue`. Those whose toolchains have not changed
     /// since their last self-test are on immediately.
     #[must_use]
-    pub fn remembering(catalogue: Catalogue, host: Host, kept: Kept) -> Self {
+    pub fn with_persistence(catalogue: Catalogue, host: HostFs, kept: PersistedToolchains) -> Self {
         let languages = catalogue
             .all()
             .map(|it| (it.id.clone(), Arc::clone(it)))
@@ -181,7 +181,7 @@ impl Toolchains {
     pub fn update(&self, languages: &BTreeMap<String, Arc<Language>>) {
         let Shared { host, kept, .. } = &*self.shared;
         let state = |language: &Arc<Language>| {
-            let recalled = kept.remembered.as_ref()?.recall(language, host);
+            let recalled = kept.remembered.as_ref()?.load(language, host);
             let (toolchain, start_up) = recalled?;
             Some(ToolchainState::On {
                 toolchain: kept.equip(toolchain),
@@ -212,7 +212,7 @@ impl Toolchains {
     }
 
     /// The root that holds the compilers and interpreters.
-    pub(crate) fn host(&self) -> &Host {
+    pub(crate) fn host(&self) -> &HostFs {
         &self.shared.host
     }
 
@@ -352,12 +352,12 @@ impl Toolchains {
         if tested.unprepared.load(Ordering::Relaxed) {
             return false;
         }
-        matches!(tested.state(), ToolchainState::On { toolchain, .. } if prepared.lacks(&toolchain))
+        matches!(tested.state(), ToolchainState::On { toolchain, .. } if prepared.has_missing_files(&toolchain))
     }
 
     /// Whether a submission should wait for something that can still be prepared.
     pub(crate) fn lacks_essentials(&self, tested: &Tested) -> bool {
-        matches!(tested.state(), ToolchainState::On { toolchain, .. } if toolchain.lacks_essentials())
+        matches!(tested.state(), ToolchainState::On { toolchain, .. } if toolchain.lacks_required_precompiled())
             && self.lacks(tested)
     }
 
@@ -375,7 +375,7 @@ impl Toolchains {
             return Ok(());
         };
         let made = prepared
-            .make_those(is_chosen, &toolchain, backend, slot)
+            .build_selected(is_chosen, &toolchain, backend, slot)
             .await;
         tested.unprepared.store(made.is_err(), Ordering::Relaxed);
         if let ToolchainState::On { toolchain, .. } = &mut *tested.state.lock() {
@@ -388,7 +388,7 @@ impl Toolchains {
         let Some(remembered) = &self.shared.kept.remembered else {
             return;
         };
-        if let Err(error) = remembered.remember(toolchain, start_up) {
+        if let Err(error) = remembered.store(toolchain, start_up) {
             let language = &toolchain.language().id;
             tracing::warn!(language, %error, "failed to store the result of a self-test");
         }

@@ -7,7 +7,7 @@ use std::collections::HashSet;
 use std::sync::Arc;
 
 use contests::{Contest, Phase};
-use judging::amendments::{HEAD, OPEN, members_prefix};
+use judging::amendments::{HEAD_KEY_PREFIX, OPEN_KEY_PREFIX, members_prefix};
 use judging::ids::{ContentHash, ContestId, ProblemId, SubmissionId, Timestamp};
 use judging::records::REJUDGING;
 use judging::submissions::Submission;
@@ -20,7 +20,7 @@ use crate::problems::ProblemLibrary;
 
 /// Something that can be deleted on request.
 #[derive(Clone, Debug)]
-pub enum Object {
+pub enum DeletableObject {
     /// A problem with all its versions.
     Problem(ProblemId),
     /// One version of a problem.
@@ -31,9 +31,9 @@ pub enum Object {
     Tenant(String),
 }
 
-/// What uses an [`Object`].
+/// What uses an [`DeletableObject`].
 #[derive(Debug, Default)]
-pub struct Uses {
+pub struct ObjectUses {
     /// The contests that list the problem, or the contest itself while it is running.
     pub contests: Vec<Arc<Contest>>,
     /// The ids of the open rejudgings.
@@ -45,7 +45,7 @@ pub struct Uses {
     pub is_referenced: bool,
 }
 
-impl Uses {
+impl ObjectUses {
     /// Whether deleting the object would break something.
     #[must_use]
     pub fn prevent_deletion(&self) -> bool {
@@ -54,7 +54,7 @@ impl Uses {
 }
 
 /// The contests and the open rejudgings at one moment.
-pub struct Usage {
+pub struct UsageSnapshot {
     store: Store,
     contests: Arc<Contests>,
     rejudgings: Vec<Rejudging>,
@@ -80,7 +80,7 @@ struct Members {
     submissions: Vec<SubmissionId>,
 }
 
-impl Usage {
+impl UsageSnapshot {
     /// Reads the open rejudgings. Blocks.
     ///
     /// # Errors
@@ -88,9 +88,10 @@ impl Usage {
     pub fn read(store: &Store, contests: Arc<Contests>) -> Result<Self, StoreError> {
         let mut rejudgings = Vec::new();
         let mut rejudged = HashSet::new();
-        for (key, _) in store.parsed_records::<bool>(REJUDGING, OPEN)? {
-            let id = &key[OPEN.len()..];
-            let mut heads = store.parsed_records::<Rejudging>(REJUDGING, &[HEAD, id].concat())?;
+        for (key, _) in store.parsed_records::<bool>(REJUDGING, OPEN_KEY_PREFIX)? {
+            let id = &key[OPEN_KEY_PREFIX.len()..];
+            let mut heads =
+                store.parsed_records::<Rejudging>(REJUDGING, &[HEAD_KEY_PREFIX, id].concat())?;
             let Some((_, mut one)) = heads.pop() else {
                 continue;
             };
@@ -113,31 +114,36 @@ impl Usage {
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn of(&self, library: &ProblemLibrary, object: &Object) -> Result<Uses, StoreError> {
-        let mut uses = Uses::default();
+    pub fn of(
+        &self,
+        library: &ProblemLibrary,
+        object: &DeletableObject,
+    ) -> Result<ObjectUses, StoreError> {
+        let mut uses = ObjectUses::default();
         let now = self.store.clock().now();
         match object {
-            Object::Problem(id) => {
+            DeletableObject::Problem(id) => {
                 uses.contests
                     .extend(library.contests_listing(&self.contests, id));
                 uses.rejudgings = self.rejudgings(|it| it.versions.iter().any(|it| it.0 == *id));
                 uses.unjudged = self.unjudged(|it| it.problem == *id)?;
             }
-            Object::Version(id, hash) => {
+            DeletableObject::Version(id, hash) => {
                 uses.rejudgings = self.rejudgings(|it| it.versions.contains(&(id.clone(), *hash)));
                 uses.is_referenced =
                     self.store.uses_version(*hash)? || self.unjudged(|it| it.problem == *id)? > 0;
             }
-            Object::Contest(id) => {
+            DeletableObject::Contest(id) => {
                 let running = self.contests.get(id).filter(|it| it.is_open(now));
                 uses.contests.extend(running.cloned());
                 uses.rejudgings = self.rejudgings(|it| it.contests.contains(id));
             }
-            Object::Tenant(name) => {
+            DeletableObject::Tenant(name) => {
                 let is_own = |id: &ProblemId| id.split().is_some_and(|it| it.0 == name);
                 let borrows = |contest: &&Arc<Contest>| {
                     let names = contest.problems.iter();
-                    let mut ids = names.filter_map(|it| library.listed(contest, &it.id));
+                    let mut ids =
+                        names.filter_map(|it| library.contest_problem_id(contest, &it.id));
                     contest.tenant != *name
                         && contest.phase(now) != Phase::Over
                         && ids.any(|id| is_own(&id))
@@ -187,7 +193,7 @@ impl Usage {
     fn unjudged(&self, wanted: impl Fn(&Submission) -> bool) -> Result<usize, StoreError> {
         let mut count = 0;
         for pending in self.store.pending()? {
-            let found = self.store.head(pending.judgement.submission)?;
+            let found = self.store.submission_head(pending.judgement.submission)?;
             count += usize::from(found.is_some_and(|it| wanted(&it.submission)));
         }
         Ok(count)

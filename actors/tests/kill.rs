@@ -11,7 +11,7 @@ use std::process::{Command, Stdio};
 use std::sync::Arc;
 use std::time::Duration;
 
-use actors::job_source::{Classify, EmbeddedJobSource, JobSource, Weights};
+use actors::job_source::{EmbeddedJobSource, JobSource, PoolSelector, Weights};
 use actors::pool::PoolKind;
 use judging::events::Event;
 use judging::evidence::{Evidence, Exit};
@@ -30,7 +30,7 @@ const KILLS: u64 = 24;
 /// Number of appending tasks in the child.
 const TASKS: u64 = 8;
 
-fn classify() -> Classify {
+fn classify() -> PoolSelector {
     Arc::new(|_| PoolKind::Container)
 }
 
@@ -203,7 +203,7 @@ struct Acknowledged {
 }
 
 impl Acknowledged {
-    fn hear(&mut self, line: &str) {
+    fn receive_message(&mut self, line: &str) {
         // A line truncated by the kill does not identify its submission, so skip it.
         let Some(line) = line.strip_suffix('\n') else {
             return;
@@ -273,7 +273,7 @@ fn live_and_die(dir: &Path, first: u64, lines: u64, spins: u64, acknowledged: &m
     for _ in 0..lines {
         line.clear();
         out.read_line(&mut line).expect("it reads");
-        acknowledged.hear(&line);
+        acknowledged.receive_message(&line);
     }
     for spin in 0..spins {
         std::hint::black_box(spin);
@@ -283,7 +283,7 @@ fn live_and_die(dir: &Path, first: u64, lines: u64, spins: u64, acknowledged: &m
     let mut rest = String::new();
     out.read_to_string(&mut rest).expect("it reads");
     rest.split_inclusive('\n')
-        .for_each(|line| acknowledged.hear(line));
+        .for_each(|line| acknowledged.receive_message(line));
 }
 
 /// Compares the store with the acknowledgements from `from` on: those of the last child, or all of

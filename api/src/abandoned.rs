@@ -8,7 +8,7 @@ use actix_web::{HttpRequest, web};
 use judging::ids::SubmissionId;
 
 use crate::middleware::connections;
-use gavel_service::{Caller, Refusal, Service, SnippetDraft};
+use gavel_service::{Caller, Refusal, RunDraft, Service};
 
 /// The delay before a failed cancellation is repeated. The run may not have been stored yet.
 const RETRY_AFTER: Duration = Duration::from_secs(1);
@@ -18,8 +18,8 @@ const RETRY_AFTER: Duration = Duration::from_secs(1);
 pub(crate) async fn watch<T, F: Future<Output = Result<T, Refusal>>>(
     request: &HttpRequest,
     caller: &Caller,
-    draft: SnippetDraft,
-    work: impl FnOnce(SnippetDraft) -> F,
+    draft: RunDraft,
+    work: impl FnOnce(RunDraft) -> F,
 ) -> Result<T, Refusal> {
     if draft.webhook.is_some() || draft.idempotency_key.is_some() {
         return work(draft).await;

@@ -31,7 +31,7 @@ const MAX_REQUEST_BYTES: u64 = 1 << 20;
 const PAUSE: Duration = Duration::from_millis(100);
 
 /// The result, or an error message with its code.
-pub type Answer = Result<Value, String>;
+pub type AdminResponse = Result<Value, String>;
 
 /// Starts serving. The caller must hold the lock of the data directory.
 pub(super) fn serve(paths: Paths, service: Arc<Service>) -> io::Result<()> {
@@ -59,7 +59,10 @@ pub(super) fn serve(paths: Paths, service: Arc<Service>) -> io::Result<()> {
 }
 
 /// Sends a request to the server that uses `data`. Returns `None` if no server is running.
-pub async fn ask(data: &Path, request: &AdminRequest) -> io::Result<Option<Answer>> {
+pub async fn send_request(
+    data: &Path,
+    request: &AdminRequest,
+) -> io::Result<Option<AdminResponse>> {
     let Some(stream) = connect(data)? else {
         return Ok(None);
     };
@@ -104,11 +107,11 @@ async fn answer(mut stream: UnixStream, service: Arc<Service>, paths: Paths) -> 
             .spawn(move || streaming::answer(&stream, request, &source))
             .map(drop);
     }
-    let answer: Answer = match serde_json::from_slice(&request) {
+    let answer: AdminResponse = match serde_json::from_slice(&request) {
         Ok(request) => service
             .administer(request)
             .await
-            .map_err(|refusal| refusal.in_a_line()),
+            .map_err(|refusal| refusal.to_one_line()),
         Err(_) => Err(
             "the server cannot parse the request; check that it runs the same version".to_owned(),
         ),

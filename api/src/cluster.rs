@@ -36,7 +36,7 @@ use store::Store;
 use tokio::sync::Semaphore;
 
 use super::error::{ApiError, Code};
-use super::server::Running;
+use super::server::RunningServer;
 use crate::middleware::connections::ConnectionTimeouts;
 use crate::middleware::{connections, guard};
 
@@ -67,9 +67,9 @@ pub(crate) struct ClusterState {
     /// Allows one export at a time, because a snapshot reads the whole store.
     exporting: Arc<Semaphore>,
     /// The directory with which workspace hosts register.
-    pub(super) directory: Option<Arc<workspaces::directory::Directory>>,
+    pub(super) directory: Option<Arc<workspaces::directory::WorkspaceDirectory>>,
     /// Fetches the versions that other gateways are about to commit.
-    pub(super) copies: Option<cluster::gateway::Copies>,
+    pub(super) copies: Option<cluster::gateway::VersionReplicator>,
     /// The builds that this gateway offers to judgehosts.
     pub(super) builds: Arc<BuildQueue>,
 }
@@ -101,7 +101,7 @@ pub(crate) fn start(
     state: web::Data<ClusterState>,
     max_connections: usize,
     tls: Option<rustls::ServerConfig>,
-) -> io::Result<Running> {
+) -> io::Result<RunningServer> {
     let address = listener.local_addr()?;
     let server = HttpServer::new(move || {
         App::new()
@@ -121,7 +121,7 @@ pub(crate) fn start(
             .listen_rustls_0_23(listener, tls)?,
         None => server.listen(listener)?,
     };
-    Ok(Running::spawn(address, server.run(), "cluster"))
+    Ok(RunningServer::spawn(address, server.run(), "cluster"))
 }
 
 /// Registers the routes, all of which require the secret.
@@ -129,7 +129,7 @@ pub(crate) fn configure(app: &mut web::ServiceConfig, state: web::Data<ClusterSt
     if let Some(directory) = &state.directory {
         app.app_data(web::Data::from(Arc::clone(directory)));
     }
-    let routes = web::scope(wire::BASE)
+    let routes = web::scope(wire::BASE_PATH)
         .app_data(state)
         .wrap(from_fn(authorize))
         .route("/auth/member", web::get().to(auth::member))
@@ -174,14 +174,14 @@ async fn authorize<B: MessageBody + 'static>(
         let name = state.and_then(|state| state.name.clone());
         let mut response = next.call(request).await?;
         if let Some(name) = name {
-            let header = HeaderName::from_static(wire::GATEWAY);
+            let header = HeaderName::from_static(wire::GATEWAY_HEADER);
             response.headers_mut().insert(header, name);
         }
         return Ok(response.map_into_left_body());
     }
-    let sentence =
+    let message =
         "the cluster secret is missing or wrong; this address is only for cluster members";
-    let error = ApiError::new(Code::Unauthorized, sentence);
+    let error = ApiError::new(Code::Unauthorized, message);
     let mut refused = request.error_response(error);
     let scheme = HeaderValue::from_static("Bearer");
     refused
@@ -194,7 +194,7 @@ async fn authorize<B: MessageBody + 'static>(
 async fn replica(state: web::Data<ClusterState>) -> Result<HttpResponse, ApiError> {
     let log = state.log.as_ref().ok_or_else(absent)?;
     // A peer asks because it has trouble with the broker, which an idle gateway would not notice.
-    log.suspect_outage();
+    log.check_for_outage();
     let status = log.status();
     Ok(HttpResponse::Ok().json(status.map_err(gavel_service::Refusal::from)?))
 }
@@ -205,7 +205,7 @@ async fn started(
     path: web::Path<(String, uuid::Uuid)>,
 ) -> Result<HttpResponse, ApiError> {
     let (name, instance) = path.into_inner();
-    roster::note_start(state.members.as_ref().ok_or_else(absent)?, name, instance);
+    roster::record_start(state.members.as_ref().ok_or_else(absent)?, name, instance);
     Ok(HttpResponse::Ok().finish())
 }
 

@@ -6,8 +6,8 @@ use std::path::Path;
 
 use actix_web::http::StatusCode;
 use actix_web::test::{TestRequest, call_service, init_service, read_body_json};
-use actors::problems::{Staged, VersionState};
-use cluster::transfer::{Transfer, TransferConfig, TransferError};
+use actors::problems::{StagedPackage, VersionState};
+use cluster::transfer::{TransferClient, TransferConfig, TransferError};
 use judging::events::Event;
 use judging::ids::{SubmissionId, Timestamp};
 use judging::packages::{self, MeasuredLimits};
@@ -53,27 +53,31 @@ impl Fixture {
 
     /// Uploads the package `sum` whose only testcase has this answer.
     fn upload(&self, answer: &str) -> ContentHash {
-        let incoming = self.state.problems.incoming().unwrap();
+        let incoming = self.state.problems.create_staging_dir().unwrap();
         let root = incoming.path().join("sum");
         std::fs::create_dir_all(root.join("data/secret")).unwrap();
         std::fs::write(root.join("problem.yaml"), "name: Sum\n").unwrap();
         std::fs::write(root.join("data/secret/1.in"), "1 2\n").unwrap();
         std::fs::write(root.join("data/secret/1.ans"), answer).unwrap();
         let problems = &self.state.problems;
-        let hash = Staged::read(&incoming, &"sum".into()).unwrap().package.hash;
+        let hash = StagedPackage::read(&incoming, &"sum".into())
+            .unwrap()
+            .package
+            .hash;
         let key = ("sum".into(), hash);
-        problems.hold(&incoming, &key).unwrap();
-        problems
-            .adopt(&vec![problems.next_entry(key, VersionState::Uploaded, Timestamp(1))].into());
-        problems.settle().unwrap();
+        problems.store_and_hold(&incoming, &key).unwrap();
+        problems.adopt_marks(
+            &vec![problems.next_entry(key, VersionState::Uploaded, Timestamp(1))].into(),
+        );
+        problems.reconcile_versions().unwrap();
         hash
     }
 
     /// Creates a judgehost's client for the gateway at `address`.
-    fn transfer(&self, address: SocketAddr, secret: Secret) -> Transfer {
+    fn transfer(&self, address: SocketAddr, secret: Secret) -> TransferClient {
         let gateways = watch::channel(vec![format!("http://{address}")]).1;
         let cache = self.dir.path().join("cache");
-        Transfer::new(TransferConfig::new(gateways, secret, cache)).unwrap()
+        TransferClient::new(TransferConfig::new(gateways, secret, cache)).unwrap()
     }
 
     /// Requests a path with the cluster secret. Returns the status, `Retry-After` and the body.
@@ -121,10 +125,10 @@ async fn nothing_is_answered_without_the_secret() {
     let app = init_service(App::new().wrap(from_fn(guard::guard)).configure(routes)).await;
     let hash = fixture.state.problems.list()[0].hash;
     for path in [
-        wire::package(hash),
-        wire::package(ContentHash::of(b"another")),
-        wire::artifact(hash),
-        wire::snapshot(),
+        wire::package_path(hash),
+        wire::package_path(ContentHash::of(b"another")),
+        wire::artifact_path(hash),
+        wire::snapshot_path(),
         "/cluster/v1/problems".to_owned(),
         "/cluster/v1/nothing".to_owned(),
     ] {
@@ -147,7 +151,7 @@ async fn nothing_is_answered_without_the_secret() {
 #[actix_web::test]
 async fn a_judgehosts_secret_opens_no_snapshot() {
     let mut fixture = Fixture::new();
-    let own = secret(SECRET).with_gateways(&secret("what-only-gateways-know"));
+    let own = secret(SECRET).with_gateway_secret(&secret("what-only-gateways-know"));
     let problems = fixture.state.problems.clone();
     let store = fixture.state.store.clone();
     let state = ClusterState::new(own.clone(), problems, store);
@@ -233,8 +237,8 @@ async fn a_member_learns_what_there_is_and_what_it_asked_wrongly() {
     );
     let unknown = ContentHash::of(b"another");
     for (path, status, code) in [
-        (wire::package(unknown), 404, "not_found"),
-        (wire::artifact(unknown), 404, "not_found"),
+        (wire::package_path(unknown), 404, "not_found"),
+        (wire::artifact_path(unknown), 404, "not_found"),
         ("/cluster/v1/nothing".to_owned(), 404, "not_found"),
         (
             "/cluster/v1/packages/hello".to_owned(),
@@ -253,7 +257,7 @@ async fn a_member_learns_what_there_is_and_what_it_asked_wrongly() {
     }
     let busy = Arc::clone(&fixture.state.exporting);
     let busy = busy.try_acquire_owned().unwrap();
-    let (status, retry, body) = fixture.ask(&wire::snapshot()).await;
+    let (status, retry, body) = fixture.ask(&wire::snapshot_path()).await;
     assert_eq!((status.as_u16(), &body["code"]), (503, &json!("busy")));
     assert_eq!(retry.unwrap(), "10");
     drop(busy);
@@ -262,7 +266,7 @@ async fn a_member_learns_what_there_is_and_what_it_asked_wrongly() {
 #[actix_web::test]
 async fn only_a_gateway_may_ask_for_a_copy() {
     let fixture = Fixture::new();
-    let both = secret(SECRET).with_gateways(&secret("a-secret-only-for-gateways"));
+    let both = secret(SECRET).with_gateway_secret(&secret("a-secret-only-for-gateways"));
     let state = ClusterState::new(
         both,
         fixture.state.problems.clone(),
@@ -272,7 +276,7 @@ async fn only_a_gateway_may_ask_for_a_copy() {
     let request = TestRequest::put()
         .uri(&format!(
             "{}/copies/{}?problem=sum",
-            wire::BASE,
+            wire::BASE_PATH,
             fixture.upload("3\n")
         ))
         .insert_header(("authorization", format!("Bearer {SECRET}")));

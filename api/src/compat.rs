@@ -31,11 +31,11 @@ use gavel_config::judge0::Settings;
 use gavel_config::model::Config;
 use gavel_server::system::System;
 use gavel_service::access::{Credentials, Grant};
-use gavel_service::{Caller, Deadline, Refusal, RunState, Service, SnippetDraft};
+use gavel_service::{Caller, Deadline, Refusal, RunDraft, RunState, Service};
 
 /// A compatible API.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Api {
+pub enum CompatApi {
     Judge0,
     Piston,
     SandboxFusion,
@@ -43,7 +43,7 @@ pub enum Api {
     Jobe,
 }
 
-impl Api {
+impl CompatApi {
     pub(super) const ALL: [Self; 5] = [
         Self::Judge0,
         Self::Piston,
@@ -194,7 +194,7 @@ impl Foreign {
         &self,
         request: &HttpRequest,
         caller: &Caller,
-        draft: SnippetDraft,
+        draft: RunDraft,
         reservation: impl Sized,
         deadline: Deadline,
     ) -> Result<Option<RunState>, Refusal> {
@@ -204,7 +204,7 @@ impl Foreign {
     }
 
     /// Authenticates by the first valid key of the request. Falls back to the configured account.
-    async fn caller(&self, api: Api, request: &HttpRequest) -> Result<Caller, Failure> {
+    async fn caller(&self, api: CompatApi, request: &HttpRequest) -> Result<Caller, Failure> {
         let keys = keys::sent(api, request);
         self.identify(api, request, &keys)
             .await
@@ -213,7 +213,7 @@ impl Foreign {
 
     /// Admits a request for a list that needs no key, such as the languages. Gavel's own API shows
     /// those to everybody too. Some clients test their key on these routes, so a wrong one fails.
-    async fn admit_reader(&self, api: Api, request: &HttpRequest) -> Result<(), Failure> {
+    async fn admit_reader(&self, api: CompatApi, request: &HttpRequest) -> Result<(), Failure> {
         let keys = keys::sent(api, request);
         let admit = async {
             let identified = self.first_valid(request, &keys).await;
@@ -231,7 +231,7 @@ impl Foreign {
 
     async fn identify(
         &self,
-        api: Api,
+        api: CompatApi,
         request: &HttpRequest,
         keys: &[SentKey],
     ) -> Result<Caller, ApiError> {
@@ -239,10 +239,10 @@ impl Foreign {
         let identified = self.first_valid(request, keys).await;
         if self.stands_in(api, keys, &identified) {
             // Piston's clients call from any origin.
-            if api != Api::Piston {
+            if api != CompatApi::Piston {
                 origin::check(request.headers(), system)?;
             }
-            return Ok(self.service().access().stand_in(self.account(api))?);
+            return Ok(self.service().access().default_caller(self.account(api))?);
         }
         let (mut caller, grant) = identity::counted(system, request, identified)?;
         match grant {
@@ -267,7 +267,10 @@ impl Foreign {
         access.catch_up().await?;
         let mut first_refusal = None;
         for SentKey { token, .. } in keys {
-            match access.identify(Credentials::Bearer(token), address).await {
+            match access
+                .authenticate(Credentials::Bearer(token), address)
+                .await
+            {
                 Err(refusal) if is_about_key(&refusal) => {
                     first_refusal.get_or_insert(refusal);
                 }
@@ -276,12 +279,12 @@ impl Foreign {
         }
         match first_refusal {
             Some(refusal) => Err(refusal),
-            None => access.identify(Credentials::Nothing, address).await,
+            None => access.authenticate(Credentials::Nothing, address).await,
         }
     }
 
     /// Whether a request runs as the API's `account`.
-    fn stands_in(&self, api: Api, keys: &[SentKey], identified: &Identified) -> bool {
+    fn stands_in(&self, api: CompatApi, keys: &[SentKey], identified: &Identified) -> bool {
         let lacks_key = match identified {
             Ok((_, grant)) => matches!(grant, Grant::Public),
             Err(refusal) => is_about_key(refusal) && keys.iter().all(|it| it.may_be_foreign),
@@ -289,32 +292,32 @@ impl Foreign {
         lacks_key && !self.account(api).is_empty()
     }
 
-    fn account(&self, api: Api) -> &str {
+    fn account(&self, api: CompatApi) -> &str {
         match api {
-            Api::Judge0 => &self.config.judge0.account,
-            Api::Piston => &self.config.piston.account,
-            Api::SandboxFusion => &self.config.sandboxfusion.account,
-            Api::Dify => "",
-            Api::Jobe => &self.config.jobe.account,
+            CompatApi::Judge0 => &self.config.judge0.account,
+            CompatApi::Piston => &self.config.piston.account,
+            CompatApi::SandboxFusion => &self.config.sandboxfusion.account,
+            CompatApi::Dify => "",
+            CompatApi::Jobe => &self.config.jobe.account,
         }
     }
 
     /// Returns the caller, the JSON body and its share of the body budget.
     async fn authenticate_and_read(
         &self,
-        api: Api,
+        api: CompatApi,
         request: &HttpRequest,
         payload: web::Payload,
     ) -> Result<(Caller, Value, bodies::Reservation), Failure> {
         let caller = self.caller(api, request).await?;
-        let mut most = self.system.max_run_body;
-        if api == Api::Piston {
+        let mut max = self.system.max_run_body;
+        if api == CompatApi::Piston {
             if !bodies::is_of_type(request, "application/json") {
                 return Err(api.failure(ApiError::wrong_media_type()));
             }
-            most = most.min(self.config.piston.max_body.bytes());
+            max = max.min(self.config.piston.max_body.bytes());
         }
-        let (json, reservation) = bodies::read(request, payload, most)
+        let (json, reservation) = bodies::read(request, payload, max)
             .await
             .and_then(bodies::Body::json)
             .map_err(|error| api.failure(error))?;
@@ -333,7 +336,7 @@ fn is_about_key(refusal: &Refusal) -> bool {
 }
 
 /// Converts a failed authentication. Its reason names the headers that had a key.
-fn refused_keys(api: Api, keys: &[SentKey], error: ApiError) -> Failure {
+fn refused_keys(api: CompatApi, keys: &[SentKey], error: ApiError) -> Failure {
     if keys.is_empty() {
         return api.failure(error);
     }

@@ -25,9 +25,9 @@ pub(crate) async fn readyz(system: web::Data<System>) -> Result<HttpResponse, Ap
         return Err(ApiError::new(Code::Draining, "the server is stopping"));
     }
     if let Some(gateway) = system.gateway() {
-        gateway.barrier.probe().await;
+        gateway.barrier.try_catch_up().await;
     }
-    if let Some(reason) = system.why_not_ready() {
+    if let Some(reason) = system.not_ready_reason() {
         return Err(ApiError::new(Code::Busy, reason));
     }
     Ok(HttpResponse::Ok()

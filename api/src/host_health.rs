@@ -7,7 +7,7 @@ use actix_web::{App, HttpResponse, HttpServer, web};
 use metrics_exporter_prometheus::PrometheusHandle;
 
 use super::error::{ApiError, Code};
-use super::server::Running;
+use super::server::RunningServer;
 use super::{health, metrics};
 use gavel_server::system::System;
 
@@ -19,7 +19,7 @@ pub(crate) fn start(
     system: &web::Data<System>,
     counters: PrometheusHandle,
     listener: TcpListener,
-) -> io::Result<Running> {
+) -> io::Result<RunningServer> {
     let address = listener.local_addr()?;
     let max_connections = system.connections.members;
     let system = system.clone();
@@ -36,11 +36,11 @@ pub(crate) fn start(
     .max_connections(max_connections)
     .disable_signals()
     .listen(listener)?;
-    Ok(Running::spawn(address, server.run(), "health"))
+    Ok(RunningServer::spawn(address, server.run(), "health"))
 }
 
 async fn ready(system: web::Data<System>) -> Result<HttpResponse, ApiError> {
-    match system.why_not_ready() {
+    match system.not_ready_reason() {
         Some(reason) => Err(ApiError::new(Code::Busy, reason)),
         None => Ok(HttpResponse::Ok().body("ready\n")),
     }

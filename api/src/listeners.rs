@@ -10,9 +10,9 @@ use rustls::ServerConfig;
 use workspaces::apps::{self, Apps};
 
 use super::address::BoundAddress;
-use super::server::{self, Running};
+use super::server::{self, RunningServer};
 use super::{admin_socket, cluster, host_health, metrics, tls};
-use crate::compat::Api;
+use crate::compat::CompatApi;
 use gavel_config::model::Config;
 use gavel_server::amqp;
 use gavel_server::service_manager;
@@ -24,17 +24,17 @@ pub struct Addresses {
     apps: Option<BoundAddress>,
     packages: Option<BoundAddress>,
     health: Option<BoundAddress>,
-    foreign: Vec<(Api, BoundAddress)>,
+    foreign: Vec<(CompatApi, BoundAddress)>,
     tls: Option<ServerConfig>,
     cluster_tls: Option<ServerConfig>,
 }
 
 /// The running servers.
 pub struct Listeners {
-    pub api: Option<Running>,
-    packages: Option<Running>,
-    health: Option<Running>,
-    foreign: Vec<Running>,
+    pub api: Option<RunningServer>,
+    packages: Option<RunningServer>,
+    health: Option<RunningServer>,
+    foreign: Vec<RunningServer>,
 }
 
 impl Addresses {
@@ -52,7 +52,7 @@ impl Addresses {
             check_advertised(config)?;
         }
         let cluster_tls = Some(&config.cluster.tls).filter(|tls| is_gateway && tls.is_on());
-        let foreign = Api::ports(config)
+        let foreign = CompatApi::ports(config)
             .filter(|_| role.has_store())
             .map(|(api, address, key)| anyhow::Ok((api, BoundAddress::bind(address, key)?)));
         Ok(Self {
@@ -162,13 +162,13 @@ async fn check_exposure(config: &Config, system: &System) -> anyhow::Result<()> 
     let http = &config.http;
     let served = admin_socket::serve(config.paths.clone(), Arc::clone(system.service()));
     served.context("failed to create the socket for gavel admin in the data directory")?;
-    let exposed = Api::ports(config)
+    let exposed = CompatApi::ports(config)
         .find(|(_, address, _)| http.listen.ip().is_loopback() && !address.ip().is_loopback());
     let (listen, key) = exposed.map_or((http.listen, "http.listen"), |(_, address, key)| {
         (address, key)
     });
     // The reader may be in another directory, where a relative path would create a second store.
-    let data = judging::shell::word(std::path::absolute(&config.paths.data)?);
+    let data = judging::shell::quote(std::path::absolute(&config.paths.data)?);
     let command = format!("gavel admin init --data {data}");
     let is_local = listen.ip().is_loopback() && http.trusted_proxies.is_empty();
     if !access.is_open()? {
@@ -197,7 +197,7 @@ async fn check_exposure(config: &Config, system: &System) -> anyhow::Result<()> 
         tracing::warn!("{reason}");
         // Report readiness, so that waiting for the first account is not taken for a failed start.
         service_manager::notify("READY=1");
-        access.closed().await;
+        access.wait_for_first_account().await;
     }
     Ok(())
 }
@@ -208,7 +208,7 @@ fn serve_packages(
     system: &web::Data<System>,
     bound: Option<BoundAddress>,
     tls: Option<ServerConfig>,
-) -> anyhow::Result<Option<Running>> {
+) -> anyhow::Result<Option<RunningServer>> {
     let (Some(gateway), Some(bound)) = (system.gateway(), bound) else {
         return Ok(None);
     };
@@ -216,7 +216,7 @@ fn serve_packages(
     let store = system.replica().context("there is no store")?.clone();
     let mut state = cluster::ClusterState::new(secret, system.problems.clone(), store);
     state.name = gateway.link.name.parse().ok();
-    state.copies = gateway.copies(config)?;
+    state.copies = gateway.replicator(config)?;
     state.builds = system.service().build_queue();
     let members = &gateway.link.members;
     let speak = &gateway.link.speak;
@@ -239,7 +239,7 @@ fn serve_packages(
         advertise.clone()
     };
     tracing::info!(url, "packages are served to judgehosts");
-    gateway.serve_at(url);
+    gateway.announce_url(url);
     Ok(Some(running))
 }
 
@@ -268,9 +268,9 @@ fn serve_apps(config: &Config, system: &System, bound: BoundAddress) -> anyhow::
     let listener = listen_for_apps(config, bound)?;
     let proxies = system.proxies.clone();
     listener.set_nonblocking(true)?;
-    let usual = format!("http://*.localhost:{}", listener.local_addr()?.port());
-    let addresses = apps::Addresses::of(&config.apps.url)
-        .or(apps::Addresses::of(&usual))
+    let default = format!("http://*.localhost:{}", listener.local_addr()?.port());
+    let addresses = apps::AppUrlPattern::of(&config.apps.url)
+        .or(apps::AppUrlPattern::of(&default))
         .context("apps.url")?;
     system
         .service()

@@ -58,7 +58,7 @@ pub async fn metrics(
     system: web::Data<System>,
     Authenticated(caller): Authenticated,
 ) -> Result<HttpResponse, ApiError> {
-    caller.operates(Scope::Read)?;
+    caller.require_operator(Scope::Read)?;
     let lag = system
         .gateway()
         .map_or(Some(Duration::ZERO), |gateway| gateway.log.lag());
@@ -84,7 +84,7 @@ pub(super) async fn render(
     handle: web::Data<PrometheusHandle>,
     system: web::Data<System>,
 ) -> HttpResponse {
-    metrics::gauge!("gavel_ready").set(u8::from(system.why_not_ready().is_none()));
+    metrics::gauge!("gavel_ready").set(u8::from(system.not_ready_reason().is_none()));
     resources::sample_process();
     sample_health(&system);
     HttpResponse::Ok()
@@ -103,7 +103,7 @@ fn count_cluster_faults(system: &System) {
 }
 
 fn sample_health(system: &System) {
-    system.supervision.registry().sample_turns();
+    system.supervision.registry().update_latency_metric();
     for pool in system.judging().into_iter().flat_map(|it| it.pools.all()) {
         let is_open = pool.report().breaker != BreakerState::Closed;
         metrics::gauge!("gavel_pool_breaker_open", "pool" => pool.kind().name())

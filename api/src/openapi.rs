@@ -240,7 +240,7 @@ pub(crate) fn resolved(schema: &Value) -> &Value {
 
 /// The document as JSON.
 pub(crate) async fn document() -> impl Responder {
-    static TEXT: LazyLock<String> = LazyLock::new(|| whole().to_string());
+    static TEXT: LazyLock<String> = LazyLock::new(|| full_document().to_string());
     HttpResponse::Ok()
         .content_type("application/json")
         .body(TEXT.as_str())
@@ -306,7 +306,7 @@ const TAGS: [(&str, &str); 12] = [
     ("workspaces", "Sandboxes with terminals: races and apps."),
 ];
 
-pub fn whole() -> Value {
+pub fn full_document() -> Value {
     let mut document = json!(Document::openapi());
     document["servers"] = json!([{"url": "/"}]);
     document["tags"] = json!(TAGS.map(|(name, text)| json!({"name": name, "description": text})));
@@ -347,8 +347,8 @@ fn complete(path: &str, operation: &mut Value) {
     }
     for (status, response) in members(&mut operation["responses"]) {
         if response["description"].as_str().is_none_or(str::is_empty) {
-            let usual = STATUSES.iter().find(|(of, _)| of == status);
-            response["description"] = json!(usual.map(|(_, text)| text));
+            let default = STATUSES.iter().find(|(of, _)| of == status);
+            response["description"] = json!(default.map(|(_, text)| text));
         }
         for (name, _, text) in HEADERS.iter().filter(|(_, of, _)| of.contains(status)) {
             response["headers"][name] = json!({"description": text, "schema": {"type": "string"}});

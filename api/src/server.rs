@@ -13,7 +13,7 @@ use rustls::ServerConfig;
 
 use super::error::{ApiError, Code};
 use super::routes;
-use crate::compat::{Api, Foreign};
+use crate::compat::{CompatApi, Foreign};
 use crate::middleware::connections;
 use crate::middleware::connections::ConnectionTimeouts;
 use crate::middleware::cors::CorsLayer;
@@ -23,13 +23,13 @@ use gavel_config::model::Config;
 use gavel_server::system::System;
 
 /// A running server.
-pub struct Running {
+pub struct RunningServer {
     /// The listening address, with the actual port if port 0 was requested.
     pub address: SocketAddr,
     handle: ServerHandle,
 }
 
-impl Running {
+impl RunningServer {
     /// Spawns a bound server.
     pub(super) fn spawn(address: SocketAddr, server: Server, name: &'static str) -> Self {
         let handle = server.handle();
@@ -57,8 +57,8 @@ pub(crate) fn start(
     counters: PrometheusHandle,
     listener: TcpListener,
     tls: Option<ServerConfig>,
-    only: Option<Api>,
-) -> std::io::Result<Running> {
+    only: Option<CompatApi>,
+) -> std::io::Result<RunningServer> {
     let address = listener.local_addr()?;
 
     let counters = web::Data::new(counters);
@@ -116,18 +116,25 @@ pub(crate) fn start(
             .listen_rustls_0_23(listener, tls)?,
         None => server.listen(listener)?,
     };
-    Ok(Running::spawn(address, server.run(), "api"))
+    Ok(RunningServer::spawn(address, server.run(), "api"))
 }
 
 /// Registers all routes, or `only` those of one compatible API.
-fn serve(app: &mut web::ServiceConfig, only: Option<Api>) {
+fn serve(app: &mut web::ServiceConfig, only: Option<CompatApi>) {
     if let Some(api) = only {
         // CodeRunner appends the prefix to its host setting by itself.
-        return api.mount(app, if api == Api::Jobe { api.prefix() } else { "" });
+        return api.mount(
+            app,
+            if api == CompatApi::Jobe {
+                api.prefix()
+            } else {
+                ""
+            },
+        );
     }
     routes::configure(app);
     crate::contest_api::mount(app);
-    Api::ALL
+    CompatApi::ALL
         .into_iter()
         .for_each(|api| api.mount(app, api.prefix()));
 }

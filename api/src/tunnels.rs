@@ -4,12 +4,12 @@
 use actix_web::{Error, HttpRequest, HttpResponse, web};
 use futures_util::TryStreamExt;
 use tokio_util::io::{ReaderStream, StreamReader};
-use workspaces::directory::Directory;
+use workspaces::directory::WorkspaceDirectory;
 
 const PIECE: usize = 64 << 10;
 
 pub(super) async fn open(
-    directory: web::Data<Directory>,
+    directory: web::Data<WorkspaceDirectory>,
     request: HttpRequest,
     payload: web::Payload,
 ) -> Result<HttpResponse, Error> {

@@ -7,7 +7,7 @@ use std::hint::black_box;
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
-use actors::admission::{AdmissionConfig, AdmissionGate, Client, Rule, Ticket};
+use actors::admission::{AdmissionConfig, AdmissionGate, AdmissionTicket, Client, LimitPolicy};
 use anyhow::ensure;
 use judging::submissions::Submission;
 use serde_json::json;
@@ -32,7 +32,7 @@ pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
     let store = Store::open(StoreConfig::new(dir.path()), &supervision, clock.clone())?;
     let gate = AdmissionGate::new(AdmissionConfig::default(), &store, clock);
     let client = Client {
-        quota: Rule::Off,
+        quota: LimitPolicy::Off,
         ..Client::default()
     };
     let keys = RandomState::new();
@@ -51,7 +51,7 @@ pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
             .is_ok_and(|map| black_box(map.get(&one.user)).is_some())
     };
     let decide = |one: &Submission| gate.check(one, &client).is_ok();
-    let take_back = |one: &Submission| gate.cancel(&Ticket::of(one), &client);
+    let take_back = |one: &Submission| gate.cancel(&AdmissionTicket::of(one), &client);
     rate(&all, decide, take_back)?;
     let mut baselines = Vec::new();
     let mut figures = Vec::new();

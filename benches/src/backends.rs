@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use anyhow::Context;
-use sandboxes::bench::{Comparison, Programs, compare, compare_backends, renewals};
+use sandboxes::bench::{Comparison, Programs, compare, compare_backends, measure_renewals};
 use sandboxes::docker::{DockerBackend, DockerConfig};
 use sandboxes::languages::Catalogue;
 use sandboxes::microvm::MicroVmBackend;
@@ -124,7 +124,7 @@ async fn measure(
 ) -> anyhow::Result<()> {
     let runs = (candidate.runs / output.divisor) as usize;
     let name = candidate.name;
-    let slot = Slot::in_turn(0);
+    let slot = Slot::nth(0);
     let hot = compare(backend, slot, &programs.nothing, runs, Duration::ZERO).await?;
     let mut baseline = millis(&hot.baseline_ns);
     show(output, format!("{name}: one run"), &hot)?;
@@ -139,7 +139,7 @@ async fn measure(
         show(output, format!("{name}: one run, against native"), &both)?;
     }
     let fresh = (candidate.fresh / output.divisor).max(2) as usize;
-    let mut fresh = millis(&renewals(backend, slot, fresh).await?);
+    let mut fresh = millis(&measure_renewals(backend, slot, fresh).await?);
     let case = format!("{name}: fresh sandbox");
     let shown = Figure::new(
         "walls",

@@ -56,12 +56,12 @@ async fn trials(dir: &Path, only: Option<&str>) -> anyhow::Result<Vec<Trial>> {
         .transpose()?;
     let is_chosen = |id: &str| only.is_none_or(|only| only.id == id);
     problems::write_sum(&dir.join("problems"))?;
-    let usual = PROGRAMS.iter().filter(|it| is_chosen(it.language));
-    let mut trials: Vec<_> = usual.map(|it| it.trial(&catalogue)).collect();
-    let is_usual = |id: &str| PROGRAMS.iter().any(|it| it.language == id);
+    let default = PROGRAMS.iter().filter(|it| is_chosen(it.language));
+    let mut trials: Vec<_> = default.map(|it| it.trial(&catalogue)).collect();
+    let is_default = |id: &str| PROGRAMS.iter().any(|it| it.language == id);
     let backend = others::backend(&catalogue)?;
     for language in catalogue.languages() {
-        if is_chosen(&language.id) && !is_usual(&language.id) && !language.runs_tests() {
+        if is_chosen(&language.id) && !is_default(&language.id) && !language.runs_tests() {
             trials.extend(others::trial(dir, &backend, language).await?);
         }
     }

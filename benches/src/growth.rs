@@ -47,18 +47,18 @@ struct Site {
 
 /// Measures the two stores alternately.
 pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
-    let most = match &output.part {
+    let max = match &output.part {
         Some(count) => count
             .parse()
             .ok()
             .filter(|it| (300..=100_000_000).contains(it)),
         None => Some(SUBMISSIONS / output.divisor.pow(3)),
     };
-    let most = most.context("--part must be a number of submissions from 300 to 100000000")?;
+    let max = max.context("--part must be a number of submissions from 300 to 100000000")?;
     let template = Template::judged(SETTINGS)?;
     let mut sites = [
-        prepare(&template, most / 10, output)?,
-        prepare(&template, most, output)?,
+        prepare(&template, max / 10, output)?,
+        prepare(&template, max, output)?,
     ];
     for _ in 0..ROUNDS.div_ceil(output.divisor) {
         for site in &mut sites {
@@ -73,7 +73,7 @@ pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
         let [small, large] = sites.each_ref().map(of);
         output.show(&Figure::new("growth", case, unit, small, large))?;
     }
-    let sample = most.min(SAMPLE);
+    let sample = max.min(SAMPLE);
     let fast = bytes_per_submission(&template, sample, Pace::FullSpeed)?;
     let slow = bytes_per_submission(&template, sample, Pace::OneAtATime)?;
     output.show(&Figure::new("growth", "one at a time", "B", fast, slow))

@@ -20,7 +20,7 @@ const TESTS: u32 = 40;
 /// Measures the script and the upload, alternating. Every round has new sources.
 pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
     let configured = std::env::var_os("GAVEL_JUDGING_TESTLIB").map(PathBuf::from);
-    let testlib = actors::judge::testlib_here(configured.as_deref())
+    let testlib = actors::judge::locate_testlib(configured.as_deref())
         .map_err(|why| anyhow!("{why}; set GAVEL_JUDGING_TESTLIB=$(deploy/testlib)"))?;
     let dir = tempfile::tempdir()?;
     let gavel = Server::gavel(dir.path(), &["languages.only=cpp"])?;

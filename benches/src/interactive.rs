@@ -3,7 +3,7 @@
 //! connected by a pair of pipes.
 
 use anyhow::Context;
-use sandboxes::bench::{compile_talk, dialogues};
+use sandboxes::bench::{compile_interactive_program, measure_interactions};
 use sandboxes::native::{NativeBackend, NativeConfig};
 use sandboxes::root::RootPlan;
 use sandboxes::sandbox::Slot;
@@ -16,15 +16,16 @@ const ROUNDS: u32 = 20;
 /// Measures the native sandbox backend.
 pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
     let dir = tempfile::tempdir()?;
-    let talk = compile_talk(dir.path()).context("failed to compile the measured program")?;
+    let talk = compile_interactive_program(dir.path())
+        .context("failed to compile the measured program")?;
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()?;
     let backend = NativeBackend::new(NativeConfig::new(RootPlan::default()))?;
     let rounds = (ROUNDS / output.divisor) as usize;
-    let times = runtime.block_on(dialogues(
+    let times = runtime.block_on(measure_interactions(
         &backend,
-        Slot::in_turn(0),
+        Slot::nth(0),
         &talk,
         EXCHANGES,
         rounds,

@@ -3,7 +3,7 @@
 
 use std::path::Path;
 
-use actors::problems::{ProblemLibrary, Staged, VersionState};
+use actors::problems::{ProblemLibrary, StagedPackage, VersionState};
 use supervision::clock::wall_now;
 
 use super::children::Server;
@@ -59,13 +59,14 @@ fn upload(dir: &Path, count: u32) -> anyhow::Result<()> {
     library.open_uploads(&data.join("packages"))?;
     for number in 0..count {
         let id = format!("p{number}");
-        let incoming = library.incoming()?;
+        let incoming = library.create_staging_dir()?;
         problems::write(incoming.path(), &id, problems::SUM_TESTCASES)?;
-        let staged = Staged::read(&incoming, &id.as_str().into())?;
+        let staged = StagedPackage::read(&incoming, &id.as_str().into())?;
         let key = (staged.package.id.clone(), staged.package.hash);
-        library.hold(&incoming, &key)?;
-        library.adopt(&vec![library.next_entry(key, VersionState::Uploaded, wall_now())].into());
-        library.settle()?;
+        library.store_and_hold(&incoming, &key)?;
+        library
+            .adopt_marks(&vec![library.next_entry(key, VersionState::Uploaded, wall_now())].into());
+        library.reconcile_versions()?;
     }
     Ok(())
 }

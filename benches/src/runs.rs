@@ -143,7 +143,7 @@ pub(super) fn bare(
 ) -> anyhow::Result<Load> {
     let on_cpu = |index| {
         let mut only = rustix::thread::CpuSet::new();
-        only.set(Slot::in_turn(index).cpu as usize);
+        only.set(Slot::nth(index).cpu as usize);
         rustix::thread::sched_setaffinity(None, &only)?;
         let began = Instant::now();
         let mut latencies_ms = Vec::new();

@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use anyhow::Context;
-use sandboxes::bench::{Comparison, Programs, compare, overshoot, renewals};
+use sandboxes::bench::{Comparison, Programs, compare, measure_overshoot, measure_renewals};
 use sandboxes::native::{NativeBackend, NativeConfig};
 use sandboxes::root::RootPlan;
 use sandboxes::sandbox::Slot;
@@ -31,7 +31,7 @@ pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
 async fn measure(programs: &Programs, output: &mut Output) -> anyhow::Result<()> {
     let backend = NativeBackend::new(NativeConfig::new(RootPlan::default()))?;
     let runs = (RUNS / output.divisor) as usize;
-    let slots = [0, 1].map(Slot::in_turn);
+    let slots = [0, 1].map(Slot::nth);
     let one = compare(&backend, slots[0], &programs.nothing, runs, Duration::ZERO).await?;
     show(output, "one run, 1 slot", one)?;
     let [a, b] = slots.map(|slot| compare(&backend, slot, &programs.nothing, runs, Duration::ZERO));
@@ -45,7 +45,8 @@ async fn measure(programs: &Programs, output: &mut Output) -> anyhow::Result<()>
     let spaced = compare(&backend, slots[0], &programs.nothing, spaced_runs, GAP).await?;
     show(output, "one run, 50 ms between runs", spaced)?;
     let count = if output.divisor > 1 { 2 } else { 11 };
-    let mut over = millis(&overshoot(&backend, slots[0], &programs.spin, LIMIT, count).await?);
+    let mut over =
+        millis(&measure_overshoot(&backend, slots[0], &programs.spin, LIMIT, count).await?);
     let limit = LIMIT.as_secs_f64() * 1e3;
     let figure = Figure::new(
         "sandbox",
@@ -55,7 +56,7 @@ async fn measure(programs: &Programs, output: &mut Output) -> anyhow::Result<()>
         limit + median(&mut over),
     );
     output.show(&figure.with_p99(limit + percentile(&mut over, 0.99)))?;
-    let mut fresh = millis(&renewals(&backend, slots[0], runs / 10).await?);
+    let mut fresh = millis(&measure_renewals(&backend, slots[0], runs / 10).await?);
     let mut baseline = millis(
         &compare(
             &backend,

@@ -1,8 +1,8 @@
 //! Connections to RabbitMQ: node selection, timeouts, retries and errors.
 //!
 //! A [`Broker`] is one process's view of a RabbitMQ cluster. Callers request one connection per
-//! [`Purpose`] and request a new one when it is lost. lapin's own recovery is disabled, because a
-//! recovered channel hides which messages have an unknown outcome.
+//! [`ConnectionPurpose`] and request a new one when it is lost. lapin's own recovery is disabled,
+//! because a recovered channel hides which messages have an unknown outcome.
 //!
 //! - **Invariant:** user names, passwords and full URLs never appear in logs, `Debug` or `Display`.
 //! - **Invariant:** only the broker's own watcher listens to a connection's events. lapin delivers
@@ -24,7 +24,7 @@ mod stored;
 
 pub(crate) use chunks::{Chunks, ChunksError};
 pub use config::{BrokerConfig, NodeUrl, Secret};
-pub use connecting::{Purpose, read_certificates};
+pub use connecting::{ConnectionPurpose, read_certificates};
 pub(crate) use consuming::start_consumer;
 pub use error::BrokerError;
 pub use state::BrokerState;
@@ -66,12 +66,19 @@ impl Broker {
     /// # Errors
     /// Returns the most informative of the nodes' errors. For example, wrong credentials at one
     /// node take precedence over a refused connection at another.
-    pub async fn connect_once(&self, purpose: Purpose) -> Result<Connection, BrokerError> {
+    pub async fn connect_once(
+        &self,
+        purpose: ConnectionPurpose,
+    ) -> Result<Connection, BrokerError> {
         let connected = self.connect_from(purpose, 0).await?;
         Ok(connected.connection)
     }
 
-    async fn connect_from(&self, purpose: Purpose, first: Node) -> Result<Connected, BrokerError> {
+    async fn connect_from(
+        &self,
+        purpose: ConnectionPurpose,
+        first: Node,
+    ) -> Result<Connected, BrokerError> {
         let mut worst: Option<BrokerError> = None;
         let nodes = self.config.urls.len();
         for turn in 0..nodes {
@@ -99,20 +106,20 @@ impl Broker {
     ///
     /// Logs the first failure and then one every 30 s. Both the attempts and the resulting
     /// connection update [`Broker::state`].
-    pub async fn connect(&self, purpose: Purpose) -> Connection {
+    pub async fn connect(&self, purpose: ConnectionPurpose) -> Connection {
         self.connect_watched(purpose).await.0
     }
 
     /// Returns the connection shared by all consumers, each of which opens its own channels. If it
     /// is lost, reconnects like [`Broker::connect`]. Callers must not close it.
-    pub async fn shared(&self) -> Arc<Connection> {
+    pub async fn shared_connection(&self) -> Arc<Connection> {
         let mut consuming = self.consuming.lock().await;
         if let Some(connection) = &*consuming
             && connection.status().connected()
         {
             return Arc::clone(connection);
         }
-        let connection = Arc::new(self.connect(Purpose::Consume).await);
+        let connection = Arc::new(self.connect(ConnectionPurpose::Consume).await);
         *consuming = Some(Arc::clone(&connection));
         connection
     }
@@ -120,7 +127,7 @@ impl Broker {
     /// Like [`Broker::connect`], but also returns the state of this connection.
     pub(crate) async fn connect_watched(
         &self,
-        purpose: Purpose,
+        purpose: ConnectionPurpose,
     ) -> (Connection, watch::Receiver<BrokerState>) {
         let mut first = self.nodes.first();
         let mut waits = backoff();
@@ -169,14 +176,14 @@ impl Broker {
 
     /// Makes new connections try another node first, because the node of this connection responds
     /// but does not work.
-    pub(crate) fn avoid_node_of(&self, purpose: Purpose) {
+    pub(crate) fn avoid_node_of(&self, purpose: ConnectionPurpose) {
         self.nodes.avoid_that_of(purpose);
     }
 
     /// Moves all connections of this process to `another`, because `node` responds but does not
     /// work.
     fn leave(&self, node: Node, another: Node) {
-        let name = self.config.urls.get(node).map(NodeUrl::node);
+        let name = self.config.urls.get(node).map(NodeUrl::host_and_port);
         tracing::warn!(
             node = name,
             "a broker node is partitioned from its cluster; switching to another node"
@@ -185,7 +192,7 @@ impl Broker {
     }
 
     /// Marks the connection for `purpose` as unusable although it is still open.
-    pub(crate) fn note_down(&self, purpose: Purpose, reason: String) {
+    pub(crate) fn note_down(&self, purpose: ConnectionPurpose, reason: String) {
         self.health.down(purpose, reason);
     }
 }

@@ -41,8 +41,8 @@ pub enum FollowError {
     Panicked(#[from] tokio::task::JoinError),
 }
 
-/// What [`Consumer::next`] has waited for.
-pub enum Step<T> {
+/// What [`LogConsumer::next`] has waited for.
+pub enum ConsumerStep<T> {
     /// The next events of the log.
     Events(Vec<Arc<Sequenced>>),
     /// The result of a delivery that has ended.
@@ -52,7 +52,7 @@ pub enum Step<T> {
 }
 
 /// A reader of the log. Dropping it cancels its deliveries, whose results have the type `T`.
-pub struct Consumer<T = ()> {
+pub struct LogConsumer<T = ()> {
     /// No events are read while this many deliveries are under way.
     pub max_deliveries: usize,
     /// Whether a cursor is stored although nothing is delivered.
@@ -73,7 +73,7 @@ pub struct Consumer<T = ()> {
     has_moved: bool,
 }
 
-impl<T: Send + 'static> Consumer<T> {
+impl<T: Send + 'static> LogConsumer<T> {
     /// Resumes from `cursor`, which is stored under `key`, and reads `batch` events at a time.
     ///
     /// # Errors
@@ -85,8 +85,8 @@ impl<T: Send + 'static> Consumer<T> {
         batch: usize,
     ) -> Result<Self, FollowError> {
         let log = Arc::new(records.store().log());
-        let resumed = cursor.fit_to(records.store())?;
-        let read = resumed.least();
+        let resumed = cursor.adapt_to_log(records.store())?;
+        let read = resumed.lowest_position();
         Ok(Self {
             max_deliveries: usize::MAX,
             is_in_use: true,
@@ -111,7 +111,7 @@ impl<T: Send + 'static> Consumer<T> {
     ///
     /// # Errors
     /// Fails if a delivery panicked.
-    pub async fn next(&mut self) -> Result<Step<T>, FollowError> {
+    pub async fn next(&mut self) -> Result<ConsumerStep<T>, FollowError> {
         let is_due = self.has_moved || (self.is_in_use && self.read >= self.written + QUIET);
         let has_room = self.deliveries.len() < self.max_deliveries;
         tokio::select! {
@@ -122,18 +122,18 @@ impl<T: Send + 'static> Consumer<T> {
             }
             Some(ended) = self.deliveries.join_next() => return Ok(self.settle(ended?)),
             Some((events, through)) = self.batches.next(), if has_room => {
-                events.iter().for_each(|event| self.resumed.note_read(event));
+                events.iter().for_each(|event| self.resumed.record_last_read(event));
                 self.read = through;
-                return Ok(Step::Events(events));
+                return Ok(ConsumerStep::Events(events));
             }
         }
-        Ok(Step::Cursor)
+        Ok(ConsumerStep::Cursor)
     }
 
     /// Whether a receiver has not had this event before the consumer resumed.
     #[must_use]
     pub fn is_new(&self, receiver: &str, seq: u64) -> bool {
-        seq > self.resumed.of(receiver)
+        seq > self.resumed.position_of(receiver)
     }
 
     /// Starts a delivery. The receiver's position stays before the event until it ends.
@@ -169,11 +169,11 @@ impl<T: Send + 'static> Consumer<T> {
 
     /// Returns the number of deliveries under way.
     #[must_use]
-    pub fn deliveries(&self) -> usize {
+    pub fn deliveries_in_flight(&self) -> usize {
         self.deliveries.len()
     }
 
-    fn settle(&mut self, (receiver, seq, result): (String, u64, T)) -> Step<T> {
+    fn settle(&mut self, (receiver, seq, result): (String, u64, T)) -> ConsumerStep<T> {
         self.has_moved = true;
         if let Some(unsettled) = self.unsettled.get_mut(&receiver) {
             if let Some(count @ 2..) = unsettled.remove(&seq) {
@@ -183,7 +183,7 @@ impl<T: Send + 'static> Consumer<T> {
                 self.unsettled.remove(&receiver);
             }
         }
-        Step::Settled(result)
+        ConsumerStep::Settled(result)
     }
 
     fn write_cursor(&mut self) {

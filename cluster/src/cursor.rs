@@ -13,7 +13,7 @@ use store::Store;
 use store::event_log::{EventLog, LogError};
 
 /// The number of events by which the logs of two gateways may differ.
-pub const MARGIN: u64 = 10_000;
+pub const MAX_SEQ_DRIFT: u64 = 10_000;
 /// The maximum number of lagging receivers that a cursor lists. It keeps the record small.
 const NAMED: usize = 1000;
 
@@ -41,7 +41,7 @@ pub fn receiver_name(description: &str) -> String {
 impl Cursor {
     /// Creates a cursor that begins after the event `through`.
     #[must_use]
-    pub fn at(through: u64) -> Self {
+    pub fn starting_after(through: u64) -> Self {
         Self {
             through,
             ..Self::default()
@@ -50,19 +50,19 @@ impl Cursor {
 
     /// Returns the position of one receiver.
     #[must_use]
-    pub fn of(&self, receiver: &str) -> u64 {
+    pub fn position_of(&self, receiver: &str) -> u64 {
         *self.behind.get(receiver).unwrap_or(&self.through)
     }
 
     /// Returns the position of the receiver that lags most.
     #[must_use]
-    pub fn least(&self) -> u64 {
+    pub fn lowest_position(&self) -> u64 {
         let behind = self.behind.values();
         behind.fold(self.through, |least, it| least.min(*it))
     }
 
-    /// Notes the event that was read last, by which [`Cursor::fit_to`] recognises the log.
-    pub fn note_read(&mut self, event: &Sequenced) {
+    /// Notes the event that was read last, by which [`Cursor::adapt_to_log`] recognises the log.
+    pub fn record_last_read(&mut self, event: &Sequenced) {
         self.last = Some((event.seq, event.event.submission()));
         self.last_at = Some(event.at);
     }
@@ -73,7 +73,7 @@ impl Cursor {
     ///
     /// # Errors
     /// Fails if the log cannot be read.
-    pub fn fit_to(self, store: &Store) -> Result<Self, LogError> {
+    pub fn adapt_to_log(self, store: &Store) -> Result<Self, LogError> {
         let Some((seq, id)) = self.last else {
             return Ok(self);
         };
@@ -89,8 +89,8 @@ impl Cursor {
         if !is_other && seq <= log.last_seq() {
             return Ok(self);
         }
-        let reached = self.least().min(log.last_seq());
-        Ok(Self::at(reached.saturating_sub(MARGIN)))
+        let reached = self.lowest_position().min(log.last_seq());
+        Ok(Self::starting_after(reached.saturating_sub(MAX_SEQ_DRIFT)))
     }
 
     /// Returns the cursor of a task that resumed from this one and has read up to `read`.
@@ -112,7 +112,7 @@ impl Cursor {
         };
         if cursor.behind.len() > NAMED {
             return Self {
-                through: cursor.least(),
+                through: cursor.lowest_position(),
                 behind: BTreeMap::new(),
                 ..cursor
             };
@@ -127,16 +127,28 @@ mod tests {
 
     #[test]
     fn a_lagging_receiver_keeps_its_position_and_holds_back_no_other() {
-        let lagging = Cursor::at(0).advanced(50, [("a".to_owned(), 7)].into_iter());
-        assert_eq!((lagging.of("a"), lagging.of("b")), (6, 50));
+        let lagging = Cursor::starting_after(0).advanced(50, [("a".to_owned(), 7)].into_iter());
+        assert_eq!(
+            (lagging.position_of("a"), lagging.position_of("b")),
+            (6, 50)
+        );
         let replaying = lagging.advanced(20, std::iter::empty());
-        assert_eq!((replaying.of("a"), replaying.of("b")), (20, 50));
-        assert_eq!(lagging.advanced(60, std::iter::empty()), Cursor::at(60));
+        assert_eq!(
+            (replaying.position_of("a"), replaying.position_of("b")),
+            (20, 50)
+        );
+        assert_eq!(
+            lagging.advanced(60, std::iter::empty()),
+            Cursor::starting_after(60)
+        );
     }
 
     #[test]
     fn too_many_lagging_receivers_share_the_lowest_position() {
         let lagging = (0..=NAMED as u64).map(|n| (n.to_string(), n + 5));
-        assert_eq!(Cursor::at(0).advanced(9000, lagging), Cursor::at(4));
+        assert_eq!(
+            Cursor::starting_after(0).advanced(9000, lagging),
+            Cursor::starting_after(4)
+        );
     }
 }

@@ -2,7 +2,7 @@
 //! webhooks. The leader does. If the leader does not keep up with the stream, the other gateways
 //! stand in for it, so such work must be safe to repeat.
 
-use actors::in_full;
+use actors::format_error_chain;
 use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
@@ -10,7 +10,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use store::event_log::EventLog;
 
-use crate::gateway::{Leading, Members};
+use crate::gateway::{LeaderState, Members};
 use crate::rules::Millis;
 use crate::stream_log::StreamLog;
 
@@ -25,11 +25,11 @@ const RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// Tracks whether this process is on duty. The default is that of a single server, which always is.
 #[derive(Clone, Default)]
-pub struct Duty(Option<Arc<Replica>>);
+pub struct LeaderDuty(Option<Arc<Replica>>);
 
 struct Replica {
     log: StreamLog,
-    leading: Leading,
+    leading: LeaderState,
     members: Arc<Members>,
     mark: Mutex<Mark>,
 }
@@ -51,10 +51,10 @@ impl Mark {
     }
 }
 
-impl Duty {
+impl LeaderDuty {
     /// Creates the tracker of a gateway that has just started.
     #[must_use]
-    pub fn new(log: StreamLog, leading: Leading, members: Arc<Members>) -> Self {
+    pub fn new(log: StreamLog, leading: LeaderState, members: Arc<Members>) -> Self {
         let since = log.shared.now();
         Self(Some(Arc::new(Replica {
             log,
@@ -86,7 +86,7 @@ impl Duty {
             tokio::select! {
                 () = self.ends() => {}
                 Err(error) = work() => {
-                    tracing::warn!(task, error = in_full(&error), "a task failed; retrying");
+                    tracing::warn!(task, error = format_error_chain(&error), "a task failed; retrying");
                     tokio::time::sleep(RETRY_DELAY).await;
                 }
             }
@@ -115,7 +115,7 @@ impl Replica {
         let own = self.log.last_seq();
         let leads = self.leading.is_leader(now);
         let mut leader = leads.then_some(u64::MAX);
-        self.members.each(|member| {
+        self.members.for_each_member(|member| {
             let state = member.state;
             let is_other = member.name != self.log.shared.name;
             if is_other && state.leads {

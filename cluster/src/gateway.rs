@@ -34,20 +34,23 @@ mod waking;
 use std::sync::Arc;
 use std::time::Duration;
 
-pub use barrier::{ReadBarrier, Stale};
+pub use barrier::{ReadBarrier, StaleReason};
 pub use broken_files::BrokenFileReports;
-pub use copies::Copies;
+pub use copies::VersionReplicator;
 pub use languages::{ClusterLanguages, LanguageTable};
-pub use leader::Leading;
-pub use listed::{ToolchainMismatch, Versions, is_same_version};
-pub use live::{LiveParts, News, announce_and_listen, announcing_message, cancellation};
+pub use leader::LeaderState;
+pub use listed::{ToolchainMismatch, ToolchainVersions, is_same_version};
+pub use live::{
+    JudgementUpdate, LiveParts, announce_and_listen, announcement_message, cancellation_message,
+};
 pub use members::{
-    Announcement, FAILED_TESTCASES, Members, RELEASED_ABILITIES, SCORING_3, SHARED_EXPIRY,
+    Announcement, FAILED_TESTCASE_CAPABILITY, Members, RELEASED_CAPABILITIES,
+    SCORING_V3_CAPABILITY, SHARED_EXPIRY,
 };
 pub use peer_checks::PeerChecks;
 
 pub use records::StreamRecords;
-pub use sharing::{ShareError, Sharing};
+pub use sharing::{PackageSync, ShareError};
 pub use toolchains::{AnnouncedEnvironment, AnnouncedToolchain};
 pub use usage::report_usage;
 pub use waking::announce_packages;
@@ -60,7 +63,7 @@ pub struct Housekeeping {
     /// The event log of this gateway.
     pub log: StreamLog,
     /// Whether this gateway is the leader.
-    pub leading: Leading,
+    pub leading: LeaderState,
     /// The other processes of the cluster.
     pub members: Arc<Members>,
     /// The languages of the judgehosts.
@@ -75,17 +78,17 @@ pub struct Housekeeping {
 
 impl Housekeeping {
     /// Takes part in leader election. Runs forever.
-    pub async fn lead(self) {
+    pub async fn run_leader_election(self) {
         leader::run(&self.log.shared, &self.leading).await;
     }
 
     /// Looks for consumers that belong to no live gateway. Runs forever.
-    pub async fn count_consumers(self) {
+    pub async fn detect_foreign_consumers(self) {
         consumers::run(&self.log.shared, &self.members).await;
     }
 
     /// Requeues lost jobs while this gateway is the leader. Runs forever.
-    pub async fn sweep(self) {
+    pub async fn resend_lost_jobs(self) {
         sweeping::run(
             &self.log.shared,
             &self.leading,
@@ -102,12 +105,12 @@ impl Housekeeping {
     }
 
     /// Queues the jobs of deferred submissions when it is their tenant's turn. Runs forever.
-    pub async fn release(self) {
+    pub async fn release_deferred_jobs(self) {
         releasing::run(&self.log.shared, &self.leading, &self.members).await;
     }
 
     /// Requeues jobs that this gateway published but the broker never confirmed. Runs forever.
-    pub async fn settle(self) {
+    pub async fn requeue_unconfirmed_jobs(self) {
         doubts::run(&self.log.shared).await;
     }
 
@@ -119,7 +122,7 @@ impl Housekeeping {
 
     /// Repairs the stream from the journal, and reattaches this replica when it stops receiving the
     /// stream. Runs forever.
-    pub async fn heal(self) {
+    pub async fn repair_stream(self) {
         let shared = &self.log.shared;
         tokio::join!(journal::run(shared), keeping_up::run(shared, &self.members));
     }

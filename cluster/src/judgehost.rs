@@ -12,6 +12,7 @@
 mod connection;
 mod jobs;
 mod link;
+mod local_content;
 mod log;
 mod outbox;
 mod outbox_file;
@@ -20,11 +21,10 @@ mod prefetching;
 mod pull;
 mod receiving;
 mod shared;
-mod shelf;
 
 pub use connection::run;
 pub use jobs::{AmqpJobs, HostParts};
+pub use local_content::{LocalContent, NoLocalContent};
 pub use log::HostLog;
 pub use prefetching::prefetch;
-pub use shared::{Differences, Lacks, SelfTest};
-pub use shelf::{NothingNeeded, Shelf};
+pub use shared::{CapabilityCheck, SelfTest, ToolchainDifferences};

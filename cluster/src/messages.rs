@@ -5,8 +5,8 @@
 //! - A message's id is derived from its content, so a duplicate has the same id.
 //! - A verdict includes its submission, so a replica that sees the verdict first can still apply
 //!   it.
-//! - A source file larger than [`INLINE_BYTES`] is sent once, as a separate message. Other messages
-//!   refer to it by hash.
+//! - A source file larger than [`MAX_INLINE_BYTES`] is sent once, as a separate message. Other
+//!   messages refer to it by hash.
 
 mod commits;
 mod envelope;
@@ -29,66 +29,67 @@ use crate::publisher::Message;
 use crate::rules::history::StartMarker;
 use crate::topology::{self, Topology};
 pub use commits::CommitMessage;
-pub use envelope::{Envelope, JobNote, ReplyForm, ReplyTo};
+pub use envelope::{Envelope, JobMetadata, ReplyForm, ReplyTo};
 pub(crate) use notices::{Notice, TO_ALL, key_of_host};
-pub use notices::{RELAYED_WAKES, UpcomingPackages};
-pub use passed::{history, passed_job};
+pub use notices::{RELAYED_WAKES_CAPABILITY, UpcomingPackages};
+pub use passed::{passed_job_message, passing_history};
 pub(crate) use size::publish_fitting;
 
 /// Larger source files are sent separately, because a submission's message is stored in two queues
 /// and repeated in its verdict.
-pub const INLINE_BYTES: usize = 32 << 10;
+pub const MAX_INLINE_BYTES: usize = 32 << 10;
 
 /// A submission passed admission; also the job to judge it.
-pub const ACCEPTED: &str = "submission.accepted.v1";
+pub const ACCEPTED_TYPE: &str = "submission.accepted.v1";
 /// A judgement ended.
-pub const JUDGED: &str = "submission.judged.v1";
+pub const JUDGED_TYPE: &str = "submission.judged.v1";
 /// A large source file, which other messages name by its hash.
-pub const ARTIFACT: &str = "artifact.kept.v1";
+pub const ARTIFACT_TYPE: &str = "artifact.kept.v1";
 /// The jobs of deferred submissions have been queued.
-pub const RELEASED: &str = "submissions.released.v1";
+pub const RELEASED_TYPE: &str = "submissions.released.v1";
 /// The results of deleted submissions, which a gateway hands over.
-pub const RESULTS: &str = "results.restored.v1";
+pub const RESULTS_TYPE: &str = "results.restored.v1";
 /// A rejudging was applied, or the jury made a decision about a submission.
-pub const AMENDED: &str = "submissions.amended.v1";
+pub const AMENDED_TYPE: &str = "submissions.amended.v1";
 /// A record was written.
-pub const RECORD: &str = "record.set.v1";
-/// Like [`RECORD`], for a record that a commit has written. Older gateways cannot send this type.
-pub const COMMITTED_RECORD: &str = "record.set.v2";
+pub const RECORD_TYPE: &str = "record.set.v1";
+/// Like [`RECORD_TYPE`], for a record that a commit has written. Older gateways cannot send this
+/// type.
+pub const COMMITTED_RECORD_TYPE: &str = "record.set.v2";
 /// A commit, or the list of its parts.
-pub const COMMIT: &str = "commit.v1";
+pub const COMMIT_TYPE: &str = "commit.v1";
 /// A part of a large commit.
-pub const COMMIT_PART: &str = "commit.part.v1";
+pub const COMMIT_PART_TYPE: &str = "commit.part.v1";
 /// A history starts.
-pub const HISTORY_STARTED: &str = "history.started.v1";
+pub const HISTORY_STARTED_TYPE: &str = "history.started.v1";
 /// Sequence numbers that a gateway has used outside the history are skipped.
-pub const NUMBERS_SKIPPED: &str = "numbers.skipped.v1";
+pub const NUMBERS_SKIPPED_TYPE: &str = "numbers.skipped.v1";
 /// From here on, the leader decides what expires.
 pub const EXPIRY_STARTED: &str = "expiry.started.v1";
 /// The leader has decided to delete some data.
 pub const EXPIRED: &str = "expiry.decided.v1";
 /// A progress event, which is useless once the judgement has ended.
-pub const PROGRESS: &str = "run.progress.v1";
+pub const PROGRESS_TYPE: &str = "run.progress.v1";
 
 /// The header with the time of writing, in milliseconds since the epoch. AMQP's own timestamp has
 /// only seconds.
-pub const AT: &str = "x-gavel-at";
+pub const TIMESTAMP_HEADER: &str = "x-gavel-at";
 /// The header that identifies one publish, whereas the message id identifies the content. A replica
 /// uses it to recognise the message at which it stopped reading.
-pub const PUBLISH: &str = "x-gavel-publish";
+pub const PUBLISH_ID_HEADER: &str = "x-gavel-publish";
 /// The header with the generation of the judgement that a job belongs to.
-pub const GENERATION: &str = "x-gavel-generation";
+pub const GENERATION_HEADER: &str = "x-gavel-generation";
 /// The header with the id of the sender's history, if that starts from a snapshot. It outlives the
 /// marker, which retention drops.
-pub const HISTORY: &str = "x-gavel-history";
+pub const HISTORY_HEADER: &str = "x-gavel-history";
 /// The header that marks a requeued job.
-pub const RESEND: &str = "x-gavel-resend";
+pub const RESEND_HEADER: &str = "x-gavel-resend";
 /// The offset of a message in the stream; the broker sets it.
-pub const OFFSET: &str = "x-stream-offset";
+pub const OFFSET_HEADER: &str = "x-stream-offset";
 
 /// The body of a verdict message.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Judged {
+pub struct VerdictMessage {
     /// The verdict.
     pub report: VerdictReport,
     /// The submission that was judged.
@@ -120,7 +121,7 @@ pub enum StreamMessage {
     /// A submission was accepted.
     Accepted(Box<Envelope>),
     /// A judgement ended.
-    Judged(Box<Judged>),
+    Judged(Box<VerdictMessage>),
     /// A large source file, which other messages name by its hash.
     Artifact(Vec<u8>),
     /// The jobs of these deferred submissions have been queued.
@@ -169,21 +170,21 @@ impl StreamMessage {
     #[must_use]
     pub fn kind(&self) -> &'static str {
         match self {
-            Self::Accepted(_) => ACCEPTED,
-            Self::Judged(_) => JUDGED,
-            Self::Artifact(_) => ARTIFACT,
-            Self::Released(_) => RELEASED,
-            Self::Results(_) => RESULTS,
-            Self::Start(_) => HISTORY_STARTED,
-            Self::Skip(_) => NUMBERS_SKIPPED,
+            Self::Accepted(_) => ACCEPTED_TYPE,
+            Self::Judged(_) => JUDGED_TYPE,
+            Self::Artifact(_) => ARTIFACT_TYPE,
+            Self::Released(_) => RELEASED_TYPE,
+            Self::Results(_) => RESULTS_TYPE,
+            Self::Start(_) => HISTORY_STARTED_TYPE,
+            Self::Skip(_) => NUMBERS_SKIPPED_TYPE,
             Self::ExpiryStart(_) => EXPIRY_STARTED,
             Self::Expiry(_) => EXPIRED,
-            Self::Amended(_) => AMENDED,
-            Self::Record(set) if set.is_committed() => COMMITTED_RECORD,
-            Self::Record(_) => RECORD,
-            Self::Commit(_) => COMMIT,
-            Self::CommitPart(_) => COMMIT_PART,
-            Self::Progress(_) => PROGRESS,
+            Self::Amended(_) => AMENDED_TYPE,
+            Self::Record(set) if set.is_committed() => COMMITTED_RECORD_TYPE,
+            Self::Record(_) => RECORD_TYPE,
+            Self::Commit(_) => COMMIT_TYPE,
+            Self::CommitPart(_) => COMMIT_PART_TYPE,
+            Self::Progress(_) => PROGRESS_TYPE,
         }
     }
 
@@ -236,9 +237,9 @@ impl StreamMessage {
     #[must_use]
     pub fn properties(&self, at: Timestamp) -> BasicProperties {
         let mut headers = FieldTable::default();
-        headers.insert(AT.into(), AMQPValue::LongLongInt(at.0));
+        headers.insert(TIMESTAMP_HEADER.into(), AMQPValue::LongLongInt(at.0));
         let publish = uuid::Uuid::now_v7().simple().to_string();
-        headers.insert(PUBLISH.into(), text(&publish));
+        headers.insert(PUBLISH_ID_HEADER.into(), string_value(&publish));
         let content_type = match self {
             Self::Artifact(_) | Self::CommitPart(_) => "application/octet-stream",
             _ => "application/json",
@@ -256,8 +257,8 @@ impl StreamMessage {
     /// Returns whether this message is allowed with a routing key. Judgehosts may publish with the
     /// verdict key, so only verdicts are accepted with it.
     #[must_use]
-    pub fn may_come_under(&self, key: &str) -> bool {
-        key != topology::VERDICTS || matches!(self, Self::Judged(_))
+    pub fn allows_routing_key(&self, key: &str) -> bool {
+        key != topology::VERDICT_ROUTING_KEY || matches!(self, Self::Judged(_))
     }
 
     /// Parses a message.
@@ -270,26 +271,26 @@ impl StreamMessage {
             serde_json::from_slice(body).map_err(UnreadableMessage::Body)
         }
         match kind {
-            ACCEPTED => Ok(Self::Accepted(parse(body)?)),
-            JUDGED => Ok(Self::Judged(parse(body)?)),
-            ARTIFACT => Ok(Self::Artifact(body.to_vec())),
-            RELEASED => Ok(Self::Released(parse(body)?)),
-            RESULTS => Ok(Self::Results(parse(body)?)),
-            HISTORY_STARTED => Ok(Self::Start(parse(body)?)),
-            NUMBERS_SKIPPED => Ok(Self::Skip(parse(body)?)),
+            ACCEPTED_TYPE => Ok(Self::Accepted(parse(body)?)),
+            JUDGED_TYPE => Ok(Self::Judged(parse(body)?)),
+            ARTIFACT_TYPE => Ok(Self::Artifact(body.to_vec())),
+            RELEASED_TYPE => Ok(Self::Released(parse(body)?)),
+            RESULTS_TYPE => Ok(Self::Results(parse(body)?)),
+            HISTORY_STARTED_TYPE => Ok(Self::Start(parse(body)?)),
+            NUMBERS_SKIPPED_TYPE => Ok(Self::Skip(parse(body)?)),
             EXPIRY_STARTED => Ok(Self::ExpiryStart(parse(body)?)),
             EXPIRED => Ok(Self::Expiry(parse(body)?)),
-            AMENDED => Ok(Self::Amended(parse(body)?)),
-            COMMIT => Ok(Self::Commit(parse(body)?)),
-            COMMIT_PART => Ok(Self::CommitPart(body.to_vec())),
-            RECORD | COMMITTED_RECORD => match parse::<RecordSet>(body)? {
-                set if kind == RECORD && set.is_committed() => {
+            AMENDED_TYPE => Ok(Self::Amended(parse(body)?)),
+            COMMIT_TYPE => Ok(Self::Commit(parse(body)?)),
+            COMMIT_PART_TYPE => Ok(Self::CommitPart(body.to_vec())),
+            RECORD_TYPE | COMMITTED_RECORD_TYPE => match parse::<RecordSet>(body)? {
+                set if kind == RECORD_TYPE && set.is_committed() => {
                     Err(UnreadableMessage::OverwritesCommit)
                 }
                 set if set.bytes() > records::MAX_BYTES => Err(UnreadableMessage::TooLarge),
                 set => Ok(Self::Record(set)),
             },
-            PROGRESS => Ok(Self::Progress(parse(body)?)),
+            PROGRESS_TYPE => Ok(Self::Progress(parse(body)?)),
             other => Err(UnreadableMessage::Type(other.to_owned())),
         }
     }
@@ -298,7 +299,7 @@ impl StreamMessage {
 /// Notifies idle judgehosts of a queued job and its requirements. A host that has the package pulls
 /// immediately, and one that lacks the language leaves the job to others.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Wake {
+pub struct WakeNotice {
     /// The problem.
     pub problem: ProblemId,
     /// The version of its package.
@@ -311,15 +312,15 @@ pub struct Wake {
     pub unable: BTreeSet<String>,
 }
 
-impl Wake {
+impl WakeNotice {
     /// Creates the wake-up notice for a job.
     #[must_use]
     pub fn of(job: &Envelope) -> Self {
-        let head = job.head();
+        let head = job.without_files();
         Self {
             problem: head.problem.clone(),
             package: job.package,
-            program: Some((head.full_user(), head.language.clone())),
+            program: Some((head.qualified_user(), head.language.clone())),
             unable: BTreeSet::new(),
         }
     }
@@ -347,7 +348,7 @@ pub fn verdict_id(report: &VerdictReport) -> String {
 
 /// Returns an integer header.
 #[must_use]
-pub fn number(properties: &BasicProperties, name: &str) -> Option<i64> {
+pub fn integer_header(properties: &BasicProperties, name: &str) -> Option<i64> {
     match properties.headers().as_ref()?.inner().get(name)? {
         AMQPValue::LongLongInt(value) => Some(*value),
         AMQPValue::LongInt(value) => Some(i64::from(*value)),
@@ -362,7 +363,7 @@ pub fn number(properties: &BasicProperties, name: &str) -> Option<i64> {
 
 /// Returns a string header.
 #[must_use]
-pub fn word(properties: &BasicProperties, name: &str) -> Option<String> {
+pub fn string_header(properties: &BasicProperties, name: &str) -> Option<String> {
     match properties.headers().as_ref()?.inner().get(name)? {
         AMQPValue::LongString(value) => {
             Some(String::from_utf8_lossy(value.as_bytes()).into_owned())
@@ -382,7 +383,7 @@ pub fn with_header(properties: BasicProperties, name: &str, value: AMQPValue) ->
 
 /// Converts a string to a header value.
 #[must_use]
-pub fn text(value: &str) -> AMQPValue {
+pub fn string_value(value: &str) -> AMQPValue {
     AMQPValue::LongString(LongString::from(value.to_owned()))
 }
 

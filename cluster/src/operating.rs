@@ -15,7 +15,7 @@ mod self_check;
 mod status;
 
 pub use clocks::ClockSamples;
-pub use faults::{Fault, FaultKind, SILENT_MS};
+pub use faults::{Fault, FaultKind, SILENCE_THRESHOLD_MS};
 pub use pauses::AnnouncedPause;
 pub use secrets::{SecretCheck, SecretKind};
 pub use self_check::SelfCheck;

@@ -13,7 +13,7 @@ mod parts;
 mod replies;
 mod sender;
 
-pub use addresses::Address;
+pub use addresses::ReplyAddress;
 pub use feeds::{FEEDS, Feed};
-pub use parts::{Describe, Outbound, Outputs};
-pub use sender::Sender;
+pub use parts::{Outbound, OutcomeBuilder, OutputInclusion};
+pub use sender::ReplySender;

@@ -10,8 +10,8 @@
 //! - **Invariant:** `Ok` means that every queue bound to the key has the message. After any error
 //!   except [`PublishError::Blocked`] and [`PublishError::Unroutable`], some queues may have it.
 //!   Resend the same message with the same id.
-//! - **Invariant:** no call waits longer than its timeout, and no attempt longer than [`CONFIRM`].
-//!   During a resource alarm the broker silently stops reading.
+//! - **Invariant:** no call waits longer than its timeout, and no attempt longer than
+//!   [`CONFIRM_TIMEOUT`]. During a resource alarm the broker silently stops reading.
 
 mod link;
 mod transient;
@@ -34,7 +34,7 @@ const IN_FLIGHT: usize = 64;
 /// Maximum queued transient messages. They become stale quickly, so further ones are dropped.
 const TRANSIENT: usize = 1024;
 /// How long one attempt waits for its confirm.
-pub const CONFIRM: Duration = Duration::from_secs(2);
+pub const CONFIRM_TIMEOUT: Duration = Duration::from_secs(2);
 /// Delay after an attempt that failed immediately.
 const PAUSE: Duration = Duration::from_millis(20);
 
@@ -110,9 +110,9 @@ impl Publisher {
     /// Publishes a message and waits until every queue bound to its key has stored it. Works on any
     /// thread.
     ///
-    /// If no confirm arrives within [`CONFIRM`] or the connection is lost, the message is resent
-    /// until the timeout expires, so consumers may see it twice. Concurrent calls are allowed, and
-    /// their messages are not ordered.
+    /// If no confirm arrives within [`CONFIRM_TIMEOUT`] or the connection is lost, the message is
+    /// resent until the timeout expires, so consumers may see it twice. Concurrent calls are
+    /// allowed, and their messages are not ordered.
     ///
     /// # Errors
     /// See [`PublishError`]. [`PublishError::Blocked`] is returned immediately.
@@ -138,7 +138,7 @@ impl Publisher {
                 return Err(open.map_or(PublishError::Blocked(reason), PublishError::Unknown));
             }
             let begun = Instant::now();
-            let end = deadline.min(begun + CONFIRM);
+            let end = deadline.min(begun + CONFIRM_TIMEOUT);
             let tried = self.before(end, link.publish(&message)).await;
             match tried {
                 Some(Outcome::Stored) => return Ok(()),
@@ -166,7 +166,7 @@ impl Publisher {
 
     /// Sends a message without a confirm, for progress that becomes stale quickly. Never blocks.
     /// Drops the message if the broker is down, blocked or slow.
-    pub fn transient(&self, message: Message) {
+    pub fn publish_transient(&self, message: Message) {
         if self.shared.transient.try_send(message).is_err() {
             metrics::counter!("gavel_broker_transient_dropped_total").increment(1);
         }
@@ -174,7 +174,7 @@ impl Publisher {
 
     /// Opens a channel for declaring or deleting a queue. Returns `None` without a connection.
     pub(crate) async fn channel(&self) -> Option<lapin::Channel> {
-        let link = self.link(Instant::now() + CONFIRM).await?;
+        let link = self.link(Instant::now() + CONFIRM_TIMEOUT).await?;
         link.plain_channel().await.ok()
     }
 

@@ -29,9 +29,9 @@ mod reader;
 mod rereading;
 #[cfg(test)]
 mod simulation;
-mod standing;
 mod status;
 mod stored;
+mod summary;
 #[cfg(test)]
 mod tests;
 mod turns;
@@ -50,23 +50,23 @@ use judging::ids::ContentHash;
 use judging::submissions::Submission;
 use parking_lot::Mutex;
 use store::event_log::{EmbeddedEventLog, EventLog, LogError};
-use store::{Folded, Store};
+use store::{ApplyResult, Store};
 use supervision::clock::Clock;
 use tokio::sync::watch;
 
 use crate::broker::Broker;
-use crate::messages::{Amendments, Envelope, Judged, ReplyTo, StreamMessage, Wake};
+use crate::messages::{Amendments, Envelope, ReplyTo, StreamMessage, VerdictMessage, WakeNotice};
 use crate::publisher::{Message, PublishError, Publisher};
 use crate::topology::{JobQueue, Topology};
 pub use apply::run;
-use doubts::Doubts;
+use doubts::UnconfirmedSubmissions;
 use echoes::Echoes;
 pub use expiring::StreamExpiry;
 pub use handover::{Repeat, Restrictions};
 pub use joining::HistorySource;
-pub use standing::Agreement;
 pub(crate) use status::Attachment;
 pub use status::ReplicaStatus;
+pub use summary::Agreement;
 use turns::Turns;
 
 /// Timeout for a publish, including retries. It limits how long a client waits for its 202
@@ -88,7 +88,7 @@ pub struct Destination {
 }
 
 /// Finds the destination of a submission.
-pub type Route = Arc<dyn Fn(&Submission) -> Destination + Send + Sync>;
+pub type DestinationResolver = Arc<dyn Fn(&Submission) -> Destination + Send + Sync>;
 
 /// The dependencies of a [`StreamLog`].
 pub struct LogParts {
@@ -103,7 +103,7 @@ pub struct LogParts {
     /// The clock.
     pub clock: Arc<dyn Clock>,
     /// Finds the destination of a submission.
-    pub route: Route,
+    pub route: DestinationResolver,
     /// The name of this gateway.
     pub name: String,
 }
@@ -117,14 +117,14 @@ pub(crate) struct Shared {
     pub(crate) clock: Arc<dyn Clock>,
     pub(crate) echoes: Echoes,
     /// Submissions that may be in the stream while no queue has their job.
-    pub(crate) doubts: Doubts,
+    pub(crate) doubts: UnconfirmedSubmissions,
     /// Deferred submissions, which wait for the turn of their tenant.
     pub(crate) turns: Turns,
-    pub(crate) route: Route,
+    pub(crate) route: DestinationResolver,
     /// The name of this gateway.
     pub(crate) name: String,
     /// Notes of submissions that are about to be published.
-    notes: Mutex<std::collections::HashMap<judging::ids::SubmissionId, Note>>,
+    notes: Mutex<std::collections::HashMap<judging::ids::SubmissionId, SubmissionNote>>,
     /// The monotonic time, in milliseconds, at which the replica was last at the end of the stream.
     current_at: AtomicU64,
 
@@ -137,7 +137,7 @@ pub(crate) struct Shared {
     missed: AtomicBool,
     /// Whether the replica is waiting for a history, or has yet to hand its old data over to one.
     lacks_history: watch::Sender<bool>,
-    standing: standing::OwnStanding,
+    standing: summary::OwnReplicaSummary,
     /// Set while the replica reads a stream that has everything that the replica has.
     pub(crate) attachment: watch::Sender<Option<Attachment>>,
     pub(crate) outage: outage::Outage,
@@ -146,7 +146,7 @@ pub(crate) struct Shared {
 
 /// Metadata that is sent with a submission but is not part of it.
 #[derive(Clone, Debug, Default)]
-pub struct Note {
+pub struct SubmissionNote {
     /// Where to send a reply with the verdict.
     pub reply: Option<ReplyTo>,
 
@@ -177,7 +177,7 @@ impl StreamLog {
                 route: parts.route,
                 name: parts.name,
                 echoes: Echoes::default(),
-                doubts: Doubts::default(),
+                doubts: UnconfirmedSubmissions::default(),
                 turns: Turns::default(),
                 notes: Mutex::default(),
                 current_at: AtomicU64::new(0),
@@ -186,7 +186,7 @@ impl StreamLog {
                 unusable: AtomicU64::new(0),
                 missed: AtomicBool::new(false),
                 lacks_history: watch::Sender::new(false),
-                standing: standing::OwnStanding::default(),
+                standing: summary::OwnReplicaSummary::default(),
                 attachment: watch::Sender::new(None),
                 outage: outage::Outage::default(),
                 cleaner: OnceLock::new(),
@@ -195,7 +195,7 @@ impl StreamLog {
     }
 
     /// Keeps a note for a submission that is about to be appended; its message will carry it.
-    pub fn note(&self, submission: judging::ids::SubmissionId, note: Note) {
+    pub fn attach_note(&self, submission: judging::ids::SubmissionId, note: SubmissionNote) {
         self.shared.notes.lock().insert(submission, note);
     }
 
@@ -271,7 +271,7 @@ impl Shared {
                 let submission = submission
                     .ok_or_else(|| LogError::Failed(format!("no submission {id} is known")))?;
                 let (of, _) = Envelope::pack(submission);
-                let judged = Judged {
+                let judged = VerdictMessage {
                     report: *report,
                     of,
                 };
@@ -279,7 +279,7 @@ impl Shared {
                 self.publish_event(&message, "ev.judged").await.map(Some)
             }
             progress => {
-                self.publisher.transient(self.progress(progress));
+                self.publisher.publish_transient(self.progress(progress));
                 Ok(None)
             }
         }
@@ -310,7 +310,7 @@ impl Shared {
             return self.publish_event(&message, &key).await;
         }
         let key = queue.key();
-        let wake = Wake::of(&envelope);
+        let wake = WakeNotice::of(&envelope);
         let message = StreamMessage::Accepted(Box::new(envelope));
         self.doubts.begin(id, self.now());
         let echo = match self.confirmed(&message, &key).await {
@@ -322,7 +322,8 @@ impl Shared {
         };
         self.doubts.settled(id);
         // Sent after the confirm, so that a judgehost that wakes up finds the job.
-        self.publisher.transient(wake.message(&self.topology, key));
+        self.publisher
+            .publish_transient(wake.message(&self.topology, key));
         Ok(self.came(echo).await?.seq)
     }
 
@@ -331,7 +332,11 @@ impl Shared {
     fn key_free_at(&self, submission: &Submission) -> Option<u64> {
         let key = submission.idempotency_key.as_ref()?;
         let seq = self.store.log().last_seq();
-        matches!(self.store.known(&submission.tenant, key), Ok(None)).then_some(seq)
+        matches!(
+            self.store.idempotency_entry(&submission.tenant, key),
+            Ok(None)
+        )
+        .then_some(seq)
     }
 
     /// Publishes an event and waits until it has been read back and is on disk.
@@ -380,7 +385,7 @@ impl Shared {
     }
 
     /// Waits until a confirmed event has been read back.
-    async fn came(&self, echo: echoes::Echo<'_>) -> Result<Folded, LogError> {
+    async fn came(&self, echo: echoes::Echo<'_>) -> Result<ApplyResult, LogError> {
         let came = tokio::time::timeout(ECHO, echo.came()).await;
         came.map_err(|_| {
             self.mark_message_missed();

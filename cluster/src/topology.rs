@@ -9,8 +9,8 @@
 //! - **Invariant:** there is no alternate exchange, because it would swallow messages that should
 //!   be returned.
 //! - **Invariant:** every quorum queue sets its delivery limit. The default differs between
-//!   RabbitMQ versions, and 3.10 treats `-1` as "dead-letter immediately". Use [`WITHOUT_LIMIT`]
-//!   for no limit.
+//!   RabbitMQ versions, and 3.10 treats `-1` as "dead-letter immediately". Use
+//!   [`UNLIMITED_DELIVERIES`] for no limit.
 
 mod arguments;
 mod checking;
@@ -29,19 +29,19 @@ use lapin::{Channel, Connection};
 use crate::broker::{Broker, BrokerError};
 
 /// The pool kinds as they appear in routing keys and queue names.
-pub const KINDS: [&str; 3] = ["container", "microvm", "trusted"];
+pub const POOL_KINDS: [&str; 3] = ["container", "microvm", "trusted"];
 /// The part after the pool in those names: the priorities of submissions and of runs.
 pub const PRIORITIES: [&str; 6] = ["high", "normal", "low", "run.high", "run.normal", "run.low"];
 /// The prefix of everything this version declares.
 pub const PREFIX: &str = "gavel.v1";
 /// The routing key of verdicts. It is the only event key that judgehosts may publish with.
-pub const VERDICTS: &str = "ev.judged";
+pub const VERDICT_ROUTING_KEY: &str = "ev.judged";
 /// The routing key of jobs that a judgehost could not start. It is bound to the dead-letter queue.
-pub const PASSED: &str = "passed";
+pub const PASSED_ROUTING_KEY: &str = "passed";
 /// A delivery limit that is never reached; see the module's invariants.
-pub const WITHOUT_LIMIT: i64 = 1_000_000;
+pub const UNLIMITED_DELIVERIES: i64 = 1_000_000;
 /// The default size of the stream.
-pub const STREAM_BYTES: u64 = 20_000_000_000;
+pub const DEFAULT_STREAM_BYTES: u64 = 20_000_000_000;
 
 /// The names of one topology on a broker. Tests use separate prefixes to share a broker.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -61,7 +61,7 @@ impl Topology {
     pub fn new(prefix: impl Into<String>) -> Self {
         Self {
             prefix: prefix.into(),
-            stream_bytes: STREAM_BYTES,
+            stream_bytes: DEFAULT_STREAM_BYTES,
         }
     }
 
@@ -125,44 +125,44 @@ impl Topology {
     }
 
     /// The queue of jobs that crashed too many judgehosts or were requeued too often.
-    pub fn quarantine(&self, pool: &str) -> String {
+    pub fn quarantine_queue(&self, pool: &str) -> String {
         self.named(&format!("quarantine.{pool}"))
     }
 
     /// The dead-letter queue, which gateways consume. It receives jobs that also failed in
     /// quarantine, and jobs that a judgehost could not start.
-    pub fn dead(&self) -> String {
+    pub fn dead_letter_queue(&self) -> String {
         self.named("dead")
     }
 
     /// The event stream.
-    pub fn events(&self) -> String {
+    pub fn event_stream(&self) -> String {
         self.named("events")
     }
 
     /// The queue that keeps a copy of each event until a gateway has it on disk. It survives a
     /// power cut.
-    pub fn journal(&self) -> String {
+    pub fn journal_queue(&self) -> String {
         self.named("journal")
     }
 
     /// The queue of submissions from external producers.
-    pub fn intake(&self) -> String {
+    pub fn intake_queue(&self) -> String {
         self.named("intake")
     }
 
     /// The queue of producers' messages that can never become a submission.
-    pub fn invalid(&self) -> String {
+    pub fn invalid_queue(&self) -> String {
         self.named("invalid")
     }
 
     /// The queue of the verdict feed that a broker user reads. It is declared with the feed.
-    pub fn feed(&self, broker_user: &str) -> String {
+    pub fn verdict_feed_queue(&self, broker_user: &str) -> String {
         self.named(&format!("feed.{broker_user}"))
     }
 
     /// The queue whose single active consumer is the leader.
-    pub fn leader(&self) -> String {
+    pub fn leader_queue(&self) -> String {
         self.named("leader")
     }
 
@@ -212,7 +212,7 @@ impl Topology {
     ///
     /// # Errors
     /// As [`Topology::declare`].
-    pub async fn declare_one(
+    pub async fn declare_queue(
         &self,
         connection: &Connection,
         queue: &str,
@@ -238,7 +238,7 @@ impl Topology {
     ///
     /// # Errors
     /// As [`Topology::declare`].
-    pub async fn declare_live(
+    pub async fn declare_live_queue(
         &self,
         channel: &Channel,
         node: &str,
@@ -247,12 +247,12 @@ impl Topology {
         declaring::declare_live(self, channel, node, keys).await
     }
 
-    /// Like [`Topology::declare_live`], but declares the queue of wake-up messages for the jobs of
-    /// `pools`.
+    /// Like [`Topology::declare_live_queue`], but declares the queue of wake-up messages for the
+    /// jobs of `pools`.
     ///
     /// # Errors
     /// As [`Topology::declare`].
-    pub async fn declare_wake(
+    pub async fn declare_wake_queue(
         &self,
         channel: &Channel,
         node: &str,

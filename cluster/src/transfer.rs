@@ -24,10 +24,10 @@ mod unpack;
 pub mod wire;
 
 pub use bucket::PackageBucket;
-pub use client::Transfer;
+pub use client::TransferClient;
 pub use config::TransferConfig;
 pub use entry::PinnedPackage;
-pub use error::{Attempt, TransferError, Wanted};
+pub use error::{FailedAttempt, TransferError, TransferTarget};
 pub use manifest::{FileStream, ManifestStream};
 pub use pack::PackageTar;
 pub use secret::{Secret, SecretError};

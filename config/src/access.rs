@@ -2,11 +2,11 @@
 
 use std::path::PathBuf;
 
-pub use judging::networks::network;
+pub use judging::networks::parse_network;
 use serde::{Deserialize, Serialize};
 
 use super::issuers::Issuer;
-use super::units::{Size, Span};
+use super::units::{Size, TimeSpan};
 
 /// Access control settings. They apply once accounts exist.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -19,7 +19,7 @@ pub struct Access {
     /// Maximum size of a problem or an edit in JSON.
     pub max_problem_json: Size,
     /// Lifetime of a browser session.
-    pub session_lifetime: Span,
+    pub session_lifetime: TimeSpan,
     /// [Trusted JWT issuers](jwt.md).
     pub issuers: Vec<Issuer>,
 }
@@ -30,7 +30,7 @@ impl Default for Access {
             public_problems: false,
             problem_quota: Size(4 << 30),
             max_problem_json: Size(32 << 20),
-            session_lifetime: Span::secs(7 * 24 * 3600),
+            session_lifetime: TimeSpan::secs(7 * 24 * 3600),
             issuers: Vec::new(),
         }
     }

@@ -3,16 +3,16 @@
 use serde::{Deserialize, Serialize};
 
 use super::check::Found;
-use super::units::Span;
+use super::units::TimeSpan;
 
 /// A small program that is judged periodically.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Canary {
     /// Time before the first canary and between two of them, from 1s to 1d. `0s`: disabled.
-    pub interval: Span,
+    pub interval: TimeSpan,
     /// A canary fails if judging has not started within this time, from 1s to 1d.
-    pub timeout: Span,
+    pub timeout: TimeSpan,
     /// Language of the canary. Empty: the first available of C, C++, Python, Bash and the others.
     pub language: String,
 }
@@ -20,8 +20,8 @@ pub struct Canary {
 impl Default for Canary {
     fn default() -> Self {
         Self {
-            interval: Span::secs(300),
-            timeout: Span::secs(60),
+            interval: TimeSpan::secs(300),
+            timeout: TimeSpan::secs(60),
             language: String::new(),
         }
     }
@@ -29,7 +29,7 @@ impl Default for Canary {
 
 /// Validates the `[canary]` section.
 pub(super) fn problems(canary: &Canary, found: &mut Found) {
-    let allowed = Span::secs(1).0..=Span::secs(86_400).0;
+    let allowed = TimeSpan::secs(1).0..=TimeSpan::secs(86_400).0;
     found.must(
         canary.interval.0.is_zero() || allowed.contains(&canary.interval.0),
         "canary.interval",

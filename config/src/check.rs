@@ -1,13 +1,13 @@
 //! Validates values that have the right type but are out of range or inconsistent.
 
-use super::access::network;
+use super::access::parse_network;
 use super::check_pools;
 use super::cluster;
 use super::machine::Machine;
-use super::model::{Config, is_factor};
+use super::model::{Config, is_valid_factor};
 
 /// Returns the key and error message of every invalid value.
-pub fn problems(config: &Config, machine: &Machine) -> Vec<(String, String)> {
+pub fn find_invalid_values(config: &Config, machine: &Machine) -> Vec<(String, String)> {
     let mut found = Found::default();
     http(config, &mut found);
     access(config, &mut found);
@@ -16,7 +16,7 @@ pub fn problems(config: &Config, machine: &Machine) -> Vec<(String, String)> {
     super::runs::problems(config, &mut found);
     super::workspaces::problems(config, machine, &mut found);
     found.must(
-        is_factor(config.judging.time_factor),
+        is_valid_factor(config.judging.time_factor),
         "judging.time_factor",
         "must be between 0.01 and 1000",
     );
@@ -112,9 +112,9 @@ fn http(config: &Config, found: &mut Found) {
         "http.max_source",
         "must be at least one byte",
     );
-    let room = http.max_body >= http.max_source;
+    let has_capacity = http.max_body >= http.max_source;
     found.must(
-        room,
+        has_capacity,
         "http.max_body",
         "must not be smaller than http.max_source",
     );
@@ -136,7 +136,9 @@ fn access(config: &Config, found: &mut Found) {
         "expected https://host[:port], without a path: the web UI needs a host name of its own",
     );
     found.must(
-        http.trusted_proxies.iter().all(|it| network(it).is_some()),
+        http.trusted_proxies
+            .iter()
+            .all(|it| parse_network(it).is_some()),
         "http.trusted_proxies",
         "expected addresses or networks, such as 127.0.0.1, 10.0.0.0/8",
     );
@@ -248,7 +250,7 @@ mod tests {
     fn check(change: impl FnOnce(&mut Config), expected: &[&str]) {
         let mut config = Config::default();
         change(&mut config);
-        let found = problems(&config, &Machine::of(8 << 30, 2));
+        let found = find_invalid_values(&config, &Machine::of(8 << 30, 2));
         let keys: Vec<String> = found.into_iter().map(|(key, _)| key).collect();
         assert_eq!(keys, expected);
     }

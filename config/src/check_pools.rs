@@ -11,29 +11,29 @@ use super::pools::{BackendKind, KINDS, Pool, Pools};
 use super::units::Size;
 
 /// Upper bound on slots, chosen to exceed any realistic CPU count.
-const MOST_SLOTS: u32 = 1_024;
+const MAX_SLOTS: u32 = 1_024;
 /// Lower bound on memory limits. No program starts with less.
 const LEAST_MEMORY: u64 = 4 << 20;
 
 /// Records every error in the pool settings, given the resources of `machine`.
 pub(super) fn pools(pools: &Pools, machine: &Machine, found: &mut Found) {
     for kind in KINDS {
-        one(kind, pools.of(kind), machine, found);
+        one(kind, pools.get(kind), machine, found);
     }
-    if pools.on().next().is_none() {
+    if pools.enabled().next().is_none() {
         let backends =
             "every pool is off, so nothing can be judged; set a sandbox backend, usually native";
         found.must(false, "pools.container.wall", backends);
     }
     sums(pools, machine, found);
-    if let Err(problem) = pools.chain() {
+    if let Err(problem) = pools.fallback_chain() {
         found.must(false, "pools.fallback", &problem);
     }
-    if let Err(problem) = pools.compiler() {
+    if let Err(problem) = pools.compiler_pool() {
         found.must(false, "pools.compile_in", &problem);
     }
     found.must(
-        pools.demands().is_some(),
+        pools.cpu_demands().is_some(),
         "pools.cpu_demand",
         "expected LANGUAGE=CPUS, with CPUS between 0.001 and 1024",
     );
@@ -85,7 +85,7 @@ fn one(kind: PoolKind, pool: &Pool, machine: &Machine, found: &mut Found) {
         );
     }
     must(
-        (1..=MOST_SLOTS).contains(&pool.max_concurrent),
+        (1..=MAX_SLOTS).contains(&pool.max_concurrent),
         "max_concurrent",
         "must be between 1 and 1024",
     );
@@ -129,12 +129,12 @@ fn one(kind: PoolKind, pool: &Pool, machine: &Machine, found: &mut Found) {
 
 fn budgets(pool: &Pool, machine: &Machine, must: &mut impl FnMut(bool, &str, &str)) {
     must(
-        pool.memory_budget.0 <= machine.for_programs(),
+        pool.memory_budget.0 <= machine.memory_for_programs(),
         "memory_budget",
         &format!(
             "{} is more than this machine has for programs: {} of {}",
             pool.memory_budget,
-            mebibytes(machine.for_programs()),
+            mebibytes(machine.memory_for_programs()),
             mebibytes(machine.memory_bytes)
         ),
     );
@@ -157,24 +157,28 @@ fn budgets(pool: &Pool, machine: &Machine, must: &mut impl FnMut(bool, &str, &st
 /// Checks the memory limits of runs and compilers if they were changed or if the backend reserves
 /// the full amount per sandbox.
 fn sandboxes(pool: &Pool, machine: &Machine, must: &mut impl FnMut(bool, &str, &str)) {
-    let usual = Pool::default();
-    for (name, asked, usual) in [
-        ("max_run_memory", pool.max_run_memory, usual.max_run_memory),
+    let default = Pool::default();
+    for (name, asked, default) in [
+        (
+            "max_run_memory",
+            pool.max_run_memory,
+            default.max_run_memory,
+        ),
         (
             "max_compile_memory",
             pool.max_compile_memory,
-            usual.max_compile_memory,
+            default.max_compile_memory,
         ),
     ] {
         // Lightweight backends reserve nothing, so the default is only an upper bound and the
         // budgets limit actual use.
-        let asked_for = !pool.backend.is_light() || asked != usual;
+        let asked_for = !pool.backend.is_lightweight() || asked != default;
         must(
-            !asked_for || asked.0 <= machine.for_programs(),
+            !asked_for || asked.0 <= machine.memory_for_programs(),
             name,
             &format!(
                 "{asked} is more than this machine has for programs: {} of {}",
-                mebibytes(machine.for_programs()),
+                mebibytes(machine.memory_for_programs()),
                 mebibytes(machine.memory_bytes)
             ),
         );
@@ -230,9 +234,9 @@ fn microvm(pool: &Pool, machine: &Machine, must: &mut impl FnMut(bool, &str, &st
 /// problem with a custom validator needs a second one. With a smaller budget the pool would exceed
 /// it.
 fn machines(pool: &Pool, machine: &Machine, must: &mut impl FnMut(bool, &str, &str)) {
-    let both = pool.whole_sandbox().saturating_mul(2);
+    let both = pool.total_sandbox_memory().saturating_mul(2);
     let (name, budget) = match pool.memory_budget.0 {
-        0 => ("max_run_memory", machine.for_programs()),
+        0 => ("max_run_memory", machine.memory_for_programs()),
         budget => ("memory_budget", budget),
     };
     let problem = format!(
@@ -263,7 +267,7 @@ fn is_pinned(image: &str) -> bool {
 
 /// Checks the combined budgets of all pools.
 fn sums(pools: &Pools, machine: &Machine, found: &mut Found) {
-    let on: Vec<(PoolKind, &Pool)> = pools.on().collect();
+    let on: Vec<(PoolKind, &Pool)> = pools.enabled().collect();
     let memory: u64 = on.iter().map(|(_, pool)| pool.memory_budget.0).sum();
     let cpus: u32 = on.iter().map(|(_, pool)| pool.cpu_budget).sum();
     let single = |fits: &dyn Fn(&Pool) -> bool| on.iter().all(|(_, pool)| fits(pool));
@@ -273,8 +277,8 @@ fn sums(pools: &Pools, machine: &Machine, found: &mut Found) {
             .find(|(_, pool)| asks(pool))
             .map(|(kind, _)| kind.name())
     };
-    let memory_fits = |pool: &Pool| pool.memory_budget.0 <= machine.for_programs();
-    if memory > machine.for_programs()
+    let memory_fits = |pool: &Pool| pool.memory_budget.0 <= machine.memory_for_programs();
+    if memory > machine.memory_for_programs()
         && single(&memory_fits)
         && let Some(kind) = last(&|pool| pool.memory_budget.0 > 0)
     {
@@ -283,7 +287,7 @@ fn sums(pools: &Pools, machine: &Machine, found: &mut Found) {
             format!(
                 "the budgets of all pools add up to {}, and this machine has {} for programs",
                 mebibytes(memory),
-                mebibytes(machine.for_programs())
+                mebibytes(machine.memory_for_programs())
             ),
         );
     }

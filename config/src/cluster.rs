@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize, Serializer};
 use super::access::Tls;
 use super::check::Found;
 use super::model::one_or_many;
-use super::units::{Size, Span, parse_address};
+use super::units::{Size, TimeSpan, parse_address};
 
 /// RabbitMQ settings.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -35,7 +35,7 @@ pub struct Amqp {
     #[serde(deserialize_with = "one_or_many")]
     pub(crate) producer_replies: Vec<String>,
     /// How long a reply is retried while its queue is absent or full.
-    pub reply_retry: Span,
+    pub reply_retry: TimeSpan,
     /// Disk space for the event stream on each broker node, at least 64KiB. Applies when the stream
     /// is created.
     pub stream_size: Size,
@@ -51,8 +51,8 @@ impl Default for Amqp {
             trusted_producers: Vec::new(),
             producer_priorities: Vec::new(),
             producer_replies: Vec::new(),
-            reply_retry: Span::secs(3600),
-            stream_size: Size(::cluster::topology::STREAM_BYTES),
+            reply_retry: TimeSpan::secs(3600),
+            stream_size: Size(::cluster::topology::DEFAULT_STREAM_BYTES),
         }
     }
 }
@@ -191,7 +191,7 @@ pub(super) fn problems(amqp: &Amqp, cluster: &Cluster, found: &mut Found) {
         "expected USER=PREFIX, with a queue name prefix that does not overlap amqp.prefix",
     );
     found.must(
-        amqp.reply_retry.0 <= Span::secs(7 * 24 * 3600).0,
+        amqp.reply_retry.0 <= TimeSpan::secs(7 * 24 * 3600).0,
         "amqp.reply_retry",
         "must be at most 7 days",
     );

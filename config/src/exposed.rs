@@ -11,7 +11,7 @@ use super::model::Config;
 ///
 /// # Errors
 /// Returns an error, with the line to change, for each directory that is visible in a sandbox.
-pub fn answers(config: &Config, shown: &[PathBuf]) -> Result<(), ConfigErrors> {
+pub fn check_answers_are_hidden(config: &Config, shown: &[PathBuf]) -> Result<(), ConfigErrors> {
     let paths = &config.paths;
     let problems = paths.problems.iter().flat_map(|path| with_links(path));
     let linked = paths.linked.iter().cloned();
@@ -84,7 +84,7 @@ mod tests {
                 file: Some(file),
                 ..Sources::default()
             };
-            let ConfigErrors(found) = answers(&load(&sources).unwrap(), &shown)
+            let ConfigErrors(found) = check_answers_are_hidden(&load(&sources).unwrap(), &shown)
                 .err()
                 .unwrap_or(ConfigErrors(Vec::new()));
             let found = found.iter().map(|error| {

@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use super::check::Found;
-use super::units::Span;
+use super::units::TimeSpan;
 
 /// An issuer of JWTs for the users of one tenant.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -24,7 +24,7 @@ pub struct Issuer {
     pub jwks_url: Option<String>,
     /// The interval between fetches of `jwks_url`.
     #[serde(default = "default_refresh")]
-    pub jwks_refresh: Span,
+    pub jwks_refresh: TimeSpan,
     /// Whether `jwks_url` may use plain HTTP for a host other than this machine.
     #[serde(default)]
     pub jwks_allow_http: bool,
@@ -132,8 +132,8 @@ impl Issuer {
     }
 }
 
-fn default_refresh() -> Span {
-    Span::secs(600)
+fn default_refresh() -> TimeSpan {
+    TimeSpan::secs(600)
 }
 
 fn pointer_error(text: &str) -> Option<String> {

@@ -84,7 +84,7 @@ pub struct Sources {
 /// # Errors
 /// Returns all errors from all layers, not only the first.
 pub fn load(sources: &Sources) -> Result<Config, ConfigErrors> {
-    load_on(sources, &Machine::this())
+    load_on(sources, &Machine::detect())
 }
 
 /// Like [`load`], but validates against the resources of `machine`.
@@ -111,7 +111,7 @@ pub(super) fn load_on(sources: &Sources, machine: &Machine) -> Result<Config, Co
     let Sifted { mut errors, valid } = sifted;
     let checked: Result<Config, Error> = valid.extract();
     if let Ok(config) = &checked {
-        let found = check::problems(config, machine);
+        let found = check::find_invalid_values(config, machine);
         errors.extend(found.into_iter().map(|(key, problem)| ConfigError {
             source: source_of(merged.find_metadata(&key), &key),
             key,
@@ -163,7 +163,7 @@ fn meant_for_no_backend(config: &Config, merged: &Figment) -> Vec<ConfigError> {
     };
     let off = KINDS
         .into_iter()
-        .filter(|kind| config.pools.of(*kind).backend == BackendKind::Off);
+        .filter(|kind| config.pools.get(*kind).backend == BackendKind::Off);
     let forgotten = off.filter(|kind| given(&format!("pools.{}.wall", kind.name())).is_none());
     forgotten
         .flat_map(|kind| {
@@ -234,14 +234,14 @@ fn environment_layers(
         let long = || {
             keys.iter()
                 .map(String::as_str)
-                .find(|key| variable_of(key) == renamed::resolve_variable(variable))
+                .find(|key| env_variable_name(key) == renamed::resolve_variable(variable))
         };
         match short.or_else(long) {
             Some(key) => layers.push(Layer::new(source, key, value, defaults)),
             None => errors.push(ConfigError {
                 key: variable.clone(),
                 source,
-                problem: renamed::unknown(variable, variable_of)
+                problem: renamed::unknown(variable, env_variable_name)
                     .unwrap_or_else(|| "no configuration key has this name".to_owned()),
             }),
         }
@@ -250,7 +250,7 @@ fn environment_layers(
 }
 
 /// `http.max_body` is set by `GAVEL_HTTP_MAX_BODY`.
-pub fn variable_of(key: &str) -> String {
+pub fn env_variable_name(key: &str) -> String {
     format!("GAVEL_{}", key.replace('.', "_").to_ascii_uppercase())
 }
 
@@ -365,7 +365,10 @@ impl Sifted {
 pub(super) fn source_of(metadata: Option<&Metadata>, key: &str) -> String {
     match metadata {
         Some(metadata) if is_given(metadata) => metadata.name.to_string(),
-        _ => format!("default; set it in gavel.toml or with {}", variable_of(key)),
+        _ => format!(
+            "default; set it in gavel.toml or with {}",
+            env_variable_name(key)
+        ),
     }
 }
 

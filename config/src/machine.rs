@@ -21,7 +21,7 @@ pub struct Machine {
 
 impl Machine {
     /// Detects the resources of this machine.
-    pub fn this() -> Self {
+    pub fn detect() -> Self {
         Self {
             memory_bytes: total_memory(&read("/proc/meminfo")).unwrap_or(u64::MAX),
             cpus: allowed_cpus(),
@@ -42,7 +42,7 @@ impl Machine {
     }
 
     /// The most memory that settings may give to programs.
-    pub fn for_programs(&self) -> u64 {
+    pub fn memory_for_programs(&self) -> u64 {
         without_reserve(self.memory_bytes)
     }
 
@@ -83,13 +83,13 @@ mod tests {
     #[test]
     fn a_part_of_the_memory_is_not_for_programs() {
         const GIB: u64 = 1 << 30;
-        assert_eq!(Machine::of(8 * GIB, 1).for_programs(), 7 * GIB);
-        assert_eq!(Machine::of(64 * GIB, 1).for_programs(), 62 * GIB);
-        assert_eq!(Machine::of(GIB, 1).for_programs(), GIB - (256 << 20));
+        assert_eq!(Machine::of(8 * GIB, 1).memory_for_programs(), 7 * GIB);
+        assert_eq!(Machine::of(64 * GIB, 1).memory_for_programs(), 62 * GIB);
+        assert_eq!(Machine::of(GIB, 1).memory_for_programs(), GIB - (256 << 20));
         assert_eq!(
             total_memory("MemTotal:   16 kB\nMemFree: 1 kB"),
             Some(16_384)
         );
-        assert!(Machine::this().for_programs() > 0);
+        assert!(Machine::detect().memory_for_programs() > 0);
     }
 }

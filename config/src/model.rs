@@ -5,7 +5,7 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use actors::admission::AdmissionConfig;
-use actors::judge::{ForkPolicy, Transcripts};
+use actors::judge::{ForkPolicy, TranscriptMode};
 use serde::{Deserialize, Serialize};
 use store::retention::policy::RetentionConfig;
 
@@ -16,7 +16,7 @@ use super::object_store::ObjectStore;
 use super::places::KeySources;
 use super::pools::Pools;
 use super::runs::{Dify, Jobe, Judge0, Piston, Runs, SandboxFusion, Webhooks};
-use super::units::{Size, Span, socket_address};
+use super::units::{Size, TimeSpan, socket_address};
 use super::warm::Warm;
 use super::workspaces::{Apps, Workspaces};
 
@@ -141,9 +141,9 @@ pub struct Http {
     /// Maximum files per submission, up to 64.
     pub max_files: usize,
     /// Timeout for a client to send a request.
-    pub request_timeout: Span,
+    pub request_timeout: TimeSpan,
     /// Timeout for idle connections.
-    pub keep_alive: Span,
+    pub keep_alive: TimeSpan,
     /// Whether `admission.quota` applies to HTTP users. Rate limits always apply.
     pub quotas: bool,
     /// Origins allowed to make cross-origin (CORS) requests, such as `https://contest.example.org`.
@@ -180,8 +180,8 @@ impl Default for Http {
             max_package: Size(1 << 30),
             max_source: Size(256 << 10),
             max_files: 64,
-            request_timeout: Span::secs(10),
-            keep_alive: Span::secs(30),
+            request_timeout: TimeSpan::secs(10),
+            keep_alive: TimeSpan::secs(30),
             quotas: false,
             allowed_origins: Vec::new(),
             public_url: String::new(),
@@ -242,9 +242,9 @@ pub struct WebSocket {
     /// Messages per second a client may send.
     pub inbound_per_second: u32,
     /// How often the server pings.
-    pub ping_interval: Span,
+    pub ping_interval: TimeSpan,
     /// Closes a connection when sent data remains unacknowledged for this long.
-    pub user_timeout: Span,
+    pub user_timeout: TimeSpan,
 }
 
 impl Default for WebSocket {
@@ -254,8 +254,8 @@ impl Default for WebSocket {
             max_frame: Size(16 << 10),
             inbound_burst: 128,
             inbound_per_second: 20,
-            ping_interval: Span::secs(20),
-            user_timeout: Span::secs(15),
+            ping_interval: TimeSpan::secs(20),
+            user_timeout: TimeSpan::secs(15),
         }
     }
 }
@@ -285,7 +285,7 @@ pub struct Judging {
     pub spread: bool,
     /// CPU time of one run of a generator, input validator or main solution while the tests of an
     /// imported problem are built. At most one hour.
-    pub build_time_limit: Span,
+    pub build_time_limit: TimeSpan,
     /// Where Python starts once and forks for each input. `runs`: for runs, checkers, and the
     /// problems and contests that enable it; `practice`: also outside contests; `always`; `never`.
     pub fork_server: ForkPolicy,
@@ -309,7 +309,7 @@ pub enum TranscriptPolicy {
     Always,
 }
 
-impl From<TranscriptPolicy> for Transcripts {
+impl From<TranscriptPolicy> for TranscriptMode {
     fn from(policy: TranscriptPolicy) -> Self {
         match policy {
             TranscriptPolicy::Off => Self::Off,
@@ -328,7 +328,7 @@ impl Default for Judging {
             transcripts: TranscriptPolicy::default(),
             repeat_margin: 0.1,
             spread: true,
-            build_time_limit: Span::secs(30),
+            build_time_limit: TimeSpan::secs(30),
             fork_server: ForkPolicy::default(),
             calibration_seconds: 600,
             calibration_tolerance: 0.2,
@@ -342,14 +342,14 @@ impl Judging {
         let read = |text: &String| {
             let (language, factor) = text.split_once('=')?;
             let factor: f64 = factor.trim().parse().ok()?;
-            is_factor(factor).then(|| (language.trim().to_owned(), factor))
+            is_valid_factor(factor).then(|| (language.trim().to_owned(), factor))
         };
         self.language_factors.iter().map(read).collect()
     }
 }
 
 /// Whether `factor` is a valid time limit multiplier.
-pub fn is_factor(factor: f64) -> bool {
+pub fn is_valid_factor(factor: f64) -> bool {
     (0.01..=1_000.0).contains(&factor)
 }
 
@@ -361,21 +361,21 @@ pub struct Store {
     /// reads of many different old submissions.
     pub cache: Size,
     /// Interval between checks for obsolete records, old versions of problems and unused space.
-    pub maintenance_interval: Span,
+    pub maintenance_interval: TimeSpan,
     /// Compact the database when half of its submissions are gone, or most of its file is unused.
     pub auto_compact: bool,
     /// How long an unused version of a problem is kept after it was replaced. The newest ten always
     /// stay. `0s`: forever.
-    pub keep_versions: Span,
+    pub keep_versions: TimeSpan,
 }
 
 impl Default for Store {
     fn default() -> Self {
         Self {
             cache: Size(4 << 20),
-            maintenance_interval: Span::secs(3600),
+            maintenance_interval: TimeSpan::secs(3600),
             auto_compact: true,
-            keep_versions: Span::secs(90 * 86_400),
+            keep_versions: TimeSpan::secs(90 * 86_400),
         }
     }
 }
@@ -416,17 +416,17 @@ impl Default for Log {
 #[serde(default, deny_unknown_fields)]
 pub struct Shutdown {
     /// Time for running judgements to finish before they are requeued.
-    pub drain: Span,
+    pub drain: TimeSpan,
     /// Cluster gateways: how long `/readyz` fails and clients are sent elsewhere before connections
     /// are refused.
-    pub notice: Span,
+    pub notice: TimeSpan,
 }
 
 impl Default for Shutdown {
     fn default() -> Self {
         Self {
-            drain: Span::secs(10),
-            notice: Span::secs(2),
+            drain: TimeSpan::secs(10),
+            notice: TimeSpan::secs(2),
         }
     }
 }
@@ -445,10 +445,10 @@ pub struct Debug {
     pub die_at: String,
     /// Delay before a gateway republishes a job that has no verdict and is in no queue. 0: the
     /// default of some minutes.
-    pub sweep_after: Span,
+    pub sweep_after: TimeSpan,
     /// Delay before a stream that no gateway can attach to is recreated. 0: the default of one
     /// minute.
-    pub reseed_after: Span,
+    pub reseed_after: TimeSpan,
     /// Gateways publish commits without their conditions, so simultaneous edits get lost.
     pub skip_commit_conditions: bool,
     /// Gateways answer without the read barrier, so requests can miss acknowledged changes.
@@ -458,7 +458,7 @@ pub struct Debug {
 impl Debug {
     /// Returns the switches that take effect: none without `faults`.
     #[must_use]
-    pub fn in_effect(&self) -> Self {
+    pub fn effective(&self) -> Self {
         if self.faults {
             self.clone()
         } else {

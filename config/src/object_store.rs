@@ -7,7 +7,7 @@ use store::bucket::{Bucket, BucketError, Credentials, Endpoint};
 use store::{ObjectTier, bucket};
 
 use super::check::Found;
-use super::units::Span;
+use super::units::TimeSpan;
 
 /// S3-compatible storage for sources, outputs and backups.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -37,9 +37,9 @@ pub struct ObjectStore {
     /// Directory in the bucket for sources and outputs.
     pub prefix: String,
     /// How long sources and outputs stay on disk after their verdict.
-    pub keep_local: Span,
+    pub keep_local: TimeSpan,
     /// Timeout of one request. Requests for a backup's archive may take ten times as long.
-    pub timeout: Span,
+    pub timeout: TimeSpan,
 }
 
 impl Default for ObjectStore {
@@ -56,8 +56,8 @@ impl Default for ObjectStore {
             sts_endpoint: String::new(),
             bucket: String::new(),
             prefix: String::new(),
-            keep_local: Span::millis(6 * 3_600_000),
-            timeout: Span::millis(20_000),
+            keep_local: TimeSpan::millis(6 * 3_600_000),
+            timeout: TimeSpan::millis(20_000),
         }
     }
 }

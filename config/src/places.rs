@@ -67,7 +67,7 @@ impl KeySources {
 
     /// Lists the pool keys that an error message mentions, each with its source. Defaults to the
     /// key that selects the backend.
-    pub fn to_change(&self, kind: PoolKind, refusal: &str) -> String {
+    pub fn locations_to_change(&self, kind: PoolKind, refusal: &str) -> String {
         let key = |name: &str| format!("pools.{}.{name}", kind.name());
         let spoken_of =
             |name: &&&str| refusal.contains(&format!("`{name}`")) || refusal.contains(&key(name));
@@ -100,7 +100,10 @@ mod tests {
             ),
         ]));
         let check = |refusal: &str, expected: &str| {
-            assert_eq!(places.to_change(PoolKind::Container, refusal), expected);
+            assert_eq!(
+                places.locations_to_change(PoolKind::Container, refusal),
+                expected
+            );
         };
         check("no mechanism", "pools.container.wall (gavel.toml:2)");
         check(

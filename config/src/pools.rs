@@ -3,11 +3,11 @@
 use std::collections::BTreeMap;
 use std::path::PathBuf;
 
-use actors::pool::{PoolKind, Step};
+use actors::pool::{FallbackStep, PoolKind};
 use serde::{Deserialize, Serialize};
 
 use super::model::one_or_many;
-use super::units::{Size, Span};
+use super::units::{Size, TimeSpan};
 
 /// The sandbox backend of a pool.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, clap::ValueEnum)]
@@ -42,7 +42,7 @@ impl BackendKind {
     }
 
     /// Whether an idle sandbox uses almost no resources.
-    pub fn is_light(self) -> bool {
+    pub fn is_lightweight(self) -> bool {
         matches!(self, Self::Native | Self::Restricted | Self::Trusted)
     }
 
@@ -52,14 +52,14 @@ impl BackendKind {
         ("--wall".to_owned(), key, self.name().to_owned())
     }
 
-    /// Returns the keys and values that have the effect of [`Pools::only`].
+    /// Returns the keys and values that have the effect of [`Pools::use_only`].
     pub fn settings(self) -> Vec<(String, String)> {
         let mut pools = Pools::default();
-        pools.only(self);
+        pools.use_only(self);
         let backend = |kind: PoolKind| {
             (
                 format!("pools.{}.wall", kind.name()),
-                pools.of(kind).backend.name().to_owned(),
+                pools.get(kind).backend.name().to_owned(),
             )
         };
         let mut settings = KINDS.map(backend).to_vec();
@@ -114,18 +114,18 @@ pub struct Autoscale {
     /// ready, and demand is not estimated.
     pub mode: AutoscaleMode,
     /// The autoscaler adds slots while the 95th percentile of queue wait exceeds this value.
-    pub slo: Span,
+    pub slo: TimeSpan,
     /// Interval between demand estimates.
-    pub every: Span,
+    pub every: TimeSpan,
 }
 
 impl Default for Autoscale {
     fn default() -> Self {
         Self {
             mode: AutoscaleMode::Local,
-            slo: Span::secs(5),
+            slo: TimeSpan::secs(5),
             // the longest that a job waits for scaling when all ready slots are busy
-            every: Span::secs(1),
+            every: TimeSpan::secs(1),
         }
     }
 }
@@ -156,7 +156,7 @@ pub struct Pools {
     #[serde(deserialize_with = "one_or_many")]
     pub cpu_demand: Vec<String>,
     /// Interval between health checks of spare sandboxes.
-    pub health_check: Span,
+    pub health_check: TimeSpan,
     /// Autoscaling of ready slots.
     pub autoscale: Autoscale,
     /// The general-purpose pool.
@@ -218,7 +218,7 @@ pub struct Pool {
     /// faster, but count up to 2 MiB for each byte that is touched.
     pub huge_pages: bool,
     /// Maximum CPU time of a run, regardless of the problem's limit.
-    pub max_run_cpu: Span,
+    pub max_run_cpu: TimeSpan,
     /// Maximum memory of a compiler, regardless of the problem and language.
     pub max_compile_memory: Size,
 }
@@ -246,7 +246,7 @@ impl Default for Pool {
             run_memory: Size(2 << 30),
             max_run_memory: Size(4 << 30),
             huge_pages: false,
-            max_run_cpu: Span::secs(300),
+            max_run_cpu: TimeSpan::secs(300),
             max_compile_memory: Size(2 << 30),
         }
     }
@@ -265,7 +265,7 @@ impl Default for Pools {
             ],
             verified_users: Vec::new(),
             cpu_demand: Vec::new(),
-            health_check: Span::secs(30),
+            health_check: TimeSpan::secs(30),
             autoscale: Autoscale::default(),
             container: Pool {
                 backend: BackendKind::Native,
@@ -301,16 +301,16 @@ impl Pool {
     }
 
     /// Returns the memory of a sandbox that reserves its full limit, including its own overhead.
-    pub fn whole_sandbox(&self) -> u64 {
+    pub fn total_sandbox_memory(&self) -> u64 {
         self.sandbox_memory() + (192 << 20)
     }
 
-    /// Returns the minimum number of ready slots, given `most` slots in total.
-    pub fn least(&self, most: u32) -> u32 {
+    /// Returns the minimum number of ready slots, given `max` slots in total.
+    pub fn min_ready_slots(&self, max: u32) -> u32 {
         match self.min {
-            0 if self.backend.is_light() => most,
-            0 => 1.min(most),
-            min => min.min(most),
+            0 if self.backend.is_lightweight() => max,
+            0 => 1.min(max),
+            min => min.min(max),
         }
     }
 }
@@ -320,7 +320,7 @@ pub const KINDS: [PoolKind; 3] = [PoolKind::Container, PoolKind::Microvm, PoolKi
 
 impl Pools {
     /// Returns the settings of one pool.
-    pub fn of(&self, kind: PoolKind) -> &Pool {
+    pub fn get(&self, kind: PoolKind) -> &Pool {
         match kind {
             PoolKind::Container => &self.container,
             PoolKind::Microvm => &self.microvm,
@@ -329,7 +329,7 @@ impl Pools {
     }
 
     /// Returns the settings of one pool mutably.
-    pub fn of_mut(&mut self, kind: PoolKind) -> &mut Pool {
+    pub fn get_mut(&mut self, kind: PoolKind) -> &mut Pool {
         match kind {
             PoolKind::Container => &mut self.container,
             PoolKind::Microvm => &mut self.microvm,
@@ -338,19 +338,19 @@ impl Pools {
     }
 
     /// Returns the enabled pools.
-    pub fn on(&self) -> impl Iterator<Item = (PoolKind, &Pool)> {
+    pub fn enabled(&self) -> impl Iterator<Item = (PoolKind, &Pool)> {
         KINDS
             .into_iter()
-            .map(|kind| (kind, self.of(kind)))
+            .map(|kind| (kind, self.get(kind)))
             .filter(|(_, pool)| pool.backend != BackendKind::Off)
     }
 
     /// Routes all work to the given backend and disables the other pools, for a backend chosen on
     /// the command line.
-    pub fn only(&mut self, backend: BackendKind) {
+    pub fn use_only(&mut self, backend: BackendKind) {
         let chosen = backend.pool();
         for kind in KINDS {
-            let pool = self.of_mut(kind);
+            let pool = self.get_mut(kind);
             pool.backend = if kind == chosen {
                 backend
             } else {
@@ -366,15 +366,15 @@ impl Pools {
 
     /// Returns the default pool for command-line use: the first enabled one, which receives most
     /// work.
-    pub fn usual(&self) -> PoolKind {
-        self.on()
+    pub fn default_pool(&self) -> PoolKind {
+        self.enabled()
             .next()
             .map_or(PoolKind::Container, |(kind, _)| kind)
     }
 
     /// Parses the fallback chain, or returns an error message.
-    pub fn chain(&self) -> Result<Vec<Step>, String> {
-        let mut steps: Vec<Step> = Vec::new();
+    pub fn fallback_chain(&self) -> Result<Vec<FallbackStep>, String> {
+        let mut steps: Vec<FallbackStep> = Vec::new();
         for text in &self.fallback {
             for step in steps_of(text)? {
                 match steps.iter().find(|known| known.from == step.from) {
@@ -399,7 +399,7 @@ impl Pools {
 
     /// Returns the pool that compiles, `None` if each pool compiles for itself, or an error
     /// message.
-    pub fn compiler(&self) -> Result<Option<PoolKind>, String> {
+    pub fn compiler_pool(&self) -> Result<Option<PoolKind>, String> {
         match self.compile_in.as_str() {
             OWN => Ok(None),
             name => kind_named(name)
@@ -410,7 +410,7 @@ impl Pools {
 
     /// Returns each language's CPU demand in thousandths of a CPU, or `None` if an entry is
     /// invalid.
-    pub fn demands(&self) -> Option<BTreeMap<String, u32>> {
+    pub fn cpu_demands(&self) -> Option<BTreeMap<String, u32>> {
         let read = |text: &String| {
             let (language, cpus) = text.split_once('=')?;
             let cpus: f64 = cpus.trim().parse().ok()?;
@@ -431,7 +431,7 @@ impl Pools {
 const OWN: &str = "own";
 
 /// Reads `a -> b -> c`.
-fn steps_of(text: &str) -> Result<Vec<Step>, String> {
+fn steps_of(text: &str) -> Result<Vec<FallbackStep>, String> {
     let kinds: Vec<PoolKind> = text
         .split("->")
         .map(|name| kind_named(name.trim()))
@@ -441,7 +441,7 @@ fn steps_of(text: &str) -> Result<Vec<Step>, String> {
     }
     Ok(kinds
         .windows(2)
-        .map(|pair| Step {
+        .map(|pair| FallbackStep {
             from: pair[0],
             to: pair[1],
         })
@@ -456,7 +456,7 @@ fn kind_named(name: &str) -> Result<PoolKind, String> {
 }
 
 /// Finds a cycle in the fallback steps.
-fn circle(steps: &[Step]) -> Option<String> {
+fn circle(steps: &[FallbackStep]) -> Option<String> {
     KINDS.into_iter().find_map(|start| {
         let mut path = vec![start];
         loop {

@@ -61,7 +61,7 @@ pub(super) fn resolve_variable(variable: &str) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::layers::variable_of;
+    use crate::layers::env_variable_name;
 
     #[test]
     fn backend_is_an_alias_of_wall_in_files_variables_and_flags() {
@@ -71,7 +71,7 @@ mod tests {
         std::fs::write(&file, "[pools.trusted]\nbackend = \"trusted\"\n").unwrap();
         let key = |name: &str| format!("pools.trusted.{name}");
         let flag = |name, value: &str| vec![("--set".to_owned(), key(name), value.to_owned())];
-        let variable = vec![(variable_of(&key("backend")), "trusted".to_owned())];
+        let variable = vec![(env_variable_name(&key("backend")), "trusted".to_owned())];
         let file = Some(file.path().to_owned());
         for (file, environment, flags, expected) in [
             (file.clone(), vec![], vec![], BackendKind::Trusted),
@@ -97,7 +97,7 @@ mod tests {
     fn the_new_name_is_said() {
         let message = unknown("pool.slots", str::to_owned).unwrap();
         assert_eq!(message, "is called pools.container.max_concurrent now");
-        let message = unknown("GAVEL_POOL_JUDGING", variable_of).unwrap();
+        let message = unknown("GAVEL_POOL_JUDGING", env_variable_name).unwrap();
         assert_eq!(message, "is called GAVEL_POOLS_JUDGING now");
         assert_eq!(unknown("pool.nothing", str::to_owned), None);
     }

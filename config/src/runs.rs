@@ -4,18 +4,18 @@ use std::net::SocketAddr;
 
 use serde::{Deserialize, Serialize};
 
-use super::access::network;
+use super::access::parse_network;
 use super::check::Found;
 use super::cluster::{address, address_or_nothing};
 use super::judge0::Settings;
 use super::model::{Config, one_or_many};
-use super::units::{Size, Span};
+use super::units::{Size, TimeSpan};
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Runs {
     /// Maximum CPU or wall-clock time limit.
-    pub max_time: Span,
+    pub max_time: TimeSpan,
     /// Maximum memory limit.
     pub max_memory: Size,
     /// Maximum request size for a run or a batch, up to 16 MiB.
@@ -25,7 +25,7 @@ pub struct Runs {
 impl Default for Runs {
     fn default() -> Self {
         Self {
-            max_time: Span::secs(60),
+            max_time: TimeSpan::secs(60),
             max_memory: Size(2 << 30),
             max_body: Size(16 << 20),
         }
@@ -39,17 +39,17 @@ pub struct Webhooks {
     #[serde(deserialize_with = "one_or_many")]
     pub allow: Vec<String>,
     /// Timeout for one delivery attempt.
-    pub timeout: Span,
+    pub timeout: TimeSpan,
     /// How long an event is retried before it becomes a dead letter.
-    pub give_up_after: Span,
+    pub give_up_after: TimeSpan,
 }
 
 impl Default for Webhooks {
     fn default() -> Self {
         Self {
             allow: Vec::new(),
-            timeout: Span::secs(20),
-            give_up_after: Span::secs(3 * 86_400),
+            timeout: TimeSpan::secs(20),
+            give_up_after: TimeSpan::secs(3 * 86_400),
         }
     }
 }
@@ -76,9 +76,9 @@ pub struct Piston {
     /// Account used for requests without an API key. Empty: such requests are rejected.
     pub account: String,
     /// Default and maximum of `run_timeout` and `run_cpu_time`.
-    pub run_timeout: Span,
+    pub run_timeout: TimeSpan,
     /// Default and maximum time limit for compiling.
-    pub compile_timeout: Span,
+    pub compile_timeout: TimeSpan,
     /// Maximum request body size.
     pub max_body: Size,
 }
@@ -88,8 +88,8 @@ impl Default for Piston {
         Self {
             listen: None,
             account: String::new(),
-            run_timeout: Span::secs(3),
-            compile_timeout: Span::secs(10),
+            run_timeout: TimeSpan::secs(3),
+            compile_timeout: TimeSpan::secs(10),
             max_body: Size(100 << 10),
         }
     }
@@ -112,14 +112,14 @@ pub struct Dify {
     #[serde(deserialize_with = "address", serialize_with = "address_or_nothing")]
     pub listen: Option<SocketAddr>,
     /// Time limit of a program.
-    pub timeout: Span,
+    pub timeout: TimeSpan,
 }
 
 impl Default for Dify {
     fn default() -> Self {
         Self {
             listen: None,
-            timeout: Span::secs(5),
+            timeout: TimeSpan::secs(5),
         }
     }
 }
@@ -133,7 +133,7 @@ pub struct Jobe {
     /// Account used for requests without a valid API key. Empty: such requests are rejected.
     pub account: String,
     /// How long a run may wait for a slot before its outcome is an overload.
-    pub max_wait: Span,
+    pub max_wait: TimeSpan,
     /// Total size of the support files that a tenant may upload in a day.
     pub daily_uploads: Size,
 }
@@ -143,7 +143,7 @@ impl Default for Jobe {
         Self {
             listen: None,
             account: String::new(),
-            max_wait: Span::secs(60),
+            max_wait: TimeSpan::secs(60),
             daily_uploads: Size(256 << 20),
         }
     }
@@ -182,7 +182,7 @@ pub(super) fn problems(config: &Config, found: &mut Found) {
         "must be between 1s and 10m",
     );
     let is_host =
-        |entry: &String| network(entry).is_some() || !entry.contains(['/', ':', '*', ' ']);
+        |entry: &String| parse_network(entry).is_some() || !entry.contains(['/', ':', '*', ' ']);
     found.must(
         webhooks.allow.iter().all(is_host),
         "webhooks.allow",

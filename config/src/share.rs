@@ -10,7 +10,7 @@ use crate::pools::Pool;
 
 /// What all pools together may use.
 #[derive(Clone, Debug)]
-pub struct Share {
+pub struct ResourceShare {
     /// The CPUs that get a slot.
     cpus: Vec<u32>,
     /// The cores of those CPUs.
@@ -25,16 +25,16 @@ pub struct Share {
     pub warnings: Vec<String>,
 }
 
-impl Share {
+impl ResourceShare {
     /// Works out the share of a process with these settings.
     pub fn of(config: &Config, machine: &Machine) -> Self {
         let mut cpus = machine.cpus.clone();
-        let of_workspaces = config.workspaces.own_cpus();
+        let of_workspaces = config.workspaces.reserved_cpus();
         cpus.retain(|cpu| !of_workspaces.contains(cpu));
         if config.pools.one_slot_per_core {
             cpus = machine.cores.split(&cpus).0;
         }
-        let pools = || config.pools.on().map(|(_, pool)| pool);
+        let pools = || config.pools.enabled().map(|(_, pool)| pool);
         let cpu_budget: usize = pools().map(|it| it.cpu_budget as usize).sum();
         let max_programs = machine
             .limits
@@ -74,7 +74,7 @@ impl Share {
     }
 
     /// Says what sets the memory budget of a pool, and how to raise it.
-    pub fn budget_cause(&self, kind: PoolKind, pool: &Pool) -> String {
+    pub fn explain_budget(&self, kind: PoolKind, pool: &Pool) -> String {
         match pool.memory_budget.0 {
             0 => self.memory_cause.clone(),
             _ => format!(
@@ -86,11 +86,11 @@ impl Share {
 
     /// Returns how many programs a pool may run at a time.
     pub fn max_leases(&self, pool: &Pool) -> usize {
-        let most = match pool.cpu_budget {
+        let max = match pool.cpu_budget {
             0 => pool.max_concurrent,
             budget => pool.max_concurrent.min(budget),
         };
-        self.max_programs.min(most as usize)
+        self.max_programs.min(max as usize)
     }
 
     /// Returns the number of cores that have a slot.
@@ -149,7 +149,7 @@ mod tests {
             (machine.limits.cpu_millis, machine.limits.memory_bytes) = (millis, Some(8 * GIB));
             let pool = &mut config.pools.container;
             (pool.cpu_budget, pool.memory_budget.0) = budgets;
-            let share = Share::of(&config, &machine);
+            let share = ResourceShare::of(&config, &machine);
             let slots = share.max_leases(&config.pools.container);
             assert_eq!((slots, share.memory_bytes, share.warnings.len()), expected);
         };
@@ -164,7 +164,7 @@ mod tests {
         let mut config = Config::default();
         let mut machine = Machine::of(GIB, 4);
         machine.cores = Cores::of(["0-1", "2-3"]);
-        let cpus = |config: &Config, kind| Share::of(config, &machine).cpus_of(kind, "");
+        let cpus = |config: &Config, kind| ResourceShare::of(config, &machine).cpus_of(kind, "");
         assert_eq!(cpus(&config, PoolKind::Container), [0, 2, 1, 3]);
         config.pools.one_slot_per_core = true;
         assert_eq!(cpus(&config, PoolKind::Container), [0, 2]);

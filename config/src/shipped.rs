@@ -120,7 +120,7 @@ fn the_configuration_for_kubernetes_is_accepted() {
             |config: &Config| config.pools.container.backend == BackendKind::Native;
         let config =
             config.filter(|config| judges && config.pools.judging && containers_only(config));
-        chains.extend(config.map(|config| config.pools.chain()));
+        chains.extend(config.map(|config| config.pools.fallback_chain()));
     }
     assert_eq!(
         chains,

@@ -2,7 +2,7 @@
 
 use std::net::SocketAddr;
 
-pub use judging::units::{Size, Span, parse_size, parse_span};
+pub use judging::units::{Size, TimeSpan, parse_size, parse_span};
 use serde::{Deserialize, Deserializer, de};
 
 /// Parses `127.0.0.1:8080`, `[::1]:8080` or `localhost:8080`.

@@ -3,7 +3,7 @@
 use serde::{Deserialize, Serialize};
 
 use super::check::Found;
-use super::units::{Size, Span};
+use super::units::{Size, TimeSpan};
 
 /// What a judgehost keeps ready for the next compilations.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -14,7 +14,7 @@ pub struct Warm {
     /// Maximum number of Java and Kotlin compilers that wait for a source, up to 256. 0: disabled.
     pub spare_compilers: usize,
     /// A preamble or spare compiler is released after this time without use, from 1s to 1d.
-    pub idle_timeout: Span,
+    pub idle_timeout: TimeSpan,
 }
 
 impl Default for Warm {
@@ -22,7 +22,7 @@ impl Default for Warm {
         Self {
             preamble_cache: Size(2 << 30),
             spare_compilers: 4,
-            idle_timeout: Span::secs(900),
+            idle_timeout: TimeSpan::secs(900),
         }
     }
 }
@@ -35,7 +35,7 @@ pub(super) fn problems(warm: &Warm, found: &mut Found) {
         "must be at most 256",
     );
     found.must(
-        (Span::secs(1).0..=Span::secs(86_400).0).contains(&warm.idle_timeout.0),
+        (TimeSpan::secs(1).0..=TimeSpan::secs(86_400).0).contains(&warm.idle_timeout.0),
         "warm.idle_timeout",
         "must be between 1s and 1d",
     );

@@ -4,14 +4,14 @@ use std::net::SocketAddr;
 use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
-use workspaces::apps::Addresses;
+use workspaces::apps::AppUrlPattern;
 use workspaces::config::{MODEL_SECRET, Secret};
 use workspaces::registries::Registries;
 
 use super::check::Found;
 use super::machine::Machine;
 use super::model::{Config, one_or_many};
-use super::units::{Size, Span, socket_address};
+use super::units::{Size, TimeSpan, socket_address};
 
 const ROLES: [&str; 6] = ["team", "user", "judge", "service", "admin", "operator"];
 
@@ -29,7 +29,7 @@ pub struct Workspaces {
     #[serde(deserialize_with = "one_or_many")]
     pub contenders: Vec<String>,
     /// How long results and recordings are kept after a workspace ends.
-    pub keep: Span,
+    pub keep: TimeSpan,
     /// In a cluster, whether this judgehost runs workspaces. Set the keys below on the machine that
     /// runs them.
     pub host: bool,
@@ -71,7 +71,7 @@ impl Default for Workspaces {
             per_user: 8,
             per_tenant: 100,
             contenders: list(&["elide", "standard"]),
-            keep: Span::secs(7 * 86_400),
+            keep: TimeSpan::secs(7 * 86_400),
             host: false,
             profiles: PathBuf::new(),
             cpus: String::new(),
@@ -140,13 +140,13 @@ impl Apps {
             file: PathBuf::new(),
             ..secret.clone()
         };
-        if without_key.error().is_some() || secret.url.contains(['?', '#']) {
+        if without_key.validation_error().is_some() || secret.url.contains(['?', '#']) {
             found.must(
                 false,
                 "apps.model_url",
                 "expected a URL like http://127.0.0.1:11434/v1",
             );
-        } else if let Some(error) = secret.error() {
+        } else if let Some(error) = secret.validation_error() {
             found.add("apps.model_key_file".to_owned(), error);
         }
     }
@@ -154,7 +154,7 @@ impl Apps {
 
 impl Workspaces {
     /// Returns the CPUs reserved for workspaces, which judging does not use.
-    pub fn own_cpus(&self) -> Vec<u32> {
+    pub fn reserved_cpus(&self) -> Vec<u32> {
         actors::pool::resources::parse_list(&self.cpus)
     }
 }
@@ -169,7 +169,7 @@ pub(super) fn problems(config: &Config, machine: &Machine, found: &mut Found) {
     let Config {
         workspaces, apps, ..
     } = config;
-    let own = workspaces.own_cpus();
+    let own = workspaces.reserved_cpus();
     let all = actors::pool::resources::allowed_cpus();
     let leaves_one =
         !own.is_empty() && own.len() < all.len() && own.iter().all(|it| all.contains(it));
@@ -192,7 +192,7 @@ pub(super) fn problems(config: &Config, machine: &Machine, found: &mut Found) {
         "must be between 1 and 1024",
     );
     found.must(
-        workspaces.memory.0 < machine.for_programs(),
+        workspaces.memory.0 < machine.memory_for_programs(),
         "workspaces.memory",
         "must be less than this machine has for programs",
     );
@@ -209,7 +209,7 @@ pub(super) fn problems(config: &Config, machine: &Machine, found: &mut Found) {
         "must be set together with cluster.secret_file",
     );
     found.must(
-        apps.url.is_empty() || Addresses::of(&apps.url).is_some(),
+        apps.url.is_empty() || AppUrlPattern::of(&apps.url).is_some(),
         "apps.url",
         "expected a URL like https://*.apps.example.org",
     );
@@ -217,7 +217,11 @@ pub(super) fn problems(config: &Config, machine: &Machine, found: &mut Found) {
         found.add("workspaces.registries".to_owned(), error);
     }
     apps.check_model(found);
-    for error in workspaces.secrets.iter().filter_map(Secret::error) {
+    for error in workspaces
+        .secrets
+        .iter()
+        .filter_map(Secret::validation_error)
+    {
         found.add("workspaces.secrets".to_owned(), error);
     }
 }

@@ -15,11 +15,11 @@ use utoipa::ToSchema;
 pub(crate) use self::texts::{Limits, is_rgb, line};
 pub use self::texts::{check_id, check_text};
 use super::{
-    Contest, ContestProblem, Feedback, Freeze, MAX_TEAMS, MedalsBody, Pause, ScoreboardVisibility,
-    Scoring, Settings, Team, TeamStatus, Teams, Times,
+    Contest, ContestProblem, Feedback, Freeze, MAX_TEAMS, MedalsBody, Pause, ScheduleChange,
+    ScoreboardVisibility, Scoring, Settings, Team, TeamStatus, Teams,
 };
 use crate::clocks::fields;
-use crate::contest::letters;
+use crate::contest::default_label;
 use crate::contest_api::identifier;
 
 /// The most problems that a request can give a contest.
@@ -243,7 +243,7 @@ impl ContestBody {
         Ok(())
     }
 
-    fn times(&self) -> Result<Times, EditError> {
+    fn times(&self) -> Result<ScheduleChange, EditError> {
         let time = |field: &str, text: &str| {
             let time = parse_local_time(text, self.time_zone.as_deref());
             time.map_err(|reason| EditError::field(field, &reason))
@@ -275,7 +275,7 @@ impl ContestBody {
         };
         let duration = self.duration.as_deref();
         let pauses = self.pauses.as_ref();
-        Ok(Times {
+        Ok(ScheduleChange {
             start: optional("startTime", self.start_time.as_deref())?,
             end: optional("endTime", self.end_time.as_deref())?,
             duration: duration.map(|it| length("duration", it)).transpose()?,
@@ -368,7 +368,7 @@ impl TeamBody {
     ///
     /// # Errors
     /// Names the first field that is wrong.
-    pub fn over(self, teams: &Teams, position: u64, at: &str) -> Result<Team, EditError> {
+    pub fn applied_to(self, teams: &Teams, position: u64, at: &str) -> Result<Team, EditError> {
         self.over_within(teams, position, at, &mut Limits::Refuse)
     }
 
@@ -438,7 +438,7 @@ fn problems(
         let id = ProblemId(limits.required(&field("id"), &entry.id, MAX_NAME)?);
         let id = ProblemId::from(id.name_for(&old.tenant));
         let is_used = |label: &String| all.iter().any(|it| it.label == *label);
-        let mut free = (index..).map(letters);
+        let mut free = (index..).map(default_label);
         let label = match &entry.label {
             Some(label) => Some(limits.required(&field("label"), label, MAX_LABEL)?),
             None => free.find(|label| !given.contains(label) && !is_used(label)),
@@ -455,7 +455,7 @@ fn problems(
             return Err(EditError::field(&field("rgb"), "must be like #ff0000"));
         }
         all.push(ContestProblem {
-            is_granted: old.listing(&id).is_some_and(|it| it.is_granted),
+            is_granted: old.problem_entry(&id).is_some_and(|it| it.is_granted),
             color: limits.line(&field("color"), &entry.color.unwrap_or_default(), MAX_NAME)?,
             points: entry.points,
             id,

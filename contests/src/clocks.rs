@@ -50,7 +50,7 @@ impl Clock<'_> {
 
     /// Returns whether a submission that was received at this time counts.
     #[must_use]
-    pub fn counts(&self, received: Timestamp) -> bool {
+    pub fn includes(&self, received: Timestamp) -> bool {
         self.span
             .is_some_and(|(start, end)| start <= received && received < end)
     }
@@ -78,7 +78,7 @@ impl Schedule {
 
     /// Whether both give every team the same clock.
     #[must_use]
-    pub fn has_clocks_of(&self, other: &Self) -> bool {
+    pub fn has_same_clocks(&self, other: &Self) -> bool {
         (self.start, self.end, self.cutoff) == (other.start, other.end, other.cutoff)
             && (self.window, &self.pauses) == (other.window, &other.pauses)
     }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use judging::codes::Code;
 use judging::drafts;
-use judging::identities::Binding;
+use judging::identities::ProblemBinding;
 use judging::ids::{ContestId, ProblemId, TeamId, Timestamp};
 use serde::{Deserialize, Serialize};
 
@@ -32,7 +32,7 @@ pub struct Contest {
     pub problems: Vec<ContestProblem>,
     /// What the names of its problems mean. An entry stays when its problem is taken off the list,
     /// because the submissions stay too. A name without an entry means what it means to the tenant.
-    pub bindings: BTreeMap<ProblemId, Binding>,
+    pub bindings: BTreeMap<ProblemId, ProblemBinding>,
     /// The teams.
     pub teams: Teams,
     /// The version of its file that was last applied, if it has a file.
@@ -129,7 +129,7 @@ impl Contest {
     ///
     /// # Errors
     /// Returns the reason why it does not.
-    pub fn admits(
+    pub fn check_entry(
         &self,
         team: &TeamId,
         problem: &ProblemId,
@@ -146,7 +146,7 @@ impl Contest {
             Phase::Running | Phase::Frozen if state == ClockState::Waiting => {
                 Err(EntryError::ClockNotStarted)
             }
-            _ if !self.lists(problem) => Err(EntryError::UnknownProblem),
+            _ if !self.has_problem(problem) => Err(EntryError::UnknownProblem),
             _ if state != ClockState::Running => Err(EntryError::Over),
             phase if self.is_virtual(team) => {
                 (phase == Phase::Over).then_some(()).ok_or(EntryError::Over)
@@ -161,7 +161,7 @@ impl Contest {
 
     /// Returns whether both have the same owner, settings, times and problems.
     #[must_use]
-    pub fn has_setup_of(&self, other: &Self) -> bool {
+    pub fn has_same_setup(&self, other: &Self) -> bool {
         (&self.settings, &self.schedule) == (&other.settings, &other.schedule)
             && (&self.tenant, &self.problems) == (&other.tenant, &other.problems)
             && self.bindings == other.bindings
@@ -178,25 +178,25 @@ impl Contest {
 
     /// Returns the entry of a problem, which is listed under the id by which the tenant knows it.
     #[must_use]
-    pub fn listing(&self, problem: &ProblemId) -> Option<&ContestProblem> {
+    pub fn problem_entry(&self, problem: &ProblemId) -> Option<&ContestProblem> {
         let name = problem.name_for(&self.tenant);
         self.problems.iter().find(|it| it.id.as_str() == name)
     }
 
     /// Returns whether the contest lists a problem.
     #[must_use]
-    pub fn lists(&self, problem: &ProblemId) -> bool {
-        self.listing(problem).is_some()
+    pub fn has_problem(&self, problem: &ProblemId) -> bool {
+        self.problem_entry(problem).is_some()
     }
 }
 
 /// Returns the default label of a problem: `A`, ..., `Z`, `AA`, `AB`, ...
-pub(crate) fn letters(index: usize) -> String {
+pub(crate) fn default_label(index: usize) -> String {
     let letter = char::from(b'A' + (index % 26) as u8);
     if index < 26 {
         letter.to_string()
     } else {
-        format!("{}{letter}", letters(index / 26 - 1))
+        format!("{}{letter}", default_label(index / 26 - 1))
     }
 }
 

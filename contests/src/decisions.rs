@@ -19,10 +19,10 @@ pub struct ContestDecision {
     /// What was decided.
     pub effect: Effect,
     /// Who decided it.
-    pub made: Signature,
+    pub made: Attribution,
     /// Who has undone it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub undone: Option<Signature>,
+    pub undone: Option<Attribution>,
 }
 
 /// The effect of a decision about a contest.
@@ -45,7 +45,7 @@ pub enum Effect {
 
 /// Who did something, when and why.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Signature {
+pub struct Attribution {
     /// The user.
     pub by: UserId,
     /// The time.

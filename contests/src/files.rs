@@ -25,7 +25,7 @@ pub struct ContestFile {
     /// The contest as the file describes it.
     pub contest: Contest,
     /// Whether this server has seen it before.
-    pub sighting: Sighting,
+    pub sighting: FileComparison,
     text: String,
     hash: String,
     anchor: Timestamp,
@@ -33,7 +33,7 @@ pub struct ContestFile {
 
 /// How a file compares with the one that the same server read at its previous start.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Sighting {
+pub enum FileComparison {
     /// It had no file for this contest.
     New,
     /// The file had other content.
@@ -82,7 +82,7 @@ impl ContestFile {
     pub fn parse(text: String, anchor: Timestamp) -> Result<Self, ContestErrors> {
         Ok(Self {
             contest: Contest::parse(&text, anchor)?,
-            sighting: Sighting::New,
+            sighting: FileComparison::New,
             hash: ContentHash::of(text.as_bytes()).to_string(),
             text,
             anchor,
@@ -103,16 +103,18 @@ impl ContestFile {
         };
         match self.sighting {
             _ if applied.hash == self.hash => {
-                self.sighting != Sighting::Unchanged && exists && applied.removed.is_some()
+                self.sighting != FileComparison::Unchanged && exists && applied.removed.is_some()
             }
-            Sighting::Changed => true,
-            Sighting::New | Sighting::Unchanged => !applied.earlier.contains(&self.hash),
+            FileComparison::Changed => true,
+            FileComparison::New | FileComparison::Unchanged => {
+                !applied.earlier.contains(&self.hash)
+            }
         }
     }
 
     /// Returns whether this version has to wait until the final results of `current` are reopened.
     #[must_use]
-    pub fn is_held_by(&self, current: &Contest) -> bool {
+    pub fn must_wait_for_reopening(&self, current: &Contest) -> bool {
         let applied = current.file.as_ref();
         current.schedule.finalised.is_some()
             && applied.is_none_or(|it| it.hash != self.hash)
@@ -171,7 +173,7 @@ impl ContestFile {
             let listed = current.problems.iter().map(|it| it.id.clone());
             state.dropped.splice(..0, listed);
         }
-        state.dropped.retain(|id| !merged.lists(id));
+        state.dropped.retain(|id| !merged.has_problem(id));
         state.earlier.truncate(REMEMBERED);
         state.dropped.truncate(REMEMBERED);
         let has_window = new.schedule.window.is_some();
@@ -272,9 +274,9 @@ fn merge_problems(current: &Contest, old: Option<&Contest>, new: &Contest) -> Ve
     if old.is_some_and(|old| old.problems == new.problems) {
         return current.problems.clone();
     }
-    let before = |id| old.and_then(|old| old.listing(id));
+    let before = |id| old.and_then(|old| old.problem_entry(id));
     let from_file = new.problems.iter().filter_map(|problem| {
-        let merged = match (current.listing(&problem.id), before(&problem.id)) {
+        let merged = match (current.problem_entry(&problem.id), before(&problem.id)) {
             (Some(current), before) => merge_fields(current, before, problem),
             (None, Some(before)) if before == problem => return None,
             (None, _) => problem.clone(),
@@ -285,7 +287,7 @@ fn merge_problems(current: &Contest, old: Option<&Contest>, new: &Contest) -> Ve
         })
     });
     let added = current.problems.iter();
-    let added = added.filter(|it| before(&it.id).is_none() && !new.lists(&it.id));
+    let added = added.filter(|it| before(&it.id).is_none() && !new.has_problem(&it.id));
     from_file.chain(added.cloned()).collect()
 }
 

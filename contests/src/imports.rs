@@ -19,7 +19,7 @@ use std::path::PathBuf;
 pub use self::contest_yaml::Overrides;
 pub use self::lists::is_unsupported_account_type;
 pub use self::roster::columns::{Field, Layout, SheetColumn, SheetPreview};
-pub use self::roster::matching::{Known, Logins};
+pub use self::roster::matching::{ExistingRoster, Logins};
 use crate::logos::Logo;
 use crate::{Affiliation, ContestBody, ProblemEntry, TeamBody};
 
@@ -46,7 +46,7 @@ pub struct Import {
     /// The logos of the teams, by their hash.
     pub logos: BTreeMap<String, Logo>,
     /// What is wrong or ignored.
-    pub notes: Notes,
+    pub notes: ImportDiagnostics,
 }
 
 /// A problem of an import.
@@ -97,21 +97,21 @@ pub enum AccountKind {
 
 /// The errors and warnings about an import, each without repetitions.
 #[derive(Debug, Default)]
-pub struct Notes {
+pub struct ImportDiagnostics {
     errors: Vec<String>,
     /// What the organiser should know.
     pub warnings: Vec<String>,
 }
 
-impl Notes {
+impl ImportDiagnostics {
     /// Notes a reason why nothing may be imported.
     pub fn error(&mut self, place: &str, what: impl std::fmt::Display) {
         add(&mut self.errors, &format!("{place}: {what}"));
     }
 
     /// Notes something that does not stop the import.
-    pub fn warn(&mut self, sentence: impl AsRef<str>) {
-        add(&mut self.warnings, sentence.as_ref());
+    pub fn warn(&mut self, message: impl AsRef<str>) {
+        add(&mut self.warnings, message.as_ref());
     }
 
     /// Checks that there was no error.
@@ -128,12 +128,12 @@ impl Notes {
     }
 }
 
-fn add(all: &mut Vec<String>, sentence: &str) {
-    let sentence = match all.len() < MAX_NOTES {
-        true => format!("{sentence:.600}").replace(char::is_control, " "),
+fn add(all: &mut Vec<String>, message: &str) {
+    let message = match all.len() < MAX_NOTES {
+        true => format!("{message:.600}").replace(char::is_control, " "),
         false => "further messages are left out".to_owned(),
     };
-    if !all.contains(&sentence) {
-        all.push(sentence);
+    if !all.contains(&message) {
+        all.push(message);
     }
 }

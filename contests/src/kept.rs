@@ -3,7 +3,7 @@
 //! **Invariant**: the record of a decided result is complete, and replaces whatever else a gateway
 //! has. Gateways therefore agree on it, although each deletes submissions at its own time.
 
-use judging::amendments::{Amendment, Current};
+use judging::amendments::{Amendment, CurrentJudgement};
 use judging::ids::{JudgementId, ProblemId, TeamId, Timestamp};
 use judging::packages::Subtask;
 use judging::records::{DECIDED_RESULT, RecordType};
@@ -37,7 +37,7 @@ impl KeptResult {
     /// Returns the outcome that counts, or `None` if the submission is ignored.
     #[must_use]
     pub fn current(&self) -> Option<Outcome> {
-        let current = Current::of(self.judgement.submission, &self.amendments);
+        let current = CurrentJudgement::of(self.judgement.submission, &self.amendments);
         let mut outcome = self.outcome.clone();
         if let Some((verdict, score)) = current.overridden {
             outcome.earned = outcome.earned_subtasks().to_vec();

@@ -38,14 +38,14 @@ pub use self::body::{
 pub use self::clocks::{Clock, ClockState};
 pub use self::contest::{Contest, ContestProblem, EntryError};
 pub use self::feedback::Feedback;
-pub use self::files::{ContestFile, FileState, Sighting, named_problems};
+pub use self::files::{ContestFile, FileComparison, FileState, named_problems};
 pub use self::final_entries::FinalEntries;
 pub use self::reading::ContestErrors;
-pub use self::schedule::{Action, Freeze, Pause, Phase, Schedule, Times};
+pub use self::schedule::{Freeze, Pause, Phase, Schedule, ScheduleAction, ScheduleChange};
 pub use self::search::Search;
 pub use self::settings::{Medals, MedalsBody, ScoreboardVisibility, Scoring, Settings};
 pub use self::shared_map::SharedMap;
 pub use self::teams::{
-    Affiliation, Directory, Figure, Figures, JURY_TEAM, Keyed, Listing, MAX_AFFILIATIONS,
-    MAX_TEAMS, Team, TeamSet, TeamSource, TeamStatus, Teams, TeamsUnavailable,
+    Affiliation, AffiliationDirectory, AffiliationListing, Figure, Figures, IdMap, JURY_TEAM,
+    MAX_AFFILIATIONS, MAX_TEAMS, Team, TeamSet, TeamSource, TeamStatus, Teams, TeamsUnavailable,
 };

@@ -5,7 +5,7 @@ use std::fmt;
 use std::time::Duration;
 
 use judging::ids::{ContestId, Timestamp};
-use judging::tenants::OPERATOR;
+use judging::tenants::OPERATOR_TENANT;
 use judging::times::{parse_length, parse_local_time};
 use judging::yaml;
 use serde_json::{Map, Value};
@@ -78,7 +78,7 @@ impl Contest {
         let id = reader.id("id");
         let tenant = match reader.value("tenant") {
             Some(_) => reader.id("tenant"),
-            None => OPERATOR.to_owned(),
+            None => OPERATOR_TENANT.to_owned(),
         };
         let schedule = reader.schedule(now);
         let body = reader.body(&id);
@@ -101,7 +101,7 @@ impl Contest {
 
     /// Returns the warnings about a file, or its errors.
     #[must_use]
-    pub fn remarks(text: &str) -> Vec<String> {
+    pub fn diagnostics(text: &str) -> Vec<String> {
         let twice = yaml::parse_strict(text).err();
         let mut all = Vec::from_iter(
             twice.map(|it| format!("a key is given twice; the last value is used: {it}")),
@@ -165,7 +165,7 @@ impl<'a> Reader<'a> {
         };
         let id = yaml::text(value).unwrap_or_default();
         if let Err(error) = check_id(key, &id) {
-            let found = yaml::shown(value);
+            let found = yaml::display_value(value);
             self.errors
                 .push(format!("{}{error}, found {found}", self.place));
         }
@@ -224,7 +224,10 @@ impl<'a> Reader<'a> {
         let zone = self.value("time_zone").and_then(yaml::text);
         let time = parse_local_time(&yaml::text(value).unwrap_or_default(), zone.as_deref());
         if let Err(reason) = &time {
-            self.error(key, &format!("{reason}, found {}", yaml::shown(value)));
+            self.error(
+                key,
+                &format!("{reason}, found {}", yaml::display_value(value)),
+            );
         }
         time.ok()
     }
@@ -281,7 +284,7 @@ impl<'a> Reader<'a> {
             let Value::Object(map) = entry else {
                 self.errors.push(format!(
                     "{place} must be a map, found {}",
-                    yaml::shown(entry)
+                    yaml::display_value(entry)
                 ));
                 continue;
             };

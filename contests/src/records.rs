@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use judging::identities::Binding;
+use judging::identities::ProblemBinding;
 use judging::ids::{ContestId, ProblemId, TeamId};
 pub use judging::records::Write;
 use judging::records::{CONTEST, RecordType};
@@ -11,13 +11,13 @@ use serde::de::{DeserializeOwned, IgnoredAny};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Affiliation, Contest, ContestProblem, FileState, Keyed, Schedule, Settings, Team, TeamSet,
+    Affiliation, Contest, ContestProblem, FileState, IdMap, Schedule, Settings, Team, TeamSet,
     Teams,
 };
 use crate::final_entries::{FinalEntries, Piece};
 
 /// The head. The contest exists once this is written.
-pub const OWNERS: RecordType<Head, 1> = RecordType::new(CONTEST, "{contest}");
+pub const HEADS: RecordType<ContestHead, 1> = RecordType::new(CONTEST, "{contest}");
 /// Its name and rules.
 const SETTINGS: RecordType<Settings, 1> = RecordType::new(CONTEST, "{contest}/settings");
 /// Its times.
@@ -28,7 +28,8 @@ const FINAL_ENTRIES: RecordType<Piece, 2> = RecordType::new(CONTEST, "{contest}/
 const PROBLEMS: RecordType<Placed<ContestProblem>, 2> =
     RecordType::new(CONTEST, "{contest}/problem/{name}");
 /// What the name of each problem means.
-pub const BINDINGS: RecordType<Binding, 2> = RecordType::new(CONTEST, "{contest}/binding/{name}");
+pub const BINDINGS: RecordType<ProblemBinding, 2> =
+    RecordType::new(CONTEST, "{contest}/binding/{name}");
 /// Each team with its position.
 const TEAMS: RecordType<Placed<Team>, 2> = RecordType::new(CONTEST, "{contest}/team/{id}");
 /// The team for which an account plays.
@@ -52,7 +53,7 @@ pub const FILE_TEXTS: RecordType<String, 2> = RecordType::new(CONTEST, "{contest
 /// The owner of a contest.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Head {
+pub struct ContestHead {
     /// The name of its tenant.
     pub tenant: String,
     external_id: Option<String>,
@@ -69,13 +70,13 @@ struct Placed<T> {
 
 /// The records of one contest that have arrived so far.
 #[derive(Debug, Default)]
-pub struct Assembly {
-    head: Option<Head>,
+pub struct ContestAssembler {
+    head: Option<ContestHead>,
     settings: Option<Settings>,
     schedule: Option<Schedule>,
     final_entries: BTreeMap<String, Piece>,
     problems: BTreeMap<String, Placed<ContestProblem>>,
-    bindings: BTreeMap<ProblemId, Binding>,
+    bindings: BTreeMap<ProblemId, ProblemBinding>,
     /// Applying one of their records reads all of them, unless they are in memory.
     pub teams: Teams,
     file: Option<FileState>,
@@ -109,7 +110,7 @@ pub fn member_in(part: &str) -> Option<&str> {
 }
 
 impl TeamSet {
-    /// Like [`Assembly::set`], for a record that [belongs to the teams](is_of_teams).
+    /// Like [`ContestAssembler::set`], for a record that [belongs to the teams](is_of_teams).
     ///
     /// # Errors
     /// Fails if the value does not match the key. Nothing changes then.
@@ -127,7 +128,7 @@ impl TeamSet {
     }
 }
 
-impl Assembly {
+impl ContestAssembler {
     /// Applies a record. `part` is its key without the contest's id.
     ///
     /// # Errors
@@ -195,7 +196,7 @@ impl Assembly {
 
 /// Returns the writes that turn `old` into `new`: its parts, and then its head and file.
 #[must_use]
-pub fn writes(old: Option<&Contest>, new: &Contest) -> [Vec<Write>; 2] {
+pub fn diff_writes(old: Option<&Contest>, new: &Contest) -> [Vec<Write>; 2] {
     let mut before = old.map(parts).unwrap_or_default();
     let after = parts(new);
     let is_new = |write: &Write| before.remove(&write.key).as_ref() != Some(write);
@@ -248,8 +249,8 @@ fn parse_team(value: &str) -> Result<Team, serde_json::Error> {
 fn keyed_writes<T: Clone + Eq + Serialize>(
     records: &RecordType<T, 2>,
     contest: &ContestId,
-    old: &Keyed<T>,
-    new: &Keyed<T>,
+    old: &IdMap<T>,
+    new: &IdMap<T>,
 ) -> Vec<Write> {
     let write = |(id, value): (&String, Option<&T>)| match value {
         Some(value) => records.key([contest, id]).write(value),
@@ -261,12 +262,12 @@ fn keyed_writes<T: Clone + Eq + Serialize>(
 /// Returns the records of a contest other than its teams.
 fn parts(contest: &Contest) -> BTreeMap<String, Write> {
     let id = &contest.id;
-    let head = Head {
+    let head = ContestHead {
         tenant: contest.tenant.clone(),
         external_id: contest.external_id.clone(),
     };
     let mut all = vec![
-        OWNERS.key([id]).write(&head),
+        HEADS.key([id]).write(&head),
         SETTINGS.key([id]).write(&contest.settings),
         SCHEDULES.key([id]).write(&contest.schedule),
     ];

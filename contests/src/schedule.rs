@@ -88,7 +88,7 @@ pub enum Freeze {
 
 /// New times. `None` keeps the current one.
 #[derive(Clone, Debug, Default)]
-pub struct Times {
+pub struct ScheduleChange {
     /// The start.
     pub start: Option<Timestamp>,
     /// The end.
@@ -105,7 +105,7 @@ pub struct Times {
 
 /// Something that an organiser does to the schedule, with immediate effect.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Action {
+pub enum ScheduleAction {
     /// Starts the contest and keeps its length.
     Start,
     /// Stops the clock, or holds the countdown.
@@ -126,11 +126,11 @@ pub enum Action {
     Reopen,
 }
 
-impl Action {
+impl ScheduleAction {
     /// Returns the action with a name. Only `extend` has a length.
     #[must_use]
-    pub fn named(name: &str, length: Option<Duration>) -> Option<Self> {
-        use Action::{End, Finalise, Freeze, Pause, Reopen, Resume, Start, Thaw};
+    pub fn from_name(name: &str, length: Option<Duration>) -> Option<Self> {
+        use ScheduleAction::{End, Finalise, Freeze, Pause, Reopen, Resume, Start, Thaw};
         let plain = [Start, Pause, Resume, Freeze, End, Thaw, Finalise, Reopen];
         match length {
             Some(length) => (name == "extend").then_some(Self::Extend(length)),
@@ -191,13 +191,13 @@ impl Schedule {
 
     /// Returns whether the public may not know the verdict of a submission.
     #[must_use]
-    pub fn hides(&self, received: Timestamp, now: Timestamp) -> bool {
+    pub fn hides_verdict(&self, received: Timestamp, now: Timestamp) -> bool {
         self.freeze.is_some_and(|freeze| received >= freeze) && !self.is_thawed(now)
     }
 
     /// Returns whether a submission that was received at this time is within the contest.
     #[must_use]
-    pub fn counts(&self, received: Timestamp) -> bool {
+    pub fn includes(&self, received: Timestamp) -> bool {
         self.start <= received && received < self.close()
     }
 
@@ -227,7 +227,7 @@ impl Schedule {
     /// # Errors
     /// Fails if the times are out of order, or if a freeze that has begun would move. The schedule
     /// is then partly changed and must be discarded.
-    pub fn change(&mut self, times: Times, now: Timestamp) -> Result<(), EditError> {
+    pub fn change(&mut self, times: ScheduleChange, now: Timestamp) -> Result<(), EditError> {
         let old = self.clone();
         if let Some(start) = times.start.filter(|start| *start != old.start) {
             // A held countdown stays held.
@@ -267,36 +267,40 @@ impl Schedule {
     ///
     /// # Errors
     /// Fails if the contest is not in a state that allows it.
-    pub fn act(&mut self, action: Action, now: Timestamp) -> Result<(), EditError> {
+    pub fn apply_action(
+        &mut self,
+        action: ScheduleAction,
+        now: Timestamp,
+    ) -> Result<(), EditError> {
         if let Some(reason) = self.obstacle(action, now) {
             return Err(conflict(reason));
         }
         match action {
-            Action::Start => self.start_at(now),
-            Action::Pause => self.paused_at = Some(now),
-            Action::Resume => self.resume(now),
-            Action::Extend(length) => {
+            ScheduleAction::Start => self.start_at(now),
+            ScheduleAction::Pause => self.paused_at = Some(now),
+            ScheduleAction::Resume => self.resume(now),
+            ScheduleAction::Extend(length) => {
                 self.window = self.window.map(|it| (it + length).min(MAX_LENGTH));
                 let end = Some(self.after(self.end, length));
-                let times = Times {
+                let times = ScheduleChange {
                     end,
-                    ..Times::default()
+                    ..ScheduleChange::default()
                 };
                 return self.change(times, now);
             }
-            Action::Freeze => self.set_freeze(Freeze::At(self.clock(now))),
-            Action::End if self.end <= self.clock(now) => {
+            ScheduleAction::Freeze => self.set_freeze(Freeze::At(self.clock(now))),
+            ScheduleAction::End if self.end <= self.clock(now) => {
                 self.resume(now);
                 self.cutoff = Some(now);
             }
-            Action::End => {
+            ScheduleAction::End => {
                 self.resume(now);
                 self.freeze = self.freeze.filter(|freeze| *freeze <= now);
                 self.end = now.max(plus(self.start, 1));
             }
-            Action::Thaw => self.thaw = Some(now),
-            Action::Finalise => self.finalised = Some(now),
-            Action::Reopen => (self.finalised, self.final_entries) = (None, None),
+            ScheduleAction::Thaw => self.thaw = Some(now),
+            ScheduleAction::Finalise => self.finalised = Some(now),
+            ScheduleAction::Reopen => (self.finalised, self.final_entries) = (None, None),
         }
         Ok(())
     }
@@ -308,8 +312,8 @@ impl Schedule {
     }
 
     /// Returns the reason why an action is not possible now.
-    fn obstacle(&self, action: Action, now: Timestamp) -> Option<&'static str> {
-        use Action::{End, Finalise, Freeze, Pause, Reopen, Resume, Start, Thaw};
+    fn obstacle(&self, action: ScheduleAction, now: Timestamp) -> Option<&'static str> {
+        use ScheduleAction::{End, Finalise, Freeze, Pause, Reopen, Resume, Start, Thaw};
         Some(match (action, self.phase(now)) {
             (Start, Phase::Before) => return None,
             (Start, _) => "the contest has started already",

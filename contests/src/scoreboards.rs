@@ -39,21 +39,21 @@ mod valuation;
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use judging::grading::Scale;
+use judging::grading::ScoreScale;
 use judging::ids::{JudgementId, ProblemId, SubmissionId, TeamId, Timestamp};
 use serde::{Deserialize, Serialize};
 
 use self::board::Board;
 pub use self::compact::{CompactCell, CompactRow, ProblemTotals, RankShift};
 pub use self::differences::{Difference, Window};
-pub use self::lines::{Line, Results};
+pub use self::lines::{Results, UnrankedRow};
 pub use self::outcome::Outcome;
 pub use self::progress::SubtaskTotal;
 pub use self::resolving::{Resolution, ResolverStep};
 pub use self::rows::{Cell, CountedSubtask, GroupRank, Medal, OwnRow, Row};
-pub use self::standings::{Order, Standings};
-pub use self::supplement::Supplement;
-pub use self::valuation::Valuation;
+pub use self::standings::{RowOrder, Standings};
+pub use self::supplement::FeedSupplement;
+pub use self::valuation::ProblemValuation;
 use crate::{Contest, FinalEntries, SharedMap};
 
 /// The most teams that an edit changes without a noticeable delay.
@@ -140,7 +140,7 @@ pub enum Change {
 impl History {
     /// Returns the scoreboard with only the submissions received before `until`.
     #[must_use]
-    pub fn until(mut self, until: Timestamp) -> Scoreboard {
+    pub fn scoreboard_until(mut self, until: Timestamp) -> Scoreboard {
         self.entries.retain(|_, entry| entry.at < until);
         Scoreboard::of(self)
     }
@@ -230,7 +230,7 @@ impl Scoreboard {
 
     /// Returns the submissions that would count but have no verdict or a judge error, oldest first.
     #[must_use]
-    pub fn unsettled(&self) -> Vec<SubmissionId> {
+    pub fn unjudged_submissions(&self) -> Vec<SubmissionId> {
         self.jury.unsettled()
     }
 
@@ -242,7 +242,7 @@ impl Scoreboard {
 
     /// Returns the submissions that were stored after the results became final, ordered by id.
     #[must_use]
-    pub fn excluded(&self) -> Vec<SubmissionId> {
+    pub fn excluded_submissions(&self) -> Vec<SubmissionId> {
         let contest = &self.history.contest;
         let all = self.history.entries.iter();
         let excluded = all.filter(|(id, entry)| contest.excludes(**id, &entry.team));
@@ -253,7 +253,7 @@ impl Scoreboard {
 
     /// Returns the scale of the last accepted submission to each problem, by its listed id.
     #[must_use]
-    pub fn scales(&self, view: View) -> HashMap<ProblemId, Scale> {
+    pub fn scales(&self, view: View) -> HashMap<ProblemId, ScoreScale> {
         let both = self
             .history
             .contest
@@ -274,7 +274,7 @@ impl Scoreboard {
     pub fn edits_few_teams(&self, contest: &Contest) -> bool {
         let old = &*self.history.contest;
         std::ptr::eq(old, contest)
-            || contest.has_setup_of(old)
+            || contest.has_same_setup(old)
                 && contest
                     .teams
                     .differences(&old.teams)
@@ -286,7 +286,7 @@ impl Scoreboard {
     /// if teams were only added, or if only their results differ.
     pub fn edit(&mut self, contest: Arc<Contest>, now: Timestamp) -> bool {
         let old = std::mem::replace(&mut self.history.contest, Arc::clone(&contest));
-        if !contest.has_setup_of(&old) {
+        if !contest.has_same_setup(&old) {
             self.history.is_thawed = contest.schedule.is_thawed(now);
             self.jury = Board::new(&self.history, View::Jury);
             self.public = Board::new(&self.history, View::Public);
@@ -401,7 +401,7 @@ impl Scoreboard {
     /// Returns the submissions that a team's points for a problem come from, oldest first, each
     /// with its full score in the contest's points.
     #[must_use]
-    pub fn contributing(
+    pub fn contributing_submissions(
         &self,
         team: &TeamId,
         problem: &ProblemId,

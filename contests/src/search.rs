@@ -34,17 +34,17 @@ impl Search {
 
     /// Returns whether a text contains it.
     #[must_use]
-    pub fn finds(&self, text: &str) -> bool {
+    pub fn matches(&self, text: &str) -> bool {
         self.is_empty() || folded(text).contains(&self.0)
     }
 
     /// Returns whether the name, id or organisation of a team contains it.
     #[must_use]
-    pub fn finds_team(&self, team: &Team) -> bool {
+    pub fn matches_team(&self, team: &Team) -> bool {
         [&team.name, &team.id.0]
             .into_iter()
             .chain(&team.organization)
-            .any(|it| self.finds(it))
+            .any(|it| self.matches(it))
     }
 }
 

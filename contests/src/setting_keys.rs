@@ -37,7 +37,7 @@ pub(crate) fn settings(keys: &mut impl Keys) -> ContestBody {
             _ => None,
         }
     });
-    let mut flag = |key| keys.read(key, "true or false", yaml::flag);
+    let mut flag = |key| keys.read(key, "true or false", yaml::boolean);
     let rules = "icpc, ioi, ioi-best, ioi-last or atcoder";
     let viewers = "everyone, teams or staff";
     ContestBody {
@@ -73,7 +73,7 @@ pub(crate) fn minutes(value: &Value) -> Option<u32> {
 }
 
 pub(crate) fn whole(value: &Value) -> Option<u32> {
-    yaml::whole(value)?.try_into().ok()
+    yaml::whole_number(value)?.try_into().ok()
 }
 
 pub(crate) fn as_in_json<T: DeserializeOwned>(value: &Value) -> Option<T> {

@@ -40,7 +40,7 @@ const FAILED_FORMULA: &str = "has the error of a formula";
 /// The table in a file.
 #[derive(Debug)]
 pub struct Sheet {
-    /// The names of the columns, as [`heading`] returns them.
+    /// The names of the columns, as [`normalize_heading`] returns them.
     pub headings: Vec<String>,
     /// The row with the headings. Without one, it is empty and has the number 0.
     pub header: Row,
@@ -106,8 +106,8 @@ pub enum SheetError {
 }
 
 impl Sheet {
-    /// Reads a file. `weight` rates a [`heading`], and is 0 for an unknown one. The header is the
-    /// first row with the highest sum.
+    /// Reads a file. `weight` rates a [`normalize_heading`], and is 0 for an unknown one. The
+    /// header is the first row with the highest sum.
     ///
     /// # Errors
     /// [`SheetError`].
@@ -248,7 +248,11 @@ impl Sheet {
             }
         }
         warnings.extend(stray_rows::remove(&mut rows));
-        let headings = header.cells.iter().map(|it| heading(it)).collect();
+        let headings = header
+            .cells
+            .iter()
+            .map(|it| normalize_heading(it))
+            .collect();
         Ok(Self {
             headings,
             header,
@@ -323,7 +327,7 @@ impl Row {
     /// Returns the name of a cell, such as `B3`.
     #[must_use]
     pub fn address(&self, column: usize) -> String {
-        format!("{}{}", crate::contest::letters(column), self.number)
+        format!("{}{}", crate::contest::default_label(column), self.number)
     }
 
     /// Returns a cell, unless it is empty.
@@ -336,7 +340,7 @@ impl Row {
 
 /// Returns a column name in lower case, without spaces, punctuation and a remark in brackets.
 #[must_use]
-pub fn heading(cell: &str) -> String {
+pub fn normalize_heading(cell: &str) -> String {
     let name = cell.split_once('(').filter(|it| it.1.ends_with(')'));
     let letters = name.map_or(cell, |it| it.0).chars();
     let counts = |it: &char| it.is_alphanumeric() || SEPARATORS.contains(it);
@@ -348,7 +352,7 @@ pub fn heading(cell: &str) -> String {
 
 /// Returns a cell that spreadsheet programs show as text, and never evaluate.
 #[must_use]
-pub fn as_text(cell: &str) -> Cow<'_, str> {
+pub fn escape_cell(cell: &str) -> Cow<'_, str> {
     match cell.starts_with(FORMULA_STARTS) {
         true => format!("'{cell}").into(),
         false => cell.into(),
@@ -356,7 +360,7 @@ pub fn as_text(cell: &str) -> Cow<'_, str> {
 }
 
 fn rating(row: &Row, weight: impl Fn(&str) -> u32) -> u32 {
-    let headings = BTreeSet::from_iter(row.cells.iter().map(|it| heading(it)));
+    let headings = BTreeSet::from_iter(row.cells.iter().map(|it| normalize_heading(it)));
     headings.iter().map(|it| weight(it)).sum()
 }
 
@@ -448,7 +452,7 @@ fn cell(text: &str, separator: char) -> Option<(Cow<'_, str>, &str)> {
     (separator == '\t' || bare.matches('"').count() > 1).then_some((bare.into(), rest))
 }
 
-/// Undoes the two ways to keep a cell text: `="0012"`, and that of [`as_text`].
+/// Undoes the two ways to keep a cell text: `="0012"`, and that of [`escape_cell`].
 fn unguarded(cell: &str) -> &str {
     let formula = cell.strip_prefix("=\"").and_then(|it| it.strip_suffix('"'));
     let marked = cell.strip_prefix('\'');

@@ -16,9 +16,11 @@ use serde::{Deserialize, Serialize};
 use unicode_normalization::UnicodeNormalization;
 use utoipa::ToSchema;
 
-pub use self::affiliations::{Affiliation, Directory, Listing, MAX_AFFILIATIONS};
+pub use self::affiliations::{
+    Affiliation, AffiliationDirectory, AffiliationListing, MAX_AFFILIATIONS,
+};
 pub use self::figures::{Figure, Figures};
-pub use self::keyed::Keyed;
+pub use self::keyed::IdMap;
 pub use self::stored::{TeamSource, Teams, TeamsUnavailable};
 use crate::clocks::fields;
 use crate::{EditError, SharedMap};
@@ -140,7 +142,7 @@ impl Team {
 
     /// Orders the parts of a scoreboard: ranked teams, other official ones, and virtual ones.
     #[must_use]
-    pub fn tier(&self) -> u8 {
+    pub fn scoreboard_section(&self) -> u8 {
         u8::from(!self.status.is_ranked()) + u8::from(self.is_virtual)
     }
 
@@ -173,13 +175,13 @@ pub struct TeamSet {
     logos: SharedMap<String, usize>,
     figures: Figures,
     /// The team for which each account plays, by the account's permanent id.
-    pub members: Keyed<TeamId>,
+    pub members: IdMap<TeamId>,
     /// The teams that had submissions, questions or penalties when they were last removed.
-    pub removed: Keyed<Team>,
+    pub removed: IdMap<Team>,
     /// The imported organisations.
-    pub organizations: Keyed<Affiliation>,
+    pub organizations: IdMap<Affiliation>,
     /// The imported groups.
-    pub groups: Keyed<Affiliation>,
+    pub groups: IdMap<Affiliation>,
 }
 
 impl TeamSet {

@@ -5,9 +5,9 @@ use std::time::Duration;
 use judging::ids::Timestamp;
 use serde_json::{Value, json};
 
-use super::records::{Assembly, split_key, writes};
+use super::records::{ContestAssembler, diff_writes, split_key};
 use super::*;
-use crate::contest::letters;
+use crate::contest::default_label;
 
 const NOW: Timestamp = Timestamp(1_795_164_720_000);
 
@@ -22,7 +22,7 @@ fn demo(start: &str) -> String {
 #[test]
 fn a_contest_is_read() {
     let text = demo("2026-11-20 09:00") + "time_zone: Europe/Berlin\nscoreboard_type: score\n";
-    let [early, late] = writes(None, &Contest::parse(&text, NOW).unwrap());
+    let [early, late] = diff_writes(None, &Contest::parse(&text, NOW).unwrap());
     let lines = early.into_iter().chain(late);
     let lines = Vec::from_iter(lines.map(|it| format!("{} {}", it.key, it.value)));
     insta::assert_snapshot!(lines.join("\n"));
@@ -75,7 +75,7 @@ fn a_submission_belongs_from_the_start_to_before_the_end() {
     let check = |team: &str, problem: &str, after_ms: i64, expected: Result<(), EntryError>| {
         let at = Timestamp(NOW.0 + after_ms);
         assert_eq!(
-            contest.admits(&team.into(), &problem.into(), at),
+            contest.check_entry(&team.into(), &problem.into(), at),
             expected,
             "{team} {problem} {after_ms}"
         );
@@ -101,7 +101,7 @@ fn a_submission_belongs_from_the_start_to_before_the_end() {
 #[test]
 fn labels_go_on_after_z() {
     assert_eq!(
-        [0, 25, 26, 27, 52, 702].map(letters),
+        [0, 25, 26, 27, 52, 702].map(default_label),
         ["A", "Z", "AA", "AB", "BA", "AAA"]
     );
 }
@@ -129,30 +129,33 @@ fn edit(contest: &Contest, body: &Value, now: i64) -> Result<Contest, String> {
 fn a_stopped_clock_moves_everything_that_has_not_happened() {
     let mut contest = Contest::parse(&demo("now+10m"), NOW).unwrap();
     let mut check = |action, now, expected, phase| {
-        contest.schedule.act(action, minute(now)).unwrap();
+        contest.schedule.apply_action(action, minute(now)).unwrap();
         assert_eq!(minutes(&contest), expected, "{action:?} at {now}");
         assert_eq!(contest.phase(minute(now + 1000)), phase, "{action:?}");
     };
-    check(Action::Pause, 5, [10, 250, 310], Phase::Before);
-    check(Action::Resume, 25, [30, 270, 330], Phase::Over);
-    check(Action::Start, 26, [26, 266, 326], Phase::Over);
-    check(Action::Pause, 100, [26, 266, 326], Phase::Running);
-    check(Action::Resume, 400, [26, 566, 626], Phase::Over);
-    let extend = Action::Extend(Duration::from_secs(600));
+    check(ScheduleAction::Pause, 5, [10, 250, 310], Phase::Before);
+    check(ScheduleAction::Resume, 25, [30, 270, 330], Phase::Over);
+    check(ScheduleAction::Start, 26, [26, 266, 326], Phase::Over);
+    check(ScheduleAction::Pause, 100, [26, 266, 326], Phase::Running);
+    check(ScheduleAction::Resume, 400, [26, 566, 626], Phase::Over);
+    let extend = ScheduleAction::Extend(Duration::from_secs(600));
     check(extend, 500, [26, 576, 636], Phase::Over);
     check(extend, 576, [26, 576, 646], Phase::Over);
-    check(Action::Pause, 580, [26, 576, 646], Phase::Frozen);
-    check(Action::End, 590, [26, 576, 590], Phase::Over);
+    check(ScheduleAction::Pause, 580, [26, 576, 646], Phase::Frozen);
+    check(ScheduleAction::End, 590, [26, 576, 590], Phase::Over);
     let elapsed = contest.schedule.elapsed(minute(590));
     assert_eq!(elapsed.as_secs() / 60, 590 - 26 - 300 - 10);
-    let admitted = contest.admits(&"1".into(), &"hello".into(), minute(200));
+    let admitted = contest.check_entry(&"1".into(), &"hello".into(), minute(200));
     assert_eq!(admitted, Err(EntryError::Paused));
 }
 
 #[test]
 fn a_held_countdown_stays_held_when_the_start_moves() {
     let mut contest = Contest::parse(&demo("now+10m"), NOW).unwrap();
-    contest.schedule.act(Action::Pause, NOW).unwrap();
+    contest
+        .schedule
+        .apply_action(ScheduleAction::Pause, NOW)
+        .unwrap();
     for start in [15, 30] {
         let body = json!({"startTime": judging::times::format_time(minute(start))});
         let moved = edit(&contest, &body, 20).unwrap();
@@ -181,11 +184,19 @@ fn a_freeze_that_has_begun_never_moves() {
         assert_eq!(error, "the freeze has begun, so it cannot be moved");
     }
     let mut thawed = contest;
-    assert!(thawed.schedule.act(Action::Thaw, minute(299)).is_err());
-    thawed.schedule.act(Action::Thaw, minute(300)).unwrap();
-    assert!(!thawed.schedule.hides(minute(250), minute(301)));
+    assert!(
+        thawed
+            .schedule
+            .apply_action(ScheduleAction::Thaw, minute(299))
+            .is_err()
+    );
+    thawed
+        .schedule
+        .apply_action(ScheduleAction::Thaw, minute(300))
+        .unwrap();
+    assert!(!thawed.schedule.hides_verdict(minute(250), minute(301)));
     let reopened = edit(&thawed, &longer, 301).unwrap();
-    assert!(reopened.schedule.hides(minute(310), minute(999)));
+    assert!(reopened.schedule.hides_verdict(minute(310), minute(999)));
 }
 
 #[test]
@@ -230,16 +241,16 @@ fn an_invalid_request_names_its_field() {
 #[test]
 fn records_give_the_contest_back_and_an_edit_writes_only_what_changed() {
     let old = Contest::parse(&demo("now"), NOW).unwrap();
-    let mut assembly = Assembly::default();
+    let mut assembly = ContestAssembler::default();
     let body = json!({"duration": "6h", "teams": [{"id": "t2"}, {"id": "new"}]});
     let new = edit(&old, &body, 0).unwrap();
     for (from, to) in [(None, &old), (Some(&old), &new)] {
-        for records::Write { key, value, .. } in writes(from, to).concat() {
+        for records::Write { key, value, .. } in diff_writes(from, to).concat() {
             assembly.set(split_key(&key).1, &value).unwrap();
         }
         assert_eq!(assembly.contest(&to.id).as_ref(), Some(to));
     }
-    let keys = writes(Some(&old), &new)
+    let keys = diff_writes(Some(&old), &new)
         .concat()
         .into_iter()
         .map(|it| it.key);
@@ -280,7 +291,10 @@ fn a_changed_file_wins_only_where_it_changed() {
 
     // Another gateway still has the first version. Only going back to it is a change.
     let mut first = first;
-    for (sighting, is_due) in [(Sighting::Unchanged, false), (Sighting::Changed, true)] {
+    for (sighting, is_due) in [
+        (FileComparison::Unchanged, false),
+        (FileComparison::Changed, true),
+    ] {
         first.sighting = sighting;
         assert_eq!(first.is_due(merged.file.as_ref(), true), is_due);
     }
@@ -337,7 +351,7 @@ fn a_file_and_its_import_agree() {
         (file.settings, file.schedule, file.teams),
         (import.settings, import.schedule, import.teams)
     );
-    assert!(Contest::remarks(&text).is_empty());
+    assert!(Contest::diagnostics(&text).is_empty());
     for (valid, invalid) in [
         ("label: A", "label: ABCDEFGHIJKLMNO"),
         ("Demo Contest", &"n".repeat(201)),
@@ -345,6 +359,8 @@ fn a_file_and_its_import_agree() {
     ] {
         let text = text.replace(valid, invalid);
         assert!(Contest::parse(&text, NOW).is_ok());
-        assert!(Contest::remarks(&text)[0].starts_with(&imported(&text).unwrap_err().to_string()));
+        assert!(
+            Contest::diagnostics(&text)[0].starts_with(&imported(&text).unwrap_err().to_string())
+        );
     }
 }

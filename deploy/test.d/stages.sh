@@ -356,7 +356,7 @@ check_fuzz() {
 GROUP_CASES=(ending::{exit_codes,daemons_are_dead,slots_do_not,dropping_a_sandbox} files::work_size
   limits::{cpu_limit,cpu_of_orphans,sleepers,memory_bombs,tiny_limits,fork_bomb,small_programs,big_output,huge_pages})
 USER_CASES=(native::{hiding,exchange,limits}::programs_
-  native::{hiding::new_,dialogues::pipes_,streams::outputs_,ending::exit_,limits::memory_})
+  native::{hiding::new_,interactions::pipes_,streams::outputs_,ending::exit_,limits::memory_})
 tests_cgroup-v2() {
   local programs=$cache/conformance source suite cases=(native::)
   is_full || cases=("${GROUP_CASES[@]/#/native::}")

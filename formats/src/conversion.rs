@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use judging::packages::archives::Bounds;
-use judging::packages::report::Origin;
+use judging::packages::report::ImportOrigin;
 use judging::packages::{PackageError, PackageWarning};
 
 use crate::detection::SourceFormat;
@@ -57,8 +57,8 @@ pub struct Converted {
     pub plan: BuildPlan,
     /// What was left out or assumed.
     pub warnings: Vec<PackageWarning>,
-    /// What was not used. The caller must apply [`Origin::check`].
-    pub origin: Origin,
+    /// What was not used. The caller must apply [`ImportOrigin::check`].
+    pub origin: ImportOrigin,
 }
 
 /// Writes the problem in `dir` as an unfinished package into `target`, which must be missing or
@@ -87,7 +87,7 @@ pub fn convert(dir: &Path, target: &Path, options: &Options) -> Result<Converted
     let possible = leftovers::possible_losses(&source, format, &problem);
     let absent = leftovers::lfs_pointers(&problem);
     let mut plan = writer::write(problem, &source, target, options.max_bytes)?;
-    if !plan.makes_files() && !options.validates_given_tests {
+    if !plan.needs_generation() && !options.validates_given_tests {
         plan = BuildPlan::default();
     }
     let unused = leftovers::find(&source, format, &possible)?;
@@ -95,9 +95,9 @@ pub fn convert(dir: &Path, target: &Path, options: &Options) -> Result<Converted
     Ok(Converted {
         format,
         plan,
-        origin: Origin {
+        origin: ImportOrigin {
             absent,
-            ..Origin::new(format.name(), unused, &warnings)
+            ..ImportOrigin::new(format.name(), unused, &warnings)
         },
         warnings,
     })

@@ -6,7 +6,7 @@
 use std::fmt;
 use std::path::{Path, PathBuf};
 
-use judging::packages::archives::foreign::MARKERS;
+use judging::packages::archives::foreign::FOREIGN_SETTINGS_FILES;
 use judging::packages::{PackageError, has_groups, has_settings, is_package, plain};
 
 use super::model::Problem;
@@ -157,7 +157,9 @@ pub fn find(dir: &Path) -> Vec<(PathBuf, SourceFormat)> {
         // A plain folder may have an XML or TOML file anywhere.
         let is_weak = |(dir, format): &(PathBuf, SourceFormat)| {
             *format != SourceFormat::Hydro
-                && !MARKERS.iter().any(|it| dir.join(it).is_file())
+                && !FOREIGN_SETTINGS_FILES
+                    .iter()
+                    .any(|it| dir.join(it).is_file())
                 && !has_cms_rules(dir)
         };
         if found.iter().any(is_weak) && plain::is_plain(dir) {
@@ -260,7 +262,7 @@ fn subdirectories(dir: &Path) -> Vec<PathBuf> {
         let name = entry.file_name().to_string_lossy().into_owned();
         let is_ignored = name.starts_with(['.', '-']) || name == "__MACOSX";
         let is_dir = entry.file_type().is_ok_and(|kind| kind.is_dir());
-        is_dir && !is_ignored && !plain::KEPT.contains(&name.as_str())
+        is_dir && !is_ignored && !plain::COPIED_DIRECTORIES.contains(&name.as_str())
     });
     dirs.map(|entry| entry.path()).collect()
 }

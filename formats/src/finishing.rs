@@ -90,7 +90,7 @@ fn with_output_limit(source: &Source) -> Result<String, PackageError> {
         files.map(|file| file.content.size()).max().unwrap_or(0)
     };
     let types = settings.get("type").and_then(Value::as_array);
-    let most = if types.is_some_and(|types| types.contains(&json!("submit-answer"))) {
+    let max = if types.is_some_and(|types| types.contains(&json!("submit-answer"))) {
         MAX_SUBMISSION_BYTES
     } else if settings.contains_key("output_file") {
         let input = settings.get("input_file").map_or(0, |_| largest(".in"));
@@ -99,19 +99,18 @@ fn with_output_limit(source: &Source) -> Result<String, PackageError> {
         u64::MAX
     };
     let answer = largest(".ans");
-    if answer > most {
-        let reason =
-            format!("an answer has {answer} bytes, but this kind of problem allows {most}");
+    if answer > max {
+        let reason = format!("an answer has {answer} bytes, but this kind of problem allows {max}");
         return Err(source.unsupported("", reason));
     }
     let limits = settings.get_mut("limits").and_then(Value::as_object_mut);
     let limits = limits.ok_or_else(|| source.error("problem.yaml", "has no limits"))?;
     let given = limits.get("output").and_then(yaml::number);
     let given = given.map(|mib| (mib * MIB as f64) as u64);
-    if !given.is_some_and(|given| (answer.max(1)..=most).contains(&given)) {
+    if !given.is_some_and(|given| (answer.max(1)..=max).contains(&given)) {
         // A correct output may have more white space or more digits than the answer.
         let wanted = answer.saturating_mul(2).max(DEFAULT_OUTPUT_BYTES);
-        let mib = (wanted.min(most) / MIB).max(1);
+        let mib = (wanted.min(max) / MIB).max(1);
         limits.insert("output".to_owned(), json!(mib));
     }
     Ok(document(&settings))

@@ -13,7 +13,7 @@ mod tests;
 use judging::packages::report::Resemblance;
 
 use self::config::{Kind, TestData};
-use super::model::{Expected, Problem, Solution};
+use super::model::{ExpectedResult, Problem, Solution};
 use super::nodes::Result;
 use super::source::Source;
 
@@ -69,7 +69,7 @@ fn solutions(source: &Source) -> Result<Vec<Solution>> {
         solutions.push(Solution {
             program,
             is_main: false,
-            expected: vec![Expected::accepted()],
+            expected: vec![ExpectedResult::accepted()],
         });
     }
     Ok(solutions)

@@ -46,7 +46,7 @@ pub(crate) fn find(
     found.retain(|file| !is_tooling(format, file));
     let reported = found.iter().map(|file| {
         let is_suspect = !is_explained(format, file) && !source.is_excused(&file.path);
-        file.reported(
+        file.to_report_entry(
             file.resemblance()
                 .filter(|it| is_suspect && possible.contains(it)),
         )

@@ -117,7 +117,7 @@ impl Program {
 
     /// Adds those of `files` whose names it does not have yet.
     #[must_use]
-    pub fn with(mut self, files: &[NamedFile]) -> Self {
+    pub fn with_files(mut self, files: &[NamedFile]) -> Self {
         for file in files {
             if self.files.iter().all(|own| own.name != file.name) {
                 self.files.push(file.clone());
@@ -272,12 +272,12 @@ pub struct Solution {
     /// Whether it is the model solution, which produces missing answers.
     pub is_main: bool,
     /// The results that it must get. Empty if the problem promises nothing.
-    pub expected: Vec<Expected>,
+    pub expected: Vec<ExpectedResult>,
 }
 
 /// The expected result of a solution on all tests, or on those of one subtask.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Expected {
+pub struct ExpectedResult {
     /// The name of the subtask. `None` means all tests.
     pub subtask: Option<String>,
     /// Every test must get one of these verdicts. Empty means any. RTE includes MLE.
@@ -287,13 +287,13 @@ pub struct Expected {
     /// The lowest and the highest score.
     pub score: Option<(f64, f64)>,
     /// The score relative to the full one. It replaces `score`.
-    pub share: Option<Share>,
+    pub share: Option<ScoreFraction>,
 }
 
 /// A score relative to the full score. Any score matches in a subtask without points.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize)]
 #[serde(rename_all = "kebab-case")]
-pub enum Share {
+pub enum ScoreFraction {
     /// The full score.
     Full,
     /// More than 0, and less than the full score.
@@ -302,7 +302,7 @@ pub enum Share {
     NotFull,
 }
 
-impl Expected {
+impl ExpectedResult {
     /// Expects every test to be accepted.
     #[must_use]
     pub fn accepted() -> Self {

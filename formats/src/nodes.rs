@@ -88,7 +88,7 @@ impl<'a> Node<'a> {
 
     pub(crate) fn flag(&self, key: &str) -> Result<Option<bool>> {
         self.one(key, "true or false", |value| {
-            yaml::flag(value).or_else(|| Some(value.as_u64()? != 0))
+            yaml::boolean(value).or_else(|| Some(value.as_u64()? != 0))
         })
     }
 
@@ -97,7 +97,7 @@ impl<'a> Node<'a> {
     }
 
     pub(crate) fn whole(&self, key: &str) -> Result<Option<u64>> {
-        self.one(key, "a whole number", yaml::whole)
+        self.one(key, "a whole number", yaml::whole_number)
     }
 
     pub(crate) fn texts(&self, key: &str) -> Result<Vec<String>> {
@@ -194,9 +194,11 @@ impl<'a> Node<'a> {
         copied.update(|bytes| bytes + BYTES_PER_VALUE + value.as_str().map_or(0, str::len));
         if copied.get() > MAX_COPIED_BYTES {
             let what = "bytes of settings for all tests together";
-            return Err(self
-                .source()
-                .too_many(&self.document.path, what, MAX_COPIED_BYTES as u64));
+            return Err(self.source().limit_error(
+                &self.document.path,
+                what,
+                MAX_COPIED_BYTES as u64,
+            ));
         }
         yaml::convert(value, expected, convert).map_err(|why| self.error(key, &why.to_string()))
     }

@@ -12,7 +12,7 @@ use judging::packages::PackageError;
 use judging::validation::Preset;
 
 use super::model::scoring::{Aggregation, Subtask};
-use super::model::{Answer, Expected, Problem, Share};
+use super::model::{Answer, ExpectedResult, Problem, ScoreFraction};
 use super::source::Source;
 
 /// The maximum number of subtasks, and of TPS's testsets.
@@ -66,16 +66,16 @@ pub(crate) fn is_points(points: &f64) -> bool {
 }
 
 /// Expects the full score.
-pub(crate) fn full_score() -> Expected {
-    Expected {
-        share: Some(Share::Full),
-        ..Expected::accepted()
+pub(crate) fn full_score() -> ExpectedResult {
+    ExpectedResult {
+        share: Some(ScoreFraction::Full),
+        ..ExpectedResult::accepted()
     }
 }
 
 /// Restricts an expectation to a subtask.
-pub(crate) fn within(subtask: &Subtask, expected: &Expected) -> Expected {
-    Expected {
+pub(crate) fn within(subtask: &Subtask, expected: &ExpectedResult) -> ExpectedResult {
+    ExpectedResult {
         subtask: Some(subtask.name.clone()),
         ..expected.clone()
     }

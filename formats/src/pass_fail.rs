@@ -5,7 +5,7 @@ use judging::verdicts::Verdict::{Ac, Mle, Ole, Rte, Tle, Wa};
 
 use crate::model::judging::Protocol;
 use crate::model::scoring::{Aggregation, Scoring};
-use crate::model::{Expected, Problem, Share};
+use crate::model::{ExpectedResult, Problem, ScoreFraction};
 use crate::source::Source;
 
 pub(crate) fn apply(source: &Source, problem: &mut Problem) -> Result<(), PackageError> {
@@ -61,16 +61,17 @@ fn refuse_measured_tests(source: &Source, problem: &Problem) -> Result<(), Packa
 }
 
 /// Returns what still follows from the expected results of a solution.
-fn without_points(all: &[Expected]) -> Option<Expected> {
-    let must_fail = |it: &Expected| {
-        let loses_points = it.subtask.is_none() && it.share.is_some_and(|it| it != Share::Full);
+fn without_points(all: &[ExpectedResult]) -> Option<ExpectedResult> {
+    let must_fail = |it: &ExpectedResult| {
+        let loses_points =
+            it.subtask.is_none() && it.share.is_some_and(|it| it != ScoreFraction::Full);
         loses_points || !it.required.is_empty() && !it.required.contains(&Ac)
     };
     if all.iter().any(must_fail) {
-        return Some(Expected::verdicts(&[], &[Wa, Tle, Rte, Mle, Ole]));
+        return Some(ExpectedResult::verdicts(&[], &[Wa, Tle, Rte, Mle, Ole]));
     }
     // A stated score may be a partial one.
     let must_pass =
-        |it: &Expected| it.subtask.is_none() && it.permitted == [Ac] && it.score.is_none();
-    all.iter().any(must_pass).then(Expected::accepted)
+        |it: &ExpectedResult| it.subtask.is_none() && it.permitted == [Ac] && it.score.is_none();
+    all.iter().any(must_pass).then(ExpectedResult::accepted)
 }

@@ -126,7 +126,7 @@ pub struct PlannedTest {
 impl PlannedTest {
     /// Whether the package lacks its input or its answer.
     #[must_use]
-    pub fn makes_files(&self) -> bool {
+    pub fn needs_generation(&self) -> bool {
         self.generation.is_some() || self.answer != AnswerSource::Present
     }
 
@@ -177,13 +177,13 @@ impl BuildPlan {
     /// Whether there is nothing to run.
     #[must_use]
     pub fn is_empty(&self) -> bool {
-        !self.makes_files() && self.tests.iter().all(|test| test.checks.is_empty())
+        !self.needs_generation() && self.tests.iter().all(|test| test.checks.is_empty())
     }
 
     /// Whether the package lacks any input or answer.
     #[must_use]
-    pub fn makes_files(&self) -> bool {
-        self.tests.iter().any(PlannedTest::makes_files)
+    pub fn needs_generation(&self) -> bool {
+        self.tests.iter().any(PlannedTest::needs_generation)
     }
 
     /// Checks that the plan can be run, and that no path leaves its directory.

@@ -101,7 +101,7 @@ impl Source {
     }
 
     /// Returns the file `path` under its base name.
-    pub fn named(&self, path: &str) -> Result<NamedFile, PackageError> {
+    pub fn named_file(&self, path: &str) -> Result<NamedFile, PackageError> {
         Ok(NamedFile::new(base_name(path), self.file(path)?))
     }
 
@@ -157,7 +157,7 @@ impl Source {
     }
 
     /// Like [`Self::text_of`], for a text that people will read. It warns of replaced bytes.
-    pub fn shown_text_of(&self, content: &Content) -> Result<String, PackageError> {
+    pub fn display_text_of(&self, content: &Content) -> Result<String, PackageError> {
         let (text, fault) = self.decode(content)?;
         if let Some(fault) = fault {
             self.warn(content.path(), format!("{fault}; some letters are lost"));
@@ -172,13 +172,17 @@ impl Source {
         self.mark_used(content);
         let path = Path::new(content.path());
         let bytes = content.start(MAX_TEXT_BYTES + 1);
-        let bytes = bytes.map_err(|cause| self.tree.failed("read", path, cause))?;
+        let bytes = bytes.map_err(|cause| self.tree.read_error("read", path, cause))?;
         if bytes.len() as u64 > MAX_TEXT_BYTES {
-            return Err(self.tree.too_many(path, "bytes", MAX_TEXT_BYTES));
+            return Err(self.tree.limit_error(path, "bytes", MAX_TEXT_BYTES));
         }
         self.text_bytes.update(|total| total + bytes.len() as u64);
         if self.text_bytes.get() > MAX_TOTAL_TEXT_BYTES {
-            return Err(self.too_many("", "bytes of settings and sources", MAX_TOTAL_TEXT_BYTES));
+            return Err(self.limit_error(
+                "",
+                "bytes of settings and sources",
+                MAX_TOTAL_TEXT_BYTES,
+            ));
         }
         let (text, fault) = match text::decode(&bytes) {
             Ok((text, _)) => (text, None),
@@ -192,7 +196,7 @@ impl Source {
 
     /// Reads a YAML map. Convert its scalars with the functions of [`judging::yaml`].
     pub fn yaml(&self, path: &str) -> Result<Map<String, Value>, PackageError> {
-        let text = self.shown_text_of(&self.file(path)?)?;
+        let text = self.display_text_of(&self.file(path)?)?;
         yaml::parse_untrusted(&text).map_err(|reason| PackageError::Yaml {
             path: self.shown(path),
             reason,
@@ -201,7 +205,7 @@ impl Source {
 
     /// Reads a JSON object.
     pub fn json(&self, path: &str) -> Result<Map<String, Value>, PackageError> {
-        serde_json::from_str(&self.shown_text_of(&self.file(path)?)?)
+        serde_json::from_str(&self.display_text_of(&self.file(path)?)?)
             .map_err(|cause| self.error(path, format!("is not a valid JSON object: {cause}")))
     }
 
@@ -277,7 +281,7 @@ impl Source {
     }
 
     /// Returns the error `PATH has more than LIMIT WHAT`.
-    pub fn too_many(&self, path: &str, what: &'static str, limit: u64) -> PackageError {
+    pub fn limit_error(&self, path: &str, what: &'static str, limit: u64) -> PackageError {
         let path = self.shown(path);
         PackageError::TooMany { path, what, limit }
     }
@@ -285,7 +289,7 @@ impl Source {
     /// Fails if the file `path` asks for more than [`MAX_TESTS`] tests.
     pub fn check_test_count(&self, path: &str, count: usize) -> Result<(), PackageError> {
         if count > MAX_TESTS {
-            return Err(self.too_many(path, "tests", MAX_TESTS as u64));
+            return Err(self.limit_error(path, "tests", MAX_TESTS as u64));
         }
         Ok(())
     }
@@ -328,7 +332,7 @@ impl Source {
     pub(crate) fn shown(&self, path: &str) -> PathBuf {
         match path {
             "" => self.name().into(),
-            _ => self.tree.shown(printable(path).as_ref()),
+            _ => self.tree.display_path(printable(path).as_ref()),
         }
     }
 
@@ -359,7 +363,7 @@ impl Source {
 
     fn entry(&self, path: &str) -> Result<Option<Entry>, PackageError> {
         let invalid = |why| self.error("", format!("the path \"{path:.200}\" {why}"));
-        let mut found = Some(Entry::Dir(String::new(), self.tree.top()));
+        let mut found = Some(Entry::Dir(String::new(), self.tree.root_dir()));
         for part in parts(path).map_err(invalid)? {
             let Some(Entry::Dir(_, dir)) = &found else {
                 return Ok(None);

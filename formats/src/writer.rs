@@ -64,7 +64,7 @@ fn check(problem: &Problem, source: &Source) -> Result<(), PackageError> {
     let broken = |message: &str| Err(source.error("", message));
     source.check_test_count("", problem.tests.len())?;
     if problem.solutions.len() > MAX_SOLUTIONS {
-        return Err(source.too_many("", "solutions", MAX_SOLUTIONS as u64));
+        return Err(source.limit_error("", "solutions", MAX_SOLUTIONS as u64));
     }
     if problem.tests.is_empty() {
         return broken("has no tests");

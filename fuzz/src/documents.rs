@@ -6,7 +6,7 @@ use std::io::{Cursor, Write};
 use std::path::Path;
 
 use contests::imports::accounts::AccountList;
-use contests::imports::{Import, Known, Layout, Overrides};
+use contests::imports::{ExistingRoster, Import, Layout, Overrides};
 use contests::{Contest, TeamBody};
 use judging::ids::Timestamp;
 use statements::{Converted, Job, Statements};
@@ -101,7 +101,7 @@ pub fn spreadsheet(data: &[u8]) {
         false => content.to_vec(),
     };
     let _ = AccountList::of_sheet(&bytes);
-    let mut known = Known::default();
+    let mut known = ExistingRoster::default();
     // The second import matches the rows with the teams of the first.
     for _ in 0..2 {
         let import = Import::of_sheet(&bytes, &Layout::default(), &known);
@@ -118,9 +118,9 @@ pub fn spreadsheet(data: &[u8]) {
 fn workbook_with(name: &str, content: &[u8]) -> zip::result::ZipResult<Vec<u8>> {
     let mut zip = zip::ZipWriter::new(Cursor::new(Vec::new()));
     let stored = SimpleFileOptions::default().compression_method(zip::CompressionMethod::Stored);
-    for (part, usual) in WORKBOOK.map(split) {
+    for (part, default) in WORKBOOK.map(split) {
         zip.start_file(part, stored)?;
-        zip.write_all(if part == name { content } else { usual })?;
+        zip.write_all(if part == name { content } else { default })?;
     }
     Ok(zip.finish()?.into_inner())
 }

@@ -19,9 +19,9 @@ use crate::verdicts::Verdict;
 pub const MAX_GENERATIONS: usize = 200;
 
 /// The beginning of the key of the record that describes a rejudging.
-pub const HEAD: &str = "head/";
+pub const HEAD_KEY_PREFIX: &str = "head/";
 /// The beginning of the key of the record that exists until a rejudging has ended.
-pub const OPEN: &str = "open/";
+pub const OPEN_KEY_PREFIX: &str = "open/";
 
 /// Returns the beginning of the keys of the records that list a rejudging's submissions.
 #[must_use]
@@ -78,7 +78,7 @@ pub enum Action {
 /// The points of a submission in each subtask.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct SubtaskScores {
-    /// The [fingerprint](crate::grading::Scheme::fingerprint) of the version that has them.
+    /// The [fingerprint](crate::grading::ScoringScheme::fingerprint) of the version that has them.
     pub scheme: u64,
     /// The path and the points of each.
     pub scores: Vec<(String, f64)>,
@@ -87,12 +87,12 @@ pub struct SubtaskScores {
 impl SubtaskScores {
     /// Returns those that the jury has named last, in an override that is not undone.
     #[must_use]
-    pub fn named_in(amendments: &[Amendment]) -> Option<&Self> {
+    pub fn latest_override(amendments: &[Amendment]) -> Option<&Self> {
         let named = amendments.iter().filter_map(|it| match &it.action {
             Action::Override {
                 subtasks: Some(named),
                 ..
-            } if it.undoing(amendments).is_none() => Some(((it.at, &it.id), &**named)),
+            } if it.undone_by(amendments).is_none() => Some(((it.at, &it.id), &**named)),
             _ => None,
         });
         named.max_by_key(|it| it.0).map(|it| it.1)
@@ -101,7 +101,7 @@ impl SubtaskScores {
 
 /// What a copy that was made for a rejudging knows about its original.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Original {
+pub struct OriginalSubmission {
     /// The id of the original.
     pub submission: SubmissionId,
     /// The version of the problem to judge with.
@@ -112,7 +112,7 @@ pub struct Original {
 
 /// The judgement that counts after some amendments.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub struct Current {
+pub struct CurrentJudgement {
     /// The submission and its generation.
     pub judgement: JudgementId,
     /// The judgement that has the runs: the submission's first one, or that of a copy.
@@ -123,7 +123,7 @@ pub struct Current {
     pub ignored: bool,
 }
 
-impl Current {
+impl CurrentJudgement {
     /// Computes the judgement of a submission with these amendments.
     #[must_use]
     pub fn of(submission: SubmissionId, amendments: &[Amendment]) -> Self {
@@ -138,7 +138,7 @@ impl Current {
             ignored: false,
         };
         let mut counting = Vec::from_iter(amendments);
-        counting.retain(|it| it.undoing(amendments).is_none());
+        counting.retain(|it| it.undone_by(amendments).is_none());
         counting.sort_by_key(|it| (it.at, &it.id));
         for amendment in counting {
             match amendment.action {
@@ -153,7 +153,7 @@ impl Current {
         current
     }
 
-    /// Turns the report of [`Current::measured`] into the report of this judgement.
+    /// Turns the report of [`CurrentJudgement::measured`] into the report of this judgement.
     #[must_use]
     pub fn report(&self, mut report: VerdictReport) -> VerdictReport {
         report.judgement = self.judgement;
@@ -168,7 +168,7 @@ impl Current {
 impl Amendment {
     /// Returns the time for an amendment that is made `now` and follows `known`.
     #[must_use]
-    pub fn time_after(known: &[Self], now: Timestamp) -> Timestamp {
+    pub fn next_timestamp(known: &[Self], now: Timestamp) -> Timestamp {
         let later = known.iter().map(|it| Timestamp(it.at.0.saturating_add(1)));
         later.fold(now, Timestamp::max)
     }
@@ -176,18 +176,19 @@ impl Amendment {
     /// Returns whether a replica that has the amendments `known` of this submission adds this one.
     /// It must be new, and the verdicts that it refers to must be there.
     pub fn is_due(&self, known: &[Self], has_verdict: impl FnMut(JudgementId) -> bool) -> bool {
-        known.iter().all(|it| it.id != self.id) && self.needs().into_iter().all(has_verdict)
+        known.iter().all(|it| it.id != self.id)
+            && self.required_verdicts().into_iter().all(has_verdict)
     }
 
     /// Returns the verdicts that must precede this amendment in the log.
     #[must_use]
-    pub fn needs(&self) -> [JudgementId; 2] {
+    pub fn required_verdicts(&self) -> [JudgementId; 2] {
         [JudgementId::first(self.submission), self.measured()]
     }
 
     /// Returns the amendment among `all` that undoes this one.
     #[must_use]
-    pub fn undoing<'a>(&self, all: &'a [Self]) -> Option<&'a Self> {
+    pub fn undone_by<'a>(&self, all: &'a [Self]) -> Option<&'a Self> {
         let undoes = |it: &&Self| matches!(&it.action, Action::Undo { of } if *of == self.id);
         all.iter().find(undoes)
     }
@@ -275,7 +276,7 @@ mod tests {
     fn a_decision_outlasts_rejudgings_until_it_is_undone() {
         let all = history();
         let after = |count: usize| {
-            let it = Current::of(SUBMISSION, &all[..count]);
+            let it = CurrentJudgement::of(SUBMISSION, &all[..count]);
             assert_eq!(it.judgement.generation as usize, count + 1);
             (
                 it.measured.submission,
@@ -298,13 +299,13 @@ mod tests {
         assert!(!all[0].is_due(&all[..1], |_| true));
         assert!(!all[0].is_due(&[], |it| it.submission == SUBMISSION));
         assert!(all[1].is_due(&[], |it| it.submission == SUBMISSION));
-        assert_eq!(Amendment::time_after(&all, Timestamp(2)), Timestamp(8));
+        assert_eq!(Amendment::next_timestamp(&all, Timestamp(2)), Timestamp(8));
     }
 
     proptest! {
         #[test]
         fn the_order_of_arrival_does_not_matter(mixed in Just(history()[..6].to_vec()).prop_shuffle()) {
-            prop_assert_eq!(Current::of(SUBMISSION, &mixed), Current::of(SUBMISSION, &history()[..6]));
+            prop_assert_eq!(CurrentJudgement::of(SUBMISSION, &mixed), CurrentJudgement::of(SUBMISSION, &history()[..6]));
         }
     }
 }

@@ -5,7 +5,7 @@ use crate::submissions::{SourceFile, is_file_name};
 use crate::zips::{self, Entry, ReadError};
 
 /// The maximum number of files, which is more than any problem has testcases.
-const MOST_FILES: usize = 10_000;
+const MAX_FILES: usize = 10_000;
 
 /// Returns whether `content` starts with the zip signature.
 #[must_use]
@@ -19,17 +19,17 @@ pub fn is_packed(content: &[u8]) -> bool {
 /// package. Files whose names are not allowed in a submission are skipped.
 ///
 /// # Errors
-/// Returns a message if the archive is damaged or unpacks to more than `most_bytes`.
+/// Returns a message if the archive is damaged or unpacks to more than `max_bytes`.
 pub fn unpack(
     package: &ProblemPackage,
     content: &[u8],
-    most_bytes: u64,
+    max_bytes: u64,
 ) -> Result<Vec<SourceFile>, String> {
     let is_answer = |entry: &Entry| entry.is_visible_file() && entry.parts().all(|it| it != "..");
-    let files = zips::read_files(content, MOST_FILES, most_bytes, is_answer);
+    let files = zips::read_files(content, MAX_FILES, max_bytes, is_answer);
     let mut files = files.map_err(|error| match error {
-        ReadError::TooManyEntries => format!("the archive has more than {MOST_FILES} files"),
-        ReadError::TooLarge => format!("the answers have more than {most_bytes} bytes"),
+        ReadError::TooManyEntries => format!("the archive has more than {MAX_FILES} files"),
+        ReadError::TooLarge => format!("the answers have more than {max_bytes} bytes"),
         ReadError::Invalid(reason) => format!("the archive of answers cannot be read: {reason}"),
     })?;
     while let Some(top) = common_directory(&files)

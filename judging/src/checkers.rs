@@ -68,7 +68,7 @@ pub enum Points {
 
 /// The result of a checker or interactor.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Checked {
+pub struct CheckerResult {
     /// The decision.
     pub decision: Decision,
     /// Its points, if it gave any; only with [`Decision::Accept`].
@@ -79,14 +79,14 @@ pub struct Checked {
 
 /// The output of a checker or interactor.
 #[derive(Clone, Copy, Debug)]
-pub struct Printed<'a> {
+pub struct CheckerOutput<'a> {
     /// Standard output; empty for an interactor.
     pub stdout: &'a str,
     /// Standard error.
     pub stderr: &'a str,
 }
 
-impl Checked {
+impl CheckerResult {
     /// Creates the result of an output that earns this fraction of the score. 0 rejects it.
     #[must_use]
     pub fn fraction(part: f64, message: &str) -> Self {
@@ -110,7 +110,7 @@ impl Checked {
     }
 }
 
-impl Printed<'_> {
+impl CheckerOutput<'_> {
     fn both(self) -> String {
         format!("{}\n{}", self.stdout.trim(), self.stderr)
             .trim()
@@ -197,21 +197,30 @@ impl Convention {
     /// Turns a rejection into the points that the checker wrote to its score file. `full` is the
     /// score of the testcase, if it has one.
     #[must_use]
-    pub fn with_score_file(self, written: Option<&str>, full: Option<f64>) -> Checked {
+    pub fn with_score_file(self, written: Option<&str>, full: Option<f64>) -> CheckerResult {
         let is_lemon = self.protocol() == Protocol::Lemon;
         match (written.and_then(number), full) {
-            (None, _) => Checked::fraction(0.0, ""),
-            (Some(score), Some(full)) if is_lemon && score == full => Checked::fraction(1.0, ""),
-            (Some(score), Some(_)) => Checked::absolute(score, ""),
-            (Some(score), None) if is_lemon => Checked::fraction(score / DEFAULT_FULL_SCORE, ""),
-            (Some(_), None) => Checked::fraction(0.0, ""),
+            (None, _) => CheckerResult::fraction(0.0, ""),
+            (Some(score), Some(full)) if is_lemon && score == full => {
+                CheckerResult::fraction(1.0, "")
+            }
+            (Some(score), Some(_)) => CheckerResult::absolute(score, ""),
+            (Some(score), None) if is_lemon => {
+                CheckerResult::fraction(score / DEFAULT_FULL_SCORE, "")
+            }
+            (Some(_), None) => CheckerResult::fraction(0.0, ""),
         }
     }
 
     /// Reads the result of the checker or interactor `name`. `None` for the package format's
     /// convention, which has [`validators::decide`].
     #[must_use]
-    pub fn decide(self, name: &str, evidence: &Evidence, printed: Printed<'_>) -> Option<Checked> {
+    pub fn decide(
+        self,
+        name: &str,
+        evidence: &Evidence,
+        printed: CheckerOutput<'_>,
+    ) -> Option<CheckerResult> {
         let protocol = Some(self.protocol()).filter(|it| *it != Protocol::Kattis)?;
         let who = format!("checker {name}");
         let is_over_limit = evidence.stop.is_some() || evidence.oom_kills > 0;
@@ -226,8 +235,8 @@ impl Convention {
             Exit::Signal(_) => (1, is_over_limit || !may_crash),
         };
         let checked = match self {
-            _ if was_stopped => Ok(Checked {
-                decision: validators::decide_as(&who, evidence),
+            _ if was_stopped => Ok(CheckerResult {
+                decision: validators::decide_with_label(&who, evidence),
                 points: None,
                 message: printed.stderr.trim().to_owned(),
             }),
@@ -235,7 +244,7 @@ impl Convention {
             Self::Cms | Self::Kattis => cms::read(code, printed),
             Self::Other { is_interactor, .. } => read(protocol, is_interactor, code, printed),
         };
-        Some(checked.unwrap_or_else(|what| Checked {
+        Some(checked.unwrap_or_else(|what| CheckerResult {
             decision: Decision::JudgeError(format!("the {who} {what}")),
             points: None,
             message: printed.stderr.trim().to_owned(),
@@ -248,14 +257,16 @@ fn read(
     protocol: Protocol,
     is_interactor: bool,
     code: i32,
-    printed: Printed<'_>,
-) -> Result<Checked, String> {
-    let all_or_nothing = |is_right: bool| Checked::fraction(is_right.into(), &printed.both());
+    printed: CheckerOutput<'_>,
+) -> Result<CheckerResult, String> {
+    let all_or_nothing = |is_right: bool| CheckerResult::fraction(is_right.into(), &printed.both());
     Ok(match (protocol, code) {
         (Protocol::TestlibPercent, _) => {
             let checked = testlib::read(code, printed, TestlibRole::Checker, true)?;
             match checked.points {
-                Some(Points::Absolute(it)) => Checked::fraction(percentage(it), &checked.message),
+                Some(Points::Absolute(it)) => {
+                    CheckerResult::fraction(percentage(it), &checked.message)
+                }
                 _ => checked,
             }
         }
@@ -275,7 +286,7 @@ fn read(
         (Protocol::Syzoj, 0) => {
             let score = number(printed.stdout).filter(|it| (0.0..=100.0).contains(it));
             let score = score.ok_or("did not print a score from 0 to 100")?;
-            Checked::fraction(percentage(score), printed.stderr)
+            CheckerResult::fraction(percentage(score), printed.stderr)
         }
         _ => return Err(undefined(protocol, code)),
     })

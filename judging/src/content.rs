@@ -1,7 +1,7 @@
 //! Defines when two requests are for the same submission.
 //!
-//! **Invariant**: [`Content::of`] names every field of a submission, so a new field does not
-//! compile until it is either compared or left out on purpose.
+//! **Invariant**: [`SubmissionContent::of`] names every field of a submission, so a new field does
+//! not compile until it is either compared or left out on purpose.
 
 use serde::Serialize;
 
@@ -12,7 +12,7 @@ use crate::webhooks::Webhook;
 
 /// What the sender of a submission has chosen, apart from its files.
 #[derive(Serialize)]
-pub struct Content<'a> {
+pub struct SubmissionContent<'a> {
     problem: &'a str,
     language: &'a str,
     dialect: Option<&'a str>,
@@ -28,7 +28,7 @@ pub struct Content<'a> {
     metadata: Option<Vec<u8>>,
 }
 
-impl<'a> Content<'a> {
+impl<'a> SubmissionContent<'a> {
     /// Selects the fields that a repeated request must repeat.
     #[must_use]
     pub fn of(submission: &'a Submission) -> Self {
@@ -136,11 +136,12 @@ impl<'a> Content<'a> {
 }
 
 impl Submission {
-    /// Returns its [`Content::fingerprint`].
+    /// Returns its [`SubmissionContent::fingerprint`].
     #[must_use]
     pub fn fingerprint(&self) -> ContentHash {
         let files = self.files.iter();
-        Content::of(self).fingerprint(files.map(|it| (&*it.name, ContentHash::of(&it.content))))
+        SubmissionContent::of(self)
+            .fingerprint(files.map(|it| (&*it.name, ContentHash::of(&it.content))))
     }
 }
 
@@ -229,7 +230,7 @@ mod tests {
         let file = ContentHash::of(b"x");
         let stored = parts("p|cpp|\0|u|\0|\0|\x01|a|x|samples only|{}|[]");
         assert_eq!(
-            Content::of(&one).stored_hash(&one.files),
+            SubmissionContent::of(&one).stored_hash(&one.files),
             ContentHash::of(&stored)
         );
         let job = [
@@ -238,7 +239,7 @@ mod tests {
             parts("samples only|[]"),
         ];
         assert_eq!(
-            Content::of(&one).job_hash([("a", file)].into_iter()),
+            SubmissionContent::of(&one).job_hash([("a", file)].into_iter()),
             ContentHash::of(&job.concat())
         );
     }

@@ -25,7 +25,7 @@ pub use body::{
     Solution, StatementImage, TestcaseBody, Visibility, parse, read_json,
 };
 pub use editor::{Edit, Editor, SourceName};
-pub use effects::Requested;
+pub use effects::RequestedSettings;
 pub use error::DefinitionError;
 pub use group_names::readable_directory;
 pub use reading::{Definition, TestcaseContent};

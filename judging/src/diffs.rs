@@ -10,7 +10,7 @@ const CONTEXT_BYTES: usize = 100;
 
 /// The beginning of a text.
 #[derive(Clone, Copy, Debug)]
-pub struct Beginning<'a> {
+pub struct TextPrefix<'a> {
     /// The known bytes.
     pub content: &'a [u8],
     /// Whether more follows.
@@ -63,7 +63,7 @@ impl<'a> Line<'a> {
 }
 
 /// Returns the lines of a text, and then [`Line::Missing`] forever.
-fn lines(text: Beginning<'_>) -> impl Iterator<Item = Line<'_>> {
+fn lines(text: TextPrefix<'_>) -> impl Iterator<Item = Line<'_>> {
     let content = match text.is_cut {
         true => text.content,
         false => text.content.trim_ascii_end(),
@@ -78,7 +78,7 @@ fn lines(text: Beginning<'_>) -> impl Iterator<Item = Line<'_>> {
 
 /// Compares two texts, ignoring white space at the end of each line and of the text.
 #[must_use]
-pub fn diff(answer: Beginning<'_>, output: Beginning<'_>) -> Diff {
+pub fn diff(answer: TextPrefix<'_>, output: TextPrefix<'_>) -> Diff {
     let mut found = Vec::new();
     for (index, (expected, actual)) in lines(answer).zip(lines(output)).enumerate() {
         let [one, other] = [expected, actual].map(|it| it.bytes().unwrap_or_default());
@@ -137,7 +137,7 @@ mod tests {
 
     /// A text that ends with `…` was cut there.
     fn of(answer: &str, output: &str) -> Diff {
-        let [answer, output] = [answer, output].map(|text| Beginning {
+        let [answer, output] = [answer, output].map(|text| TextPrefix {
             content: text.trim_end_matches('…').as_bytes(),
             is_cut: text.ends_with('…'),
         });

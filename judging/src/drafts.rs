@@ -6,7 +6,9 @@ mod body;
 
 use std::collections::HashSet;
 
-pub use self::body::{Body, Fields, Names, SnippetBody, prefers_strict, unknown_field_warnings};
+pub use self::body::{
+    Body, Fields, NamePolicy, RunRequestBody, prefers_strict, unknown_field_warnings,
+};
 use crate::answers::is_packed;
 use crate::bytes::from_base64;
 use crate::codes::Code;
@@ -15,12 +17,12 @@ use crate::text;
 
 /// The reason why a draft is rejected.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{sentence}")]
+#[error("{message}")]
 pub struct DraftError {
     /// The stable code for programs.
     pub code: Code,
     /// The human-readable message.
-    pub sentence: String,
+    pub message: String,
     /// The JSON pointer to the invalid field, or `None` if the error concerns the whole draft.
     pub at: Option<String>,
 }
@@ -28,17 +30,17 @@ pub struct DraftError {
 impl DraftError {
     /// Creates a rejection with a human-readable message.
     #[must_use]
-    pub fn new(code: Code, sentence: impl Into<String>) -> Self {
+    pub fn new(code: Code, message: impl Into<String>) -> Self {
         Self {
             code,
-            sentence: sentence.into(),
+            message: message.into(),
             at: None,
         }
     }
 
     /// Sets the JSON pointer to the invalid field.
     #[must_use]
-    pub fn at(mut self, pointer: impl Into<String>) -> Self {
+    pub fn with_pointer(mut self, pointer: impl Into<String>) -> Self {
         self.at = Some(pointer.into());
         self
     }
@@ -66,21 +68,21 @@ pub struct FileDraft {
 
 impl FileDraft {
     fn read(self, at: &str) -> Result<SourceFile, DraftError> {
-        check_name(&self.name).map_err(|refusal| refusal.at(format!("{at}/name")))?;
+        check_name(&self.name).map_err(|refusal| refusal.with_pointer(format!("{at}/name")))?;
         let (content, field) = match (self.content, self.content_base64) {
             (Some(text), None) => (text.into_bytes(), "content"),
             (None, Some(encoded)) => {
                 let decoded = from_base64(&encoded).map_err(|error| {
-                    let sentence =
+                    let message =
                         format!("contentBase64 of {:?} is not base64: {error}", self.name);
-                    DraftError::new(Code::InvalidRequest, sentence)
-                        .at(format!("{at}/contentBase64"))
+                    DraftError::new(Code::InvalidRequest, message)
+                        .with_pointer(format!("{at}/contentBase64"))
                 });
                 (decoded?, "contentBase64")
             }
             _ => {
-                let sentence = format!("{:?} needs content or contentBase64", self.name);
-                return Err(DraftError::new(Code::InvalidRequest, sentence).at(at));
+                let message = format!("{:?} needs content or contentBase64", self.name);
+                return Err(DraftError::new(Code::InvalidRequest, message).with_pointer(at));
             }
         };
         let file = SourceFile {
@@ -88,7 +90,7 @@ impl FileDraft {
             content,
         };
         if !is_packed(&file.content) {
-            check_text(&file).map_err(|refusal| refusal.at(format!("{at}/{field}")))?;
+            check_text(&file).map_err(|refusal| refusal.with_pointer(format!("{at}/{field}")))?;
         }
         Ok(file)
     }
@@ -110,13 +112,15 @@ impl Source {
     /// # Errors
     /// [`Code::InvalidRequest`], [`Code::InvalidFileName`] or [`Code::InvalidSource`].
     pub fn read(source: Option<String>, files: Option<Vec<FileDraft>>) -> Result<Self, DraftError> {
-        let invalid = |sentence| DraftError::new(Code::InvalidRequest, sentence);
+        let invalid = |message| DraftError::new(Code::InvalidRequest, message);
         match (source, files) {
             (Some(source), None) => {
                 let content = source.into_bytes();
                 if content.contains(&0) && !is_packed(&content) {
-                    let sentence = "the source is not text: it contains a NUL byte";
-                    return Err(DraftError::new(Code::InvalidSource, sentence).at("/source"));
+                    let message = "the source is not text: it contains a NUL byte";
+                    return Err(
+                        DraftError::new(Code::InvalidSource, message).with_pointer("/source")
+                    );
                 }
                 Ok(Self::Lone(content))
             }
@@ -125,17 +129,21 @@ impl Source {
                 let read = files.map(|(index, file)| file.read(&format!("/files/{index}")));
                 Ok(Self::Files(read.collect::<Result<_, _>>()?))
             }
-            (Some(_), Some(_)) => Err(invalid("send source or files, not both").at("/files")),
-            (None, None) => Err(invalid("source is missing: send source or files").at("/source")),
+            (Some(_), Some(_)) => {
+                Err(invalid("send source or files, not both").with_pointer("/files"))
+            }
+            (None, None) => {
+                Err(invalid("source is missing: send source or files").with_pointer("/source"))
+            }
         }
     }
 
-    /// Returns the files. `usual_name` is the language's default file name.
+    /// Returns the files. `default_name` is the language's default file name.
     #[must_use]
-    pub fn into_files(self, usual_name: &str) -> Vec<SourceFile> {
+    pub fn into_files(self, default_name: &str) -> Vec<SourceFile> {
         match self {
             Self::Lone(content) => vec![SourceFile {
-                name: usual_name.to_owned(),
+                name: default_name.to_owned(),
                 content,
             }],
             Self::Files(files) => files,
@@ -160,16 +168,16 @@ impl Source {
 /// [`Code::InvalidRequest`], [`Code::InvalidFileName`] or [`Code::SourceTooLarge`].
 pub fn check_files(files: &[SourceFile], bounds: Bounds) -> Result<(), DraftError> {
     if files.is_empty() || files.len() > bounds.files {
-        let sentence = format!("send 1 to {} files", bounds.files);
-        return Err(DraftError::new(Code::InvalidRequest, sentence).at("/files"));
+        let message = format!("send 1 to {} files", bounds.files);
+        return Err(DraftError::new(Code::InvalidRequest, message).with_pointer("/files"));
     }
     let mut names = HashSet::new();
     for (index, file) in files.iter().enumerate() {
-        let at = |refusal: DraftError| refusal.at(format!("/files/{index}/name"));
+        let at = |refusal: DraftError| refusal.with_pointer(format!("/files/{index}/name"));
         check_name(&file.name).map_err(at)?;
         if files.len() > 1 && !names.insert(file.name.as_str()) {
-            let sentence = format!("two files are named {:?}", file.name);
-            return Err(at(DraftError::new(Code::InvalidFileName, sentence)));
+            let message = format!("two files are named {:?}", file.name);
+            return Err(at(DraftError::new(Code::InvalidFileName, message)));
         }
     }
     check_size(files.iter().map(|file| file.content.len()).sum(), bounds)
@@ -189,28 +197,28 @@ pub fn check_texts(files: &[SourceFile]) -> Result<(), DraftError> {
 /// [`Code::InvalidSource`].
 pub fn check_answers(files: &[SourceFile]) -> Result<(), DraftError> {
     if let Some(file) = files.iter().find(|file| text::is_utf16(&file.content)) {
-        let sentence = format!("{:?} is UTF-16: save it as UTF-8", file.name);
-        return Err(DraftError::new(Code::InvalidSource, sentence));
+        let message = format!("{:?} is UTF-16: save it as UTF-8", file.name);
+        return Err(DraftError::new(Code::InvalidSource, message));
     }
     check_texts(files)
 }
 
 fn check_text(file: &SourceFile) -> Result<(), DraftError> {
     if text::as_utf8(&file.content).contains(&0) {
-        let sentence = format!(
+        let message = format!(
             "{:?} is not text: it contains a NUL byte; if it is a source, save it as UTF-8",
             file.name
         );
-        return Err(DraftError::new(Code::InvalidSource, sentence));
+        return Err(DraftError::new(Code::InvalidSource, message));
     }
     Ok(())
 }
 
 fn check_size(bytes: usize, bounds: Bounds) -> Result<(), DraftError> {
-    let most = bounds.source_bytes;
-    if bytes > most {
-        let sentence = format!("the source has {bytes} bytes, more than the {most} allowed");
-        return Err(DraftError::new(Code::SourceTooLarge, sentence));
+    let max = bounds.source_bytes;
+    if bytes > max {
+        let message = format!("the source has {bytes} bytes, more than the {max} allowed");
+        return Err(DraftError::new(Code::SourceTooLarge, message));
     }
     Ok(())
 }
@@ -220,10 +228,10 @@ fn check_name(name: &str) -> Result<(), DraftError> {
         return Ok(());
     }
     let shown: String = name.chars().take(64).collect();
-    let sentence = format!(
+    let message = format!(
         "{shown:?} is not a valid file name: use at most 255 bytes, without directories, control characters or a leading '.'"
     );
-    Err(DraftError::new(Code::InvalidFileName, sentence))
+    Err(DraftError::new(Code::InvalidFileName, message))
 }
 
 #[cfg(test)]
@@ -242,11 +250,11 @@ mod tests {
         for content in [b"\xff\xfe1\0", b"\xfe\xff\x001"] {
             assert_eq!(check_texts(&files(content)), Ok(()));
             let refused = check_answers(&files(content)).unwrap_err();
-            assert_eq!(refused.sentence, "\"a.py\" is UTF-16: save it as UTF-8");
+            assert_eq!(refused.message, "\"a.py\" is UTF-16: save it as UTF-8");
         }
         for content in [&b"1\0"[..], b"\xff\xfe\0\0", b"\xff\xfe1\0\0"] {
             let refused = check_texts(&files(content)).unwrap_err();
-            assert!(refused.sentence.contains("NUL"), "{refused}");
+            assert!(refused.message.contains("NUL"), "{refused}");
         }
     }
 }

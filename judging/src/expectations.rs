@@ -14,8 +14,8 @@
 //!   annotations specify only final verdicts.
 //!
 //! A judgement that stopped early covers only some testcases. These can be enough to violate an
-//! expectation. If the missing testcases matter, the result is [`Fulfilment::Open`]: judge the rest
-//! (`Grading::judging_all`) and check again.
+//! expectation. If the missing testcases matter, the result is [`ExpectationResult::Open`]: judge
+//! the rest (`Grading::with_all_testcases`) and check again.
 //!
 //! MLE counts as RTE, and OLE as WA or RTE, because the formats define only AC, WA, TLE and RTE.
 
@@ -132,7 +132,7 @@ pub enum TimeLimitUse {
 
 /// How the runs of a submission bound the time limit.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Bounds {
+pub struct TimeLimitBounds {
     /// The time limit must be at least `ac_to_time_limit` times the slowest such run.
     pub lower: bool,
     /// The time limit must be at most the submission's slowest such run divided by
@@ -142,7 +142,7 @@ pub struct Bounds {
 
 /// Whether a judgement matches an expectation.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Fulfilment {
+pub enum ExpectationResult {
     /// It matches.
     Yes,
     /// It does not match, for this reason.
@@ -174,8 +174,8 @@ impl Expectation {
     /// Returns how a run of the testcase `name` bounds the time limit. In legacy packages, the
     /// loader ensures that only `accepted` submissions do.
     #[must_use]
-    pub fn bounds(&self, name: &str) -> Bounds {
-        let mut bounds = Bounds::default();
+    pub fn bounds(&self, name: &str) -> TimeLimitBounds {
+        let mut bounds = TimeLimitBounds::default();
         for rule in &self.requirements {
             if rule.scope.as_ref().is_some_and(|scope| !scope.covers(name)) {
                 continue;
@@ -189,21 +189,21 @@ impl Expectation {
     /// Returns whether any run can set a lower bound on the time limit. These are the submissions
     /// to measure.
     #[must_use]
-    pub fn bounds_from_below(&self) -> bool {
+    pub fn is_lower_bound(&self) -> bool {
         self.requirements.iter().any(Requirement::bounds_from_below)
     }
 
     /// Returns whether some run must exceed the time limit.
     #[must_use]
-    pub fn bounds_from_above(&self) -> bool {
+    pub fn is_upper_bound(&self) -> bool {
         self.requirements.iter().any(Requirement::bounds_from_above)
     }
 
     /// Returns the part of the expectation that can be checked while the time limit is being
     /// inferred. No run is too slow at that point, so scores differ too.
     #[must_use]
-    pub fn while_measuring(&self) -> Self {
-        if !self.bounds_from_above() {
+    pub fn without_time_limit(&self) -> Self {
+        if !self.is_upper_bound() {
             return self.clone();
         }
         let rules = self.requirements.iter().cloned();

@@ -27,11 +27,11 @@ use self::groups::{GroupGrading, largest_score};
 use self::subtasks::SubtaskGrading;
 use crate::packages::{ProblemKind, ProblemPackage, TestGroup};
 use crate::verdicts::Verdict;
-pub use achieved::{Achieved, PARTIALLY_CORRECT, score_text};
+pub use achieved::{Achievement, PARTIALLY_CORRECT, score_text};
 pub use custom::{GraderCall, GraderReply};
 pub use points::{TestcasePoints, share_of_rest, sum_of_points};
-pub use replay::{Loss, PartScore, Scheme, part_scores};
-pub use scale::Scale;
+pub use replay::{PartScore, PointLossReason, ScoringScheme, part_scores};
+pub use scale::ScoreScale;
 
 /// The result of judging one testcase.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -125,7 +125,7 @@ impl Grading {
 
     /// Judges every testcase, also those that cannot change the grade. The grade stays the same.
     #[must_use]
-    pub fn judging_all(mut self) -> Self {
+    pub fn with_all_testcases(mut self) -> Self {
         match &mut self.0 {
             Rules::Groups(grading) => grading.judge_all = true,
             Rules::Subtasks(grading) => grading.judge_all = true,

@@ -9,13 +9,13 @@ use crate::ids::{ProblemId, Timestamp};
 use crate::records::{NAME, RecordType};
 
 /// The holders of the ids of problems.
-pub const PROBLEM_HOLDERS: RecordType<Holder, 1> = RecordType::new(NAME, "problem/{id}");
+pub const PROBLEM_HOLDERS: RecordType<NameHolder, 1> = RecordType::new(NAME, "problem/{id}");
 /// The holders of the names of users.
-pub const USER_HOLDERS: RecordType<Holder, 2> = RecordType::new(NAME, "user/{tenant}/{name}");
+pub const USER_HOLDERS: RecordType<NameHolder, 2> = RecordType::new(NAME, "user/{tenant}/{name}");
 
 /// The problem or user that has a name now.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Holder {
+pub struct NameHolder {
     /// Differs from that of every earlier holder.
     pub incarnation: u32,
     /// When the previous holder lost the name.
@@ -25,7 +25,7 @@ pub struct Holder {
     pub migrated: bool,
 }
 
-impl Holder {
+impl NameHolder {
     /// Returns the next holder.
     #[must_use]
     pub fn successor(self, now: Timestamp) -> Self {
@@ -38,7 +38,7 @@ impl Holder {
 
     /// Whether a reference with this incarnation, made at this time, means this holder.
     #[must_use]
-    pub fn is_meant(self, incarnation: u32, at: Timestamp) -> bool {
+    pub fn matches_incarnation(self, incarnation: u32, at: Timestamp) -> bool {
         incarnation == self.incarnation || self.migrated && incarnation == 0 && at >= self.since
     }
 }
@@ -69,7 +69,7 @@ impl Incarnations {
 
 /// The problem that a name means in one contest.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Binding {
+pub struct ProblemBinding {
     /// Its id.
     pub problem: ProblemId,
     /// `None` for a problem that an import has yet to create. It is set before the id passes on.
@@ -86,15 +86,15 @@ mod tests {
 
     #[test]
     fn only_a_migrated_holder_depends_on_clocks() {
-        let meant = |holder: Holder| {
-            [(0, 9), (0, 11), (1, 9)].map(|(it, at)| holder.is_meant(it, Timestamp(at)))
+        let meant = |holder: NameHolder| {
+            [(0, 9), (0, 11), (1, 9)].map(|(it, at)| holder.matches_incarnation(it, Timestamp(at)))
         };
-        let second = Holder::default().successor(Timestamp(10));
-        let migrated = Holder {
+        let second = NameHolder::default().successor(Timestamp(10));
+        let migrated = NameHolder {
             migrated: true,
             ..second
         };
-        assert_eq!(meant(Holder::default()), [true, true, false]);
+        assert_eq!(meant(NameHolder::default()), [true, true, false]);
         assert_eq!(meant(second), [false, false, true]);
         assert_eq!(meant(migrated), [false, true, true]);
         assert_eq!(meant(migrated.successor(Timestamp(5))), [false; 3]);

@@ -6,16 +6,16 @@ use std::fmt;
 use crate::text::is_utf16;
 
 /// How much of a text is searched, in bytes.
-pub const SEARCHED_BYTES: usize = 64 << 10;
+pub const MAX_SEARCHED_BYTES: usize = 64 << 10;
 
 /// A character that cannot be seen, or that looks like a space without being one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Invisible {
+pub struct InvisibleChar {
     character: char,
     name: &'static str,
 }
 
-impl Invisible {
+impl InvisibleChar {
     /// Returns `None` for a character that is visible, or ordinary white space.
     pub(crate) fn of(character: char) -> Option<Self> {
         let name = match character {
@@ -53,12 +53,12 @@ impl Invisible {
     }
 }
 
-fn all_in(text: &[u8]) -> impl Iterator<Item = Invisible> {
-    let chunks = text[..text.len().min(SEARCHED_BYTES)].utf8_chunks();
-    chunks.flat_map(|chunk| chunk.valid().chars().filter_map(Invisible::of))
+fn all_in(text: &[u8]) -> impl Iterator<Item = InvisibleChar> {
+    let chunks = text[..text.len().min(MAX_SEARCHED_BYTES)].utf8_chunks();
+    chunks.flat_map(|chunk| chunk.valid().chars().filter_map(InvisibleChar::of))
 }
 
-impl fmt::Display for Invisible {
+impl fmt::Display for InvisibleChar {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{} (U+{:04X})", self.name, u32::from(self.character))
     }
@@ -69,7 +69,7 @@ mod tests {
     use super::*;
 
     fn check(text: &[u8], other: &[u8], expected: Option<&str>) {
-        let found = Invisible::only_in(text, other).map(|it| it.to_string());
+        let found = InvisibleChar::only_in(text, other).map(|it| it.to_string());
         assert_eq!(found.as_deref(), expected, "{text:?}");
     }
 

@@ -4,8 +4,8 @@
 //! B-tree node of 640 bytes. The parser here adds up this overhead while it builds the value, and
 //! stops at a limit.
 //!
-//! **Invariant:** besides the bytes of its strings, a value takes at most [`ALLOWANCE`] plus twice
-//! the size of the document.
+//! **Invariant:** besides the bytes of its strings, a value takes at most [`BASE_OVERHEAD`] plus
+//! twice the size of the document.
 
 mod compact;
 
@@ -19,7 +19,7 @@ use crate::text::strip_bom;
 
 /// The overhead that a document of any size may have. The largest valid run, with 1000 files and
 /// 7000 arguments, needs two thirds of it.
-pub const ALLOWANCE: usize = 2 << 20;
+pub const BASE_OVERHEAD: usize = 2 << 20;
 /// The same for the strings of all items of a batch: 500 short arguments for each of 1000 runs.
 const BATCH_ALLOWANCE: usize = 16 << 20;
 /// Further overhead for each byte of the document.
@@ -62,18 +62,18 @@ pub struct Parsed<T> {
 /// # Errors
 /// [`JsonError`].
 pub fn parse(text: &[u8]) -> Result<Value, JsonError> {
-    Ok(parse_within(text, ALLOWANCE)?.value)
+    Ok(parse_bounded(text, BASE_OVERHEAD)?.value)
 }
 
-/// Parses a document with another allowance than [`ALLOWANCE`].
+/// Parses a document with another allowance than [`BASE_OVERHEAD`].
 ///
 /// # Errors
 /// [`JsonError`].
-pub fn parse_within(text: &[u8], allowance: usize) -> Result<Parsed<Value>, JsonError> {
+pub fn parse_bounded(text: &[u8], allowance: usize) -> Result<Parsed<Value>, JsonError> {
     parse_with_texts(text, allowance, &[])
 }
 
-/// Like [`parse_within`], but a value under one of `keys` becomes a string with its JSON text,
+/// Like [`parse_bounded`], but a value under one of `keys` becomes a string with its JSON text,
 /// unless it is null. It can then have any number of items.
 ///
 /// # Errors
@@ -102,19 +102,19 @@ pub fn parse_with_texts(
 /// [`JsonError`].
 pub fn parse_batch<T>(
     text: &[u8],
-    most: usize,
+    max: usize,
     read: impl Fn(Value) -> T,
 ) -> Result<Parsed<Vec<T>>, JsonError> {
-    let mut meter = Meter::new(text, ALLOWANCE);
+    let mut meter = Meter::new(text, BASE_OVERHEAD);
     let mut items = Vec::new();
     let mut take = |index, item| {
         // If the key is given twice, the last list counts.
         items.truncate(index);
         items.push(read(item));
-        items.len() <= most
+        items.len() <= max
     };
     let outcome = meter.parse(text, Place::Batch(&mut take));
-    if items.len() <= most {
+    if items.len() <= max {
         outcome?;
     }
     Ok(Parsed {
@@ -187,7 +187,7 @@ struct Meter {
     limit: usize,
     /// Strings so far, without keys, and how many a batch may have.
     strings: usize,
-    most_strings: usize,
+    max_strings: usize,
     is_exceeded: bool,
     /// The keys whose values stay text, and the size of those texts.
     text_keys: &'static [&'static str],
@@ -200,7 +200,7 @@ impl Meter {
             used: 0,
             limit: allowance.saturating_add(RATIO * text.len()),
             strings: 0,
-            most_strings: (BATCH_ALLOWANCE + RATIO * text.len()) / STRING_BYTES,
+            max_strings: (BATCH_ALLOWANCE + RATIO * text.len()) / STRING_BYTES,
             is_exceeded: false,
             text_keys: &[],
             text_bytes: 0,
@@ -219,7 +219,7 @@ impl Meter {
 
     fn add<E: de::Error>(&mut self, bytes: usize) -> Result<(), E> {
         self.used += bytes;
-        self.is_exceeded = self.used > self.limit || self.strings > self.most_strings;
+        self.is_exceeded = self.used > self.limit || self.strings > self.max_strings;
         match self.is_exceeded {
             true => Err(E::custom("too many values")),
             false => Ok(()),

@@ -131,7 +131,7 @@ pub struct VerdictReport {
 
 /// Selects the scoring rules of a judgement among those of its problem.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Basis {
+pub struct ScoringBasis {
     /// The version that it was judged with.
     pub version: ContentHash,
     /// When the verdict was reached.
@@ -160,7 +160,7 @@ impl Cancellation {
         let reason = format!("{}{}", Self::BY, self.by);
         VerdictReport {
             message: Self::MESSAGE.to_owned(),
-            ..VerdictReport::unjudged(judgement, reason, self.at)
+            ..VerdictReport::judge_error(judgement, reason, self.at)
         }
     }
 
@@ -183,10 +183,10 @@ impl Cancellation {
 impl VerdictReport {
     /// Returns what selects its scoring rules, unless judging failed before it had a package.
     #[must_use]
-    pub fn basis(&self) -> Option<Basis> {
+    pub fn scoring_basis(&self) -> Option<ScoringBasis> {
         let version = self.provenance.as_ref()?.package;
         let at = self.ended_at;
-        Some(Basis { version, at })
+        Some(ScoringBasis { version, at })
     }
 
     /// Returns the cancellation, if the judgement was cancelled.
@@ -198,7 +198,7 @@ impl VerdictReport {
 
     /// Creates a judge error for a judgement that no attempt finished. `reason` is for staff.
     #[must_use]
-    pub fn unjudged(judgement: JudgementId, reason: String, now: Timestamp) -> Self {
+    pub fn judge_error(judgement: JudgementId, reason: String, now: Timestamp) -> Self {
         Self {
             judgement,
             verdict: Verdict::Je,

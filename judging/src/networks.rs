@@ -12,19 +12,23 @@ const BLOCKED_NETWORKS: &str = "0.0.0.0/8 10.0.0.0/8 100.64.0.0/10 127.0.0.0/8 1
     ::/3 2001::/23 2001:db8::/32 2002::/16 3fff::/20 4000::/2 8000::/1";
 
 /// Parses an IP address or a network such as `10.0.0.0/8`.
-pub fn network(text: &str) -> Option<IpNet> {
+pub fn parse_network(text: &str) -> Option<IpNet> {
     let single = || text.parse::<IpAddr>().ok().map(IpNet::from);
     text.parse().ok().or_else(single)
 }
 
 /// Returns whether `address`, to which `host` resolves, is public or matches one of the host names
 /// and networks in `allowed`.
-pub fn admits(allowed: &[String], host: &str, address: IpAddr) -> bool {
-    static NETWORKS: LazyLock<Vec<IpNet>> =
-        LazyLock::new(|| BLOCKED_NETWORKS.split(' ').filter_map(network).collect());
+pub fn is_address_allowed(allowed: &[String], host: &str, address: IpAddr) -> bool {
+    static NETWORKS: LazyLock<Vec<IpNet>> = LazyLock::new(|| {
+        BLOCKED_NETWORKS
+            .split(' ')
+            .filter_map(parse_network)
+            .collect()
+    });
     let address = address.to_canonical();
     let names = |entry: &String| {
-        network(entry).map_or(entry.eq_ignore_ascii_case(host), |it| it.contains(&address))
+        parse_network(entry).map_or(entry.eq_ignore_ascii_case(host), |it| it.contains(&address))
     };
     allowed.iter().any(names) || !NETWORKS.iter().any(|it| it.contains(&address))
 }
@@ -35,6 +39,10 @@ mod tests {
 
     #[test]
     fn every_closed_network_is_read() {
-        assert!(BLOCKED_NETWORKS.split(' ').all(|it| network(it).is_some()));
+        assert!(
+            BLOCKED_NETWORKS
+                .split(' ')
+                .all(|it| parse_network(it).is_some())
+        );
     }
 }

@@ -13,17 +13,17 @@ pub const STDERR: &str = "stderr";
 /// The name of the value that a submitted function returned.
 pub const RETURN_VALUE: &str = "return-value";
 /// The name of a test framework's results, which are [`crate::test_reports::TestReport`] as JSON.
-pub const TESTS: &str = "tests";
+pub const TEST_REPORT: &str = "tests";
 /// The prefix of a file that the program created.
-pub const FILE: &str = "file/";
+pub const FILE_PREFIX: &str = "file/";
 /// The prefix of an empty output that stands for a file that was too large to return.
-pub const OVERSIZED_FILE: &str = "oversized-file/";
+pub const OVERSIZED_FILE_PREFIX: &str = "oversized-file/";
 
 /// The prefix of outputs that only the jury's evidence shows. No other view knows these names, also
 /// on an older gateway.
-pub const FOR_JURY: &str = "jury/";
-/// The prefix of what a validator wrote, after [`FOR_JURY`].
-pub const OF_VALIDATOR: &str = "validator/";
+pub const JURY_PREFIX: &str = "jury/";
+/// The prefix of what a validator wrote, after [`JURY_PREFIX`].
+pub const VALIDATOR_PREFIX: &str = "validator/";
 /// The attachment with the measurements of a run that was then repeated.
 const FIRST_MEASUREMENT: &str = "first-measurement.json";
 /// The attachment with the time that the host withheld from a run, in milliseconds.
@@ -33,13 +33,13 @@ const MIN_WITHHELD: Duration = Duration::from_millis(100);
 
 /// Returns the output name of a file that the program created.
 #[must_use]
-pub fn file(path: &str) -> String {
-    format!("{FILE}{path}")
+pub fn file_output_name(path: &str) -> String {
+    format!("{FILE_PREFIX}{path}")
 }
 
 /// How much of an output is kept.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Kept {
+pub enum OutputState {
     /// The complete output.
     #[default]
     Whole,
@@ -55,10 +55,10 @@ pub struct Output<'a> {
     /// The stored content.
     pub content: &'a [u8],
     /// Whether the content is complete, truncated or expired.
-    pub kept: Kept,
+    pub kept: OutputState,
 }
 
-impl Kept {
+impl OutputState {
     fn prefix(self) -> &'static str {
         match self {
             Self::Whole => "out/whole/",
@@ -86,14 +86,18 @@ impl Kept {
 /// Creates the attachment for an output. Truncated text stays valid UTF-8, because an incomplete
 /// last character is removed.
 #[must_use]
-pub fn attach(name: &str, mut content: Vec<u8>, is_cut: bool) -> Attachment {
+pub fn output_attachment(name: &str, mut content: Vec<u8>, is_cut: bool) -> Attachment {
     if is_cut
         && let Err(error) = str::from_utf8(&content)
         && error.error_len().is_none()
     {
         content.truncate(error.valid_up_to());
     }
-    let kept = if is_cut { Kept::Cut } else { Kept::Whole };
+    let kept = if is_cut {
+        OutputState::Cut
+    } else {
+        OutputState::Whole
+    };
     Attachment {
         name: kept.name(name),
         content,
@@ -102,7 +106,7 @@ pub fn attach(name: &str, mut content: Vec<u8>, is_cut: bool) -> Attachment {
 
 impl RunReport {
     /// Records the measurements of a first run, which did not count.
-    pub fn note_first_measurement(&mut self, first: &Evidence) {
+    pub fn set_first_measurement(&mut self, first: &Evidence) {
         let attachment = Attachment {
             name: FIRST_MEASUREMENT.to_owned(),
             content: serde_json::to_vec(first).expect("it has no map"),
@@ -140,7 +144,7 @@ impl RunReport {
     /// All outputs with their names.
     pub fn outputs(&self) -> impl Iterator<Item = (&str, Output<'_>)> {
         self.attachments.iter().filter_map(|one| {
-            let (kept, name) = Kept::of(&one.name)?;
+            let (kept, name) = OutputState::of(&one.name)?;
             Some((
                 name,
                 Output {
@@ -165,7 +169,7 @@ impl RunReport {
     pub fn staff_files(&self) -> impl Iterator<Item = &Attachment> {
         self.attachments.iter().filter(|attachment| {
             let name = attachment.name.as_str();
-            Kept::of(name).is_none() && ![FIRST_MEASUREMENT, WITHHELD].contains(&name)
+            OutputState::of(name).is_none() && ![FIRST_MEASUREMENT, WITHHELD].contains(&name)
         })
     }
 
@@ -203,10 +207,16 @@ mod tests {
 
     #[test]
     fn a_text_is_cut_between_characters() {
-        assert_eq!(attach(STDOUT, b"a\xc3".into(), true).content, b"a");
-        assert_eq!(attach(STDOUT, b"a\xc3".into(), false).content, b"a\xc3");
         assert_eq!(
-            attach(STDOUT, b"\xff\xc3".into(), true).content,
+            output_attachment(STDOUT, b"a\xc3".into(), true).content,
+            b"a"
+        );
+        assert_eq!(
+            output_attachment(STDOUT, b"a\xc3".into(), false).content,
+            b"a\xc3"
+        );
+        assert_eq!(
+            output_attachment(STDOUT, b"\xff\xc3".into(), true).content,
             b"\xff\xc3"
         );
     }

@@ -1,6 +1,6 @@
 //! Keeps large files, such as packages and exports, out of the disk space that a store reserves.
 //!
-//! A process with a permanent store calls [`enforce`]. In any other, nothing is refused.
+//! A process with a permanent store calls [`install_check`]. In any other, nothing is refused.
 
 use std::fs::File;
 use std::io::{self, Seek, SeekFrom, Write};
@@ -11,12 +11,12 @@ use std::sync::OnceLock;
 const CHECK_INTERVAL_BYTES: usize = 128 << 10;
 
 /// Says whether some more bytes fit on the disk of a path.
-pub type Rule = fn(&Path, u64) -> bool;
+pub type DiskSpaceCheck = fn(&Path, u64) -> bool;
 
-static RULE: OnceLock<Rule> = OnceLock::new();
+static RULE: OnceLock<DiskSpaceCheck> = OnceLock::new();
 
 /// Applies `rule` for the rest of this process.
-pub fn enforce(rule: Rule) {
+pub fn install_check(rule: DiskSpaceCheck) {
     RULE.get_or_init(|| rule);
 }
 

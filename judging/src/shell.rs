@@ -4,7 +4,7 @@ use std::path::Path;
 
 /// Returns a path or a name as one word of a POSIX shell. It is quoted only if it needs that.
 #[must_use]
-pub fn word(text: impl AsRef<Path>) -> String {
+pub fn quote(text: impl AsRef<Path>) -> String {
     let text = text.as_ref().to_string_lossy();
     let is_plain = |letter: char| letter.is_alphanumeric() || "/._-+:@,".contains(letter);
     if !text.is_empty() && text.chars().all(is_plain) {
@@ -19,10 +19,10 @@ mod tests {
 
     #[test]
     fn only_words_that_a_shell_would_change_are_quoted() {
-        assert_eq!(word("/var/lib/gavel"), "/var/lib/gavel");
-        assert_eq!(word("my data"), "'my data'");
-        assert_eq!(word("auth0|123"), "'auth0|123'");
-        assert_eq!(word("Ada's"), r"'Ada'\''s'");
-        assert_eq!(word(""), "''");
+        assert_eq!(quote("/var/lib/gavel"), "/var/lib/gavel");
+        assert_eq!(quote("my data"), "'my data'");
+        assert_eq!(quote("auth0|123"), "'auth0|123'");
+        assert_eq!(quote("Ada's"), r"'Ada'\''s'");
+        assert_eq!(quote(""), "''");
     }
 }

@@ -2,7 +2,7 @@
 
 use serde::{Deserialize, Serialize};
 
-use crate::amendments::Original;
+use crate::amendments::OriginalSubmission;
 use crate::identities::Incarnations;
 use crate::ids::{
     ContentHash, ContestId, LanguageId, ProblemId, SubmissionId, TeamId, TenantId, Timestamp,
@@ -58,7 +58,7 @@ pub enum Priority {
 impl Priority {
     /// Returns the default priority, which is high for contest submissions.
     #[must_use]
-    pub fn usual(in_contest: bool) -> Self {
+    pub fn default_for(in_contest: bool) -> Self {
         if in_contest { Self::High } else { Self::Normal }
     }
 
@@ -113,9 +113,9 @@ pub struct Submission {
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Extras {
     /// Set for a snippet. Its problem is then empty, and its only file is a packed
-    /// [`crate::snippets::Snippet`].
+    /// [`crate::run_spec::RunSpec`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub snippet: Option<crate::snippets::Head>,
+    pub snippet: Option<crate::run_spec::RunSummary>,
     /// The webhook that the request asked to notify.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub webhook: Option<Box<crate::webhooks::Webhook>>,
@@ -125,7 +125,7 @@ pub struct Extras {
     /// The team of the account that submitted it outside of a contest.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub by_team: Option<TeamId>,
-    /// Whether it is one of the trial runs of which a [`Party`] may not have one on every slot,
+    /// Whether it is one of the trial runs of which a [`Submitter`] may not have one on every slot,
     /// because contest submissions would have to wait for them.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub leaves_slot: bool,
@@ -150,10 +150,10 @@ pub struct Extras {
     pub rerun_with: Option<Box<ContentHash>>,
     /// Set for the copy that a rejudging judges in place of another submission.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub original: Option<Box<Original>>,
+    pub original: Option<Box<OriginalSubmission>>,
     /// In a cluster, the token that it took from a rate limit.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub charge: Option<Box<Charge>>,
+    pub charge: Option<Box<TokenCharge>>,
     /// The sender's own data.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub metadata: Option<crate::metadata::Metadata>,
@@ -164,7 +164,7 @@ pub struct Extras {
 
 /// A token that one gateway took from a client's bucket, and that the others take too.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Charge {
+pub struct TokenCharge {
     /// A random number that identifies the gateway's process.
     pub origin: u32,
     /// The name of the bucket, if it is an API key's and not the user's.
@@ -178,7 +178,7 @@ pub struct Charge {
 
 /// A team or a user. The parties of a tenant take turns.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub enum Party {
+pub enum Submitter {
     /// A team, with all of its accounts.
     Team(TeamId),
     /// A user without a team.
@@ -203,16 +203,16 @@ impl Extras {
 impl Submission {
     /// Returns whether it is a snippet, which has its own input instead of a problem.
     #[must_use]
-    pub fn is_snippet(&self) -> bool {
+    pub fn is_standalone_run(&self) -> bool {
         self.extras.snippet.is_some()
     }
 
     /// Returns the team or user in whose turn it is judged.
     #[must_use]
-    pub fn party(&self) -> Party {
+    pub fn submitter(&self) -> Submitter {
         match self.team.as_ref().or(self.extras.by_team.as_ref()) {
-            Some(team) => Party::Team(team.clone()),
-            None => Party::User(self.user.clone()),
+            Some(team) => Submitter::Team(team.clone()),
+            None => Submitter::User(self.user.clone()),
         }
     }
 
@@ -225,10 +225,13 @@ impl Submission {
     /// Returns the memory limit that the snippet or the problem package sets explicitly. It
     /// determines the pool.
     #[must_use]
-    pub fn memory_asked(&self, package: Option<&crate::packages::ProblemPackage>) -> Option<u64> {
+    pub fn requested_memory(
+        &self,
+        package: Option<&crate::packages::ProblemPackage>,
+    ) -> Option<u64> {
         match self.extras.snippet {
             Some(head) => head.memory_bytes,
-            None => package?.memory_given(),
+            None => package?.declared_memory_limit(),
         }
     }
 }

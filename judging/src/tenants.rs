@@ -10,10 +10,10 @@ use crate::ids::{ProblemId, TenantId, UserId};
 use crate::submissions::Submission;
 
 /// The tenant of operators, and of contests that name none.
-pub const OPERATOR: &str = "operator";
+pub const OPERATOR_TENANT: &str = "operator";
 
 /// The internal tenant of the runs with which a server tests itself.
-pub const CANARY: &str = "operator~canary";
+pub const CANARY_TENANT: &str = "operator~canary";
 
 /// The end of the name of a tenant that holds the jury's reruns. Real names contain no `~`.
 const OF_RERUNS: &str = "~reruns";
@@ -55,7 +55,7 @@ impl TenantId {
     /// operator if the submission has no tenant.
     #[must_use]
     pub fn owner(&self) -> &str {
-        self.name().unwrap_or(OPERATOR)
+        self.name().unwrap_or(OPERATOR_TENANT)
     }
 }
 
@@ -68,7 +68,7 @@ impl ProblemId {
     #[must_use]
     pub fn of_tenant(tenant: &str, name: &str) -> Self {
         match tenant {
-            OPERATOR => Self::from(name),
+            OPERATOR_TENANT => Self::from(name),
             _ => Self(format!("{tenant}{SEPARATOR}{name}")),
         }
     }
@@ -99,7 +99,7 @@ impl Submission {
     /// `TENANT/USER`, or the user alone where it belongs to no tenant. A rerun has the user of its
     /// original, so that it is sent to the same pool.
     #[must_use]
-    pub fn full_user(&self) -> UserId {
+    pub fn qualified_user(&self) -> UserId {
         let name = self.tenant.name().map(|it| it.trim_end_matches(OF_RERUNS));
         match name.filter(|it| !it.is_empty()) {
             Some(tenant) => UserId(format!("{tenant}/{}", self.user)),

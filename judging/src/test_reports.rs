@@ -106,13 +106,13 @@ impl TestReport {
         Some((failure, message))
     }
 
-    /// Encodes the report in at most `room` bytes, by listing fewer tests if necessary.
+    /// Encodes the report in at most `remaining` bytes, by listing fewer tests if necessary.
     #[must_use]
-    pub fn into_json(mut self, room: usize) -> Option<Vec<u8>> {
+    pub fn into_json(mut self, remaining: usize) -> Option<Vec<u8>> {
         loop {
             let json = serde_json::to_vec(&self).ok()?;
-            if json.len() <= room || self.tests.is_empty() {
-                return (json.len() <= room).then_some(json);
+            if json.len() <= remaining || self.tests.is_empty() {
+                return (json.len() <= remaining).then_some(json);
             }
             self.tests.truncate(self.tests.len() / 2);
         }

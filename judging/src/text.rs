@@ -50,7 +50,7 @@ pub fn strip_bom(bytes: &[u8]) -> &[u8] {
 /// Converts a source with a byte-order mark to plain UTF-8. Many compilers treat the mark as part
 /// of the program, and none reads UTF-16.
 #[must_use]
-pub fn for_compilers(source: Vec<u8>) -> Vec<u8> {
+pub fn to_compiler_encoding(source: Vec<u8>) -> Vec<u8> {
     match as_utf8(&source) {
         Cow::Borrowed(rest) if rest.len() == source.len() => source,
         converted => converted.into_owned(),
@@ -125,7 +125,7 @@ mod tests {
                 (utf16(&text, u16::to_be_bytes), Encoding::Utf16),
             ] {
                 prop_assert_eq!(decode(&bytes), Ok((text.clone(), encoding)));
-                prop_assert_eq!(for_compilers(bytes), text.clone().into_bytes());
+                prop_assert_eq!(to_compiler_encoding(bytes), text.clone().into_bytes());
             }
         }
 

@@ -26,9 +26,9 @@ const SIZE_UNITS: [(&str, u64); 7] = [
 
 /// A duration written as a number with a unit, millisecond resolution.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
-pub struct Span(pub Duration);
+pub struct TimeSpan(pub Duration);
 
-impl Span {
+impl TimeSpan {
     /// Creates a duration from milliseconds.
     pub const fn millis(millis: u64) -> Self {
         Self(Duration::from_millis(millis))
@@ -40,7 +40,7 @@ impl Span {
     }
 }
 
-impl fmt::Display for Span {
+impl fmt::Display for TimeSpan {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let millis = u64::try_from(self.0.as_millis()).unwrap_or(u64::MAX);
         let (unit, factor) = TIME_UNITS
@@ -83,7 +83,7 @@ impl fmt::Display for Size {
 /// assert_eq!(parse_span("2s"), Ok(Span::millis(2_000)));
 /// assert!(parse_span("2").is_err());
 /// ```
-pub fn parse_span(text: &str) -> Result<Span, String> {
+pub fn parse_span(text: &str) -> Result<TimeSpan, String> {
     let hint = || format!("expected a duration such as 250ms, 30s, 5m, 12h or 7d, found {text:?}");
     let digits = text.bytes().take_while(u8::is_ascii_digit).count();
     let (number, unit) = text.split_at(digits);
@@ -94,7 +94,7 @@ pub fn parse_span(text: &str) -> Result<Span, String> {
         .ok_or_else(hint)?;
     number
         .checked_mul(factor)
-        .map(Span::millis)
+        .map(TimeSpan::millis)
         .ok_or_else(hint)
 }
 
@@ -115,13 +115,13 @@ pub fn parse_size(text: &str) -> Result<Size, String> {
     number.checked_mul(factor).map(Size).ok_or_else(hint)
 }
 
-impl Serialize for Span {
+impl Serialize for TimeSpan {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.collect_str(self)
     }
 }
 
-impl<'de> Deserialize<'de> for Span {
+impl<'de> Deserialize<'de> for TimeSpan {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let text = String::deserialize(deserializer)?;
         parse_span(&text).map_err(de::Error::custom)

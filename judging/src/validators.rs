@@ -105,12 +105,12 @@ pub enum Decision {
 /// else is a judge error, including code 0, signals and exceeded limits.
 #[must_use]
 pub fn decide(name: &str, evidence: &Evidence) -> Decision {
-    decide_as(&format!("output validator {name}"), evidence)
+    decide_with_label(&format!("output validator {name}"), evidence)
 }
 
 /// Like [`decide`], but messages call the program `who`, such as `static validator check.py`.
 #[must_use]
-pub fn decide_as(who: &str, evidence: &Evidence) -> Decision {
+pub fn decide_with_label(who: &str, evidence: &Evidence) -> Decision {
     let reason = match (evidence.stop, evidence.exit) {
         _ if evidence.oom_kills > 0 => "exceeded its memory limit".to_owned(),
         (Some(Stop::CpuLimit | Stop::WallLimit), _) => "exceeded its time limit".to_owned(),
@@ -135,7 +135,7 @@ pub enum AfterPass {
     Fault(String),
 }
 
-/// Returns the next step after pass `number` (starting at 1) of at most `most`. `next_pass` says
+/// Returns the next step after pass `number` (starting at 1) of at most `max`. `next_pass` says
 /// whether the validator wrote `nextpass.in`, which is allowed only if it accepted. The file is
 /// ignored if the problem is not multi-pass.
 #[must_use]
@@ -143,9 +143,9 @@ pub fn after_pass(
     decision: &Decision,
     next_pass: bool,
     number: u32,
-    most: Option<u32>,
+    max: Option<u32>,
 ) -> AfterPass {
-    let Some(most) = most.filter(|_| next_pass) else {
+    let Some(max) = max.filter(|_| next_pass) else {
         return AfterPass::Done;
     };
     match decision {
@@ -153,7 +153,7 @@ pub fn after_pass(
         Decision::Reject => AfterPass::Fault(format!(
             "rejected the output and wrote {NEXT_PASS}, which is only allowed when accepting"
         )),
-        Decision::Accept if number >= most => AfterPass::Fault(format!(
+        Decision::Accept if number >= max => AfterPass::Fault(format!(
             "asked for another pass after {number}, the maximum number of passes (validation_passes)"
         )),
         Decision::Accept => AfterPass::Again,
@@ -163,7 +163,7 @@ pub fn after_pass(
 /// Combines the decisions of several validators. All must accept, and a judge error takes
 /// precedence over a rejection.
 #[must_use]
-pub fn join(decisions: impl IntoIterator<Item = Decision>) -> Decision {
+pub fn combine_decisions(decisions: impl IntoIterator<Item = Decision>) -> Decision {
     let mut joined = Decision::Accept;
     for decision in decisions {
         match decision {
@@ -252,11 +252,14 @@ mod tests {
     #[test]
     fn all_validators_must_accept() {
         let error = || Decision::JudgeError("x".to_owned());
-        assert_eq!(join([]), Decision::Accept);
+        assert_eq!(combine_decisions([]), Decision::Accept);
         assert_eq!(
-            join([Decision::Accept, Decision::Reject, Decision::Accept]),
+            combine_decisions([Decision::Accept, Decision::Reject, Decision::Accept]),
             Decision::Reject
         );
-        assert_eq!(join([Decision::Reject, error(), Decision::Accept]), error());
+        assert_eq!(
+            combine_decisions([Decision::Reject, error(), Decision::Accept]),
+            error()
+        );
     }
 }

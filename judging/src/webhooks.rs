@@ -17,7 +17,7 @@ pub enum Stage {
 /// The payload format of a webhook.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub enum Form {
+pub enum PayloadFormat {
     /// An event with the fields that the submission's owner can see.
     Owner,
     /// An event with the fields that staff can see.
@@ -36,7 +36,7 @@ pub struct Webhook {
     /// The fields to include. Empty means all.
     pub fields: Vec<String>,
     /// The payload format.
-    pub form: Form,
+    pub form: PayloadFormat,
     /// The encrypted signing secret, or `None` to use the tenant's secret.
     pub sealed: Option<String>,
 }

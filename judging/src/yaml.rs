@@ -76,7 +76,7 @@ fn map(value: Value) -> Result<Map<String, Value>, String> {
     match value {
         Value::Object(map) => Ok(map),
         Value::Null => Ok(Map::new()),
-        other => Err(format!("expected a map, found {}", shown(&other))),
+        other => Err(format!("expected a map, found {}", display_value(&other))),
     }
 }
 
@@ -224,7 +224,7 @@ fn options() -> serde_saphyr::Options {
 }
 
 /// A value as text for a message, at most 60 characters of it.
-pub fn shown(value: &Value) -> String {
+pub fn display_value(value: &Value) -> String {
     let text = value.to_string();
     match text.char_indices().nth(60) {
         Some((end, _)) => format!("{}...", &text[..end]),
@@ -273,7 +273,7 @@ pub fn read<'a, T>(
         .transpose()
 }
 
-/// Applies a conversion such as [`flag`]. `expected` describes the values that it accepts.
+/// Applies a conversion such as [`boolean`]. `expected` describes the values that it accepts.
 ///
 /// # Errors
 /// Fails if the conversion returns `None`. The error quotes the value, which must not be a secret.
@@ -284,7 +284,7 @@ pub fn convert<'a, T>(
 ) -> Result<T, InvalidValue> {
     conversion(value).ok_or_else(|| InvalidValue {
         expected: expected.to_owned(),
-        found: shown(value),
+        found: display_value(value),
     })
 }
 
@@ -309,7 +309,7 @@ pub fn number(value: &Value) -> Option<f64> {
 }
 
 /// A whole number that is not negative.
-pub fn whole(value: &Value) -> Option<u64> {
+pub fn whole_number(value: &Value) -> Option<u64> {
     match value {
         Value::Number(number) => number.as_u64(),
         Value::String(text) => text.trim().parse().ok(),
@@ -318,7 +318,7 @@ pub fn whole(value: &Value) -> Option<u64> {
 }
 
 /// A boolean in any spelling that YAML allows.
-pub fn flag(value: &Value) -> Option<bool> {
+pub fn boolean(value: &Value) -> Option<bool> {
     match value {
         Value::Bool(flag) => Some(*flag),
         Value::String(text) => serde_saphyr::from_str(text).ok(),
@@ -455,14 +455,18 @@ mod tests {
     fn who_asks_for_a_number_or_a_flag_gets_one() {
         let found = parse("a: 0010\nb: 1.50\nc: 0x10\nd: Yes\ne: 'off'\nf: 1e3\ng: maybe").unwrap();
         assert_eq!(number(&found["a"]), Some(10.0));
-        assert_eq!(whole(&found["a"]), Some(10));
+        assert_eq!(whole_number(&found["a"]), Some(10));
         assert_eq!(number(&found["b"]), Some(1.5));
         assert_eq!(number(&found["c"]), Some(16.0));
-        assert_eq!(flag(&found["d"]), Some(true));
-        assert_eq!(flag(&found["e"]), Some(false));
+        assert_eq!(boolean(&found["d"]), Some(true));
+        assert_eq!(boolean(&found["e"]), Some(false));
         assert_eq!(number(&found["f"]), Some(1000.0));
         assert_eq!(
-            (flag(&found["g"]), number(&found["g"]), whole(&found["b"])),
+            (
+                boolean(&found["g"]),
+                number(&found["g"]),
+                whole_number(&found["b"])
+            ),
             (None, None, None)
         );
     }

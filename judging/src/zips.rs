@@ -76,14 +76,11 @@ impl Entry {
     }
 }
 
-/// Opens an archive that has at most `most_entries` entries.
-pub fn open<R: Read + Seek>(
-    mut reader: R,
-    most_entries: usize,
-) -> Result<ZipArchive<R>, OpenError> {
+/// Opens an archive that has at most `max_entries` entries.
+pub fn open<R: Read + Seek>(mut reader: R, max_entries: usize) -> Result<ZipArchive<R>, OpenError> {
     let mut metered = Metered {
         reader: &mut reader,
-        left: Some((most_entries, most_entries.saturating_mul(ENTRY_BYTES))),
+        left: Some((max_entries, max_entries.saturating_mul(ENTRY_BYTES))),
     };
     let metadata = ZipArchive::new(&mut metered).map(drop);
     if metered.left.is_none() {

@@ -4,7 +4,7 @@
 //! Baseline and sandboxed runs alternate within one measurement, because a machine's speed changes
 //! from minute to minute. All times are medians and percentiles of single starts, in nanoseconds.
 
-mod dialogues;
+mod interactions;
 
 use std::fs::File;
 use std::os::unix::net::UnixStream;
@@ -20,7 +20,7 @@ use crate::link::faults::step;
 use crate::outcome::{Exit, Outcome, Stop};
 use crate::sandbox::{Backend, BackendError, Executable, Limits, Run, Sandbox, Slot};
 
-pub use self::dialogues::{Dialogues, compile_talk, dialogues};
+pub use self::interactions::{InteractionTimes, compile_interactive_program, measure_interactions};
 
 /// Start times with and without a sandbox.
 ///
@@ -113,7 +113,7 @@ fn run(program: &Arc<File>, cpu: Duration) -> Run {
         args: vec!["program".to_owned()],
         env: Vec::new(),
         stdin: None,
-        dialogue: None,
+        interaction: None,
         limits: Limits {
             cpu,
             // Generous, so that a busy machine does not fail the benchmark.
@@ -127,7 +127,7 @@ fn run(program: &Arc<File>, cpu: Duration) -> Run {
         },
         keep_work: false,
         starts_in_box: false,
-        manner: Default::default(),
+        options: Default::default(),
     }
 }
 
@@ -253,7 +253,7 @@ fn expect(outcome: &Outcome, stop: Option<Stop>) -> Result<(), BackendError> {
 ///
 /// # Errors
 /// [`BackendError`] if the sandbox fails or the program is not stopped by the CPU limit.
-pub async fn overshoot(
+pub async fn measure_overshoot(
     backend: &dyn Backend,
     slot: Slot,
     spin: &Path,
@@ -277,7 +277,7 @@ pub async fn overshoot(
 ///
 /// # Errors
 /// [`BackendError`] if the sandbox fails.
-pub async fn renewals(
+pub async fn measure_renewals(
     backend: &dyn Backend,
     slot: Slot,
     count: usize,

@@ -35,7 +35,7 @@ impl CalibrationProgram {
             args: vec!["gavel-runner".to_owned(), "calibrate".to_owned()],
             env: Vec::new(),
             stdin: None,
-            dialogue: None,
+            interaction: None,
             limits: Limits {
                 cpu: cpu_limit,
                 wall: cpu_limit * 2,
@@ -49,7 +49,7 @@ impl CalibrationProgram {
             },
             keep_work: false,
             starts_in_box: false,
-            manner: Default::default(),
+            options: Default::default(),
         }
     }
 }

@@ -27,9 +27,9 @@ pub(crate) struct Crowding {
 }
 
 /// A guard that is held while a CPU is judging or measuring a time limit.
-pub struct Busy(&'static Crowding);
+pub struct BusyCpuGuard(&'static Crowding);
 
-impl Busy {
+impl BusyCpuGuard {
     /// Marks one CPU as busy. This throttles this process's workspaces if they share CPUs with
     /// judging and the host becomes crowded.
     #[must_use]
@@ -47,11 +47,11 @@ impl Crowding {
         }
     }
 
-    fn busy(&'static self) -> Busy {
+    fn busy(&'static self) -> BusyCpuGuard {
         if self.busy.fetch_add(1, Relaxed) + 1 >= self.enough.load(Relaxed) {
             self.filled.notify_one();
         }
-        Busy(self)
+        BusyCpuGuard(self)
     }
 
     /// Calls `tell` whenever the crowded state changes. Only one watcher is supported. `others`
@@ -92,7 +92,7 @@ impl Crowding {
     }
 }
 
-impl Drop for Busy {
+impl Drop for BusyCpuGuard {
     fn drop(&mut self) {
         self.0.busy.fetch_sub(1, Relaxed);
     }

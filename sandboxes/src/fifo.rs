@@ -4,8 +4,8 @@
 //! neither a reader nor a writer, and opens it through `/proc/self/fd`. That behaves as fifo(7)
 //! describes, and needs no mount and no privilege.
 //!
-//! **Invariant:** only a run that lists a FIFO in [`crate::dialogue::Dialogue::fifos`] can reach
-//! it. The host never blocks on one.
+//! **Invariant:** only a run that lists a FIFO in [`crate::interaction::Interaction::fifos`] can
+//! reach it. The host never blocks on one.
 
 use std::fs::{File, Permissions};
 use std::io::Result;
@@ -52,7 +52,7 @@ impl Fifo {
         })
     }
 
-    /// Returns the descriptor for [`crate::dialogue::Dialogue::fifos`].
+    /// Returns the descriptor for [`crate::interaction::Interaction::fifos`].
     #[must_use]
     pub fn handle(&self) -> Arc<File> {
         Arc::clone(&self.handle)
@@ -85,7 +85,7 @@ impl Fifo {
     ///
     /// # Errors
     /// Fails if the host is out of descriptors, or a program has removed the permissions.
-    pub fn both_ends(&self) -> Result<File> {
+    pub fn open_both_ends(&self) -> Result<File> {
         self.open(OFlags::RDWR)
     }
 

@@ -6,7 +6,7 @@ use std::os::unix::fs::FileExt;
 use std::sync::Arc;
 use std::time::Duration;
 
-pub use runner::protocol::{NotForked, max_withheld};
+pub use runner::protocol::{NotForkedReason, max_withheld};
 use rustix::fs::{MemfdFlags, SealFlags, fcntl_add_seals, memfd_create};
 
 /// How a program ended.
@@ -35,7 +35,7 @@ pub enum Stop {
 
 /// Captured output. It is immutable and cheap to clone.
 #[derive(Clone, Debug)]
-pub struct Captured {
+pub struct CapturedOutput {
     held: Held,
     /// The length in bytes.
     pub len: u64,
@@ -48,7 +48,7 @@ enum Held {
     File(Arc<File>),
 }
 
-impl Captured {
+impl CapturedOutput {
     /// Wraps output that is in memory.
     #[must_use]
     pub fn of_bytes(bytes: Vec<u8>) -> Self {
@@ -67,12 +67,12 @@ impl Captured {
         }
     }
 
-    /// Returns up to `most` bytes from the start.
+    /// Returns up to `max` bytes from the start.
     ///
     /// # Errors
     /// Fails if the file cannot be read.
-    pub fn start(&self, most: u64) -> io::Result<Vec<u8>> {
-        let len = usize::try_from(self.len.min(most)).map_err(io::Error::other)?;
+    pub fn start(&self, max: u64) -> io::Result<Vec<u8>> {
+        let len = usize::try_from(self.len.min(max)).map_err(io::Error::other)?;
         match &self.held {
             Held::Bytes(bytes) => Ok(bytes[..len.min(bytes.len())].to_vec()),
             Held::File(file) => {
@@ -129,8 +129,8 @@ pub struct Outcome {
     pub cpu: Duration,
     /// Wall time, monotonic clock.
     pub wall: Duration,
-    /// The part of `wall` in which the host gave the program no CPU. No limit counts it. In a
-    /// dialogue, [`crate::dialogue::DialogueClock`] measures it instead.
+    /// The part of `wall` in which the host gave the program no CPU. No limit counts it. In an
+    /// interaction, [`crate::interaction::InteractionClock`] measures it instead.
     pub withheld: Duration,
     /// Whether the host may have withheld more time, which this backend cannot see.
     pub may_be_starved: bool,
@@ -146,14 +146,14 @@ pub struct Outcome {
     /// Whether a fork server started the program.
     pub forked: bool,
     /// Why a fork server that was asked to start the program did not.
-    pub not_forked: Option<NotForked>,
+    pub not_forked: Option<NotForkedReason>,
     /// When the main process's exit was observed. All runs on a host share this clock, so it shows
     /// which of two programs ended first.
     pub ended_at: Duration,
-    /// Standard output, up to the limit. Empty in a dialogue.
-    pub stdout: Captured,
-    /// The bytes that a program in a dialogue wrote to its partner, to standard error and to files,
-    /// as counted by the kernel.
+    /// Standard output, up to the limit. Empty in an interaction.
+    pub stdout: CapturedOutput,
+    /// The bytes that a program in an interaction wrote to its partner, to standard error and to
+    /// files, as counted by the kernel.
     pub piped_bytes: u64,
     /// The start of standard error, up to the limit.
     pub stderr: Vec<u8>,
@@ -178,7 +178,7 @@ impl Outcome {
     /// Whether it exceeded `cpu_limit`, and stolen time may be the reason. Less than a tenth of the
     /// limit is noise, which would have every endless loop on a virtual machine repeated.
     #[must_use]
-    pub fn may_be_slow_from_theft(&self, cpu_limit: Duration) -> bool {
+    pub fn may_be_slowed_by_steal_time(&self, cpu_limit: Duration) -> bool {
         let is_too_slow = self.cpu > cpu_limit || self.stop == Some(Stop::CpuLimit);
         let would_fit = self.cpu.saturating_sub(self.stolen) <= cpu_limit;
         is_too_slow && would_fit && self.stolen >= cpu_limit / 10

@@ -13,7 +13,7 @@ const NICENESS: i32 = -15;
 /// # Errors
 /// Fails if neither `CAP_SYS_NICE` nor `RLIMIT_NICE` permits it, or if an operator has set a
 /// niceness or scheduling policy for the process.
-pub fn take() -> Result<()> {
+pub fn raise_priority() -> Result<()> {
     // SAFETY: no pointers; 0 is the calling thread.
     let policy = unsafe { libc::sched_getscheduler(0) };
     // The main thread has the niceness that the process was started with.
@@ -50,9 +50,9 @@ mod tests {
         #[test]
         fn what_a_thread_with_precedence_starts_has_none() {
             let ahead = spawn(|| {
-                take().unwrap();
+                raise_priority().unwrap();
                 // A second call happens when a supervisor restarts the caller.
-                take().unwrap();
+                raise_priority().unwrap();
                 (niceness(), spawn(niceness).join().unwrap())
             });
             assert_eq!(ahead.join().unwrap(), (NICENESS, 0));

@@ -14,8 +14,8 @@ use crate::languages::Catalogue;
 use crate::link::directories::{Directories, Plan};
 use crate::link::faults::step;
 use crate::native::NativeConfig;
-use crate::root::{Bind, Host, RootPlan, TABLES};
-use crate::sandbox::{Backend, BackendError, Sandbox, Slot, in_full};
+use crate::root::{Bind, HostFs, RootPlan, TABLES};
+use crate::sandbox::{Backend, BackendError, Sandbox, Slot, format_error_chain};
 
 /// The version of Landlock in Linux 5.19, the first that lets programs move their own files.
 pub const OLDEST_LANDLOCK_ABI: u32 = 2;
@@ -60,7 +60,7 @@ impl RestrictedConfig {
     /// Returns the defaults, with this machine's toolchains for the languages in `catalogue`.
     #[must_use]
     pub fn of_host(catalogue: &Catalogue) -> Self {
-        let host = Host::this();
+        let host = HostFs::local();
         let mut readable = RootPlan::of_host(&host, catalogue, &[]).binds;
         // A native root has copies of these.
         let patterns = catalogue
@@ -238,10 +238,10 @@ fn try_sandbox(directories: Directories) -> Result<(), BackendError> {
             .enable_all()
             .build();
         let runtime = runtime.map_err(step("start a runtime"))?;
-        runtime.block_on(async move { directories.make(Slot::in_turn(0)).await?.destroy().await })
+        runtime.block_on(async move { directories.make(Slot::nth(0)).await?.destroy().await })
     });
     let result = trial
         .join()
         .unwrap_or_else(|panic| std::panic::resume_unwind(panic));
-    result.map_err(|error| missing("a restricted sandbox", in_full(&error)))
+    result.map_err(|error| missing("a restricted sandbox", format_error_chain(&error)))
 }

@@ -9,7 +9,7 @@ use std::time::Duration;
 use futures_util::future::BoxFuture;
 pub use runner::protocol::{ForkServer, Policy};
 
-use crate::dialogue::Dialogue;
+use crate::interaction::Interaction;
 use crate::outcome::Outcome;
 
 /// The box directory, which holds a program's read-only files: sources, class files or a
@@ -18,8 +18,8 @@ pub const BOX_DIR: &str = "/box";
 /// The work directory: a program's writable working directory. It is emptied after every run.
 pub const WORK_DIR: &str = "/tmp";
 
-/// The directory that [`Sandbox::furnish`] creates, if it is writable.
-pub const FURNISHED_DIR: &str = "/tmp/here";
+/// The directory that [`Sandbox::populate_dir`] creates, if it is writable.
+pub const POPULATED_DIR: &str = "/tmp/here";
 
 /// A place to run programs on one CPU of this host.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]
@@ -34,7 +34,7 @@ impl Slot {
     /// Returns the slot with this index. Slots are assigned round-robin to the CPUs that this
     /// process may use, which in a service or container may be a subset of the host's.
     #[must_use]
-    pub fn in_turn(index: u32) -> Self {
+    pub fn nth(index: u32) -> Self {
         let cpus = crate::resources::allowed_cpus();
         let turn = index as usize % cpus.len().max(1);
         Self {
@@ -83,21 +83,21 @@ pub struct Run {
     pub args: Vec<String>,
     /// The whole environment, `NAME=value`.
     pub env: Vec<String>,
-    /// Standard input: a regular file, or a pipe end in a dialogue. `None` means empty input. A
+    /// Standard input: a regular file, or a pipe end in an interaction. `None` means empty input. A
     /// file is always read from offset 0, regardless of other readers.
     pub stdin: Option<Arc<File>>,
     /// Set if standard output is piped to another program instead of captured.
-    pub dialogue: Option<Dialogue>,
+    pub interaction: Option<Interaction>,
     /// The resource limits.
     pub limits: Limits,
     /// Whether to keep the run's files in [`WORK_DIR`] for [`Sandbox::collect`] and later runs.
     /// Compilers and validators use this.
     pub keep_work: bool,
     /// Whether to start in the read-only [`BOX_DIR`] instead of [`WORK_DIR`]. A directory from
-    /// [`Sandbox::furnish`] takes precedence.
+    /// [`Sandbox::populate_dir`] takes precedence.
     pub starts_in_box: bool,
     /// Options.
-    pub manner: RunOptions,
+    pub options: RunOptions,
 }
 
 /// Options of a run.
@@ -149,12 +149,12 @@ pub enum Content {
 
 /// A file to retrieve from a sandbox, if it exists.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct WantedFile {
+pub struct RequestedFile {
     /// The file name, a single path component. With `*`, it is a pattern for up to 100 regular
     /// files. These share `most_bytes`, and one that does not fit comes without content.
     pub name: String,
     /// The maximum number of bytes to retrieve. [`CollectedFile::len`] has the full size.
-    pub most_bytes: u64,
+    pub max_bytes: u64,
     /// Whether it is removed from the sandbox.
     pub remove: bool,
 }
@@ -258,7 +258,7 @@ pub trait Sandbox: Send {
 
     /// Returns how often a run has reported that it is still in progress. A run that the host
     /// starves does so about once a second.
-    fn pulses(&self) -> u64 {
+    fn status_updates(&self) -> u64 {
         0
     }
 
@@ -285,7 +285,7 @@ pub trait Sandbox: Send {
     fn take<'a>(
         &'a mut self,
         dir: &'a str,
-        wanted: &'a [WantedFile],
+        wanted: &'a [RequestedFile],
     ) -> BoxFuture<'a, Result<Vec<CollectedFile>, BackendError>>;
 
     /// Creates a directory with these files inside [`WORK_DIR`]. Runs start in it until the work
@@ -297,7 +297,7 @@ pub trait Sandbox: Send {
     /// # Errors
     /// [`BackendError::Refused`] if a path escapes the directory or the files do not fit. Other
     /// [`BackendError`]s mean that the sandbox failed.
-    fn furnish(
+    fn populate_dir(
         &mut self,
         files: Vec<PlacedFile>,
         writable: bool,
@@ -368,7 +368,7 @@ pub enum BackendError {
 
 /// Formats an error and all its sources on one line.
 #[must_use]
-pub fn in_full(error: &dyn std::error::Error) -> String {
+pub fn format_error_chain(error: &dyn std::error::Error) -> String {
     let mut text = error.to_string();
     let mut cause = error.source();
     while let Some(inner) = cause {
@@ -389,12 +389,15 @@ mod tests {
     fn a_cause_is_named_once() {
         let cause = || std::io::Error::other("no room");
         let named = BackendError::NotExecutable { cause: cause() };
-        assert_eq!(in_full(&named), "failed to execute the program: no room");
+        assert_eq!(
+            format_error_chain(&named),
+            "failed to execute the program: no room"
+        );
         let unnamed = BackendError::Step {
             step: "mount",
             source: cause(),
         };
-        assert_eq!(in_full(&unnamed), "failed to mount: no room");
+        assert_eq!(format_error_chain(&unnamed), "failed to mount: no room");
     }
 
     /// A service may not be allowed to use the first CPU.
@@ -408,7 +411,7 @@ mod tests {
         // `None` means the calling thread.
         sched_setaffinity(None, &only).unwrap();
         for index in 0..3 {
-            let slot = Slot::in_turn(index);
+            let slot = Slot::nth(index);
             assert_eq!((slot.index, slot.cpu as usize), (index, last));
         }
     }

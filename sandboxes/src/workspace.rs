@@ -20,15 +20,15 @@ use std::time::Duration;
 
 use runner::protocol::Fault;
 use runner::workspace::Request;
-pub use runner::workspace::{Command, WORK};
+pub use runner::workspace::{Command, WORK_DIR};
 use tokio::io::unix::AsyncFd;
 use tokio::io::{AsyncReadExt, Interest};
 use tokio::net::{TcpListener, TcpSocket, TcpStream, UnixStream};
 
 use self::making::Resources;
-pub use self::making::{Site, SiteConfig};
+pub use self::making::{WorkspaceFactory, WorkspaceFactoryConfig};
 pub use self::proc_files::ProcFiles;
-pub use self::withheld::Withheld;
+pub use self::withheld::WithheldTime;
 use crate::link::faults::{backend_error, step};
 use crate::link::socket::Socket;
 pub use crate::native::Usage;
@@ -88,7 +88,7 @@ impl WorkspaceSandbox {
 
     /// Sets the limits for all programs and files together. Call this before starting the first
     /// program.
-    pub fn limit(&self, memory_bytes: u64, processes: u32) -> Result<(), BackendError> {
+    pub fn set_limits(&self, memory_bytes: u64, processes: u32) -> Result<(), BackendError> {
         self.remains().as_ref().map_or(Ok(()), |resources| {
             resources.groups.limit(memory_bytes, processes)
         })
@@ -112,7 +112,7 @@ impl WorkspaceSandbox {
 
     /// Returns the time that the host has withheld. Call this at least once a second, because it
     /// also takes the samples.
-    pub fn withheld(&self) -> Withheld {
+    pub fn withheld(&self) -> WithheldTime {
         let read = |resources: &mut Resources| {
             resources.clock.read(|| {
                 let (used, threads) = resources.groups.cpu_and_threads();
@@ -123,7 +123,7 @@ impl WorkspaceSandbox {
     }
 
     /// Updates the figures that `ps`, `top` and `free` show in a native sandbox.
-    pub async fn update(&self, files: &mut ProcFiles) -> Result<(), BackendError> {
+    pub async fn update_proc_files(&self, files: &mut ProcFiles) -> Result<(), BackendError> {
         let request = Request::WriteProcFiles(files.render(self.usage()));
         self.exchange(&request, Vec::new()).await.map(drop)
     }
@@ -195,7 +195,7 @@ impl Drop for WorkspaceSandbox {
 
 impl Process {
     /// Waits for the program and returns its exit code, or 128 plus the signal number.
-    pub async fn ended(mut self) -> Result<i32, BackendError> {
+    pub async fn wait(mut self) -> Result<i32, BackendError> {
         let status =
             ExitStatus::from_raw(self.0.read_i32().await.map_err(|_| {
                 BackendError::Lost("the sandbox's init process has exited".to_owned())

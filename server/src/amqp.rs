@@ -4,13 +4,13 @@ mod acceptor;
 mod announcing;
 mod gateway;
 mod link;
-mod shelf;
+mod local_content;
 
 pub use gateway::Gateway;
 pub(crate) use gateway::watch_broker;
 pub use link::ClusterLink;
 pub use link::{broker_config, secret};
-pub use shelf::LocalShelf;
+pub use local_content::LocalContentStore;
 
 pub(crate) use announcing::{
     differences, gateway_announcer, host_announcer, is_unlisted, lacks, served_kinds,

@@ -7,12 +7,12 @@ use std::sync::atomic::AtomicUsize;
 use std::time::{Duration, Instant};
 
 use actors::compile_cache::ProgramErasure;
-use actors::descriptors::Descriptors;
-use actors::judge::Environment;
+use actors::descriptors::DescriptorLimit;
+use actors::judge::JudgeEnvironment;
 use actors::problems::ProblemLibrary;
 use anyhow::Context;
 use cluster::gateway::roster;
-use gavel_config::access::network;
+use gavel_config::access::parse_network;
 use gavel_config::model::{Config, Http, WebSocket};
 use gavel_service::{RunState, Service};
 use ipnet::IpNet;
@@ -43,13 +43,15 @@ pub use self::workspaces::{workspace_profiles, workspace_program};
 pub use connections::ConnectionLimits;
 pub use judging::Judging;
 use judging::SubsystemBuilder;
-pub use settings::{catalogue, definitions, linking_to, name, problems, supervision};
-pub use simulation::Substitutes;
+pub use settings::{
+    catalogue, leniency_with_links, load_languages, load_problems, name, supervision,
+};
+pub use simulation::TestDoubles;
 use storage::Storage;
 
 /// Exit code when the supervisor gives up (`EX_SOFTWARE`). The service manager restarts the
 /// process, and unfinished jobs are requeued.
-pub const GAVE_UP: u8 = 70;
+pub const SUPERVISOR_EXIT_CODE: u8 = 70;
 /// Time for actors to stop after a failed startup.
 const FAILED_START_DELAY: Duration = Duration::from_millis(100);
 /// How long a shutdown waits for each group of background tasks.
@@ -96,7 +98,7 @@ impl Role {
 }
 
 /// Startup options that are not part of the configuration.
-pub struct Launch {
+pub struct LaunchOptions {
     /// The role of the process.
     pub role: Role,
     /// The directory for measured time limits.
@@ -163,7 +165,7 @@ impl System {
     /// # Errors
     /// Fails if the store, a sandbox backend or a directory cannot be used. The message says which
     /// and why.
-    pub async fn start(config: &Config, launch: Launch) -> anyhow::Result<Self> {
+    pub async fn start(config: &Config, launch: LaunchOptions) -> anyhow::Result<Self> {
         install_panic_hook();
         let started = Self::start_all(config, launch).await;
         if started.is_err() {
@@ -174,7 +176,7 @@ impl System {
         started
     }
 
-    async fn start_all(config: &Config, launch: Launch) -> anyhow::Result<Self> {
+    async fn start_all(config: &Config, launch: LaunchOptions) -> anyhow::Result<Self> {
         let mut system = Self::assemble(config, &launch, None).await?;
         if launch.in_background {
             system.start_workspaces(config).await?;
@@ -193,8 +195,8 @@ impl System {
     /// Starts the actors, but no background task.
     async fn assemble(
         config: &Config,
-        launch: &Launch,
-        substitutes: Option<Substitutes>,
+        launch: &LaunchOptions,
+        substitutes: Option<TestDoubles>,
     ) -> anyhow::Result<Self> {
         let since = Instant::now();
         let given_up = Arc::new(Notify::new());
@@ -215,7 +217,7 @@ impl System {
             None => pools::backends(config, &catalogue, launch),
         });
         let backends = backends.transpose()?;
-        let problems = problems(config, launch)?;
+        let problems = load_problems(config, launch)?;
         let link = link(config, launch, &clock, &supervision, problems.clone()).await?;
 
         let builder = SubsystemBuilder {
@@ -239,12 +241,12 @@ impl System {
         let slots = judging.as_ref().map_or(0, |it| it.pools.slots());
         let system = Self {
             workspace_host: None,
-            connections: ConnectionLimits::within(Descriptors::of_process(), config, slots),
+            connections: ConnectionLimits::within(DescriptorLimit::of_process(), config, slots),
             programs: judging::program_erasure(config, judging.as_ref()),
             tasks: tasks::Tasks::new(&supervision),
             service: storage.as_ref().map(service).transpose()?,
             http,
-            proxies: proxies.filter_map(|it| network(it)).collect(),
+            proxies: proxies.filter_map(|it| parse_network(it)).collect(),
             websocket: config.websocket.clone(),
             max_run_body: config.runs.max_body.bytes(),
             max_problem_json: config.access.max_problem_json.bytes(),
@@ -293,9 +295,9 @@ impl System {
 
     /// Records that shutdown was requested, so that interrupted attempts do not count against their
     /// submissions.
-    pub fn note_shutdown(&self) {
+    pub fn record_shutdown(&self) {
         if let Some(storage) = &self.storage {
-            storage.store.excuse();
+            storage.store.record_shutdown();
         }
     }
 
@@ -315,7 +317,7 @@ impl System {
     }
 
     /// Returns the environment in which a package's programs run. A gateway has none.
-    pub fn environment(&self) -> Option<&Environment> {
+    pub fn environment(&self) -> Option<&JudgeEnvironment> {
         self.judging().map(|it| &*it.environment)
     }
 
@@ -336,7 +338,7 @@ impl System {
     }
 
     /// Waits until the system stops accepting work.
-    pub fn stopping(&self) -> impl Future<Output = ()> + 'static + use<> {
+    pub fn wait_for_shutdown(&self) -> impl Future<Output = ()> + 'static + use<> {
         let mut stopping = self.stopping.subscribe();
         async move {
             // If the system was dropped, there is nothing to wait for.
@@ -345,18 +347,18 @@ impl System {
     }
 
     /// Waits until supervision gives up on an essential actor.
-    pub async fn gave_up(&self) {
+    pub async fn wait_for_escalation(&self) {
         self.given_up.notified().await;
     }
 
     /// Waits until a command should stop waiting for verdicts, and returns the reason. A server
     /// instead waits for its sandboxes to recover.
-    pub async fn cannot_judge(&self) -> anyhow::Error {
+    pub async fn wait_for_judging_failure(&self) -> anyhow::Error {
         let pools = &self.expect_judging().pools;
         let is_stuck = |pool: &actors::pool::PoolHandle| {
-            !pool.works() && pools.back_in(pool.kind(), None).is_some()
+            !pool.is_healthy() && pools.retry_after(pool.kind(), None).is_some()
         };
-        while tokio::time::timeout(Duration::from_millis(200), self.gave_up())
+        while tokio::time::timeout(Duration::from_millis(200), self.wait_for_escalation())
             .await
             .is_err()
         {
@@ -410,13 +412,13 @@ impl System {
 /// Ends the process as a crash would, which loses nothing that was acknowledged.
 fn exit_without_shutdown() {
     tracing::error!("the shutdown did not finish in time; exiting");
-    std::process::exit(GAVE_UP.into());
+    std::process::exit(SUPERVISOR_EXIT_CODE.into());
 }
 
 /// Connects to the cluster, if one is configured.
 async fn link(
     config: &Config,
-    launch: &Launch,
+    launch: &LaunchOptions,
     clock: &Arc<dyn Clock>,
     supervision: &Supervision,
     problems: ProblemLibrary,

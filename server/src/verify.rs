@@ -12,6 +12,6 @@ pub mod inputs;
 pub mod jury;
 pub mod ledger;
 pub mod limits;
+pub mod options;
 pub mod outcome;
 pub mod package;
-pub mod wishes;

@@ -164,7 +164,7 @@ impl Access {
     }
 
     /// Waits until there is an account.
-    pub async fn closed(&self) {
+    pub async fn wait_for_first_account(&self) {
         let mut changes = self.records.watch();
         while self.is_open().unwrap_or(true) && changes.changed().await.is_ok() {}
     }

@@ -34,10 +34,12 @@ pub use self::operations::status::StoreView;
 pub use self::parts::{Parts, Service};
 pub use self::problems::statements::{Body, Download, OpenFile, RenderedStatement};
 pub use self::refusal::Refusal;
-pub use self::runs::{Deadline, RunFile, RunState, SnippetDraft};
-pub use self::submissions::cancelling::Stop;
+pub use self::runs::{Deadline, RunDraft, RunFile, RunState};
+pub use self::submissions::cancelling::CancelHook;
 pub use self::submissions::draft::Draft;
-pub use self::submissions::languages::{LanguageAvailability, Offered, off_here};
+pub use self::submissions::languages::{
+    LanguageAvailability, OfferedLanguage, language_disabled_error,
+};
 pub use self::submissions::reading::{Selection, submission_id};
 pub use self::submissions::submitting::AcceptedSubmission;
-pub use self::submissions::watching::Watch;
+pub use self::submissions::watching::Subscriptions;

@@ -49,8 +49,8 @@ pub struct Page<T> {
 impl PageQuery {
     /// Sets the page size for a request without `limit`, which otherwise gets the whole list.
     #[must_use]
-    pub fn or_limit(mut self, usual: usize) -> Self {
-        self.limit.get_or_insert(usual);
+    pub fn with_default_limit(mut self, default: usize) -> Self {
+        self.limit.get_or_insert(default);
         self
     }
 
@@ -65,9 +65,10 @@ impl PageQuery {
     /// If the limit is 0, or the cursor is not from this list.
     pub fn open<K: DeserializeOwned>(&self, list: &'static str) -> Result<Pager<K>, Refusal> {
         if self.limit == Some(0) {
-            return Err(Refusal::invalid("limit must be at least 1").at("limit"));
+            return Err(Refusal::invalid("limit must be at least 1").with_field("limit"));
         }
-        let foreign = || Refusal::invalid("cursor must be a nextCursor of this list").at("cursor");
+        let foreign =
+            || Refusal::invalid("cursor must be a nextCursor of this list").with_field("cursor");
         let cursor = self.cursor.as_deref().filter(|it| !it.is_empty());
         let after = cursor.map(|it| decode(list, it).ok_or_else(foreign));
         Ok(Pager {
@@ -79,11 +80,11 @@ impl PageQuery {
 }
 
 impl<K: Serialize> Pager<K> {
-    /// Like [`PageQuery::or_limit`], for a size that may exceed [`MAX_LIMIT`].
+    /// Like [`PageQuery::with_default_limit`], for a size that may exceed [`MAX_LIMIT`].
     #[must_use]
-    pub fn or_size(mut self, usual: usize) -> Self {
+    pub fn with_default_size(mut self, default: usize) -> Self {
         if self.limit == usize::MAX {
-            self.limit = usual;
+            self.limit = default;
         }
         self
     }
@@ -114,7 +115,11 @@ impl<K: Serialize> Pager<K> {
     }
 
     /// Cuts the page from a whole list that is in memory, in any order. The lowest key comes first.
-    pub fn sorted<T>(&self, items: impl IntoIterator<Item = T>, key: impl Fn(&T) -> K) -> Page<T>
+    pub fn page_of_unsorted<T>(
+        &self,
+        items: impl IntoIterator<Item = T>,
+        key: impl Fn(&T) -> K,
+    ) -> Page<T>
     where
         K: Ord,
     {
@@ -137,8 +142,8 @@ impl<K: Serialize> Pager<K> {
 
 impl Pager<usize> {
     /// Cuts the page from a short list whose items keep their positions.
-    pub fn by_position<T>(&self, items: impl IntoIterator<Item = T>) -> Page<T> {
-        self.sorted(items.into_iter().enumerate(), |it| it.0)
+    pub fn page_by_position<T>(&self, items: impl IntoIterator<Item = T>) -> Page<T> {
+        self.page_of_unsorted(items.into_iter().enumerate(), |it| it.0)
             .map(|it| it.1)
     }
 }
@@ -182,12 +187,14 @@ mod tests {
 
     #[test]
     fn a_cursor_outlives_its_item_and_belongs_to_one_list() {
-        let first = pager("a", None).unwrap().sorted([7, 3, 9, 5], |it| *it);
+        let first = pager("a", None)
+            .unwrap()
+            .page_of_unsorted([7, 3, 9, 5], |it| *it);
         assert_eq!(first.items, [3, 5]);
         assert!(pager("b", first.next_cursor.clone()).is_err());
         assert!(pager("a", Some("?".into())).is_err());
         let second = pager("a", first.next_cursor).unwrap();
-        let second = second.sorted([9, 1, 7], |it| *it);
+        let second = second.page_of_unsorted([9, 1, 7], |it| *it);
         assert_eq!((second.items, second.next_cursor), (vec![7, 9], None));
     }
 

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use actors::admission::Reception;
+use actors::admission::SubmissionAcceptor;
 use actors::contests::Registry;
 use actors::problems::ProblemLibrary;
 use actors::scoreboard::Boards;
@@ -26,7 +26,7 @@ use crate::runs::parts::RunParts;
 use crate::submissions::parts::SubmissionParts;
 use crate::webhooks::{WebhookSettings, Webhooks};
 use crate::workspaces::Workspaces;
-use crate::{LanguageAvailability, Stop, problems};
+use crate::{CancelHook, LanguageAvailability, problems};
 
 /// The components that the service uses to validate, store and read submissions.
 pub struct Parts {
@@ -37,8 +37,8 @@ pub struct Parts {
     pub problem_quota: u64,
     pub imports: Arc<problems::Imports>,
     /// Copies new versions of problems to other gateways.
-    pub copies: Option<cluster::gateway::Copies>,
-    pub reception: Arc<Reception>,
+    pub copies: Option<cluster::gateway::VersionReplicator>,
+    pub reception: Arc<SubmissionAcceptor>,
     pub store: Store,
     pub log: Arc<dyn EventLog>,
     pub boards: Arc<Boards>,
@@ -49,11 +49,11 @@ pub struct Parts {
     pub availability: Arc<LanguageAvailability>,
     /// False if this server has sandboxes but was told not to judge.
     pub is_judging: bool,
-    pub stop: Stop,
+    pub stop: CancelHook,
     /// The submission limits that apply unless a package raises them.
-    pub usual: Bounds,
+    pub default_bounds: Bounds,
     /// The maximum limits of runs.
-    pub ceilings: judging::snippets::MaxLimits,
+    pub ceilings: judging::run_spec::MaxLimits,
     pub records: store::records::Records,
     pub webhooks: Arc<WebhookSettings>,
     pub workspaces: Arc<Workspaces>,

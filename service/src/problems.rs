@@ -30,10 +30,10 @@ mod versions;
 mod visibility;
 
 pub(crate) use bundles::{Bundle, BundledProblem};
-pub use committing::Expected;
 pub(crate) use committing::HeldVersion;
+pub use committing::VersionPrecondition;
 pub use error::ProblemError;
-pub use foreign::{Contents, ConvertedProblem, ForeignProblem, refuse_fps};
+pub use foreign::{ArchiveContents, ConvertedProblem, ForeignProblem, refuse_fps};
 pub use imports::{
     ImportList, ImportRunner, ImportStatus, ImportView, Imports, JobError, StartedImport,
 };
@@ -41,7 +41,7 @@ pub(crate) use listing::title;
 pub use listing::{ProblemList, ProblemQuery, ProblemView};
 pub(crate) use quota::Uploading;
 pub use reporting::ImportChoices;
-pub use sources::{ReceivedArchive, Source};
+pub use sources::{ReceivedArchive, VersionSource};
 pub use uploading::{PendingVersion, UploadedView};
 pub(crate) use uploading::{Turn, blocking};
 pub use uses::ProblemUses;

@@ -3,13 +3,13 @@
 use std::time::Duration;
 
 use actors::sessions::MAX_TOPICS;
-use actors::{admission, in_full};
+use actors::{admission, format_error_chain};
 use contests::EditError;
 use judging::codes::Code;
 use judging::drafts;
 use store::event_log::LogError;
 use store::records::RecordError;
-use store::{Shortage, StoreError};
+use store::{ResourceShortage, StoreError};
 
 use crate::problems::ProblemError;
 
@@ -135,31 +135,31 @@ impl Refusal {
     }
 
     /// Formats the message and code for the command line.
-    pub fn in_a_line(&self) -> String {
+    pub fn to_one_line(&self) -> String {
         format!("{self} ({})", self.code())
     }
 
-    pub fn invalid(sentence: impl Into<String>) -> Self {
-        drafts::DraftError::new(Code::InvalidRequest, sentence).into()
+    pub fn invalid(message: impl Into<String>) -> Self {
+        drafts::DraftError::new(Code::InvalidRequest, message).into()
     }
 
     /// Names the field of a validation error: a JSON pointer, or the name of a parameter.
     #[must_use]
-    pub fn at(self, field: impl Into<String>) -> Self {
+    pub fn with_field(self, field: impl Into<String>) -> Self {
         match self {
-            Self::Never(error) => Self::Never(error.at(field)),
+            Self::Never(error) => Self::Never(error.with_pointer(field)),
             other => other,
         }
     }
 
     /// Logs a failure of ours. The client learns the cause only if a resource is used up.
-    pub fn failed(step: &'static str, cause: &(dyn std::error::Error + 'static)) -> Self {
-        if store::disk_space::is_cause_of(cause) {
-            tracing::warn!(step, cause = in_full(cause), "the disk is full");
+    pub fn internal(step: &'static str, cause: &(dyn std::error::Error + 'static)) -> Self {
+        if store::disk_space::is_caused_by_full_disk(cause) {
+            tracing::warn!(step, cause = format_error_chain(cause), "the disk is full");
             return Self::DiskFull;
         }
-        tracing::error!(step, cause = in_full(cause), "request failed");
-        Shortage::behind(cause).map_or(Self::Failed, Self::from)
+        tracing::error!(step, cause = format_error_chain(cause), "request failed");
+        ResourceShortage::from_error(cause).map_or(Self::Failed, Self::from)
     }
 }
 
@@ -171,7 +171,7 @@ impl From<StoreError> for Refusal {
                 tracing::warn!(%error, "failed to read from the object store");
                 Self::ObjectStoreUnavailable
             }
-            error => Self::failed("read the store", &error),
+            error => Self::internal("read the store", &error),
         }
     }
 }
@@ -182,8 +182,8 @@ impl From<contests::TeamsUnavailable> for Refusal {
     }
 }
 
-impl From<Shortage> for Refusal {
-    fn from(shortage: Shortage) -> Self {
+impl From<ResourceShortage> for Refusal {
+    fn from(shortage: ResourceShortage) -> Self {
         Self::NotNow(shortage.into())
     }
 }
@@ -191,8 +191,8 @@ impl From<Shortage> for Refusal {
 impl From<EditError> for Refusal {
     fn from(error: EditError) -> Self {
         match error {
-            EditError::Invalid(sentence) => Self::invalid(sentence),
-            EditError::Conflict(sentence) => Self::Conflict(sentence),
+            EditError::Invalid(message) => Self::invalid(message),
+            EditError::Conflict(message) => Self::Conflict(message),
         }
     }
 }
@@ -216,12 +216,12 @@ impl From<RecordError> for Refusal {
             RecordError::Shortage(shortage) => shortage.into(),
             RecordError::Behind => Self::Behind,
             RecordError::CutOff => {
-                admission::AdmissionError::without_broker(&error.to_string()).into()
+                admission::AdmissionError::broker_unavailable(&error.to_string()).into()
             }
             RecordError::TooLarge | RecordError::CommitTooLarge => Self::invalid(error.to_string()),
             RecordError::Write(error) => error.into(),
             RecordError::Read(error) => error.into(),
-            RecordError::Value(_) => Self::failed("read a record", &error),
+            RecordError::Value(_) => Self::internal("read a record", &error),
         }
     }
 }

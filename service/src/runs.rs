@@ -10,9 +10,9 @@ use std::time::Duration;
 
 use actors::admission::Receipt;
 use judging::codes::Code;
-use judging::drafts::SnippetBody;
+use judging::drafts::RunRequestBody;
 use judging::ids::SubmissionId;
-use judging::snippets::{File, MaxLimits};
+use judging::run_spec::{File, MaxLimits};
 use judging::submissions::{Extras, Priority, Submission};
 use tokio::time::Instant;
 use uuid::Uuid;
@@ -36,9 +36,9 @@ pub struct Runs<'a> {
 
 /// A run that has not been validated yet.
 #[derive(Clone)]
-pub struct SnippetDraft {
+pub struct RunDraft {
     pub id: SubmissionId,
-    pub body: SnippetBody,
+    pub body: RunRequestBody,
     /// Whether a client is waiting interactively for the result.
     pub awaited: bool,
     /// Whether an exceeded rate limit or quota is an error instead of a reason to wait.
@@ -47,8 +47,8 @@ pub struct SnippetDraft {
     pub idempotency_key: Option<String>,
 }
 
-impl SnippetDraft {
-    pub fn new(body: SnippetBody) -> Self {
+impl RunDraft {
+    pub fn new(body: RunRequestBody) -> Self {
         Self {
             id: SubmissionId(Uuid::now_v7()),
             body,
@@ -90,18 +90,14 @@ impl<'a> Runs<'a> {
     }
 
     /// Accepts a run. When this returns, the run is on disk and will be executed.
-    pub async fn run(&self, caller: &Caller, draft: SnippetDraft) -> Result<Receipt, Refusal> {
+    pub async fn run(&self, caller: &Caller, draft: RunDraft) -> Result<Receipt, Refusal> {
         self.service
             .take(caller, Box::new(self.submission_of_run(caller, draft)?))
             .await
     }
 
     /// Accepts a run whose id may already have been submitted, here or at another gateway.
-    pub async fn run_by_id(
-        &self,
-        caller: &Caller,
-        draft: SnippetDraft,
-    ) -> Result<Receipt, Refusal> {
+    pub async fn run_by_id(&self, caller: &Caller, draft: RunDraft) -> Result<Receipt, Refusal> {
         let run = Box::new(self.submission_of_run(caller, draft)?);
         self.service.take_by_id(caller, run, |_| Ok(())).await
     }
@@ -111,7 +107,7 @@ impl<'a> Runs<'a> {
     pub async fn run_with_retries(
         &self,
         caller: &Caller,
-        draft: SnippetDraft,
+        draft: RunDraft,
         deadline: Instant,
     ) -> Result<Receipt, Refusal> {
         let reports_limit = draft.reports_rate_limit;
@@ -155,15 +151,15 @@ impl<'a> Runs<'a> {
     pub async fn run_held(
         &self,
         caller: &Caller,
-        draft: SnippetDraft,
+        draft: RunDraft,
         reservation: impl Sized,
         deadline: Deadline,
     ) -> Result<Option<RunState>, Refusal> {
-        caller.needs(Scope::Read)?;
+        caller.require_scope(Scope::Read)?;
         let (Deadline::Start(max_wait) | Deadline::Answer(max_wait)) = deadline;
         let until = Instant::now() + max_wait;
         let reports_limit = draft.reports_rate_limit;
-        let time_limit = draft.body.snippet.limits.wall;
+        let time_limit = draft.body.spec.limits.wall;
         let id = match self.run_with_retries(caller, draft, until).await {
             Err(refusal) if reports_limit && is_rate_limit(&refusal) => return Err(refusal),
             Err(refusal) if refusal.retry_after().is_some() => return Ok(None),
@@ -190,45 +186,42 @@ impl<'a> Runs<'a> {
         }
     }
 
-    fn submission_of_run(
-        &self,
-        caller: &Caller,
-        draft: SnippetDraft,
-    ) -> Result<Submission, Refusal> {
-        caller.needs(Scope::Submit)?;
-        let SnippetBody {
+    fn submission_of_run(&self, caller: &Caller, draft: RunDraft) -> Result<Submission, Refusal> {
+        caller.require_scope(Scope::Submit)?;
+        let RunRequestBody {
             language,
             source,
             entry_point,
             priority,
             unbuffered,
-            mut snippet,
+            mut spec,
         } = draft.body;
         let language = self.service.named(&language, true)?;
         self.service.check_available(&language.id)?;
         let definition = self.parts.catalogue.get(language.id.as_str());
         let takes_options = definition.is_some_and(|it| it.takes_options());
-        if !snippet.compiler_options.is_empty() && !takes_options {
+        if !spec.compiler_options.is_empty() && !takes_options {
             return Err(
                 Refusal::invalid(format!("{} takes no compiler options", language.id))
-                    .at("/compilerOptions"),
+                    .with_field("/compilerOptions"),
             );
         }
         if unbuffered {
             let option = definition.and_then(|it| it.run.unbuffered.clone());
             let refusal = || Refusal::invalid(format!("{} has no unbuffered mode", language.id));
-            snippet.runtime_options.push(option.ok_or_else(refusal)?);
+            spec.runtime_options.push(option.ok_or_else(refusal)?);
         }
         if entry_point.as_ref().is_some_and(|it| it.len() > 255) {
             return Err(
-                Refusal::invalid("the entry point must be at most 255 bytes").at("/entryPoint"),
+                Refusal::invalid("the entry point must be at most 255 bytes")
+                    .with_field("/entryPoint"),
             );
         }
         if let Some(source) = source {
-            let name = unused_name(language.file_name, &snippet.files);
-            snippet.files.insert(0, File::source(&name, source));
+            let name = unused_name(language.file_name, &spec.files);
+            spec.files.insert(0, File::source(&name, source));
         }
-        snippet.check(self.ceilings())?;
+        spec.check(self.ceilings())?;
         let priority = caller.priority(priority, false);
         let mut submission = Submission {
             id: draft.id,
@@ -236,12 +229,12 @@ impl<'a> Runs<'a> {
             language: language.id,
             entry_point: entry_point.filter(|name| !name.is_empty()),
             extras: Extras {
-                snippet: Some(snippet.head(draft.awaited && priority != Priority::Low)),
+                snippet: Some(spec.summary(draft.awaited && priority != Priority::Low)),
                 webhook: self.service.webhooks().of_request(caller, draft.webhook)?,
                 dialect: language.dialect,
                 ..Extras::default()
             },
-            files: snippet.pack(),
+            files: spec.pack(),
             tenant: caller.tenant.clone(),
             user: caller.user.clone(),
             contest: None,

@@ -6,5 +6,5 @@ mod fields;
 mod tests;
 pub mod times;
 
-pub use fields::Seen;
+pub use fields::AudienceView;
 pub(super) use fields::sees;

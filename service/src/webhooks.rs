@@ -16,13 +16,13 @@ mod sending;
 
 use std::sync::{Arc, OnceLock};
 
-use cluster::cursor::MARGIN;
+use cluster::cursor::MAX_SEQ_DRIFT;
 use gavel_config::model::Config;
 use gavel_config::runs;
 use judging::drafts::{self, Fields};
 use judging::ids::Timestamp;
 use judging::records::Aggregate;
-use judging::webhooks::{Form, Stage, Webhook};
+use judging::webhooks::{PayloadFormat, Stage, Webhook};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use store::Store;
@@ -44,7 +44,7 @@ use super::{Caller, Parts, Refusal, Role, RunState, Scope};
 use crate::paging::{Page, PageQuery};
 
 /// The maximum number of webhooks per tenant. Every event is sent to each of them.
-const MOST: usize = 16;
+const MAX_WEBHOOKS: usize = 16;
 
 /// Manages and delivers webhooks, and has the keys that seal secrets. Only the bodies of events
 /// come from other features, so the methods that send an event are given the [`Service`].
@@ -172,7 +172,9 @@ fn managed_tenant(caller: &Caller, scope: Scope) -> Result<&str, Refusal> {
     if caller.rights.role < Role::Service {
         return Err(caller.may_not("manage webhooks"));
     }
-    caller.needs(Scope::Read).and(caller.needs(scope))?;
+    caller
+        .require_scope(Scope::Read)
+        .and(caller.require_scope(scope))?;
     Ok(caller.tenant.owner())
 }
 
@@ -199,7 +201,7 @@ impl Webhooks {
             })
         };
         page.open("webhooks")?
-            .sorted(all, |it| it.id.clone())
+            .page_of_unsorted(all, |it| it.id.clone())
             .try_map(view)
     }
 
@@ -222,9 +224,9 @@ impl Webhooks {
         self.begin_delivering().await?;
         retrying(|| async {
             let mut tx = self.records.begin([webhooks_of(tenant)]).await?;
-            if self.registered(tenant)?.len() >= MOST {
+            if self.registered(tenant)?.len() >= MAX_WEBHOOKS {
                 return Err(Refusal::Conflict(format!(
-                    "a tenant can have at most {MOST} webhooks; remove one first"
+                    "a tenant can have at most {MAX_WEBHOOKS} webhooks; remove one first"
                 )));
             }
             tx.set(&TENANT_WEBHOOKS.key([&tenant, &one.id]), &one);
@@ -282,7 +284,7 @@ impl Webhooks {
     pub fn check(&self, caller: &Caller, asked: &WebhookRequest) -> Result<(), Refusal> {
         self.validate(caller, asked.clone())
             .map(drop)
-            .map_err(|it| it.at("/webhook"))
+            .map_err(|it| it.with_field("/webhook"))
     }
 
     pub(super) fn of_request(
@@ -293,7 +295,7 @@ impl Webhooks {
         asked
             .map(|asked| self.validate(caller, *asked).map(Box::new))
             .transpose()
-            .map_err(|it| it.at("/webhook"))
+            .map_err(|it| it.with_field("/webhook"))
     }
 
     /// Starts following the log for deliveries. The log is not followed until the first webhook
@@ -308,7 +310,7 @@ impl Webhooks {
         Box::pin(retrying(|| async {
             let mut tx = records.begin([Aggregate::new("deliveries", "")]).await?;
             if records.get(&key)?.is_none() {
-                tx.set(&key, &self.log.last_seq().saturating_sub(MARGIN));
+                tx.set(&key, &self.log.last_seq().saturating_sub(MAX_SEQ_DRIFT));
             }
             Ok(without_hook(tx.commit()).await?)
         }))
@@ -316,19 +318,19 @@ impl Webhooks {
     }
 
     fn registered(&self, tenant: &str) -> Result<Vec<TenantWebhook>, Refusal> {
-        let all = self.records.all(&TENANT_WEBHOOKS.below([&tenant]))?;
+        let all = self.records.all(&TENANT_WEBHOOKS.with_prefix([&tenant]))?;
         Ok(all.into_iter().map(|(_, one)| one).collect())
     }
 
     fn validate(&self, caller: &Caller, asked: WebhookRequest) -> Result<Webhook, Refusal> {
-        caller.needs(Scope::Read)?;
+        caller.require_scope(Scope::Read)?;
         let is_name =
             |name: &String| name.len() <= 24 && name.bytes().all(|it| it.is_ascii_alphanumeric());
         if asked.fields.len() > 32 || !asked.fields.iter().all(is_name) || asked.events.len() > 3 {
             return Err(Refusal::invalid(
                 "a webhook must list each event only once, and at most 32 top-level fields",
             )
-            .at(if asked.events.len() > 3 {
+            .with_field(if asked.events.len() > 3 {
                 "/events"
             } else {
                 "/fields"
@@ -341,7 +343,7 @@ impl Webhooks {
         Ok(Webhook {
             url: self
                 .check_receiver(&asked.url)
-                .map_err(|it| it.at("/url"))?,
+                .map_err(|it| it.with_field("/url"))?,
             events: if asked.events.is_empty() {
                 vec![Stage::Finished]
             } else {
@@ -349,9 +351,9 @@ impl Webhooks {
             },
             fields: asked.fields,
             form: match caller.rights.role >= Role::Service {
-                _ if asked.is_callback => Form::Judge0,
-                true => Form::Staff,
-                false => Form::Owner,
+                _ if asked.is_callback => PayloadFormat::Judge0,
+                true => PayloadFormat::Staff,
+                false => PayloadFormat::Owner,
             },
             sealed: asked.secret.map(|it| keys.seal(&it)).transpose()?,
         })

@@ -10,17 +10,17 @@ pub mod views;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
-use actors::admission::{self, Reception};
+use actors::admission::{self, SubmissionAcceptor};
 use futures_util::future::try_join_all;
 use judging::codes::Code;
 use judging::ids::Timestamp;
 use store::records::Records;
 use uuid::Uuid;
-use workspaces::apps::Addresses;
-use workspaces::directory::{Directory, OrderError};
-use workspaces::link::{HostOrder, Io, Refused, StreamTarget};
+use workspaces::apps::AppUrlPattern;
+use workspaces::directory::{OrderError, WorkspaceDirectory};
+use workspaces::link::{ByteStream, HostOrder, Refused, StreamTarget};
 use workspaces::profiles::Offer;
-use workspaces::state::{Head, Workspace, contender};
+use workspaces::state::{Workspace, WorkspaceHead, contender_id};
 
 use self::views::{JobView, WorkspaceView};
 use super::{Caller, Refusal, Role, Scope};
@@ -29,15 +29,15 @@ use crate::requests::claim_key;
 
 /// The maximum number of ended workspaces in a list.
 const LISTED: usize = 100;
-const MOST_CONTENDERS: u8 = 8;
+const MAX_CONTENDERS: u8 = 8;
 
 /// Creates, shows and controls workspaces and races. It calls no other feature of the service.
 pub struct Workspaces {
-    directory: Arc<Directory>,
+    directory: Arc<WorkspaceDirectory>,
     config: gavel_config::workspaces::Workspaces,
     /// The app URL pattern, set once the port is known.
-    addresses: OnceLock<Addresses>,
-    reception: Arc<Reception>,
+    addresses: OnceLock<AppUrlPattern>,
+    reception: Arc<SubmissionAcceptor>,
     records: Records,
     /// Whether this process is a gateway in a cluster.
     is_replica: bool,
@@ -62,7 +62,7 @@ pub fn suggested_contenders(profiles: &[Offer], default: &[String]) -> Vec<Strin
 }
 
 impl Caller {
-    fn sees_workspace(&self, head: &Head) -> bool {
+    fn sees_workspace(&self, head: &WorkspaceHead) -> bool {
         let is_inside = head.tenant.name().is_some_and(|it| self.is_of(it));
         let is_own = self.user == head.user && head.created_at >= self.holder.since;
         self.is_operator() || is_inside && (self.rights.role >= Role::Service || is_own)
@@ -72,8 +72,8 @@ impl Caller {
 impl Workspaces {
     pub fn new(
         config: gavel_config::workspaces::Workspaces,
-        directory: Arc<Directory>,
-        reception: Arc<Reception>,
+        directory: Arc<WorkspaceDirectory>,
+        reception: Arc<SubmissionAcceptor>,
         records: Records,
         is_replica: bool,
     ) -> Arc<Self> {
@@ -87,16 +87,16 @@ impl Workspaces {
         })
     }
 
-    pub fn directory(&self) -> &Arc<Directory> {
+    pub fn directory(&self) -> &Arc<WorkspaceDirectory> {
         &self.directory
     }
 
-    pub fn serve_apps_at(&self, addresses: Addresses) {
+    pub fn serve_apps_at(&self, addresses: AppUrlPattern) {
         self.addresses.get_or_init(|| addresses);
     }
 
     pub fn may_create(&self, caller: &Caller) -> Result<(), Refusal> {
-        caller.needs(Scope::Submit)?;
+        caller.require_scope(Scope::Submit)?;
         let role = format!("{:?}", caller.rights.role).to_lowercase();
         self.config
             .roles
@@ -128,12 +128,12 @@ impl Workspaces {
     }
 
     pub fn jobs(&self, caller: &Caller, page: &PageQuery) -> Result<Page<JobView>, Refusal> {
-        let id = |it: &Head| it.job.filter(|job| contender(*job, 0) == it.id);
+        let id = |it: &WorkspaceHead| it.job.filter(|job| contender_id(*job, 0) == it.id);
         self.listed(caller, ("jobs", page), id, |id| self.job(caller, id))
     }
 
     pub fn job(&self, caller: &Caller, id: Uuid) -> Result<JobView, Refusal> {
-        caller.needs(Scope::Read)?;
+        caller.require_scope(Scope::Read)?;
         JobView::of(self.contenders(caller, id), self.now()).ok_or(Refusal::NoSuch("job"))
     }
 
@@ -174,13 +174,17 @@ impl Workspaces {
 
     /// Sends an order that must not be repeated. The idempotency key is claimed first, because the
     /// host may act even if its response is lost.
-    async fn order_once(&self, head: &Head, order: HostOrder) -> Result<(), Refusal> {
+    async fn order_once(&self, head: &WorkspaceHead, order: HostOrder) -> Result<(), Refusal> {
         self.directory.check_host(head)?;
         claim_key(&self.records).await?;
-        Ok(self.directory.order(head, order).await?)
+        Ok(self.directory.send_order(head, order).await?)
     }
 
-    pub async fn recording(&self, caller: &Caller, id: Uuid) -> Result<Box<dyn Io>, Refusal> {
+    pub async fn recording(
+        &self,
+        caller: &Caller,
+        id: Uuid,
+    ) -> Result<Box<dyn ByteStream>, Refusal> {
         let opened = self
             .directory
             .open_stream(
@@ -202,14 +206,14 @@ impl Workspaces {
             .get(id)
             .filter(|it| caller.sees_workspace(&it.head))
             .ok_or(Refusal::NoSuch("workspace"))?;
-        caller.needs(scope).map(|()| found)
+        caller.require_scope(scope).map(|()| found)
     }
 
     fn contenders(&self, caller: &Caller, job: Uuid) -> Vec<Workspace> {
-        (0..MOST_CONTENDERS)
+        (0..MAX_CONTENDERS)
             .map_while(|place| {
                 self.directory
-                    .get(contender(job, place))
+                    .get(contender_id(job, place))
                     .filter(|it| caller.sees_workspace(&it.head))
             })
             .collect()
@@ -219,10 +223,10 @@ impl Workspaces {
         &self,
         caller: &Caller,
         (list, page): (&'static str, &PageQuery),
-        id: impl Fn(&Head) -> Option<Uuid>,
+        id: impl Fn(&WorkspaceHead) -> Option<Uuid>,
         view: impl Fn(Uuid) -> Result<T, Refusal>,
     ) -> Result<Page<T>, Refusal> {
-        caller.needs(Scope::Read)?;
+        caller.require_scope(Scope::Read)?;
         let all = self.directory.select(|it| {
             caller.sees_workspace(&it.head).then(|| {
                 Some((
@@ -232,8 +236,11 @@ impl Workspaces {
                 ))
             })?
         });
-        let usual = all.iter().filter(|it| !it.0).count() + LISTED;
-        let page = page.open(list)?.or_size(usual).sorted(all, |it| *it);
+        let default = all.iter().filter(|it| !it.0).count() + LISTED;
+        let page = page
+            .open(list)?
+            .with_default_size(default)
+            .page_of_unsorted(all, |it| *it);
         Ok(Page {
             items: page.items.iter().filter_map(|it| view(it.2).ok()).collect(),
             next_cursor: page.next_cursor,

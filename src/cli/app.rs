@@ -6,7 +6,7 @@ use std::process::ExitCode;
 use std::time::Duration;
 
 use anyhow::{Context, ensure};
-use gavel_config::units::{Span, parse_span};
+use gavel_config::units::{TimeSpan, parse_span};
 use gavel_service::workspaces::views::WorkspaceView;
 use serde_json::{Value, json};
 
@@ -38,7 +38,7 @@ pub(crate) struct Args {
     profile: Option<String>,
     /// Lifetime of the app [default: set by the profile]
     #[arg(long, value_parser = parse_span)]
-    ttl: Option<Span>,
+    ttl: Option<TimeSpan>,
     #[command(flatten)]
     server: ServerArgs,
 }

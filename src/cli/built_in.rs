@@ -58,12 +58,12 @@ const DIRECTORY: &str = "built-in";
 /// # Errors
 /// When they cannot be written to the data directory.
 pub(crate) fn use_if_unconfigured(paths: &mut Paths) -> anyhow::Result<()> {
-    let usual = Paths::default();
-    let no_contests = is_open(&paths.contests, &usual.contests);
+    let default = Paths::default();
+    let no_contests = is_open(&paths.contests, &default.contests);
     if no_contests {
         paths.contests.clear();
     }
-    if !is_open(&paths.problems, &usual.problems) {
+    if !is_open(&paths.problems, &default.problems) {
         return Ok(());
     }
     let root = paths.data.join(DIRECTORY).join(name_of_all());
@@ -94,9 +94,9 @@ pub(crate) fn drop_missing_default(paths: &mut Paths) {
 }
 
 /// Whether a setting has its default value and the default directory does not exist.
-fn is_open(given: &[PathBuf], usual: &[PathBuf]) -> bool {
+fn is_open(given: &[PathBuf], default: &[PathBuf]) -> bool {
     let missing = |path: &PathBuf| matches!(path.try_exists(), Ok(false));
-    given == usual && usual.iter().all(missing)
+    given == default && default.iter().all(missing)
 }
 
 /// Resolves a PROBLEM argument. An existing path takes precedence. The id of a built-in problem is
@@ -251,9 +251,9 @@ mod tests {
 
     #[test]
     fn directories_that_are_there_or_were_named_are_served() {
-        let usual = Paths::default();
+        let default = Paths::default();
         let check = |change: fn(&mut Paths)| {
-            let mut paths = usual.clone();
+            let mut paths = default.clone();
             change(&mut paths);
             let given = paths.clone();
             use_if_unconfigured(&mut paths).unwrap();

@@ -13,13 +13,13 @@ pub(super) struct Cache {
 impl Cache {
     /// Locks the given or default directory. Falls back to `scratch` if it cannot be locked.
     pub(super) fn open(given: Option<&Path>, scratch: &Path) -> Self {
-        let usual = || {
+        let default = || {
             let base = std::env::var_os("XDG_CACHE_HOME").map(PathBuf::from);
             base.or_else(|| Some(PathBuf::from(std::env::var_os("HOME")?).join(".cache")))
         };
         let wanted = given
             .map(Path::to_owned)
-            .or_else(|| Some(usual()?.join("gavel")));
+            .or_else(|| Some(default()?.join("gavel")));
         match wanted.and_then(|path| Some((lock(&path)?, path))) {
             Some((lock, path)) => Self {
                 path,

@@ -23,7 +23,7 @@ pub(crate) struct Args {
 /// # Errors
 /// When the server is unreachable or rejects the request for another reason.
 pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
-    let id = submission_id(&args.submission).map_err(|refusal| anyhow!(refusal.in_a_line()))?;
+    let id = submission_id(&args.submission).map_err(|refusal| anyhow!(refusal.to_one_line()))?;
     let api = args.server.api()?;
     let answer = api.ask(
         "POST",

@@ -13,7 +13,7 @@ pub(super) fn create(config: &Config) {
     let is_entered_by_compilers = rustix::process::geteuid().is_root()
         && config
             .pools
-            .on()
+            .enabled()
             .any(|(_, pool)| pool.backend == BackendKind::Restricted);
     let mode = if is_entered_by_compilers {
         0o711

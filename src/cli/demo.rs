@@ -10,7 +10,7 @@ use std::process::ExitCode;
 use anyhow::{Context, ensure};
 use contests::Phase;
 use gavel_api::Identity;
-use gavel_config::units::{Span, parse_span};
+use gavel_config::units::{TimeSpan, parse_span};
 use gavel_service::contests::standings::StandingsView;
 use gavel_service::contests::views::ContestList;
 use gavel_service::views::times;
@@ -45,7 +45,7 @@ pub(crate) struct Args {
     problems: PathBuf,
     /// Time between two submissions
     #[arg(long, default_value = "4s", value_parser = parse_span)]
-    every: Span,
+    every: TimeSpan,
     #[command(flatten)]
     server: ServerArgs,
 }
@@ -137,7 +137,7 @@ impl Demo<'_> {
         let tenant = caller
             .tenant
             .as_deref()
-            .unwrap_or(judging::tenants::OPERATOR);
+            .unwrap_or(judging::tenants::OPERATOR_TENANT);
         let earlier = all.find(|it| {
             it.name == history::NAME && it.tenant == tenant && it.phase == Phase::Running
         });
@@ -195,8 +195,8 @@ impl Demo<'_> {
                 })
             });
             let left = cells.filter(|(cell, can_solve)| {
-                let most = if *can_solve { TRIES } else { 1 };
-                self.programs.contains_key(&cell.1) && tries.get(cell).is_none_or(|it| *it < most)
+                let max = if *can_solve { TRIES } else { 1 };
+                self.programs.contains_key(&cell.1) && tries.get(cell).is_none_or(|it| *it < max)
             });
             let Some(((team, problem), can_solve)) = any(left) else {
                 return Ok(());

@@ -84,7 +84,7 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
     let new = store.read()?.environments;
     if new != old {
         losses::warn(
-            &gavel_server::system::definitions(&config)?,
+            &gavel_server::system::load_languages(&config)?,
             &store,
             &old,
             &new,

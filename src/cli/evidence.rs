@@ -56,7 +56,7 @@ struct Listed {
 /// # Errors
 /// When the server is unreachable or rejects a request.
 pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
-    let id = submission_id(&args.submission).map_err(|refusal| anyhow!(refusal.in_a_line()))?;
+    let id = submission_id(&args.submission).map_err(|refusal| anyhow!(refusal.to_one_line()))?;
     let (api, base) = (args.server.api()?, format!("/api/v1/submissions/{id}"));
     let generation = args.generation.map(|it| format!("generation={it}&"));
     let query = format!(

@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use actors::judge::Environment;
+use actors::judge::JudgeEnvironment;
 use actors::judge::building::{
     BuildFailure, BuildLimits, BuildProgress, BuildReport, BuildRequest, build_tests_with_cache,
 };
@@ -50,7 +50,7 @@ impl Importer {
     /// conversion too.
     pub(super) async fn complete(
         &self,
-        env: &Environment,
+        env: &JudgeEnvironment,
         root: &Path,
         converted: &Converted,
     ) -> Result<(ProblemPackage, BuildReport), OpenError> {
@@ -89,8 +89,8 @@ impl Drop for Importer {
     }
 }
 
-/// Removes the least recently used files beyond `most_bytes`.
-fn trim(cache: &Path, most_bytes: u64) {
+/// Removes the least recently used files beyond `max_bytes`.
+fn trim(cache: &Path, max_bytes: u64) {
     let describe = |entry: fs::DirEntry| {
         let metadata = entry.metadata().ok()?;
         Some((metadata.modified().ok()?, metadata.len(), entry.path()))
@@ -101,7 +101,7 @@ fn trim(cache: &Path, most_bytes: u64) {
     let mut total = 0;
     for (_, bytes, path) in files.into_iter().rev() {
         total += bytes.max(LEAST_FILE_BYTES);
-        if total > most_bytes {
+        if total > max_bytes {
             // The next invocation tries again.
             let _ = fs::remove_file(path);
         }

@@ -5,20 +5,20 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::sync::Arc;
 
-use actors::judge::tools::Tools;
-use actors::judge::{JudgingOptions, Transcripts};
+use actors::judge::tools::JuryTools;
+use actors::judge::{JudgingOptions, TranscriptMode};
 use anyhow::{Context, anyhow, bail};
 use gavel_config::layers;
 use gavel_config::layers::Sources;
 use gavel_config::model::{Config, Log, LogFormat};
 use gavel_config::pools::BackendKind;
-use gavel_config::units::{Span, parse_span};
-use gavel_server::system::{Launch, Role, System, linking_to};
+use gavel_config::units::{TimeSpan, parse_span};
+use gavel_server::system::{LaunchOptions, Role, System, leniency_with_links};
 use gavel_service::submissions::views::shapes::{
     CompileView, ProvenanceView, RunView, SubmissionView,
 };
 use gavel_service::submissions::views::subtasks::SubtaskView;
-use gavel_service::{Caller, Draft, off_here};
+use gavel_service::{Caller, Draft, language_disabled_error};
 use judging::drafts::{Body, Source};
 use judging::events::Event;
 use judging::ids::ProblemId;
@@ -63,7 +63,7 @@ pub(crate) struct Args {
     /// Overrides the problem's CPU time limit per testcase: 1s, 2500ms [default for a plain
     /// folder: 1s]
     #[arg(long, value_parser = parse_span)]
-    time_limit: Option<Span>,
+    time_limit: Option<TimeSpan>,
     /// Cache directory for compiled programs, built tests and measured time limits [default:
     /// ~/.cache/gavel]
     #[arg(long, value_name = "DIR")]
@@ -185,7 +185,7 @@ fn package(args: &Args, config: &Config, scratch: &Path) -> anyhow::Result<Locat
         args: args.plain.clone(),
         time_limit: args.time_limit.map(|limit| limit.0),
         solutions: Vec::new(),
-        linked: linking_to(&config.paths.linked)?.linked,
+        linked: leniency_with_links(&config.paths.linked)?.linked,
         validating: Validating::WhileBuilding,
     };
     let located = opening.locate(&args.problem, scratch);
@@ -202,7 +202,7 @@ fn config(args: &Args, data: &Path) -> anyhow::Result<Config> {
     config.paths.contests = Vec::new();
     config.paths.linked.extend(args.linked.iter().cloned());
     if let Some(backend) = args.backend {
-        config.pools.only(backend);
+        config.pools.use_only(backend);
     }
     Ok(config)
 }
@@ -216,8 +216,8 @@ async fn judge(
     files: Vec<SourceFile>,
 ) -> anyhow::Result<Option<(SubmissionView, Option<ProblemReport>)>> {
     let mut signals = Signals::new().context("failed to install signal handlers")?;
-    let launch = Launch {
-        judge0_callback: gavel_api::compat::judge0::callback,
+    let launch = LaunchOptions {
+        judge0_callback: gavel_api::compat::judge0::callback_body,
         role: Role::Serve,
         cache: cache.to_owned(),
         compiled: cache.to_owned(),
@@ -226,7 +226,8 @@ async fn judge(
     };
     let system = System::start(config, launch).await?;
     let judged = async {
-        let pending = PendingReport::new(Tools::of(&system.expect_judging().environment), located);
+        let pending =
+            PendingReport::new(JuryTools::of(&system.expect_judging().environment), located);
         if let Some(converted) = &located.converted {
             let importer = Importer::new(cache, &args.plain, args.json);
             let built = importer.complete(
@@ -245,7 +246,7 @@ async fn judge(
     };
     let (outcome, drain) = tokio::select! {
         outcome = judged => (outcome.map(Some), config.shutdown.drain.0),
-        error = system.cannot_judge() => (Err(error), std::time::Duration::ZERO),
+        error = system.wait_for_judging_failure() => (Err(error), std::time::Duration::ZERO),
         _ = signals.next() => (Ok(None), std::time::Duration::ZERO),
     };
     system.stop(drain).await;
@@ -293,15 +294,15 @@ async fn through(
     let draft = draft(system, args, files, problem)?;
     let id = draft.id;
     let options = JudgingOptions {
-        transcripts: args.transcript.then_some(Transcripts::Always),
+        transcripts: args.transcript.then_some(TranscriptMode::Always),
         ..JudgingOptions::default()
     };
-    let _held = system.expect_judging().options.hold(id, options);
+    let _held = system.expect_judging().options.set_scoped(id, options);
     let progress = Progress::new(args.json);
     let service = system.service();
-    let caller = Caller::command("local");
+    let caller = Caller::local_operator("local");
     let taken = service.submit(&caller, draft).await;
-    taken.map_err(|refusal| anyhow!("{}: {}", args.files[0].display(), refusal.in_a_line()))?;
+    taken.map_err(|refusal| anyhow!("{}: {}", args.files[0].display(), refusal.to_one_line()))?;
     let step = |event: &Event| match event {
         Event::JudgingStarted { testcase_count, .. } => {
             progress.started(u64::from(*testcase_count))
@@ -313,9 +314,11 @@ async fn through(
     service.verdict(&caller, id, step).await?;
     progress.finish();
     let done = service.read(&caller, id).await?;
-    let done = done.whole().context("the full result is not available")?;
-    if let Some(refusal) = off_here(&system.expect_judging().pools, &done.language) {
-        anstream::eprintln!("gavel: {}", refusal.in_a_line());
+    let done = done
+        .unfiltered()
+        .context("the full result is not available")?;
+    if let Some(refusal) = language_disabled_error(&system.expect_judging().pools, &done.language) {
+        anstream::eprintln!("gavel: {}", refusal.to_one_line());
     }
     Ok(done)
 }
@@ -323,7 +326,7 @@ async fn through(
 /// Converts the files for language detection.
 fn sources(files: &[SourceFile]) -> Vec<sandboxes::languages::SourceFile> {
     let source = |file: &SourceFile| {
-        let content = judging::text::for_compilers(file.content.clone());
+        let content = judging::text::to_compiler_encoding(file.content.clone());
         sandboxes::languages::SourceFile::new(file.name.clone(), content)
     };
     files.iter().map(source).collect()

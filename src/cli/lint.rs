@@ -4,17 +4,17 @@
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use actors::judge::tools::Tools;
+use actors::judge::tools::JuryTools;
 use anyhow::{Context, anyhow};
 use gavel_config::layers::{self, Sources};
-use gavel_config::units::{Span, parse_span};
-use gavel_server::system::{definitions, linking_to};
+use gavel_config::units::{TimeSpan, parse_span};
+use gavel_server::system::{leniency_with_links, load_languages};
 use judging::packages::archives::{Bounds, is_archive, unpack_file};
-use judging::packages::report::{Origin, ProblemReport};
+use judging::packages::report::{ImportOrigin, ProblemReport};
 use judging::packages::{
     Deviation, Leniency, ProblemPackage, has_settings, is_package, lint, load_with, plain,
 };
-use sandboxes::root::Host;
+use sandboxes::root::HostFs;
 use serde::Serialize;
 use statements::{ConverterError, Job, Statements};
 
@@ -42,7 +42,7 @@ pub(crate) struct Args {
     linked: Vec<PathBuf>,
     /// CPU time limit for a plain folder or a problem of another system: 1s, 2500ms
     #[arg(long, value_parser = parse_span)]
-    time_limit: Option<Span>,
+    time_limit: Option<TimeSpan>,
     #[command(flatten)]
     plain: PlainArgs,
 }
@@ -59,7 +59,7 @@ struct Line<'a> {
 struct Linter<'a> {
     args: &'a Args,
     leniency: Leniency,
-    tools: Tools,
+    tools: JuryTools,
 }
 
 /// Lints the packages. The exit code is 0 if all conform, 1 if there are deviations and 2 if one
@@ -109,14 +109,14 @@ impl<'a> Linter<'a> {
                 .collect(),
             ..Sources::default()
         })?;
-        let tools = Tools {
-            catalogue: definitions(&config)?,
-            host: Host::this(),
+        let tools = JuryTools {
+            catalogue: load_languages(&config)?,
+            host: HostFs::local(),
             testlib: Some(config.judging.testlib.clone()).filter(|it| !it.as_os_str().is_empty()),
         };
         Ok(Self {
             args,
-            leniency: linking_to(&args.linked)?,
+            leniency: leniency_with_links(&args.linked)?,
             tools,
         })
     }
@@ -170,7 +170,7 @@ impl<'a> Linter<'a> {
         );
         let mut deviations = lint(dir, &self.leniency)?;
         if let Ok(package) = load_with(dir, &self.leniency) {
-            let origin = Origin::of_package(&package)?;
+            let origin = ImportOrigin::of_package(&package)?;
             if let Err(error) = origin.check(&name_of(dir), &self.args.plain.waiver()) {
                 deviations.push(Deviation {
                     file: name_of(dir).into(),
@@ -208,7 +208,7 @@ impl<'a> Linter<'a> {
             for warning in &converted.warnings {
                 note(&warning.to_string());
             }
-            if converted.plan.makes_files() {
+            if converted.plan.needs_generation() {
                 note(&format!(
                     "{name}: building its tests needs a sandbox; gavel verify checks this part"
                 ));
@@ -250,7 +250,8 @@ impl<'a> Linter<'a> {
             Ok(all) => all.warnings().for_each(|it| note(&format!("{id}: {it}"))),
             Err(error) => note(&format!("{id}: {error}")),
         }
-        if let Some(missing) = actors::judge::misses_testlib(self.tools.testlib.as_deref(), package)
+        if let Some(missing) =
+            actors::judge::missing_testlib(self.tools.testlib.as_deref(), package)
         {
             note(&format!("{id}: {missing}"));
         }

@@ -48,7 +48,7 @@ pub(crate) fn run(args: &Args, mut command: clap::Command) -> anyhow::Result<Exi
         .context("failed to write the reference of commands")?;
     fs::write(
         described.join("openapi.json"),
-        gavel_api::openapi::whole().to_string(),
+        gavel_api::openapi::full_document().to_string(),
     )
     .context("failed to write the OpenAPI document")?;
     Ok(ExitCode::SUCCESS)

@@ -8,12 +8,12 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use actors::in_full;
+use actors::format_error_chain;
 use formats::Converted;
 use gavel_config::units::{Size, parse_size, parse_span};
 use judging::definitions::Editor;
 use judging::packages::plain::{self, Options};
-use judging::packages::report::{Origin, Waiver};
+use judging::packages::report::{ImportOrigin, Waiver};
 use judging::packages::{
     self, FILE_NAME_RULE, Leniency, PackageError, archives, has_settings, is_file_name, is_package,
 };
@@ -101,7 +101,7 @@ pub(super) struct OpenError {
 
 impl From<PackageError> for OpenError {
     fn from(error: PackageError) -> Self {
-        refusal(error.code(), in_full(&error))
+        refusal(error.code(), format_error_chain(&error))
     }
 }
 
@@ -109,7 +109,7 @@ impl From<PackageError> for OpenError {
 pub(super) struct Located {
     pub(super) root: PathBuf,
     /// Set if it was converted, from a folder without settings or from another system.
-    pub(super) origin: Option<Origin>,
+    pub(super) origin: Option<ImportOrigin>,
     /// Set if it came from another system. The package is then unfinished.
     pub(super) converted: Option<Converted>,
 }
@@ -135,7 +135,8 @@ impl Opening {
         let (dir, linked) = if is_packed {
             let into = scratch.join("unpacked");
             let unpacked = archives::unpack_file(problem, &into, archives::Bounds::default());
-            let dir = unpacked.map_err(|error| refusal(error.code(), in_full(&error)))?;
+            let dir =
+                unpacked.map_err(|error| refusal(error.code(), format_error_chain(&error)))?;
             (dir, &[][..])
         } else {
             let dir = built_in::resolve(problem, scratch)
@@ -269,7 +270,7 @@ impl Opening {
         self.add_solutions(&root)?;
         Ok(Located {
             root,
-            origin: Some(Origin::of_package(&package)?),
+            origin: Some(ImportOrigin::of_package(&package)?),
             converted: None,
         })
     }

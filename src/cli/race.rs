@@ -7,7 +7,7 @@ use std::process::ExitCode;
 
 use anyhow::Context;
 use gavel_api::OneJob;
-use gavel_config::units::{Span, parse_span};
+use gavel_config::units::{TimeSpan, parse_span};
 use gavel_service::workspaces::views::JobView;
 use serde_json::{Value, json};
 
@@ -38,7 +38,7 @@ pub(crate) struct Args {
     check: Option<String>,
     /// Time limit for the builds [default: set by the profiles]
     #[arg(long, value_parser = parse_span)]
-    timeout: Option<Span>,
+    timeout: Option<TimeSpan>,
     #[command(flatten)]
     server: ServerArgs,
 }

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeSet;
 
-use actors::judge::tools::Tools;
-use judging::packages::report::{Origin, ProblemReport};
+use actors::judge::tools::JuryTools;
+use judging::packages::report::{ImportOrigin, ProblemReport};
 use judging::packages::{PackageError, ProblemPackage};
 
 use super::plain::Located;
@@ -11,15 +11,15 @@ use super::table::plain;
 
 /// What a report needs from a problem before it is finished, which removes its generators.
 pub(super) struct PendingReport {
-    tools: Tools,
-    origin: Option<Origin>,
+    tools: JuryTools,
+    origin: Option<ImportOrigin>,
     /// What its generators and validators lack.
     pub(super) missing: BTreeSet<String>,
 }
 
 impl PendingReport {
     /// Blocks.
-    pub(super) fn new(tools: Tools, located: &Located) -> Self {
+    pub(super) fn new(tools: JuryTools, located: &Located) -> Self {
         let work = located.root.join(formats::WORK_DIR);
         let plans = located.converted.iter().map(|it| &it.plan);
         Self {
@@ -38,7 +38,7 @@ impl PendingReport {
     ) -> Result<ProblemReport, PackageError> {
         let origin = self
             .origin
-            .map_or_else(|| Origin::of_package(package), Ok)?;
+            .map_or_else(|| ImportOrigin::of_package(package), Ok)?;
         self.missing.extend(self.tools.missing_for_package(package));
         Ok(ProblemReport::new(package, &origin, self.missing))
     }

@@ -7,9 +7,9 @@ use std::process::ExitCode;
 use anyhow::{Context, bail};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
-use gavel_config::units::{Size, Span, parse_size, parse_span};
+use gavel_config::units::{Size, TimeSpan, parse_size, parse_span};
 use gavel_service::runs::views::run_results::ReturnedFile;
-use gavel_service::runs::views::snippets::{Outputs, SnippetView};
+use gavel_service::runs::views::standalone::{Outputs, SnippetView};
 use gavel_service::submissions::views::shapes::Status;
 use serde_json::json;
 
@@ -32,7 +32,7 @@ pub(crate) struct Args {
     entry_point: Option<String>,
     /// CPU time limit: 500ms, 10s [default: 5s]
     #[arg(long, value_parser = parse_span)]
-    time_limit: Option<Span>,
+    time_limit: Option<TimeSpan>,
     /// Memory limit: 256MiB [default: set by the pool]
     #[arg(long, value_parser = parse_size)]
     memory_limit: Option<Size>,
@@ -156,7 +156,7 @@ fn show_outputs(outputs: Outputs) -> anyhow::Result<()> {
 
 fn save(files: Vec<ReturnedFile>, directory: &Path) -> anyhow::Result<()> {
     for file in files {
-        if judging::snippets::check_path(&file.name).is_err() {
+        if judging::run_spec::check_path(&file.name).is_err() {
             bail!("the server returned an invalid file name: {:?}", file.name);
         }
         if file.omitted.is_some() {

@@ -23,7 +23,7 @@ use gavel_config::layers::Sources;
 use gavel_config::model::Config;
 use gavel_config::pools::BackendKind;
 use gavel_server::service_manager;
-use gavel_server::system::{GAVE_UP, Launch, Role, System, name};
+use gavel_server::system::{LaunchOptions, Role, SUPERVISOR_EXIT_CODE, System, name};
 
 /// Server flags. They override the configuration file and the environment.
 #[derive(clap::Args)]
@@ -162,8 +162,8 @@ async fn serve(
     } else {
         built_in::drop_missing_default(&mut config.paths);
     }
-    let launch = Launch {
-        judge0_callback: gavel_api::compat::judge0::callback,
+    let launch = LaunchOptions {
+        judge0_callback: gavel_api::compat::judge0::callback_body,
         role,
         cache: config.paths.data.clone(),
         compiled: config.paths.data.clone(),
@@ -175,12 +175,12 @@ async fn serve(
         biased;
         listening = addresses.listen(&config, &system, &counters) => listening.map_err(Err),
         _ = signals.next() => Err(Ok(ExitCode::SUCCESS)),
-        () = system.gave_up() => Err(Ok(ExitCode::from(GAVE_UP))),
+        () = system.wait_for_escalation() => Err(Ok(ExitCode::from(SUPERVISOR_EXIT_CODE))),
     };
     let listeners = match listening {
         Ok(listeners) => listeners,
         Err(end) => {
-            system.note_shutdown();
+            system.record_shutdown();
             system.stop(Duration::ZERO).await;
             return end;
         }
@@ -204,10 +204,10 @@ async fn serve(
     let code = tokio::select! {
         signal = signals.next() => {
             tracing::info!(signal, "draining");
-            system.note_shutdown();
+            system.record_shutdown();
             ExitCode::SUCCESS
         }
-        () = system.gave_up() => ExitCode::from(GAVE_UP),
+        () = system.wait_for_escalation() => ExitCode::from(SUPERVISOR_EXIT_CODE),
     };
     service_manager::notify("STOPPING=1");
     signals.exit_on_next_signal();

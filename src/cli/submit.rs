@@ -163,12 +163,12 @@ pub(super) fn by_extension(api: &Api, files: &[PathBuf]) -> anyhow::Result<Strin
         language.detected && known.any(|known| known.trim_start_matches('.') == extension)
     };
     // `.C` is C++, but `.PY` is only `.py` in capitals.
-    let usual = |written: &str| match languages.iter().any(|it| is_for(it, written)) {
+    let default = |written: &str| match languages.iter().any(|it| is_for(it, written)) {
         true => written.to_owned(),
         false => written.to_lowercase(),
     };
     let written = files.iter().filter_map(|file| file.extension()?.to_str());
-    let extensions = Vec::from_iter(written.map(usual));
+    let extensions = Vec::from_iter(written.map(default));
     let fits = |language: &&Language| extensions.iter().any(|it| is_for(language, it));
     let found: Vec<&str> = languages
         .iter()

@@ -13,7 +13,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 use std::sync::Arc;
 
-use actors::language_tester::prepare_used;
+use actors::language_tester::prepare_enabled_toolchains;
 use anyhow::{Context, bail};
 use futures_util::stream::{self, StreamExt};
 use judging::expectations::Glob;
@@ -31,15 +31,15 @@ use crate::process::logging;
 use crate::process::signals::Signals;
 use gavel_config::layers;
 use gavel_config::layers::Sources;
-use gavel_config::model::{Config, Log, LogFormat, is_factor};
+use gavel_config::model::{Config, Log, LogFormat, is_valid_factor};
 use gavel_config::pools::BackendKind;
-use gavel_config::units::{Span, parse_span};
-use gavel_server::system::{Launch, Role, System, linking_to};
+use gavel_config::units::{TimeSpan, parse_span};
+use gavel_server::system::{LaunchOptions, Role, System, leniency_with_links};
 use gavel_server::verify::inputs::{InvalidInput, SkippedValidator};
-use gavel_server::verify::ledger::Ledger;
-use gavel_server::verify::outcome::{Broken, Counts, Summary, Verified};
-use gavel_server::verify::package::{AHEAD, Bench, PackageVerifier};
-use gavel_server::verify::wishes::Wishes;
+use gavel_server::verify::ledger::CostTracker;
+use gavel_server::verify::options::VerifyOptions;
+use gavel_server::verify::outcome::{BrokenPackageResult, Counts, Summary, Verified};
+use gavel_server::verify::package::{EXTRA_IN_FLIGHT, PackageVerifier, VerifyContext};
 
 /// Number of packages verified concurrently. While the last submissions of one are judged, the next
 /// is loaded and fills the free slots.
@@ -104,7 +104,7 @@ pub(crate) struct Args {
     plain: PlainArgs,
     /// CPU time limit per testcase: 1s, 2500ms [default: the problem's; 1s for a plain folder]
     #[arg(long, value_parser = parse_span)]
-    time_limit: Option<Span>,
+    time_limit: Option<TimeSpan>,
     /// A source file that must be accepted; may be repeated
     #[arg(long, value_name = "FILE")]
     solution: Vec<PathBuf>,
@@ -126,7 +126,7 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     };
     logging::init(&log)?;
     if args.hostile {
-        return hostile::command::run(&hostile::command::Wishes {
+        return hostile::command::run(&hostile::command::AttackOptions {
             directory: args.problems.first().map(PathBuf::as_path),
             backends: &args.backend,
             programs: &args.submission,
@@ -167,17 +167,17 @@ fn config(args: &Args, data: &Path) -> anyhow::Result<Config> {
     config.paths.contests = Vec::new();
     config.paths.linked.extend(args.linked.iter().cloned());
     if let Some(factor) = args.time_factor {
-        if !is_factor(factor) {
+        if !is_valid_factor(factor) {
             bail!("--time-factor must be between 0.01 and 1000");
         }
         config.judging.time_factor = factor;
     }
     if let Some(backend) = backend {
-        config.pools.only(backend);
+        config.pools.use_only(backend);
     }
     if let Some(jobs) = args.jobs {
-        let usual = config.pools.usual();
-        config.pools.of_mut(usual).max_concurrent = jobs;
+        let default = config.pools.default_pool();
+        config.pools.get_mut(default).max_concurrent = jobs;
     }
     Ok(config)
 }
@@ -198,7 +198,7 @@ async fn verify(
         args: args.plain.clone(),
         time_limit: args.time_limit.map(|limit| limit.0),
         solutions: args.solution.clone(),
-        linked: linking_to(&config.paths.linked)?.linked,
+        linked: leniency_with_links(&config.paths.linked)?.linked,
         validating: match args.skip_input_validators {
             true => Validating::Never,
             false => Validating::Always,
@@ -206,8 +206,8 @@ async fn verify(
     };
     let importer = Importer::new(cache, &args.plain, args.json);
     let opener = Opener::new(scratch.path().join("packages"), opening, importer);
-    let launch = Launch {
-        judge0_callback: gavel_api::compat::judge0::callback,
+    let launch = LaunchOptions {
+        judge0_callback: gavel_api::compat::judge0::callback_body,
         role: Role::Serve,
         cache: scratch.path().to_owned(),
         compiled: cache.to_owned(),
@@ -221,7 +221,7 @@ async fn verify(
             anstream::eprintln!("gavel: {signal}, stopping");
             Ok(ExitCode::from(INTERRUPTED))
         }
-        error = system.cannot_judge() => Err(error),
+        error = system.wait_for_judging_failure() => Err(error),
         done = all(&system, args, &opener) => done,
     };
     let drain = match &ended {
@@ -236,11 +236,11 @@ async fn verify(
 /// Verifies all packages, a few at a time.
 async fn all(system: &System, args: &Args, opener: &Opener) -> anyhow::Result<ExitCode> {
     let slots = system.expect_judging().pools.slots();
-    let bench = Bench {
+    let context = VerifyContext {
         system,
-        permits: Semaphore::new(slots + AHEAD),
-        ledger: Ledger::default(),
-        wishes: wishes(system, args)?,
+        permits: Semaphore::new(slots + EXTRA_IN_FLIGHT),
+        ledger: CostTracker::default(),
+        options: verify_options(system, args)?,
     };
     let show = Show::new(args.json);
     let verified = RefCell::new(Vec::new());
@@ -252,7 +252,7 @@ async fn all(system: &System, args: &Args, opener: &Opener) -> anyhow::Result<Ex
             .open(&system.expect_judging().environment, path)
             .await
         {
-            Ok(opened) => match one(&bench, &show, opened).await {
+            Ok(opened) => match one(&context, &show, opened).await {
                 Ok(done) => {
                     show.inputs(&done);
                     verified.borrow_mut().push(done);
@@ -269,7 +269,7 @@ async fn all(system: &System, args: &Args, opener: &Opener) -> anyhow::Result<Ex
         // Precompiling headers would take a slot from the first build, and change the cache keys of
         // the programs that it compiles.
         opener.first_opened.notified().await;
-        prepare_used(&system.expect_judging().pools).await;
+        prepare_enabled_toolchains(&system.expect_judging().pools).await;
     };
     tokio::select! {
         () = verifying => {}
@@ -278,10 +278,10 @@ async fn all(system: &System, args: &Args, opener: &Opener) -> anyhow::Result<Ex
     if let Some(error) = failed.into_inner() {
         return Err(error);
     }
-    sum_up(&bench, &show, verified.into_inner(), broken.into_inner())
+    sum_up(&context, &show, verified.into_inner(), broken.into_inner())
 }
 
-async fn one(bench: &Bench<'_>, show: &Show, opened: Opened) -> anyhow::Result<Verified> {
+async fn one(context: &VerifyContext<'_>, show: &Show, opened: Opened) -> anyhow::Result<Verified> {
     let Opened {
         package,
         shown,
@@ -289,16 +289,16 @@ async fn one(bench: &Bench<'_>, show: &Show, opened: Opened) -> anyhow::Result<V
         built,
         report,
     } = opened;
-    show.opened(&package, &bench.wishes);
-    bench.system.problems.insert(package.clone());
+    show.opened(&package, &context.options);
+    context.system.problems.insert(package.clone());
     let notify = |line| show.line(&line);
-    let done = PackageVerifier::new(bench, package.clone(), shown, &notify)
+    let done = PackageVerifier::new(context, package.clone(), shown, &notify)
         .verify()
         .await;
-    if bench.wishes.submissions.is_empty() {
-        note_statements(bench.system, &package).await;
+    if context.options.submissions.is_empty() {
+        note_statements(context.system, &package).await;
     }
-    bench.system.problems.remove(&package.id);
+    context.system.problems.remove(&package.id);
     if let Some(dir) = unpacked {
         // The scratch directory is removed at the end anyway, but this frees the space of large
         // packages early.
@@ -324,14 +324,14 @@ async fn note_statements(system: &System, package: &Arc<ProblemPackage>) {
     let wait = std::time::Duration::from_secs(600);
     let notes = match system.service().statements_within(package, wait).await {
         Ok(all) => all.warnings().collect(),
-        Err(refusal) => vec![refusal.in_a_line()],
+        Err(refusal) => vec![refusal.to_one_line()],
     };
     for note in notes {
         anstream::eprintln!("note: {}: {note}", package.id);
     }
 }
 
-fn wishes(system: &System, args: &Args) -> anyhow::Result<Wishes> {
+fn verify_options(system: &System, args: &Args) -> anyhow::Result<VerifyOptions> {
     let catalogue = &system.catalogue;
     let mut languages = Vec::new();
     for name in &args.language {
@@ -340,7 +340,7 @@ fn wishes(system: &System, args: &Args) -> anyhow::Result<Wishes> {
             None => bail!("unknown language {name:?}"),
         }
     }
-    Ok(Wishes {
+    Ok(VerifyOptions {
         languages,
         submissions: args.submission.clone(),
         all_testcases: args.all_testcases,
@@ -349,10 +349,10 @@ fn wishes(system: &System, args: &Args) -> anyhow::Result<Wishes> {
 }
 
 fn sum_up(
-    bench: &Bench<'_>,
+    context: &VerifyContext<'_>,
     show: &Show,
     mut verified: Vec<Verified>,
-    broken: Vec<Broken>,
+    broken: Vec<BrokenPackageResult>,
 ) -> anyhow::Result<ExitCode> {
     verified.sort_by(|a, b| a.problem.cmp(&b.problem));
     let mut counts = Counts::default();
@@ -360,7 +360,8 @@ fn sum_up(
         counts.add_all(&done.counts);
     }
     // If nothing was judged, the exit code must not suggest that the package is valid.
-    let is_filtered = !bench.wishes.languages.is_empty() || !bench.wishes.submissions.is_empty();
+    let is_filtered =
+        !context.options.languages.is_empty() || !context.options.submissions.is_empty();
     let untested = verified.iter().find(|it| !is_filtered && it.is_untested());
     let nothing = broken.is_empty() && (counts.submissions == counts.skipped || untested.is_some());
     let all_ok = verified.iter().all(Verified::is_ok);
@@ -369,9 +370,9 @@ fn sum_up(
         ok: all_ok && broken.is_empty() && !nothing,
         problems: verified.len(),
         counts,
-        cost: bench
+        cost: context
             .ledger
-            .cost(bench.system.expect_judging().pools.slots()),
+            .cost(context.system.expect_judging().pools.slots()),
         peak_rss_bytes: peak_memory(),
         margins: &verified,
         broken: &broken,

@@ -155,7 +155,11 @@ fn place(provenance: &ProvenanceView) -> String {
     let ProvenanceView { pool, backend, .. } = provenance;
     let mut line = format!("Sandbox: {backend} (pool \"{pool}\")");
     // Most servers have one pool, so a pool that is not configured is not worth a mention.
-    let is_unusual = |reason: &&str| KINDS.iter().all(|kind| kind.absence() != *reason);
+    let is_unusual = |reason: &&str| {
+        KINDS
+            .iter()
+            .all(|kind| kind.missing_pool_reason() != *reason)
+    };
     let reasons = provenance.fallback.iter().flat_map(|all| all.split("; "));
     let reasons = Vec::from_iter(reasons.filter(is_unusual));
     if !reasons.is_empty() {

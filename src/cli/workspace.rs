@@ -6,7 +6,7 @@ use std::process::{Command, ExitCode, Stdio};
 
 use anyhow::{Context, bail};
 use gavel_api::WorkspaceList;
-use gavel_config::units::{Span, parse_span};
+use gavel_config::units::{TimeSpan, parse_span};
 use gavel_service::workspaces::views::WorkspaceView;
 use serde_json::{Value, json};
 
@@ -43,7 +43,7 @@ pub(crate) enum Args {
         one: One,
         /// The time to add [default: the profile's ttl]
         #[arg(value_parser = parse_span)]
-        ttl: Option<Span>,
+        ttl: Option<TimeSpan>,
     },
     /// Changes a ready app with a follow-up prompt, and waits for the result
     Change {
@@ -85,7 +85,7 @@ pub(crate) struct New {
     git_ref: Option<String>,
     /// Lifetime of the workspace [default: set by the profile]
     #[arg(long, value_parser = parse_span)]
-    ttl: Option<Span>,
+    ttl: Option<TimeSpan>,
     /// Attaches to the terminal immediately
     #[arg(long, short)]
     attach: bool,

@@ -4,11 +4,11 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
 use base64::prelude::{BASE64_STANDARD, Engine};
-use judging::snippets::MOST_FILE_BYTES;
+use judging::run_spec::MAX_FILE_BYTES;
 
 use super::workspace::ALL;
 use crate::client::api::{Api, NewFile};
-use gavel_service::workspaces::making::MOST_FILES;
+use gavel_service::workspaces::making::MAX_FILES;
 
 /// Directories that a workspace can fill again.
 const INSTALLED: [&str; 3] = ["node_modules", "venv", "__pycache__"];
@@ -89,10 +89,10 @@ impl Upload {
         let about = path.metadata()?;
         self.bytes += about.len();
         ensure!(about.is_file(), "it is not a regular file");
-        ensure!(self.bytes <= MOST_FILE_BYTES, "it has more than 10 MiB");
+        ensure!(self.bytes <= MAX_FILE_BYTES, "it has more than 10 MiB");
         ensure!(
-            self.files.len() < MOST_FILES,
-            "it has more than {MOST_FILES} files"
+            self.files.len() < MAX_FILES,
+            "it has more than {MAX_FILES} files"
         );
         self.files.push(NewFile {
             name,

@@ -82,12 +82,12 @@ pub(crate) async fn follow(
     let mut delays = backoff.build();
     loop {
         let before = since;
-        let mut heard = false;
-        match once(api, topic, &mut since, &mut heard, each).await {
+        let mut received = false;
+        match once(api, topic, &mut since, &mut received, each).await {
             Ok(()) => return Ok(()),
             Err(Broken::Final(error)) => return Err(error),
             Err(Broken::Connection(error)) => {
-                if heard {
+                if received {
                     lost = Instant::now();
                 }
                 if since > before {
@@ -113,7 +113,7 @@ async fn once(
     api: &Api,
     topic: &Topic,
     since: &mut u64,
-    heard: &mut bool,
+    received: &mut bool,
     each: &mut dyn FnMut(FeedEvent) -> anyhow::Result<Next>,
 ) -> Result<(), Broken> {
     let broken = |error: anyhow::Error| Broken::Connection(error);
@@ -130,7 +130,7 @@ async fn once(
             Ok(None) => return Err(broken(anyhow::anyhow!("the server closed the connection"))),
             Err(_) => return Err(broken(anyhow::anyhow!("the connection timed out"))),
         };
-        *heard |= !message.is_close();
+        *received |= !message.is_close();
         let Message::Text(text) = message else {
             continue;
         };

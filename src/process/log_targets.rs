@@ -36,6 +36,10 @@ const REGROUPED: &[(&str, &str)] = &[
     ("actors::janitor::guard", "store::retention_guard"),
     ("actors::store", "store"),
     ("actors::supervision", "supervision"),
+    (
+        "cluster::stream_log::standing",
+        "cluster::stream_log::summary",
+    ),
     ("gavel_server::amqp::wire", "gavel_server::amqp::link"),
     (
         "gavel_server::system::keeping",

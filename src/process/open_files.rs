@@ -4,7 +4,7 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 /// A higher limit is not needed, and some child programs iterate over every possible file
 /// descriptor.
-const MOST: u64 = 1 << 20;
+const MAX_OPEN_FILES: u64 = 1 << 20;
 
 /// Raises the soft limit, which is 1024 in most shells, to the hard limit. Child processes inherit
 /// it, and the runner needs a descriptor for each file that a compiler creates. Judged programs
@@ -15,9 +15,9 @@ pub(crate) fn allow_all() {
 }
 
 fn raised(limit: Rlimit) -> Rlimit {
-    let most = limit.maximum.unwrap_or(MOST).min(MOST);
+    let max = limit.maximum.unwrap_or(MAX_OPEN_FILES).min(MAX_OPEN_FILES);
     Rlimit {
-        current: limit.current.map(|current| current.max(most)),
+        current: limit.current.map(|current| current.max(max)),
         maximum: limit.maximum,
     }
 }
@@ -33,8 +33,8 @@ mod tests {
             assert_eq!((limit.current, limit.maximum), (expected, maximum));
         };
         check(Some(1_024), Some(524_288), Some(524_288));
-        check(Some(1_024), None, Some(MOST));
-        check(Some(1_024), Some(1 << 30), Some(MOST));
+        check(Some(1_024), None, Some(MAX_OPEN_FILES));
+        check(Some(1_024), Some(1 << 30), Some(MAX_OPEN_FILES));
         check(Some(1 << 30), Some(1 << 30), Some(1 << 30));
         check(None, None, None);
     }

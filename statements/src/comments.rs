@@ -10,7 +10,7 @@ mod tex;
 use std::cell::Cell;
 use std::path::Path;
 
-use crate::directory::{self, MOST_SOURCE};
+use crate::directory::{self, MAX_SOURCE_BYTES};
 
 pub(crate) use self::markdown::strip as of_markdown;
 pub(crate) use self::tex::{Lines, strip as of_tex};
@@ -30,16 +30,16 @@ pub fn public_source(root: &Path, path: &Path, text: &str) -> String {
     if format != Some("tex") {
         return without_comments(format.unwrap_or_default(), text);
     }
-    let room = Cell::new(MOST_SOURCE);
+    let remaining = Cell::new(MAX_SOURCE_BYTES);
     let read = |name: &str| {
         // Each name costs an extra kilobyte, which stops a file that includes itself.
-        room.set(room.get().checked_sub(1024)?);
+        remaining.set(remaining.get().checked_sub(1024)?);
         let root = root.canonicalize().ok()?;
         let parent = path.parent()?;
         let find = |name: &str| directory::find(&root, parent, name);
         let file = find(&format!("{name}.tex")).or_else(|| find(name))?;
         let text = directory::text(&file).ok()?;
-        room.set(room.get().saturating_sub(text.len()));
+        remaining.set(remaining.get().saturating_sub(text.len()));
         Some(text)
     };
     tex::strip_including(text, Lines::Dropped, &read).text

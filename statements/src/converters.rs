@@ -80,11 +80,11 @@ pub enum ConverterError {
 }
 
 /// A function that returns the result of a job.
-pub type Convert<'a> = dyn FnMut(Job) -> Result<Converted, ConverterError> + Send + 'a;
+pub type ConvertFn<'a> = dyn FnMut(Job) -> Result<Converted, ConverterError> + Send + 'a;
 
 /// Passes the jobs of one package to the caller, within the limits for a package.
 pub(crate) struct Jobs<'a> {
-    convert: &'a mut Convert<'a>,
+    convert: &'a mut ConvertFn<'a>,
     seen: BTreeSet<[u8; 32]>,
     total_bytes: usize,
     /// The number of results that were [`ConverterError::Pending`].
@@ -94,7 +94,7 @@ pub(crate) struct Jobs<'a> {
 }
 
 impl<'a> Jobs<'a> {
-    pub(crate) fn new(convert: &'a mut Convert<'a>) -> Self {
+    pub(crate) fn new(convert: &'a mut ConvertFn<'a>) -> Self {
         Self {
             convert,
             seen: BTreeSet::new(),

@@ -16,11 +16,11 @@ use crate::downloads::PackageFile;
 use crate::samples::Sample;
 
 /// The maximum size of a source. Real statements have about 8 kB.
-pub(crate) const MOST_SOURCE: usize = 256 << 10;
-const MOST_FILE: u64 = 32 << 20;
-const MOST_FILES: usize = 64;
+pub(crate) const MAX_SOURCE_BYTES: usize = 256 << 10;
+const MAX_FILE_BYTES: u64 = 32 << 20;
+const MAX_FILES: usize = 64;
 /// The maximum total size of the images that are kept in memory.
-const MOST_MADE: usize = 32 << 20;
+const MAX_GENERATED_BYTES: usize = 32 << 20;
 /// The file in which a package names the notation of its Markdown statements.
 const NOTATION_FILE: &str = "notation.txt";
 const PDF: &str = "application/pdf";
@@ -195,8 +195,8 @@ impl Directory<'_, '_> {
         kind: (&str, &'static str),
         make: fn(&mut Jobs<'_>, &Path, Vec<u8>) -> Result<Content, String>,
     ) -> Result<String, String> {
-        let bytes =
-            beginning(path, MOST_FILE + 1).map_err(|error| format!("cannot be read: {error}"))?;
+        let bytes = beginning(path, MAX_FILE_BYTES + 1)
+            .map_err(|error| format!("cannot be read: {error}"))?;
         let name = self.link(bytes, kind, |jobs, bytes| make(jobs, path, bytes))?;
         Ok(format!("{}/{name}", self.url))
     }
@@ -211,16 +211,16 @@ impl Directory<'_, '_> {
     ) -> Result<String, String> {
         let name = format!("{:.24}.{extension}", ContentHash::of(&bytes).to_string());
         if !self.linked.contains_key(&name) {
-            if bytes.len() as u64 > MOST_FILE || self.linked.len() >= MOST_FILES {
+            if bytes.len() as u64 > MAX_FILE_BYTES || self.linked.len() >= MAX_FILES {
                 return Err(format!(
-                    "exceeds the limit of {MOST_FILES} files of {} MiB each",
-                    MOST_FILE >> 20
+                    "exceeds the limit of {MAX_FILES} files of {} MiB each",
+                    MAX_FILE_BYTES >> 20
                 ));
             }
             let content = make(self.jobs, bytes)?;
             let all = self.linked.values().map(|it| &it.content).chain([&content]);
-            if all.map(Content::memory_bytes).sum::<usize>() > MOST_MADE {
-                let mib = MOST_MADE >> 20;
+            if all.map(Content::memory_bytes).sum::<usize>() > MAX_GENERATED_BYTES {
+                let mib = MAX_GENERATED_BYTES >> 20;
                 return Err(format!(
                     "exceeds the limit of {mib} MiB of converted images"
                 ));
@@ -286,20 +286,20 @@ fn drawn(jobs: &mut Jobs<'_>, _: &Path, pdf: Vec<u8>) -> Result<Content, String>
     }
 }
 
-pub(crate) fn beginning(path: &Path, most: u64) -> io::Result<Vec<u8>> {
+pub(crate) fn beginning(path: &Path, max: u64) -> io::Result<Vec<u8>> {
     let mut bytes = Vec::new();
-    File::open(path)?.take(most).read_to_end(&mut bytes)?;
+    File::open(path)?.take(max).read_to_end(&mut bytes)?;
     Ok(bytes)
 }
 
 /// Checks the size of a source after its constants were substituted.
 pub(crate) fn check_expanded(source: &[u8]) -> Result<(), String> {
-    let most = 2 * MOST_SOURCE;
-    match source.len() <= most {
+    let max = 2 * MAX_SOURCE_BYTES;
+    match source.len() <= max {
         true => Ok(()),
         false => Err(format!(
             "with its constants, it is longer than {} KiB",
-            most >> 10
+            max >> 10
         )),
     }
 }
@@ -311,11 +311,11 @@ pub(crate) fn text(path: &Path) -> io::Result<String> {
 
 /// Returns the text of a file, and what is wrong with it if it is not UTF-8 or UTF-16.
 fn read(path: &Path) -> io::Result<(String, Option<String>)> {
-    let bytes = beginning(path, MOST_SOURCE as u64 + 1)?;
-    if bytes.len() > MOST_SOURCE {
+    let bytes = beginning(path, MAX_SOURCE_BYTES as u64 + 1)?;
+    if bytes.len() > MAX_SOURCE_BYTES {
         return Err(io::Error::other(format!(
             "it is longer than {} KiB",
-            MOST_SOURCE >> 10
+            MAX_SOURCE_BYTES >> 10
         )));
     }
     let (text, fault) = match judging::text::decode(&bytes) {

@@ -25,9 +25,9 @@ mod tex;
 mod words;
 
 pub use comments::public_source;
-pub use converters::{Convert, Converted, Converter, ConverterError, Job};
+pub use converters::{ConvertFn, Converted, Converter, ConverterError, Job};
 pub use directory::{Content, LinkedFile};
 pub use downloads::{Downloads, PackageFile};
 pub use prose::prose_to_html;
-pub use rendering::{Rendered, Statements};
+pub use rendering::{RenderedContent, Statements};
 pub use samples::Sample;

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use judging::packages::{ProblemPackage, constants, members};
 
-use crate::converters::{Convert, Jobs};
+use crate::converters::{ConvertFn, Jobs};
 use crate::directory::{self, Directory, LinkedFile};
 use crate::downloads::Downloads;
 use crate::samples::{Sample, Samples};
@@ -24,7 +24,7 @@ const MAX_CPU: Duration = Duration::from_secs(10);
 #[derive(Debug, Default)]
 pub struct Statements {
     /// The statements by language code.
-    pub by_language: BTreeMap<String, Rendered>,
+    pub by_language: BTreeMap<String, RenderedContent>,
     /// The images and PDFs by the last segment of their URL.
     pub linked: BTreeMap<String, LinkedFile>,
     /// The samples in judging order.
@@ -39,7 +39,7 @@ pub struct Statements {
 
 /// A statement in one language.
 #[derive(Clone, Debug, Default)]
-pub struct Rendered {
+pub struct RenderedContent {
     /// The HTML, without a title.
     pub html: Option<String>,
     /// The URL of the PDF.
@@ -61,7 +61,7 @@ impl Statements {
     pub fn of<'a>(
         package: &ProblemPackage,
         url: &str,
-        convert: &'a mut Convert<'a>,
+        convert: &'a mut ConvertFn<'a>,
     ) -> io::Result<Self> {
         std::thread::scope(|scope| {
             let thread = std::thread::Builder::new()
@@ -142,7 +142,7 @@ fn render<'a>(
     package: &'a ProblemPackage,
     language: &str,
     mut directory: Directory<'a, '_>,
-) -> Rendered {
+) -> RenderedContent {
     let file = |extension: &'static str| {
         let own = package
             .statements
@@ -172,7 +172,7 @@ fn render<'a>(
         let source = source.ok().filter(|_| html.is_none() && pdf.is_none());
         text = source.map(|it| comments::public_source(directory.root, path, &it));
     }
-    Rendered {
+    RenderedContent {
         html,
         pdf,
         text,

@@ -10,7 +10,7 @@ use serde::Serialize;
 use crate::directory::beginning;
 use crate::downloads::{PackageFile, files_below};
 
-const MOST: usize = 32;
+const MAX_SAMPLES: usize = 32;
 const LONGEST: usize = 64 << 10;
 
 /// A sample testcase: either input and output, or the log of an interaction.
@@ -86,7 +86,7 @@ impl<'a> Samples<'a> {
             files.first(&endings).is_some()
         };
         let all = self.0.iter().filter(|(_, files)| is_shown(files));
-        all.take(MOST)
+        all.take(MAX_SAMPLES)
             .map(|(name, files)| files.shown(name))
             .collect()
     }

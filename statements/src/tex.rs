@@ -8,7 +8,7 @@ use serde::Deserialize;
 
 use crate::comments::{self, Lines};
 use crate::converters::Converter;
-use crate::directory::{self, Directory, MOST_SOURCE};
+use crate::directory::{self, Directory, MAX_SOURCE_BYTES};
 use crate::patterns::{in_tex, pattern};
 use crate::{budget, examples, figures, words};
 
@@ -30,8 +30,8 @@ pub(crate) fn to_html(
     constants: &BTreeMap<String, String>,
     directory: &mut Directory<'_, '_>,
 ) -> Result<String, String> {
-    let mut room = MOST_SOURCE.saturating_sub(source.len());
-    let source = include(source, directory, &mut room);
+    let mut remaining = MAX_SOURCE_BYTES.saturating_sub(source.len());
+    let source = include(source, directory, &mut remaining);
     // An included file may define a switch or a macro that hides text in another file.
     let source = directory.uncommented(comments::of_tex(&source, Lines::Kept));
     let source = examples::expand(&substitute(&source, constants)?, language, directory);
@@ -204,8 +204,8 @@ fn is_layout(skipped: &str) -> bool {
 }
 
 /// Removes the comments of `source` and inlines the files that it includes, while they fit into
-/// `room` bytes.
-fn include(source: &str, directory: &mut Directory<'_, '_>, room: &mut usize) -> String {
+/// `remaining` bytes.
+fn include(source: &str, directory: &mut Directory<'_, '_>, remaining: &mut usize) -> String {
     let source = directory.uncommented(comments::of_tex(source, Lines::Kept));
     let commands = in_tex!(
         r"\\(input|include|lstinputlisting|[vV]erbatim[iI]nput)\s*(?:\[[^\]]*\])?\{([^}]*)\}"
@@ -220,16 +220,16 @@ fn include(source: &str, directory: &mut Directory<'_, '_>, room: &mut usize) ->
         // Each file costs an extra kilobyte, which stops a file that includes itself.
         let text = path
             .and_then(|path| directory.text(&path).ok())
-            .filter(|text| text.len() + 1024 <= *room);
+            .filter(|text| text.len() + 1024 <= *remaining);
         let Some(text) = text else {
             directory.record_missing(&format!(
                 "{name} is not in the statement's directory, or too long"
             ));
             return String::new();
         };
-        *room -= text.len() + 1024;
+        *remaining -= text.len() + 1024;
         match &it[1] {
-            "input" | "include" => include(&text, directory, room),
+            "input" | "include" => include(&text, directory, remaining),
             _ => format!(
                 "\\begin{{verbatim}}\n{}\n\\end{{verbatim}}",
                 text.trim_end()

@@ -7,7 +7,7 @@ use std::io::{Cursor, Read};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use statements::{Content, Converted, ConverterError, Job, Rendered, Statements};
+use statements::{Content, Converted, ConverterError, Job, RenderedContent, Statements};
 
 fn files(directory: &str) -> impl Iterator<Item = PathBuf> {
     fs::read_dir(directory)
@@ -54,7 +54,7 @@ impl Package {
     }
 }
 
-fn convert(extension: &str, source: impl AsRef<[u8]>) -> Rendered {
+fn convert(extension: &str, source: impl AsRef<[u8]>) -> RenderedContent {
     let package = Package::new();
     package.write(&format!("statement/problem.en.{extension}"), source);
     of(&package.root()).by_language["en"].clone()
@@ -82,7 +82,7 @@ fn run(job: Job) -> Result<Converted, ConverterError> {
 }
 
 /// Returns the defects of a statement that should have been converted completely.
-fn faults(name: &str, made: &Rendered, parts: &str) -> Option<String> {
+fn faults(name: &str, made: &RenderedContent, parts: &str) -> Option<String> {
     let html = made.html.clone().unwrap_or_default();
     let kept = Path::new(env!("CARGO_TARGET_TMPDIR")).join("statements");
     fs::create_dir_all(&kept).unwrap();

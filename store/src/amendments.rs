@@ -5,7 +5,7 @@
 //! generation refers to one of those. The amendments of one append or stream message are written in
 //! one transaction.
 
-use judging::amendments::{Amendment, Current, discarded_key};
+use judging::amendments::{Amendment, CurrentJudgement, discarded_key};
 use judging::ids::{JudgementId, SubmissionId};
 use judging::judgements::VerdictReport;
 use judging::records::REJUDGING;
@@ -20,11 +20,11 @@ use crate::schema::codec::CodecError;
 use crate::schema::keys;
 use crate::schema::layouts::{AmendmentRecord, EventBody, JudgementRecord};
 use crate::writer::fold::{Batch, Ignored};
-use crate::{Fetch, Store, StoreError};
+use crate::{OutputFetch, Store, StoreError};
 
 /// What an amendment did to its submission.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Amended {
+pub struct AmendmentEffect {
     /// The verdict before it.
     pub previous: Verdict,
     /// The judgement that it began.
@@ -62,7 +62,7 @@ impl Batch<'_> {
             known => known?,
         };
         let mut judged = Vec::new();
-        for needed in amendment.needs() {
+        for needed in amendment.required_verdicts() {
             let is_there = self.has(Table::Judgements, &keys::judgement(needed))?;
             judged.extend(is_there.then_some(needed));
         }
@@ -70,7 +70,7 @@ impl Batch<'_> {
             return Ok(Some(Ignored::NotAmended));
         }
         self.advance()?;
-        let generation = Current::of(id, &known).judgement.generation + 1;
+        let generation = CurrentJudgement::of(id, &known).judgement.generation + 1;
         let record = AmendmentRecord {
             seq: self.seq,
             json: serde_json::to_vec(amendment).map_err(CodecError::Amendment)?,
@@ -109,11 +109,14 @@ impl Store {
     }
 
     /// Returns the summary of a judgement, which may be one that is only considered. It is `None`
-    /// while [`Current::measured`] has no verdict.
+    /// while [`CurrentJudgement::measured`] has no verdict.
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn summary_of(&self, current: &Current) -> Result<Option<VerdictSummary>, StoreError> {
+    pub fn summary_of(
+        &self,
+        current: &CurrentJudgement,
+    ) -> Result<Option<VerdictSummary>, StoreError> {
         let newest = self.shared.last_seq();
         let key = keys::judgement(current.measured);
         let record = self
@@ -128,8 +131,11 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn report_of(&self, current: &Current) -> Result<Option<VerdictReport>, StoreError> {
-        self.report_with(current, Fetch::Everything)
+    pub fn report_of(
+        &self,
+        current: &CurrentJudgement,
+    ) -> Result<Option<VerdictReport>, StoreError> {
+        self.report_with_outputs(current, OutputFetch::Everything)
     }
 
     /// Returns a submission as it was in one generation, or `None` if that has no verdict.
@@ -137,7 +143,9 @@ impl Store {
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
     pub fn view_at(&self, id: JudgementId) -> Result<Option<SubmissionView>, StoreError> {
-        let found = self.view(id.submission)?.zip(self.summary_at(id)?);
+        let found = self
+            .submission_view(id.submission)?
+            .zip(self.summary_at(id)?);
         Ok(found.map(|(view, summary)| SubmissionView {
             state: State::Judged(summary),
             ..view
@@ -148,7 +156,10 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn amended(&self, amendment: &Amendment) -> Result<Option<Amended>, StoreError> {
+    pub fn amendment_effect(
+        &self,
+        amendment: &Amendment,
+    ) -> Result<Option<AmendmentEffect>, StoreError> {
         let submission = amendment.submission;
         let mut numbered = (2..).zip(self.amendments(submission)?);
         let Some((number, _)) = numbered.find(|(_, it)| it.id == amendment.id) else {
@@ -161,7 +172,7 @@ impl Store {
             })
         };
         let both = at(number - 1)?.zip(at(number)?);
-        Ok(both.map(|(before, summary)| Amended {
+        Ok(both.map(|(before, summary)| AmendmentEffect {
             previous: before.verdict,
             summary,
         }))

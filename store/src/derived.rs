@@ -154,16 +154,16 @@ impl Store {
         if is_complete()? {
             return Ok(());
         }
-        let check_room = || match self.has_room() {
+        let check_disk_space = || match self.has_disk_space() {
             true => Ok(()),
             false => Err(LogError::Failed("the disk is short of space".to_owned())),
         };
-        check_room()?;
+        check_disk_space()?;
         tracing::info!("building lookup tables; some requests are slower until that is done");
         while !is_complete()? {
-            check_room()?;
+            check_disk_space()?;
             self.build_step().await?;
-            self.faults().deadly("store.derived_step");
+            self.faults().crash_point("store.derived_step");
             tokio::time::sleep(STEP_PAUSE).await;
         }
         tracing::info!("the lookup tables are built");

@@ -38,7 +38,7 @@ pub enum StoreError {
     #[error(
         "the store in {data} is damaged: {reason}. Nothing was deleted. Run `gavel admin recover \
          --data {}` while the server is stopped, or restore a backup",
-        judging::shell::word(.data)
+        judging::shell::quote(.data)
     )]
     Damaged {
         /// The data directory.
@@ -47,7 +47,7 @@ pub enum StoreError {
         reason: String,
     },
     /// A restore or a recovery did not finish.
-    #[error("{data} is incomplete: run `gavel admin {command} --data {}` again", judging::shell::word(.data))]
+    #[error("{data} is incomplete: run `gavel admin {command} --data {}` again", judging::shell::quote(.data))]
     Interrupted {
         /// The data directory.
         data: PathBuf,
@@ -158,7 +158,7 @@ impl StoreError {
             | Self::Artifact { source, .. }
             | Self::Sync(source)
             | Self::Read(sled::Error::Io(source))
-            | Self::Write(sled::Error::Io(source)) => disk_space::is_lacking(source),
+            | Self::Write(sled::Error::Io(source)) => disk_space::is_disk_full(source),
             _ => false,
         }
     }
@@ -166,7 +166,7 @@ impl StoreError {
     /// Whether the error concerns a single damaged or missing record or artifact, rather than the
     /// whole store.
     #[must_use]
-    pub fn is_of_a_record(&self) -> bool {
+    pub fn affects_only_one_record(&self) -> bool {
         match self {
             Self::ArtifactContent { .. } | Self::Codec(_) => true,
             Self::Artifact { source, .. } => {
@@ -198,8 +198,8 @@ pub enum LogError {
     TooLarge,
 }
 
-impl From<crate::Shortage> for LogError {
-    fn from(shortage: crate::Shortage) -> Self {
+impl From<crate::ResourceShortage> for LogError {
+    fn from(shortage: crate::ResourceShortage) -> Self {
         Self::Failed(shortage.to_string())
     }
 }

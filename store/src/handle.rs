@@ -21,7 +21,7 @@ use crate::event_log::recent::Recent;
 use crate::records::recent_changes;
 use crate::recovery::damage::classify;
 use crate::replica::unlogged;
-use crate::retention::guard::Guard;
+use crate::retention::guard::RetentionGuard;
 use crate::writer::interruptions::InterruptedAttempts;
 use crate::writer::queue::Intake;
 
@@ -60,7 +60,7 @@ impl StoreConfig {
             cache_bytes: 4 << 20,
             redo_bytes: 4 << 20,
             replay_bytes: 128 << 20,
-            reserve_bytes: disk_space::RESERVE,
+            reserve_bytes: disk_space::RESERVE_BYTES,
             is_replica: false,
             object_tier: None,
             raise_priority: || Ok(()),
@@ -106,7 +106,7 @@ pub(crate) struct Shared {
     /// How many times the store thread has started.
     pub(crate) begun: AtomicU64,
     /// Whether the disk has room for more submissions.
-    pub(crate) has_room: AtomicBool,
+    pub(crate) has_disk_space: AtomicBool,
     /// Whether the store was closed because the disk was full.
     pub(crate) ran_full: AtomicBool,
     /// Whether the store has failed for lack of descriptors, and waits for some.
@@ -116,7 +116,7 @@ pub(crate) struct Shared {
     /// Whether damage was found since it was opened.
     pub(crate) is_damaged: AtomicBool,
     pub(crate) excuses: InterruptedAttempts,
-    pub(crate) retention_guard: OnceLock<Arc<Guard>>,
+    pub(crate) retention_guard: OnceLock<Arc<RetentionGuard>>,
     /// Judgements running on other machines.
     pub(crate) begun_elsewhere: unlogged::BegunElsewhere,
     /// Recently stored artifacts that no row refers to yet.
@@ -128,8 +128,8 @@ pub(crate) struct Shared {
 impl Store {
     /// Whether the disk has room for more submissions. Verdicts can still use the reserved space.
     #[must_use]
-    pub fn has_room(&self) -> bool {
-        self.shared.has_room.load(Ordering::Relaxed)
+    pub fn has_disk_space(&self) -> bool {
+        self.shared.has_disk_space.load(Ordering::Relaxed)
     }
 
     /// Whether the store has failed on a full disk, and waits for room.
@@ -140,18 +140,18 @@ impl Store {
 
     /// Groups the appends that the closure makes into as few commits as the size limits allow. The
     /// closure must not wait for any of them.
-    pub fn together<T>(&self, enqueue_all: impl FnOnce() -> T) -> T {
+    pub fn batch_appends<T>(&self, enqueue_all: impl FnOnce() -> T) -> T {
         self.shared.intake.gather(enqueue_all)
     }
 
     /// Records that a shutdown was requested, so that interrupted attempts do not count against
     /// their submissions.
-    pub fn excuse(&self) {
+    pub fn record_shutdown(&self) {
         self.shared.excuses.keep();
     }
 
     /// Returns how many attempts of a judgement were interrupted by a requested shutdown.
-    pub fn excused(&self, judgement: JudgementId) -> u32 {
+    pub fn interrupted_attempts(&self, judgement: JudgementId) -> u32 {
         self.shared.excuses.of(judgement)
     }
 
@@ -169,13 +169,13 @@ impl Store {
         drop(self.shared.lock.lock().take());
     }
 
-    /// Returns the guard that [`Guard::install`] has created.
+    /// Returns the guard that [`RetentionGuard::install`] has created.
     #[must_use]
-    pub fn retention_guard(&self) -> Option<&Arc<Guard>> {
+    pub fn retention_guard(&self) -> Option<&Arc<RetentionGuard>> {
         self.shared.retention_guard.get()
     }
 
-    pub(crate) fn set_retention_guard(&self, guard: Arc<Guard>) {
+    pub(crate) fn set_retention_guard(&self, guard: Arc<RetentionGuard>) {
         self.shared.retention_guard.get_or_init(|| guard);
     }
 

@@ -35,29 +35,29 @@ mod writer;
 
 pub(crate) use self::handle::Shared;
 pub use self::handle::{Store, StoreConfig};
-pub use amendments::Amended;
+pub use amendments::AmendmentEffect;
 pub use artifacts::{ObjectTier, artifact_path};
 pub use backup::export::ExportSink;
-pub use backup::loader::{Loader, Restoring};
+pub use backup::loader::{Loader, RestoreGuard};
 pub use backup::progress::Progress;
-pub use database::compaction::Compacted;
+pub use database::compaction::CompactionReport;
 pub use database::rows::rows_read;
 pub use derived::attempts::{AttemptResult, AttemptSummary, Attempts, Period, UserAttempts};
 pub use derived::teams::ContestHeads;
 pub use error::StoreError;
-pub use queries::bodies::Fetch;
-pub use queries::heads::{CurrentResult, Head};
+pub use queries::bodies::OutputFetch;
+pub use queries::heads::{CurrentResult, SubmissionHead};
 pub use queries::histories::{Generation, RunSummary, SubmissionHistory};
 pub use queries::verdict_cursor::VerdictCursor;
 pub use queries::verdict_log::LoggedVerdict;
 pub use queries::views::{
-    ContestEntry, Filter, Known, Page, PendingJudgement, Phase, State, SubmissionView,
+    ContestEntry, Filter, IdempotencyEntry, Page, PendingJudgement, Phase, State, SubmissionView,
     VerdictSummary,
 };
 pub use records::recent_changes::RecordKey;
 pub use recovery::damage::ensure_complete;
-pub use recovery::{Losses, Report, Revoke, StoppedStore};
-pub use replica::history::{Digest, History, Origin, ReplicaState};
+pub use recovery::{Losses, Report, RevokeFn, StoppedStore};
+pub use replica::history::{Digest, HistoryOrigin, ReplicaHistory, ReplicaState};
 pub use retention::decisions::{Accepted, Basis, Deletion, Expiry, ExpiryStart, Removal};
 pub use retention::erasures::ErasureStage;
 pub use retention::expiry::IndexRange;
@@ -65,5 +65,7 @@ pub use retention::tally::Tally;
 pub use schema::codec::CodecError;
 pub use schema::event_numbers::{block_start, progress_number};
 pub use schema::expiry_keys::{Kind, Target};
-pub use shortage::Shortage;
-pub use writer::requests::{Aside, Cleanup, Deferral, Folded, KeptRow, Position, Replicated};
+pub use shortage::ResourceShortage;
+pub use writer::requests::{
+    ApplyResult, Cleanup, DeferralChange, KeptRow, Position, ReplicatedEntry, UnsequencedData,
+};

@@ -34,10 +34,12 @@ use crate::database::tables::Table;
 use crate::database::{Database, read};
 use crate::event_log::LogError;
 use crate::index::arrivals::{newest_first, oldest_first};
-use crate::queries::bodies::{Fetch, Prefetched};
+use crate::queries::bodies::{OutputFetch, Prefetched};
 use crate::queries::generations::durable_rows;
 use crate::queries::reads::{event_at, state};
-use crate::queries::views::{ContestEntry, Known, PendingJudgement, State, SubmissionView};
+use crate::queries::views::{
+    ContestEntry, IdempotencyEntry, PendingJudgement, State, SubmissionView,
+};
 use crate::schema::codec::{decode, decode_among};
 use crate::schema::convert::{cancellation, priority_from, submission_from, verdict_from};
 use crate::schema::keys;
@@ -68,7 +70,7 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn view(&self, id: SubmissionId) -> Result<Option<SubmissionView>, StoreError> {
+    pub fn submission_view(&self, id: SubmissionId) -> Result<Option<SubmissionView>, StoreError> {
         let newest = self.shared.last_seq();
         self.shared.with(|db| {
             match read::<SubmissionRecord>(db, Table::Submissions, &keys::submission(id))? {
@@ -116,7 +118,7 @@ impl Store {
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
     pub fn judgement(&self, id: JudgementId) -> Result<Option<VerdictReport>, StoreError> {
-        self.judgement_with(id, Fetch::Everything)
+        self.judgement_with_outputs(id, OutputFetch::Everything)
     }
 
     /// Returns the sequence number of a submission's first verdict, or `None` if it has none yet.
@@ -241,14 +243,18 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn known(&self, tenant: &TenantId, key: &str) -> Result<Option<Known>, StoreError> {
+    pub fn idempotency_entry(
+        &self,
+        tenant: &TenantId,
+        key: &str,
+    ) -> Result<Option<IdempotencyEntry>, StoreError> {
         let newest = self.shared.last_seq();
         let found = self.shared.with(|db| {
             read::<IdempotencyRecord>(db, Table::Idempotency, &keys::idempotency(tenant, key))
         })?;
         Ok(found
             .filter(|record| record.seq <= newest)
-            .map(|record| Known {
+            .map(|record| IdempotencyEntry {
                 submission: SubmissionId(Uuid::from_bytes(record.submission)),
                 seq: record.seq,
                 content: ContentHash(record.content),
@@ -349,7 +355,7 @@ impl Store {
     }
 
     /// Applies steps of a cleanup in one commit. Returns the number of deleted submissions.
-    pub async fn clean(&self, steps: Vec<Cleanup>) -> Result<usize, LogError> {
+    pub async fn apply_cleanup(&self, steps: Vec<Cleanup>) -> Result<usize, LogError> {
         let (reply, answer) = oneshot::channel();
         self.ask(Request::Clean { steps, reply }, answer).await
     }

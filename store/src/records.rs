@@ -93,7 +93,7 @@ pub enum RecordError {
     DiskFull,
     /// The store cannot write for now, and nothing was written.
     #[error(transparent)]
-    Shortage(crate::Shortage),
+    Shortage(crate::ResourceShortage),
     /// Another commit came first, and nothing was written.
     #[error("another change came first")]
     Conflict,
@@ -148,12 +148,12 @@ impl Records {
 
     /// Whether these are the records of a cluster.
     #[must_use]
-    pub fn are_shared(&self) -> bool {
+    pub fn is_replicated(&self) -> bool {
         self.log.is_shared()
     }
 
     /// Runs a few reads, and repeats them if a commit came between them.
-    pub fn consistently<T>(&self, mut read: impl FnMut() -> T) -> T {
+    pub fn read_consistently<T>(&self, mut read: impl FnMut() -> T) -> T {
         loop {
             let before = self.store.commit_count();
             let result = read();
@@ -263,7 +263,7 @@ impl Records {
     pub async fn write_all(&self, writes: Vec<Write>) -> Result<(), RecordError> {
         let sets = writes.into_iter().map(|write| self.stamp(write));
         let sets = sets.collect::<Result<Vec<_>, _>>()?;
-        self.check_room(&sets)?;
+        self.check_disk_space(&sets)?;
         for batch in sets.chunks(BATCH) {
             self.log.append_all(batch.to_vec()).await?;
         }
@@ -325,7 +325,9 @@ impl RecordLog for Store {
     }
 
     fn append_all(&self, sets: Vec<RecordSet>) -> BoxFuture<'_, Result<(), RecordError>> {
-        self.keep_records(sets).map_err(RecordError::Write).boxed()
+        self.write_local_records(sets)
+            .map_err(RecordError::Write)
+            .boxed()
     }
 
     fn commit(&self, commit: Commit) -> BoxFuture<'_, Result<bool, RecordError>> {

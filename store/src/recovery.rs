@@ -60,7 +60,7 @@ pub struct Losses {
 }
 
 /// Returns the new value of a record if the record grants access, so that it no longer does.
-pub type Revoke = fn(&RecordSet) -> Option<String>;
+pub type RevokeFn = fn(&RecordSet) -> Option<String>;
 
 /// The store of a data directory that no server uses. It holds the directory's lock.
 pub struct StoppedStore {
@@ -173,7 +173,7 @@ impl StoppedStore {
     pub fn recover(
         &self,
         now: Timestamp,
-        revoke: Revoke,
+        revoke: RevokeFn,
         progress: &dyn Progress,
     ) -> Result<(Report, Option<PathBuf>), StoreError> {
         let dir = self.data.join("store");
@@ -211,7 +211,7 @@ impl StoppedStore {
         &self,
         database: &OfflineDatabase,
         next: &Path,
-        revoke: Option<(Revoke, Timestamp)>,
+        revoke: Option<(RevokeFn, Timestamp)>,
         progress: &dyn Progress,
     ) -> Result<(), StoreError> {
         let mut loader = Loader::create(next)?;
@@ -293,7 +293,7 @@ impl StoppedStore {
         artifacts.read_each(&hashes, |hash, content| {
             match content {
                 Ok(content) => bytes += content.len() as u64,
-                Err(error) if error.is_of_a_record() => {
+                Err(error) if error.affects_only_one_record() => {
                     output(keys::lost(hash), Vec::new())?;
                     if database.get(&keys::lost(hash))?.is_none() {
                         lost.insert((findings.artifacts[hash].1, *hash));

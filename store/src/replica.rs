@@ -21,7 +21,7 @@ use futures_util::future::{BoxFuture, ready};
 use futures_util::{FutureExt, TryFutureExt};
 use judging::events::{Event, Sequenced};
 use judging::ids::{ContentHash, JudgementId, SubmissionId};
-use judging::records::Property;
+use judging::records::KindProperty;
 use tokio::sync::oneshot;
 
 use crate::database::read;
@@ -35,7 +35,9 @@ use crate::replica::position::{PositionRecord, position};
 use crate::schema::codec::Record;
 use crate::schema::keys;
 use crate::writer::fold::Batch;
-use crate::writer::requests::{Aside, Folded, Position, Replicated, Replication, Request};
+use crate::writer::requests::{
+    ApplyResult, Position, ReplicatedEntry, Replication, Request, UnsequencedData,
+};
 use crate::{Store, StoreError, retention};
 
 /// The reader version. It increases whenever a version reads an entry type that earlier ones skip.
@@ -59,7 +61,7 @@ pub(crate) fn replicate(
     batch: &mut Batch<'_>,
     replication: Replication,
     new: &mut Vec<Arc<Sequenced>>,
-) -> Result<Vec<Folded>, StoreError> {
+) -> Result<Vec<ApplyResult>, StoreError> {
     match replication {
         Replication::Fold(entries) => return fold(batch, entries, new),
         Replication::Start(start) => {
@@ -79,7 +81,7 @@ pub(crate) fn replicate(
         }
         Replication::Commit(commit) => {
             let applied = batch.commit(commit, None, new)?;
-            return Ok(vec![Folded {
+            return Ok(vec![ApplyResult {
                 seq: batch.seq,
                 applied,
                 digest: None,
@@ -121,9 +123,9 @@ fn reached(batch: &mut Batch<'_>, position: Position) -> Result<(), StoreError> 
 
 fn fold(
     batch: &mut Batch<'_>,
-    entries: Vec<Replicated>,
+    entries: Vec<ReplicatedEntry>,
     new: &mut Vec<Arc<Sequenced>>,
-) -> Result<Vec<Folded>, StoreError> {
+) -> Result<Vec<ApplyResult>, StoreError> {
     let stored = batch.read::<PositionRecord>(Table::Meta, keys::POSITION)?;
     let mut offset = stored.map(|it| it.offset);
     let mut last = None;
@@ -140,7 +142,7 @@ fn fold(
             (offset, last) = (own, Some(entry.position.clone()));
             applied = fold_entry(batch, entry, new)?;
         }
-        folded.push(Folded {
+        folded.push(ApplyResult {
             seq: batch.seq,
             applied,
             digest: (own == offset).then_some(batch.digest),
@@ -153,16 +155,16 @@ fn fold(
     Ok(folded)
 }
 
-/// Returns [`Folded::applied`].
+/// Returns [`ApplyResult::applied`].
 fn fold_entry(
     batch: &mut Batch<'_>,
-    entry: Replicated,
+    entry: ReplicatedEntry,
     new: &mut Vec<Arc<Sequenced>>,
 ) -> Result<bool, StoreError> {
     (batch.now, batch.restoring) = (entry.at, entry.restored);
     batch.key_free_at = entry.key_free_at.filter(|_| batch.masks_local_expiry());
     let is_change =
-        !entry.events.is_empty() || !matches!(entry.aside, None | Some(Aside::Note(..)));
+        !entry.events.is_empty() || !matches!(entry.aside, None | Some(UnsequencedData::Note(..)));
     batch.digest.inputs += u64::from(is_change && batch.has_history);
     let mut applied = false;
     for event in entry.events {
@@ -177,32 +179,33 @@ fn fold_entry(
         deferral.fold(batch, applied)?;
     }
     match entry.aside {
-        Some(Aside::Record(set)) => {
+        Some(UnsequencedData::Record(set)) => {
             let hash = set.hash();
-            let may_be_purged = !batch.is_expiry_shared && Property::Expiring.applies_to(&set.kind);
+            let may_be_purged =
+                !batch.is_expiry_shared && KindProperty::Expiring.applies_to(&set.kind);
             applied = record_sets::fold(batch, set)?;
             if applied || may_be_purged {
                 batch.digest.add(&hash.0);
             }
         }
-        Some(Aside::Commit(commit)) => {
+        Some(UnsequencedData::Commit(commit)) => {
             applied = batch.commit(commit, Some(entry.position.offset), new)?;
         }
-        Some(Aside::Note(id, note)) if applied => {
+        Some(UnsequencedData::Note(id, note)) if applied => {
             let key = Table::Notes.key(&keys::submission(id));
             if !batch.has(Table::Notes, &keys::submission(id))? {
                 batch.writes.insert(key, Some(note));
             }
         }
-        Some(Aside::Results(rows)) => batch.merge_kept_rows(rows)?,
-        Some(Aside::Skip(through)) => batch.skip_foreign_numbers(through)?,
-        Some(Aside::StartExpiry) => batch.start_shared_expiry()?,
-        Some(Aside::Expiry(expiry)) => {
+        Some(UnsequencedData::Results(rows)) => batch.merge_kept_rows(rows)?,
+        Some(UnsequencedData::Skip(through)) => batch.skip_foreign_numbers(through)?,
+        Some(UnsequencedData::StartExpiry) => batch.start_shared_expiry()?,
+        Some(UnsequencedData::Expiry(expiry)) => {
             for id in retention::expire(batch, expiry)? {
                 batch.note_effect(id.0.as_bytes());
             }
         }
-        Some(Aside::Note(..)) | None => {}
+        Some(UnsequencedData::Note(..)) | None => {}
     }
     Ok(applied)
 }
@@ -219,8 +222,8 @@ impl Store {
     /// Applies log entries in order. Resolves when they are durable.
     pub fn replicate(
         &self,
-        entries: Vec<Replicated>,
-    ) -> BoxFuture<'static, Result<Vec<Folded>, LogError>> {
+        entries: Vec<ReplicatedEntry>,
+    ) -> BoxFuture<'static, Result<Vec<ApplyResult>, LogError>> {
         self.replicate_with_callback(entries, |_| {})
     }
 
@@ -229,9 +232,9 @@ impl Store {
     /// the caller to wake up. On failure it is dropped.
     pub fn replicate_with_callback(
         &self,
-        entries: Vec<Replicated>,
-        on_durable: impl FnOnce(&[Folded]) + Send + 'static,
-    ) -> BoxFuture<'static, Result<Vec<Folded>, LogError>> {
+        entries: Vec<ReplicatedEntry>,
+        on_durable: impl FnOnce(&[ApplyResult]) + Send + 'static,
+    ) -> BoxFuture<'static, Result<Vec<ApplyResult>, LogError>> {
         let events = entries.iter().flat_map(|entry| &entry.events);
         let bytes = events.map(weight).sum();
         self.replication(Replication::Fold(entries), bytes, on_durable)
@@ -252,7 +255,7 @@ impl Store {
     }
 
     /// Records that the skipped entries have now been applied.
-    pub fn understood(&self) -> BoxFuture<'static, Result<Vec<Folded>, LogError>> {
+    pub fn mark_skipped_applied(&self) -> BoxFuture<'static, Result<Vec<ApplyResult>, LogError>> {
         self.replication(Replication::Understood, 0, |_| {})
     }
 
@@ -265,23 +268,23 @@ impl Store {
         &self,
         replication: Replication,
         bytes: usize,
-        on_durable: impl FnOnce(&[Folded]) + Send + 'static,
-    ) -> BoxFuture<'static, Result<Vec<Folded>, LogError>> {
+        on_durable: impl FnOnce(&[ApplyResult]) + Send + 'static,
+    ) -> BoxFuture<'static, Result<Vec<ApplyResult>, LogError>> {
         let (sender, answer) = oneshot::channel();
-        let reply = Box::new(move |folded: Vec<Folded>| {
+        let reply = Box::new(move |folded: Vec<ApplyResult>| {
             on_durable(&folded);
             // The caller may have stopped waiting.
             let _ = sender.send(folded);
         });
         let request = Request::Replicate { replication, reply };
-        let of_client = (!request.waits_for_room()).then(|| self.clone());
+        let of_client = (!request.waits_for_disk_space()).then(|| self.clone());
         if self.shared.intake.push(request, bytes).is_err() {
             return ready(Err(LogError::Busy)).boxed();
         }
         let lost = || LogError::Failed("the store thread failed before it responded".to_owned());
         let answer = answer.map(move |answer| answer.map_err(|_| lost()));
         match of_client {
-            Some(store) => async move { store.unless_stalled(answer).await? }.boxed(),
+            Some(store) => async move { store.await_unless_stalled(answer).await? }.boxed(),
             None => answer.boxed(),
         }
     }
@@ -321,7 +324,7 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`] when it cannot be written.
-    pub fn keep_artifact(&self, content: Vec<u8>) -> Result<ContentHash, StoreError> {
+    pub fn put_artifact(&self, content: Vec<u8>) -> Result<ContentHash, StoreError> {
         let hash = ContentHash::of(&content);
         self.shared.kept.note(hash);
         self.shared
@@ -331,7 +334,7 @@ impl Store {
     }
 
     /// Records that a judgement is running on another machine. This is kept in memory only.
-    pub fn note_begun(&self, judgement: JudgementId, attempt: u32) {
+    pub fn record_remote_start(&self, judgement: JudgementId, attempt: u32) {
         self.shared.begun_elsewhere.note(judgement, attempt);
     }
 }

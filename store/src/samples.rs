@@ -154,7 +154,7 @@ impl Store {
             removals,
             ..Expiry::default()
         });
-        self.clean(vec![step]).await.expect("it deletes")
+        self.apply_cleanup(vec![step]).await.expect("it deletes")
     }
 
     /// Describes every row that replicas must have alike, one in each line.
@@ -209,7 +209,7 @@ impl Store {
             heads = self.heads_after(last).expect("it reads");
         }
         steps.truncate(limit);
-        self.clean(steps).await.expect("it deletes")
+        self.apply_cleanup(steps).await.expect("it deletes")
     }
 }
 

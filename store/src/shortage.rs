@@ -16,7 +16,7 @@ const SPARE_DESCRIPTORS: usize = 32;
 
 /// What keeps the store from writing. It recovers by itself.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Shortage {
+pub enum ResourceShortage {
     /// The store's thread has waited for the disk for several seconds.
     #[error("the server's disk does not respond")]
     StalledDisk,
@@ -25,10 +25,10 @@ pub enum Shortage {
     Descriptors,
 }
 
-impl Shortage {
+impl ResourceShortage {
     /// Returns the shortage that has caused an error.
     #[must_use]
-    pub fn behind(error: &(dyn Error + 'static)) -> Option<Self> {
+    pub fn from_error(error: &(dyn Error + 'static)) -> Option<Self> {
         let cause: Option<&io::Error> = match error.downcast_ref() {
             Some(sled::Error::Io(cause)) => Some(cause),
             _ => error.downcast_ref(),
@@ -37,7 +37,7 @@ impl Shortage {
         let is = |errno: Errno| cause.is_some_and(|it| it.to_string().contains(&errno.to_string()));
         match is(Errno::MFILE) || is(Errno::NFILE) {
             true => Some(Self::Descriptors),
-            false => Self::behind(error.source()?),
+            false => Self::from_error(error.source()?),
         }
     }
 }
@@ -45,15 +45,15 @@ impl Shortage {
 impl Store {
     /// Returns what keeps the store from writing now.
     #[must_use]
-    pub fn shortage(&self) -> Option<Shortage> {
+    pub fn shortage(&self) -> Option<ResourceShortage> {
         if self.shared.lacks_descriptors.load(Ordering::Relaxed) {
-            return Some(Shortage::Descriptors);
+            return Some(ResourceShortage::Descriptors);
         }
         self.shared
             .beat
             .get()
             .is_some_and(Heartbeat::is_stalled)
-            .then_some(Shortage::StalledDisk)
+            .then_some(ResourceShortage::StalledDisk)
     }
 
     /// Whether the disk explains that a write has timed out. A stall takes longer to be certain.
@@ -69,14 +69,17 @@ impl Store {
     ///
     /// # Errors
     /// Fails as soon as the disk has stalled. The write can still take effect later.
-    pub async fn unless_stalled<T>(&self, write: impl Future<Output = T>) -> Result<T, Shortage> {
+    pub async fn await_unless_stalled<T>(
+        &self,
+        write: impl Future<Output = T>,
+    ) -> Result<T, ResourceShortage> {
         let Some(beat) = self.shared.beat.get() else {
             return Ok(write.await);
         };
         tokio::select! {
             biased;
             result = write => Ok(result),
-            () = beat.stalled() => Err(Shortage::StalledDisk),
+            () = beat.stalled() => Err(ResourceShortage::StalledDisk),
         }
     }
 }
@@ -85,5 +88,8 @@ pub(crate) fn has_spare_descriptors() -> bool {
     let opened: io::Result<Vec<_>> = (0..SPARE_DESCRIPTORS)
         .map(|_| File::open("/dev/null"))
         .collect();
-    opened.err().and_then(|it| Shortage::behind(&it)).is_none()
+    opened
+        .err()
+        .and_then(|it| ResourceShortage::from_error(&it))
+        .is_none()
 }

@@ -89,7 +89,7 @@ impl Shared {
             clock,
             supervision: supervision.clone(),
             begun: AtomicU64::new(0),
-            has_room: AtomicBool::new(true),
+            has_disk_space: AtomicBool::new(true),
             ran_full: AtomicBool::new(false),
             lacks_descriptors: AtomicBool::new(false),
             beat: Default::default(),

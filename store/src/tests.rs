@@ -302,7 +302,7 @@ async fn a_view_follows_the_judgement() {
     let (_dir, store) = temporary();
     let state = || {
         store
-            .view(id(1))
+            .submission_view(id(1))
             .expect("it reads")
             .expect("it is there")
             .state
@@ -328,7 +328,7 @@ async fn a_view_follows_the_judgement() {
     assert!(
         matches!(state(), State::Judged(summary) if summary.verdict == Verdict::Tle && summary.run_count == 2)
     );
-    assert_eq!(store.view(id(2)).expect("it reads"), None);
+    assert_eq!(store.submission_view(id(2)).expect("it reads"), None);
 }
 
 #[tokio::test]
@@ -347,14 +347,14 @@ async fn an_idempotency_key_is_used_once_per_tenant() {
         .expect("it appends");
     assert_eq!(
         store
-            .known(&"a".into(), "once")
+            .idempotency_entry(&"a".into(), "once")
             .expect("it reads")
             .map(|known| known.submission),
         Some(id(1))
     );
     assert_eq!(
         store
-            .known(&"b".into(), "once")
+            .idempotency_entry(&"b".into(), "once")
             .expect("it reads")
             .map(|known| known.submission),
         Some(id(3))

@@ -28,12 +28,12 @@ use tokio::sync::oneshot;
 
 use crate::database::ballast::Ballast;
 use crate::database::{Database, applied};
-use crate::disk_space::{self, Room};
+use crate::disk_space::{self, FreeSpace};
 use crate::error::in_full;
 use crate::event_log::LogError;
 use crate::index::arrivals;
 use crate::replica::snapshot;
-use crate::shortage::{Shortage, has_spare_descriptors};
+use crate::shortage::{ResourceShortage, has_spare_descriptors};
 use crate::writer::batch_size::{LINGER, LoadEstimate};
 use crate::writer::fold::Batch;
 use crate::writer::queue::Taken;
@@ -60,7 +60,8 @@ const IDLE_HEARTBEAT_INTERVAL: Duration = Duration::from_secs(1);
 /// When the database fails. The supervisor then calls this again, and the database is reopened.
 pub(crate) fn run(shared: &Shared, beat: &Heartbeat) {
     shared.beat.get_or_init(|| beat.clone());
-    if shared.begun.fetch_add(1, Ordering::Relaxed) > 0 && !reopen_with_room(shared, beat) {
+    if shared.begun.fetch_add(1, Ordering::Relaxed) > 0 && !reopen_when_space_is_free(shared, beat)
+    {
         return;
     }
     // Every reply waits for this thread, and the clients it has just replied to would otherwise
@@ -81,12 +82,12 @@ pub(crate) fn run(shared: &Shared, beat: &Heartbeat) {
         if let Some(wanted) = rush.wanted() {
             rush.got(shared.intake.await_many(wanted, LINGER));
         }
-        let usual = if std::mem::take(&mut is_idle) {
+        let default = if std::mem::take(&mut is_idle) {
             IDLE_HEARTBEAT_INTERVAL
         } else {
             IDLE_TIMEOUT
         };
-        let max_wait = news.max_wait().unwrap_or(usual);
+        let max_wait = news.max_wait().unwrap_or(default);
         let taken = shared.intake.take(MAX_RECORDS, MAX_BYTES, max_wait);
         is_unsettled |= !matches!(taken, Taken::Nothing);
         let has_room = check_disk(shared, &mut ballast, is_unsettled);
@@ -141,7 +142,7 @@ fn or_fail<T>(shared: &Shared, what: &str, done: Result<T, StoreError>) -> T {
 /// Notes and returns whether the store has failed for lack of disk space or descriptors.
 fn note_shortage(shared: &Shared, error: Option<&StoreError>) -> bool {
     let is_full = error.is_some_and(StoreError::is_disk_full);
-    let lacks_descriptors = error.is_some_and(|it| Shortage::behind(it).is_some());
+    let lacks_descriptors = error.is_some_and(|it| ResourceShortage::from_error(it).is_some());
     shared.ran_full.store(is_full, Ordering::Relaxed);
     shared
         .lacks_descriptors
@@ -159,7 +160,7 @@ fn settle(shared: &Shared, all: bool) -> Result<(), StoreError> {
             database.settle_when_due(shared.config.redo_bytes)?;
         }
         // The new snapshot must not take the space that is reserved for verdicts.
-        if shared.has_room.load(Ordering::Relaxed) {
+        if shared.has_disk_space.load(Ordering::Relaxed) {
             database.limit_replay(shared.config.replay_bytes);
         }
         Ok(())
@@ -168,22 +169,22 @@ fn settle(shared: &Shared, all: bool) -> Result<(), StoreError> {
 
 /// Notes and returns whether the disk has room for more submissions.
 fn check_disk(shared: &Shared, ballast: &mut Ballast<'_>, will_write: bool) -> bool {
-    let room = room(shared);
+    let space = free_space(shared);
     shared
-        .has_room
-        .store(room == Room::Plenty, Ordering::Relaxed);
-    ballast.adjust(room, will_write);
-    room == Room::Plenty
+        .has_disk_space
+        .store(space == FreeSpace::Plenty, Ordering::Relaxed);
+    ballast.adjust(space, will_write);
+    space == FreeSpace::Plenty
 }
 
-fn room(shared: &Shared) -> Room {
-    disk_space::at(&shared.config.dir, shared.config.reserve_bytes)
+fn free_space(shared: &Shared) -> FreeSpace {
+    disk_space::free_space(&shared.config.dir, shared.config.reserve_bytes)
 }
 
 /// A reply that is held back until the commit is durable.
 enum PendingReply {
     Append(oneshot::Sender<Result<u64, LogError>>, u64),
-    Replicate(requests::Reply, Vec<requests::Folded>),
+    Replicate(requests::Reply, Vec<requests::ApplyResult>),
     Sweep(oneshot::Sender<Result<usize, LogError>>, usize),
     Clean(oneshot::Sender<Result<usize, LogError>>, usize),
 }
@@ -246,15 +247,15 @@ fn commit(
     let mut commits = None;
     if !batch.writes.is_empty() {
         batch.seal()?;
-        faults.point("store.before_artifacts");
+        faults.panic_point("store.before_artifacts");
         write_artifacts(shared, &batch)?;
-        faults.point("store.before_commit");
+        faults.panic_point("store.before_commit");
         database.write(&mut batch.writes)?;
-        faults.point("store.before_sync");
+        faults.panic_point("store.before_sync");
         commits = database.publish(std::mem::take(&mut batch.writes), || {
             batch.has_commit.then(|| shared.commits.write())
         })?;
-        faults.point("store.before_publish");
+        faults.panic_point("store.before_publish");
         remove_orphans(shared, &batch.orphans)?;
     }
     metrics::histogram!("gavel_store_commit_seconds").record(began.elapsed().as_secs_f64());
@@ -308,7 +309,7 @@ fn remove_orphans(shared: &Shared, orphans: &[ContentHash]) -> Result<(), StoreE
 fn show(shared: &Shared, events: &[Arc<Sequenced>], newest: u64) {
     shared.recent.push(events);
     for event in events {
-        shared.excuses.heard(&event.event);
+        shared.excuses.apply_event(&event.event);
         if let Event::Judged(report) = &event.event {
             shared.begun_elsewhere.ended(report.judgement);
         }
@@ -318,7 +319,7 @@ fn show(shared: &Shared, events: &[Arc<Sequenced>], newest: u64) {
 
 /// Reopens the database after a failure, once there is the disk space and the descriptors that this
 /// needs. Returns false if the store is damaged or was closed meanwhile.
-fn reopen_with_room(shared: &Shared, beat: &Heartbeat) -> bool {
+fn reopen_when_space_is_free(shared: &Shared, beat: &Heartbeat) -> bool {
     let mut is_logged = false;
     while !shared.intake.is_closed() {
         beat.tick();
@@ -326,7 +327,8 @@ fn reopen_with_room(shared: &Shared, beat: &Heartbeat) -> bool {
             refuse_everything(shared);
             break;
         }
-        let has_space = !shared.ran_full.load(Ordering::Relaxed) || room(shared) > Room::None;
+        let has_space =
+            !shared.ran_full.load(Ordering::Relaxed) || free_space(shared) > FreeSpace::None;
         if !has_spare_descriptors() {
             shared.lacks_descriptors.store(true, Ordering::Relaxed);
         } else if has_space {
@@ -341,8 +343,8 @@ fn reopen_with_room(shared: &Shared, beat: &Heartbeat) -> bool {
             }
         }
         let is_full = shared.ran_full.load(Ordering::Relaxed);
-        shared.has_room.store(!is_full, Ordering::Relaxed);
-        shared.intake.retain(Request::waits_for_room);
+        shared.has_disk_space.store(!is_full, Ordering::Relaxed);
+        shared.intake.retain(Request::waits_for_disk_space);
         if !std::mem::replace(&mut is_logged, true) {
             let cause = if is_full {
                 "the disk is full"

@@ -42,7 +42,7 @@ impl Faults {
 
     /// Enables fault injection, and kills the process under the conditions in `deadly`.
     #[must_use]
-    pub fn with(deadly: KillSwitch) -> Self {
+    pub fn with_kill_switch(deadly: KillSwitch) -> Self {
         Self {
             deadly: Some(Arc::new(deadly)),
             ..Self::on()
@@ -51,7 +51,7 @@ impl Faults {
 
     /// Marks a point where a crash would do the most damage, and kills the process if configured
     /// to.
-    pub fn deadly(&self, name: &str) {
+    pub fn crash_point(&self, name: &str) {
         if self.deadly.as_ref().is_some_and(|deadly| deadly.at == name) {
             die(name);
         }
@@ -88,7 +88,7 @@ impl Faults {
     ///
     /// # Panics
     /// If a test has armed the point.
-    pub fn point(&self, name: &str) {
+    pub fn panic_point(&self, name: &str) {
         if let Some(armed) = &self.armed {
             let mut armed = armed.lock();
             let Some(left) = armed.get_mut(name).filter(|left| **left > 0) else {
@@ -159,7 +159,7 @@ mod tests {
         let faults = Faults::on();
         assert!(faults.arm("here", 2));
         let hits = (0..4)
-            .filter(|_| catch_unwind(AssertUnwindSafe(|| faults.point("here"))).is_err())
+            .filter(|_| catch_unwind(AssertUnwindSafe(|| faults.panic_point("here"))).is_err())
             .count();
         assert_eq!(hits, 2);
     }
@@ -168,6 +168,6 @@ mod tests {
     fn nothing_can_be_armed_when_off() {
         let faults = Faults::off();
         assert!(!faults.arm("here", 1));
-        faults.point("here");
+        faults.panic_point("here");
     }
 }

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 /// The bound on restarts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Intensity {
+pub struct RestartLimit {
     /// The number of restarts allowed within the window. One more panic is escalated.
     pub max: usize,
     /// The window.
@@ -16,7 +16,7 @@ pub struct Intensity {
     pub longest_delay: Duration,
 }
 
-impl Default for Intensity {
+impl Default for RestartLimit {
     fn default() -> Self {
         Self {
             max: 3,
@@ -29,7 +29,7 @@ impl Default for Intensity {
 
 /// What to do after a panic.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Verdict {
+pub enum RestartDecision {
     /// Restart after this delay.
     RestartAfter(Duration),
     /// Escalate, because there were too many panics.
@@ -39,14 +39,14 @@ pub enum Verdict {
 /// The panics of one actor within its window.
 #[derive(Clone, Debug)]
 pub struct RestartWindow {
-    intensity: Intensity,
+    intensity: RestartLimit,
     panics: VecDeque<Duration>,
 }
 
 impl RestartWindow {
     /// An empty window.
     #[must_use]
-    pub fn new(intensity: Intensity) -> Self {
+    pub fn new(intensity: RestartLimit) -> Self {
         Self {
             intensity,
             panics: VecDeque::with_capacity(intensity.max + 1),
@@ -54,18 +54,18 @@ impl RestartWindow {
     }
 
     /// Records a panic at the monotonic time `now`, and decides whether to restart.
-    pub fn panicked(&mut self, now: Duration) -> Verdict {
+    pub fn record_panic(&mut self, now: Duration) -> RestartDecision {
         let window = self.intensity.window;
         self.panics.retain(|at| now.saturating_sub(*at) <= window);
         self.panics.push_back(now);
         if self.panics.len() > self.intensity.max {
-            return Verdict::GiveUp;
+            return RestartDecision::GiveUp;
         }
         let doublings = u32::try_from(self.panics.len() - 1)
             .unwrap_or(u32::MAX)
             .min(16);
         let delay = self.intensity.first_delay.saturating_mul(1 << doublings);
-        Verdict::RestartAfter(delay.min(self.intensity.longest_delay))
+        RestartDecision::RestartAfter(delay.min(self.intensity.longest_delay))
     }
 }
 
@@ -75,12 +75,12 @@ mod tests {
     use proptest::prelude::*;
 
     fn check(at_ms: &[u64], expected: &str) {
-        let mut window = RestartWindow::new(Intensity::default());
+        let mut window = RestartWindow::new(RestartLimit::default());
         let results: Vec<String> = at_ms
             .iter()
-            .map(|ms| match window.panicked(Duration::from_millis(*ms)) {
-                Verdict::RestartAfter(delay) => format!("{}", delay.as_millis()),
-                Verdict::GiveUp => "x".to_owned(),
+            .map(|ms| match window.record_panic(Duration::from_millis(*ms)) {
+                RestartDecision::RestartAfter(delay) => format!("{}", delay.as_millis()),
+                RestartDecision::GiveUp => "x".to_owned(),
             })
             .collect();
         assert_eq!(results.join(" "), expected);
@@ -101,9 +101,9 @@ mod tests {
         fn gives_up_exactly_when_more_than_max_fall_into_one_window(mut gaps in prop::collection::vec(0u64..4000, 1..40)) {
             let mut now = 0;
             for gap in &mut gaps { now += *gap; *gap = now; }
-            let mut window = RestartWindow::new(Intensity::default());
+            let mut window = RestartWindow::new(RestartLimit::default());
             for (index, at) in gaps.iter().enumerate() {
-                let gave_up = window.panicked(Duration::from_millis(*at)) == Verdict::GiveUp;
+                let gave_up = window.record_panic(Duration::from_millis(*at)) == RestartDecision::GiveUp;
                 let in_window = gaps[..=index].iter().filter(|earlier| at - **earlier <= 5000).count();
                 prop_assert_eq!(gave_up, in_window > 3);
             }

@@ -3,7 +3,7 @@
 //!
 //! Long-lived actors run under [`Supervision::supervise`]. They keep their address and mailbox
 //! across a panic, and rebuild their state in `Supervised::restarting`. They are restarted with a
-//! growing delay at most [`Intensity::max`] times in [`Intensity::window`]. Another panic is
+//! growing delay at most [`RestartLimit::max`] times in [`RestartLimit::window`]. Another panic is
 //! escalated.
 //!
 //! Actors for one judgement, sandbox or session are linked children
@@ -43,8 +43,8 @@ mod turns;
 pub use self::tree::{Escalation, Ping, Supervision};
 pub use blocking_pool::blocking;
 pub use faults::{Faults, InjectPanic, KillSwitch, PanicPlace};
-pub use intensity::{Intensity, RestartWindow, Verdict as RestartVerdict};
+pub use intensity::{RestartDecision as RestartVerdict, RestartLimit, RestartWindow};
 pub use linked::{ChildDown, ExitReason};
 pub use panics::{install_panic_hook, panic_text};
-pub use registry::{ActorKind, ActorStatus, Adopted, Registry};
+pub use registry::{ActorKind, ActorStatus, RegistrationGuard, Registry};
 pub use root::{Heartbeat, RootConfig};

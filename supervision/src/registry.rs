@@ -93,9 +93,13 @@ impl Registry {
     /// Dropping the guard during a panic counts as a panic. `inject` makes the actor reachable for
     /// fault injection.
     #[must_use]
-    pub fn adopt(&self, kind: &'static str, inject: Option<WeakRecipient<InjectPanic>>) -> Adopted {
+    pub fn register_external(
+        &self,
+        kind: &'static str,
+        inject: Option<WeakRecipient<InjectPanic>>,
+    ) -> RegistrationGuard {
         self.started(kind, ActorKind::Linked, None, inject);
-        Adopted {
+        RegistrationGuard {
             registry: self.clone(),
             kind,
         }
@@ -173,7 +177,7 @@ impl Registry {
     }
 
     /// Updates the metric of the longest turns.
-    pub fn sample_turns(&self) {
+    pub fn update_latency_metric(&self) {
         for (name, entry) in &*self.entries.lock() {
             if let Some((thread, turns)) = &entry.turns {
                 let labels = [("thread", thread.clone()), ("actor", name.clone())];
@@ -222,12 +226,12 @@ impl Registry {
 }
 
 /// Counts one adopted actor until dropped.
-pub struct Adopted {
+pub struct RegistrationGuard {
     registry: Registry,
     kind: &'static str,
 }
 
-impl Drop for Adopted {
+impl Drop for RegistrationGuard {
     fn drop(&mut self) {
         if std::thread::panicking() {
             self.registry.panicked(self.kind, "panicked, see the log");

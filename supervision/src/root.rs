@@ -70,7 +70,7 @@ impl Heartbeat {
 
     /// Ticks once after each read by the watchdog, and never returns. An idle thread therefore
     /// needs no timer.
-    pub async fn answer(&self) {
+    pub async fn respond_to_watchdog(&self) {
         loop {
             self.tick();
             self.read.notified().await;

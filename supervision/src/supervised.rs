@@ -98,7 +98,7 @@ impl<A: Supervised + Actor<Context = Context<A>>> PanicSupervisor<A> {
     /// Schedules the restart. Returns false if it escalated instead.
     fn panicked(&mut self, text: &str) -> bool {
         self.supervision.registry().panicked(self.name, text);
-        match self.window.panicked(self.born.elapsed()) {
+        match self.window.record_panic(self.born.elapsed()) {
             RestartVerdict::RestartAfter(delay) => {
                 tracing::warn!(
                     actor = self.name,

@@ -111,7 +111,7 @@ impl TaskGroup {
                     tokio::select! {
                         () = work => {}
                         _ = stopped.wait_for(|stopped| *stopped) => {}
-                        () = beat.answer() => {}
+                        () = beat.respond_to_watchdog() => {}
                     }
                 })
             }));

@@ -223,11 +223,11 @@ impl Handler<ChildDown> for Parent {
 #[actix::test]
 async fn a_second_panic_in_stopped_does_not_abort() {
     let (tree, _) = tree();
-    let (downs, mut heard) = mpsc::unbounded_channel();
+    let (downs, mut received) = mpsc::unbounded_channel();
     let parent = Parent { downs }.start().recipient();
     let child = tree.spawn_linked("fragile", 7, parent, |_| Fragile);
     assert!(tree.inject_panic("fragile", PanicPlace::Handler));
-    let down = heard.recv().await.expect("the parent hears of it");
+    let down = received.recv().await.expect("the parent hears of it");
     assert_eq!((down.id, down.kind), (7, "fragile"));
     assert_eq!(
         down.reason,
@@ -264,13 +264,13 @@ async fn a_supervised_actor_whose_stopped_panics_does_not_abort() {
 #[actix::test]
 async fn a_child_that_stops_is_reported_as_normal() {
     let (tree, _) = tree();
-    let (downs, mut heard) = mpsc::unbounded_channel();
+    let (downs, mut received) = mpsc::unbounded_channel();
     let parent = Parent { downs }.start().recipient();
     let child = tree.spawn_linked("counter", 1, parent, |_| Counter::default());
     assert_eq!(child.send(Add(1)).await, Ok((1, 0)));
     drop(child);
     assert_eq!(
-        heard.recv().await.map(|down| down.reason),
+        received.recv().await.map(|down| down.reason),
         Some(ExitReason::Normal)
     );
 }
@@ -342,7 +342,7 @@ async fn a_thread_that_answers_wakes_once_for_each_look_and_is_missed_when_it_st
     };
     tokio::select! {
         biased;
-        () = beat.answer() => unreachable!(),
+        () = beat.respond_to_watchdog() => unreachable!(),
         () = looks => {}
     }
     assert_eq!(
@@ -383,8 +383,8 @@ fn a_supervised_thread_goes_on_after_a_panic_and_gives_up_after_four() {
 #[test]
 fn an_adopted_actor_is_counted_while_it_lives() {
     let (tree, _) = tree();
-    let first = tree.registry().adopt("session", None);
-    let second = tree.registry().adopt("session", None);
+    let first = tree.registry().register_external("session", None);
+    let second = tree.registry().register_external("session", None);
     drop(first);
     assert_eq!(
         tree.registry()
@@ -405,7 +405,7 @@ fn signs_of_life_end_when_the_root_gives_up() {
     let (release, held) = std::sync::mpsc::channel::<()>();
     let hangs = move |_: &Heartbeat| assert!(held.recv().is_err());
     let hung = tree.supervise_thread("hung", hangs).unwrap();
-    let (says, heard) = std::sync::mpsc::channel();
+    let (says, received) = std::sync::mpsc::channel();
     let config = RootConfig {
         every: Duration::from_millis(1),
         ..ROOT
@@ -421,7 +421,7 @@ fn signs_of_life_end_when_the_root_gives_up() {
     )
     .unwrap();
     // The first round reads the beat, the next two miss it, and the fourth gives up.
-    assert_eq!(heard.iter().count(), 3);
+    assert_eq!(received.iter().count(), 3);
     assert!(tree.has_escalated());
     exited
         .recv()

@@ -23,7 +23,7 @@ pub(crate) fn start(
         while let Err(payload) = catch_unwind(AssertUnwindSafe(|| body(&beat))) {
             let text = panic_text(&*payload);
             tree.registry().panicked(name, &text);
-            match window.panicked(born.elapsed()) {
+            match window.record_panic(born.elapsed()) {
                 RestartVerdict::RestartAfter(delay) => {
                     tracing::warn!(thread = name, ?delay, "restarting after a panic: {text}");
                     std::thread::sleep(delay);

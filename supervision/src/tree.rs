@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use actix::prelude::*;
 
 use crate::faults::{Faults, InjectPanic, PanicPlace};
-use crate::intensity::Intensity;
+use crate::intensity::RestartLimit;
 use crate::linked::ChildDown;
 use crate::registry::Registry;
 use crate::root::{Heartbeat, RootConfig};
@@ -36,7 +36,7 @@ pub struct Supervision {
 pub(crate) struct Inner {
     registry: Registry,
     faults: Faults,
-    pub(crate) intensity: Intensity,
+    pub(crate) intensity: RestartLimit,
     on_escalation: Box<dyn Fn(Escalation) + Send + Sync>,
     escalated: AtomicBool,
     pub(crate) beats: root::Beats,
@@ -46,12 +46,12 @@ impl Supervision {
     /// A tree with the default intensity. `on_escalation` is called at most once, from whatever
     /// thread noticed; it must not block.
     pub fn new(faults: Faults, on_escalation: impl Fn(Escalation) + Send + Sync + 'static) -> Self {
-        Self::with_intensity(Intensity::default(), faults, on_escalation)
+        Self::with_intensity(RestartLimit::default(), faults, on_escalation)
     }
 
     /// Like [`Supervision::new`], with a custom restart intensity.
     pub fn with_intensity(
-        intensity: Intensity,
+        intensity: RestartLimit,
         faults: Faults,
         on_escalation: impl Fn(Escalation) + Send + Sync + 'static,
     ) -> Self {

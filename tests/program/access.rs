@@ -66,13 +66,13 @@ impl Site {
             data: Some(dir.path().join("data")),
             ..Options::default()
         };
-        let usual = [
+        let default = [
             "paths.problems=problems",
             "paths.contests=contests",
             "admission.address_bucket.burst=10000",
         ];
         let server = Server::start(
-            usual
+            default
                 .iter()
                 .chain(set)
                 .fold(options, |all, one| all.with(one)),

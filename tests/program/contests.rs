@@ -40,7 +40,7 @@ const WRONG: &str = "echo 0";
 /// Right on the sample, and wrong on the first secret testcase.
 const ALMOST: &str = "read a b; [ $a = 1 ] || exit $a; echo 3";
 
-pub(crate) struct Arena {
+pub(crate) struct ContestFixture {
     pub(crate) server: Server,
     dir: tempfile::TempDir,
     pub(crate) operator: Caller,
@@ -64,7 +64,7 @@ fn merged(mut body: Value, more: &Value) -> Value {
     body
 }
 
-impl Arena {
+impl ContestFixture {
     /// Starts a server with the operator's problems `sum` and `spare`, and no contest.
     pub(crate) fn open() -> Self {
         Self::with(Options::default())

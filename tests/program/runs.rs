@@ -27,7 +27,7 @@ use crate::common::server::{Options, Server};
 
 /// A server with the problem `sum`, as a site uses it: it has accounts, and each request has the
 /// key of a tenant's service.
-pub(crate) struct Open {
+pub(crate) struct RunsFixture {
     pub(crate) server: Server,
     dir: tempfile::TempDir,
     keys: Option<Keys>,
@@ -39,7 +39,7 @@ struct Keys {
     admin: String,
 }
 
-impl Open {
+impl RunsFixture {
     pub(crate) fn with(set: &[&str]) -> Self {
         Self::without_accounts(set).with_accounts()
     }
@@ -181,12 +181,12 @@ pub(crate) fn bash(source: &str) -> Value {
     json!({"language": "bash", "source": source})
 }
 
-pub(crate) fn merged(mut usual: Value, more: &Value) -> Value {
-    usual
+pub(crate) fn merged(mut default: Value, more: &Value) -> Value {
+    default
         .as_object_mut()
         .unwrap()
         .extend(more.as_object().unwrap().clone());
-    usual
+    default
 }
 
 /// Parses a table with `N` JSON values per row.

@@ -9,7 +9,7 @@ use crate::common::people::Caller;
 use crate::common::receiver::{FAILS, HANGS, OK, Receiver};
 use crate::common::tasks::panic_after_start;
 use crate::common::waiting::until;
-use crate::runs::{Open, bash, has, merged};
+use crate::runs::{RunsFixture, bash, has, merged};
 
 const BREAKS_OFF: &str = "HTTP/1.1 200 OK\r\ncontent-length: 9\r\n\r\nha";
 const REDIRECTS: &str =
@@ -18,7 +18,7 @@ const GONE: &str = "HTTP/1.1 410 Gone\r\nconnection: close\r\ncontent-length: 0\
 const BUSY: &str =
     "HTTP/1.1 429 Busy\r\nretry-after: 4\r\nconnection: close\r\ncontent-length: 0\r\n\r\n";
 
-fn subscribe(open: &Open, receiver: &Receiver) -> Value {
+fn subscribe(open: &RunsFixture, receiver: &Receiver) -> Value {
     open.post(
         "/api/v1/webhooks",
         &json!({"url": receiver.url(), "events": ["accepted", "finished"]}),
@@ -27,11 +27,11 @@ fn subscribe(open: &Open, receiver: &Receiver) -> Value {
 }
 
 fn has_all_in_order(receiver: &Receiver, ids: &[String]) {
-    receiver.heard(OK, 2 * ids.len());
+    receiver.wait_for_requests(OK, 2 * ids.len());
     for id in ids {
         let first = |kind: &str| {
             receiver
-                .heard(OK, 0)
+                .wait_for_requests(OK, 0)
                 .iter()
                 .position(|it| it.body["data"]["id"] == *id && it.body["type"] == kind)
         };
@@ -46,7 +46,7 @@ fn after_an_outage_each_event_arrives_in_order() {
     panic_after_start("webhooks");
     let outage =
         Duration::from_secs(std::env::var("OUTAGE_SECONDS").map_or(3, |it| it.parse().unwrap()));
-    let open = Open::without_accounts(&["webhooks.timeout=2s"]);
+    let open = RunsFixture::without_accounts(&["webhooks.timeout=2s"]);
     let faults = [FAILS, HANGS, BREAKS_OFF, REDIRECTS];
     let timed = || {
         let began = Instant::now();
@@ -73,7 +73,7 @@ fn after_an_outage_each_event_arrives_in_order() {
     for (receiver, fault) in sick.iter().zip(faults) {
         assert!(
             receiver
-                .heard(fault, 1)
+                .wait_for_requests(fault, 1)
                 .iter()
                 .all(|it| it.line == "POST /hook HTTP/1.1" && it.body["type"] == "run.accepted")
         );
@@ -84,18 +84,18 @@ fn after_an_outage_each_event_arrives_in_order() {
 
 #[test]
 fn a_kill_loses_no_event_and_no_secret_is_stored_in_clear() {
-    let mut open = Open::without_accounts(&["log.filter=debug"]);
+    let mut open = RunsFixture::without_accounts(&["log.filter=debug"]);
     let [sick, well] = [FAILS, OK].map(Receiver::with);
     let made = [&sick, &well].map(|it| subscribe(&open, it));
     let ids = open.batch("runs", vec![bash(""); 5]);
-    well.heard(OK, 10);
+    well.wait_for_requests(OK, 10);
     // Wait for five attempts per run, during which the cursor is written.
-    sick.heard(FAILS, 25);
+    sick.wait_for_requests(FAILS, 25);
     open.server.kill();
     sick.answers(OK);
     open.server.start_again();
     has_all_in_order(&sick, &ids);
-    assert_eq!(well.heard(OK, 0).len(), 10);
+    assert_eq!(well.wait_for_requests(OK, 0).len(), 10);
     let secret = &made[0]["secret"].as_str().unwrap()[6..];
     let raw = judging::bytes::from_base64(secret).unwrap();
     let stored = ["db", "redo.0", "redo.1"]
@@ -126,7 +126,7 @@ fn a_kill_loses_no_event_and_no_secret_is_stored_in_clear() {
 
 #[test]
 fn a_dead_letter_is_listed_and_sent_again() {
-    let open = Open::without_accounts(&["webhooks.give_up_after=1s"]);
+    let open = RunsFixture::without_accounts(&["webhooks.give_up_after=1s"]);
     let receiver = Receiver::with(FAILS);
     let more = json!({"problem": "sum", "webhook": {"url": receiver.url(), "fields": ["verdict"]}});
     let id = open
@@ -146,7 +146,7 @@ fn a_dead_letter_is_listed_and_sent_again() {
     };
     assert_eq!(resend(), false);
     let url = open.server.url();
-    let before = receiver.heard(FAILS, 1).len();
+    let before = receiver.wait_for_requests(FAILS, 1).len();
     let once = Caller::default().with("idempotency-key", "once");
     let line = "POST /api/v1/webhooks/dead-letters/1/resend";
     std::thread::scope(|scope| {
@@ -154,17 +154,20 @@ fn a_dead_letter_is_listed_and_sent_again() {
             scope.spawn(|| once.send(url, line, &json!({})));
         }
     });
-    assert_eq!(receiver.heard(FAILS, before + 1).len(), before + 1);
+    assert_eq!(
+        receiver.wait_for_requests(FAILS, before + 1).len(),
+        before + 1
+    );
     receiver.answers(OK);
     assert_eq!((resend(), dead()), (json!(true), json!([])));
-    let [first, last] = [FAILS, OK].map(|it| receiver.heard(it, 1).remove(0));
+    let [first, last] = [FAILS, OK].map(|it| receiver.wait_for_requests(it, 1).remove(0));
     assert_eq!(last.body["data"], json!({"id": id, "verdict": "WA"}));
     assert_eq!(first.headers["webhook-id"], last.headers["webhook-id"]);
 }
 
 #[test]
 fn loopback_is_refused_unless_it_is_listed() {
-    let open = Open::without_accounts(&["webhooks.allow="]);
+    let open = RunsFixture::without_accounts(&["webhooks.allow="]);
     let receiver = Receiver::down();
     has(
         &subscribe(&open, &receiver),
@@ -179,7 +182,7 @@ fn loopback_is_refused_unless_it_is_listed() {
 
 #[test]
 fn status_410_disables_a_webhook_until_it_is_enabled() {
-    let mut open = Open::without_accounts(&[]);
+    let mut open = RunsFixture::without_accounts(&[]);
     let [gone, own, well] = [GONE, GONE, OK].map(Receiver::with);
     let id = subscribe(&open, &gone)["id"].take();
     let more = json!({"webhook": {"url": own.url(), "events": ["accepted", "finished"]}});
@@ -196,7 +199,7 @@ fn status_410_disables_a_webhook_until_it_is_enabled() {
                 == 2
         },
     );
-    assert_eq!(own.heard(GONE, 1).len(), 1);
+    assert_eq!(own.wait_for_requests(GONE, 1).len(), 1);
     until("the webhook is disabled", || {
         open.get("/api/v1/webhooks")["webhooks"][0]["disabledAt"].is_string()
     });
@@ -204,7 +207,7 @@ fn status_410_disables_a_webhook_until_it_is_enabled() {
     open.server.start_again();
     subscribe(&open, &well);
     has_all_in_order(&well, &open.batch("runs", [bash("")]));
-    assert_eq!(gone.heard(GONE, 1).len(), 1);
+    assert_eq!(gone.wait_for_requests(GONE, 1).len(), 1);
 
     gone.answers(OK);
     let enable = format!("POST /api/v1/webhooks/{}/enable", id.as_str().unwrap());
@@ -214,20 +217,20 @@ fn status_410_disables_a_webhook_until_it_is_enabled() {
 
 #[test]
 fn retry_after_pauses_all_events_for_the_url() {
-    let open = Open::without_accounts(&[]);
+    let open = RunsFixture::without_accounts(&[]);
     let busy = Receiver::with(BUSY);
     let run = merged(
         bash(""),
         &json!({"webhook": {"url": busy.url(), "events": ["accepted"]}}),
     );
     open.batch("runs", [run.clone()]);
-    let refused_at = busy.heard(BUSY, 1)[0].at;
+    let refused_at = busy.wait_for_requests(BUSY, 1)[0].at;
     busy.answers(OK);
     until("the response is read", || {
         open.ask("GET /metrics").text.contains(r#"arrived="no""#)
     });
     open.batch("runs", vec![run; 20]);
-    for request in busy.heard(OK, 21) {
+    for request in busy.wait_for_requests(OK, 21) {
         assert!(request.at >= refused_at + Duration::from_secs(4));
     }
 }

@@ -46,7 +46,7 @@ impl WorkspaceFixture {
             dir.path(),
             "chmod -R 755 tools; cd repo; echo 'int main() {}' >a.c; echo 'a:' >Makefile; git init -q; git add .; git commit -qm one",
         );
-        let usual = [
+        let default = [
             "workspaces.profiles=profiles",
             "workspaces.repositories=repo",
             "workspaces.tools=tools",
@@ -61,7 +61,7 @@ impl WorkspaceFixture {
         };
         Self {
             server: Server::start(
-                usual
+                default
                     .iter()
                     .chain(set)
                     .fold(options, |all, one| all.with(one)),

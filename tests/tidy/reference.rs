@@ -48,7 +48,7 @@ fn commands_are_current() {
 
 #[test]
 fn routes_are_current() {
-    let document = gavel_api::openapi::whole();
+    let document = gavel_api::openapi::full_document();
     let mut rows = Vec::new();
     for (path, item) in document["paths"].as_object().unwrap() {
         for (method, operation) in item.as_object().unwrap() {

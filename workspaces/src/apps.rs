@@ -25,15 +25,15 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
-pub use self::address::{Addresses, is_app};
-use crate::directory::Directory;
+pub use self::address::{AppUrlPattern, is_app};
+use crate::directory::WorkspaceDirectory;
 use crate::http::{self, ProxyResponse, text_response};
 use crate::link::StreamTarget;
 use crate::state::{State, Workspace};
 
 /// The name of the query parameter, and later the cookie, that holds the token of a signed app.
 const TOKEN: &str = "gavel_token";
-const MOST_BODY: usize = 32 << 20;
+const MAX_BODY: usize = 32 << 20;
 /// How long an app may take to send the response headers.
 const RESPONSE_TIMEOUT: Duration = Duration::from_secs(120);
 
@@ -46,9 +46,9 @@ const FORWARDED_PROTO: HeaderName = HeaderName::from_static("x-forwarded-proto")
 /// The settings and dependencies of the app listener.
 pub struct Apps {
     /// The directory in which apps are looked up.
-    pub directory: Arc<Directory>,
+    pub directory: Arc<WorkspaceDirectory>,
     /// The pattern of the apps' host names.
-    pub addresses: Addresses,
+    pub addresses: AppUrlPattern,
     /// The maximum number of open connections. Further ones wait to be accepted.
     pub max_connections: usize,
     /// Whether a peer is a trusted proxy, whose `X-Forwarded-For` header is kept.
@@ -189,7 +189,7 @@ impl ClientConnection {
         if status.hides_dotfiles && dotfiles::is_hidden(request.uri().path()) {
             return Some(text_response(StatusCode::NOT_FOUND, "404 Not Found\n"));
         }
-        if request.body().size_hint().lower() > MOST_BODY as u64 {
+        if request.body().size_hint().lower() > MAX_BODY as u64 {
             return Some(text_response(
                 StatusCode::PAYLOAD_TOO_LARGE,
                 "the request body exceeds the limit of 32 MiB\n",
@@ -237,7 +237,7 @@ impl ClientConnection {
         let visitor = wants_socket.then(|| hyper::upgrade::on(&mut request));
         self.forward(request.headers_mut(), &asked.host, wants_socket);
         let mut response = self
-            .send(asked, request.map(|body| Limited::new(body, MOST_BODY)))
+            .send(asked, request.map(|body| Limited::new(body, MAX_BODY)))
             .await?;
         // An app may set cookies only for its own host, and must not clear those of other hosts.
         without(response.headers_mut(), header::SET_COOKIE, |at, name| {

@@ -7,13 +7,13 @@ use hyper::body::Bytes;
 use serde_json::{Value, json};
 use tokio::io::{AsyncBufReadExt, AsyncReadExt, BufReader};
 
-use crate::link::Io;
+use crate::link::ByteStream;
 
 /// More than a frame of terminal output needs after escaping.
 const LONGEST_LINE: u64 = 2 << 20;
 
 /// Streams the converted lines. An incomplete last line is dropped.
-pub fn to_version_2(recording: Box<dyn Io>) -> impl Stream<Item = io::Result<Bytes>> {
+pub fn to_version_2(recording: Box<dyn ByteStream>) -> impl Stream<Item = io::Result<Bytes>> {
     stream::try_unfold(
         (BufReader::new(recording), 0.0),
         |(mut reader, mut millis)| async move {

@@ -25,10 +25,10 @@ use store::records::{RecordError, Records, Transaction};
 use tokio::sync::{MutexGuard, Notify, watch};
 use uuid::Uuid;
 
-pub use self::following::News;
-use crate::link::{Greeting, HostOrder, Io, Link, Refused, StartOptions, StreamTarget};
+pub use self::following::WorkspaceUpdate;
+use crate::link::{ByteStream, HostGreeting, HostOrder, Link, Refused, StartOptions, StreamTarget};
 use crate::profiles::Offer;
-use crate::state::{Head, Status, Workspace};
+use crate::state::{Status, Workspace, WorkspaceHead};
 
 /// The last stored state of each workspace.
 const WORKSPACES: RecordType<Workspace, 1> = RecordType::new(WORKSPACE, "{id}");
@@ -45,7 +45,7 @@ pub enum OrderError {
 }
 
 /// All workspaces and the connected hosts.
-pub struct Directory {
+pub struct WorkspaceDirectory {
     records: Records,
     hosts: Mutex<HashMap<String, Arc<dyn Link>>>,
     entries: Mutex<HashMap<Uuid, Entry>>,
@@ -53,7 +53,7 @@ pub struct Directory {
     changed: Notify,
     /// How far the changes of records have been read.
     cursor: Mutex<Option<u64>>,
-    /// See [`Directory::lock_quota`]. Users share these by their hash.
+    /// See [`WorkspaceDirectory::lock_quota`]. Users share these by their hash.
     quota_locks: [tokio::sync::Mutex<()>; 256],
 }
 
@@ -64,7 +64,7 @@ struct Entry {
     unheard: Option<Instant>,
 }
 
-impl Directory {
+impl WorkspaceDirectory {
     /// Creates the directory and loads all workspace records.
     pub fn open(records: Records) -> Result<Arc<Self>, RecordError> {
         let made = Self {
@@ -79,7 +79,10 @@ impl Directory {
     }
 
     /// Registers a host. The returned future applies its updates until the link closes.
-    pub fn hear(self: &Arc<Self>, link: Arc<dyn Link>) -> impl Future<Output = ()> + Send + use<> {
+    pub fn register_host(
+        self: &Arc<Self>,
+        link: Arc<dyn Link>,
+    ) -> impl Future<Output = ()> + Send + use<> {
         let this = Arc::clone(self);
         let name = link.greeting().name.clone();
         self.await_word_from(&name);
@@ -192,12 +195,12 @@ impl Directory {
     /// Chooses a host that has all `profiles`: the `preferred` one if possible, otherwise the one
     /// with the fewest workspaces. Hosts that lack a program come last. The returned greeting lists
     /// only these profiles. The `drained` hosts are never chosen.
-    pub fn place(
+    pub fn choose_host(
         &self,
         profiles: &[String],
         preferred: Option<&str>,
         drained: &[String],
-    ) -> Result<Greeting, Refused> {
+    ) -> Result<HostGreeting, Refused> {
         let living = self.select(|it| (!it.status.has_ended()).then(|| it.head.host.clone()));
         let mut hosts = Vec::from_iter(self.hosts.lock().values().map(|it| it.greeting().clone()));
         hosts.sort_by_cached_key(|host| {
@@ -231,7 +234,7 @@ impl Directory {
                         Refused::NotNow("the suitable workspace hosts are drained".to_owned());
                     could_later = true;
                 }
-                Ok(profiles) => return Ok(Greeting { profiles, ..host }),
+                Ok(profiles) => return Ok(HostGreeting { profiles, ..host }),
                 Err(_) if could_later => {}
                 Err(why) => refusal = Refused::Never(why),
             }
@@ -263,8 +266,8 @@ impl Directory {
     pub fn start(
         self: &Arc<Self>,
         mut tx: Transaction,
-        heads: Vec<Head>,
-        wish: StartOptions,
+        heads: Vec<WorkspaceHead>,
+        options: StartOptions,
     ) -> tokio::task::JoinHandle<Result<(), OrderError>> {
         for head in heads.iter().cloned() {
             let key = WORKSPACES.key([&head.id]);
@@ -275,7 +278,7 @@ impl Directory {
         tokio::spawn(async move {
             tx.commit().await?;
             let started = this
-                .order(&heads[0], HostOrder::Start(heads.clone(), wish))
+                .send_order(&heads[0], HostOrder::Start(heads.clone(), options))
                 .await;
             if started.is_err() {
                 join_all(heads.iter().map(|it| this.abandon(it))).await;
@@ -286,16 +289,20 @@ impl Directory {
 
     /// Cancels a workspace after a failed start, and deletes it unless its host has reported it. If
     /// this fails, the workspace ends as lost.
-    async fn abandon(&self, head: &Head) {
+    async fn abandon(&self, head: &WorkspaceHead) {
         if self.get(head.id).is_some_and(|it| it.status.revision == 0) {
             let key = WORKSPACES.key([&head.id]);
             drop(self.records.delete(&key).await);
         }
-        drop(self.order(head, HostOrder::Cancel(head.id)).await);
+        drop(self.send_order(head, HostOrder::Cancel(head.id)).await);
     }
 
     /// Sends an order to the host of a workspace and stores the result.
-    pub async fn order(&self, head: &Head, order: HostOrder) -> Result<(), OrderError> {
+    pub async fn send_order(
+        &self,
+        head: &WorkspaceHead,
+        order: HostOrder,
+    ) -> Result<(), OrderError> {
         let away = || not_responding(head);
         let link = self.link(head).ok_or_else(away)?;
         let concerned = tokio::time::timeout(Duration::from_secs(20), link.order(order))
@@ -317,7 +324,7 @@ impl Directory {
     }
 
     /// Fails if no order can be sent to the host of a workspace.
-    pub fn check_host(&self, head: &Head) -> Result<(), Refused> {
+    pub fn check_host(&self, head: &WorkspaceHead) -> Result<(), Refused> {
         self.link(head)
             .map(drop)
             .ok_or_else(|| not_responding(head))
@@ -326,26 +333,26 @@ impl Directory {
     /// Connects to an app or opens a recording.
     pub async fn open_stream(
         &self,
-        head: &Head,
+        head: &WorkspaceHead,
         stream_target: StreamTarget,
-    ) -> io::Result<Box<dyn Io>> {
+    ) -> io::Result<Box<dyn ByteStream>> {
         self.link(head)
             .ok_or(io::ErrorKind::HostUnreachable)?
             .open(head.id, stream_target)
             .await
     }
 
-    fn link(&self, head: &Head) -> Option<Arc<dyn Link>> {
+    fn link(&self, head: &WorkspaceHead) -> Option<Arc<dyn Link>> {
         self.hosts.lock().get(&head.host).cloned()
     }
 }
 
-fn not_responding(head: &Head) -> Refused {
+fn not_responding(head: &WorkspaceHead) -> Refused {
     Refused::NotNow(format!("the host {} is not responding", head.host))
 }
 
 impl Entry {
-    fn new(head: Head) -> Self {
+    fn new(head: WorkspaceHead) -> Self {
         Self {
             now: watch::Sender::new(Workspace {
                 head,

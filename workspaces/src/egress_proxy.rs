@@ -29,7 +29,7 @@ use uuid::Uuid;
 use self::guard::Guard;
 use crate::config::HostConfig;
 use crate::http::{self, ProxyResponse, text_response};
-use crate::link::Io;
+use crate::link::ByteStream;
 use crate::metered::{Meter, Metered};
 use crate::profiles::Profile;
 
@@ -94,7 +94,11 @@ impl EgressProxy {
         is_admitted
     }
 
-    fn converse(self: Arc<Self>, stream: Box<dyn Io>, may_tunnel: bool) -> BoxFuture<'static, ()> {
+    fn converse(
+        self: Arc<Self>,
+        stream: Box<dyn ByteStream>,
+        may_tunnel: bool,
+    ) -> BoxFuture<'static, ()> {
         async move {
             let tunnel = Tunnel::default();
             http::serve(stream, |request| {

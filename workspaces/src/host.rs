@@ -5,6 +5,7 @@
 //! - A workspace is reported as ended only after its sandbox is destroyed.
 //! - No sandbox outlives the process. Apps are saved, and the next process starts them again.
 
+mod active_sandbox;
 mod actor;
 mod app;
 mod cache;
@@ -20,7 +21,6 @@ mod health;
 mod life;
 mod recordings;
 mod repository;
-mod room;
 mod running;
 mod saving;
 mod supply;
@@ -45,7 +45,7 @@ use uuid::Uuid;
 use self::actor::{StartWorkspaces, Workspaces};
 use self::running::Running;
 use crate::config::HostConfig;
-use crate::link::{Attachment, Greeting, HostOrder, Io, Link, Refused, StreamTarget};
+use crate::link::{Attachment, ByteStream, HostGreeting, HostOrder, Link, Refused, StreamTarget};
 use crate::profiles::{self, CLONE, Offer, Profile, ProfileError};
 use crate::state::{Reason, Workspace};
 
@@ -63,7 +63,7 @@ pub enum HostError {
 /// Runs workspaces. It allocates no kernel resources until the first one is requested.
 pub struct Host {
     shared: Arc<Shared>,
-    greeting: Greeting,
+    greeting: HostGreeting,
     actor: Addr<Workspaces>,
 }
 
@@ -90,7 +90,7 @@ impl Host {
     ) -> Result<Arc<Self>, HostError> {
         let profiles = profiles::load(config.profiles.as_deref())?;
         let config = Arc::new(config);
-        let greeting = Greeting {
+        let greeting = HostGreeting {
             name: config.name.clone(),
             boot: Uuid::new_v4(),
             profiles: offers_of(&profiles, &config, &catalogue),
@@ -143,7 +143,10 @@ impl Host {
 }
 
 /// Returns the profiles that a host with these settings would offer.
-pub fn offers(config: &HostConfig, catalogue: &Catalogue) -> Result<Vec<Offer>, ProfileError> {
+pub fn offered_profiles(
+    config: &HostConfig,
+    catalogue: &Catalogue,
+) -> Result<Vec<Offer>, ProfileError> {
     let profiles = profiles::load(config.profiles.as_deref())?;
     Ok(offers_of(&profiles, config, catalogue))
 }
@@ -198,7 +201,7 @@ impl Shared {
 }
 
 impl Link for Host {
-    fn greeting(&self) -> &Greeting {
+    fn greeting(&self) -> &HostGreeting {
         &self.greeting
     }
 
@@ -232,9 +235,9 @@ impl Link for Host {
                 return Err(Refused::NotNow("the host is shutting down".to_owned()));
             }
             Ok(match order {
-                HostOrder::Start(heads, wish) => self
+                HostOrder::Start(heads, options) => self
                     .actor
-                    .send(StartWorkspaces(heads, wish))
+                    .send(StartWorkspaces(heads, options))
                     .await
                     .map_err(|_| Refused::NotNow("workspaces are restarting".to_owned()))??,
                 HostOrder::Cancel(id) => vec![
@@ -266,11 +269,11 @@ impl Link for Host {
         &self,
         id: Uuid,
         stream_target: StreamTarget,
-    ) -> BoxFuture<'_, io::Result<Box<dyn Io>>> {
+    ) -> BoxFuture<'_, io::Result<Box<dyn ByteStream>>> {
         async move {
             let found = self.find(id).map_err(io::Error::other);
             Ok(match stream_target {
-                StreamTarget::Port => Box::new(found?.connect().await?) as Box<dyn Io>,
+                StreamTarget::Port => Box::new(found?.connect().await?) as Box<dyn ByteStream>,
                 StreamTarget::Files => files::open(found.ok(), self.shared.kept_files(id)).await?,
                 StreamTarget::Recording => {
                     found.iter().for_each(|it| it.terminal.flush());

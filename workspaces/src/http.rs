@@ -11,7 +11,7 @@ use hyper::header::{self, CONNECTION, CONTENT_TYPE, HeaderName, HeaderValue};
 use hyper::{HeaderMap, Request, Response, StatusCode};
 use hyper_util::rt::{TokioIo, TokioTimer};
 
-use crate::link::Io;
+use crate::link::ByteStream;
 
 /// The buffer size of a connection. It also limits the size of the headers.
 const BUFFER: usize = 64 << 10;
@@ -39,7 +39,7 @@ pub(crate) fn text_response(status: StatusCode, text: impl ToString) -> ProxyRes
 
 /// Serves requests on a connection until it is closed or upgraded.
 pub(crate) async fn serve<F: Future<Output = ProxyResponse>>(
-    stream: impl Io + 'static,
+    stream: impl ByteStream + 'static,
     response: impl Fn(Request<Incoming>) -> F,
 ) {
     let service = hyper::service::service_fn(move |request| {
@@ -59,7 +59,7 @@ pub(crate) async fn serve<F: Future<Output = ProxyResponse>>(
     }
 }
 
-pub(crate) async fn client<B>(stream: impl Io + 'static) -> io::Result<SendRequest<B>>
+pub(crate) async fn client<B>(stream: impl ByteStream + 'static) -> io::Result<SendRequest<B>>
 where
     B: Body<Data: Send, Error: Into<Box<dyn std::error::Error + Send + Sync>>> + Send + 'static,
 {

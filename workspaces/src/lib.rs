@@ -1,9 +1,9 @@
 //! Workspaces are sandboxes in which people and agents work. Each has a terminal, an optional port
 //! and a limited lifetime.
 //!
-//! A [`host::Host`] runs them. A gateway's [`directory::Directory`] tracks the workspaces of all
-//! hosts and stores their records. It reaches each host through a [`link::Link`], which is either
-//! the local host or a [`tunnel`]. This crate does not do authorisation.
+//! A [`host::Host`] runs them. A gateway's [`directory::WorkspaceDirectory`] tracks the workspaces
+//! of all hosts and stores their records. It reaches each host through a [`link::Link`], which is
+//! either the local host or a [`tunnel`]. This crate does not do authorisation.
 
 #![forbid(unsafe_code)]
 

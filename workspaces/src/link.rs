@@ -12,12 +12,12 @@ use tokio::io::{AsyncRead, AsyncWrite};
 use uuid::Uuid;
 
 use crate::profiles::Offer;
-use crate::state::{Head, Workspace};
+use crate::state::{Workspace, WorkspaceHead};
 
 /// A connection to a workspace host.
 pub trait Link: Send + Sync {
     /// Returns the host's identity and profiles.
-    fn greeting(&self) -> &Greeting;
+    fn greeting(&self) -> &HostGreeting;
     /// Streams each workspace of the host, initially and after changes, until the link closes.
     fn changes(&self) -> BoxStream<'static, Workspace>;
     /// Executes an order and returns the new states of the affected workspaces.
@@ -25,17 +25,20 @@ pub trait Link: Send + Sync {
     /// Attaches to the terminal of a workspace.
     fn attach(&self, id: Uuid) -> Option<Attachment>;
     /// Connects to an app or opens a recording.
-    fn open(&self, id: Uuid, stream_target: StreamTarget)
-    -> BoxFuture<'_, io::Result<Box<dyn Io>>>;
+    fn open(
+        &self,
+        id: Uuid,
+        stream_target: StreamTarget,
+    ) -> BoxFuture<'_, io::Result<Box<dyn ByteStream>>>;
 }
 
 /// A bidirectional byte stream.
-pub trait Io: AsyncRead + AsyncWrite + Send + Unpin {}
-impl<T: AsyncRead + AsyncWrite + Send + Unpin> Io for T {}
+pub trait ByteStream: AsyncRead + AsyncWrite + Send + Unpin {}
+impl<T: AsyncRead + AsyncWrite + Send + Unpin> ByteStream for T {}
 
 /// A host's identity and profiles.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Greeting {
+pub struct HostGreeting {
     /// The host's name, unique in its cluster.
     pub name: String,
     /// A random id that changes each time the host starts.
@@ -54,7 +57,7 @@ pub struct Greeting {
 #[derive(Serialize, Deserialize)]
 pub enum HostOrder {
     /// Starts these workspaces together.
-    Start(Vec<Head>, StartOptions),
+    Start(Vec<WorkspaceHead>, StartOptions),
     /// Cancels a workspace and returns when it has ended.
     Cancel(Uuid),
     /// Extends a workspace's lifetime, up to its profile's maximum. The default extension is the
@@ -127,11 +130,11 @@ pub struct Attachment {
     /// Starts with a screen snapshot, and ends when the terminal or the link closes.
     pub frames: BoxStream<'static, Frame>,
     /// Sends input without blocking.
-    pub keyboard: Keyboard,
+    pub keyboard: InputCallback,
 }
 
 /// A callback that receives terminal input.
-pub type Keyboard = Box<dyn Fn(Input) + Send + Sync>;
+pub type InputCallback = Box<dyn Fn(Input) + Send + Sync>;
 
 /// A message from a terminal to a client.
 #[derive(Clone, Debug, Serialize, Deserialize)]

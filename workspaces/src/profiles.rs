@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
-use judging::units::{Size, Span};
+use judging::units::{Size, TimeSpan};
 use serde::{Deserialize, Serialize};
 
 use crate::config::HostConfig;
@@ -16,7 +16,7 @@ pub(crate) const CLONE: &str = "clone";
 /// Builds and tests a project. The bundled builders and the check of a claim use it.
 pub(crate) const BUILD_SCRIPT: &str = include_str!("../profiles/build.sh");
 /// The size limit of the instructions for an agent, in bytes.
-pub const LONGEST_INSTRUCTIONS: usize = 32 << 10;
+pub const MAX_INSTRUCTIONS_BYTES: usize = 32 << 10;
 
 /// The scripts that `serve.sh` needs. A profile that lists it gets them too.
 const LAUNCHER: [&str; 10] = [
@@ -91,13 +91,13 @@ pub(crate) struct Profile {
     pub(crate) memory: Size,
     pub(crate) cpus: usize,
     pub(crate) processes: u32,
-    ttl: Option<Span>,
-    pub(crate) max_ttl: Span,
-    pub(crate) idle: Option<Span>,
-    pub(crate) after_bell: Span,
+    ttl: Option<TimeSpan>,
+    pub(crate) max_ttl: TimeSpan,
+    pub(crate) idle: Option<TimeSpan>,
+    pub(crate) after_bell: TimeSpan,
     pub(crate) port: Option<u16>,
     pub(crate) health: String,
-    pub(crate) ready_within: Span,
+    pub(crate) ready_within: TimeSpan,
     pub(crate) restarts: u32,
     pub(crate) hide_dotfiles: bool,
     pub(crate) races: bool,
@@ -113,7 +113,7 @@ pub(crate) struct Profile {
     #[serde(skip)]
     pub(crate) instructions_text: Option<String>,
     pub(crate) cache: bool,
-    pub(crate) hung_after: Span,
+    pub(crate) hung_after: TimeSpan,
     /// Whether this is the sandbox that clones a repository.
     #[serde(skip)]
     pub(crate) clones: bool,
@@ -141,12 +141,12 @@ impl Default for Profile {
             cpus: 2,
             processes: 512,
             ttl: None,
-            max_ttl: Span::secs(7 * 86_400),
+            max_ttl: TimeSpan::secs(7 * 86_400),
             idle: None,
-            after_bell: Span::secs(10),
+            after_bell: TimeSpan::secs(10),
             port: None,
             health: "/".to_owned(),
-            ready_within: Span::secs(600),
+            ready_within: TimeSpan::secs(600),
             restarts: 3,
             hide_dotfiles: false,
             signed: false,
@@ -159,7 +159,7 @@ impl Default for Profile {
             instructions_file: None,
             instructions_text: None,
             cache: true,
-            hung_after: Span::secs(120),
+            hung_after: TimeSpan::secs(120),
             clones: false,
             secrets: Vec::new(),
             traffic: Size(4 << 30),
@@ -172,9 +172,9 @@ impl Default for Profile {
 }
 
 impl Profile {
-    pub(crate) fn ttl(&self, is_app: bool) -> Span {
+    pub(crate) fn ttl(&self, is_app: bool) -> TimeSpan {
         self.ttl
-            .unwrap_or(Span::secs(if is_app { 86_400 } else { 600 }))
+            .unwrap_or(TimeSpan::secs(if is_app { 86_400 } else { 600 }))
             .min(self.max_ttl)
     }
 
@@ -281,7 +281,7 @@ impl Profile {
 
     fn read_files(&mut self, file: impl Fn(&str) -> Result<Vec<u8>, String>) -> Result<(), String> {
         let file = |name: &str| {
-            judging::snippets::check_path(name).map_err(|error| error.to_string())?;
+            judging::run_spec::check_path(name).map_err(|error| error.to_string())?;
             file(name)
         };
         if self.files.iter().any(|it| it == "serve.sh") {
@@ -293,7 +293,7 @@ impl Profile {
         if let Some(name) = &self.instructions_file {
             let (text, _) =
                 judging::text::decode(&file(name)?).map_err(|error| format!("{name}: {error}"))?;
-            if text.len() > LONGEST_INSTRUCTIONS {
+            if text.len() > MAX_INSTRUCTIONS_BYTES {
                 return Err(format!("{name} must be at most 32 KiB"));
             }
             self.instructions_text = Some(text);

@@ -26,7 +26,9 @@ pub fn leaders(all: &[Workspace], now: Timestamp) -> Vec<String> {
     let finished = |it: &Status| {
         let counts =
             it.reason == Some(Reason::Completed) && (!has_tests || it.check == Some(Check::Passed));
-        it.bell.filter(|_| counts).map(|bell| own_time(it, bell))
+        it.bell
+            .filter(|_| counts)
+            .map(|bell| effective_time(it, bell))
     };
     let Some(best) = statuses().filter_map(finished).min() else {
         return Vec::new();
@@ -45,7 +47,8 @@ pub fn leaders(all: &[Workspace], now: Timestamp) -> Vec<String> {
             .map_or(0, |at| (now.0 - at.0).max(0).unsigned_abs());
         let so_far = Duration::from_millis(millis).saturating_sub(DELAY);
         let is_unknown = it.throttled && it.withheld.is_none();
-        !it.has_ended() && (is_unknown || is_close(it, own_time(it, it.bell.unwrap_or(so_far))))
+        !it.has_ended()
+            && (is_unknown || is_close(it, effective_time(it, it.bell.unwrap_or(so_far))))
     };
     if statuses().any(may_catch_up) {
         return Vec::new();
@@ -58,8 +61,8 @@ pub fn leaders(all: &[Workspace], now: Timestamp) -> Vec<String> {
 
 /// Whether every rival of `winner` dropped out before it finished, ran tests or used up its time.
 pub fn is_walkover(all: &[Workspace], winner: &str) -> bool {
-    let rivals = all.iter().filter(|it| it.head.profile != winner);
-    rivals.map(|it| &it.status).all(|it| {
+    let competitors = all.iter().filter(|it| it.head.profile != winner);
+    competitors.map(|it| &it.status).all(|it| {
         it.has_ended() && it.bell.is_none() && !ran_tests(it) && it.reason != Some(Reason::Expired)
     })
 }
@@ -69,7 +72,7 @@ fn ran_tests(status: &Status) -> bool {
 }
 
 /// Returns the time that counts. A claim gains nothing by leaving the work to the check.
-pub fn own_time(status: &Status, elapsed: Duration) -> Duration {
+pub fn effective_time(status: &Status, elapsed: Duration) -> Duration {
     let withheld = status.withheld.unwrap_or_default();
     elapsed.saturating_sub(withheld).max(status.check_time)
 }

@@ -8,7 +8,7 @@ use url::Url;
 
 use crate::egress_proxy;
 
-const MOST_ENTRIES: usize = 100;
+const MAX_ENTRIES: usize = 100;
 
 /// The name of each public registry, and the hosts that its clients use.
 const PUBLIC: [(&str, &[&str]); 6] = [
@@ -39,8 +39,8 @@ pub struct Registries {
 impl Registries {
     /// Parses the setting. An error does not quote the entry, which might contain a password.
     pub fn parse(entries: &[String]) -> Result<Self, String> {
-        if entries.len() > MOST_ENTRIES {
-            return Err(format!("must have at most {MOST_ENTRIES} entries"));
+        if entries.len() > MAX_ENTRIES {
+            return Err(format!("must have at most {MAX_ENTRIES} entries"));
         }
         let mut all = Self::default();
         for (entry, number) in entries.iter().zip(1..) {

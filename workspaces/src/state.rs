@@ -11,7 +11,7 @@ use uuid::Uuid;
 /// The number of log lines in a status.
 const LOGS: usize = 20;
 /// The beginning of a log line that is also a notice.
-pub const WARNING: &str = "Warning: ";
+pub const WARNING_PREFIX: &str = "Warning: ";
 
 /// The states of a workspace, in order. A workspace without a port goes directly from
 /// `provisioning` to `ready`.
@@ -97,7 +97,7 @@ pub struct AppChange {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Workspace {
     /// The immutable properties.
-    pub head: Head,
+    pub head: WorkspaceHead,
     /// The properties that change.
     pub status: Status,
 }
@@ -107,7 +107,7 @@ impl Workspace {
     /// prompt. A race counts once.
     pub fn quota_uses(&self) -> Vec<Timestamp> {
         let Self { head, status } = self;
-        if head.job.is_some_and(|job| contender(job, 0) != head.id) {
+        if head.job.is_some_and(|job| contender_id(job, 0) != head.id) {
             return Vec::new();
         }
         // A prompt whose time an older member did not keep counts as sent at the creation.
@@ -120,7 +120,7 @@ impl Workspace {
 
 /// The properties that are fixed when a workspace is created.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Head {
+pub struct WorkspaceHead {
     /// An unguessable id, which is also part of the app's host name.
     pub id: Uuid,
     /// The owner's tenant.
@@ -220,7 +220,7 @@ pub struct Status {
 
 impl Status {
     /// Advances to `state`, unless the workspace is already in a later one.
-    pub fn reach(&mut self, state: State) {
+    pub fn advance_to(&mut self, state: State) {
         self.state = self.state.max(state);
         self.progress = self.progress.max([10, 30, 60, 90, 100, 0][state as usize]);
     }
@@ -264,7 +264,7 @@ impl Status {
 
     /// Logs a line that clients also show as a notice, unless the logs have it already.
     pub(crate) fn warn(&mut self, text: &str) {
-        let line = printable(&format!("{WARNING}{text}"), 200);
+        let line = printable(&format!("{WARNING_PREFIX}{text}"), 200);
         if !self.logs.contains(&line) {
             self.log(&line);
         }
@@ -288,15 +288,15 @@ impl Status {
 }
 
 /// Derives the id of a race's contender, so that a race needs no record of its own.
-pub fn contender(job: Uuid, place: u8) -> Uuid {
+pub fn contender_id(job: Uuid, place: u8) -> Uuid {
     Uuid::new_v5(&job, &[place])
 }
 
-/// Truncates untrusted text to `most` characters and replaces control characters with spaces.
-pub fn printable(text: &str, most: usize) -> String {
+/// Truncates untrusted text to `max` characters and replaces control characters with spaces.
+pub fn printable(text: &str, max: usize) -> String {
     text.trim()
         .chars()
-        .take(most)
+        .take(max)
         .map(|it| if it.is_control() { ' ' } else { it })
         .collect()
 }

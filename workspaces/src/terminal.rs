@@ -24,14 +24,14 @@ use self::filter::{Filter, Passed};
 use self::recording::Recording;
 use crate::link::{Attachment, Frame, Input};
 
-const USUAL_SIZE: (u16, u16) = (80, 24);
+const DEFAULT_SIZE: (u16, u16) = (80, 24);
 /// The number of scrollback rows. A row of 80 cells takes 1.3 kB.
 const SCROLLBACK: usize = 300;
 /// The number of frames buffered for the slowest client, at most 4 MiB. A client that falls further
 /// behind gets a snapshot.
 const BACKLOG: usize = 64;
 /// The limit on input that the program has not read yet. A large paste fits.
-const MOST_TYPED: usize = 256 << 10;
+const MAX_PENDING_INPUT_BYTES: usize = 256 << 10;
 /// After a keystroke, other clients cannot type for this long.
 const TURN: Duration = Duration::from_secs(3);
 
@@ -63,16 +63,16 @@ struct Inner {
 impl Terminal {
     pub(crate) fn new(recording: Option<&Path>, is_shared: bool, records_input: bool) -> Arc<Self> {
         let screen = avt::Terminal::with_scrollback(
-            USUAL_SIZE.0.into(),
-            USUAL_SIZE.1.into(),
+            DEFAULT_SIZE.0.into(),
+            DEFAULT_SIZE.1.into(),
             Some(SCROLLBACK),
         );
         let inner = Inner {
             master: None,
             filter: Filter::default(),
             screen: screen.expect("its size is not zero"),
-            size: USUAL_SIZE,
-            recording: Recording::begin(recording, USUAL_SIZE),
+            size: DEFAULT_SIZE,
+            recording: Recording::begin(recording, DEFAULT_SIZE),
             seq: 0,
             frames: Some(broadcast::Sender::new(BACKLOG)),
             typed: Vec::new(),
@@ -149,7 +149,7 @@ impl Terminal {
         }
         match input {
             Input::Size(cols, rows) => inner.resize((cols.clamp(2, 400), rows.clamp(2, 150))),
-            Input::Text(text) if inner.typed.len() + text.len() > MOST_TYPED => {
+            Input::Text(text) if inner.typed.len() + text.len() > MAX_PENDING_INPUT_BYTES => {
                 return Err("the program does not read its input");
             }
             Input::Text(text) => {

@@ -23,7 +23,7 @@ use uuid::Uuid;
 
 pub use self::gateway::accept;
 pub use self::host::dial;
-use crate::link::{HostOrder, Io, StreamTarget};
+use crate::link::{ByteStream, HostOrder, StreamTarget};
 
 /// The maximum message size. An order with the largest allowed files fits.
 const LONGEST: u32 = 32 << 20;
@@ -64,7 +64,7 @@ async fn receive<T: DeserializeOwned>(from: &mut (impl AsyncRead + Unpin)) -> io
 /// Runs a connection until it closes. Opens a stream for each request on `wanted`, and passes
 /// streams that the peer opens to `opened`.
 async fn drive(
-    socket: WebSocketStream<impl Io>,
+    socket: WebSocketStream<impl ByteStream>,
     mode: yamux::Mode,
     mut wanted: mpsc::Receiver<oneshot::Sender<Stream>>,
     mut opened: impl FnMut(Stream),
@@ -98,7 +98,7 @@ async fn drive(
 }
 
 /// Transports a byte stream as binary WebSocket messages.
-async fn carry(socket: WebSocketStream<impl Io>, bytes: DuplexStream) -> io::Result<()> {
+async fn carry(socket: WebSocketStream<impl ByteStream>, bytes: DuplexStream) -> io::Result<()> {
     let (mut sink, mut messages) = socket.split();
     let (mut reader, mut writer) = tokio::io::split(bytes);
     let sending = async {

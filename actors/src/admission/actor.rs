@@ -18,14 +18,14 @@ const RECONCILE: Duration = Duration::from_secs(10);
 const CHUNK: usize = 512;
 
 /// Keeps the counts of a gate up to date. After a panic it rebuilds them from the store.
-pub struct Admission {
+pub struct AdmissionActor {
     gate: Arc<AdmissionGate>,
     log: Arc<dyn EventLog>,
     /// The sequence number of the last counted event.
     seq: u64,
 }
 
-impl Admission {
+impl AdmissionActor {
     /// Creates an actor that follows `log` from its end. `gate` must have just read the pending
     /// submissions from the store.
     pub fn new(gate: Arc<AdmissionGate>, log: Arc<dyn EventLog>) -> Self {
@@ -45,7 +45,7 @@ impl Admission {
     }
 }
 
-impl Actor for Admission {
+impl Actor for AdmissionActor {
     type Context = Context<Self>;
 
     fn started(&mut self, ctx: &mut Self::Context) {
@@ -55,17 +55,17 @@ impl Actor for Admission {
     }
 }
 
-impl Supervised for Admission {
+impl Supervised for AdmissionActor {
     fn restarting(&mut self, _: &mut Self::Context) {
         // The events that were being handled are lost, so the counts are read from the store.
         self.gate.reconcile();
     }
 }
 
-impl StreamHandler<EventBatch> for Admission {
+impl StreamHandler<EventBatch> for AdmissionActor {
     fn handle(&mut self, piece: EventBatch, _: &mut Self::Context) {
         self.seq = piece.through;
-        self.gate.observe(&piece.events);
+        self.gate.apply_events(&piece.events);
     }
 
     fn finished(&mut self, _: &mut Self::Context) {
@@ -73,4 +73,4 @@ impl StreamHandler<EventBatch> for Admission {
     }
 }
 
-impl_supervision_handlers!(Admission);
+impl_supervision_handlers!(AdmissionActor);

@@ -15,7 +15,7 @@ use super::limit_status::LimitStatus;
 use super::marks::Mark;
 use super::refusal::AdmissionError;
 use super::token_bucket::{BucketLimits, TokenBucket};
-use super::usage::{Usage, UsageOutbox};
+use super::usage::{LimitUsage, UsageOutbox};
 
 /// The token buckets of all IP addresses.
 pub struct AddressLimiter {
@@ -39,13 +39,13 @@ impl AddressLimiter {
     }
 
     /// Reports each further request that is allowed to `outbox`.
-    pub fn share(&self, outbox: Arc<UsageOutbox>) {
+    pub fn report_to(&self, outbox: Arc<UsageOutbox>) {
         self.outbox.get_or_init(|| outbox);
     }
 
     /// Counts a request that another gateway has allowed.
-    pub fn count(&self, address: IpAddr) {
-        let place = Mark::of(network(address)).short();
+    pub fn count_remote_request(&self, address: IpAddr) {
+        let place = Mark::of(client_network(address)).short();
         let now = self.began.elapsed();
         let mut buckets = self.buckets.lock();
         buckets.entry(place).or_default().take(&self.limits, now);
@@ -53,22 +53,22 @@ impl AddressLimiter {
 
     /// Counts a request. Returns the remaining limit, and a refusal if the bucket was empty.
     pub fn take(&self, address: IpAddr) -> (LimitStatus, Option<AdmissionError>) {
-        let place = Mark::of(network(address)).short();
+        let place = Mark::of(client_network(address)).short();
         let now = self.began.elapsed();
         let mut buckets = self.buckets.lock();
         let bucket = buckets.entry(place).or_default();
-        let wait = bucket.wait(&self.limits, now);
+        let wait = bucket.wait_time(&self.limits, now);
         if wait.is_none() {
             bucket.take(&self.limits, now);
         }
         let limit_status = bucket.limit_status("address", &self.limits, now);
         drop(buckets);
         if let (None, Some(outbox)) = (wait, self.outbox.get()) {
-            outbox.add(Usage::Anonymous(network(address)));
+            outbox.add(LimitUsage::Anonymous(client_network(address)));
         }
-        let sentence = "Too many requests come from your address; sign in, or wait.";
+        let message = "Too many requests come from your address; sign in, or wait.";
         let refusal =
-            wait.map(|wait| AdmissionError::temporary(Code::RateLimitedAddress, sentence, wait));
+            wait.map(|wait| AdmissionError::temporary(Code::RateLimitedAddress, message, wait));
         (
             limit_status,
             refusal.inspect(|refusal| refusal.count("none")),
@@ -78,7 +78,7 @@ impl AddressLimiter {
 
 /// Reduces an IPv6 address to its /64 prefix, because one client controls the whole prefix.
 #[must_use]
-pub fn network(address: IpAddr) -> IpAddr {
+pub fn client_network(address: IpAddr) -> IpAddr {
     match address {
         IpAddr::V6(address) => Ipv6Addr::from_bits(address.to_bits() >> 64 << 64).into(),
         IpAddr::V4(_) => address,

@@ -6,14 +6,14 @@ use std::time::Duration;
 use judging::codes::Code;
 use judging::submissions::{Priority, Submission};
 
-use super::client::{Client, Rule};
+use super::client::{Client, LimitPolicy};
 use super::clients::{Clients, Limits, Moment};
 use super::config::AdmissionConfig;
-use super::fairness::{goes_direct, user_goes_direct};
-use super::load::{Load, Whose};
+use super::fairness::{is_within_fair_share, user_goes_direct};
+use super::load::{Load, SubmissionOwner};
 use super::marks::Mark;
 use super::refusal::AdmissionError;
-use super::shedding::{Shedding, Waiting};
+use super::shedding::{LoadShedder, WaitingCounts};
 use crate::breaker::{Breaker, BreakerConfig};
 
 /// How long the broker's circuit breaker stays open. A failover ends within seconds, and only a
@@ -29,7 +29,7 @@ pub struct Admitted {
     /// Whether its tenant or its party has exceeded its fair share. Where jobs are scheduled by
     /// share, others go first.
     pub deferred: bool,
-    /// For a run, the value of [`judging::snippets::Head::may_stop`].
+    /// For a run, the value of [`judging::run_spec::RunSummary::may_stop`].
     pub may_stop: bool,
 }
 
@@ -37,7 +37,7 @@ pub struct Admitted {
 #[derive(Default)]
 pub(super) struct Checks {
     pub(super) clients: Clients,
-    pub(super) shedding: Shedding,
+    pub(super) shedding: LoadShedder,
     /// The event log's circuit breaker, created on the first failure.
     pub(super) breaker: Option<Breaker>,
     /// Whether the event log is a RabbitMQ stream.
@@ -54,7 +54,7 @@ pub(super) struct AdmissionRequest<'a> {
     pub(super) submission: &'a Submission,
     pub(super) client: &'a Client,
     pub(super) limits: Limits,
-    pub(super) whose: Whose,
+    pub(super) whose: SubmissionOwner,
     pub(super) at: Moment,
 }
 
@@ -91,7 +91,10 @@ impl Checks {
                 .then(|| self.check_wait(config, limits.tenant))
                 .flatten(),
         );
-        note(self.clients.check_room(limits, config.remembered_clients));
+        note(
+            self.clients
+                .check_capacity(limits, config.remembered_clients),
+        );
         if let Some(refusal) = first {
             return Err(refusal);
         }
@@ -106,7 +109,7 @@ impl Checks {
             },
         );
         if let Some(breaker) = &mut self.breaker {
-            breaker.enter(at.now);
+            breaker.record_start(at.now);
         }
         let deferred = self.is_over_share(config, asking, waiting);
         // A stopped trial run would still count towards its party's share, so none would gain.
@@ -125,7 +128,7 @@ impl Checks {
         &self,
         config: &AdmissionConfig,
         asking: &AdmissionRequest<'_>,
-        waiting: Waiting,
+        waiting: WaitingCounts,
     ) -> bool {
         let submission = asking.submission;
         let client = asking.client;
@@ -134,7 +137,7 @@ impl Checks {
         }
         // The broker's queues keep their order, so parties take turns only while they are deferred.
         let own = self.load.of_party(asking.whose.party);
-        let is_person = submission.tenant.name().is_some() && client.bucket != Rule::Off;
+        let is_person = submission.tenant.name().is_some() && client.bucket != LimitPolicy::Off;
         let party_goes_direct = if !self.has_broker || own == 0 {
             true
         } else if submission.team.is_some() || submission.extras.leaves_slot || is_person {
@@ -144,7 +147,8 @@ impl Checks {
             submission.tenant.as_str() == submission.user.as_str()
                 || user_goes_direct(&config.fairness, own, waiting.total)
         };
-        !party_goes_direct || !goes_direct(&config.fairness, waiting.of_tenant, waiting.total)
+        !party_goes_direct
+            || !is_within_fair_share(&config.fairness, waiting.of_tenant, waiting.total)
     }
 
     /// The name of the event log's circuit breaker.
@@ -161,11 +165,14 @@ impl Checks {
     }
 
     pub(super) fn check_log(&self, now: Duration) -> Option<AdmissionError> {
-        let wait = self.breaker.as_ref().and_then(|breaker| breaker.wait(now));
+        let wait = self
+            .breaker
+            .as_ref()
+            .and_then(|breaker| breaker.wait_time(now));
         let mut refusal = match (&self.held, wait) {
             (None, None) => return None,
-            (Some(reason), _) => AdmissionError::without_broker(reason),
-            (None, Some(_)) if self.has_broker => AdmissionError::without_broker(
+            (Some(reason), _) => AdmissionError::broker_unavailable(reason),
+            (None, Some(_)) if self.has_broker => AdmissionError::broker_unavailable(
                 "recent submissions could not be stored in RabbitMQ; retry later",
             ),
             (None, Some(wait)) => AdmissionError::temporary(
@@ -182,10 +189,10 @@ impl Checks {
         &mut self,
         config: &AdmissionConfig,
         priority: Priority,
-        waiting: Waiting,
+        waiting: WaitingCounts,
     ) -> Option<AdmissionError> {
         let marks = &config.shedding;
-        self.shedding.follow(marks, waiting.total);
+        self.shedding.update(marks, waiting.total);
         self.shedding.refuses(marks, priority, waiting).then(|| {
             // A tenant with few waiting submissions is refused only at twice the high-water mark.
             let wait = match waiting.is_longest() {
@@ -195,7 +202,7 @@ impl Checks {
                 false => self
                     .load
                     .drain()
-                    .time_for(waiting.total - marks.high_water * 2 + 1),
+                    .estimated_time_for(waiting.total - marks.high_water * 2 + 1),
             };
             let wait = wait.unwrap_or(UNMEASURED).max(Duration::from_secs(1));
             AdmissionError::temporary(
@@ -208,7 +215,10 @@ impl Checks {
 
     fn check_wait(&self, config: &AdmissionConfig, tenant: Mark) -> Option<AdmissionError> {
         let bound = Duration::from_secs_f64(config.run_wait_seconds.clamp(0.0, 86_400.0));
-        let expected = self.load.drain().time_for(self.load.ahead_of_run(tenant))?;
+        let expected = self
+            .load
+            .drain()
+            .estimated_time_for(self.load.ahead_of_run(tenant))?;
         let excess = expected.checked_sub(bound).filter(|it| !it.is_zero())?;
         let seconds = expected.as_secs();
         let message = format!(
@@ -223,6 +233,6 @@ impl Checks {
 }
 
 fn without_pools(wait: Duration) -> AdmissionError {
-    let sentence = "The sandboxes for this submission are failing; retry later.";
-    AdmissionError::temporary(Code::BackendUnavailable, sentence, wait)
+    let message = "The sandboxes for this submission are failing; retry later.";
+    AdmissionError::temporary(Code::BackendUnavailable, message, wait)
 }

@@ -9,7 +9,7 @@ use super::token_bucket::BucketLimits;
 
 /// Which limits apply to a client.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
-pub enum Rule<T> {
+pub enum LimitPolicy<T> {
     /// The configured limits.
     #[default]
     Default,
@@ -19,7 +19,7 @@ pub enum Rule<T> {
     Custom(T),
 }
 
-impl<T: Copy> Rule<T> {
+impl<T: Copy> LimitPolicy<T> {
     pub(super) fn or(self, default: T) -> Option<T> {
         match self {
             Self::Default => Some(default),
@@ -37,9 +37,9 @@ pub struct Client {
     pub key: Option<UserId>,
 
     /// The rate limit of the user or API key.
-    pub bucket: Rule<BucketLimits>,
+    pub bucket: LimitPolicy<BucketLimits>,
     /// The user's quota.
-    pub quota: Rule<QuotaLimits>,
+    pub quota: LimitPolicy<QuotaLimits>,
     /// Whether a person is waiting for the result, so that a late result is useless.
     pub is_run: bool,
     /// If the circuit breakers of all suitable pools are open, the time until one of them is

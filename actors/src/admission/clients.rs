@@ -64,7 +64,7 @@ impl Limits {
 struct Known {
     bucket: TokenBucket,
     quota: Option<Box<Counted>>,
-    heard_at: Duration,
+    received_at: Duration,
     admitted: u8,
 }
 
@@ -90,7 +90,7 @@ pub(super) fn beyond(
     wall: Timestamp,
     what: &str,
 ) -> Option<AdmissionError> {
-    let (wait, window) = log.wait(limits, wall)?;
+    let (wait, window) = log.wait_time(limits, wall)?;
     let (code, many, time) = match window {
         QuotaWindow::Minute => (Code::QuotaMinute, limits.per_minute, "minute"),
         QuotaWindow::Day => (Code::QuotaDay, limits.per_day, "day"),
@@ -110,15 +110,15 @@ impl Clients {
         &mut self,
         user: Mark,
         depth: usize,
-        most: usize,
+        max: usize,
         now: Duration,
     ) -> bool {
-        if self.len() >= most && !self.known.contains_key(&user) {
+        if self.len() >= max && !self.known.contains_key(&user) {
             return false;
         }
         self.has_quotas = true;
         let known = self.known.entry(user).or_default();
-        known.heard_at = now;
+        known.received_at = now;
         let counted = known.quota.get_or_insert_default();
         counted.depth = counted.depth.max(depth);
         counted.recalled < depth
@@ -133,7 +133,7 @@ impl Clients {
     ) {
         if let Some(counted) = self.counted(user) {
             for (at, id) in newest_first.iter().rev() {
-                counted.log.note(*at, *id, counted.depth);
+                counted.log.record(*at, *id, counted.depth);
             }
             counted.recalled = counted.recalled.max(depth);
         }
@@ -144,14 +144,14 @@ impl Clients {
         if self.has_quotas
             && let Some(counted) = self.counted(user())
         {
-            counted.log.note(at, id, counted.depth);
+            counted.log.record(at, id, counted.depth);
         }
     }
 
     /// Refuses the request if the client's bucket is empty.
     pub(super) fn check_bucket(&self, limits: &Limits, now: Duration) -> Option<AdmissionError> {
         let (holder, limits) = limits.bucket?;
-        let wait = self.known.get(&holder)?.bucket.wait(&limits, now)?;
+        let wait = self.known.get(&holder)?.bucket.wait_time(&limits, now)?;
         Some(AdmissionError::temporary(
             Code::RateLimited,
             "You are submitting too fast.",
@@ -166,15 +166,15 @@ impl Clients {
     }
 
     /// Refuses a new client that needs an entry while the table is full.
-    pub(super) fn check_room(&self, limits: &Limits, most: usize) -> Option<AdmissionError> {
+    pub(super) fn check_capacity(&self, limits: &Limits, max: usize) -> Option<AdmissionError> {
         let is_stranger = |(holder, _)| !self.known.contains_key(&holder);
-        let lacks = self.len() >= most && limits.bucket.is_some_and(is_stranger)
+        let lacks = self.len() >= max && limits.bucket.is_some_and(is_stranger)
             || limits
                 .quota
                 .is_some_and(|(user, _)| self.log(user).is_none());
-        let sentence = "Too many clients are active; retry later.";
+        let message = "Too many clients are active; retry later.";
         lacks.then(|| {
-            AdmissionError::temporary(Code::TooManyClients, sentence, Duration::from_secs(5))
+            AdmissionError::temporary(Code::TooManyClients, message, Duration::from_secs(5))
         })
     }
 
@@ -193,8 +193,8 @@ impl Clients {
     }
 
     /// Takes a token that another gateway has granted, if the table has space.
-    pub(super) fn charge(&mut self, holder: Mark, refill: Duration, at: Duration, most: usize) {
-        if self.len() < most || self.known.contains_key(&holder) {
+    pub(super) fn charge(&mut self, holder: Mark, refill: Duration, at: Duration, max: usize) {
+        if self.len() < max || self.known.contains_key(&holder) {
             self.admit(holder, at).bucket.charge(refill, at);
         }
     }
@@ -229,21 +229,21 @@ impl Clients {
 
     /// Evicts idle clients. When space is scarce, one-time clients are evicted early, so a flood of
     /// them never displaces a returning client.
-    pub(super) fn forget_idle(&mut self, most: usize, now: Duration) {
-        let is_scarce = self.len() >= most / 2;
+    pub(super) fn forget_idle(&mut self, max: usize, now: Duration) {
+        let is_scarce = self.len() >= max / 2;
         self.known.retain(|_, known| {
             let kept = if is_scarce && known.admitted < 2 {
                 ONE_TIME_CLIENT_TTL
             } else {
                 IDLE_TTL
             };
-            now < known.heard_at + kept || !known.bucket.is_full(now)
+            now < known.received_at + kept || !known.bucket.is_full(now)
         });
     }
 
     fn admit(&mut self, who: Mark, now: Duration) -> &mut Known {
         let known = self.known.entry(who).or_default();
-        known.heard_at = known.heard_at.max(now);
+        known.received_at = known.received_at.max(now);
         known.admitted = known.admitted.saturating_add(1);
         known
     }

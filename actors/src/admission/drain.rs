@@ -34,7 +34,7 @@ impl DrainRate {
     }
 
     /// Records the number of outstanding submissions from now on.
-    pub fn outstanding(&mut self, count: usize, now: Duration) {
+    pub fn set_outstanding(&mut self, count: usize, now: Duration) {
         if (count > 0) != (self.outstanding > 0) || now >= self.at + STEP {
             self.pass(now);
         }
@@ -42,7 +42,7 @@ impl DrainRate {
     }
 
     /// Records a verdict.
-    pub fn verdict(&mut self, now: Duration) {
+    pub fn record_verdict(&mut self, now: Duration) {
         if now >= self.at + STEP {
             self.pass(now);
         }
@@ -51,7 +51,7 @@ impl DrainRate {
 
     /// Estimates the time for `count` verdicts. Returns `None` if nothing has been measured yet.
     #[must_use]
-    pub fn time_for(&self, count: usize) -> Option<Duration> {
+    pub fn estimated_time_for(&self, count: usize) -> Option<Duration> {
         let rate = self.per_second()?;
         Some(Duration::from_secs_f64((count as f64 / rate).min(86_400.0)))
     }
@@ -70,30 +70,30 @@ mod tests {
     #[test]
     fn idle_time_does_not_count() {
         let mut rate = DrainRate::default();
-        assert_eq!(rate.time_for(5), None);
+        assert_eq!(rate.estimated_time_for(5), None);
         for n in 0..20 {
             // Busy for half a second, one verdict, then idle for a minute.
             let start = Duration::from_secs(n * 60);
-            rate.outstanding(1, start);
-            rate.verdict(start + Duration::from_millis(500));
-            rate.outstanding(0, start + Duration::from_millis(500));
+            rate.set_outstanding(1, start);
+            rate.record_verdict(start + Duration::from_millis(500));
+            rate.set_outstanding(0, start + Duration::from_millis(500));
         }
         let measured = rate.per_second().expect("it was measured");
         assert!((1.9..2.1).contains(&measured), "{measured}");
-        let wait = rate.time_for(10).expect("it was measured");
+        let wait = rate.estimated_time_for(10).expect("it was measured");
         assert!((4.7..5.3).contains(&wait.as_secs_f64()), "{wait:?}");
     }
 
     #[test]
     fn follows_a_change_of_speed() {
         let mut rate = DrainRate::default();
-        rate.outstanding(100, Duration::ZERO);
+        rate.set_outstanding(100, Duration::ZERO);
         for n in 1..=600 {
-            rate.verdict(Duration::from_millis(n * 100));
+            rate.record_verdict(Duration::from_millis(n * 100));
         }
         assert!((9.0..11.0).contains(&rate.per_second().expect("measured")));
         for n in 1..=300 {
-            rate.verdict(Duration::from_secs(60 + n));
+            rate.record_verdict(Duration::from_secs(60 + n));
         }
         assert!((0.9..1.1).contains(&rate.per_second().expect("measured")));
     }

@@ -31,23 +31,23 @@ impl Default for FairnessConfig {
 /// Whether the next submission of a tenant with `outstanding` of `total` submissions is queued
 /// directly instead of deferred.
 #[must_use]
-pub fn goes_direct(config: &FairnessConfig, outstanding: usize, total: usize) -> bool {
+pub fn is_within_fair_share(config: &FairnessConfig, outstanding: usize, total: usize) -> bool {
     let free = config.buffer.saturating_sub(total) as f64;
     // At least one each: a tenant with nothing outstanding is never over its share.
     outstanding == 0 || (outstanding as f64) < config.alpha * free
 }
 
-/// Like [`goes_direct`], for one of the users for whom a service submits. Such a user has the
-/// fraction `alpha` of its tenant's share.
+/// Like [`is_within_fair_share`], for one of the users for whom a service submits. Such a user has
+/// the fraction `alpha` of its tenant's share.
 pub(super) fn user_goes_direct(config: &FairnessConfig, outstanding: usize, total: usize) -> bool {
     let alpha = config.alpha * config.alpha.min(1.0);
-    goes_direct(&FairnessConfig { alpha, ..*config }, outstanding, total)
+    is_within_fair_share(&FairnessConfig { alpha, ..*config }, outstanding, total)
 }
 
 /// Divides `capacity` among `demands` by max-min fairness. No share exceeds its demand, and no
 /// share can grow without shrinking one that is equal or smaller.
 #[must_use]
-pub fn max_min(demands: &[usize], capacity: usize) -> Vec<usize> {
+pub fn max_min_shares(demands: &[usize], capacity: usize) -> Vec<usize> {
     let mut order: Vec<usize> = (0..demands.len()).collect();
     order.sort_by_key(|index| demands[*index]);
     let mut shares = vec![0; demands.len()];
@@ -74,22 +74,22 @@ mod tests {
     #[test]
     fn a_flooding_tenant_is_over_its_share_and_a_new_one_never() {
         let config = FairnessConfig::default();
-        assert!(goes_direct(&config, 40, 500));
-        assert!(!goes_direct(&config, 60, 500));
-        assert!(goes_direct(&config, 0, 5000));
+        assert!(is_within_fair_share(&config, 40, 500));
+        assert!(!is_within_fair_share(&config, 60, 500));
+        assert!(is_within_fair_share(&config, 0, 5000));
     }
 
     #[test]
     fn small_demands_are_met_and_the_rest_divided() {
-        assert_eq!(max_min(&[100, 1, 3], 10), [6, 1, 3]);
-        assert_eq!(max_min(&[5, 5, 5], 10), [3, 3, 4]);
-        assert_eq!(max_min(&[], 10), Vec::<usize>::new());
+        assert_eq!(max_min_shares(&[100, 1, 3], 10), [6, 1, 3]);
+        assert_eq!(max_min_shares(&[5, 5, 5], 10), [3, 3, 4]);
+        assert_eq!(max_min_shares(&[], 10), Vec::<usize>::new());
     }
 
     proptest! {
         #[test]
         fn is_max_min_fair(demands in prop::collection::vec(0usize..50, 1..12), capacity in 0usize..200) {
-            let shares = max_min(&demands, capacity);
+            let shares = max_min_shares(&demands, capacity);
             let given: usize = shares.iter().sum();
             prop_assert_eq!(given, capacity.min(demands.iter().sum()), "work is conserved");
             for (index, share) in shares.iter().enumerate() {
@@ -103,7 +103,7 @@ mod tests {
         #[test]
         fn more_outstanding_never_helps(outstanding in 1usize..500, total in 0usize..2000) {
             let config = FairnessConfig::default();
-            prop_assert!(goes_direct(&config, outstanding - 1, total) || !goes_direct(&config, outstanding, total));
+            prop_assert!(is_within_fair_share(&config, outstanding - 1, total) || !is_within_fair_share(&config, outstanding, total));
         }
     }
 }

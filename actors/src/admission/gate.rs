@@ -12,7 +12,7 @@ use std::time::Duration;
 
 use judging::events::{Event, Sequenced};
 use judging::ids::{SubmissionId, TenantId, Timestamp, UserId};
-use judging::submissions::{Party, Priority, Submission};
+use judging::submissions::{Priority, Submission, Submitter};
 use parking_lot::Mutex;
 use serde::Serialize;
 use store::{PendingJudgement, Store};
@@ -23,8 +23,8 @@ use super::client::Client;
 use super::clients::{Limits, Moment};
 use super::config::AdmissionConfig;
 use super::limit_status::LimitStatus;
-use super::line::{self, Place};
-use super::load::Whose;
+use super::line::{self, QueuePosition};
+use super::load::SubmissionOwner;
 use super::marks::Mark;
 use super::quota::DAY_MS;
 use super::refusal::AdmissionError;
@@ -39,13 +39,13 @@ const SHORT_QUEUE: usize = 4096;
 
 /// Identifies an admitted submission, so that the gate can refund its token and quota.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Ticket {
+pub struct AdmissionTicket {
     pub(super) submission: SubmissionId,
     tenant: TenantId,
     user: UserId,
 }
 
-impl Ticket {
+impl AdmissionTicket {
     /// The ticket of a submission.
     #[must_use]
     pub fn of(submission: &Submission) -> Self {
@@ -59,7 +59,7 @@ impl Ticket {
 
 /// The outcome of an operation that a circuit breaker guards.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Outcome {
+pub enum OperationOutcome {
     /// The operation succeeded.
     Succeeded,
     /// The operation failed for a reason that is unrelated to the request.
@@ -141,7 +141,7 @@ impl AdmissionGate {
         let asking = AdmissionRequest {
             submission,
             client,
-            whose: Whose::new(limits.tenant, &submission.party()),
+            whose: SubmissionOwner::new(limits.tenant, &submission.submitter()),
             limits,
             at,
         };
@@ -157,7 +157,7 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
 
     /// Admits work other than a submission. It shares the token bucket with submissions and has a
     /// separate quota of the same size. `earlier` has the times at which that quota was used.
-    pub fn check_other(
+    pub fn check_non_submission(
         &self,
         tenant: &TenantId,
         user: &UserId,
@@ -174,7 +174,7 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
             earlier
                 .iter()
                 .enumerate()
-                .for_each(|(number, at)| log.note(*at, id(number), quota.depth()));
+                .for_each(|(number, at)| log.record(*at, id(number), quota.depth()));
             super::clients::beyond(&log, &quota, at.wall, "workspaces and follow-up prompts")
         });
         let mut checks = self.checks.lock();
@@ -184,7 +184,7 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
             .or_else(|| {
                 checks
                     .clients
-                    .check_room(&limits, self.config.remembered_clients)
+                    .check_capacity(&limits, self.config.remembered_clients)
             });
         refusal
             .inspect(|it| it.count("workspace"))
@@ -206,12 +206,12 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
     /// Loads a user's submissions of the last day from the store unless they are in memory, so that
     /// quotas survive a restart.
     fn recall(&self, submission: &Submission, user: Mark, depth: usize, at: Moment) {
-        let most = self.config.remembered_clients;
+        let max = self.config.remembered_clients;
         if !self
             .checks
             .lock()
             .clients
-            .count_for(user, depth, most, at.now)
+            .count_for(user, depth, max, at.now)
         {
             return;
         }
@@ -241,7 +241,7 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
 
     /// Returns the queue position of a submission, or `None` if it is not waiting.
     #[must_use]
-    pub fn place(&self, id: SubmissionId) -> Option<Place> {
+    pub fn queue_position(&self, id: SubmissionId) -> Option<QueuePosition> {
         let now = self.clock.monotonic();
         let (until, positions) = &mut *self.line.lock();
         let checks = Some(self.checks.lock()).filter(|checks| checks.load.waits(id))?;
@@ -261,9 +261,9 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
             *until = self.clock.monotonic() + ttl;
         }
         let position = *positions.get(&id.number())?;
-        Some(Place {
+        Some(QueuePosition {
             position,
-            wait: drain.time_for(position),
+            wait: drain.estimated_time_for(position),
         })
     }
 
@@ -273,7 +273,7 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
     }
 
     /// Refunds what [`AdmissionGate::check`] took, for a submission that definitely was not stored.
-    pub fn cancel(&self, ticket: &Ticket, client: &Client) {
+    pub fn cancel(&self, ticket: &AdmissionTicket, client: &Client) {
         let limits = Limits::of(&self.config, &ticket.tenant, &ticket.user, client);
         let now = self.clock.monotonic();
         let mut checks = self.checks.lock();
@@ -283,9 +283,9 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
 
     /// Reports an outcome to the event log's circuit breaker, which guards the store or, in a
     /// cluster, the broker.
-    pub fn report(&self, outcome: Outcome) {
+    pub fn record_outcome(&self, outcome: OperationOutcome) {
         let mut checks = self.checks.lock();
-        if outcome == Outcome::Succeeded && checks.breaker.is_none() {
+        if outcome == OperationOutcome::Succeeded && checks.breaker.is_none() {
             return;
         }
         let breaker = checks.log_name();
@@ -293,8 +293,8 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
         let core = checks.log_breaker(self.config.breaker);
         let before = core.state(now);
         match outcome {
-            Outcome::Succeeded => core.succeeded(),
-            Outcome::Failed => core.failed(now),
+            OperationOutcome::Succeeded => core.record_success(),
+            OperationOutcome::Failed => core.record_failure(now),
         }
         let after = core.state(now);
         drop(checks);
@@ -306,7 +306,7 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
 
     /// Applies events from the log. A submission accepted by any gateway counts against its user's
     /// quota and is outstanding until its verdict.
-    pub fn observe(&self, events: &[Arc<Sequenced>]) {
+    pub fn apply_events(&self, events: &[Arc<Sequenced>]) {
         self.count_events(events);
         let now = self.clock.monotonic();
         let Checks { load, clients, .. } = &mut *self.checks.lock();
@@ -315,7 +315,12 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
             match event {
                 Event::SubmissionAccepted(one) => {
                     let tenant = Mark::of(&one.tenant);
-                    load.add(id, Whose::new(tenant, &one.party()), one.priority, now);
+                    load.add(
+                        id,
+                        SubmissionOwner::new(tenant, &one.submitter()),
+                        one.priority,
+                        now,
+                    );
                     clients.note(|| tenant.and(one.user.as_str()), one.received_at, one.id);
                 }
                 Event::JudgingStarted { .. } => load.begin(id, now),
@@ -331,14 +336,14 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
 
     /// Records that a judgehost has started a submission. A cluster's event log has no event for
     /// this.
-    pub fn begun(&self, id: SubmissionId) {
+    pub fn record_started(&self, id: SubmissionId) {
         let now = self.clock.monotonic();
         self.checks.lock().load.begin(id, now);
     }
 
     /// Refuses all submissions with `reason` while a cluster's broker is unavailable. `None`
     /// resumes admission.
-    pub fn hold(&self, reason: Option<String>) {
+    pub fn set_broker_outage(&self, reason: Option<String>) {
         let mut checks = self.checks.lock();
         (checks.has_broker, checks.held) = (true, reason);
     }
@@ -360,7 +365,7 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
         let marked = |one: &PendingJudgement| {
             (
                 one.judgement.submission,
-                Whose::new(Mark::of(&one.tenant), &Party::User(one.user.clone())),
+                SubmissionOwner::new(Mark::of(&one.tenant), &Submitter::User(one.user.clone())),
                 one.priority,
             )
         };
@@ -382,7 +387,7 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
             .clients
             .forget_idle(self.config.remembered_clients, now);
         let total = checks.load.total();
-        let shedding = checks.shedding.follow(&self.config.shedding, total);
+        let shedding = checks.shedding.update(&self.config.shedding, total);
         for priority in [Priority::High, Priority::Normal, Priority::Low] {
             let count = checks.load.of_priority(priority) as f64;
             metrics::gauge!("gavel_outstanding", "priority" => priority.name()).set(count);
@@ -400,7 +405,7 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
 
     /// Returns the number of outstanding submissions whose priority is not low.
     #[must_use]
-    pub fn urgent(&self) -> usize {
+    pub fn urgent_count(&self) -> usize {
         let load = &self.checks.lock().load;
         load.total() - load.of_priority(Priority::Low)
     }

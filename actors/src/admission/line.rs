@@ -13,7 +13,7 @@ use crate::job_source::Weights;
 
 /// A submission's position in the queue.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Place {
+pub struct QueuePosition {
     /// The position, where 1 is the next submission to start.
     pub position: usize,
     /// The estimated wait, or `None` if no drain rate has been measured yet.

@@ -6,28 +6,28 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use judging::ids::SubmissionId;
-use judging::submissions::{Party, Priority};
+use judging::submissions::{Priority, Submitter};
 
 use super::drain::DrainRate;
 use super::marks::{ByMark, Mark};
-use super::shedding::Waiting;
+use super::shedding::WaitingCounts;
 
 /// With this many submissions waiting, all slots are assumed to be busy.
 const BACKLOG: usize = 8;
 
 /// The tenant of a submission, and its party within that tenant.
 #[derive(Clone, Copy)]
-pub(super) struct Whose {
+pub(super) struct SubmissionOwner {
     pub(super) tenant: Mark,
     pub(super) party: Mark,
 }
 
-impl Whose {
-    pub(super) fn new(tenant: Mark, party: &Party) -> Self {
+impl SubmissionOwner {
+    pub(super) fn new(tenant: Mark, party: &Submitter) -> Self {
         let party = match party {
             // No user's name has a slash, so a team and a user with one name differ.
-            Party::Team(team) => tenant.and("/").and(team.as_str()),
-            Party::User(user) => tenant.and(user.as_str()),
+            Submitter::Team(team) => tenant.and("/").and(team.as_str()),
+            Submitter::User(user) => tenant.and(user.as_str()),
         };
         Self { tenant, party }
     }
@@ -98,9 +98,9 @@ impl Load {
 
     /// Returns the counts that an arriving submission of `tenant` sees. That tenant is counted even
     /// if it has nothing waiting.
-    pub(super) fn waiting(&self, tenant: Mark) -> Waiting {
+    pub(super) fn waiting(&self, tenant: Mark) -> WaitingCounts {
         let of_tenant = self.tenants.get(&tenant).copied();
-        Waiting {
+        WaitingCounts {
             total: self.total(),
             low: self.low,
             of_tenant: of_tenant.unwrap_or(0),
@@ -153,7 +153,7 @@ impl Load {
         // that the client still retries.
         Some(
             self.drain()
-                .time_for(count)?
+                .estimated_time_for(count)?
                 .div_f64((1.0 - refilled).max(0.1)),
         )
     }
@@ -162,7 +162,7 @@ impl Load {
     pub(super) fn add(
         &mut self,
         id: SubmissionId,
-        Whose { tenant, party }: Whose,
+        SubmissionOwner { tenant, party }: SubmissionOwner,
         priority: Priority,
         now: Duration,
     ) {
@@ -172,7 +172,7 @@ impl Load {
             return;
         };
         if passes {
-            self.passing.verdict(now);
+            self.passing.record_verdict(now);
         }
         self.arrivals += 1;
         unknown.insert(Member {
@@ -208,9 +208,9 @@ impl Load {
         let had_backlog = self.has_backlog();
         if self.remove(id, now) {
             self.verdicts += 1;
-            self.drain.verdict(now);
+            self.drain.record_verdict(now);
             if had_backlog {
-                self.capacity.verdict(now);
+                self.capacity.record_verdict(now);
             }
         }
     }
@@ -257,8 +257,8 @@ impl Load {
 
     fn changed(&mut self, now: Duration) {
         let backlog = usize::from(self.has_backlog());
-        self.drain.outstanding(self.total(), now);
-        self.capacity.outstanding(backlog, now);
-        self.passing.outstanding(backlog, now);
+        self.drain.set_outstanding(self.total(), now);
+        self.capacity.set_outstanding(backlog, now);
+        self.passing.set_outstanding(backlog, now);
     }
 }

@@ -65,7 +65,11 @@ impl QuotaLog {
     /// Returns the time until the quota allows another submission, and the limiting window. Returns
     /// `None` if it allows one now.
     #[must_use]
-    pub fn wait(&self, limits: &QuotaLimits, now: Timestamp) -> Option<(Duration, QuotaWindow)> {
+    pub fn wait_time(
+        &self,
+        limits: &QuotaLimits,
+        now: Timestamp,
+    ) -> Option<(Duration, QuotaWindow)> {
         let full = self
             .limit_statuses(limits, now)
             .filter(|(_, it)| it.left == 0);
@@ -100,7 +104,7 @@ impl QuotaLog {
     }
 
     /// Records a submission, ignoring duplicates, and keeps the newest `depth`.
-    pub fn note(&mut self, at: Timestamp, id: SubmissionId, depth: usize) {
+    pub fn record(&mut self, at: Timestamp, id: SubmissionId, depth: usize) {
         if let Err(place) = self.times.binary_search(&(at, id)) {
             self.times.insert(place, (at, id));
         }
@@ -124,14 +128,14 @@ mod tests {
         let limits = QuotaLimits::default();
         let mut log = QuotaLog::default();
         for n in 0..5 {
-            assert_eq!(log.wait(&limits, Timestamp(n * 1000)), None);
-            log.note(Timestamp(n * 1000), id(0), limits.depth());
+            assert_eq!(log.wait_time(&limits, Timestamp(n * 1000)), None);
+            log.record(Timestamp(n * 1000), id(0), limits.depth());
         }
         assert_eq!(
-            log.wait(&limits, Timestamp(5000)),
+            log.wait_time(&limits, Timestamp(5000)),
             Some((Duration::from_secs(55), QuotaWindow::Minute))
         );
-        assert_eq!(log.wait(&limits, Timestamp(60_000)), None);
+        assert_eq!(log.wait_time(&limits, Timestamp(60_000)), None);
     }
 
     #[test]
@@ -141,8 +145,8 @@ mod tests {
             per_day: 0,
         };
         let mut log = QuotaLog::default();
-        (0..100).for_each(|at| log.note(Timestamp(at), id(0), 100));
-        assert_eq!(log.wait(&limits, Timestamp(100)), None);
+        (0..100).for_each(|at| log.record(Timestamp(at), id(0), 100));
+        assert_eq!(log.wait_time(&limits, Timestamp(100)), None);
     }
 
     proptest! {
@@ -155,17 +159,17 @@ mod tests {
             for (number, gap) in (0..).zip(gaps) {
                 now += gap;
                 let within = |window: i64| taken.iter().filter(|at| **at > now - window).count();
-                match log.wait(&limits, Timestamp(now)) {
+                match log.wait_time(&limits, Timestamp(now)) {
                     None => {
                         prop_assert!(within(MINUTE_MS) < 5 && within(DAY_MS) < 50);
-                        log.note(Timestamp(now), id(number), limits.depth());
+                        log.record(Timestamp(now), id(number), limits.depth());
                         taken.push(now);
                     }
                     Some((wait, _)) => {
                         prop_assert!(within(MINUTE_MS) >= 5 || within(DAY_MS) >= 50);
                         let later = now + i64::try_from(wait.as_millis()).expect("short");
-                        prop_assert_eq!(log.wait(&limits, Timestamp(later)), None);
-                        prop_assert!(log.wait(&limits, Timestamp(later - 1)).is_some());
+                        prop_assert_eq!(log.wait_time(&limits, Timestamp(later)), None);
+                        prop_assert!(log.wait_time(&limits, Timestamp(later - 1)).is_some());
                     }
                 }
             }

@@ -13,7 +13,7 @@ use store::{Store, StoreError};
 
 use super::checks::Admitted;
 use super::client::Client;
-use super::gate::{AdmissionGate, Outcome, Ticket};
+use super::gate::{AdmissionGate, AdmissionTicket, OperationOutcome};
 use super::refusal::AdmissionError;
 
 /// When to retry while the store cannot write.
@@ -32,13 +32,13 @@ pub struct Receipt {
 
 /// Accepts submissions from every interface.
 #[derive(Clone)]
-pub struct Reception {
+pub struct SubmissionAcceptor {
     gate: Arc<AdmissionGate>,
     log: Arc<dyn EventLog>,
     store: Store,
 }
 
-impl Reception {
+impl SubmissionAcceptor {
     /// Creates a reception that appends to `log`.
     pub fn new(gate: Arc<AdmissionGate>, log: Arc<dyn EventLog>, store: &Store) -> Self {
         Self {
@@ -64,13 +64,13 @@ impl Reception {
         mut submission: Box<Submission>,
         client: &Client,
     ) -> Result<Receipt, AdmissionError> {
-        if let Some(earlier) = self.earlier(&submission)? {
+        if let Some(earlier) = self.earlier_receipt(&submission)? {
             return Ok(earlier);
         }
         if let Some(shortage) = self.store.shortage() {
             return Err(shortage.into());
         }
-        if !self.store.has_room() {
+        if !self.store.has_disk_space() {
             let message = "The disk of this server is almost full; submissions are refused until space is freed.";
             let again = Duration::from_secs(30);
             return Err(AdmissionError::temporary(Code::StoreFull, message, again));
@@ -84,7 +84,7 @@ impl Reception {
         if let Some(head) = &mut submission.extras.snippet {
             head.may_stop = admitted.may_stop;
         }
-        let ticket = Ticket::of(&submission);
+        let ticket = AdmissionTicket::of(&submission);
         let id = submission.id;
         let seq = self.append(submission, admitted, &ticket, client).await?;
         if let Some((tenant, key, content)) = once
@@ -108,7 +108,10 @@ impl Reception {
     /// # Errors
     /// Fails if the idempotency key was used for different content, or the store cannot
     /// be read.
-    pub fn earlier(&self, submission: &Submission) -> Result<Option<Receipt>, AdmissionError> {
+    pub fn earlier_receipt(
+        &self,
+        submission: &Submission,
+    ) -> Result<Option<Receipt>, AdmissionError> {
         let Some(key) = &submission.idempotency_key else {
             return Ok(None);
         };
@@ -122,7 +125,7 @@ impl Reception {
         &self,
         submission: Box<Submission>,
         admitted: Admitted,
-        ticket: &Ticket,
+        ticket: &AdmissionTicket,
         client: &Client,
     ) -> Result<u64, AdmissionError> {
         let max_wait = Duration::from_secs(self.gate.config().store_timeout_seconds);
@@ -137,7 +140,12 @@ impl Reception {
             let message = format!("{cause}; the submission may or may not have been stored");
             AdmissionError::temporary(Code::StoreTimeout, message, SHORTAGE_RETRY)
         };
-        match self.store.unless_stalled(appended).await.map_err(stalled)? {
+        match self
+            .store
+            .await_unless_stalled(appended)
+            .await
+            .map_err(stalled)?
+        {
             Ok(Err(LogError::TooLarge)) => {
                 self.gate.cancel(ticket, client);
                 Err(AdmissionError {
@@ -147,7 +155,7 @@ impl Reception {
                 })
             }
             Ok(Ok(seq)) => {
-                self.gate.report(Outcome::Succeeded);
+                self.gate.record_outcome(OperationOutcome::Succeeded);
                 Ok(seq)
             }
             Ok(Err(LogError::Busy)) => {
@@ -161,7 +169,7 @@ impl Reception {
             }
             Ok(Err(LogError::Failed(reason))) => {
                 tracing::error!(submission = %ticket.submission, reason, "failed to store a submission");
-                self.gate.report(Outcome::Failed);
+                self.gate.record_outcome(OperationOutcome::Failed);
                 let message = "The store failed; the submission may or may not have been stored.";
                 Err(AdmissionError::temporary(
                     Code::StoreFailed,
@@ -169,10 +177,12 @@ impl Reception {
                     Duration::from_secs(1),
                 ))
             }
-            Err(_) if self.store.waits_for_disk() => Err(stalled(store::Shortage::StalledDisk)),
+            Err(_) if self.store.waits_for_disk() => {
+                Err(stalled(store::ResourceShortage::StalledDisk))
+            }
             Err(_) => {
                 tracing::error!(submission = %ticket.submission, "timed out while storing a submission");
-                self.gate.report(Outcome::Failed);
+                self.gate.record_outcome(OperationOutcome::Failed);
                 let message =
                     "The store timed out; the submission may or may not have been stored.";
                 Err(AdmissionError::temporary(
@@ -186,7 +196,7 @@ impl Reception {
 
     fn known(&self, tenant: &TenantId, key: &str) -> Result<Option<Known>, AdmissionError> {
         let read = || {
-            let Some(known) = self.store.known(tenant, key)? else {
+            let Some(known) = self.store.idempotency_entry(tenant, key)? else {
                 return Ok(None);
             };
             let stored = self.store.fingerprint(known.submission)?;
@@ -204,8 +214,8 @@ impl Reception {
     }
 }
 
-impl From<store::Shortage> for AdmissionError {
-    fn from(shortage: store::Shortage) -> Self {
+impl From<store::ResourceShortage> for AdmissionError {
+    fn from(shortage: store::ResourceShortage) -> Self {
         let message = format!("{shortage}; retry later");
         Self::temporary(Code::StoreUnavailable, message, SHORTAGE_RETRY)
     }

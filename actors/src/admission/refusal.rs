@@ -30,7 +30,7 @@ const HELD_RETRY: Duration = Duration::from_secs(2);
 impl AdmissionError {
     /// Creates the refusal for an unavailable broker.
     #[must_use]
-    pub fn without_broker(reason: &str) -> Self {
+    pub fn broker_unavailable(reason: &str) -> Self {
         Self::temporary(
             Code::BrokerUnavailable,
             format!("Submissions cannot be accepted at the moment: {reason}."),

@@ -31,7 +31,7 @@ impl Default for SheddingConfig {
 
 /// The numbers of waiting submissions when a new one arrives.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Waiting {
+pub struct WaitingCounts {
     /// Submissions of all tenants.
     pub total: usize,
     /// Submissions with low priority.
@@ -42,7 +42,7 @@ pub struct Waiting {
     pub tenants: usize,
 }
 
-impl Waiting {
+impl WaitingCounts {
     /// Whether the new submission's tenant has at least the mean number waiting.
     pub(super) fn is_longest(self) -> bool {
         self.of_tenant.saturating_mul(self.tenants.max(1)) >= self.total
@@ -51,14 +51,14 @@ impl Waiting {
 
 /// The state of load shedding.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Shedding {
+pub struct LoadShedder {
     active: bool,
 }
 
-impl Shedding {
+impl LoadShedder {
     /// Updates the state from the number of waiting submissions. Returns whether shedding is
     /// active.
-    pub fn follow(&mut self, config: &SheddingConfig, total: usize) -> bool {
+    pub fn update(&mut self, config: &SheddingConfig, total: usize) -> bool {
         if total > config.high_water {
             self.active = true;
         } else if total < config.low_water {
@@ -75,7 +75,12 @@ impl Shedding {
 
     /// Whether an arriving submission is to be refused.
     #[must_use]
-    pub fn refuses(self, config: &SheddingConfig, priority: Priority, waiting: Waiting) -> bool {
+    pub fn refuses(
+        self,
+        config: &SheddingConfig,
+        priority: Priority,
+        waiting: WaitingCounts,
+    ) -> bool {
         let touched = match priority {
             Priority::High => false,
             Priority::Low => self.active,
@@ -95,11 +100,11 @@ mod tests {
     use super::*;
     use proptest::prelude::*;
 
-    fn active() -> Shedding {
-        Shedding { active: true }
+    fn active() -> LoadShedder {
+        LoadShedder { active: true }
     }
 
-    fn check(priority: Priority, waiting: Waiting, refused: bool) {
+    fn check(priority: Priority, waiting: WaitingCounts, refused: bool) {
         assert_eq!(
             active().refuses(&SheddingConfig::default(), priority, waiting),
             refused,
@@ -110,16 +115,16 @@ mod tests {
     #[test]
     fn hysteresis_between_the_marks() {
         let config = SheddingConfig::default();
-        let mut shedding = Shedding::default();
+        let mut shedding = LoadShedder::default();
         let results: Vec<bool> = [1000, 1001, 1000, 500, 499, 1000, 1001]
-            .map(|total| shedding.follow(&config, total))
+            .map(|total| shedding.update(&config, total))
             .into();
         assert_eq!(results, [false, true, true, true, false, false, true]);
     }
 
     #[test]
     fn low_goes_first_then_normal_never_high() {
-        let mixed = Waiting {
+        let mixed = WaitingCounts {
             total: 1100,
             low: 600,
             of_tenant: 1100,
@@ -128,7 +133,7 @@ mod tests {
         check(Priority::Low, mixed, true);
         check(Priority::Normal, mixed, false);
         check(Priority::High, mixed, false);
-        let normal = Waiting {
+        let normal = WaitingCounts {
             total: 1100,
             low: 0,
             of_tenant: 1100,
@@ -137,7 +142,7 @@ mod tests {
         check(Priority::Normal, normal, true);
         check(
             Priority::High,
-            Waiting {
+            WaitingCounts {
                 total: 100_000,
                 ..normal
             },
@@ -147,7 +152,7 @@ mod tests {
 
     #[test]
     fn a_flood_sheds_itself_and_not_its_victims() {
-        let flood = Waiting {
+        let flood = WaitingCounts {
             total: 1100,
             low: 0,
             of_tenant: 1060,
@@ -156,7 +161,7 @@ mod tests {
         check(Priority::Normal, flood, true);
         check(
             Priority::Normal,
-            Waiting {
+            WaitingCounts {
                 of_tenant: 4,
                 ..flood
             },
@@ -164,7 +169,7 @@ mod tests {
         );
         check(
             Priority::Normal,
-            Waiting {
+            WaitingCounts {
                 of_tenant: 4,
                 total: 2000,
                 ..flood
@@ -178,14 +183,14 @@ mod tests {
         fn keeps_its_order(total in 0usize..4000, low in 0usize..4000, of_tenant in 0usize..4000, tenants in 1usize..50, on: bool) {
             let low = low.min(total);
             let of_tenant = of_tenant.min(total);
-            let waiting = Waiting { total, low, of_tenant, tenants };
-            let shedding = Shedding { active: on };
+            let waiting = WaitingCounts { total, low, of_tenant, tenants };
+            let shedding = LoadShedder { active: on };
             let refuses = |priority| shedding.refuses(&SheddingConfig::default(), priority, waiting);
             prop_assert!(!refuses(Priority::High));
             prop_assert!(!refuses(Priority::Normal) || refuses(Priority::Low), "low goes before normal");
             prop_assert!(on || !refuses(Priority::Low));
             if refuses(Priority::Normal) {
-                let longer = Waiting { of_tenant: total, ..waiting };
+                let longer = WaitingCounts { of_tenant: total, ..waiting };
                 prop_assert!(shedding.refuses(&SheddingConfig::default(), Priority::Normal, longer), "the longest is never spared");
             }
         }
@@ -193,10 +198,10 @@ mod tests {
         #[test]
         fn the_state_changes_only_at_the_marks(totals in prop::collection::vec(0usize..1500, 1..200)) {
             let config = SheddingConfig::default();
-            let mut shedding = Shedding::default();
+            let mut shedding = LoadShedder::default();
             for total in totals {
                 let before = shedding.is_active();
-                let after = shedding.follow(&config, total);
+                let after = shedding.update(&config, total);
                 prop_assert!(before || !after || total > 1000);
                 prop_assert!(!before || after || total < 500);
             }

@@ -15,15 +15,15 @@ use supervision::{Faults, PanicPlace, Supervision};
 use super::*;
 use crate::breaker::BreakerState;
 
-struct House {
+struct Fixture {
     _dir: tempfile::TempDir,
     clock: Arc<ManualClock>,
     store: Store,
-    reception: Reception,
+    reception: SubmissionAcceptor,
     tree: Supervision,
 }
 
-fn house(config: AdmissionConfig) -> House {
+fn fixture(config: AdmissionConfig) -> Fixture {
     let dir = tempfile::tempdir().expect("a directory");
     let tree = Supervision::new(Faults::on(), |_| {});
     let clock = Arc::new(ManualClock::new(Timestamp(100_000_000)));
@@ -31,8 +31,8 @@ fn house(config: AdmissionConfig) -> House {
     let store =
         Store::open(StoreConfig::new(dir.path()), &tree, Arc::clone(&shared)).expect("it opens");
     let gate = Arc::new(AdmissionGate::new(config, &store, shared));
-    let reception = Reception::new(gate, Arc::new(store.log()), &store);
-    House {
+    let reception = SubmissionAcceptor::new(gate, Arc::new(store.log()), &store);
+    Fixture {
         _dir: dir,
         clock,
         store,
@@ -43,20 +43,20 @@ fn house(config: AdmissionConfig) -> House {
 
 fn free() -> Client {
     Client {
-        bucket: Rule::Off,
-        quota: Rule::Off,
+        bucket: LimitPolicy::Off,
+        quota: LimitPolicy::Off,
         ..Client::default()
     }
 }
 
 fn bucket_only() -> Client {
     Client {
-        quota: Rule::Off,
+        quota: LimitPolicy::Off,
         ..Client::default()
     }
 }
 
-impl House {
+impl Fixture {
     fn by(&self, n: u64, user: &str) -> Submission {
         Submission {
             received_at: self.clock.now(),
@@ -71,14 +71,14 @@ impl House {
 
 #[tokio::test]
 async fn a_flood_is_limited_honestly_and_others_pass() {
-    let house = house(AdmissionConfig::default());
+    let fixture = fixture(AdmissionConfig::default());
     for n in 0..10 {
-        house
+        fixture
             .accept(n, "flood", &bucket_only())
             .await
             .expect("the burst passes");
     }
-    let refusal = house
+    let refusal = fixture
         .accept(10, "flood", &bucket_only())
         .await
         .expect_err("it is refused");
@@ -87,14 +87,14 @@ async fn a_flood_is_limited_honestly_and_others_pass() {
         ("rate_limited", 429)
     );
     assert_eq!(refusal.retry_after, Some(Duration::from_millis(500)));
-    house
+    fixture
         .accept(11, "other", &bucket_only())
         .await
         .expect("another user passes");
-    house.clock.advance(Duration::from_millis(499));
-    assert!(house.accept(12, "flood", &bucket_only()).await.is_err());
-    house.clock.advance(Duration::from_millis(1));
-    house
+    fixture.clock.advance(Duration::from_millis(499));
+    assert!(fixture.accept(12, "flood", &bucket_only()).await.is_err());
+    fixture.clock.advance(Duration::from_millis(1));
+    fixture
         .accept(13, "flood", &bucket_only())
         .await
         .expect("exactly as promised");
@@ -102,63 +102,63 @@ async fn a_flood_is_limited_honestly_and_others_pass() {
 
 #[tokio::test]
 async fn known_clients_go_on_when_the_table_is_full() {
-    let house = house(AdmissionConfig {
+    let fixture = fixture(AdmissionConfig {
         remembered_clients: 2,
         ..AdmissionConfig::default()
     });
     let mut numbers = 0..;
     let mut code = |user, client: &Client| {
-        let asked = house
+        let asked = fixture
             .reception
             .gate()
-            .check(&house.by(numbers.next().unwrap(), user), client);
+            .check(&fixture.by(numbers.next().unwrap(), user), client);
         asked.map_or_else(|refusal| refusal.code.name(), |_| "")
     };
-    let usual = Client::default();
+    let default = Client::default();
     assert_eq!(
-        ["ada", "once", "new", "ada"].map(|user| code(user, &usual)),
+        ["ada", "once", "new", "ada"].map(|user| code(user, &default)),
         ["", "", "too_many_clients", ""]
     );
     assert_eq!(code("a service", &free()), "", "it needs no place");
-    house.clock.advance(Duration::from_secs(30));
-    house.reception.gate().tick();
+    fixture.clock.advance(Duration::from_secs(30));
+    fixture.reception.gate().tick();
     assert_eq!(
-        ["new", "newer", "ada"].map(|user| code(user, &usual)),
+        ["new", "newer", "ada"].map(|user| code(user, &default)),
         ["", "too_many_clients", ""]
     );
 }
 
 #[tokio::test]
 async fn a_broker_that_loses_submissions_is_left_alone_until_a_probe_comes_back() {
-    let house = house(AdmissionConfig::default());
-    let gate = house.reception.gate();
-    gate.hold(None);
-    (0..5).for_each(|_| gate.report(Outcome::Failed));
-    let ask = |n| gate.check(&house.by(n, "user"), &free());
+    let fixture = fixture(AdmissionConfig::default());
+    let gate = fixture.reception.gate();
+    gate.set_broker_outage(None);
+    (0..5).for_each(|_| gate.record_outcome(OperationOutcome::Failed));
+    let ask = |n| gate.check(&fixture.by(n, "user"), &free());
     let refusal = ask(0).unwrap_err();
     assert_eq!(refusal.code.name(), "broker_unavailable");
     assert_eq!(refusal.retry_after, Some(Duration::from_secs(1)));
-    house.clock.advance(Duration::from_secs(1));
+    fixture.clock.advance(Duration::from_secs(1));
     assert!(ask(1).is_ok() && ask(2).is_err());
-    gate.report(Outcome::Succeeded);
+    gate.record_outcome(OperationOutcome::Succeeded);
     assert!(ask(3).is_ok() && ask(4).is_ok());
 }
 
 #[tokio::test]
 async fn the_quota_is_counted_from_the_store_after_a_restart() {
-    let house = house(AdmissionConfig::default());
+    let fixture = fixture(AdmissionConfig::default());
     let client = Client {
-        bucket: Rule::Off,
+        bucket: LimitPolicy::Off,
         ..Client::default()
     };
     for n in 0..5 {
-        house
+        fixture
             .accept(n, "eager", &client)
             .await
             .expect("within the quota");
-        house.clock.advance(Duration::from_secs(1));
+        fixture.clock.advance(Duration::from_secs(1));
     }
-    let refusal = house
+    let refusal = fixture
         .accept(5, "eager", &client)
         .await
         .expect_err("it is refused");
@@ -166,39 +166,39 @@ async fn the_quota_is_counted_from_the_store_after_a_restart() {
         (refusal.code.name(), refusal.retry_after),
         ("quota_minute", Some(Duration::from_secs(55)))
     );
-    let clock: Arc<dyn Clock> = Arc::clone(&house.clock) as _;
-    let fresh = AdmissionGate::new(AdmissionConfig::default(), &house.store, clock);
+    let clock: Arc<dyn Clock> = Arc::clone(&fixture.clock) as _;
+    let fresh = AdmissionGate::new(AdmissionConfig::default(), &fixture.store, clock);
     let refusal = fresh
-        .check(&house.by(6, "eager"), &client)
+        .check(&fixture.by(6, "eager"), &client)
         .expect_err("a fresh gate knows it too");
     assert_eq!(
         (refusal.code.name(), refusal.retry_after),
         ("quota_minute", Some(Duration::from_secs(55)))
     );
     assert!(
-        fresh.check(&house.by(6, "eager"), &free()).is_ok(),
+        fresh.check(&fixture.by(6, "eager"), &free()).is_ok(),
         "a key may be without quota"
     );
 }
 
 #[tokio::test]
 async fn a_refusal_costs_nothing_and_names_the_longest_wait() {
-    let house = house(AdmissionConfig::default());
+    let fixture = fixture(AdmissionConfig::default());
     let client = Client::default();
     for n in 0..5 {
-        house
+        fixture
             .accept(n, "eager", &client)
             .await
             .expect("within quota and bucket");
     }
     for n in 5..50 {
-        house
+        fixture
             .accept(n, "eager", &client)
             .await
             .expect_err("the quota is full");
     }
-    house.clock.advance(Duration::from_secs(60));
-    house
+    fixture.clock.advance(Duration::from_secs(60));
+    fixture
         .accept(50, "eager", &client)
         .await
         .expect("no token was lost to refusals");
@@ -206,19 +206,19 @@ async fn a_refusal_costs_nothing_and_names_the_longest_wait() {
 
 #[tokio::test]
 async fn the_same_key_gives_the_same_receipt_and_another_body_a_conflict() {
-    let house = house(AdmissionConfig::default());
+    let fixture = fixture(AdmissionConfig::default());
     let keyed = |n: u64, text: &str| {
-        let mut one = house.by(n, "user");
+        let mut one = fixture.by(n, "user");
         one.idempotency_key = Some("once".to_owned());
         one.files[0].content = text.as_bytes().to_vec();
         one
     };
-    let first = house
+    let first = fixture
         .reception
         .accept(keyed(1, "a").into(), &free())
         .await
         .expect("it passes");
-    let again = house
+    let again = fixture
         .reception
         .accept(keyed(2, "a").into(), &free())
         .await
@@ -230,7 +230,7 @@ async fn the_same_key_gives_the_same_receipt_and_another_body_a_conflict() {
             ..first
         }
     );
-    let conflict = house
+    let conflict = fixture
         .reception
         .accept(keyed(3, "b").into(), &free())
         .await
@@ -239,17 +239,17 @@ async fn the_same_key_gives_the_same_receipt_and_another_body_a_conflict() {
         (conflict.code.name(), conflict.code.status()),
         ("idempotency_conflict", 409)
     );
-    assert_eq!(house.store.log().last_seq(), 1);
+    assert_eq!(fixture.store.log().last_seq(), 1);
 }
 
 #[tokio::test]
 async fn of_concurrent_requests_with_one_key_one_wins_and_all_get_its_receipt() {
-    let house = house(AdmissionConfig::default());
+    let fixture = fixture(AdmissionConfig::default());
     let requests = (1..=20).map(|n| {
-        let mut one = house.by(n, "user");
+        let mut one = fixture.by(n, "user");
         one.idempotency_key = Some("once".to_owned());
         one.files[0].content = b"same".to_vec();
-        let reception = house.reception.clone();
+        let reception = fixture.reception.clone();
         async move { reception.accept(one.into(), &free()).await }
     });
     let receipts = futures_util::future::join_all(requests).await;
@@ -258,9 +258,9 @@ async fn of_concurrent_requests_with_one_key_one_wins_and_all_get_its_receipt() 
         .map(|receipt| receipt.expect("all are answered").submission)
         .collect();
     assert!(ids.iter().all(|one| *one == ids[0]));
-    assert_eq!(house.store.log().last_seq(), 1);
+    assert_eq!(fixture.store.log().last_seq(), 1);
     assert_eq!(
-        house.reception.gate().status().outstanding,
+        fixture.reception.gate().status().outstanding,
         1,
         "what the others took was given back"
     );
@@ -272,7 +272,7 @@ async fn load_is_shed_from_the_longest_tenant_and_never_from_high() {
         high_water: 20,
         low_water: 10,
     };
-    let house = house(AdmissionConfig {
+    let fixture = fixture(AdmissionConfig {
         shedding: marks,
         ..AdmissionConfig::default()
     });
@@ -280,9 +280,9 @@ async fn load_is_shed_from_the_longest_tenant_and_never_from_high() {
         let one = Submission {
             tenant: tenant.into(),
             priority,
-            ..house.by(n, "user")
+            ..fixture.by(n, "user")
         };
-        let reception = house.reception.clone();
+        let reception = fixture.reception.clone();
         async move { reception.accept(one.into(), &free()).await }
     };
     for n in 0..21 {
@@ -305,15 +305,15 @@ async fn load_is_shed_from_the_longest_tenant_and_never_from_high() {
         .await
         .expect("high is never shed");
     let verdicts = (0..14).map(|n| judged(n, Verdict::Ac)).collect();
-    house
+    fixture
         .store
         .log()
         .append(verdicts)
         .await
         .expect("it appends");
-    let events = house.store.log().read(0, 100).expect("it reads");
-    house.reception.gate().observe(&events);
-    assert_eq!(house.reception.gate().status().outstanding, 9);
+    let events = fixture.store.log().read(0, 100).expect("it reads");
+    fixture.reception.gate().apply_events(&events);
+    assert_eq!(fixture.reception.gate().status().outstanding, 9);
     of(24, "flood", Priority::Normal)
         .await
         .expect("below the low mark it ends");
@@ -321,41 +321,41 @@ async fn load_is_shed_from_the_longest_tenant_and_never_from_high() {
 
 #[tokio::test]
 async fn a_run_is_refused_when_its_wait_is_longer_than_it_is_worth() {
-    let house = house(AdmissionConfig::default());
+    let fixture = fixture(AdmissionConfig::default());
     let run = Client {
         is_run: true,
         ..free()
     };
     for n in 0..20 {
-        house.accept(n, "user", &run).await.expect("it passes");
+        fixture.accept(n, "user", &run).await.expect("it passes");
     }
-    house
+    fixture
         .accept(20, "user", &run)
         .await
         .expect("nothing is measured yet");
     // One verdict per second from now on.
     for n in 0..5 {
-        house.clock.advance(Duration::from_secs(1));
-        house
+        fixture.clock.advance(Duration::from_secs(1));
+        fixture
             .store
             .log()
             .append(vec![judged(n, Verdict::Ac)])
             .await
             .expect("it appends");
-        let newest = house.store.log().last_seq();
-        house
+        let newest = fixture.store.log().last_seq();
+        fixture
             .reception
             .gate()
-            .observe(&house.store.log().read(newest - 1, 1).expect("it reads"));
+            .apply_events(&fixture.store.log().read(newest - 1, 1).expect("it reads"));
     }
-    let refusal = house
+    let refusal = fixture
         .accept(21, "user", &run)
         .await
         .expect_err("16 wait, one per second");
     assert_eq!(refusal.code.name(), "wait_too_long");
     let seconds = refusal.retry_after.expect("it is known").as_secs_f64();
     assert!((10.0..13.0).contains(&seconds), "{seconds}");
-    house
+    fixture
         .accept(22, "user", &free())
         .await
         .expect("a submission has no bound");
@@ -363,11 +363,11 @@ async fn a_run_is_refused_when_its_wait_is_longer_than_it_is_worth() {
 
 #[tokio::test]
 async fn a_failing_store_opens_its_breaker_and_one_probe_closes_it() {
-    let house = house(AdmissionConfig::default());
-    let gate = house.reception.gate();
+    let fixture = fixture(AdmissionConfig::default());
+    let gate = fixture.reception.gate();
     for n in 0..5 {
-        assert!(house.tree.faults().arm("store.before_commit", 1));
-        let refusal = house
+        assert!(fixture.tree.faults().arm("store.before_commit", 1));
+        let refusal = fixture
             .accept(n, "user", &free())
             .await
             .expect_err("the store fails");
@@ -378,13 +378,13 @@ async fn a_failing_store_opens_its_breaker_and_one_probe_closes_it() {
             break;
         }
     }
-    gate.report(Outcome::Failed);
-    gate.report(Outcome::Failed);
+    gate.record_outcome(OperationOutcome::Failed);
+    gate.record_outcome(OperationOutcome::Failed);
     assert_eq!(
         gate.status().breakers,
         [("store".to_owned(), BreakerState::Open)]
     );
-    let refusal = house
+    let refusal = fixture
         .accept(5, "user", &free())
         .await
         .expect_err("the breaker is open");
@@ -392,8 +392,8 @@ async fn a_failing_store_opens_its_breaker_and_one_probe_closes_it() {
         (refusal.code.name(), refusal.retry_after),
         ("store_unavailable", Some(Duration::from_secs(30)))
     );
-    house.clock.advance(Duration::from_secs(30));
-    house
+    fixture.clock.advance(Duration::from_secs(30));
+    fixture
         .accept(6, "user", &free())
         .await
         .expect("the probe passes");
@@ -405,33 +405,33 @@ async fn a_failing_store_opens_its_breaker_and_one_probe_closes_it() {
 
 #[actix::test]
 async fn the_actor_follows_the_log_and_heals_after_a_panic() {
-    let house = house(AdmissionConfig::default());
-    let log: Arc<dyn EventLog> = Arc::new(house.store.log());
-    let gate = Arc::clone(house.reception.gate());
-    let addr = house
+    let fixture = fixture(AdmissionConfig::default());
+    let log: Arc<dyn EventLog> = Arc::new(fixture.store.log());
+    let gate = Arc::clone(fixture.reception.gate());
+    let addr = fixture
         .tree
-        .supervise("admission", 16, |_| Admission::new(gate, log));
-    house.accept(1, "user", &free()).await.expect("it passes");
-    house.accept(2, "user", &free()).await.expect("it passes");
-    assert!(house.tree.inject_panic("admission", PanicPlace::Spawned));
-    house
+        .supervise("admission", 16, |_| AdmissionActor::new(gate, log));
+    fixture.accept(1, "user", &free()).await.expect("it passes");
+    fixture.accept(2, "user", &free()).await.expect("it passes");
+    assert!(fixture.tree.inject_panic("admission", PanicPlace::Spawned));
+    fixture
         .store
         .log()
         .append(vec![judged(1, Verdict::Ac)])
         .await
         .expect("it appends");
-    while house.reception.gate().status().outstanding != 1 {
+    while fixture.reception.gate().status().outstanding != 1 {
         // The message waits in the mailbox until the actor has restarted.
         addr.send(supervision::Ping).await.expect("it comes back");
     }
     assert_eq!(
-        house.store.pending().expect("it reads")[0]
+        fixture.store.pending().expect("it reads")[0]
             .judgement
             .submission,
         id(2)
     );
     assert_eq!(
-        house
+        fixture
             .tree
             .registry()
             .get("admission")
@@ -442,22 +442,26 @@ async fn the_actor_follows_the_log_and_heals_after_a_panic() {
 
 #[tokio::test]
 async fn gateways_share_a_bucket_and_a_replay_does_not_empty_it() {
-    let house = house(AdmissionConfig::default());
+    let fixture = fixture(AdmissionConfig::default());
     let client = bucket_only();
     let gateways = [(); 3].map(|()| {
-        let clock = Arc::clone(&house.clock);
-        let gate = AdmissionGate::new(AdmissionConfig::default(), &house.store, clock);
+        let clock = Arc::clone(&fixture.clock);
+        let gate = AdmissionGate::new(AdmissionConfig::default(), &fixture.store, clock);
         gate.share_limits(Arc::default());
-        Reception::new(Arc::new(gate), Arc::new(house.store.log()), &house.store)
+        SubmissionAcceptor::new(
+            Arc::new(gate),
+            Arc::new(fixture.store.log()),
+            &fixture.store,
+        )
     });
     // The third gateway reads the first round a minute late.
     for (first, used) in [(0, &gateways[..2]), (20, &gateways[2..])] {
         for (n, gateway) in (0..12).zip(used.iter().cycle()) {
-            let taken = gateway.accept(house.by(first + n, "ada").into(), &client);
+            let taken = gateway.accept(fixture.by(first + n, "ada").into(), &client);
             assert_eq!(taken.await.is_ok(), n < 10, "{first} + {n}");
-            let events = house.store.log().read(0, 99).expect("it reads");
-            gateway.gate().observe(&events);
+            let events = fixture.store.log().read(0, 99).expect("it reads");
+            gateway.gate().apply_events(&events);
         }
-        house.clock.advance(Duration::from_secs(60));
+        fixture.clock.advance(Duration::from_secs(60));
     }
 }

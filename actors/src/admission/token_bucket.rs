@@ -47,7 +47,7 @@ pub struct TokenBucket {
 impl TokenBucket {
     /// Returns the time until a token is available, or `None` if one is available now.
     #[must_use]
-    pub fn wait(&self, limits: &BucketLimits, now: Duration) -> Option<Duration> {
+    pub fn wait_time(&self, limits: &BucketLimits, now: Duration) -> Option<Duration> {
         let tolerated = limits
             .interval()
             .saturating_mul(limits.burst.saturating_sub(1));
@@ -111,15 +111,21 @@ mod tests {
         let mut bucket = TokenBucket::default();
         let now = Duration::from_secs(100);
         for _ in 0..10 {
-            assert_eq!(bucket.wait(&limits, now), None);
+            assert_eq!(bucket.wait_time(&limits, now), None);
             bucket.take(&limits, now);
         }
-        assert_eq!(bucket.wait(&limits, now), Some(Duration::from_millis(500)));
         assert_eq!(
-            bucket.wait(&limits, now + Duration::from_millis(499)),
+            bucket.wait_time(&limits, now),
+            Some(Duration::from_millis(500))
+        );
+        assert_eq!(
+            bucket.wait_time(&limits, now + Duration::from_millis(499)),
             Some(Duration::from_millis(1))
         );
-        assert_eq!(bucket.wait(&limits, now + Duration::from_millis(500)), None);
+        assert_eq!(
+            bucket.wait_time(&limits, now + Duration::from_millis(500)),
+            None
+        );
         assert!(bucket.is_full(now + Duration::from_secs(5)));
     }
 
@@ -140,7 +146,7 @@ mod tests {
                 now += gap;
                 credit_ms = (credit_ms + gap).min(full_ms);
                 let at = Duration::from_millis(now);
-                match bucket.wait(&limits, at) {
+                match bucket.wait_time(&limits, at) {
                     None => {
                         prop_assert!(credit_ms >= interval_ms);
                         credit_ms -= interval_ms;
@@ -149,8 +155,8 @@ mod tests {
                     }
                     Some(wait) => {
                         prop_assert_eq!(wait, Duration::from_millis(interval_ms - credit_ms));
-                        prop_assert_eq!(bucket.wait(&limits, at + wait), None);
-                        prop_assert!(bucket.wait(&limits, at + wait - Duration::from_nanos(1)).is_some());
+                        prop_assert_eq!(bucket.wait_time(&limits, at + wait), None);
+                        prop_assert!(bucket.wait_time(&limits, at + wait - Duration::from_nanos(1)).is_some());
                     }
                 }
                 prop_assert!(admitted <= u64::from(burst) + now / interval_ms);

@@ -5,7 +5,7 @@ use std::hash::{BuildHasher, RandomState};
 use std::net::IpAddr;
 
 use judging::ids::{TenantId, UserId};
-use judging::submissions::Charge;
+use judging::submissions::TokenCharge;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio::sync::Notify;
@@ -16,7 +16,7 @@ const MAX_USES: usize = 4096;
 /// One use of a rate limit.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub enum Usage {
+pub enum LimitUsage {
     /// An unauthenticated request from this network.
     Anonymous(IpAddr),
     /// A wrong password for the hash of a login name, from a network.
@@ -24,21 +24,21 @@ pub enum Usage {
     /// A correct password, which exempts the name and the network from some limits.
     Login(String, Option<IpAddr>),
     /// A token for work other than a submission.
-    Token(TenantId, UserId, Charge),
+    Token(TenantId, UserId, TokenCharge),
 }
 
 /// The uses at one gateway since its previous report.
 #[derive(Debug, Serialize, Deserialize)]
 pub struct UsageReport {
     origin: u32,
-    uses: Vec<Usage>,
+    uses: Vec<LimitUsage>,
 }
 
 /// Collects the uses at this gateway.
 pub struct UsageOutbox {
     /// A random number by which this process recognises its own reports and charges.
     pub(super) origin: u32,
-    uses: Mutex<Vec<Usage>>,
+    uses: Mutex<Vec<LimitUsage>>,
     added: Notify,
 }
 
@@ -54,7 +54,7 @@ impl Default for UsageOutbox {
 
 impl UsageOutbox {
     /// Adds a use to the next report, unless that is full.
-    pub fn add(&self, usage: Usage) {
+    pub fn add(&self, usage: LimitUsage) {
         let mut uses = self.uses.lock();
         if uses.is_empty() {
             self.added.notify_one();
@@ -75,7 +75,7 @@ impl UsageOutbox {
 
     /// Returns the uses in a report, or none if it is from this outbox.
     #[must_use]
-    pub fn foreign_uses(&self, mut report: UsageReport) -> Vec<Usage> {
+    pub fn foreign_uses(&self, mut report: UsageReport) -> Vec<LimitUsage> {
         let is_own = report.origin == self.origin;
         report.uses.truncate(if is_own { 0 } else { MAX_USES });
         report.uses

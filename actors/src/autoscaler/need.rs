@@ -40,7 +40,7 @@ pub struct Sample {
 
 /// The bounds for the number of ready slots.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Bounds {
+pub struct SlotBounds {
     /// The minimum number of ready slots.
     pub min: usize,
     /// The total number of slots.
@@ -51,8 +51,8 @@ pub struct Bounds {
 
 /// The autoscaling state of one pool.
 #[derive(Clone, Debug)]
-pub struct Need {
-    bounds: Bounds,
+pub struct SlotEstimator {
+    bounds: SlotBounds,
     slo: Duration,
     current: usize,
     /// Arrivals per second, smoothed.
@@ -64,19 +64,19 @@ pub struct Need {
 
 /// The result of the calculation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Advice {
+pub struct ScalingAdvice {
     /// The number of slots according to the formula, ignoring the bounds.
     pub needed: usize,
     /// The number of slots to keep ready.
     pub live: usize,
 }
 
-impl Need {
+impl SlotEstimator {
     /// Starts with `min` slots. Waits above `slo` count as excessive.
     #[must_use]
-    pub fn new(bounds: Bounds, slo: Duration) -> Self {
+    pub fn new(bounds: SlotBounds, slo: Duration) -> Self {
         let max = bounds.max.max(1);
-        let bounds = Bounds {
+        let bounds = SlotBounds {
             min: bounds.min.clamp(1, max),
             max,
             spare: bounds.spare,
@@ -92,7 +92,7 @@ impl Need {
     }
 
     /// Updates the estimate with a new sample. `now` is monotonic time.
-    pub fn advise(&mut self, now: Duration, sample: Sample) -> Advice {
+    pub fn advise(&mut self, now: Duration, sample: Sample) -> ScalingAdvice {
         let formula = self.formula(sample);
         let wanted = self
             .with_waits(sample, formula)
@@ -104,7 +104,7 @@ impl Need {
         } else {
             self.perhaps_fall(now, wanted, sample.running);
         }
-        Advice {
+        ScalingAdvice {
             needed: formula,
             live: self.current,
         }
@@ -178,9 +178,9 @@ mod tests {
         }
     }
 
-    fn need(min: usize, max: usize) -> Need {
-        let bounds = Bounds { min, max, spare: 0 };
-        Need::new(bounds, 5 * S)
+    fn need(min: usize, max: usize) -> SlotEstimator {
+        let bounds = SlotBounds { min, max, spare: 0 };
+        SlotEstimator::new(bounds, 5 * S)
     }
 
     #[test]
@@ -241,12 +241,12 @@ mod tests {
 
     #[test]
     fn spares_are_kept_beyond_what_runs() {
-        let bounds = Bounds {
+        let bounds = SlotBounds {
             min: 1,
             max: 4,
             spare: 1,
         };
-        let mut need = Need::new(bounds, S);
+        let mut need = SlotEstimator::new(bounds, S);
         for (running, live) in [(0, 1), (1, 2), (2, 3), (4, 4)] {
             let sample = Sample { running, ..quiet() };
             assert_eq!(need.advise(S, sample).live, live);
@@ -261,7 +261,7 @@ mod tests {
             min in 0usize..6, max in 1usize..12, spare in 0usize..3,
             samples in prop::collection::vec((0u64..200, 0usize..100, 0usize..12, 0u64..20, 1u64..200), 1..200),
         ) {
-            let mut need = Need::new(Bounds { min, max, spare }, 5 * S);
+            let mut need = SlotEstimator::new(SlotBounds { min, max, spare }, 5 * S);
             let mut now = Duration::ZERO;
             let mut live = need.current;
             let mut fell = None::<Duration>;

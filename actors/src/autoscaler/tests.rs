@@ -22,7 +22,7 @@ fn start(world: &World, mode: AutoscaleMode) -> Addr<Autoscaler> {
 async fn slots_come_with_the_work_and_the_work_is_done() {
     let world = World::warm(4, 1, &[Package::echo("echo", 1)]);
     let _autoscaler = start(&world, AutoscaleMode::Local);
-    assert_eq!(world.pool.live(), 1);
+    assert_eq!(world.pool.live_slots(), 1);
     let ids: Vec<_> = (0..4)
         .map(|_| world.submit("echo", "sum\n1? gate go"))
         .collect();
@@ -30,7 +30,7 @@ async fn slots_come_with_the_work_and_the_work_is_done() {
     while world.pool.report().busy < 4 {
         tokio::task::yield_now().await;
     }
-    assert_eq!(world.pool.live(), 4);
+    assert_eq!(world.pool.live_slots(), 4);
     world.script.open("go");
     for id in ids {
         world.verdict(id).await;
@@ -46,7 +46,7 @@ async fn it_only_reckons_where_somebody_else_decides() {
         world.script.until("run 1").await;
         tokio::time::pause();
         tokio::time::sleep(Duration::from_millis(100)).await;
-        assert_eq!(world.pool.live(), 1, "{mode:?}");
+        assert_eq!(world.pool.live_slots(), 1, "{mode:?}");
         world.script.open("go");
         tokio::time::resume();
         world.verdict(id).await;

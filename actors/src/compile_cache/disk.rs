@@ -14,12 +14,12 @@ use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
 use parking_lot::{Mutex, MutexGuard};
-use sandboxes::languages::{Artifact, ArtifactError, Compiled};
+use sandboxes::languages::{Artifact, ArtifactError, CompiledProgram};
 use store::disk_space;
-use store::disk_space::Room;
+use store::disk_space::FreeSpace;
 
 use super::index::{Index, Key, Open, Stamp};
-use crate::descriptors::Descriptors;
+use crate::descriptors::DescriptorLimit;
 
 /// Bounds the memory of the index to about 60 MiB, and the time of a start.
 const MAX_ENTRIES: usize = 250_000;
@@ -46,7 +46,7 @@ impl DiskCache {
         let cache = Self {
             root: root.to_owned(),
             bound_bytes,
-            max_open: Descriptors::of_process().programs(),
+            max_open: DescriptorLimit::of_process().programs(),
             index: Mutex::new(scan(root)?),
             file_locks: Default::default(),
         };
@@ -86,7 +86,11 @@ impl DiskCache {
     }
 
     /// Stores a program and returns it opened. Blocks.
-    pub(crate) fn insert(&self, key: &str, compiled: &Compiled) -> Result<Artifact, ArtifactError> {
+    pub(crate) fn insert(
+        &self,
+        key: &str,
+        compiled: &CompiledProgram,
+    ) -> Result<Artifact, ArtifactError> {
         let files = self.lock_files(key);
         let place = self.entry_dir(key);
         let failed = |source| ArtifactError::Io {
@@ -123,7 +127,7 @@ impl DiskCache {
 
     /// Evicts some entries after a write has failed for lack of space, which a quota can cause on a
     /// disk that has enough.
-    pub(crate) fn make_room(&self) {
+    pub(crate) fn make_space(&self) {
         let oldest = std::iter::from_fn(|| self.index.lock().oldest(""));
         oldest
             .take(TRIM_ENTRIES)
@@ -157,7 +161,7 @@ impl DiskCache {
         let (count, bytes) = self.size();
         let must_shrink = count > MAX_ENTRIES
             || bytes > self.bound_bytes
-            || disk_space::at(&self.root, disk_space::RESERVE) < Room::Plenty;
+            || disk_space::free_space(&self.root, disk_space::RESERVE_BYTES) < FreeSpace::Plenty;
         must_shrink.then(|| self.index.lock().oldest(keep))?
     }
 
@@ -252,13 +256,13 @@ fn disk_usage(dir: &Path) -> io::Result<(SystemTime, u64)> {
 mod tests {
     use std::time::Duration;
 
-    use sandboxes::languages::{ArtifactRule, Produced};
+    use sandboxes::languages::{ArtifactRule, ProducedFile};
     use sandboxes::sandbox::Content;
 
     use super::*;
 
-    fn compiled(content: &[u8]) -> Compiled {
-        Compiled {
+    fn compiled(content: &[u8]) -> CompiledProgram {
+        CompiledProgram {
             language: "c".to_owned(),
             version: "cc 1".to_owned(),
             rule: ArtifactRule::Executable,
@@ -267,7 +271,7 @@ mod tests {
             cpu: Duration::ZERO,
             wall: Duration::ZERO,
             memory_bytes: 0,
-            files: vec![Produced {
+            files: vec![ProducedFile {
                 path: "program".to_owned(),
                 content: Content::Bytes(content.to_vec()),
                 executable: true,

@@ -57,7 +57,7 @@ impl ProgramErasure {
 
     /// Returns the last completed round, or 0.
     #[must_use]
-    pub fn round(&self) -> i64 {
+    pub fn completed_round(&self) -> i64 {
         self.round.load(Ordering::Acquire)
     }
 
@@ -66,7 +66,7 @@ impl ProgramErasure {
     /// # Errors
     /// Fails if a program cannot be deleted or the round cannot be saved.
     pub async fn advance(self: &Arc<Self>, round: i64) -> io::Result<()> {
-        if round <= self.round() {
+        if round <= self.completed_round() {
             return Ok(());
         }
         let this = Arc::clone(self);

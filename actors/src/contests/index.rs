@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use contests::{Contest, Phase, SharedMap};
 use judging::ids::{ContestId, ProblemId, Timestamp};
-use judging::tenants::OPERATOR;
+use judging::tenants::OPERATOR_TENANT;
 
 use super::teams::{Followers, Following};
 use super::{BrokenFile, Files};
@@ -62,7 +62,7 @@ impl Contests {
     }
 
     /// Returns the contests that list or dropped a problem with this name, of any owner.
-    pub fn naming(&self, problem: &ProblemId) -> impl Iterator<Item = &Arc<Contest>> {
+    pub fn with_problem_name(&self, problem: &ProblemId) -> impl Iterator<Item = &Arc<Contest>> {
         self.ids(problem).filter_map(|id| self.by_id.get(id))
     }
 
@@ -75,9 +75,11 @@ impl Contests {
     /// Whether a broken file names a problem, or a file that was removed before its contest.
     #[must_use]
     pub fn is_embargoed(&self, problem: &ProblemId, now: Timestamp) -> bool {
-        let (owner, name) = problem.split().unwrap_or((OPERATOR, problem.as_str()));
+        let (owner, name) = problem
+            .split()
+            .unwrap_or((OPERATOR_TENANT, problem.as_str()));
         let names = |words: &BTreeSet<String>| {
-            words.contains(name) && (owner == OPERATOR || words.contains(owner))
+            words.contains(name) && (owner == OPERATOR_TENANT || words.contains(owner))
         };
         let mut withheld = self.ids(problem).filter_map(|id| self.withheld.get(id));
         self.embargoes.iter().any(names)
@@ -85,7 +87,7 @@ impl Contests {
                 let removed = contest.file.as_ref().and_then(|file| file.removed);
                 let was_upcoming = removed.is_none_or(|at| contest.hides_problems(at));
                 let is_due = removed.is_none() || contest.phase(now) != Phase::Over;
-                contest.lists(problem) && was_upcoming && is_due
+                contest.has_problem(problem) && was_upcoming && is_due
             })
     }
 
@@ -133,17 +135,20 @@ impl Contests {
         }
         let embargoes = self.broken.iter().map(|file| {
             let going_on = file.contest.as_ref().and_then(|id| self.by_id.get(id));
-            let is_released = |word: &str| going_on.is_some_and(|it| it.lists(&word.into()));
+            let is_released = |word: &str| going_on.is_some_and(|it| it.has_problem(&word.into()));
             let words = file.words.iter().filter(|word| !is_released(word));
             words.cloned().collect()
         });
         let held = files.valid.iter().filter_map(|(id, file)| {
-            let current = self.by_id.get(id).filter(|it| file.is_held_by(it))?;
+            let current = self
+                .by_id
+                .get(id)
+                .filter(|it| file.must_wait_for_reopening(it))?;
             let added = file
                 .contest
                 .problems
                 .iter()
-                .filter(|it| !current.lists(&it.id));
+                .filter(|it| !current.has_problem(&it.id));
             Some(
                 added
                     .map(|it| it.id.0.clone())

@@ -5,7 +5,7 @@
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
-use contests::records::{Assembly, FILE_TEXTS, Write, is_of_teams, split_key, writes};
+use contests::records::{ContestAssembler, FILE_TEXTS, Write, diff_writes, is_of_teams, split_key};
 use contests::{Contest, ContestFile, FileState, Phase};
 use judging::ids::{ContestId, TeamId, Timestamp};
 use judging::records::{CLUSTER, CONTEST, RecordSet, TENANT};
@@ -27,7 +27,7 @@ pub struct Registry {
 
 #[derive(Default)]
 struct State {
-    assemblies: HashMap<ContestId, Assembly>,
+    assemblies: HashMap<ContestId, ContestAssembler>,
     /// The contests whose file, or its removal, may not be stored yet.
     unstored: BTreeSet<ContestId>,
     idle: IdleTeams,
@@ -126,7 +126,7 @@ impl Registry {
 
     /// Returns the contests whose file may have changes that are not stored yet.
     #[must_use]
-    pub fn unstored(&self) -> Vec<ContestId> {
+    pub fn with_unstored_changes(&self) -> Vec<ContestId> {
         self.state.lock().unstored.iter().cloned().collect()
     }
 
@@ -138,7 +138,7 @@ impl Registry {
 
     /// Whether the changes of a contest's file wait until its final results are reopened.
     #[must_use]
-    pub fn holds_file(&self, contest: &Contest) -> bool {
+    pub fn is_file_on_hold(&self, contest: &Contest) -> bool {
         self.is_held(contest) && self.state.lock().unstored.contains(&contest.id)
     }
 
@@ -158,7 +158,7 @@ impl Registry {
             state.unstored.remove(id);
             return Ok(None);
         };
-        let [early, late] = writes(stored.as_ref(), &merged);
+        let [early, late] = diff_writes(stored.as_ref(), &merged);
         // The previous text is needed until everything else is stored.
         let text = self.files.valid.get(id).map(ContestFile::text_writes);
         Ok(Some([early, [text.unwrap_or_default(), late].concat()]))
@@ -168,7 +168,7 @@ impl Registry {
         self.files
             .valid
             .get(&contest.id)
-            .is_some_and(|it| it.is_held_by(contest))
+            .is_some_and(|it| it.must_wait_for_reopening(contest))
     }
 
     fn update(&self, state: &mut State) -> Result<Arc<Contests>, StoreError> {
@@ -320,7 +320,7 @@ impl Registry {
         if !state.unstored.contains(id) {
             return Ok(None);
         }
-        let applied = state.assemblies.get(id).and_then(Assembly::file);
+        let applied = state.assemblies.get(id).and_then(ContestAssembler::file);
         let now = self.files.read_at;
         let Some(file) = self.files.valid.get(id) else {
             return Ok(stored.cloned().and_then(|mut contest| {
@@ -333,7 +333,10 @@ impl Registry {
         if !file.is_due(applied, stored.is_some()) || why_taken(&self.store, file)?.is_some() {
             return Ok(None);
         }
-        if let Some(mut contest) = stored.filter(|it| file.is_held_by(it)).cloned() {
+        if let Some(mut contest) = stored
+            .filter(|it| file.must_wait_for_reopening(it))
+            .cloned()
+        {
             // A contest whose file is back must be served, or nobody could reopen it.
             contest.file.iter_mut().for_each(|it| it.removed = None);
             return Ok(Some(contest));

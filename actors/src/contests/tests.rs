@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use contests::records::{MEMBERS, Write, team_write, writes};
+use contests::records::{MEMBERS, Write, diff_writes, team_write};
 use contests::{Contest, Phase, Team, TeamStatus, TeamsUnavailable};
 use judging::ids::{ContestId, TeamId, Timestamp};
 use judging::records::{RecordType, TENANT};
@@ -37,7 +37,7 @@ impl Site {
             let mut contest = Contest::parse(text, Timestamp(start * MINUTE)).unwrap();
             contest.id = id.into();
             contest.teams.members.set("ada", Some("a".into()));
-            write(&store, writes(None, &contest).concat()).await;
+            write(&store, diff_writes(None, &contest).concat()).await;
         }
         Self {
             registry: Registry::open(&store, Files::default()).unwrap(),

@@ -10,12 +10,12 @@ use futures_util::future::BoxFuture;
 use judging::ids::Timestamp;
 use store::event_log::{EventLog, LogError};
 use store::records::Records;
-use store::retention::guard::Guard;
+use store::retention::guard::RetentionGuard;
 use store::retention::policy::Periods;
 use store::{Cleanup, Expiry, ExpiryStart, Store, StoreError};
 
 use crate::contests::Registry;
-use crate::in_full;
+use crate::format_error_chain;
 use crate::problems::ProblemLibrary;
 
 /// A gateway that expires by itself stays this far behind its clock, so that it deletes nothing
@@ -53,7 +53,7 @@ pub struct Cleaner {
     /// Its records.
     pub records: Records,
     /// The store's guard.
-    pub guard: Arc<Guard>,
+    pub guard: Arc<RetentionGuard>,
     /// The problems, which are needed to keep scores.
     pub problems: ProblemLibrary,
     /// The contests, whose ends start the retention periods of their submissions.
@@ -117,7 +117,7 @@ impl Cleaner {
             return stream.publish(expiry).await;
         }
         let step = Cleanup::Expire(expiry);
-        self.store.clean(vec![step]).await.map(drop)
+        self.store.apply_cleanup(vec![step]).await.map(drop)
     }
 
     /// Shares the guard's state, and ends local expiry once all gateways are upgraded.
@@ -135,7 +135,7 @@ impl Cleaner {
                 self.guard.share_as_leader(&self.records, gateway).await
             }
         };
-        shared.map_err(|error| LogError::Failed(in_full(&error)))?;
+        shared.map_err(|error| LogError::Failed(format_error_chain(&error)))?;
         let Some(stream) = self.stream.as_deref() else {
             return Ok(());
         };
@@ -193,6 +193,6 @@ impl Cleaner {
         let this = self.clone();
         let done = supervision::blocking(move || read(&this)).await;
         done.map_err(|error| LogError::Failed(error.to_string()))?
-            .map_err(|error| LogError::Failed(in_full(&error)))
+            .map_err(|error| LogError::Failed(format_error_chain(&error)))
     }
 }

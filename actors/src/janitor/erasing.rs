@@ -6,7 +6,7 @@
 use judging::erasures::Erasure;
 use judging::ids::{TenantId, UserId};
 use store::event_log::LogError;
-use store::{Cleanup, ErasureStage, Expiry, Head, Removal, StoreError, Target};
+use store::{Cleanup, ErasureStage, Expiry, Removal, StoreError, SubmissionHead, Target};
 
 use super::cleaner::Cleaner;
 use super::scan::Chunk;
@@ -17,7 +17,7 @@ impl Cleaner {
     /// # Errors
     /// [`LogError`] when the store or the stream fails.
     pub async fn erase(&self) -> Result<(), LogError> {
-        let keys = self.blocking(|this| this.store.erasures_at(ErasureStage::Submissions));
+        let keys = self.blocking(|this| this.store.erasures_in_stage(ErasureStage::Submissions));
         for key in keys.await? {
             let Some((owner, user)) = key.split_once('/') else {
                 continue;
@@ -39,7 +39,7 @@ impl Cleaner {
             }
             if is_done {
                 let step = Cleanup::NoteErased(key, erasure);
-                self.store.clean(vec![step]).await?;
+                self.store.apply_cleanup(vec![step]).await?;
             }
         }
         Ok(())
@@ -53,7 +53,7 @@ impl Cleaner {
         };
         // Copies come last, because they stay as long as their originals.
         tenants.push(TenantId::named(owner).for_reruns());
-        self.store.tenants_with(user, tenants)
+        self.store.tenants_with_user_data(user, tenants)
     }
 
     /// Returns whether none is left.
@@ -86,7 +86,7 @@ impl Cleaner {
             let tenant = tenant.clone();
             let user = user.clone();
             let read = self.blocking(move |this| {
-                let heads = this.store.heads_of(&tenant, &user, after)?;
+                let heads = this.store.submission_heads(&tenant, &user, after)?;
                 let last = heads.last().map(|head| head.seq);
                 Ok((this.erased_among(heads, erasure)?, last))
             });
@@ -110,7 +110,11 @@ impl Cleaner {
     }
 
     /// Keeps the submissions that an erasure covers, except copies that their originals still need.
-    fn erased_among(&self, heads: Vec<Head>, erasure: Erasure) -> Result<Vec<Head>, StoreError> {
+    fn erased_among(
+        &self,
+        heads: Vec<SubmissionHead>,
+        erasure: Erasure,
+    ) -> Result<Vec<SubmissionHead>, StoreError> {
         let mut erased = Vec::new();
         for head in heads {
             let submission = &head.submission;

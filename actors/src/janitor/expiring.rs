@@ -4,17 +4,19 @@
 use std::collections::BTreeSet;
 
 use contests::scoreboards::Outcome;
-use judging::amendments::OPEN;
+use judging::amendments::OPEN_KEY_PREFIX;
 use judging::records::{Aggregate, REJUDGING, REVISION};
 use store::event_log::LogError;
 use store::retention::policy::Policy;
-use store::{Basis, Cleanup, CurrentResult, Deletion, Expiry, Head, Removal, StoreError, Target};
+use store::{
+    Basis, Cleanup, CurrentResult, Deletion, Expiry, Removal, StoreError, SubmissionHead, Target,
+};
 
 use super::cleaner::{Cleaner, Cutoff};
 use super::scan::{Chunk, Scan};
 use crate::progress;
-use crate::scoreboard::Outcomes;
-use crate::usage::Usage;
+use crate::scoreboard::OutcomeReader;
+use crate::usage::UsageSnapshot;
 
 /// Deletions per commit. That is a few hundred rows, which take milliseconds on the store thread.
 const DELETE_BATCH_SIZE: usize = 10;
@@ -73,22 +75,23 @@ impl Cleaner {
         // The basis comes first. A change after it, such as a longer period, voids the decision.
         let basis = Some(self.basis_of(&chunk.heads)?);
         let policy = read_policy()?;
-        let usage = Usage::read(&self.store, self.contests.current())?;
-        let has_expired =
-            |head: &Head| usage.has_expired(&policy, target, &head.submission, cutoff.now);
+        let usage = UsageSnapshot::read(&self.store, self.contests.current())?;
+        let has_expired = |head: &SubmissionHead| {
+            usage.has_expired(&policy, target, &head.submission, cutoff.now)
+        };
         let plan = self.plan(target, chunk, has_expired)?;
         Ok(Some((Plan { basis, ..plan }, scan)))
     }
 
     /// Returns the state of the tenants' periods, of the open rejudgings and of these submissions'
     /// contests.
-    fn basis_of(&self, heads: &[Head]) -> Result<Basis, StoreError> {
+    fn basis_of(&self, heads: &[SubmissionHead]) -> Result<Basis, StoreError> {
         let contests = heads
             .iter()
             .filter_map(|head| head.submission.contest.as_ref());
         let mut aggregates = BTreeSet::from_iter(contests.map(Aggregate::contest));
         aggregates.insert(Aggregate::site());
-        let mut prefixes = vec![(REJUDGING.to_owned(), OPEN.to_owned())];
+        let mut prefixes = vec![(REJUDGING.to_owned(), OPEN_KEY_PREFIX.to_owned())];
         for aggregate in aggregates {
             prefixes.push((REVISION.to_owned(), aggregate.to_string()));
         }
@@ -99,10 +102,10 @@ impl Cleaner {
         &self,
         target: Target,
         chunk: Chunk,
-        has_expired: impl Fn(&Head) -> bool,
+        has_expired: impl Fn(&SubmissionHead) -> bool,
     ) -> Result<Plan, StoreError> {
         let mut plan = Plan::default();
-        let mut outcomes = Outcomes::new(&self.problems);
+        let mut outcomes = OutcomeReader::new(&self.problems);
         let is_indexed = chunk.cursor.is_none();
         for head in chunk.heads {
             let needs_nothing = target == Target::Outputs
@@ -135,7 +138,7 @@ impl Cleaner {
     }
 
     /// Returns the result of a submission, unless it is too early to delete it.
-    fn settled(&self, head: &Head) -> Option<CurrentResult> {
+    fn settled(&self, head: &SubmissionHead) -> Option<CurrentResult> {
         let submission = &head.submission;
         let result = head.result?;
         let is_followed = submission.contest.is_none() || result.seq <= (self.followed)();
@@ -146,9 +149,9 @@ impl Cleaner {
 
     fn deletion(
         &self,
-        head: &Head,
+        head: &SubmissionHead,
         result: CurrentResult,
-        outcomes: &mut Outcomes<'_>,
+        outcomes: &mut OutcomeReader<'_>,
     ) -> Result<Deletion, StoreError> {
         let submission = &head.submission;
         let mut outcome = (result.counts && submission.contest.is_some()).then(|| Outcome {
@@ -184,7 +187,7 @@ impl Cleaner {
             self.apply(expiry).await?;
         }
         if !plan.bookkeeping.is_empty() {
-            self.store.clean(plan.bookkeeping).await?;
+            self.store.apply_cleanup(plan.bookkeeping).await?;
         }
         self.blocking(move |this| {
             let mut deleted = 0;

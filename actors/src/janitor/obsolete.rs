@@ -3,7 +3,7 @@
 //! **Invariant**: only records are obsolete that do no harm if a replay brings them back. The
 //! deletions of keys, accounts, contests and everything else that grants access stay forever.
 
-use judging::amendments::{HEAD, OPEN, members_prefix};
+use judging::amendments::{HEAD_KEY_PREFIX, OPEN_KEY_PREFIX, members_prefix};
 use judging::ids::{SubmissionId, Timestamp};
 use judging::records::{
     DELIVERY, IMPORT, PACKAGE, REJUDGING, REQUEST, RUN_FILE, RecordSet, WITHDRAWN, WORKSPACE,
@@ -84,12 +84,16 @@ impl Obsolescence {
     /// follow it, so that a rejudging exists completely or not at all.
     fn is_of_past_rejudging(&self, key: &str) -> Result<bool, StoreError> {
         let id = key.split('/').nth(1).unwrap_or_default();
-        let parent = if key.starts_with(HEAD) { OPEN } else { HEAD };
+        let parent = if key.starts_with(HEAD_KEY_PREFIX) {
+            OPEN_KEY_PREFIX
+        } else {
+            HEAD_KEY_PREFIX
+        };
         let parent = self.store.record(REJUDGING, &[parent, id].concat())?;
         if parent.is_some_and(|it| !it.value.is_empty()) {
             return Ok(false);
         }
-        if !key.starts_with(HEAD) {
+        if !key.starts_with(HEAD_KEY_PREFIX) {
             return Ok(true);
         }
         for set in self.store.records(Some((REJUDGING, &members_prefix(id))))? {
@@ -164,7 +168,7 @@ mod tests {
         kept.extend(
             ["key", "account", "contest", "session", "webhook"].map(|kind| of(kind, "a", "")),
         );
-        store.keep_records(kept.clone()).await.unwrap();
+        store.write_local_records(kept.clone()).await.unwrap();
         let digest = store.records_digest().unwrap();
         let mut others = vec![
             of("withdrawn", &id(2).to_string(), "true"),
@@ -177,7 +181,7 @@ mod tests {
             of("rejudging", "open/past", ""),
         ];
         others.extend((0..300).map(|n| of("workspace", &n.to_string(), "")));
-        store.keep_records(others).await.unwrap();
+        store.write_local_records(others).await.unwrap();
         for (days, left) in [(1, 308), (1, 3), (30, 2), (0, 0)] {
             clock.advance(std::time::Duration::from_secs(days * 86_400));
             cleaner.purge().await.unwrap();

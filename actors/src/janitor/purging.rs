@@ -1,7 +1,7 @@
 //! Removes what retention does not reach: obsolete records, kept commits and repetitions.
 
 use judging::ids::Timestamp;
-use judging::records::{Property, RecordSet};
+use judging::records::{KindProperty, RecordSet};
 use store::event_log::LogError;
 use store::{Expiry, Removal, StoreError};
 
@@ -32,7 +32,7 @@ impl Cleaner {
     /// Returns the number of obsolete records.
     pub(super) async fn purge_records(&self, cutoff: Cutoff) -> Result<usize, LogError> {
         let mut count = 0;
-        for kind in Property::Expiring.kinds() {
+        for kind in KindProperty::Expiring.kinds() {
             let mut scan = Some(RecordScan {
                 kind,
                 last: None,

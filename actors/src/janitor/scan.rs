@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use judging::ids::Timestamp;
 use store::retention::policy::{Period, Policy};
-use store::{Head, IndexRange, Store, StoreError, Target};
+use store::{IndexRange, Store, StoreError, SubmissionHead, Target};
 
 use crate::contests::{Files, Registry};
-use crate::usage::Usage;
+use crate::usage::UsageSnapshot;
 
 /// A submission that is further in the future was received with a wrong clock. It must not stop
 /// the cursor.
@@ -26,7 +26,7 @@ pub(super) struct Scan {
 
 /// Some submissions that have expired or have to be indexed.
 pub(super) struct Chunk {
-    pub(super) heads: Vec<Head>,
+    pub(super) heads: Vec<SubmissionHead>,
     /// The cursor after them, or `None` if they are from the index.
     pub(super) cursor: Option<u64>,
 }
@@ -57,7 +57,7 @@ impl Scan {
     /// Returns the next chunk, or `None` at the end. Blocks.
     pub(super) fn next_chunk(&mut self) -> Result<Option<Chunk>, StoreError> {
         while let Some(range) = self.ranges.last_mut() {
-            let heads = self.store.indexed(range)?;
+            let heads = self.store.next_indexed_submissions(range)?;
             if !heads.is_empty() {
                 return Ok(Some(Chunk {
                     heads,
@@ -97,7 +97,7 @@ pub fn dry_run(store: &Store, policy: &Policy) -> Result<DryRun, StoreError> {
     let mut found = DryRun::default();
     let now = store.clock().now();
     // This also works without a running server, so it reads the stored contests.
-    let usage = Usage::read(store, Registry::open(store, Files::default())?.current())?;
+    let usage = UsageSnapshot::read(store, Registry::open(store, Files::default())?.current())?;
     for target in [Target::Submissions, Target::Outputs] {
         let mut scan = Scan::new(store, policy, target, now)?;
         let mut read = 0;
@@ -107,7 +107,7 @@ pub fn dry_run(store: &Store, policy: &Policy) -> Result<DryRun, StoreError> {
                 break;
             }
             read += chunk.heads.len();
-            for Head {
+            for SubmissionHead {
                 submission, result, ..
             } in &chunk.heads
             {

@@ -8,7 +8,7 @@ use judging::events::Event;
 use judging::ids::Timestamp;
 use judging::verdicts::Verdict;
 use store::event_log::EventLog;
-use store::retention::guard::Guard;
+use store::retention::guard::RetentionGuard;
 use store::samples::{compile, id, judged, report, submission};
 use store::{Filter, Store, StoreConfig};
 use supervision::clock::ManualClock;
@@ -23,7 +23,7 @@ const DAY_MS: i64 = 24 * 3600 * 1000;
 pub(super) fn cleaner(store: &Store, config: &RetentionConfig, clock: Arc<ManualClock>) -> Cleaner {
     Cleaner {
         store: store.clone(),
-        guard: Guard::install(store, config, &[], clock).expect("it reads"),
+        guard: RetentionGuard::install(store, config, &[], clock).expect("it reads"),
         problems: ProblemLibrary::load(Vec::new(), store.directory()),
         contests: Registry::open(store, Files::default()).expect("it reads"),
         records: store::records::Records::new(store, store.clone()),
@@ -83,13 +83,13 @@ async fn what_is_past_its_time_goes_with_everything_that_hangs_on_it() {
     };
     let addr = tree.supervise("janitor", 4, |_| janitor);
     let swept = addr
-        .send(Clean)
+        .send(RunCleanup)
         .await
         .expect("it lives")
         .expect("it cleans");
     assert_eq!(
         swept,
-        Swept {
+        CleanupReport {
             submissions: 2,
             artifacts: 2
         }
@@ -113,7 +113,9 @@ async fn what_is_past_its_time_goes_with_everything_that_hangs_on_it() {
         shared
     );
     assert_eq!(
-        store.known(&"tenant".into(), "key1").expect("it reads"),
+        store
+            .idempotency_entry(&"tenant".into(), "key1")
+            .expect("it reads"),
         None
     );
     assert_eq!(
@@ -125,8 +127,8 @@ async fn what_is_past_its_time_goes_with_everything_that_hangs_on_it() {
         3
     );
     assert_eq!(
-        addr.send(Clean).await.expect("it lives"),
-        Ok(Swept::default())
+        addr.send(RunCleanup).await.expect("it lives"),
+        Ok(CleanupReport::default())
     );
     store.close();
     let tree = Supervision::new(Faults::off(), |_| {});

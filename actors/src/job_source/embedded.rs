@@ -16,7 +16,7 @@ use futures_util::FutureExt;
 use judging::events::Event;
 use judging::ids::JudgementId;
 use judging::judgements::VerdictReport;
-use judging::submissions::Party;
+use judging::submissions::Submitter;
 use parking_lot::Mutex;
 use store::event_log::{EmbeddedEventLog, EventLog};
 use store::{PendingJudgement, Store, StoreError};
@@ -25,7 +25,7 @@ use tokio::sync::Notify;
 use super::paused::Paused;
 use super::queue::{Arrival, Join, Queue};
 use super::weighted::Weights;
-use super::{Classify, Job, JobSource, QueueDepth};
+use super::{Job, JobSource, PoolSelector, QueueDepth};
 use crate::pool::PoolKind;
 
 /// Attempts before a submission ends as a judge error.
@@ -38,7 +38,7 @@ pub struct EmbeddedJobSource {
     store: Store,
     log: EmbeddedEventLog,
     wake: Arc<Notify>,
-    classify: Classify,
+    classify: PoolSelector,
     queue: Mutex<Queue>,
     /// It is locked after `queue`.
     paused: Mutex<Paused>,
@@ -53,7 +53,7 @@ impl EmbeddedJobSource {
     pub fn open(
         store: &Store,
         weights: Weights,
-        classify: Classify,
+        classify: PoolSelector,
         slots: impl Fn(PoolKind) -> usize,
     ) -> Result<Self, StoreError> {
         let log = store.log();
@@ -61,7 +61,9 @@ impl EmbeddedJobSource {
         store.add_wake(Arc::clone(&wake));
         let cursor = log.last_seq();
         let pending = store.pending()?.into_iter().map(|one| PendingJudgement {
-            attempts: one.attempts.saturating_sub(store.excused(one.judgement)),
+            attempts: one
+                .attempts
+                .saturating_sub(store.interrupted_attempts(one.judgement)),
             ..one
         });
         let (queued, spent): (Vec<_>, Vec<_>) =
@@ -83,7 +85,7 @@ impl EmbeddedJobSource {
                     "{} attempts were started and none ended: this submission may be crashing the server",
                     one.attempts
                 );
-                Event::Judged(Box::new(VerdictReport::unjudged(
+                Event::Judged(Box::new(VerdictReport::judge_error(
                     one.judgement,
                     reason,
                     now,
@@ -140,7 +142,7 @@ impl EmbeddedJobSource {
 }
 
 /// Describes a judgement that was pending at startup.
-fn resumed(store: &Store, classify: &Classify, one: &PendingJudgement) -> Arrival {
+fn resumed(store: &Store, classify: &PoolSelector, one: &PendingJudgement) -> Arrival {
     let mut arrival = match store.submission(one.judgement.submission) {
         Ok(Some(submission)) => Arrival::of(&submission, classify(&submission), one.judgement),
         // An unreadable submission is reported when it is taken.
@@ -148,7 +150,7 @@ fn resumed(store: &Store, classify: &Classify, one: &PendingJudgement) -> Arriva
             pool: PoolKind::Container,
             judgement: one.judgement,
             tenant: one.tenant.clone(),
-            party: Party::User(one.user.clone()),
+            party: Submitter::User(one.user.clone()),
             priority: one.priority,
             join: Join::InTurn,
             leaves_slot: false,
@@ -187,11 +189,11 @@ impl JobSource for EmbeddedJobSource {
                     tracing::warn!(%judgement, "a pending submission is not in the store any more");
                     self.queue.lock().forget(judgement);
                 }
-                Err(error) if error.is_of_a_record() => {
+                Err(error) if error.affects_only_one_record() => {
                     tracing::error!(%judgement, %error, "a pending submission is damaged: judge error");
                     let reason = format!("the stored submission is damaged: {error}");
                     let report =
-                        VerdictReport::unjudged(judgement, reason, self.store.clock().now());
+                        VerdictReport::judge_error(judgement, reason, self.store.clock().now());
                     let appended = self.log.append(vec![Event::Judged(Box::new(report))]);
                     if let Some(Err(error)) = appended.now_or_never() {
                         tracing::warn!(%error, %judgement, "failed to append the judge error; requeuing the submission");

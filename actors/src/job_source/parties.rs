@@ -5,7 +5,7 @@
 use std::collections::{BTreeMap, HashMap};
 
 use judging::ids::TenantId;
-use judging::submissions::Party;
+use judging::submissions::Submitter;
 
 use super::shares::{Shares, Turn};
 
@@ -20,7 +20,7 @@ pub(super) enum Ticket<T> {
 
 /// Jobs in the order of their parties' turns.
 struct PartyQueue<T> {
-    shares: Shares<Party>,
+    shares: Shares<Submitter>,
     jobs: BTreeMap<Turn, T>,
 }
 
@@ -56,7 +56,7 @@ impl<T> PartyQueues<T> {
     pub(super) fn add(
         &mut self,
         tenant: TenantId,
-        party: &Party,
+        party: &Submitter,
         goes_first: bool,
         job: T,
     ) -> Ticket<T> {
@@ -89,7 +89,7 @@ mod tests {
     fn check<const N: usize>(added: [&'static str; N], expected: [&str; N]) {
         let mut all = PartyQueues::default();
         let tickets = added.map(|job| {
-            let party = Party::User(job[1..2].into());
+            let party = Submitter::User(job[1..2].into());
             all.add(job[..1].into(), &party, job.ends_with('!'), job)
         });
         assert_eq!(tickets.map(|it| all.serve(it).unwrap()), expected);

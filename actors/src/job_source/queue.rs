@@ -4,14 +4,14 @@
 use std::collections::btree_map::{BTreeMap, Entry};
 
 use judging::ids::{JudgementId, TenantId};
-use judging::submissions::{Party, Priority, Submission};
+use judging::submissions::{Priority, Submission, Submitter};
 
 use super::QueueDepth;
 use super::parties::{PartyQueues, Ticket};
 use super::restarts::Restarts;
 use super::shares::{Shares, Turn};
 use super::trials::Trials;
-use super::weighted::{CLASSES, Choice, Weights};
+use super::weighted::{CLASSES, WeightedRoundRobin, Weights};
 use crate::pool::PoolKind;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -59,7 +59,7 @@ pub(super) struct Arrival {
     pub(super) pool: PoolKind,
     pub(super) judgement: JudgementId,
     pub(super) tenant: TenantId,
-    pub(super) party: Party,
+    pub(super) party: Submitter,
     pub(super) priority: Priority,
     pub(super) join: Join,
     /// See [`judging::submissions::Extras::leaves_slot`].
@@ -76,14 +76,14 @@ impl Arrival {
             pool,
             judgement,
             tenant: submission.tenant.clone(),
-            party: submission.party(),
+            party: submission.submitter(),
             priority: submission.priority,
             join: match submission.is_awaited() || is_contested {
                 true => Join::Ahead,
                 false => Join::InTurn,
             },
             leaves_slot: submission.extras.leaves_slot,
-            is_run: submission.is_snippet(),
+            is_run: submission.is_standalone_run(),
             attempt: 1,
         }
     }
@@ -92,7 +92,7 @@ impl Arrival {
 pub(super) struct Queue {
     /// The sequence number up to which the event log has been read.
     pub(super) cursor: u64,
-    choice: Choice,
+    choice: WeightedRoundRobin,
     /// Indexed by pool, then priority, then turn. Turns are numbered across all pools, so pools
     /// that are queried together behave like one queue.
     waiting: [[BTreeMap<Turn, Ticket<Waiting>>; 3]; 3],
@@ -114,7 +114,7 @@ impl Queue {
     pub(super) fn new(weights: Weights, slots: impl Fn(PoolKind) -> usize, cursor: u64) -> Self {
         Self {
             cursor,
-            choice: Choice::new(weights),
+            choice: WeightedRoundRobin::new(weights),
             waiting: Default::default(),
             parties: Default::default(),
             restarts: Restarts::default(),

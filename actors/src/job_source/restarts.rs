@@ -10,7 +10,7 @@ use std::collections::{HashMap, VecDeque};
 use std::sync::Arc;
 
 use judging::ids::{JudgementId, TenantId};
-use judging::submissions::{Party, Priority};
+use judging::submissions::{Priority, Submitter};
 
 use super::queue::{Arrival, Join};
 use crate::pool::PoolKind;
@@ -21,7 +21,7 @@ struct GroupKey {
     pool: PoolKind,
     priority: Priority,
     tenant: TenantId,
-    party: Party,
+    party: Submitter,
     goes_first: bool,
 }
 

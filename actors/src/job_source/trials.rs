@@ -4,7 +4,7 @@
 use std::collections::{HashMap, VecDeque};
 
 use judging::ids::{JudgementId, TenantId};
-use judging::submissions::{Party, Priority};
+use judging::submissions::{Priority, Submitter};
 
 use super::queue::{Arrival, Join};
 
@@ -25,9 +25,9 @@ struct OfParty {
 
 #[derive(Default)]
 pub(super) struct Trials {
-    parties: HashMap<(TenantId, Party), OfParty>,
+    parties: HashMap<(TenantId, Submitter), OfParty>,
     /// The party of each unfinished trial run, and whether the run is held.
-    known: HashMap<JudgementId, ((TenantId, Party), bool)>,
+    known: HashMap<JudgementId, ((TenantId, Submitter), bool)>,
     /// How many are held, by priority.
     held: [usize; 3],
 }
@@ -73,7 +73,7 @@ impl Trials {
         self.held[priority as usize]
     }
 
-    fn admit(&mut self, whose: &(TenantId, Party)) -> Option<Arrival> {
+    fn admit(&mut self, whose: &(TenantId, Submitter)) -> Option<Arrival> {
         let party = self.parties.get_mut(whose)?;
         if party.admitted >= party.held.front()?.1 {
             return None;

@@ -36,12 +36,12 @@ impl Default for Weights {
 
 /// The state of the weighted round-robin.
 #[derive(Clone, Debug)]
-pub struct Choice {
+pub struct WeightedRoundRobin {
     weights: [i64; 3],
     credit: [i64; 3],
 }
 
-impl Choice {
+impl WeightedRoundRobin {
     /// Creates the initial state, in which no class has credit.
     #[must_use]
     pub fn new(weights: Weights) -> Self {
@@ -91,7 +91,7 @@ mod tests {
 
     #[test]
     fn ten_picks_of_full_queues_are_six_three_one() {
-        let mut choice = Choice::new(Weights::default());
+        let mut choice = WeightedRoundRobin::new(Weights::default());
         let picks: Vec<Priority> = (0..10).filter_map(|_| choice.next([true; 3])).collect();
         assert_eq!(CLASSES.map(|class| count(&picks, class)), [6, 3, 1]);
         assert_eq!(choice.next([false; 3]), None);
@@ -101,7 +101,7 @@ mod tests {
     /// picks in a round of 15.
     #[test]
     fn who_comes_and_goes_keeps_its_debts() {
-        let mut choice = Choice::new(Weights {
+        let mut choice = WeightedRoundRobin::new(Weights {
             high: 3,
             normal: 11,
             low: 1,
@@ -122,7 +122,7 @@ mod tests {
     /// urgent submission would wait for two low-priority jobs.
     #[test]
     fn what_is_urgent_and_rare_is_always_next() {
-        let mut choice = Choice::new(Weights::default());
+        let mut choice = WeightedRoundRobin::new(Weights::default());
         for turn in 0..100 {
             assert_eq!(
                 choice.next([true, false, true]),
@@ -143,7 +143,7 @@ mod tests {
         ) {
             let weights = Weights { high: weights.0, normal: weights.1, low: weights.2 };
             let round = weights.high + weights.normal + weights.low;
-            let mut choice = Choice::new(weights);
+            let mut choice = WeightedRoundRobin::new(weights);
             let mut without = 0;
             for (high, normal) in waits {
                 // Low waits always, the others come and go.
@@ -162,7 +162,7 @@ mod tests {
         fn shares_converge_to_the_weights(weights in (1u32..20, 1u32..20, 1u32..20), rounds in 1usize..20) {
             let weights = Weights { high: weights.0, normal: weights.1, low: weights.2 };
             let round = (weights.high + weights.normal + weights.low) as usize;
-            let mut choice = Choice::new(weights);
+            let mut choice = WeightedRoundRobin::new(weights);
             let picks: Vec<Priority> = (0..round * rounds).filter_map(|_| choice.next([true; 3])).collect();
             prop_assert_eq!(count(&picks, Priority::High), weights.high as usize * rounds);
             prop_assert_eq!(count(&picks, Priority::Low), weights.low as usize * rounds);
@@ -170,7 +170,7 @@ mod tests {
 
         #[test]
         fn work_is_conserved(waits in prop::collection::vec(any::<[bool; 3]>(), 1..100)) {
-            let mut choice = Choice::new(Weights::default());
+            let mut choice = WeightedRoundRobin::new(Weights::default());
             for waits in waits {
                 prop_assert_eq!(choice.next(waits).is_some(), waits.contains(&true));
             }

@@ -3,7 +3,7 @@
 
 use judging::packages::ProblemPackage;
 
-use super::environment::Environment;
+use super::environment::JudgeEnvironment;
 use super::jury;
 use crate::pool::{SlotLease, Urgency};
 
@@ -11,7 +11,7 @@ use crate::pool::{SlotLease, Urgency};
 const MAX_REMEMBERED: usize = 4096;
 
 /// Never returns. A judgement that needs the programs waits for them in the compile cache.
-pub(super) async fn make(env: &Environment, package: &ProblemPackage, lease: &SlotLease) -> ! {
+pub(super) async fn make(env: &JudgeEnvironment, package: &ProblemPackage, lease: &SlotLease) -> ! {
     // Compiling in another pool releases the slot. It might not be reacquired while other
     // judgements wait for these programs.
     let compiles_here = env.pools.compiler_for(lease.pool().kind()).is_none();
@@ -25,7 +25,7 @@ pub(super) async fn make(env: &Environment, package: &ProblemPackage, lease: &Sl
 }
 
 /// Compiles the programs that judging needs. Returns false if a job needed the slot first.
-pub async fn precompile(env: &Environment, package: &ProblemPackage) -> bool {
+pub async fn precompile(env: &JudgeEnvironment, package: &ProblemPackage) -> bool {
     if !is_due(env, package) {
         remember(env, package);
         return true;
@@ -39,11 +39,11 @@ pub async fn precompile(env: &Environment, package: &ProblemPackage) -> bool {
     }
 }
 
-fn is_due(env: &Environment, package: &ProblemPackage) -> bool {
+fn is_due(env: &JudgeEnvironment, package: &ProblemPackage) -> bool {
     jury::sources(package).next().is_some() && !env.precompiled_packages.contains(package.hash)
 }
 
-async fn compile_all(env: &Environment, package: &ProblemPackage, lease: &SlotLease) {
+async fn compile_all(env: &JudgeEnvironment, package: &ProblemPackage, lease: &SlotLease) {
     for source in jury::sources(package) {
         // Errors are reported later, when the program is needed. The future is boxed because this
         // is rare and would enlarge every judgement's future.
@@ -52,7 +52,7 @@ async fn compile_all(env: &Environment, package: &ProblemPackage, lease: &SlotLe
     remember(env, package);
 }
 
-fn remember(env: &Environment, package: &ProblemPackage) {
+fn remember(env: &JudgeEnvironment, package: &ProblemPackage) {
     let mut made = env.precompiled_packages.0.lock();
     if made.len() >= MAX_REMEMBERED {
         made.clear();

@@ -10,10 +10,10 @@
 use judging::answers;
 use judging::packages::{MAX_SUBMISSION_BYTES, ProblemPackage};
 use judging::submissions::SourceFile;
-use sandboxes::outcome::Captured;
+use sandboxes::outcome::CapturedOutput;
 
 /// The language id of output-only submissions.
-pub const ANSWERS: &str = "text";
+pub const ANSWERS_LANGUAGE: &str = "text";
 
 /// Extensions an answer may have.
 const EXTENSIONS: [&str; 3] = [".ans", ".out", ".txt"];
@@ -48,9 +48,9 @@ impl Answers {
     }
 
     /// The answer to a testcase, as if a program had printed it.
-    pub(super) fn get(&self, testcase: usize) -> Option<Captured> {
+    pub(super) fn get(&self, testcase: usize) -> Option<CapturedOutput> {
         let index = self.of_testcase.get(testcase).copied().flatten()?;
-        Some(Captured::of_bytes(self.files[index].content.to_vec()))
+        Some(CapturedOutput::of_bytes(self.files[index].content.to_vec()))
     }
 }
 

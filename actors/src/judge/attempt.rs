@@ -9,14 +9,14 @@ use judging::grading::Grading;
 use judging::judgements::CompileReport;
 use judging::packages::{MeasuredLimits, ProblemPackage};
 use judging::rules::RunLimits;
-use sandboxes::crowding::Busy;
+use sandboxes::crowding::BusyCpuGuard;
 use sandboxes::languages::{Artifact, Toolchain};
 use sandboxes::sandbox::Limits;
 
-use super::answers::{ANSWERS, Answers};
+use super::answers::{ANSWERS_LANGUAGE, Answers};
 use super::communication;
 use super::compile::{self, Compiled};
-use super::environment::Environment;
+use super::environment::JudgeEnvironment;
 use super::errors::{AttemptError, JudgingFailure};
 use super::evidence::{enforced_limits, limits_of};
 use super::function::Call;
@@ -38,7 +38,7 @@ use crate::pool::SlotLease;
 
 /// A submission, the slot to judge it on, and the options.
 pub(super) struct Attempt<'a> {
-    pub(super) env: &'a Environment,
+    pub(super) env: &'a JudgeEnvironment,
     pub(super) job: &'a Job,
     pub(super) package: &'a Arc<ProblemPackage>,
     pub(super) lease: &'a SlotLease,
@@ -61,12 +61,12 @@ impl<'a> Attempt<'a> {
             options,
             ..
         } = *self;
-        let _busy = Busy::begin();
+        let _busy = BusyCpuGuard::begin();
         let submission = &self.job.submission;
         reporter.pool(lease.pool());
         // Jury submissions may be programs that print the answers. Contestants submit the answers
         // themselves.
-        let prints_answers = options.is_jurys && submission.language.as_str() != ANSWERS;
+        let prints_answers = options.is_jurys && submission.language.as_str() != ANSWERS_LANGUAGE;
         if package.kind.submit_answer && !prints_answers {
             return self.judge_answers(reporter).await;
         }
@@ -235,13 +235,13 @@ impl<'a> Attempt<'a> {
         } else if extras.samples_only {
             Grading::of_samples(self.package)
         } else if self.options.all_testcases || extras.rerun_with.is_some() {
-            Grading::new(self.package).judging_all()
+            Grading::new(self.package).with_all_testcases()
         } else {
             Grading::new(self.package)
         };
         let runs = JudgementRuns::new(self.job.judgement, prepared, self.progress, grading);
         let memory_bytes = prepared.memory_bytes(self.lease.pool());
-        let _memory = self.lease.memory(memory_bytes).await;
+        let _memory = self.lease.reserve_memory(memory_bytes).await;
         // Without the box, every caller's future holds this large one, which overflows the stack.
         let main = Box::pin(SlotRuns::new(prepared, &runs, self.lease, None).work());
         let spreading = Spreading {

@@ -4,7 +4,7 @@
 use sandboxes::languages::{CompileBounds, Sources, Toolchain};
 use sandboxes::sandbox::BackendError;
 
-use super::environment::Environment;
+use super::environment::JudgeEnvironment;
 use super::errors::AttemptError;
 use crate::compile_cache::{Build, BuildError};
 use crate::pool::{PoolHandle, SlotLease, Urgency};
@@ -17,7 +17,7 @@ const TRIES: u32 = 3;
 /// have exactly the same toolchain version, because a program may need files that came with its
 /// compiler.
 pub(super) async fn build(
-    env: &Environment,
+    env: &JudgeEnvironment,
     toolchain: &Toolchain,
     sources: &Sources,
     bounds: &CompileBounds,
@@ -35,7 +35,7 @@ pub(super) async fn build(
 /// Compiles in the pool `compiler` and releases `lease` meanwhile. Returns `None` if that pool
 /// lacks the toolchain or has another version.
 async fn build_in(
-    env: &Environment,
+    env: &JudgeEnvironment,
     compiler: &PoolHandle,
     toolchain: &Toolchain,
     sources: &Sources,
@@ -65,7 +65,10 @@ async fn build_in(
             },
         )) => {
             let other = other.with_language(toolchain.language());
-            if let Some(known) = env.cache.known(&other, sources, &bounds, compiler.origin()) {
+            if let Some(known) =
+                env.cache
+                    .get_if_open(&other, sources, &bounds, compiler.toolchain_origin())
+            {
                 return Ok(Some(known));
             }
         }
@@ -83,14 +86,14 @@ async fn build_in(
             Ok(_) | Err(_) => Ok(None),
         }
     };
-    let built = lease.set_aside(elsewhere).await;
+    let built = lease.yield_during(elsewhere).await;
     built.map_err(|_| AttemptError::Closed)?
 }
 
 /// Compiles on `lease`. Retries in a fresh sandbox after a sandbox failure, up to [`TRIES`]
 /// attempts.
 pub(super) async fn build_on(
-    env: &Environment,
+    env: &JudgeEnvironment,
     toolchain: &Toolchain,
     sources: &Sources,
     bounds: &CompileBounds,

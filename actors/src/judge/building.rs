@@ -24,14 +24,14 @@ use std::time::Duration;
 use formats::plan::{AnswerSource, BuildPlan};
 use futures_util::{StreamExt, TryStreamExt, stream};
 use parking_lot::Mutex;
-use sandboxes::sandbox::{BackendError, in_full};
+use sandboxes::sandbox::{BackendError, format_error_chain};
 
 use self::files::Files;
 use self::programs::Programs;
 use self::slots::Slots;
-use super::environment::Environment;
+use super::environment::JudgeEnvironment;
 use super::errors::{AttemptError, JudgingFailure};
-use super::inputs::{BadInput, NotRun};
+use super::inputs::{BadInput, SkippedInputValidator};
 use crate::toolchains::NoToolchain;
 
 /// The directory of finished files, in the work directory.
@@ -61,7 +61,7 @@ pub struct BuildLimits {
     pub total_bytes: u64,
     /// The size of one input or answer.
     pub file_bytes: u64,
-    /// Overrides [`Environment::build_time_limit`].
+    /// Overrides [`JudgeEnvironment::build_time_limit`].
     pub run_time: Option<Duration>,
     /// The time for which the build may hold slots, summed over the slots. Waiting does not count.
     pub total_time: Duration,
@@ -95,7 +95,7 @@ pub struct BuildReport {
     /// A warning for each validator that cannot run here.
     pub warnings: Vec<String>,
     /// The validators that cannot run here.
-    pub skipped: Vec<NotRun>,
+    pub skipped: Vec<SkippedInputValidator>,
     /// The invalid inputs, if the plan only validates. Otherwise the first one fails the build.
     pub rejected: Vec<BadInput>,
 }
@@ -120,7 +120,7 @@ pub enum BuildFailure {
 /// # Errors
 /// The first failure, which ends all other steps.
 pub async fn build_tests(
-    env: &Environment,
+    env: &JudgeEnvironment,
     request: BuildRequest<'_>,
 ) -> Result<Vec<String>, BuildFailure> {
     let report = build_tests_with_cache(env, request, &request.work.join(BUILT)).await?;
@@ -136,7 +136,7 @@ pub async fn build_tests(
 /// # Errors
 /// The first failure, which ends all other steps.
 pub async fn build_tests_with_cache(
-    env: &Environment,
+    env: &JudgeEnvironment,
     request: BuildRequest<'_>,
     cache: &Path,
 ) -> Result<BuildReport, BuildFailure> {
@@ -160,7 +160,8 @@ pub async fn build_tests_with_cache(
     let mut rejected = builder.rejected.into_inner();
     rejected.sort_by(|a, b| a.testcase.cmp(&b.testcase));
     let skipped = Vec::from_iter(builder.skipped.into_inner().into_values());
-    let warning = |it: &NotRun| format!("an input validator was skipped: {}", it.reason);
+    let warning =
+        |it: &SkippedInputValidator| format!("an input validator was skipped: {}", it.reason);
     let warnings = skipped.iter().map(warning).collect();
     Ok(BuildReport {
         warnings,
@@ -171,14 +172,14 @@ pub async fn build_tests_with_cache(
 
 /// One running build.
 struct Builder<'a> {
-    env: &'a Environment,
+    env: &'a JudgeEnvironment,
     request: BuildRequest<'a>,
     files: Arc<Files>,
     slots: Slots<'a>,
     programs: Programs,
     done: AtomicUsize,
     /// The validators that cannot run here, by index.
-    skipped: Mutex<BTreeMap<usize, NotRun>>,
+    skipped: Mutex<BTreeMap<usize, SkippedInputValidator>>,
     rejected: Mutex<Vec<BadInput>>,
 }
 
@@ -198,7 +199,7 @@ impl Builder<'_> {
 
     /// Adds all that this machine lacks to a failure, so that one attempt reveals every need.
     async fn with_missing_tools(&self, mut failure: BuildFailure) -> BuildFailure {
-        let tools = super::tools::Tools::of(self.env);
+        let tools = super::tools::JuryTools::of(self.env);
         let missing = self.with_files(move |files| {
             let of_plan = tools.missing_for_plan(&files.plan, &files.work);
             Ok(Vec::from_iter(
@@ -312,7 +313,7 @@ impl From<BackendError> for BuildFailure {
     fn from(error: BackendError) -> Self {
         match error {
             BackendError::Refused(_) | BackendError::NotExecutable { .. } => {
-                Self::Problem(in_full(&error))
+                Self::Problem(format_error_chain(&error))
             }
             _ => AttemptError::Backend(error).into(),
         }

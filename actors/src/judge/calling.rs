@@ -34,14 +34,14 @@ impl Calling {
         data: Vec<PlacedFile>,
     ) -> Self {
         let convention = source.convention;
-        let usual = || {
+        let default = || {
             convention
                 .arguments()
                 .split_whitespace()
                 .map(str::to_owned)
                 .collect()
         };
-        let arguments: Vec<String> = source.settings.arguments.clone().unwrap_or_else(usual);
+        let arguments: Vec<String> = source.settings.arguments.clone().unwrap_or_else(default);
         let mut full_scores = HashMap::new();
         if convention.has_score_file() || arguments.iter().any(|it| it.contains("{score}")) {
             let testcases = package.testcases.iter().enumerate();

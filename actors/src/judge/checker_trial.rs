@@ -10,9 +10,9 @@ use judging::checkers::Points;
 use judging::packages::{ProblemPackage, Testcase};
 use judging::validators::Decision;
 use sandboxes::excerpt::text_excerpt;
-use sandboxes::outcome::Captured;
+use sandboxes::outcome::CapturedOutput;
 
-use super::environment::Environment;
+use super::environment::JudgeEnvironment;
 use super::errors::{AttemptError, JudgingFailure};
 use super::feedback::Feedback;
 use super::jury;
@@ -53,7 +53,7 @@ impl Tried {
 
 /// Returns a warning if the validators seem unable to tell a right output from a wrong one.
 pub(super) async fn warning(
-    env: &Environment,
+    env: &JudgeEnvironment,
     package: &ProblemPackage,
     lease: &SlotLease,
 ) -> Result<Option<String>, JudgingFailure> {
@@ -81,7 +81,7 @@ pub(super) async fn warning(
     let mut wrong = Vec::new();
     for (name, text) in WRONG_OUTPUTS {
         let judged = validators
-            .judge(&turn, &Captured::of_bytes(text.into()))
+            .judge(&turn, &CapturedOutput::of_bytes(text.into()))
             .await;
         let tried = Tried::of(judged.map_err(AttemptError::Backend)?);
         if kind.interactive && tried.points <= 0.0 {
@@ -114,10 +114,10 @@ fn choose_testcase(package: &ProblemPackage) -> Option<(usize, &Testcase)> {
         })
 }
 
-fn answer_of(files: &OpenTestcase) -> std::io::Result<Captured> {
+fn answer_of(files: &OpenTestcase) -> std::io::Result<CapturedOutput> {
     Ok(match &files.answer {
-        Answer::Bytes(bytes) => Captured::of_bytes(bytes.clone()),
-        Answer::File(file, len) => Captured::of_file(file.try_clone()?, *len),
+        Answer::Bytes(bytes) => CapturedOutput::of_bytes(bytes.clone()),
+        Answer::File(file, len) => CapturedOutput::of_file(file.try_clone()?, *len),
     })
 }
 

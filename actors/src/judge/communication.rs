@@ -18,7 +18,7 @@ use judging::packages::{Communication, ProblemPackage};
 use judging::rules::Cause;
 use judging::validators::Decision;
 use judging::verdicts::Verdict;
-use sandboxes::outcome::{Captured, Exit, Outcome, Stop};
+use sandboxes::outcome::{CapturedOutput, Exit, Outcome, Stop};
 use sandboxes::sandbox::{BackendError, Content, PlacedFile, Run, Sandbox};
 
 use self::exchange::{BROKEN_PIPE, Exchanged, Interruption, Rules, exchange, printed_score};
@@ -55,7 +55,7 @@ pub(super) fn obstacle(package: &ProblemPackage, pool: &PoolHandle) -> Option<St
 
 /// Names what this machine lacks for a communication problem, if none of its pools can run it.
 #[must_use]
-pub fn misses_pool(pools: &Pools, package: &ProblemPackage) -> Option<String> {
+pub fn missing_pool(pools: &Pools, package: &ProblemPackage) -> Option<String> {
     let reasons = pools.all().iter().map(|pool| obstacle(package, pool));
     let reasons: Vec<String> = reasons.collect::<Option<_>>()?;
     Some(format!("a suitable pool: {}", reasons.first()?))
@@ -93,7 +93,7 @@ async fn manager_party<'a>(
 ) -> Result<Party<'a>, BackendError> {
     let file = input_file(input);
     let files = manager.calling.data.iter().cloned().chain([file]);
-    sandbox.furnish(files.collect(), true).await?;
+    sandbox.populate_dir(files.collect(), true).await?;
     let stdin = Some(Arc::clone(input));
     let limits = manager.limits.clone();
     let run = manager.program.run(&[], stdin, limits, true);
@@ -175,7 +175,7 @@ impl SlotRuns<'_> {
         }
         let mut processes = Vec::new();
         for sandbox in std::iter::once(first).chain(&mut further) {
-            prepared.furnish(sandbox, turn).await?;
+            prepared.populate_dir(sandbox, turn).await?;
             let run = run.clone();
             processes.push(Party { sandbox, run });
         }
@@ -222,7 +222,7 @@ impl SlotRuns<'_> {
             (Decision::Reject, _) => true,
         });
         conditions.doubtful = outcome.stop == Some(Stop::WallLimit)
-            || (failed.is_some() && outcome.may_be_slow_from_theft(cpu_limit))
+            || (failed.is_some() && outcome.may_be_slowed_by_steal_time(cpu_limit))
             || self.is_narrow_miss(turn.testcase, &evidence, failed.as_ref());
         let mut traces = vec![Trace::stderr(&outcome)];
         traces.extend((outcome.stdout.len > 0).then(|| Trace::stdout(&outcome)));
@@ -286,7 +286,7 @@ async fn jurys_decision(
 fn excuse(manager: &mut Outcome, rules: Rules) {
     (manager.exit, manager.stop, manager.oom_kills) = (Exit::Code(0), None, 0);
     if rules.prints_score && printed_score(manager).is_none() {
-        manager.stdout = Captured::of_bytes(b"0\n".to_vec());
+        manager.stdout = CapturedOutput::of_bytes(b"0\n".to_vec());
     }
 }
 

@@ -6,14 +6,14 @@ use std::time::Duration;
 use judging::judgements::CompileReport;
 use judging::packages::{JurySubmission, ProblemPackage};
 use judging::submissions::Submission;
-use judging::text::for_compilers;
+use judging::text::to_compiler_encoding;
 use sandboxes::languages::{
     Artifact, ArtifactRule, CompileBounds, CompileFailure, SourceFile, Sources, Toolchain,
 };
 use sandboxes::sandbox::PlacedFile;
 
 use super::build::build;
-use super::environment::Environment;
+use super::environment::JudgeEnvironment;
 use super::errors::{AttemptError, JudgingFailure};
 use super::function::with_driver;
 use super::included::{apply, data_among, files_for};
@@ -38,7 +38,7 @@ pub(super) enum Compiled {
 
 /// Compiles a submission. A function is compiled again while the errors change its driver.
 pub(super) async fn compile(
-    env: &Environment,
+    env: &JudgeEnvironment,
     package: &ProblemPackage,
     submission: &Submission,
     toolchain: Arc<Toolchain>,
@@ -105,10 +105,12 @@ pub(super) fn lacked_memory(
 
 /// Returns the files of a submission without byte order marks.
 pub(super) fn sources_of(submission: &Submission) -> Sources {
-    let own = submission
-        .files
-        .iter()
-        .map(|file| SourceFile::new(file.name.clone(), for_compilers(file.content.clone())));
+    let own = submission.files.iter().map(|file| {
+        SourceFile::new(
+            file.name.clone(),
+            to_compiler_encoding(file.content.clone()),
+        )
+    });
     Sources {
         files: own.collect(),
         entry_point: submission.entry_point.clone(),
@@ -120,7 +122,7 @@ pub(super) fn sources_of(submission: &Submission) -> Sources {
 
 /// Sources with the package's include files.
 pub(super) async fn included(
-    env: &Environment,
+    env: &JudgeEnvironment,
     package: &ProblemPackage,
     sources: Sources,
     toolchain: &Toolchain,
@@ -138,7 +140,7 @@ pub(super) async fn included(
 /// Returns the included files that are not code. They belong in a compiled program's working
 /// directory (2025-09, "Working directory"). A script already has them among its sources.
 pub(super) async fn data_files(
-    env: &Environment,
+    env: &JudgeEnvironment,
     package: &ProblemPackage,
     toolchain: &Toolchain,
 ) -> Result<Vec<PlacedFile>, AttemptError> {
@@ -161,7 +163,7 @@ pub(super) async fn data_files(
 
 /// The toolchain and the sources of a submission that came with the package.
 pub(super) async fn jury_submission(
-    env: &Environment,
+    env: &JudgeEnvironment,
     package: &ProblemPackage,
     submission: &JurySubmission,
     lease: &SlotLease,
@@ -181,7 +183,7 @@ pub(super) async fn jury_submission(
     };
     let allowed = package.languages.as_deref().unwrap_or_default();
     let language = catalogue
-        .environment_among(allowed, &language.id)
+        .selected_environment(allowed, &language.id)
         .unwrap_or(language);
     Ok((lease.toolchain(&language.id).await?, sources))
 }

@@ -9,7 +9,7 @@ use judging::packages::ProblemPackage;
 
 use super::ahead;
 use super::attempt::Attempt;
-use super::environment::Environment;
+use super::environment::JudgeEnvironment;
 use super::errors::{AttemptError, JudgingFailure};
 use super::measure;
 use super::placing::{self, Seat};
@@ -24,7 +24,7 @@ use crate::pool::SlotLease;
 /// # Errors
 /// [`AttemptError`] if there is no verdict but another attempt may succeed.
 pub(super) async fn conduct(
-    env: &Environment,
+    env: &JudgeEnvironment,
     job: &Job,
     lease: Option<SlotLease>,
     seat: &Seat,
@@ -45,7 +45,7 @@ pub(super) async fn conduct(
 }
 
 async fn place_and_judge(
-    env: &Environment,
+    env: &JudgeEnvironment,
     job: &Job,
     lease: Option<SlotLease>,
     seat: &Seat,
@@ -53,8 +53,8 @@ async fn place_and_judge(
     reporter: &mut Reporter<'_>,
 ) -> Result<Ending, JudgingFailure> {
     let submission = &job.submission;
-    if submission.is_snippet() {
-        return Box::pin(super::snippet::judge(
+    if submission.is_standalone_run() {
+        return Box::pin(super::standalone::judge(
             env, job, lease, seat, progress, reporter,
         ))
         .await;
@@ -96,7 +96,10 @@ async fn place_and_judge(
 }
 
 /// Returns the version of the problem with which a job is judged.
-async fn package_of(env: &Environment, job: &Job) -> Result<Arc<ProblemPackage>, JudgingFailure> {
+async fn package_of(
+    env: &JudgeEnvironment,
+    job: &Job,
+) -> Result<Arc<ProblemPackage>, JudgingFailure> {
     let problem = &job.submission.problem;
     if let Some(package) = &job.package {
         return Ok(Arc::clone(package));

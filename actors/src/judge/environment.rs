@@ -10,7 +10,7 @@ use parking_lot::Mutex;
 use store::event_log::EventLog;
 use supervision::clock::Clock;
 
-use super::options::{OptionsBySubmission, Transcripts};
+use super::options::{OptionsBySubmission, TranscriptMode};
 use crate::compile_cache::CompileCache;
 use crate::job_source::JobSource;
 use crate::pool::Pools;
@@ -29,7 +29,7 @@ impl PrecompiledPackages {
 }
 
 /// Everything a judge needs besides its job.
-pub struct Environment {
+pub struct JudgeEnvironment {
     /// The name of this judgehost, part of every verdict.
     pub judgehost: String,
     /// The problems.
@@ -47,13 +47,13 @@ pub struct Environment {
     /// The path of testlib's header, for package programs that include it but do not ship it.
     pub testlib: Option<PathBuf>,
     /// Time limits being measured.
-    pub measuring: Measuring,
+    pub measuring: MeasurementLocks,
     /// Packages whose programs have already been precompiled.
     pub precompiled_packages: PrecompiledPackages,
     /// Judging options for individual submissions.
     pub options: OptionsBySubmission,
-    /// Which dialogues of interactive problems are recorded.
-    pub transcripts: Transcripts,
+    /// Which interactions of interactive problems are recorded.
+    pub transcripts: TranscriptMode,
     /// Where fork servers are used.
     pub fork_policy: super::ForkPolicy,
     /// A run that exceeds its CPU limit by at most this fraction is repeated.
@@ -66,11 +66,11 @@ pub struct Environment {
 
 /// Prevents concurrent measurements of the same package's time limit.
 #[derive(Debug, Default)]
-pub struct Measuring {
+pub struct MeasurementLocks {
     locks: Mutex<HashMap<ContentHash, Weak<tokio::sync::Mutex<()>>>>,
 }
 
-impl Measuring {
+impl MeasurementLocks {
     /// The lock under which the limit of `package` is measured.
     pub(super) fn lock(&self, package: ContentHash) -> Arc<tokio::sync::Mutex<()>> {
         let mut locks = self.locks.lock();

@@ -2,7 +2,7 @@
 
 use std::io;
 
-use sandboxes::sandbox::{BackendError, in_full};
+use sandboxes::sandbox::{BackendError, format_error_chain};
 
 use crate::compile_cache::BuildError;
 use crate::toolchains::NoToolchain;
@@ -11,10 +11,10 @@ use crate::toolchains::NoToolchain;
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum AttemptError {
     /// Three sandboxes in a row failed, or the host starved a run.
-    #[error("the sandbox failed: {}", in_full(.0))]
+    #[error("the sandbox failed: {}", format_error_chain(.0))]
     Backend(BackendError),
     /// A compiled program could not be stored.
-    #[error("{}", in_full(.0))]
+    #[error("{}", format_error_chain(.0))]
     Build(BuildError),
     /// A file of the package could not be read.
     #[error("failed to read the problem package: {0}")]

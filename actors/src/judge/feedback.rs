@@ -7,15 +7,15 @@ use std::os::unix::fs::FileExt;
 use std::sync::Arc;
 
 use judging::checkers::Points;
-use judging::invisible::Invisible;
+use judging::invisible::InvisibleChar;
 use judging::judgements::Attachment;
 use judging::validators::{
     DIFF_POSITION, FEEDBACK_FILES, IMAGES, JUDGE_MESSAGE, NEXT_PASS, SCORE, SCORE_MULTIPLIER,
     TEAM_MESSAGE,
 };
 use sandboxes::excerpt::text_excerpt;
-use sandboxes::outcome::Captured;
-use sandboxes::sandbox::{CollectedFile, WantedFile};
+use sandboxes::outcome::CapturedOutput;
+use sandboxes::sandbox::{CollectedFile, RequestedFile};
 
 use super::traces::Trace;
 
@@ -36,7 +36,7 @@ pub(super) struct Feedback {
     /// Whether two validators gave different scores.
     pub(super) scores_differ: bool,
     /// An invisible character in a rejected output. It is reported to the contestant.
-    pub(super) invisible: Option<Invisible>,
+    pub(super) invisible: Option<InvisibleChar>,
     /// The input of the next pass.
     pub(super) next_pass: Option<Arc<File>>,
     /// Pictures and the position of the first difference.
@@ -48,10 +48,10 @@ pub(super) struct Feedback {
 /// Lists the files to collect from the directory. The input of the next pass is limited to
 /// `next_pass_bytes`. It is removed from the directory, because the next pass starts without it
 /// (2025-09, "Multi-pass validation").
-pub(super) fn wanted(next_pass_bytes: u64) -> Vec<WantedFile> {
-    let named = |name: &str, most_bytes, remove| WantedFile {
+pub(super) fn wanted(next_pass_bytes: u64) -> Vec<RequestedFile> {
+    let named = |name: &str, max_bytes, remove| RequestedFile {
         name: name.to_owned(),
-        most_bytes,
+        max_bytes,
         remove,
     };
     let known = FEEDBACK_FILES.iter();
@@ -94,8 +94,13 @@ impl Feedback {
             } else {
                 0
             };
-            (bytes.len() > shown_elsewhere)
-                .then(|| Trace::feedback(known.name, Captured::of_bytes(bytes.clone()), file.len))
+            (bytes.len() > shown_elsewhere).then(|| {
+                Trace::feedback(
+                    known.name,
+                    CapturedOutput::of_bytes(bytes.clone()),
+                    file.len,
+                )
+            })
         });
         Self {
             traces: traces.collect(),

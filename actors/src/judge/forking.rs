@@ -1,7 +1,7 @@
 //! Decides which programs may be started by their language's fork server.
 
 use judging::submissions::Submission;
-use sandboxes::outcome::{NotForked, Outcome};
+use sandboxes::outcome::{NotForkedReason, Outcome};
 use serde::{Deserialize, Serialize};
 
 /// The number of runs from which starting a parent at once is cheaper than plain starts.
@@ -64,10 +64,10 @@ pub(super) fn count_start(outcome: &Outcome) {
     }
     let reason = match outcome.not_forked {
         None => return,
-        Some(NotForked::Backend) => "backend",
-        Some(NotForked::Unsuitable) => "unsuitable",
-        Some(NotForked::Timeout) => "timeout",
-        Some(NotForked::Failure) => "failure",
+        Some(NotForkedReason::Backend) => "backend",
+        Some(NotForkedReason::Unsuitable) => "unsuitable",
+        Some(NotForkedReason::Timeout) => "timeout",
+        Some(NotForkedReason::Failure) => "failure",
     };
     metrics::counter!("gavel_fork_server_fallbacks_total", "reason" => reason).increment(1);
 }

@@ -14,13 +14,13 @@ use judging::functions::{
     Driver, MAX_VALUE_BYTES, Parameter, ResultType, Signature, Type, escaped, find_result,
 };
 use judging::judgements::Attachment;
-use judging::outputs::{RETURN_VALUE, attach};
+use judging::outputs::{RETURN_VALUE, output_attachment};
 use judging::packages::{ProblemPackage, Testcase};
 use judging::validation::Flags;
 use judging::validators::Decision;
 use sandboxes::languages::{Catalogue, Language, Prototype, Sources};
-use sandboxes::outcome::{Captured, Outcome};
-use sandboxes::sandbox::in_full;
+use sandboxes::outcome::{CapturedOutput, Outcome};
+use sandboxes::sandbox::format_error_chain;
 
 use super::errors::JudgingFailure;
 use super::feedback::Feedback;
@@ -53,7 +53,7 @@ pub fn starter_code(
     if let Some(driver) = own_driver(catalogue, signature, language) {
         return Some(driver.starter.clone());
     }
-    let starter = templates.starter(&prototype(signature, &templates.keywords));
+    let starter = templates.starter_code(&prototype(signature, &templates.keywords));
     let failed = |error: &_| tracing::warn!(language = language.id, %error, "failed to generate starter code");
     starter.inspect_err(failed).ok()
 }
@@ -61,7 +61,7 @@ pub fn starter_code(
 /// Says why `language` cannot be used, if the package is a function problem and the language has no
 /// driver for it.
 #[must_use]
-pub fn lacks_templates(
+pub fn missing_templates(
     catalogue: &Catalogue,
     package: &ProblemPackage,
     language: &Language,
@@ -129,7 +129,7 @@ pub(super) async fn with_driver(
     let bytes = solution.len() + messages.iter().map(String::len).sum::<usize>();
     let program = sized(bytes as u64, move || {
         for message in &messages {
-            templates.learn(&mut prototype, message);
+            templates.add_reported_names(&mut prototype, message);
         }
         templates.program(&prototype, &solution)
     });
@@ -148,7 +148,7 @@ fn prototype(signature: &Signature, keywords: &str) -> Prototype {
     });
     Prototype {
         methods: methods.collect(),
-        changed: signature.changed(),
+        changed: signature.mutated_parameter(),
         long_as_number: signature.long_as_number,
         ..callable(
             &signature.name,
@@ -185,9 +185,9 @@ pub(super) struct Call {
 /// What a submitted function returned.
 pub(super) enum Returned {
     /// A value of the right type, as normalised JSON with a line feed.
-    Value(Captured),
+    Value(CapturedOutput),
     /// A value of another type, a message for the contestant, and where the value deviates.
-    Invalid(Captured, String, String),
+    Invalid(CapturedOutput, String, String),
     /// The output has no value.
     Nothing,
     /// The output is too large to be read into memory.
@@ -239,7 +239,11 @@ impl Call {
         Ok(returned)
     }
 
-    fn split(&self, stdout: &Captured, files: &OpenTestcase) -> io::Result<(Captured, Returned)> {
+    fn split(
+        &self,
+        stdout: &CapturedOutput,
+        files: &OpenTestcase,
+    ) -> io::Result<(CapturedOutput, Returned)> {
         let output = stdout.bytes()?;
         // `unless_invalid` reports an invalid testcase.
         let found = find_result(&output, &self.marker);
@@ -247,23 +251,27 @@ impl Call {
             return Ok((stdout.clone(), Returned::Nothing));
         };
         let returned = match result.normalize(json) {
-            Ok(value) => Returned::Value(Captured::of_bytes((value + "\n").into_bytes())),
+            Ok(value) => Returned::Value(CapturedOutput::of_bytes((value + "\n").into_bytes())),
             Err(why) => {
                 let message = match why.is_cycle() {
                     true => "the returned nodes form a cycle".to_owned(),
                     false => format!("the returned value is not of {result}"),
                 };
-                Returned::Invalid(Captured::of_bytes(json.to_vec()), message, why.to_string())
+                Returned::Invalid(
+                    CapturedOutput::of_bytes(json.to_vec()),
+                    message,
+                    why.to_string(),
+                )
             }
         };
         let printed = [&output[..line.start], &output[line.end..]].concat();
-        Ok((Captured::of_bytes(printed), returned))
+        Ok((CapturedOutput::of_bytes(printed), returned))
     }
 
     /// Compares a value of the right type with the expected one.
     pub(super) async fn compare(
         &self,
-        value: &Captured,
+        value: &CapturedOutput,
         testcase: &Testcase,
         files: &Arc<OpenTestcase>,
     ) -> io::Result<PassEnding> {
@@ -284,7 +292,7 @@ impl Call {
 
 impl Returned {
     /// Returns the value to validate, or the rejection if there is none.
-    pub(super) fn value(&self) -> Result<&Captured, Box<PassEnding>> {
+    pub(super) fn value(&self) -> Result<&CapturedOutput, Box<PassEnding>> {
         // The message for the contestant never quotes the value, which may contain secret input.
         let (message, detail) = match self {
             Self::Value(value) => return Ok(value),
@@ -307,26 +315,30 @@ impl Returned {
     }
 
     /// The value as the function returned it, even if it has the wrong type.
-    pub(super) fn shown(&self) -> Option<&Captured> {
+    pub(super) fn shown(&self) -> Option<&CapturedOutput> {
         match self {
             Self::Value(value) | Self::Invalid(value, ..) => Some(value),
             Self::Nothing | Self::TooLarge => None,
         }
     }
 
-    /// Returns the first `most` bytes of the value as an output of the run.
-    pub(super) fn kept(&self, most: u64) -> io::Result<Option<Attachment>> {
+    /// Returns the first `max` bytes of the value as an output of the run.
+    pub(super) fn kept(&self, max: u64) -> io::Result<Option<Attachment>> {
         let Some(value) = self.shown() else {
             return Ok(None);
         };
-        let start = value.start(most)?.trim_ascii_end().to_vec();
-        Ok(Some(attach(RETURN_VALUE, start, value.len > most)))
+        let start = value.start(max)?.trim_ascii_end().to_vec();
+        Ok(Some(output_attachment(
+            RETURN_VALUE,
+            start,
+            value.len > max,
+        )))
     }
 }
 
 fn difference(
     call: &Call,
-    value: &Captured,
+    value: &CapturedOutput,
     files: &OpenTestcase,
     flags: &Flags,
 ) -> io::Result<(Decision, Option<String>)> {
@@ -365,9 +377,10 @@ pub(super) async fn unless_invalid(
     let bytes = testcase.input_bytes + testcase.answer_bytes;
     Ok(match sized(bytes, move || check.run()).await? {
         Ok(()) => ending,
-        Err(error) => {
-            PassEnding::Judged(Decision::JudgeError(in_full(&error)), Feedback::default())
-        }
+        Err(error) => PassEnding::Judged(
+            Decision::JudgeError(format_error_chain(&error)),
+            Feedback::default(),
+        ),
     })
 }
 

@@ -70,7 +70,7 @@ pub(super) fn data_among(
 fn adapt(language: &Language, settings: &ProgramSettings, sources: &mut Sources) {
     let is_lone = sources.files.len() == 1;
     let own = sources.files.iter_mut();
-    let mut own = Vec::from_iter(own.filter(|it| is_lone || language.owns(&it.name)));
+    let mut own = Vec::from_iter(own.filter(|it| is_lone || language.is_source_file(&it.name)));
     if let Some(prefix) = &settings.submission_prefix {
         for file in &mut own {
             file.content.splice(..0, prefix.bytes());

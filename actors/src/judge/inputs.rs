@@ -9,9 +9,9 @@ use judging::packages::{FUNCTION_FILE, ProblemPackage, Testcase};
 use judging::validators::ACCEPT_CODE;
 use sandboxes::excerpt::excerpt;
 use sandboxes::outcome::Outcome;
-use sandboxes::sandbox::{BackendError, Sandbox, in_full};
+use sandboxes::sandbox::{BackendError, Sandbox, format_error_chain};
 
-use super::environment::Environment;
+use super::environment::JudgeEnvironment;
 use super::errors::{AttemptError, JudgingFailure};
 use super::evidence::evidence;
 use super::function::sized;
@@ -37,7 +37,7 @@ pub struct BadInput {
 
 /// An input validator that could not be run.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct NotRun {
+pub struct SkippedInputValidator {
     /// The input validator.
     pub validator: String,
     /// Why it could not be run.
@@ -50,7 +50,7 @@ pub struct InputReport {
     /// Inputs that a validator does not accept.
     pub rejected: Vec<BadInput>,
     /// Validators that could not be run.
-    pub not_run: Vec<NotRun>,
+    pub not_run: Vec<SkippedInputValidator>,
 }
 
 /// Runs every input validator of `package` on every input. Each validator leases a slot when no
@@ -59,13 +59,13 @@ pub struct InputReport {
 /// # Errors
 /// If sandboxes fail or a file cannot be read.
 pub async fn check_inputs(
-    env: &Environment,
+    env: &JudgeEnvironment,
     package: &ProblemPackage,
 ) -> Result<InputReport, String> {
     let mut report = InputReport::default();
     check_signature(package, &mut report.rejected).await?;
     for name in &package.unsupported_input_validators {
-        report.not_run.push(NotRun {
+        report.not_run.push(SkippedInputValidator {
             validator: name.clone(),
             reason: "checktestdata and VIVA scripts are not supported".to_owned(),
         });
@@ -81,7 +81,7 @@ pub async fn check_inputs(
         match checked {
             Ok(()) => {}
             Err(JudgingFailure::Attempt(error)) => return Err(error.to_string()),
-            Err(JudgingFailure::Permanent(reason)) => report.not_run.push(NotRun {
+            Err(JudgingFailure::Permanent(reason)) => report.not_run.push(SkippedInputValidator {
                 validator: source.name.clone(),
                 reason,
             }),
@@ -105,7 +105,7 @@ async fn check_signature(
             found.push(BadInput {
                 testcase: testcase.name.clone(),
                 validator: FUNCTION_FILE.to_owned(),
-                reason: format!("rejects {}", in_full(&error)),
+                reason: format!("rejects {}", format_error_chain(&error)),
             });
         }
     }
@@ -113,7 +113,7 @@ async fn check_signature(
 }
 
 async fn check_with(
-    env: &Environment,
+    env: &JudgeEnvironment,
     package: &ProblemPackage,
     validator: &JuryProgram,
     lease: &SlotLease,
@@ -123,7 +123,7 @@ async fn check_with(
     let memory = lease
         .pool()
         .memory_of(&[validator.limits.memory_bytes], false);
-    let _memory = lease.memory(memory).await;
+    let _memory = lease.reserve_memory(memory).await;
     let mut sandbox = lease.sandbox().await.map_err(backend)?;
     let files = validator.program.files();
     if !files.is_empty() {
@@ -165,7 +165,7 @@ async fn run(
                 step: "open the files of a testcase",
                 source,
             })?;
-        sandbox.furnish(files, true).await?;
+        sandbox.populate_dir(files, true).await?;
     }
     let limits = validator.limits.clone();
     let run = validator.program.run(&args, Some(input), limits, false);
@@ -180,7 +180,9 @@ fn refusal(
 ) -> Result<Option<String>, BackendError> {
     let outcome = match outcome {
         Ok(outcome) => outcome,
-        Err(error @ BackendError::NotExecutable { .. }) => return Ok(Some(in_full(&error))),
+        Err(error @ BackendError::NotExecutable { .. }) => {
+            return Ok(Some(format_error_chain(&error)));
+        }
         Err(error) => return Err(error),
     };
     let Some(evidence) = evidence(&outcome) else {

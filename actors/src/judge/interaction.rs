@@ -1,14 +1,14 @@
-//! Judges interactive problems, where each pass is a dialogue between the submission and its
+//! Judges interactive problems, where each pass is an interaction between the submission and its
 //! validator. Both run on one slot in separate sandboxes, connected by pipes.
 //!
-//! The judged dialogue is not recorded, because recording affects timing. By default, the first
+//! The judged interaction is not recorded, because recording affects timing. By default, the first
 //! rejected testcase is run again to record a transcript, which is labelled as a second run.
 //!
 //! **Invariant**: a run for the transcript never changes a verdict.
 
 pub(super) mod conditions;
 mod decision;
-pub(super) mod talk;
+pub(super) mod exchange;
 #[cfg(feature = "system-tests")]
 #[cfg(test)]
 mod tests;
@@ -23,14 +23,14 @@ use sandboxes::outcome::{Exit, Outcome, REPEATED_WALL_FACTOR, Stop};
 use sandboxes::sandbox::{BackendError, Limits, Run};
 
 use self::conditions::Conditions;
-use self::decision::{Decides, who_decides};
-use self::talk::{Half, TalkLimits, Talked, talk};
+use self::decision::{DecidingProgram, who_decides};
+use self::exchange::{InteractionLimits, InteractionOutcome, InteractionSide, talk};
 use self::transcript::transcript;
 use super::errors::RunError;
 use super::evidence::evidence;
 use super::feedback::Feedback;
 use super::judgement_runs::Judged;
-use super::options::Transcripts;
+use super::options::TranscriptMode;
 use super::pass::{Pass, PassEnding, Turn};
 use super::slot_runs::{SlotRuns, unexecutable};
 use super::traces::Trace;
@@ -40,7 +40,7 @@ use crate::sandbox::SandboxHandle;
 const TRANSCRIPT_BYTES: usize = 64 << 10;
 /// A validator may send the submission this multiple of its own output limit. This only stops
 /// runaway validators.
-const VALIDATOR_TALK: u64 = 16;
+const VALIDATOR_OUTPUT_FACTOR: u64 = 16;
 /// The minimum total time that a submission may wait for a validator that sleeps before responding.
 const MIN_RESPONSE_WAIT: Duration = Duration::from_secs(10);
 
@@ -75,25 +75,25 @@ impl SlotRuns<'_> {
     ) -> Result<Judged, RunError> {
         let policy = match self.prepared.package.communication {
             // The host cannot listen to a FIFO without changing how it behaves.
-            Some(_) => Transcripts::Off,
+            Some(_) => TranscriptMode::Off,
             None => self.prepared.transcripts,
         };
-        let mut conditions = Conditions::new(1, policy == Transcripts::Always);
+        let mut conditions = Conditions::new(1, policy == TranscriptMode::Always);
         let mut judged = self
             .judge_passes(sandbox, index, None, Some(&mut conditions))
             .await?;
         if conditions.doubtful {
             let first = judged.report.evidence;
             let _core = self.lease.whole_core().await;
-            conditions = Conditions::new(REPEATED_WALL_FACTOR, policy == Transcripts::Always);
+            conditions = Conditions::new(REPEATED_WALL_FACTOR, policy == TranscriptMode::Always);
             judged = self
                 .judge_passes(sandbox, index, None, Some(&mut conditions))
                 .await?;
-            judged.report.note_first_measurement(&first);
+            judged.report.set_first_measurement(&first);
         }
         conditions.attach(&mut judged, "of the judged run");
         let verdict = judged.result.verdict;
-        if policy == Transcripts::Rejected
+        if policy == TranscriptMode::Rejected
             && verdict != Verdict::Ac
             && self.shared.wants_transcript(index)
         {
@@ -110,8 +110,8 @@ impl SlotRuns<'_> {
         Ok(judged)
     }
 
-    /// Runs one pass: a dialogue with each applicable validator, until one does not accept.
-    pub(super) async fn dialogue_pass(
+    /// Runs one pass: an interaction with each applicable validator, until one does not accept.
+    pub(super) async fn interactive_pass(
         &mut self,
         sandbox: &mut SandboxHandle,
         turn: &Turn<'_>,
@@ -125,11 +125,11 @@ impl SlotRuns<'_> {
         let is_checker = |index: &usize| {
             validators.is_some_and(|validators| validators.convention(*index).is_checker())
         };
-        let (checkers, talkers): (Vec<usize>, Vec<usize>) =
+        let (checkers, programs): (Vec<usize>, Vec<usize>) =
             asked.unwrap_or_default().into_iter().partition(is_checker);
         let mut last: Option<Pass> = None;
-        for index in talkers {
-            let mut pass = self.dialogue(sandbox, index, turn, conditions).await?;
+        for index in programs {
+            let mut pass = self.interaction(sandbox, index, turn, conditions).await?;
             if let Some(earlier) = &mut last {
                 pass.traces
                     .extend(earlier.traces.drain(..).filter(Trace::is_of_validator));
@@ -192,7 +192,7 @@ impl SlotRuns<'_> {
         Ok(())
     }
 
-    async fn dialogue(
+    async fn interaction(
         &mut self,
         sandbox: &mut SandboxHandle,
         validator: usize,
@@ -208,10 +208,10 @@ impl SlotRuns<'_> {
         let ours = prepared.run_of(turn).ok_or_else(|| {
             BackendError::Lost("an interactive problem needs a submitted program".to_owned())
         })?;
-        prepared.furnish(sandbox, turn).await?;
+        prepared.populate_dir(sandbox, turn).await?;
         let codes = Codes::of(validators.convention(validator));
         let (validators_sandbox, mut theirs) = validators.prepare(validator, turn).await?;
-        let bounds = TalkLimits {
+        let bounds = InteractionLimits {
             accepts: codes.accept,
             idle: cpu_limit,
             wall: limits.wall * conditions.wall_factor,
@@ -222,7 +222,10 @@ impl SlotRuns<'_> {
         let guard = bounds.wall + bounds.answers + bounds.validator * 2;
         theirs.limits = Limits {
             wall: guard,
-            output_bytes: theirs.limits.output_bytes.saturating_mul(VALIDATOR_TALK),
+            output_bytes: theirs
+                .limits
+                .output_bytes
+                .saturating_mul(VALIDATOR_OUTPUT_FACTOR),
             ..theirs.limits
         };
         let ours = Run {
@@ -233,24 +236,24 @@ impl SlotRuns<'_> {
             },
             ..ours
         };
-        let talked = talk(
-            Half { sandbox, run: ours },
-            Half {
+        let interaction_outcome = talk(
+            InteractionSide { sandbox, run: ours },
+            InteractionSide {
                 sandbox: validators_sandbox,
                 run: theirs,
             },
             bounds,
             conditions.recorded.then_some(TRANSCRIPT_BYTES),
         );
-        let mut talked = talked.await?;
-        if let Some(record) = talked.record.take() {
+        let mut interaction_outcome = interaction_outcome.await?;
+        if let Some(record) = interaction_outcome.record.take() {
             conditions.add(turn.number, &transcript(&record));
         }
-        let silent = prepared.package.format.is_legacy() && gave_no_verdict(&talked);
-        if silent || talked.dismissed {
-            assume_rejection(&mut talked, codes.reject);
+        let silent = prepared.package.format.is_legacy() && gave_no_verdict(&interaction_outcome);
+        if silent || interaction_outcome.dismissed {
+            assume_rejection(&mut interaction_outcome, codes.reject);
         }
-        let submission = match talked.submission {
+        let submission = match interaction_outcome.submission {
             Ok(outcome) => outcome,
             // `talk` returns every other error itself.
             Err(BackendError::NotExecutable { cause }) => {
@@ -258,13 +261,15 @@ impl SlotRuns<'_> {
             }
             Err(error) => return Err(error.into()),
         };
-        let (decision, mut feedback) = validators.conclude(validator, talked.validator).await?;
+        let (decision, mut feedback) = validators
+            .conclude(validator, interaction_outcome.validator)
+            .await?;
         if silent {
             let message = feedback.judge_message.get_or_insert_default();
             message
                 .push_str("\n(the validator gave no verdict in time, which counts as a rejection)");
         }
-        let first = talked.validator_first && !silent;
+        let first = interaction_outcome.validator_first && !silent;
         self.pass_of(turn, submission, decision, feedback, first, conditions)
     }
 
@@ -292,12 +297,12 @@ impl SlotRuns<'_> {
             who_decides(&decision, validator_first, failed.as_ref()),
             failed,
         ) {
-            (Decides::Submission, Some(failed)) => {
+            (DecidingProgram::Submission, Some(failed)) => {
                 // If both programs sleep, the submission is idle. If they were active at the
                 // timeout, a starved relay between them may have delayed them.
                 let at_work = evidence.stop == Some(judging::evidence::Stop::WallLimit);
                 conditions.doubtful = at_work
-                    || submission.may_be_slow_from_theft(limit)
+                    || submission.may_be_slowed_by_steal_time(limit)
                     || self.is_narrow_miss(turn.testcase, &evidence, Some(&failed));
                 PassEnding::Failed(failed)
             }
@@ -321,16 +326,19 @@ impl SlotRuns<'_> {
 
 /// Whether the validator timed out without a verdict. The reference implementation of the legacy
 /// formats treats that as a rejection.
-fn gave_no_verdict(talked: &Talked) -> bool {
-    let stop = talked.validator.as_ref().map(|outcome| outcome.stop);
+fn gave_no_verdict(interaction_outcome: &InteractionOutcome) -> bool {
+    let stop = interaction_outcome
+        .validator
+        .as_ref()
+        .map(|outcome| outcome.stop);
     matches!(
         stop,
         Ok(Some(Stop::WallLimit | Stop::Idle | Stop::CpuLimit))
     )
 }
 
-fn assume_rejection(talked: &mut Talked, code: i32) {
-    if let Ok(outcome) = &mut talked.validator {
+fn assume_rejection(interaction_outcome: &mut InteractionOutcome, code: i32) {
+    if let Ok(outcome) = &mut interaction_outcome.validator {
         outcome.stop = None;
         outcome.exit = Exit::Code(code);
         // What a testlib interactor wrote so far is not a status line and must not contradict this

@@ -11,13 +11,13 @@ use judging::checkers::Convention;
 use judging::ids::ContentHash;
 use judging::packages::constants::substitute;
 use judging::packages::{ProblemPackage, ProgramSource, Validation};
-use judging::text::for_compilers;
+use judging::text::to_compiler_encoding;
 use sandboxes::languages::{Catalogue, CompileBounds, Language, SourceFile, Sources, Toolchain};
 use sandboxes::sandbox::Limits;
 
 use super::build::build;
 use super::calling::Calling;
-use super::environment::Environment;
+use super::environment::JudgeEnvironment;
 use super::errors::{AttemptError, JudgingFailure};
 use super::evidence::validator_limits;
 use super::included::data_among;
@@ -59,7 +59,7 @@ pub(super) struct JuryProgram {
 /// Compiles `source`. `what` names the program in messages, such as "the grader". If it does not
 /// compile, the package cannot be used for judging.
 pub(super) async fn program(
-    env: &Environment,
+    env: &JudgeEnvironment,
     package: &ProblemPackage,
     what: &str,
     source: &ProgramSource,
@@ -135,7 +135,7 @@ fn language_of<'a>(
 
 /// The package's output validators; `None` for the default one.
 pub(super) async fn output_validators(
-    env: &Environment,
+    env: &JudgeEnvironment,
     package: &ProblemPackage,
     lease: &SlotLease,
 ) -> Result<Option<Vec<JuryProgram>>, JudgingFailure> {
@@ -191,8 +191,8 @@ pub(super) fn sources(package: &ProblemPackage) -> impl Iterator<Item = &Program
 /// Names a program of `package` whose language is not available in any pool on this machine, if
 /// there is one. Blocks.
 #[must_use]
-pub fn misses_language(pools: &Pools, package: &ProblemPackage) -> Option<String> {
-    let has = |id: &str| pools.all().iter().any(|it| it.may_have(id));
+pub fn missing_language(pools: &Pools, package: &ProblemPackage) -> Option<String> {
+    let has = |id: &str| pools.all().iter().any(|it| it.may_support(id));
     first_missing(&languages(pools, package), has)
 }
 
@@ -243,7 +243,7 @@ pub(super) fn first_missing(
 
 /// Whether `source` needs a language or testlib, which this machine lacks and another may have.
 pub(super) async fn may_work_elsewhere(
-    env: &Environment,
+    env: &JudgeEnvironment,
     package: &ProblemPackage,
     source: &ProgramSource,
 ) -> bool {
@@ -262,7 +262,7 @@ pub(super) async fn may_work_elsewhere(
 /// Returns the reason if the output validators of `package` need testlib and this machine lacks it,
 /// which is not the package's fault. `configured` is the configured path of the header. Blocks.
 #[must_use]
-pub fn misses_testlib(configured: Option<&Path>, package: &ProblemPackage) -> Option<String> {
+pub fn missing_testlib(configured: Option<&Path>, package: &ProblemPackage) -> Option<String> {
     let Validation::Custom { validators, .. } = &package.validation else {
         return None;
     };
@@ -278,7 +278,7 @@ pub fn misses_testlib(configured: Option<&Path>, package: &ProblemPackage) -> Op
 ///
 /// # Errors
 /// A message if the configured header cannot be read, or if none is configured or installed.
-pub fn testlib_here(configured: Option<&Path>) -> Result<PathBuf, String> {
+pub fn locate_testlib(configured: Option<&Path>) -> Result<PathBuf, String> {
     let Some(path) = configured else {
         let mut installed = INSTALLED.iter().map(PathBuf::from);
         let built_in = (!BUILT_IN.is_empty()).then(|| PathBuf::from("built in"));
@@ -310,7 +310,7 @@ fn read_now(constants: &BTreeMap<String, String>, source: &ProgramSource) -> io:
         let content = fs::read(&file.path).map_err(|error| {
             io::Error::new(error.kind(), format!("{}: {error}", file.path.display()))
         })?;
-        let content = for_compilers(content);
+        let content = to_compiler_encoding(content);
         let content = substitute(&content, constants).into_owned();
         files.push(SourceFile::new(file.name.clone(), content));
     }
@@ -335,7 +335,7 @@ pub(super) fn includes_testlib(file: &SourceFile) -> bool {
 
 /// Calls [`add_testlib`] on a thread that may block. Returns the reason if testlib is missing.
 pub(super) async fn supply_testlib(
-    env: &Environment,
+    env: &JudgeEnvironment,
     sources: &mut Sources,
 ) -> io::Result<Option<String>> {
     let configured = env.testlib.clone();
@@ -382,10 +382,10 @@ mod tests {
     fn a_configured_testlib_has_to_be_there() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("elsewhere.h");
-        let refused = testlib_here(Some(&path)).unwrap_err();
+        let refused = locate_testlib(Some(&path)).unwrap_err();
         assert!(refused.contains("elsewhere.h"), "{refused}");
         fs::write(&path, "configured").unwrap();
-        assert_eq!(testlib_here(Some(&path)), Ok(path));
+        assert_eq!(locate_testlib(Some(&path)), Ok(path));
     }
 
     #[test]

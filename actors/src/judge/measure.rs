@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use actix::prelude::*;
-use judging::expectations::{Expectation, Fulfilment};
+use judging::expectations::{Expectation, ExpectationResult};
 use judging::ids::{JudgementId, LanguageId, SubmissionId, TenantId, UserId};
 use judging::packages::time_limits::infer;
 use judging::packages::{JurySubmission, MeasuredLimits, ProblemPackage, TimeLimit};
@@ -23,9 +23,9 @@ use uuid::Uuid;
 
 use super::attempt::Attempt;
 use super::compile::jury_submission;
-use super::environment::Environment;
+use super::environment::JudgeEnvironment;
 use super::errors::{AttemptError, JudgingFailure};
-use super::options::{JudgingOptions, Transcripts};
+use super::options::{JudgingOptions, TranscriptMode};
 use super::progress::Progress;
 use super::report::Reporter;
 use crate::job_source::Job;
@@ -33,13 +33,13 @@ use crate::language_tester::StopBackgroundWork;
 use crate::pool::{SlotLease, Urgency};
 
 /// The time limit while the real one is being measured: longer than any accepted submission takes.
-pub const PROVISIONAL: Duration = Duration::from_secs(60);
+pub const PROVISIONAL_TIME_LIMIT: Duration = Duration::from_secs(60);
 /// The mailbox capacity. A redundant request to measure is harmless.
 const MAILBOX: usize = 16;
 
 /// The time limits of a package, measured on `lease` if they are not known yet.
 pub(super) async fn time_limits(
-    env: &Environment,
+    env: &JudgeEnvironment,
     package: &Arc<ProblemPackage>,
     lease: &SlotLease,
 ) -> Result<MeasuredLimits, JudgingFailure> {
@@ -52,7 +52,7 @@ pub(super) async fn time_limits(
         // Another judgement is measuring and may need a slot of this pool to compile, so release
         // this slot while waiting.
         Err(_) => {
-            let waited = lease.set_aside(lock.lock()).await;
+            let waited = lease.yield_during(lock.lock()).await;
             waited.map_err(|_| AttemptError::Closed)?
         }
     };
@@ -92,7 +92,7 @@ struct Slowest {
 }
 
 async fn slowest_accepted(
-    env: &Environment,
+    env: &JudgeEnvironment,
     package: &Arc<ProblemPackage>,
     lease: &SlotLease,
 ) -> Result<Slowest, JudgingFailure> {
@@ -104,8 +104,8 @@ async fn slowest_accepted(
             Ok(times) => {
                 let own = times.own.into_iter();
                 own.for_each(|(language, time)| {
-                    let most = slowest.own.entry(language).or_default();
-                    *most = time.max(*most);
+                    let max = slowest.own.entry(language).or_default();
+                    *max = time.max(*max);
                 });
                 is_measured |= times.all.is_some();
                 slowest.all = slowest.all.max(times.all.unwrap_or_default());
@@ -135,7 +135,7 @@ async fn slowest_accepted(
 /// Checks that a time limit can be measured, by judging accepted submissions until one gets its
 /// expected verdict. If none does, returns the reasons.
 pub(super) async fn why_unmeasurable(
-    env: &Environment,
+    env: &JudgeEnvironment,
     package: &Arc<ProblemPackage>,
     lease: &SlotLease,
 ) -> Result<Option<String>, AttemptError> {
@@ -160,7 +160,7 @@ pub(super) async fn why_unmeasurable(
 fn bounding(package: &ProblemPackage) -> impl Iterator<Item = (&JurySubmission, &Expectation)> {
     let submissions = package.submissions.iter();
     let promising = submissions.filter_map(|it| Some((it, it.expectation.as_ref()?)));
-    promising.filter(|(_, promised)| promised.bounds_from_below())
+    promising.filter(|(_, promised)| promised.is_lower_bound())
 }
 
 /// The slowest runs of one submission.
@@ -177,7 +177,7 @@ struct Times {
 /// a faster implementation that juries use for measuring, that one determines the limit for all
 /// languages. The submission's own language may then get a longer limit.
 async fn measure(
-    env: &Environment,
+    env: &JudgeEnvironment,
     package: &Arc<ProblemPackage>,
     jury: &JurySubmission,
     promised: &Expectation,
@@ -221,7 +221,7 @@ async fn measure(
 /// Judges a job with a generous limit. Returns the slowest of the runs that bound the limit,
 /// divided by the time factors. A submission that does not get its expected verdicts is not used.
 async fn judged(
-    env: &Environment,
+    env: &JudgeEnvironment,
     package: &Arc<ProblemPackage>,
     promised: &Expectation,
     job: &Job,
@@ -229,9 +229,9 @@ async fn judged(
     lease: &SlotLease,
 ) -> Result<Option<Duration>, JudgingFailure> {
     let options = JudgingOptions {
-        time_limit: Some(PROVISIONAL),
+        time_limit: Some(PROVISIONAL_TIME_LIMIT),
         is_jurys: true,
-        transcripts: Some(Transcripts::Off),
+        transcripts: Some(TranscriptMode::Off),
         ..JudgingOptions::default()
     };
     let progress = RefCell::new(Progress::silent());
@@ -245,11 +245,11 @@ async fn judged(
         progress: &progress,
     };
     let ending = attempt
-        .judge(&mut reporter, async |_| Ok(PROVISIONAL))
+        .judge(&mut reporter, async |_| Ok(PROVISIONAL_TIME_LIMIT))
         .await?;
     let report = reporter.report(ending);
-    let kept = promised.while_measuring().judge(package, &report);
-    if let Fulfilment::No(reason) | Fulfilment::Open(reason) = kept {
+    let kept = promised.without_time_limit().judge(package, &report);
+    if let ExpectationResult::No(reason) | ExpectationResult::Open(reason) = kept {
         return Err(JudgingFailure::Permanent(reason));
     }
     let runs = report.runs.iter();
@@ -260,7 +260,12 @@ async fn judged(
 }
 
 /// Creates a job for a jury submission. The job is not stored and emits no events.
-fn job(env: &Environment, package: &ProblemPackage, language: String, sources: Sources) -> Job {
+fn job(
+    env: &JudgeEnvironment,
+    package: &ProblemPackage,
+    language: String,
+    sources: Sources,
+) -> Job {
     let files = sources.files.into_iter().map(|file| SourceFile {
         name: file.name,
         content: file.content,
@@ -301,13 +306,13 @@ pub struct MeasureLimits;
 
 /// Measures time limits in the background, when it starts and after each [`MeasureLimits`].
 pub struct LimitMeasurer {
-    env: Arc<Environment>,
+    env: Arc<JudgeEnvironment>,
     sweep: Option<SpawnHandle>,
 }
 
 impl LimitMeasurer {
     /// Starts the actor under supervision on the current arbiter. It begins measuring immediately.
-    pub fn start(env: Arc<Environment>, supervision: &Supervision) -> Addr<Self> {
+    pub fn start(env: Arc<JudgeEnvironment>, supervision: &Supervision) -> Addr<Self> {
         let measurer = Self { env, sweep: None };
         supervision.supervise("measurer", MAILBOX, |_| measurer)
     }
@@ -325,7 +330,7 @@ impl LimitMeasurer {
     }
 }
 
-async fn sweep(env: Arc<Environment>) {
+async fn sweep(env: Arc<JudgeEnvironment>) {
     for package in env.library.list() {
         // Output-only problems have no time limit.
         if package.kind.submit_answer || env.library.time_limit(&package).is_some() {

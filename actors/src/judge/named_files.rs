@@ -6,8 +6,10 @@
 use std::sync::Arc;
 
 use judging::validators::Decision;
-use sandboxes::outcome::{Captured, Outcome};
-use sandboxes::sandbox::{BackendError, Content, FURNISHED_DIR, PlacedFile, Sandbox, WantedFile};
+use sandboxes::outcome::{CapturedOutput, Outcome};
+use sandboxes::sandbox::{
+    BackendError, Content, POPULATED_DIR, PlacedFile, RequestedFile, Sandbox,
+};
 
 use super::feedback::Feedback;
 use super::pass::{PassEnding, Turn};
@@ -41,13 +43,13 @@ impl Prepared<'_> {
             return Ok(None);
         };
         // One byte more than the limit shows that it was exceeded.
-        let most_bytes = self.limits.output_bytes.saturating_add(1);
-        let wanted = [WantedFile {
+        let max_bytes = self.limits.output_bytes.saturating_add(1);
+        let wanted = [RequestedFile {
             name: name.clone(),
-            most_bytes,
+            max_bytes,
             remove: false,
         }];
-        let taken = match sandbox.take(FURNISHED_DIR, &wanted).await {
+        let taken = match sandbox.take(POPULATED_DIR, &wanted).await {
             Ok(mut files) => files.pop().ok_or("was not created"),
             Err(BackendError::Refused(_)) => Err("is not a readable regular file"),
             Err(error) => return Err(error),
@@ -55,7 +57,7 @@ impl Prepared<'_> {
         sandbox.reset_work(&[]).await?;
         match taken {
             Ok(taken) => {
-                outcome.stdout = Captured::of_file(taken.file, taken.len.min(most_bytes));
+                outcome.stdout = CapturedOutput::of_file(taken.file, taken.len.min(max_bytes));
                 Ok(None)
             }
             Err(reason) => {

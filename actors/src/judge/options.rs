@@ -1,8 +1,8 @@
 //! Judging options for individual submissions. `gavel verify` uses them to run all testcases, and
 //! to set a time limit while the package's own is still being measured.
 //!
-//! **Invariant**: options exist only as long as their [`HeldOptions`] and are never stored. After a
-//! restart the submission is judged with the defaults.
+//! **Invariant**: options exist only as long as their [`OptionsGuard`] and are never stored. After
+//! a restart the submission is judged with the defaults.
 
 use std::collections::HashMap;
 use std::sync::Arc;
@@ -11,10 +11,10 @@ use std::time::Duration;
 use judging::ids::SubmissionId;
 use parking_lot::Mutex;
 
-/// Which dialogues of interactive problems are recorded for staff.
+/// Which interactions of interactive problems are recorded for staff.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Transcripts {
-    /// No dialogues are recorded.
+pub enum TranscriptMode {
+    /// No interactions are recorded.
     Off,
     /// The first testcase of a judgement that is not accepted is run once more, with a recorder.
     #[default]
@@ -37,8 +37,8 @@ pub struct JudgingOptions {
     /// Whether this is a jury submission. It may use any language, and has a code size limit only
     /// if the package sets one.
     pub is_jurys: bool,
-    /// Which dialogues are recorded; `None` uses the configured setting.
-    pub transcripts: Option<Transcripts>,
+    /// Which interactions are recorded; `None` uses the configured setting.
+    pub transcripts: Option<TranscriptMode>,
 }
 
 /// The options of every submission that has any; cheap to clone.
@@ -49,7 +49,7 @@ pub struct OptionsBySubmission {
 
 /// Keeps the options of a submission until it is dropped.
 #[derive(Debug)]
-pub struct HeldOptions {
+pub struct OptionsGuard {
     all: OptionsBySubmission,
     submission: SubmissionId,
 }
@@ -57,9 +57,9 @@ pub struct HeldOptions {
 impl OptionsBySubmission {
     /// Sets the options of a submission before it is submitted.
     #[must_use]
-    pub fn hold(&self, submission: SubmissionId, options: JudgingOptions) -> HeldOptions {
+    pub fn set_scoped(&self, submission: SubmissionId, options: JudgingOptions) -> OptionsGuard {
         self.shared.lock().insert(submission, options);
-        HeldOptions {
+        OptionsGuard {
             all: self.clone(),
             submission,
         }
@@ -73,7 +73,7 @@ impl OptionsBySubmission {
     }
 }
 
-impl Drop for HeldOptions {
+impl Drop for OptionsGuard {
     fn drop(&mut self) {
         self.all.shared.lock().remove(&self.submission);
     }
@@ -93,9 +93,9 @@ mod tests {
             time_limit: Some(Duration::from_secs(3)),
             stop_at: None,
             is_jurys: false,
-            transcripts: Some(Transcripts::Always),
+            transcripts: Some(TranscriptMode::Always),
         };
-        let held = all.hold(one, options);
+        let held = all.set_scoped(one, options);
         assert_eq!(all.of(one), options);
         assert_eq!(all.of(other), JudgingOptions::default());
         drop(held);

@@ -7,13 +7,13 @@ use std::io::{self, Read};
 use std::os::unix::fs::FileExt;
 use std::sync::Arc;
 
-use judging::checkers::Checked;
-use judging::invisible::{Invisible, SEARCHED_BYTES};
+use judging::checkers::CheckerResult;
+use judging::invisible::{InvisibleChar, MAX_SEARCHED_BYTES};
 use judging::judgements::Attachment;
-use judging::outputs::{STDERR, STDOUT, attach};
+use judging::outputs::{STDERR, STDOUT, output_attachment};
 use judging::validation::{Comparison, Flags, Preset, compare, compare_readers};
 use sandboxes::excerpt::excerpt;
-use sandboxes::outcome::{Captured, Outcome, Stop};
+use sandboxes::outcome::{CapturedOutput, Outcome, Stop};
 
 use crate::problems::{Answer, OpenTestcase};
 
@@ -23,7 +23,7 @@ const INLINE_BYTES: u64 = 64 << 10;
 
 /// Compares `output` with the answer of `testcase`.
 pub(super) async fn compare_output(
-    output: &Captured,
+    output: &CapturedOutput,
     testcase: &Arc<OpenTestcase>,
     flags: &Flags,
 ) -> io::Result<Comparison> {
@@ -40,9 +40,9 @@ pub(super) async fn compare_output(
 /// Judges `output` with the comparison of another judge.
 pub(super) async fn judge_with(
     preset: &Preset,
-    output: &Captured,
+    output: &CapturedOutput,
     testcase: &Arc<OpenTestcase>,
-) -> io::Result<Checked> {
+) -> io::Result<CheckerResult> {
     if let (Answer::Bytes(answer), true) = (&testcase.answer, output.len <= INLINE_BYTES) {
         return Ok(preset.judge(&output.bytes()?, answer));
     }
@@ -60,34 +60,35 @@ pub(super) async fn judge_with(
 
 /// An invisible character near the start of `output` that the answer of `testcase` does not have.
 pub(super) fn invisible_in(
-    output: &Captured,
+    output: &CapturedOutput,
     testcase: &OpenTestcase,
-) -> io::Result<Option<Invisible>> {
-    let output = output.start(SEARCHED_BYTES as u64)?;
+) -> io::Result<Option<InvisibleChar>> {
+    let output = output.start(MAX_SEARCHED_BYTES as u64)?;
     Ok(match &testcase.answer {
-        Answer::Bytes(answer) => Invisible::only_in(&output, answer),
-        Answer::File(file, len) => {
-            Invisible::only_in(&output, &read_all(file, (*len).min(SEARCHED_BYTES as u64))?)
-        }
+        Answer::Bytes(answer) => InvisibleChar::only_in(&output, answer),
+        Answer::File(file, len) => InvisibleChar::only_in(
+            &output,
+            &read_all(file, (*len).min(MAX_SEARCHED_BYTES as u64))?,
+        ),
     })
 }
 
-/// Standard output and error of a run as attachments, of `most` bytes together.
-pub(super) fn kept(outcome: &Outcome, most: u64) -> io::Result<Vec<Attachment>> {
+/// Standard output and error of a run as attachments, of `max` bytes together.
+pub(super) fn kept(outcome: &Outcome, max: u64) -> io::Result<Vec<Attachment>> {
     // Each stream may use at least half.
-    let for_errors = (outcome.stderr.len() as u64).min(most - outcome.stdout.len.min(most / 2));
-    let stdout = outcome.stdout.start(most - for_errors)?;
+    let for_errors = (outcome.stderr.len() as u64).min(max - outcome.stdout.len.min(max / 2));
+    let stdout = outcome.stdout.start(max - for_errors)?;
     let is_cut =
         (stdout.len() as u64) < outcome.stdout.len || outcome.stop == Some(Stop::OutputLimit);
     let stderr = excerpt(&outcome.stderr, for_errors as usize);
     Ok(vec![
-        attach(STDOUT, stdout, is_cut),
-        attach(STDERR, stderr, for_errors < outcome.stderr_len),
+        output_attachment(STDOUT, stdout, is_cut),
+        output_attachment(STDERR, stderr, for_errors < outcome.stderr_len),
     ])
 }
 
 fn compare_large(
-    output: &Captured,
+    output: &CapturedOutput,
     testcase: &OpenTestcase,
     flags: &Flags,
 ) -> io::Result<Comparison> {
@@ -119,8 +120,8 @@ impl<'a> Part<'a> {
 impl Read for Part<'_> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let left = usize::try_from(self.end - self.at).unwrap_or(usize::MAX);
-        let most = buffer.len().min(left);
-        let read = self.file.read_at(&mut buffer[..most], self.at)?;
+        let max = buffer.len().min(left);
+        let read = self.file.read_at(&mut buffer[..max], self.at)?;
         self.at += read as u64;
         Ok(read)
     }

@@ -1,5 +1,5 @@
-//! One pass over a testcase: a run whose output is judged afterwards, or a dialogue. Both take a
-//! [`Turn`] and give a [`Pass`]; `slot_runs/passes.rs` decides whether there is another.
+//! One pass over a testcase: a run whose output is judged afterwards, or an interaction. Both take
+//! a [`Turn`] and give a [`Pass`]; `slot_runs/passes.rs` decides whether there is another.
 
 use std::fs::File;
 use std::sync::Arc;

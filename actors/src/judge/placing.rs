@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use judging::packages::ProblemPackage;
 use judging::submissions::Submission;
 
-use super::environment::Environment;
+use super::environment::JudgeEnvironment;
 use super::errors::{AttemptError, JudgingFailure};
 use super::{communication, jury};
 use crate::job_source::Job;
@@ -38,13 +38,15 @@ impl Seat {
 /// Finds a slot. Uses `lease` if it is in the right pool, and otherwise leases another one. If all
 /// suitable pools are failing, waits for them to recover.
 pub(super) async fn place(
-    env: &Environment,
+    env: &JudgeEnvironment,
     job: &Job,
     package: Option<&ProblemPackage>,
     mut lease: Option<SlotLease>,
     seat: &Seat,
 ) -> Result<Placed, JudgingFailure> {
-    let path = env.pools.path(env.pools.wanted(&job.submission, package));
+    let path = env
+        .pools
+        .fallback_path(env.pools.preferred_pool(&job.submission, package));
     let mut reasons = Vec::new();
     let mut failing = Vec::new();
     let mut too_small = Vec::new();
@@ -62,7 +64,8 @@ pub(super) async fn place(
             continue;
         }
         let mut others = path[index + 1..].iter();
-        if !pool.works() && others.any(|other| env.pools.get(*other).is_some_and(PoolHandle::works))
+        if !pool.is_healthy()
+            && others.any(|other| env.pools.get(*other).is_some_and(PoolHandle::is_healthy))
         {
             failing.push((pool, reasons.len()));
             reasons.push(in_pool(
@@ -86,7 +89,8 @@ pub(super) async fn place(
         }
     }
     // A program that fits into less than its limit still gets its verdict.
-    too_small.sort_by_key(|(pool, _)| (!pool.works(), Reverse(pool.bounds().max_memory_bytes)));
+    too_small
+        .sort_by_key(|(pool, _)| (!pool.is_healthy(), Reverse(pool.bounds().max_memory_bytes)));
     for (pool, before) in too_small {
         match slot_in(env, pool, job, package, &mut lease).await? {
             Ok(lease) => return Ok(placed(lease, &reasons[..before])),
@@ -107,7 +111,7 @@ fn placed(lease: SlotLease, reasons: &[String]) -> Placed {
 /// Returns a slot of this pool, either the one already held or the next free one. The inner error
 /// says why the pool cannot run the submission.
 async fn slot_in(
-    env: &Environment,
+    env: &JudgeEnvironment,
     pool: &PoolHandle,
     job: &Job,
     package: Option<&ProblemPackage>,
@@ -147,7 +151,7 @@ async fn slot_in(
 /// language that is still being tested counts as present, and jobs wait for a failing backend.
 /// Memory is not checked, because the program may need less than its limit.
 #[must_use]
-pub fn lacks(
+pub fn missing_requirement(
     pools: &Pools,
     submission: &Submission,
     package: Option<&ProblemPackage>,
@@ -161,13 +165,13 @@ pub fn lacks(
             Ok(pool) => pool,
             Err(reason) => return Some(reason),
         };
-        let missing = match own.filter(|it| !pool.may_have(it)) {
+        let missing = match own.filter(|it| !pool.may_support(it)) {
             Some(language) => language.to_owned(),
-            None => jury::first_missing(&of_jury, |it| pool.may_have(it))?,
+            None => jury::first_missing(&of_jury, |it| pool.may_support(it))?,
         };
         Some(in_pool(kind, &format!("it lacks {missing}")))
     };
-    let path = pools.path(pools.wanted(submission, package));
+    let path = pools.fallback_path(pools.preferred_pool(submission, package));
     let reasons: Vec<String> = path.into_iter().map(reason).collect::<Option<_>>()?;
     Some(format!("a suitable pool: {}", reasons.join("; ")))
 }
@@ -206,7 +210,7 @@ fn able<'a>(
     package: Option<&ProblemPackage>,
 ) -> Result<&'a PoolHandle, String> {
     let pool = pools.get(kind);
-    let pool = pool.ok_or_else(|| kind.absence())?;
+    let pool = pool.ok_or_else(|| kind.missing_pool_reason())?;
     if let Some(reason) = package.and_then(|package| communication::obstacle(package, pool)) {
         return Err(in_pool(kind, &reason));
     }

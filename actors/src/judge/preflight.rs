@@ -6,7 +6,7 @@ use std::sync::Arc;
 use judging::packages::{ProblemPackage, TimeLimit};
 
 use super::communication;
-use super::environment::Environment;
+use super::environment::JudgeEnvironment;
 use super::errors::{AttemptError, JudgingFailure};
 use super::{checker_trial, jury, measure};
 use crate::pool::Urgency;
@@ -41,9 +41,9 @@ pub fn check_rules(package: &ProblemPackage) -> Result<(), Unjudgeable> {
     Ok(())
 }
 
-/// Whether [`try_out`] needs a sandbox for this package.
+/// Whether [`run_preflight`] needs a sandbox for this package.
 #[must_use]
-pub fn has_programs_to_try(library: &ProblemLibrary, package: &ProblemPackage) -> bool {
+pub fn needs_preflight(library: &ProblemLibrary, package: &ProblemPackage) -> bool {
     needs_limit(library, package) || jury::sources(package).next().is_some()
 }
 
@@ -59,11 +59,11 @@ fn needs_limit(library: &ProblemLibrary, package: &ProblemPackage) -> bool {
 ///
 /// # Errors
 /// The reason if the package cannot be used for judging.
-pub async fn try_out(
-    env: &Environment,
+pub async fn run_preflight(
+    env: &JudgeEnvironment,
     package: &Arc<ProblemPackage>,
 ) -> Result<Option<String>, Unjudgeable> {
-    if !has_programs_to_try(&env.library, package) {
+    if !needs_preflight(&env.library, package) {
         return Ok(None);
     }
     let not_checked =

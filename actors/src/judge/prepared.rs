@@ -17,7 +17,7 @@ use super::answers::Answers;
 use super::errors::{AttemptError, RunError};
 use super::function::Call;
 use super::jury::JuryProgram;
-use super::options::{JudgingOptions, Transcripts};
+use super::options::{JudgingOptions, TranscriptMode};
 use super::pass::{PassEnding, Turn};
 use super::program::Program;
 use super::sources_check::SourcesCheck;
@@ -51,11 +51,11 @@ pub(super) struct Prepared<'a> {
     pub(super) validators: Option<Vec<JuryProgram>>,
     pub(super) grader: Option<JuryProgram>,
     pub(super) sources_check: Option<SourcesCheck>,
-    /// Which dialogues are recorded.
-    pub(super) transcripts: Transcripts,
+    /// Which interactions are recorded.
+    pub(super) transcripts: TranscriptMode,
     /// Keeps evidence for the jury.
     pub(super) trace_budget: TraceBudget,
-    /// See [`super::Environment::repeat_margin`].
+    /// See [`super::JudgeEnvironment::repeat_margin`].
     pub(super) repeat_margin: f64,
 }
 
@@ -72,7 +72,7 @@ impl Prepared<'_> {
     }
 
     /// The peak memory that the programs on one slot may use. The submission and a validator run in
-    /// turn, except in a dialogue.
+    /// turn, except in an interaction.
     pub(super) fn memory_bytes(&self, pool: &PoolHandle) -> u64 {
         let programs = self.validators.iter().flatten().chain(&self.grader);
         let jury = programs.map(|program| program.limits.memory_bytes).max();
@@ -116,7 +116,9 @@ impl Prepared<'_> {
         let limits = self.enforced_for(turn.testcase);
         let mut run = program.run(&turn.testcase.args, stdin, limits, keep_work);
         run.starts_in_box = !self.package.allow_file_writing;
-        run.manner.output_file.clone_from(&self.package.output_file);
+        run.options
+            .output_file
+            .clone_from(&self.package.output_file);
         Some(run)
     }
 
@@ -143,7 +145,7 @@ impl Prepared<'_> {
 
     /// Places the input file, the testcase's files, and the submission's files that it opens by
     /// relative path, in the next run's working directory. Does nothing if the run needs none.
-    pub(super) async fn furnish(
+    pub(super) async fn populate_dir(
         &self,
         sandbox: &mut SandboxHandle,
         turn: &Turn<'_>,
@@ -160,7 +162,7 @@ impl Prepared<'_> {
         files.retain(|file| !self.package.is_named_file(&file.path));
         files.extend(self.input_file(turn));
         let writable = self.package.allow_file_writing || self.package.output_file.is_some();
-        Ok(sandbox.furnish(files, writable).await?)
+        Ok(sandbox.populate_dir(files, writable).await?)
     }
 
     /// Returns the verdict of a failed run, or `None` if the run succeeded.

@@ -8,7 +8,9 @@ use std::sync::Arc;
 use judging::evidence::Evidence;
 use judging::rules::{Cause, RunLimits, RunVerdict, run_verdict};
 use judging::verdicts::Verdict;
-use sandboxes::languages::{Artifact, ArtifactRule, MARKER_VARIABLE, RunPlan, Shortage, Toolchain};
+use sandboxes::languages::{
+    Artifact, ArtifactRule, ExhaustedResource, MARKER_VARIABLE, RunPlan, Toolchain,
+};
 use sandboxes::outcome::{Exit, Outcome};
 use sandboxes::sandbox::{Limits, PlacedFile, Run};
 
@@ -64,13 +66,13 @@ impl Program {
     /// program is expected to run.
     pub(super) fn forking(mut self, is_allowed: bool, runs: usize) -> Self {
         let rule = self.toolchain.language().run.fork_server.as_ref();
-        self.plan.manner.fork_server = rule.filter(|_| is_allowed).map(|it| Arc::clone(&it.0));
-        self.plan.manner.is_one_of_many = runs >= MANY_RUNS;
+        self.plan.options.fork_server = rule.filter(|_| is_allowed).map(|it| Arc::clone(&it.0));
+        self.plan.options.is_one_of_many = runs >= MANY_RUNS;
         self
     }
 
     pub(super) fn may_fork(&self) -> bool {
-        self.plan.manner.fork_server.is_some()
+        self.plan.options.fork_server.is_some()
     }
 
     /// Tells a driver how to report the returned value.
@@ -109,12 +111,12 @@ impl Program {
     /// succeeded.
     pub(super) fn shortage_verdict(&self, outcome: &Outcome, processes: u32) -> Option<RunVerdict> {
         Some(match self.shortage(outcome)? {
-            Shortage::Memory | Shortage::MemoryEndedThread => RunVerdict {
+            ExhaustedResource::Memory | ExhaustedResource::MemoryEndedThread => RunVerdict {
                 verdict: Verdict::Mle,
                 cause: Cause::Memory,
                 message: "its runtime ran out of memory".to_owned(),
             },
-            Shortage::Threads => RunVerdict {
+            ExhaustedResource::Threads => RunVerdict {
                 verdict: Verdict::Rte,
                 cause: match outcome.exit {
                     Exit::Code(code) => Cause::ExitCode(code),
@@ -129,8 +131,8 @@ impl Program {
     }
 
     /// Returns the resource that the runtime reported as exhausted.
-    pub(super) fn shortage(&self, outcome: &Outcome) -> Option<Shortage> {
-        self.toolchain.language().run.shortage(outcome)
+    pub(super) fn shortage(&self, outcome: &Outcome) -> Option<ExhaustedResource> {
+        self.toolchain.language().run.exhausted_resource(outcome)
     }
 
     /// Searches standard output for the runtime's error messages, for a run whose standard error
@@ -184,11 +186,11 @@ impl Program {
             args: own.chain(args).cloned().collect(),
             env: plan.env.clone(),
             stdin,
-            dialogue: None,
+            interaction: None,
             limits,
             keep_work,
             starts_in_box: false,
-            manner: self.plan.manner.clone(),
+            options: self.plan.options.clone(),
         }
     }
 }

@@ -9,13 +9,13 @@ use judging::packages::ProblemPackage;
 use judging::submissions::Submission;
 use sandboxes::languages::{Catalogue, Language};
 
-use super::environment::Environment;
-use super::function::lacks_templates;
+use super::environment::JudgeEnvironment;
+use super::function::missing_templates;
 
 /// Returns why a submission is refused, as a compile report. A jury submission may use any
 /// language, and any length unless the package sets a code limit.
 pub(super) fn refused(
-    env: &Environment,
+    env: &JudgeEnvironment,
     package: &ProblemPackage,
     submission: &Submission,
     is_jurys: bool,
@@ -45,7 +45,7 @@ fn not_a_function(
 ) -> Option<String> {
     package.function.as_ref()?;
     match submission.files.len() {
-        1 => lacks_templates(
+        1 => missing_templates(
             catalogue,
             package,
             catalogue.get(submission.language.as_str())?,
@@ -60,8 +60,8 @@ fn not_a_function(
 fn too_much_code(package: &ProblemPackage, submission: &Submission) -> Option<String> {
     let files = submission.files.iter();
     let bytes: u64 = files.map(|file| file.content.len() as u64).sum();
-    let most = package.limits.code_bytes;
-    (bytes > most).then(|| format!("{bytes} bytes of code, and the problem allows {most}"))
+    let max = package.limits.code_bytes;
+    (bytes > max).then(|| format!("{bytes} bytes of code, and the problem allows {max}"))
 }
 
 /// Only languages that the problem lists are allowed, if it lists any (2025-09, "Languages").
@@ -91,11 +91,11 @@ pub(super) fn is_also(catalogue: &Catalogue, language: &Language, name: &str) ->
         .environment_like
         .as_ref()
         .filter(|_| language.extensions.is_empty());
-    let usual = like
+    let default = like
         .and_then(|id| catalogue.get(id))
         .map_or(language, |it| it);
     let shares = |other: &Arc<Language>| {
-        let mut extensions = usual.extensions.iter();
+        let mut extensions = default.extensions.iter();
         extensions.any(|extension| other.extensions.contains(extension))
     };
     let other = catalogue.get(name);

@@ -35,7 +35,7 @@ impl Repeats {
         let was_charged = charged_bytes >= NOTICEABLE_OUTPUT_BYTES;
         Self {
             starved: self.starved || outcome.needs_more_time(),
-            stolen: self.stolen || outcome.may_be_slow_from_theft(limits.cpu),
+            stolen: self.stolen || outcome.may_be_slowed_by_steal_time(limits.cpu),
             forked: self.forked || needs_plain_start(outcome, limits.memory_bytes),
             output: self.output || (was_charged && outcome.oom_kills > 0),
             ..self
@@ -50,12 +50,12 @@ impl Repeats {
     /// Changes a run so that these reasons no longer apply.
     pub(super) fn apply(self, mut run: Run) -> Run {
         if self != Self::default() {
-            run.manner.fork_server = None;
+            run.options.fork_server = None;
         }
         if self.starved {
             run.limits.wall *= REPEATED_WALL_FACTOR;
         }
-        run.manner.exempts_output = self.output;
+        run.options.exempts_output = self.output;
         run
     }
 }

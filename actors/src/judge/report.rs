@@ -9,7 +9,7 @@ use judging::packages::ProblemPackage;
 use judging::rules::RunLimits;
 use judging::verdicts::Verdict;
 
-use super::environment::Environment;
+use super::environment::JudgeEnvironment;
 use super::jury::validator_hash;
 use crate::job_source::Job;
 use crate::pool::PoolHandle;
@@ -43,7 +43,7 @@ pub(super) enum Ending {
         /// For staff.
         reason: String,
     },
-    /// A snippet has run on all its inputs. The first failed run determines the verdict.
+    /// A standalone run has run on all its inputs. The first failed run determines the verdict.
     Ran(Vec<RunReport>),
     /// JE before anything ran; the reason is for staff.
     JudgeError(String),
@@ -51,7 +51,7 @@ pub(super) enum Ending {
 
 /// Collects the parts of a verdict report other than its runs.
 pub(super) struct Reporter<'a> {
-    env: &'a Environment,
+    env: &'a JudgeEnvironment,
     job: &'a Job,
     started_at: Timestamp,
     package: Option<(ContentHash, Option<ContentHash>)>,
@@ -67,7 +67,7 @@ pub(super) struct Reporter<'a> {
 }
 
 impl<'a> Reporter<'a> {
-    pub(super) fn new(env: &'a Environment, job: &'a Job) -> Self {
+    pub(super) fn new(env: &'a JudgeEnvironment, job: &'a Job) -> Self {
         Self {
             env,
             job,
@@ -90,9 +90,9 @@ impl<'a> Reporter<'a> {
         self.testcase_count = testcase_count(self.job, package);
     }
 
-    /// Records that the job is a snippet with `inputs` inputs. It has no package, so the package
-    /// hash is all zeros.
-    pub(super) fn snippet(&mut self, inputs: u32) {
+    /// Records that the job is a standalone run with `inputs` inputs. It has no package, so the
+    /// package hash is all zeros.
+    pub(super) fn set_standalone_run(&mut self, inputs: u32) {
         self.package = Some((ContentHash([0; 32]), None));
         self.testcase_count = inputs;
     }
@@ -133,7 +133,7 @@ impl<'a> Reporter<'a> {
             Ending::Graded { runs, grade } => {
                 let message = match (&self.job.submission.extras.args, &runs[..]) {
                     (Some(_), [custom]) => custom.message.clone(),
-                    _ => sentence(&runs, &grade),
+                    _ => summary_message(&runs, &grade),
                 };
                 (grade.verdict, grade.score, runs, message, grade.note)
             }
@@ -201,7 +201,7 @@ pub(super) fn testcase_count(job: &Job, package: &ProblemPackage) -> u32 {
 }
 
 /// The result in one sentence.
-fn sentence(runs: &[RunReport], grade: &Grade) -> String {
+fn summary_message(runs: &[RunReport], grade: &Grade) -> String {
     let ordinal = grade
         .deciding
         .and_then(|index| u32::try_from(index + 1).ok());
@@ -214,12 +214,12 @@ fn sentence(runs: &[RunReport], grade: &Grade) -> String {
 
 /// Builds the report for a judgement whose attempts have all failed.
 pub(crate) fn attempts_exhausted_report(
-    env: &Environment,
+    env: &JudgeEnvironment,
     job: &Job,
     reason: String,
 ) -> VerdictReport {
     let mut reporter = Reporter::new(env, job);
-    if let Some(package) = job.package_in(&env.library) {
+    if let Some(package) = job.find_package(&env.library) {
         reporter.testcase_count = testcase_count(job, &package);
     }
     reporter.report(Ending::JudgeError(reason))

@@ -169,7 +169,7 @@ impl<'a> SlotRuns<'a> {
         self.judge_passes(sandbox, testcase, outcome, None).await
     }
 
-    /// Whether a testcase is judged by a dialogue.
+    /// Whether a testcase is judged by an interaction.
     fn talks(&self, testcase: usize) -> bool {
         let package = self.prepared.package;
         package.kind.interactive && package.testcases[testcase].static_validation.is_none()
@@ -183,7 +183,7 @@ impl<'a> SlotRuns<'a> {
     /// Starts runs ahead, as many as the sandbox queues. Custom validators allow none, because they
     /// need the CPU after each run.
     async fn fill(&self, sandbox: &mut SandboxHandle) -> Result<(), RunError> {
-        while sandbox.has_room()
+        while sandbox.can_start_run()
             && self.validators.is_none()
             && self
                 .shared

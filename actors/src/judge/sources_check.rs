@@ -9,7 +9,7 @@ use sandboxes::sandbox::{BackendError, Content, PlacedFile, Sandbox, WORK_DIR};
 use super::feedback::Feedback;
 use super::jury::JuryProgram;
 use super::repeats::run_jury_program;
-use super::validator::{FEEDBACK, Who, conclude};
+use super::validator::{FEEDBACK, ValidatorRole, conclude};
 use crate::pool::SlotLease;
 
 /// The static validator of a package and the submission it judges.
@@ -48,7 +48,7 @@ impl SourcesCheck {
             content: Content::Bytes(file.content.clone()),
             executable: false,
         });
-        sandbox.furnish(sources.collect(), false).await?;
+        sandbox.populate_dir(sources.collect(), false).await?;
         let own = [
             self.language.clone(),
             self.entry_point.clone(),
@@ -57,7 +57,7 @@ impl SourcesCheck {
         let args: Vec<String> = own.into_iter().chain(args.iter().cloned()).collect();
         let run = program.run(&args, None, limits.clone(), true);
         let outcome = run_jury_program(&mut sandbox, run).await;
-        let who = Who {
+        let who = ValidatorRole {
             title: "static validator",
             name,
             convention: Convention::Kattis,

@@ -10,10 +10,10 @@ use std::future::pending;
 use std::time::Duration;
 
 use futures_util::future::{LocalBoxFuture, select_all};
-use sandboxes::crowding::Busy;
+use sandboxes::crowding::BusyCpuGuard;
 use tokio::time::{Instant, sleep};
 
-use super::environment::Environment;
+use super::environment::JudgeEnvironment;
 use super::errors::AttemptError;
 use crate::pool::{PoolHandle, SlotLease};
 
@@ -52,7 +52,7 @@ impl Drop for Taken<'_> {
 
 /// The runs of one judgement, and what a helper needs for them.
 pub(super) struct Spreading<'a> {
-    pub(super) env: &'a Environment,
+    pub(super) env: &'a JudgeEnvironment,
     pub(super) pool: &'a PoolHandle,
     pub(super) runs: &'a dyn SharedRuns,
     pub(super) memory_bytes: u64,
@@ -103,17 +103,17 @@ impl<'a> Spreading<'a> {
         let mut helpers = Vec::<LocalBoxFuture<'_, Result<(), AttemptError>>>::new();
         loop {
             // A waiting job gets the slot as soon as its helper is dropped.
-            while pools.are_wanted() && helpers.pop().is_some() {
+            while pools.has_waiting_jobs() && helpers.pop().is_some() {
                 metrics::counter!("gavel_spread_interrupted_total").increment(1);
             }
-            while !pools.are_wanted()
+            while !pools.has_waiting_jobs()
                 && let Some(lease) = self.pool.try_lend_core()
-                && let Some(memory) = lease.try_memory(self.memory_bytes)
+                && let Some(memory) = lease.try_reserve_memory(self.memory_bytes)
                 && let Some(first) = self.runs.take_for_helper()
             {
                 metrics::counter!("gavel_spread_slots_total").increment(1);
                 helpers.push(Box::pin(async move {
-                    let _held = (memory, Busy::begin());
+                    let _held = (memory, BusyCpuGuard::begin());
                     help(&lease, first).await
                 }));
             }

@@ -10,9 +10,9 @@ use std::sync::Arc;
 use formats::plan::BuildPlan;
 use judging::packages::ProblemPackage;
 use sandboxes::languages::{Catalogue, Language, SourceFile, Sources, Toolchain};
-use sandboxes::root::Host;
+use sandboxes::root::HostFs;
 
-use super::environment::Environment;
+use super::environment::JudgeEnvironment;
 use super::jury;
 
 /// The size above which a file is taken for data and not read.
@@ -20,11 +20,11 @@ const MAX_SOURCE_BYTES: u64 = 1 << 20;
 
 /// What a machine has for the jury's programs.
 #[derive(Clone)]
-pub struct Tools {
+pub struct JuryTools {
     /// The languages that it may offer.
     pub catalogue: Catalogue,
     /// The files that its sandboxes see.
-    pub host: Host,
+    pub host: HostFs,
     /// The configured path of `testlib.h`.
     pub testlib: Option<PathBuf>,
 }
@@ -36,10 +36,10 @@ struct Needs<'a> {
     sources: Sources,
 }
 
-impl Tools {
+impl JuryTools {
     /// Returns the tools of the pool that builds tests.
     #[must_use]
-    pub fn of(env: &Environment) -> Self {
+    pub fn of(env: &JudgeEnvironment) -> Self {
         Self {
             catalogue: env.pools.catalogue().clone(),
             host: env.pools.first().toolchains().host().clone(),

@@ -6,12 +6,14 @@
 use std::cell::Cell;
 
 use judging::judgements::Attachment;
-use judging::outputs::{FOR_JURY, OF_VALIDATOR, RETURN_VALUE, STDERR, STDOUT, attach};
+use judging::outputs::{
+    JURY_PREFIX, RETURN_VALUE, STDERR, STDOUT, VALIDATOR_PREFIX, output_attachment,
+};
 use judging::submissions::Submission;
 use sandboxes::excerpt::excerpt;
-use sandboxes::outcome::{Captured, Outcome, Stop};
+use sandboxes::outcome::{CapturedOutput, Outcome, Stop};
 
-use crate::admission::max_min;
+use crate::admission::max_min_shares;
 
 /// The budget for failed testcases, and again for all others.
 const JUDGEMENT_BYTES: u64 = 2 << 20;
@@ -29,7 +31,7 @@ const VALIDATOR_FILES: usize = 16;
 #[derive(Clone, Debug)]
 pub(super) struct Trace {
     name: String,
-    content: Captured,
+    content: CapturedOutput,
     /// Whether more was written than `content` has.
     is_cut: bool,
 }
@@ -48,12 +50,12 @@ impl Trace {
         Self {
             name: STDERR.to_owned(),
             is_cut: (kept.len() as u64) < outcome.stderr_len,
-            content: Captured::of_bytes(kept),
+            content: CapturedOutput::of_bytes(kept),
         }
     }
 
     /// A submitted answer, which takes the place of an output.
-    pub(super) fn answer(content: Captured) -> Self {
+    pub(super) fn answer(content: CapturedOutput) -> Self {
         Self {
             name: STDOUT.to_owned(),
             content,
@@ -61,7 +63,7 @@ impl Trace {
         }
     }
 
-    pub(super) fn return_value(content: Captured) -> Self {
+    pub(super) fn return_value(content: CapturedOutput) -> Self {
         Self {
             name: RETURN_VALUE.to_owned(),
             content,
@@ -70,9 +72,9 @@ impl Trace {
     }
 
     /// A file from a validator's feedback directory, which has `len` bytes in all.
-    pub(super) fn feedback(path: &str, content: Captured, len: u64) -> Self {
+    pub(super) fn feedback(path: &str, content: CapturedOutput, len: u64) -> Self {
         Self {
-            name: format!("{OF_VALIDATOR}feedback/{path:.100}"),
+            name: format!("{VALIDATOR_PREFIX}feedback/{path:.100}"),
             is_cut: content.len < len,
             content,
         }
@@ -82,13 +84,13 @@ impl Trace {
     pub(super) fn of_validator(outcome: &Outcome) -> impl Iterator<Item = Self> {
         let both = [Self::stdout(outcome), Self::stderr(outcome)].into_iter();
         both.filter(|it| it.content.len > 0).map(|it| Self {
-            name: [OF_VALIDATOR, &it.name].concat(),
+            name: [VALIDATOR_PREFIX, &it.name].concat(),
             ..it
         })
     }
 
     pub(super) fn is_of_validator(&self) -> bool {
-        self.name.starts_with(OF_VALIDATOR)
+        self.name.starts_with(VALIDATOR_PREFIX)
     }
 
     /// Drops what no budget would keep. Returns `None` if the trace cannot be read.
@@ -96,17 +98,17 @@ impl Trace {
         let bytes = self.wanted_bytes() as u64;
         Some(Self {
             is_cut: self.is_cut || bytes < self.content.len,
-            content: Captured::of_bytes(self.content.start(bytes).ok()?),
+            content: CapturedOutput::of_bytes(self.content.start(bytes).ok()?),
             name: self.name,
         })
     }
 
     fn wanted_bytes(&self) -> usize {
-        let most = match self.is_of_validator() {
+        let max = match self.is_of_validator() {
             true => VALIDATOR_FILE_BYTES,
             false => OUTPUT_BYTES,
         };
-        self.content.len.min(most) as usize
+        self.content.len.min(max) as usize
     }
 }
 
@@ -177,7 +179,7 @@ impl TraceBudget {
             !it.is_of_validator() || of_validators <= VALIDATOR_FILES
         });
         let wanted = Vec::from_iter(traces.iter().map(Trace::wanted_bytes));
-        let shares = max_min(&wanted, budget as usize);
+        let shares = max_min_shares(&wanted, budget as usize);
         if is_large {
             let used = shares.iter().sum::<usize>() as u64;
             self.large_left.set(self.large_left.get() - used);
@@ -188,7 +190,11 @@ impl TraceBudget {
                 false => trace.content.start(bytes as u64).ok()?,
             };
             let is_cut = trace.is_cut || (bytes as u64) < trace.content.len;
-            Some(attach(&[FOR_JURY, &trace.name].concat(), content, is_cut))
+            Some(output_attachment(
+                &[JURY_PREFIX, &trace.name].concat(),
+                content,
+                is_cut,
+            ))
         });
         kept.collect()
     }
@@ -204,7 +210,7 @@ mod tests {
         let mut one = submission(1, "ada");
         one.contest = contest.map(Into::into);
         let trace_budget = TraceBudget::new(&one, 1000);
-        let long = Captured::of_bytes(vec![b'x'; 100_000]);
+        let long = CapturedOutput::of_bytes(vec![b'x'; 100_000]);
         let mut traces = vec![Trace::feedback("log", long.clone(), long.len); 30];
         traces.push(Trace::return_value(long));
         let sizes = (0..1000).map(|_| {

@@ -6,13 +6,14 @@
 
 use std::sync::Arc;
 
-use judging::checkers::{Convention, Printed, Protocol};
+use judging::checkers::{CheckerOutput, Convention, Protocol};
 use judging::packages::Testcase;
 use judging::validators::{self, Decision, FEEDBACK_FILES};
 use sandboxes::excerpt::text_excerpt;
-use sandboxes::outcome::{Captured, Outcome};
+use sandboxes::outcome::{CapturedOutput, Outcome};
 use sandboxes::sandbox::{
-    BackendError, CollectLimits, Content, Limits, Run, Sandbox, WORK_DIR, WantedFile, in_full,
+    BackendError, CollectLimits, Content, Limits, RequestedFile, Run, Sandbox, WORK_DIR,
+    format_error_chain,
 };
 
 use super::calling::INTERACTOR_OUTPUT;
@@ -36,7 +37,7 @@ const FEEDBACK_LIMITS: CollectLimits = CollectLimits {
 };
 
 /// A validator's name for messages, and its calling convention.
-pub(super) struct Who<'a> {
+pub(super) struct ValidatorRole<'a> {
     /// The kind of validator, such as `output validator`.
     pub(super) title: &'a str,
     /// Its name in the package.
@@ -106,7 +107,7 @@ impl<'a> Validators<'a> {
     pub(super) async fn judge(
         &mut self,
         turn: &Turn<'_>,
-        output: &Captured,
+        output: &CapturedOutput,
     ) -> Result<(Decision, Feedback), BackendError> {
         let output = output.file().map_err(|source| BackendError::Step {
             step: "make a file of an output",
@@ -135,7 +136,7 @@ impl<'a> Validators<'a> {
             let reason = "no output validator judges this testcase".to_owned();
             return Ok((Decision::JudgeError(reason), feedback));
         }
-        Ok((validators::join(decisions), feedback))
+        Ok((validators::combine_decisions(decisions), feedback))
     }
 
     /// Returns a validator's calling convention.
@@ -176,13 +177,13 @@ impl<'a> Validators<'a> {
 
     /// Returns what the last interactor wrote for a checker, which is empty if it wrote nothing.
     pub(super) async fn left_for_checker(&mut self) -> Result<Content, BackendError> {
-        let most_bytes = self
+        let max_bytes = self
             .programs
             .iter()
             .map(|program| program.limits.file_bytes);
-        let wanted = [WantedFile {
+        let wanted = [RequestedFile {
             name: INTERACTOR_OUTPUT.to_owned(),
-            most_bytes: most_bytes.max().unwrap_or(0),
+            max_bytes: max_bytes.max().unwrap_or(0),
             remove: true,
         }];
         let sandbox = Self::sandbox(&mut self.current)?;
@@ -272,7 +273,7 @@ impl<'a> Validators<'a> {
             convention,
             ..
         } = &self.programs[index];
-        let who = Who {
+        let who = ValidatorRole {
             title: "output validator",
             name,
             convention: *convention,
@@ -292,7 +293,7 @@ async fn run_validator(sandbox: &mut SandboxHandle, mut run: Run) -> Result<Outc
     if !needs_plain_start(&outcome, run.limits.memory_bytes) {
         return Ok(outcome);
     }
-    run.manner.fork_server = None;
+    run.options.fork_server = None;
     sandbox.reset_work(&[FEEDBACK]).await?;
     run_jury_program(sandbox, run).await
 }
@@ -308,15 +309,15 @@ async fn other_files(sandbox: &mut SandboxHandle) -> Result<Vec<Trace>, BackendE
     let others = files
         .into_iter()
         .filter(|it| it.len > 0 && !is_known(&it.path));
-    let traces =
-        others.map(|it| Trace::feedback(&it.path, Captured::of_file(it.file, it.len), it.len));
+    let traces = others
+        .map(|it| Trace::feedback(&it.path, CapturedOutput::of_file(it.file, it.len), it.len));
     Ok(traces.collect())
 }
 
 /// The decision of a validator whose run has ended, and the feedback in its directory.
 pub(super) async fn conclude(
     sandbox: &mut SandboxHandle,
-    who: &Who<'_>,
+    who: &ValidatorRole<'_>,
     limits: &Limits,
     outcome: Result<Outcome, BackendError>,
 ) -> Result<(Decision, Feedback), BackendError> {
@@ -328,7 +329,10 @@ pub(super) async fn conclude(
     let outcome = match outcome {
         Ok(outcome) => outcome,
         Err(error @ BackendError::NotExecutable { .. }) => {
-            return failed(format!("cannot be executed: {}", in_full(&error)));
+            return failed(format!(
+                "cannot be executed: {}",
+                format_error_chain(&error)
+            ));
         }
         Err(error) => return Err(error),
     };
@@ -352,12 +356,12 @@ pub(super) async fn conclude(
         step: "read the output of a validator",
         source,
     })?;
-    let printed = Printed {
+    let printed = CheckerOutput {
         stdout: &String::from_utf8_lossy(&stdout),
         stderr: &String::from_utf8_lossy(&outcome.stderr),
     };
     let Some(checked) = who.convention.decide(who.name, &evidence, printed) else {
-        let decision = validators::decide_as(&called, &evidence);
+        let decision = validators::decide_with_label(&called, &evidence);
         if decision == Decision::Reject && feedback.judge_message.is_none() {
             // Many validators give their reason only on standard error.
             let reason = text_excerpt(printed.stderr.trim(), MESSAGE_BYTES);

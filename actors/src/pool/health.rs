@@ -23,7 +23,7 @@ impl Pool {
             let Some(mut spare) = self.sandboxes[slot].spare.take() else {
                 continue;
             };
-            if slot >= self.handle.live() {
+            if slot >= self.handle.live_slots() {
                 // This slot is not kept ready. The sandbox was created for a request that was
                 // abandoned.
                 continue;
@@ -89,8 +89,8 @@ impl Pool {
             Some(wait) if !wait.is_zero() => return self.probe_after(wait, ctx),
             Some(_) => {}
         }
-        let room = |slot: &usize| self.sandboxes[*slot].live < SANDBOXES_PER_SLOT;
-        let Some(slot) = (0..self.sandboxes.len()).find(room) else {
+        let has_capacity = |slot: &usize| self.sandboxes[*slot].live < SANDBOXES_PER_SLOT;
+        let Some(slot) = (0..self.sandboxes.len()).find(has_capacity) else {
             // Every slot is full. The breaker treats the probe as lost and allows another one
             // later.
             return self.watch_breaker(ctx);

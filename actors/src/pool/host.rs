@@ -66,7 +66,7 @@ impl Host {
 
     /// Notified when a pool's sandbox backend fails or recovers.
     #[must_use]
-    pub fn changed(&self) -> Arc<Notify> {
+    pub fn health_changed(&self) -> Arc<Notify> {
         Arc::clone(&self.shared.changed)
     }
 

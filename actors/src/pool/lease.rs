@@ -1,7 +1,8 @@
 //! Slot leases and the pool handle that grants them. Dropping a lease frees its slot immediately.
 //!
 //! **Invariants**: no slot is granted while the circuit breaker is open, so work waits instead of
-//! failing. A task that waits for a slot of another pool holds none; see [`SlotLease::set_aside`].
+//! failing. A task that waits for a slot of another pool holds none; see
+//! [`SlotLease::yield_during`].
 
 mod cores;
 mod held;
@@ -122,7 +123,7 @@ impl PoolHandle {
 
     /// Whether a language works in this pool, or is still being tested.
     #[must_use]
-    pub fn may_have(&self, language: &str) -> bool {
+    pub fn may_support(&self, language: &str) -> bool {
         let state = self.toolchains().state(language);
         state.is_some_and(|(_, it)| !matches!(it, ToolchainState::Off { .. }))
     }
@@ -166,7 +167,7 @@ impl PoolHandle {
     /// Where its toolchains come from: `host`, or the digest of an image. A compiled program is
     /// only used where it was compiled.
     #[must_use]
-    pub fn origin(&self) -> &str {
+    pub fn toolchain_origin(&self) -> &str {
         &self.shared.config.origin
     }
 
@@ -179,23 +180,23 @@ impl PoolHandle {
     /// The maximum number of slots leased concurrently.
     #[must_use]
     pub fn max_leases(&self) -> usize {
-        self.shared.state.lock().table.most()
+        self.shared.state.lock().table.max_live()
     }
 
     /// How many slots are to be kept ready.
     #[must_use]
-    pub fn target(&self) -> WarmTarget {
+    pub fn warm_target(&self) -> WarmTarget {
         self.shared.config.target
     }
 
     /// How many of its slots are kept ready now.
     #[must_use]
-    pub fn live(&self) -> usize {
+    pub fn live_slots(&self) -> usize {
         self.shared.state.lock().table.live()
     }
 
     /// Sets the number of ready slots. Surplus slots finish their current work first.
-    pub fn set_live(&self, live: usize) {
+    pub fn set_live_slots(&self, live: usize) {
         self.shared.state.lock().table.set_live(live);
         self.host().settle();
         if let Some(addr) = self.shared.addr.get() {
@@ -220,7 +221,7 @@ impl PoolHandle {
 
     /// Whether the sandbox backend's circuit breaker is closed.
     #[must_use]
-    pub fn works(&self) -> bool {
+    pub fn is_healthy(&self) -> bool {
         let now = self.shared.clock.monotonic();
         self.shared.state.lock().breaker.state(now) == BreakerState::Closed
     }
@@ -228,12 +229,12 @@ impl PoolHandle {
     /// If the circuit breaker is not closed, returns the time until the next or current probe may
     /// close it.
     #[must_use]
-    pub fn back_in(&self) -> Option<Duration> {
+    pub fn retry_after(&self) -> Option<Duration> {
         let now = self.shared.clock.monotonic();
         let breaker = &self.shared.state.lock().breaker;
         match breaker.state(now) {
             BreakerState::Closed => None,
-            BreakerState::Open => breaker.wait(now),
+            BreakerState::Open => breaker.wait_time(now),
             BreakerState::HalfOpen => Some(Duration::from_secs(1)),
         }
     }
@@ -284,7 +285,7 @@ impl PoolHandle {
         PoolReport {
             kind: self.kind(),
             backend: self.backend(),
-            slots: state.table.most(),
+            slots: state.table.max_live(),
             live: state.table.live(),
             spares: self.shared.spares.load(Ordering::Relaxed),
             busy: state.table.busy(),
@@ -305,7 +306,7 @@ impl PoolHandle {
 
     /// Closes the pool and waits until all its sandboxes are destroyed, including those in use.
     /// This is the last step of a shutdown.
-    pub async fn shut(&self) {
+    pub async fn shut_down(&self) {
         self.close();
         if let Some(addr) = self.shared.addr.get() {
             // A pool that is gone has no sandboxes either.
@@ -330,7 +331,7 @@ impl PoolHandle {
         if state.breaker.state(now) == BreakerState::Closed {
             return Some(ask);
         }
-        let after = state.breaker.wait(now).unwrap_or_default();
+        let after = state.breaker.wait_time(now).unwrap_or_default();
         drop(state);
         self.probe_backend(after);
         None
@@ -418,9 +419,9 @@ impl PoolHandle {
         if state.breaker.state(now) == BreakerState::Closed {
             return None;
         }
-        let wait = state.breaker.wait(now);
+        let wait = state.breaker.wait_time(now);
         if wait.is_none() {
-            state.breaker.enter(now);
+            state.breaker.record_start(now);
         }
         Some(wait.unwrap_or_default())
     }
@@ -441,7 +442,7 @@ impl BackendHealth for PoolHandle {
         let now = self.shared.clock.monotonic();
         let mut state = self.shared.state.lock();
         let before = state.breaker.state(now);
-        state.breaker.succeeded();
+        state.breaker.record_success();
         let after = state.breaker.state(now);
         drop(state);
         if before != after {
@@ -469,8 +470,8 @@ impl BackendHealth for PoolHandle {
         let now = self.shared.clock.monotonic();
         let mut state = self.shared.state.lock();
         let was_closed = state.breaker.state(now) == BreakerState::Closed;
-        state.breaker.failed(now);
-        let wait = state.breaker.wait(now).filter(|_| was_closed);
+        state.breaker.record_failure(now);
+        let wait = state.breaker.wait_time(now).filter(|_| was_closed);
         drop(state);
         if let Some(wait) = wait {
             tracing::error!(

@@ -107,8 +107,8 @@ impl Pools {
     /// verified users is left out.
     #[must_use]
     pub fn memory_offers(&self) -> Vec<MemoryOffer> {
-        let mut kinds = self.path(PoolKind::Microvm);
-        kinds.extend(self.path(PoolKind::Container));
+        let mut kinds = self.fallback_path(PoolKind::Microvm);
+        kinds.extend(self.fallback_path(PoolKind::Container));
         let pools = self.all().iter();
         pools
             .filter(|pool| kinds.contains(&pool.kind()))

@@ -79,7 +79,7 @@ pub(super) async fn ping(sandbox: &mut SandboxHandle) -> Result<(), BackendError
         args: vec!["ping".to_owned()],
         env: Vec::new(),
         stdin: None,
-        dialogue: None,
+        interaction: None,
         limits: Limits {
             cpu: Duration::from_secs(1),
             wall: Duration::from_secs(5),
@@ -92,7 +92,7 @@ pub(super) async fn ping(sandbox: &mut SandboxHandle) -> Result<(), BackendError
         },
         keep_work: false,
         starts_in_box: false,
-        manner: Default::default(),
+        options: Default::default(),
     };
     let lost = |why: String| BackendError::Lost(format!("a health check {why}"));
     let outcome = timeout(PING_TIMEOUT, sandbox.run(run)).await;

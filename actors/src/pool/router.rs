@@ -10,13 +10,13 @@ use judging::submissions::Submission;
 use sandboxes::languages::Catalogue;
 
 use super::host::Host;
-use super::selection::{Fallbacks, Needs, PoolKind, select};
+use super::selection::{Fallbacks, PoolKind, PoolRequirements, select};
 use super::{PoolHandle, PoolReport};
 use crate::toolchains::ToolchainState;
 
 /// A submission's default CPU demand, in thousandths of a CPU. This is the most that is still
 /// routed to the container pool.
-const USUAL_CPU_MILLIS: u32 = 500;
+const DEFAULT_CPU_MILLIS: u32 = 500;
 
 /// The settings for routing jobs to pools.
 #[derive(Clone, Debug, Default)]
@@ -41,14 +41,14 @@ impl Routing {
 
     /// Whether any submission can be sent to a pool.
     #[must_use]
-    pub fn reaches(&self, kind: PoolKind) -> bool {
-        let mut usual = [PoolKind::Container, PoolKind::Microvm].into_iter();
-        !self.verified_users.is_empty() || usual.any(|it| self.fallbacks.path(it).contains(&kind))
+    pub fn can_route_to(&self, kind: PoolKind) -> bool {
+        let mut default = [PoolKind::Container, PoolKind::Microvm].into_iter();
+        !self.verified_users.is_empty() || default.any(|it| self.fallbacks.path(it).contains(&kind))
     }
 
     /// Returns the preferred pool for a submission to the problem `package`, or for a run.
     #[must_use]
-    pub fn wanted(
+    pub fn preferred_pool(
         &self,
         catalogue: &Catalogue,
         submission: &Submission,
@@ -61,15 +61,15 @@ impl Routing {
             .unwrap_or_default();
         let inherited = || ancestors.iter().find_map(|it| self.cpu_demand.get(it));
         let demand = self.cpu_demand.get(language).or_else(inherited);
-        let kind = select(Needs {
-            verified_user: self.is_verified(&submission.full_user()),
+        let kind = select(PoolRequirements {
+            verified_user: self.is_verified(&submission.qualified_user()),
             language,
             ancestors,
-            memory_bytes: submission.memory_asked(package).unwrap_or_default(),
-            cpu_millis: demand.copied().unwrap_or(USUAL_CPU_MILLIS),
+            memory_bytes: submission.requested_memory(package).unwrap_or_default(),
+            cpu_millis: demand.copied().unwrap_or(DEFAULT_CPU_MILLIS),
         });
         if package.is_some_and(|it| it.communication.is_some()) {
-            self.fallbacks.with_fifos(kind)
+            self.fallbacks.pool_supporting_fifos(kind)
         } else {
             kind
         }
@@ -135,15 +135,19 @@ impl Pools {
 
     /// Returns the preferred pool for a submission to the problem `package`, or for a run.
     #[must_use]
-    pub fn wanted(&self, submission: &Submission, package: Option<&ProblemPackage>) -> PoolKind {
+    pub fn preferred_pool(
+        &self,
+        submission: &Submission,
+        package: Option<&ProblemPackage>,
+    ) -> PoolKind {
         self.shared
             .routing
-            .wanted(self.catalogue(), submission, package)
+            .preferred_pool(self.catalogue(), submission, package)
     }
 
     /// Returns the pools of this machine that may serve `wanted`, in fallback order.
-    pub fn serving(&self, wanted: PoolKind) -> impl Iterator<Item = &PoolHandle> {
-        self.path(wanted)
+    pub fn candidates_for(&self, wanted: PoolKind) -> impl Iterator<Item = &PoolHandle> {
+        self.fallback_path(wanted)
             .into_iter()
             .filter_map(|kind| self.get(kind))
     }
@@ -152,20 +156,20 @@ impl Pools {
     pub fn reachable(&self) -> impl Iterator<Item = &PoolHandle> {
         self.all()
             .iter()
-            .filter(|it| self.shared.routing.reaches(it.kind()))
+            .filter(|it| self.shared.routing.can_route_to(it.kind()))
     }
 
     /// Returns the pools that may serve `wanted`, in fallback order.
     #[must_use]
-    pub fn path(&self, wanted: PoolKind) -> Vec<PoolKind> {
+    pub fn fallback_path(&self, wanted: PoolKind) -> Vec<PoolKind> {
         self.shared.routing.fallbacks.path(wanted)
     }
 
     /// Returns the kinds of jobs that `pool` currently serves. Jobs that no pool may serve go to
     /// the first pool, which reports the error.
     #[must_use]
-    pub fn served_by(&self, pool: PoolKind) -> Vec<PoolKind> {
-        let state = |kind| self.get(kind).map(PoolHandle::works);
+    pub fn kinds_served_by(&self, pool: PoolKind) -> Vec<PoolKind> {
+        let state = |kind| self.get(kind).map(PoolHandle::is_healthy);
         let kinds = [PoolKind::Container, PoolKind::Microvm, PoolKind::Trusted];
         let server = |kind| {
             let resolved = self.shared.routing.fallbacks.resolve(kind, state);
@@ -181,7 +185,7 @@ impl Pools {
     #[must_use]
     pub fn compiler_for(&self, pool: PoolKind) -> Option<&PoolHandle> {
         let kind = self.shared.routing.compiler.filter(|kind| *kind != pool)?;
-        self.get(kind).filter(|compiler| compiler.works())
+        self.get(kind).filter(|compiler| compiler.is_healthy())
     }
 
     /// Returns the best state of a language in any pool, because jobs go to a pool that has it.
@@ -202,7 +206,7 @@ impl Pools {
 
     /// Returns why a language is unavailable, or `None` if any pool has it or is still testing it.
     #[must_use]
-    pub fn unavailable(&self, name: &str) -> Option<String> {
+    pub fn unavailable_reason(&self, name: &str) -> Option<String> {
         let mut reason = None;
         for pool in self.all() {
             let tested = pool.toolchains().tested(name)?;
@@ -217,15 +221,15 @@ impl Pools {
     /// If the circuit breakers of all pools that could serve `wanted` are open, returns the time
     /// until the first may recover. With `language`, pools that lack it are ignored.
     #[must_use]
-    pub fn back_in(&self, wanted: PoolKind, language: Option<&str>) -> Option<Duration> {
+    pub fn retry_after(&self, wanted: PoolKind, language: Option<&str>) -> Option<Duration> {
         let lacks = |pool: &PoolHandle| {
             let state = language.and_then(|it| pool.toolchains().state(it));
             matches!(state, Some((_, ToolchainState::Off { .. })))
         };
         // A working pool returns `None`, which is the minimum.
-        self.serving(wanted)
+        self.candidates_for(wanted)
             .filter(|pool| !lacks(pool))
-            .map(PoolHandle::back_in)
+            .map(PoolHandle::retry_after)
             .min()?
     }
 
@@ -250,15 +254,18 @@ impl Pools {
 
     /// Whether a job waits for memory, or for a slot of a pool that works.
     #[must_use]
-    pub fn are_wanted(&self) -> bool {
-        self.all().iter().any(|it| it.has_waiters() && it.works()) || self.first().lacks_memory()
+    pub fn has_waiting_jobs(&self) -> bool {
+        self.all()
+            .iter()
+            .any(|it| it.has_waiters() && it.is_healthy())
+            || self.first().lacks_memory()
     }
 
-    /// Returns as soon as [a job waits](Self::are_wanted).
+    /// Returns as soon as [a job waits](Self::has_waiting_jobs).
     pub(crate) async fn until_wanted(&self) {
         loop {
             let asked = self.host().asked().notified();
-            if self.are_wanted() {
+            if self.has_waiting_jobs() {
                 return;
             }
             asked.await;
@@ -266,9 +273,9 @@ impl Pools {
     }
 
     /// Closes all pools and waits until their last sandboxes are destroyed.
-    pub async fn shut(&self) {
+    pub async fn shut_down(&self) {
         for pool in self.all() {
-            pool.shut().await;
+            pool.shut_down().await;
         }
     }
 

@@ -39,7 +39,7 @@ impl PoolKind {
 
     /// The reason for a fallback from this pool on a judgehost that does not have it.
     #[must_use]
-    pub fn absence(self) -> String {
+    pub fn missing_pool_reason(self) -> String {
         format!("there is no {} pool here", self.name())
     }
 
@@ -64,7 +64,7 @@ impl PoolKind {
 
 /// The properties of a submission that determine its pool.
 #[derive(Clone, Copy, Debug)]
-pub struct Needs<'a> {
+pub struct PoolRequirements<'a> {
     /// Whether an administrator has marked the user as verified.
     pub verified_user: bool,
     /// The language's id.
@@ -93,7 +93,7 @@ const MIB: u64 = 1 << 20;
 
 /// The pool a submission should go to.
 #[must_use]
-pub fn select(needs: Needs<'_>) -> PoolKind {
+pub fn select(needs: PoolRequirements<'_>) -> PoolKind {
     if needs.verified_user && needs.memory_bytes > 1024 * MIB {
         PoolKind::Trusted
     } else if COMPILED.contains(&needs.language)
@@ -112,7 +112,7 @@ pub fn select(needs: Needs<'_>) -> PoolKind {
 
 /// One link of the chain of fallbacks: what `from` cannot take goes to `to`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Step {
+pub struct FallbackStep {
     /// The pool that cannot run the job.
     pub from: PoolKind,
     /// The pool to try next.
@@ -122,12 +122,12 @@ pub struct Step {
 /// The pools to use when the preferred one cannot run a job. Each kind has at most one step, and
 /// weaker isolation is used only if a step names it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Fallbacks(pub Vec<Step>);
+pub struct Fallbacks(pub Vec<FallbackStep>);
 
 impl Default for Fallbacks {
     /// `microvm -> container` and `trusted -> microvm`, the latter being stronger.
     fn default() -> Self {
-        let step = |from, to| Step { from, to };
+        let step = |from, to| FallbackStep { from, to };
         Self(vec![
             step(PoolKind::Microvm, PoolKind::Container),
             step(PoolKind::Trusted, PoolKind::Microvm),
@@ -153,7 +153,7 @@ impl Fallbacks {
 
     /// Returns the pool for a communication problem, which no virtual machine can run.
     #[must_use]
-    pub fn with_fifos(&self, wanted: PoolKind) -> PoolKind {
+    pub fn pool_supporting_fifos(&self, wanted: PoolKind) -> PoolKind {
         match self.path(wanted)[..] {
             [PoolKind::Microvm] | [PoolKind::Microvm, PoolKind::Container, ..] => {
                 PoolKind::Container
@@ -191,7 +191,7 @@ mod tests {
         cpu_millis: u32,
         expected: PoolKind,
     ) {
-        let needs = Needs {
+        let needs = PoolRequirements {
             verified_user,
             language,
             ancestors: &[],
@@ -262,12 +262,15 @@ mod tests {
     #[test]
     fn a_communication_problem_does_not_wait_for_a_virtual_machine() {
         use PoolKind::{Container, Microvm, Trusted};
-        assert_eq!(Fallbacks(vec![]).with_fifos(Microvm), Container);
-        assert_eq!(Fallbacks::default().with_fifos(Microvm), Container);
-        assert_eq!(Fallbacks::default().with_fifos(Trusted), Trusted);
+        assert_eq!(Fallbacks(vec![]).pool_supporting_fifos(Microvm), Container);
+        assert_eq!(
+            Fallbacks::default().pool_supporting_fifos(Microvm),
+            Container
+        );
+        assert_eq!(Fallbacks::default().pool_supporting_fifos(Trusted), Trusted);
         let (from, to) = (Microvm, Trusted);
         assert_eq!(
-            Fallbacks(vec![Step { from, to }]).with_fifos(Microvm),
+            Fallbacks(vec![FallbackStep { from, to }]).pool_supporting_fifos(Microvm),
             Microvm
         );
     }
@@ -278,11 +281,11 @@ mod tests {
         #[test]
         fn paths_end(steps in prop::collection::vec((0usize..3, 0usize..3), 0..6), wanted in 0usize..3) {
             let kinds = [PoolKind::Container, PoolKind::Microvm, PoolKind::Trusted];
-            let steps: Vec<Step> = steps.into_iter().map(|(from, to)| Step { from: kinds[from], to: kinds[to] }).collect();
+            let steps: Vec<FallbackStep> = steps.into_iter().map(|(from, to)| FallbackStep { from: kinds[from], to: kinds[to] }).collect();
             let path = Fallbacks(steps.clone()).path(kinds[wanted]);
             prop_assert_eq!(path[0], kinds[wanted]);
             for pair in path.windows(2) {
-                let step = Step { from: pair[0], to: pair[1] };
+                let step = FallbackStep { from: pair[0], to: pair[1] };
                 prop_assert!(steps.contains(&step));
             }
             let mut unique = path.clone();

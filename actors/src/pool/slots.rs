@@ -32,7 +32,7 @@ struct Asker<W> {
 pub(crate) struct SlotTable<W> {
     granted: Vec<Option<Urgency>>,
     /// The upper bound for `live`.
-    most: usize,
+    max_live: usize,
     /// The current limit on granted slots. Slots above it only finish their current work.
     live: usize,
     foreground: VecDeque<Asker<W>>,
@@ -41,13 +41,13 @@ pub(crate) struct SlotTable<W> {
 }
 
 impl<W> SlotTable<W> {
-    /// Creates a table of `slots` slots, of which at most `most` are granted concurrently.
-    pub(crate) fn new(slots: usize, most: usize) -> Self {
-        let most = most.min(slots);
+    /// Creates a table of `slots` slots, of which at most `max` are granted concurrently.
+    pub(crate) fn new(slots: usize, max: usize) -> Self {
+        let max = max.min(slots);
         Self {
             granted: vec![None; slots],
-            most,
-            live: most,
+            max_live: max,
+            live: max,
             foreground: VecDeque::new(),
             background: VecDeque::new(),
             closed: false,
@@ -87,7 +87,7 @@ impl<W> SlotTable<W> {
 
     /// Grants no more than `live` slots from now on; at least one.
     pub(crate) fn set_live(&mut self, live: usize) {
-        self.live = live.clamp(1, self.most.max(1));
+        self.live = live.clamp(1, self.max_live.max(1));
     }
 
     /// The current limit on granted slots.
@@ -102,7 +102,9 @@ impl<W> SlotTable<W> {
     ) -> Option<(Urgency, u64)> {
         let (urgency, asker) = match self.foreground.front() {
             Some(asker) => (Urgency::Foreground, asker),
-            None if self.background_has_room() => (Urgency::Background, self.background.front()?),
+            None if self.background_has_capacity() => {
+                (Urgency::Background, self.background.front()?)
+            }
             None => return None,
         };
         self.idle(|slot| usable(slot, urgency))?;
@@ -124,7 +126,7 @@ impl<W> SlotTable<W> {
     /// Takes an idle slot for background work without waiting. Returns `None` while foreground
     /// requests are waiting.
     pub(crate) fn take_idle(&mut self, usable: impl Fn(usize, Urgency) -> bool) -> Option<usize> {
-        if self.closed || !self.foreground.is_empty() || !self.background_has_room() {
+        if self.closed || !self.foreground.is_empty() || !self.background_has_capacity() {
             return None;
         }
         let slot = self.idle(|slot| usable(slot, Urgency::Background))?;
@@ -184,11 +186,11 @@ impl<W> SlotTable<W> {
     }
 
     /// The maximum number of slots granted concurrently.
-    pub(crate) fn most(&self) -> usize {
-        self.most
+    pub(crate) fn max_live(&self) -> usize {
+        self.max_live
     }
 
-    fn background_has_room(&self) -> bool {
+    fn background_has_capacity(&self) -> bool {
         let held = self.granted.iter().flatten();
         let background = held.filter(|u| **u == Urgency::Background).count();
         background < self.live.saturating_sub(1).max(1)

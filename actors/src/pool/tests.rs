@@ -72,7 +72,7 @@ async fn a_pool_that_is_shut_leaves_no_sandbox_behind() {
     let world = world(2);
     let lease = world.pool.lease(Urgency::Foreground).await.unwrap();
     let sandbox = lease.sandbox().await.unwrap();
-    let mut shut = std::pin::pin!(world.pool.shut());
+    let mut shut = std::pin::pin!(world.pool.shut_down());
     assert!(shut.as_mut().now_or_never().is_none(), "one is in use");
     drop(sandbox);
     shut.await;
@@ -129,22 +129,22 @@ async fn memory_waits_for_memory_and_never_for_itself() {
     let first = world.pool.lease(Urgency::Foreground).await.unwrap();
     let second = world.pool.lease(Urgency::Foreground).await.unwrap();
     let budget = world.pool.memory_budget();
-    let most = first.memory(u64::MAX).await;
+    let max = first.reserve_memory(u64::MAX).await;
     assert_eq!(
         world.pool.report().memory_used_bytes,
         budget,
         "no more than there is"
     );
-    assert!(second.try_memory(1).is_none());
-    let mut waits = std::pin::pin!(second.memory(1 << 20));
+    assert!(second.try_reserve_memory(1).is_none());
+    let mut waits = std::pin::pin!(second.reserve_memory(1 << 20));
     assert!(waits.as_mut().now_or_never().is_none());
-    drop(most);
+    drop(max);
     let little = waits.await;
     assert_eq!(world.pool.report().memory_used_bytes, 1 << 20);
     // An abandoned request is removed.
-    assert!(first.memory(budget).now_or_never().is_none());
+    assert!(first.reserve_memory(budget).now_or_never().is_none());
     drop(little);
-    assert!(first.try_memory(budget).is_some());
+    assert!(first.try_reserve_memory(budget).is_some());
     assert_eq!(world.pool.report().memory_used_bytes, 0);
 }
 
@@ -156,13 +156,13 @@ async fn a_lease_set_aside_lets_others_work_and_comes_back_first() {
         let other = world.pool.lease(Urgency::Foreground).await.unwrap();
         assert_eq!(other.slot(), lease.slot());
     };
-    lease.set_aside(others).await.unwrap();
+    lease.yield_during(others).await.unwrap();
     assert_eq!(world.pool.report().busy, 1);
     let mut late = std::pin::pin!(world.pool.lease(Urgency::Foreground));
     assert!(late.as_mut().now_or_never().is_none());
     // While the lease is set aside, another request gets the slot, so the lease has to wait.
     let again = {
-        let mut aside = std::pin::pin!(lease.set_aside(std::future::ready(())));
+        let mut aside = std::pin::pin!(lease.yield_during(std::future::ready(())));
         assert!(aside.as_mut().now_or_never().is_none());
         let other = late.await.unwrap();
         assert!(aside.as_mut().now_or_never().is_none());
@@ -231,7 +231,7 @@ async fn a_machine_says_what_it_cannot_judge() {
         let mut submission = store::samples::submission(1, "ada");
         submission.language = language.into();
         let package = world.env.library.get(&problem.into()).unwrap();
-        crate::judge::lacks(&world.env.pools, &submission, Some(&package)).is_none()
+        crate::judge::missing_requirement(&world.env.pools, &submission, Some(&package)).is_none()
     };
     assert!(can("toy", "echo"), "though it is still to be tried out");
     assert!(can("toy", "large"), "down the chain");
@@ -263,14 +263,17 @@ async fn slots_that_are_not_kept_ready_have_no_spares() {
     while world.pool.report().spares < 1 {
         tokio::task::yield_now().await;
     }
-    world.pool.set_live(3);
+    world.pool.set_live_slots(3);
     while world.pool.report().spares < 3 {
         tokio::task::yield_now().await;
     }
-    world.pool.set_live(2);
+    world.pool.set_live_slots(2);
     world.script.until("destroy").await;
-    assert_eq!((world.pool.report().spares, world.pool.live()), (2, 2));
-    world.pool.shut().await;
+    assert_eq!(
+        (world.pool.report().spares, world.pool.live_slots()),
+        (2, 2)
+    );
+    world.pool.shut_down().await;
     let made = world.script.count("prepare");
     let gone = world.script.count("destroy");
     assert_eq!(made, gone);

@@ -16,7 +16,7 @@ use store::records::{RecordError, Records};
 use supervision::clock::wall_now;
 
 use super::ProblemLibrary;
-use super::inventory::{Entry, Inventory, Mark, VersionState};
+use super::inventory::{Entry, Inventory, VersionMark, VersionState};
 use super::state::{State, VersionKey};
 
 /// The last action on each version.
@@ -30,12 +30,12 @@ pub struct VersionRecord {
     pub entry: Entry,
     /// Absent for deletions, and for versions that were uploaded before 0.3.0.
     #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub summary: Option<Summary>,
+    pub summary: Option<VersionSummary>,
 }
 
 /// What a gateway knows about a version without its files.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
-pub struct Summary {
+pub struct VersionSummary {
     /// The problem's name in it.
     pub name: String,
     /// The number of testcases.
@@ -65,7 +65,7 @@ impl Inventory {
     ///
     /// # Errors
     /// If a record cannot be read.
-    pub fn recorded(records: &Records) -> Result<Self, RecordError> {
+    pub fn from_records(records: &Records) -> Result<Self, RecordError> {
         let all = records.all(&PACKAGE_VERSIONS.all())?.into_iter();
         Ok(Vec::from_iter(all.map(|(_, it)| it.entry)).into())
     }
@@ -74,11 +74,11 @@ impl Inventory {
 impl ProblemLibrary {
     /// Follows the records of `store` from now on, and loads the versions that they put in use.
     /// `can_fetch` says whether missing files are requested from other machines. Blocks.
-    pub fn follow(&self, store: &Store, can_fetch: bool) {
+    pub fn follow_records(&self, store: &Store, can_fetch: bool) {
         let records = || Records::new(store, store.clone());
         let records = self.shared.records.get_or_init(records);
         self.state().can_fetch = can_fetch;
-        for entry in self.unrecorded(usize::MAX) {
+        for entry in self.unrecorded_marks(usize::MAX) {
             if let Err(error) = self.drop_if_undone(records, entry) {
                 tracing::error!(%error, "failed to check whether a version was undone");
             }
@@ -103,7 +103,7 @@ impl ProblemLibrary {
     }
 
     /// Reads the marks of all versions. `read` must not use the library.
-    pub fn marks<T>(&self, read: impl FnOnce(&Inventory) -> T) -> T {
+    pub fn version_marks<T>(&self, read: impl FnOnce(&Inventory) -> T) -> T {
         read(&self.state().known)
     }
 
@@ -115,11 +115,15 @@ impl ProblemLibrary {
         fate: VersionState,
         now: Timestamp,
     ) -> Entry {
-        let latest = self.marks(|it| it.latest(&problem));
+        let latest = self.version_marks(|it| it.last_change_time(&problem));
         let at = latest.map_or(now, |it| Timestamp(it.0.saturating_add(1)).max(now));
-        let is_committed = self.marks(|it| it.is_committed(&problem));
-        let number = if is_committed { Mark::COMMITTED } else { 0 };
-        let mark = Mark { at, number, fate };
+        let is_committed = self.version_marks(|it| it.is_committed(&problem));
+        let number = if is_committed {
+            VersionMark::COMMITTED
+        } else {
+            0
+        };
+        let mark = VersionMark { at, number, fate };
         Entry {
             problem,
             hash,
@@ -131,18 +135,18 @@ impl ProblemLibrary {
     /// version that is not in use does not change it.
     #[must_use]
     pub fn last_change(&self, id: &ProblemId) -> Option<Timestamp> {
-        self.marks(|known| {
+        self.version_marks(|known| {
             let active = known
                 .versions(id)
                 .first()
-                .and_then(|it| known.mark(id, *it));
-            active.map(|mark| mark.at).or(known.latest(id))
+                .and_then(|it| known.last_operation(id, *it));
+            active.map(|mark| mark.at).or(known.last_change_time(id))
         })
     }
 
     /// Describes a version from its record, or else from its files. Blocks.
     #[must_use]
-    pub fn summary(&self, id: &ProblemId, hash: ContentHash) -> Option<Summary> {
+    pub fn summary(&self, id: &ProblemId, hash: ContentHash) -> Option<VersionSummary> {
         let key = PACKAGE_VERSIONS.key([id, &hash]);
         let recorded = self
             .shared
@@ -153,10 +157,10 @@ impl ProblemLibrary {
     }
 
     /// Puts marks into effect that have no record, unless later ones are known.
-    pub fn adopt(&self, theirs: &Inventory) {
+    pub fn adopt_marks(&self, theirs: &Inventory) {
         let mut state = self.state();
-        let later = Vec::from_iter(theirs.beyond(&state.known));
-        later.iter().for_each(|it| state.unrecorded.note(it));
+        let later = Vec::from_iter(theirs.newer_than(&state.known));
+        later.iter().for_each(|it| state.unrecorded.record(it));
         let marks = later
             .into_iter()
             .map(|it| ((it.problem, it.hash), Some(it.mark)));
@@ -165,7 +169,7 @@ impl ProblemLibrary {
 
     /// Returns up to `limit` of the adopted marks that still need a record.
     #[must_use]
-    pub fn unrecorded(&self, limit: usize) -> Vec<Entry> {
+    pub fn unrecorded_marks(&self, limit: usize) -> Vec<Entry> {
         self.state().unrecorded.entries().take(limit).collect()
     }
 
@@ -188,7 +192,7 @@ impl ProblemLibrary {
         let read = || changes(records, since, &state.known);
         // Reading all records may never fit between two commits. The journal completes it.
         let read = match records.store().journal_since(since) {
-            (_, Some(_)) if since != NEVER => records.consistently(read),
+            (_, Some(_)) if since != NEVER => records.read_consistently(read),
             _ => read(),
         };
         match read {
@@ -204,11 +208,11 @@ impl ProblemLibrary {
     }
 
     fn set_marks(&self, state: &mut State, mut marks: Marks) {
-        marks.retain(|(key, mark)| state.known.mark(&key.0, key.1) != *mark);
+        marks.retain(|(key, mark)| state.known.last_operation(&key.0, key.1) != *mark);
         // These keep their packages loaded until they are in use.
         let mut released = Vec::new();
         for (key, mark) in &marks {
-            let is_undone = *mark < state.known.mark(&key.0, key.1);
+            let is_undone = *mark < state.known.last_operation(&key.0, key.1);
             state.known.set(key, *mark);
             if state.exists(key) {
                 released.extend(state.held.remove(key));
@@ -239,7 +243,7 @@ impl ProblemLibrary {
 pub(super) const NEVER: u64 = u64::MAX;
 
 /// Versions with their marks. A record that is gone has none.
-type Marks = Vec<(VersionKey, Option<Mark>)>;
+type Marks = Vec<(VersionKey, Option<VersionMark>)>;
 
 /// Returns the journal's position, and the records that may have changed after `since`.
 fn changes(records: &Records, since: u64, known: &Inventory) -> Result<(u64, Marks), RecordError> {
@@ -266,7 +270,7 @@ fn changes(records: &Records, since: u64, known: &Inventory) -> Result<(u64, Mar
     for key in keys {
         match records.get(&PACKAGE_VERSIONS.key([&key.0, &key.1])) {
             Ok(record) => marks.push((key, record.map(|it| it.entry.mark))),
-            Err(RecordError::Read(error)) if !error.is_of_a_record() => {
+            Err(RecordError::Read(error)) if !error.affects_only_one_record() => {
                 return Err(RecordError::Read(error));
             }
             // Damage must not look like a deletion.

@@ -29,31 +29,31 @@ pub enum VersionState {
 /// An operation on a version and its time. Later marks compare as greater, and those of a
 /// cluster's commits are above all others. An older gateway therefore cannot displace them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Mark {
+pub struct VersionMark {
     /// The time. It is later than every mark that the gateway knew for the problem, regardless of
     /// its clock.
     pub at: Timestamp,
     /// Orders operations within one millisecond in marks from older Gavel versions. Newer versions
-    /// set it to 0, or to [`Mark::COMMITTED`].
+    /// set it to 0, or to [`VersionMark::COMMITTED`].
     #[serde(default)]
     pub number: u64,
     /// The operation.
     pub fate: VersionState,
 }
 
-impl Mark {
+impl VersionMark {
     /// The number of the marks that a cluster writes once its commits have started.
     pub const COMMITTED: u64 = 1 << 32;
 }
 
-impl Ord for Mark {
+impl Ord for VersionMark {
     fn cmp(&self, other: &Self) -> Ordering {
         let key = |it: &Self| (it.number == Self::COMMITTED, it.at, it.number, it.fate);
         key(self).cmp(&key(other))
     }
 }
 
-impl PartialOrd for Mark {
+impl PartialOrd for VersionMark {
     fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
         Some(self.cmp(other))
     }
@@ -68,20 +68,20 @@ pub struct Entry {
     pub hash: ContentHash,
     /// The last operation on it.
     #[serde(flatten)]
-    pub mark: Mark,
+    pub mark: VersionMark,
 }
 
 /// Versions that were uploaded or deleted.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(from = "Vec<Entry>", into = "Vec<Entry>")]
 pub struct Inventory {
-    marks: BTreeMap<ProblemId, BTreeMap<ContentHash, Mark>>,
+    marks: BTreeMap<ProblemId, BTreeMap<ContentHash, VersionMark>>,
 }
 
 impl Inventory {
     /// Every version, by problem and hash.
     pub fn entries(&self) -> impl Iterator<Item = Entry> {
-        let entry = |problem: &ProblemId, (hash, mark): (&ContentHash, &Mark)| Entry {
+        let entry = |problem: &ProblemId, (hash, mark): (&ContentHash, &VersionMark)| Entry {
             problem: problem.clone(),
             hash: *hash,
             mark: *mark,
@@ -106,14 +106,14 @@ impl Inventory {
 
     /// Returns the last operation on a version.
     #[must_use]
-    pub fn mark(&self, problem: &ProblemId, hash: ContentHash) -> Option<Mark> {
+    pub fn last_operation(&self, problem: &ProblemId, hash: ContentHash) -> Option<VersionMark> {
         self.marks.get(problem)?.get(&hash).copied()
     }
 
     /// Whether a version was uploaded and not deleted since.
     #[must_use]
     pub fn has(&self, problem: &ProblemId, hash: ContentHash) -> bool {
-        let mark = self.mark(problem, hash);
+        let mark = self.last_operation(problem, hash);
         mark.is_some_and(|mark| mark.fate == VersionState::Uploaded)
     }
 
@@ -131,7 +131,7 @@ impl Inventory {
 
     /// Returns the time of the last operation on any version of a problem.
     #[must_use]
-    pub fn latest(&self, problem: &ProblemId) -> Option<Timestamp> {
+    pub fn last_change_time(&self, problem: &ProblemId) -> Option<Timestamp> {
         let versions = self.marks.get(problem)?;
         versions.values().map(|mark| mark.at).max()
     }
@@ -139,26 +139,26 @@ impl Inventory {
     /// Whether a cluster has committed an operation on any version of a problem.
     pub(super) fn is_committed(&self, problem: &ProblemId) -> bool {
         let mut marks = self.marks.get(problem).into_iter().flatten();
-        marks.any(|(_, mark)| mark.number == Mark::COMMITTED)
+        marks.any(|(_, mark)| mark.number == VersionMark::COMMITTED)
     }
 
     /// Returns the entries that `other` lacks or has with an earlier mark.
-    pub fn beyond(&self, other: &Self) -> impl Iterator<Item = Entry> {
+    pub fn newer_than(&self, other: &Self) -> impl Iterator<Item = Entry> {
         self.entries().filter(|entry| {
-            let known = other.mark(&entry.problem, entry.hash);
+            let known = other.last_operation(&entry.problem, entry.hash);
             known.is_none_or(|known| known < entry.mark)
         })
     }
 
     /// Records an operation on a version, unless a later one is known.
-    pub fn note(&mut self, entry: &Entry) {
+    pub fn record(&mut self, entry: &Entry) {
         let versions = self.marks.entry(entry.problem.clone()).or_default();
         let mark = versions.entry(entry.hash).or_insert(entry.mark);
         *mark = entry.mark.max(*mark);
     }
 
     /// Replaces or removes the mark of a version.
-    pub(super) fn set(&mut self, (problem, hash): &super::VersionKey, mark: Option<Mark>) {
+    pub(super) fn set(&mut self, (problem, hash): &super::VersionKey, mark: Option<VersionMark>) {
         let versions = self.marks.entry(problem.clone()).or_default();
         versions.remove(hash);
         versions.extend(mark.map(|mark| (*hash, mark)));
@@ -173,15 +173,15 @@ impl Inventory {
             .filter(|entry| entry.mark.fate == VersionState::Deleted)
     }
 
-    /// Forgets all deletions but the latest `most`.
-    pub(super) fn forget_deletions(&mut self, most: usize) {
+    /// Forgets all deletions but the latest `max`.
+    pub(super) fn forget_deletions(&mut self, max: usize) {
         let mut deletions: Vec<Entry> = self.deletions().collect();
-        if deletions.len() <= most {
+        if deletions.len() <= max {
             return;
         }
         let order = |entry: &Entry| (entry.mark, entry.hash, entry.problem.clone());
         deletions.sort_by_cached_key(|entry| Reverse(order(entry)));
-        for entry in deletions.drain(most..) {
+        for entry in deletions.drain(max..) {
             if let Some(versions) = self.marks.get_mut(&entry.problem) {
                 versions.remove(&entry.hash);
             }
@@ -213,7 +213,7 @@ impl Inventory {
 impl From<Vec<Entry>> for Inventory {
     fn from(entries: Vec<Entry>) -> Self {
         let mut inventory = Self::default();
-        entries.iter().for_each(|entry| inventory.note(entry));
+        entries.iter().for_each(|entry| inventory.record(entry));
         inventory
     }
 }

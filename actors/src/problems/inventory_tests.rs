@@ -8,7 +8,7 @@ fn entry(problem: u8, version: u8, at: i64, fate: VersionState) -> Entry {
     Entry {
         problem: ProblemId(format!("p{problem}")),
         hash: ContentHash([version; 32]),
-        mark: Mark {
+        mark: VersionMark {
             at: Timestamp(at),
             number: 0,
             fate,
@@ -21,10 +21,10 @@ fn inventory(entries: &[Entry]) -> Inventory {
 }
 
 /// Merges `other` into a copy of `own`.
-fn heard(own: &Inventory, other: &Inventory) -> Inventory {
+fn merged(own: &Inventory, other: &Inventory) -> Inventory {
     let mut own = own.clone();
-    let news: Vec<Entry> = other.beyond(&own).collect();
-    news.iter().for_each(|entry| own.note(entry));
+    let news: Vec<Entry> = other.newer_than(&own).collect();
+    news.iter().for_each(|entry| own.record(entry));
     own
 }
 
@@ -103,36 +103,36 @@ fn anything() -> impl Strategy<Value = Inventory> {
 proptest! {
     #[test]
     fn who_heard_the_same_knows_the_same(a in anything(), b in anything(), c in anything()) {
-        let all = heard(&heard(&a, &b), &c);
-        prop_assert_eq!(&all, &heard(&a, &heard(&b, &c)), "in other company");
-        prop_assert_eq!(&all, &heard(&heard(&c, &b), &a), "in another order");
-        prop_assert_eq!(&all, &heard(&heard(&all, &b), &all), "again");
-        prop_assert_eq!(all.beyond(&all).count(), 0);
+        let all = merged(&merged(&a, &b), &c);
+        prop_assert_eq!(&all, &merged(&a, &merged(&b, &c)), "in other company");
+        prop_assert_eq!(&all, &merged(&merged(&c, &b), &a), "in another order");
+        prop_assert_eq!(&all, &merged(&merged(&all, &b), &all), "again");
+        prop_assert_eq!(all.newer_than(&all).count(), 0);
         for one in [&a, &b, &c] {
-            prop_assert_eq!(one.beyond(&all).count(), 0, "nothing was missed");
+            prop_assert_eq!(one.newer_than(&all).count(), 0, "nothing was missed");
             prop_assert_eq!(one == &all, one.digest() == all.digest());
         }
     }
 
     #[test]
-    fn all_forget_the_same_deletions(a in anything(), b in anything(), most in 0..4usize) {
+    fn all_forget_the_same_deletions(a in anything(), b in anything(), max in 0..4usize) {
         let bounded = |mut known: Inventory| {
-            known.forget_deletions(most);
+            known.forget_deletions(max);
             known
         };
         let (a, b) = (bounded(a), bounded(b));
-        let one = bounded(heard(&a, &b));
-        let other = bounded(heard(&b, &a));
+        let one = bounded(merged(&a, &b));
+        let other = bounded(merged(&b, &a));
         prop_assert_eq!(&one, &other);
-        prop_assert!(one.deletions().count() <= most);
-        prop_assert_eq!(&one, &bounded(heard(&one, &other)), "and go on so");
+        prop_assert!(one.deletions().count() <= max);
+        prop_assert_eq!(&one, &bounded(merged(&one, &other)), "and go on so");
     }
 }
 
 #[test]
 fn an_older_gateway_neither_displaces_nor_deletes_a_committed_version() {
     let mut committed = entry(0, 1, 5, VersionState::Uploaded);
-    committed.mark.number = Mark::COMMITTED;
+    committed.mark.number = VersionMark::COMMITTED;
     let upload = entry(0, 2, 8, VersionState::Uploaded);
     let expected = [committed.hash, upload.hash];
     let all = inventory(&[committed, upload, entry(0, 1, 9, VersionState::Deleted)]);

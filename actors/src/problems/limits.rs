@@ -14,20 +14,20 @@ use crate::checksummed;
 
 /// The limits measured so far.
 #[derive(Debug)]
-pub struct RememberedLimits {
+pub struct MeasuredLimitsCache {
     path: PathBuf,
     known: Mutex<BTreeMap<String, MeasuredLimits>>,
     /// Held while the file is written, so that readers of `known` do not wait for the disk.
     writing: Mutex<()>,
 }
 
-impl RememberedLimits {
+impl MeasuredLimitsCache {
     /// Reads `path`. A missing or damaged file counts as empty, because all limits can be measured
     /// again.
     #[must_use]
     pub fn open(path: &Path) -> Self {
         let known = match fs::read(path) {
-            Ok(_) if checksummed::damage(path).is_some() => {
+            Ok(_) if checksummed::describe_damage(path).is_some() => {
                 tracing::warn!(path = %path.display(), "damaged: measuring time limits again");
                 BTreeMap::new()
             }
@@ -83,14 +83,14 @@ mod tests {
         let path = dir.path().join("time-limits.json");
         let package = ContentHash::of(b"a");
         let other = ContentHash::of(b"b");
-        let limits = RememberedLimits::open(&path);
+        let limits = MeasuredLimitsCache::open(&path);
         assert_eq!(limits.get(package), None);
         let measured = MeasuredLimits {
             limit: Duration::from_secs(1),
             longer: BTreeMap::from([("python3".to_owned(), Duration::from_secs(7))]),
         };
         limits.remember(package, measured.clone()).unwrap();
-        let again = RememberedLimits::open(&path);
+        let again = MeasuredLimitsCache::open(&path);
         let found = again.get(package).unwrap();
         assert_eq!(found, measured);
         assert_eq!(
@@ -100,8 +100,8 @@ mod tests {
         assert_eq!(again.get(other), None);
         let changed = fs::read_to_string(&path).unwrap().replace(": 7", ": 6");
         fs::write(&path, changed).unwrap();
-        assert_eq!(RememberedLimits::open(&path).get(package), None);
+        assert_eq!(MeasuredLimitsCache::open(&path).get(package), None);
         fs::write(&path, "{").unwrap();
-        assert_eq!(RememberedLimits::open(&path).get(package), None);
+        assert_eq!(MeasuredLimitsCache::open(&path).get(package), None);
     }
 }

@@ -52,7 +52,8 @@ impl ProblemLibrary {
         let state = self.state();
         if !state.exists(&key) {
             // A deleted version is found while something still uses it.
-            let is_deleted = state.known.mark(id, hash).is_some() && !state.held.contains_key(&key);
+            let is_deleted =
+                state.known.last_operation(id, hash).is_some() && !state.held.contains_key(&key);
             return Ok(state.loaded(&key).filter(|_| is_deleted));
         }
         drop(state);
@@ -61,7 +62,7 @@ impl ProblemLibrary {
 
     /// Returns the hash of the version in use, whether or not its files are here.
     #[must_use]
-    pub fn in_use(&self, id: &ProblemId) -> Option<ContentHash> {
+    pub fn active_version(&self, id: &ProblemId) -> Option<ContentHash> {
         let contents = self.contents();
         let loaded = contents.by_id.get(id).map(|it| it.hash);
         loaded.or_else(|| contents.awaited.get(id).copied())
@@ -69,16 +70,20 @@ impl ProblemLibrary {
 
     /// Returns the versions of the contests that are not over, those with the nearest start first.
     #[must_use]
-    pub fn upcoming(&self, all: &Contests, now: Timestamp) -> Vec<(ProblemId, ContentHash)> {
+    pub fn upcoming_versions(
+        &self,
+        all: &Contests,
+        now: Timestamp,
+    ) -> Vec<(ProblemId, ContentHash)> {
         let mut open = Vec::from_iter(all.by_id.values().filter(|it| it.phase(now) != Phase::Over));
         open.sort_by_key(|it| it.schedule.start.0.abs_diff(now.0));
         let ids = open.into_iter().take(MAX_UPCOMING).flat_map(|contest| {
             contest
                 .problems
                 .iter()
-                .filter_map(move |it| self.listed(contest, &it.id))
+                .filter_map(move |it| self.contest_problem_id(contest, &it.id))
         });
-        let versions = ids.filter_map(|id| self.in_use(&id).map(|hash| (id, hash)));
+        let versions = ids.filter_map(|id| self.active_version(&id).map(|hash| (id, hash)));
         let mut seen = HashSet::new();
         versions
             .filter(|it| seen.insert(it.1))
@@ -92,7 +97,7 @@ impl ProblemLibrary {
     pub fn version_for(&self, submission: &Submission) -> Option<ContentHash> {
         let id = &submission.problem;
         let extras = &submission.extras;
-        let in_use = self.in_use(id);
+        let in_use = self.active_version(id);
         let is_kept = |hash: &ContentHash| {
             let key = (id.clone(), *hash);
             let is_configured = self.active_or_configured(id, *hash).is_some();
@@ -149,7 +154,7 @@ impl ProblemLibrary {
             known => return Ok(known.flatten()),
         }
         let dir = self.uploads()?.versions.package_dir(&key.0, key.1);
-        self.register(key, self.shared.cache.load(&dir, &Leniency::kept()))
+        self.register(key, self.shared.cache.load(&dir, &Leniency::for_imported()))
     }
 
     /// Notes the result of loading a version, and returns the instance that its users share.

@@ -111,7 +111,7 @@ impl ProblemLibrary {
     /// Returns the missing versions that may be fetched at the monotonic time `now`. Those in use
     /// come first, and recent uploads come before older ones.
     #[must_use]
-    pub fn wanted(&self, now: Duration) -> Vec<VersionKey> {
+    pub fn versions_to_fetch(&self, now: Duration) -> Vec<VersionKey> {
         let state = self.state();
         let contents = self.shared.packages.read();
         let due = state.missing.iter().filter(|(_, it)| it.not_before <= now);
@@ -119,7 +119,7 @@ impl ProblemLibrary {
         due.sort_by_cached_key(|(id, hash)| {
             Reverse((
                 contents.awaited.get(id) == Some(hash),
-                state.known.mark(id, *hash),
+                state.known.last_operation(id, *hash),
             ))
         });
         due

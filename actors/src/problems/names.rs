@@ -8,10 +8,10 @@ use std::cell::LazyCell;
 use std::sync::Arc;
 
 use contests::Contest;
-use judging::identities::Holder;
+use judging::identities::NameHolder;
 use judging::ids::ProblemId;
 use judging::submissions::Submission;
-use judging::tenants::OPERATOR;
+use judging::tenants::OPERATOR_TENANT;
 
 use super::ProblemLibrary;
 use crate::contests::Contests;
@@ -21,8 +21,8 @@ impl ProblemLibrary {
     #[must_use]
     pub fn resolve_for(&self, tenant: &str, name: &ProblemId) -> ProblemId {
         match name.split() {
-            Some((OPERATOR, name)) => name.into(),
-            None if tenant != OPERATOR => {
+            Some((OPERATOR_TENANT, name)) => name.into(),
+            None if tenant != OPERATOR_TENANT => {
                 let own = ProblemId::of_tenant(tenant, name.as_str());
                 let exists = self.is_uploaded(&own);
                 if exists { own } else { name.clone() }
@@ -32,7 +32,7 @@ impl ProblemLibrary {
     }
 
     /// Returns the id that the submissions to a contest's problem have. A different problem may
-    /// have that id now, so use [`ProblemLibrary::listed`] to find a package.
+    /// have that id now, so use [`ProblemLibrary::contest_problem_id`] to find a package.
     #[must_use]
     pub fn listed_id(&self, contest: &Contest, name: &ProblemId) -> ProblemId {
         match contest.bindings.get(name) {
@@ -43,20 +43,20 @@ impl ProblemLibrary {
 
     /// Returns the id of a contest's problem, unless that problem was deleted.
     #[must_use]
-    pub fn listed(&self, contest: &Contest, name: &ProblemId) -> Option<ProblemId> {
+    pub fn contest_problem_id(&self, contest: &Contest, name: &ProblemId) -> Option<ProblemId> {
         let id = self.listed_id(contest, name);
         let bound = contest.bindings.get(name).and_then(|it| it.incarnation);
         bound
-            .is_none_or(|it| it == self.holder(&id).incarnation)
+            .is_none_or(|it| it == self.holder_of_id(&id).incarnation)
             .then_some(id)
     }
 
     /// Returns the contests of all tenants that list the problem that has this id now.
     #[must_use]
     pub fn contests_listing(&self, all: &Contests, id: &ProblemId) -> Vec<Arc<Contest>> {
-        let holder = LazyCell::new(|| self.holder(id));
+        let holder = LazyCell::new(|| self.holder_of_id(id));
         let lists = |contest: &&Arc<Contest>| {
-            contest.listing(id).is_some_and(|listed| {
+            contest.problem_entry(id).is_some_and(|listed| {
                 let bound = contest
                     .bindings
                     .get(&listed.id)
@@ -65,7 +65,7 @@ impl ProblemLibrary {
                     && bound.is_none_or(|it| it == holder.incarnation)
             })
         };
-        all.naming(id).filter(lists).cloned().collect()
+        all.with_problem_name(id).filter(lists).cloned().collect()
     }
 
     /// Whether a submission is for the problem that has its id now, and not for a deleted one.
@@ -75,8 +75,8 @@ impl ProblemLibrary {
         // A judgehost has no records. Its gateway has checked the submission.
         self.shared.records.get().is_none()
             || self
-                .holder(&submission.problem)
-                .is_meant(incarnation, submission.received_at)
+                .holder_of_id(&submission.problem)
+                .matches_incarnation(incarnation, submission.received_at)
     }
 
     /// Whether a configured directory has this problem, which then outlives its uploaded versions.
@@ -87,7 +87,7 @@ impl ProblemLibrary {
 
     /// Returns the holder of an id. While the store is restarting, it is the last known one.
     #[must_use]
-    pub fn holder(&self, id: &ProblemId) -> Holder {
+    pub fn holder_of_id(&self, id: &ProblemId) -> NameHolder {
         let stored = self
             .shared
             .records
@@ -95,7 +95,7 @@ impl ProblemLibrary {
             .and_then(|it| it.store().problem_holder(id).ok());
         let mut known = self.shared.holders.lock();
         match stored {
-            Some(holder) if holder == Holder::default() => known.remove(id),
+            Some(holder) if holder == NameHolder::default() => known.remove(id),
             Some(holder) => known.insert(id.clone(), holder),
             None => return known.get(id).copied().unwrap_or_default(),
         };

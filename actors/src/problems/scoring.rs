@@ -4,9 +4,9 @@
 //! **Invariants**: these records are never changed or deleted. A package is read only until its
 //! record exists.
 
-use judging::grading::{Scale, Scheme};
+use judging::grading::{ScoreScale, ScoringScheme};
 use judging::ids::{ContentHash, ProblemId, Timestamp};
-use judging::judgements::Basis;
+use judging::judgements::ScoringBasis;
 use judging::packages::ProblemPackage;
 use judging::records::{RecordType, SCORING, TypedKey, Write};
 use serde::de::DeserializeOwned;
@@ -16,7 +16,7 @@ use store::records::{RecordError, Records};
 use super::{ProblemLibrary, Unavailable};
 
 const RULES: RecordType<RulesRecord, 2> = RecordType::new(SCORING, "{problem}/{version}");
-/// The text of a [`Scheme`] in pieces. Versions with the same scheme share them.
+/// The text of a [`ScoringScheme`] in pieces. Versions with the same scheme share them.
 const SCHEMES: RecordType<String, 3> = RecordType::new(SCORING, "{problem}/scheme/{hash}/{number}");
 const SUBSTITUTES: RecordType<Substitute, 2> =
     RecordType::new(SCORING, "{problem}/{version}/substitute");
@@ -49,9 +49,9 @@ struct Substitute {
 
 /// The rules by which a judgement is scored.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Rules {
+pub struct ScoringRules {
     /// The range of scores.
-    pub scale: Scale,
+    pub scale: ScoreScale,
     /// The version that they come from.
     pub version: Option<ContentHash>,
     /// The [`ProblemPackage::tests_hash`] of that version.
@@ -64,28 +64,28 @@ pub struct Rules {
 #[derive(Clone, Copy, Debug)]
 pub struct VersionRules {
     /// Those that apply up to a time.
-    substitute: Option<(Timestamp, Rules)>,
-    usual: Rules,
+    substitute: Option<(Timestamp, ScoringRules)>,
+    default_rules: ScoringRules,
 }
 
 impl VersionRules {
     /// Returns the rules of a judgement that ended at this time.
     #[must_use]
-    pub fn at(&self, at: Timestamp) -> Rules {
+    pub fn at(&self, at: Timestamp) -> ScoringRules {
         let substitute = self.substitute.filter(|(until, _)| at <= *until);
-        substitute.map_or(self.usual, |(_, rules)| rules)
+        substitute.map_or(self.default_rules, |(_, rules)| rules)
     }
 
     /// Whether they may change when [`ProblemLibrary::has_rules`] becomes true.
     #[must_use]
     pub fn is_provisional(&self) -> bool {
-        self.usual.is_estimated && self.substitute.is_none()
+        self.default_rules.is_estimated && self.substitute.is_none()
     }
 }
 
 /// When a judged version counts as gone although no record says that it was deleted.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub enum Unknown {
+pub enum UnknownVersionPolicy {
     /// Always, because the problem is about to change.
     IsGone,
     /// If the problem has another version. A missing directory may be back at the next start.
@@ -105,7 +105,7 @@ impl RuleWrites {
         let scale = package.scale();
         let [schemes, rules, _] = &mut self.steps;
         let scheme = (scale.is_scored && !scale.minimises).then(|| {
-            let text = Scheme::of(package).to_text().into_bytes();
+            let text = ScoringScheme::of(package).to_text().into_bytes();
             let hash = ContentHash::of(&text);
             for (number, piece) in text.chunks(PIECE_BYTES).enumerate() {
                 let piece = String::from_utf8_lossy(piece).into_owned();
@@ -127,15 +127,15 @@ impl RuleWrites {
 impl ProblemLibrary {
     /// Returns the range of a judgement's score.
     #[must_use]
-    pub fn scale(&self, problem: &ProblemId, basis: Option<Basis>) -> Scale {
+    pub fn score_scale(&self, problem: &ProblemId, basis: Option<ScoringBasis>) -> ScoreScale {
         self.rules(problem, basis).scale
     }
 
     /// Returns the rules of a judgement. A run has none.
     #[must_use]
-    pub fn rules(&self, problem: &ProblemId, basis: Option<Basis>) -> Rules {
+    pub fn rules(&self, problem: &ProblemId, basis: Option<ScoringBasis>) -> ScoringRules {
         let basis = basis.filter(|_| !problem.as_str().is_empty());
-        basis.map_or_else(Rules::default, |it| {
+        basis.map_or_else(ScoringRules::default, |it| {
             self.version_rules(problem, it.version).at(it.at)
         })
     }
@@ -143,7 +143,7 @@ impl ProblemLibrary {
     /// Returns the rules of the judgements with a version. Blocks if it has no record yet.
     #[must_use]
     pub fn version_rules(&self, problem: &ProblemId, version: ContentHash) -> VersionRules {
-        let estimate = |other: Option<ContentHash>| Rules {
+        let estimate = |other: Option<ContentHash>| ScoringRules {
             is_estimated: true,
             ..other
                 .and_then(|it| self.own_rules(problem, it))
@@ -151,21 +151,21 @@ impl ProblemLibrary {
         };
         let substitute = self.scoring_record(&SUBSTITUTES.key([problem, &version]));
         let substitute = substitute.map(|it| (it.until, estimate(it.version)));
-        let usual = self
+        let default = self
             .own_rules(problem, version)
             .or(substitute.map(|it| it.1));
         VersionRules {
-            usual: usual.unwrap_or_else(|| estimate(self.in_use(problem))),
+            default_rules: default.unwrap_or_else(|| estimate(self.active_version(problem))),
             substitute,
         }
     }
 
     /// Returns the rules of a version itself, if they are known. Blocks if it has no record yet.
     #[must_use]
-    pub fn own_rules(&self, problem: &ProblemId, version: ContentHash) -> Option<Rules> {
+    pub fn own_rules(&self, problem: &ProblemId, version: ContentHash) -> Option<ScoringRules> {
         let (scale, tests) =
             if let Some(record) = self.scoring_record(&RULES.key([problem, &version])) {
-                let scale = Scale {
+                let scale = ScoreScale {
                     is_scored: record.is_scored,
                     minimises: record.minimises,
                     max_score: record.max_score.and_then(|it| it.parse().ok()),
@@ -176,7 +176,7 @@ impl ProblemLibrary {
                 let package = self.version(problem, version).ok()??;
                 (package.scale(), package.tests_hash())
             };
-        Some(Rules {
+        Some(ScoringRules {
             scale,
             version: Some(version),
             tests: Some(tests),
@@ -186,7 +186,11 @@ impl ProblemLibrary {
 
     /// Returns what computes the scores of subtasks, if scores count as points. Blocks.
     #[must_use]
-    pub fn scheme(&self, problem: &ProblemId, rules: &Rules) -> Option<Scheme> {
+    pub fn scoring_scheme(
+        &self,
+        problem: &ProblemId,
+        rules: &ScoringRules,
+    ) -> Option<ScoringScheme> {
         let version = rules
             .version
             .filter(|_| rules.scale.is_scored && !rules.scale.minimises)?;
@@ -196,13 +200,13 @@ impl ProblemLibrary {
                 .scheme?;
             let piece =
                 |number: usize| self.scoring_record(&SCHEMES.key([problem, &hash, &number]));
-            Scheme::from_text(&(0..pieces).map(piece).collect::<Option<String>>()?)
+            ScoringScheme::from_text(&(0..pieces).map(piece).collect::<Option<String>>()?)
         };
         stored().or_else(|| {
             self.version(problem, version)
                 .ok()?
                 .as_deref()
-                .map(Scheme::of)
+                .map(ScoringScheme::of)
         })
     }
 
@@ -225,15 +229,19 @@ impl ProblemLibrary {
         &self,
         records: &Records,
         problem: &ProblemId,
-        unknown: Unknown,
+        unknown: UnknownVersionPolicy,
         writes: &mut RuleWrites,
     ) -> Result<bool, RecordError> {
         // This is read before the substitutes, because whoever changes it writes those first.
-        let in_use = self.in_use(problem);
+        let in_use = self.active_version(problem);
         let store = records.store();
         let mut versions = store.judged_versions(problem).map_err(RecordError::Read)?;
         if versions.contains(&None) {
-            versions.extend(self.marks(|it| it.versions(problem)).into_iter().map(Some));
+            versions.extend(
+                self.version_marks(|it| it.versions(problem))
+                    .into_iter()
+                    .map(Some),
+            );
         }
         versions.insert(in_use);
         let mut is_complete = true;
@@ -242,12 +250,14 @@ impl ProblemLibrary {
                 continue;
             }
             let key = SUBSTITUTES.key([problem, &version]);
-            let is_marked = self.marks(|it| it.mark(problem, version)).is_some();
+            let is_marked = self
+                .version_marks(|it| it.last_operation(problem, version))
+                .is_some();
             if let Ok(Some(package)) = self.version(problem, version) {
                 writes.add(problem, &package);
-            } else if self.marks(|it| it.has(problem, version)) {
+            } else if self.version_marks(|it| it.has(problem, version)) {
                 is_complete &= self.check_files(problem, version) != Err(Unavailable::Arriving);
-            } else if (unknown == Unknown::IsGone || is_marked || in_use.is_some())
+            } else if (unknown == UnknownVersionPolicy::IsGone || is_marked || in_use.is_some())
                 && records.get(&key)?.is_none()
             {
                 tracing::warn!(%problem, %version, "a judged version is gone; its scores are kept");

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use judging::ids::Timestamp;
 
-use super::inventory::{MAX_DELETIONS, Mark, VersionState};
+use super::inventory::{MAX_DELETIONS, VersionMark, VersionState};
 use super::state::VersionKey;
 use super::uploads::Uploads;
 use super::{ProblemLibrary, UploadError};
@@ -23,7 +23,7 @@ impl ProblemLibrary {
     ///
     /// # Errors
     /// [`UploadError::Disk`]. The next call repeats what failed.
-    pub fn settle(&self) -> Result<(), UploadError> {
+    pub fn reconcile_versions(&self) -> Result<(), UploadError> {
         let uploads = self.uploads()?;
         self.load_awaited();
         let mut has_new_deletions = uploads.disk.lock();
@@ -82,11 +82,11 @@ impl ProblemLibrary {
     ) -> io::Result<bool> {
         let mut state = self.state();
         let is_paused = Arc::strong_count(&state.pause) > 1;
-        if is_paused && state.unrecorded.mark(&key.0, key.1).is_none() {
+        if is_paused && state.unrecorded.last_operation(&key.0, key.1).is_none() {
             return Ok(false);
         }
         let exists = state.exists(key);
-        let mut mark = state.known.mark(&key.0, key.1);
+        let mut mark = state.known.last_operation(&key.0, key.1);
         let stays =
             exists || is_paused || state.held.contains_key(key) || state.loaded(key).is_some();
         let is_removed = !stays && state.files.remove(key).is_some();
@@ -94,7 +94,7 @@ impl ProblemLibrary {
             mark = None;
         }
         drop(state);
-        let before = uploads.inventory.borrow().mark(&key.0, key.1);
+        let before = uploads.inventory.borrow().last_operation(&key.0, key.1);
         if is_removed {
             uploads.versions.remove(&key.0, key.1);
             self.shared.testcases.close(key.1);
@@ -112,7 +112,7 @@ impl ProblemLibrary {
                 },
                 None => {}
             }
-            let is_deletion = |it: &Mark| it.fate == VersionState::Deleted;
+            let is_deletion = |it: &VersionMark| it.fate == VersionState::Deleted;
             *has_new_deletions |= before.iter().chain(&mark).any(is_deletion);
             uploads
                 .inventory

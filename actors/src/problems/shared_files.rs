@@ -32,7 +32,7 @@ struct Group {
 
 impl SharedFiles {
     /// Lets later files become links to this one.
-    pub fn offer(&mut self, path: &Path, file: &Metadata) {
+    pub fn register(&mut self, path: &Path, file: &Metadata) {
         if file.is_file() && self.inodes.insert(file.ino()) {
             let group = self.groups.entry((file.len(), file.mode())).or_default();
             group.unread.push(path.to_owned());
@@ -41,7 +41,7 @@ impl SharedFiles {
 
     /// Replaces a file with a link to an equal one, and returns whether it is shared now. The link
     /// is created in the directory `scratch` first.
-    pub fn share(&mut self, path: &Path, file: &Metadata, scratch: &Path) -> bool {
+    pub fn link_duplicate(&mut self, path: &Path, file: &Metadata, scratch: &Path) -> bool {
         if self.inodes.contains(&file.ino()) {
             return true;
         }
@@ -67,13 +67,13 @@ impl ProblemLibrary {
     pub fn share_files(&self, id: &ProblemId, root: &Path) {
         let mut shared = SharedFiles::default();
         let scratch = root.parent().unwrap_or(root);
-        let versions = self.marks(|it| it.versions(id)).into_iter();
+        let versions = self.version_marks(|it| it.versions(id)).into_iter();
         let dirs = versions.filter_map(|it| self.version_dir(id, it));
         for dir in dirs.filter(|it| it.exists()).take(SEARCHED_VERSIONS) {
-            walk_tree(&dir, &mut |path, file| shared.offer(path, file));
+            walk_tree(&dir, &mut |path, file| shared.register(path, file));
         }
         walk_tree(root, &mut |path, file| {
-            shared.share(path, file, scratch);
+            shared.link_duplicate(path, file, scratch);
         });
     }
 }
@@ -118,8 +118,8 @@ mod tests {
             let path = dir.path().join(name.to_string());
             fs::write(&path, content).unwrap();
             fs::set_permissions(&path, fs::Permissions::from_mode(mode)).unwrap();
-            shared.share(&path, &path.metadata().unwrap(), dir.path());
-            shared.offer(&path, &path.metadata().unwrap());
+            shared.link_duplicate(&path, &path.metadata().unwrap(), dir.path());
+            shared.register(&path, &path.metadata().unwrap());
             assert_eq!(path.metadata().unwrap().nlink(), links);
             assert_eq!(fs::read_to_string(path).unwrap(), content);
         }

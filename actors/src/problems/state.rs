@@ -10,7 +10,7 @@ use judging::ids::{ContentHash, ProblemId, Timestamp};
 use judging::packages::ProblemPackage;
 
 use super::BrokenPackage;
-use super::inventory::{Inventory, Mark};
+use super::inventory::{Inventory, VersionMark};
 
 /// After this many failed fetches, a version is reported as lost. It is still requested.
 const MAX_FAILURES: u32 = 4;
@@ -79,8 +79,12 @@ impl State {
     }
 
     /// Notes the mark in a version's record. Returns the mark that counts.
-    pub(super) fn recorded(&mut self, key: &VersionKey, mark: Option<Mark>) -> Option<Mark> {
-        let unrecorded = self.unrecorded.mark(&key.0, key.1);
+    pub(super) fn recorded(
+        &mut self,
+        key: &VersionKey,
+        mark: Option<VersionMark>,
+    ) -> Option<VersionMark> {
+        let unrecorded = self.unrecorded.last_operation(&key.0, key.1);
         if unrecorded <= mark {
             self.unrecorded.set(key, None);
         }

@@ -14,7 +14,7 @@ use judging::packages::ProblemPackage;
 use parking_lot::Mutex;
 use rustix::fs::{MemfdFlags, Mode, OFlags};
 
-use crate::descriptors::Descriptors;
+use crate::descriptors::DescriptorLimit;
 
 /// The most that the copies of open inputs take in the temporary directory, beyond the newest.
 const COPIED_BYTES: u64 = 256 << 20;
@@ -126,7 +126,7 @@ impl Lru {
         testcase: Arc<OpenTestcase>,
         copied_bytes: u64,
     ) -> Vec<Entry> {
-        let max_open = Descriptors::of_process().testcases();
+        let max_open = DescriptorLimit::of_process().testcases();
         let mut closed = Vec::new();
         while (self.entries.len() >= max_open || self.copied_bytes() > COPIED_BYTES)
             && let Some((&oldest, _)) = self.entries.iter().min_by_key(|(_, it)| it.used)

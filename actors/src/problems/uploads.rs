@@ -16,7 +16,7 @@ use tokio::sync::watch;
 
 use super::inventory::Inventory;
 use super::state::VersionKey;
-use super::versions::{Incoming, Versions, sync_all};
+use super::versions::{StagingDir, Versions, sync_all};
 use super::{BrokenPackage, ProblemLibrary, broken};
 
 /// The directory of uploaded versions.
@@ -31,19 +31,19 @@ pub(super) struct Uploads {
 
 /// An uploaded package that has been read and is not served yet.
 #[derive(Debug)]
-pub struct Staged {
+pub struct StagedPackage {
     /// The package, in the directory that it was unpacked into.
     pub package: Arc<ProblemPackage>,
     /// The warnings from reading it.
     pub warnings: Vec<PackageWarning>,
 }
 
-impl Staged {
+impl StagedPackage {
     /// Reads the package in the directory `id` of `incoming`. Blocks: reads every byte.
     ///
     /// # Errors
     /// [`UploadError`].
-    pub fn read(incoming: &Incoming, id: &ProblemId) -> Result<Self, UploadError> {
+    pub fn read(incoming: &StagingDir, id: &ProblemId) -> Result<Self, UploadError> {
         let mut package = staged(incoming, id, &Leniency::default())?;
         check_limits(&package)?;
         super::check_function_data(&package).map_err(UploadError::Package)?;
@@ -52,7 +52,7 @@ impl Staged {
             // Remove the misnamed files, so that every program that reads the package later sees
             // the same content.
             remove_all(&package.root, &package.misnamed).map_err(UploadError::Disk)?;
-            package = staged(incoming, id, &Leniency::kept())?;
+            package = staged(incoming, id, &Leniency::for_imported())?;
         }
         let package = Arc::new(package);
         Ok(Self { package, warnings })
@@ -92,7 +92,7 @@ impl ProblemLibrary {
             }
             state.files.entry(key).or_default();
         }
-        self.adopt(&inventory);
+        self.adopt_marks(&inventory);
         self.shared.uploads.get_or_init(|| Uploads {
             versions,
             disk: Mutex::default(),
@@ -108,7 +108,7 @@ impl ProblemLibrary {
     ///
     /// # Errors
     /// [`UploadError::Off`] or [`UploadError::Disk`].
-    pub fn incoming(&self) -> Result<Incoming, UploadError> {
+    pub fn create_staging_dir(&self) -> Result<StagingDir, UploadError> {
         self.uploads()?
             .versions
             .incoming()
@@ -120,9 +120,9 @@ impl ProblemLibrary {
     ///
     /// # Errors
     /// [`UploadError`], also if the package has another hash.
-    pub fn hold(
+    pub fn store_and_hold(
         &self,
-        incoming: &Incoming,
+        incoming: &StagingDir,
         key: &VersionKey,
     ) -> Result<Arc<ProblemPackage>, UploadError> {
         self.share_files(&key.0, &incoming.path().join(key.0.as_str()));
@@ -136,7 +136,8 @@ impl ProblemLibrary {
         }
     }
 
-    /// Like [`ProblemLibrary::hold`] for files that are on disk already. Returns whether they are.
+    /// Like [`ProblemLibrary::store_and_hold`] for files that are on disk already. Returns whether
+    /// they are.
     #[must_use]
     pub fn hold_stored(&self, key: &VersionKey) -> bool {
         let Ok(Some(_loaded)) = self.load_version(key) else {
@@ -165,7 +166,7 @@ impl ProblemLibrary {
 
     fn place(
         &self,
-        incoming: &Incoming,
+        incoming: &StagingDir,
         key: &VersionKey,
         replaces: bool,
     ) -> Result<Arc<ProblemPackage>, UploadError> {
@@ -186,7 +187,7 @@ impl ProblemLibrary {
         state.hold(key, wall_now());
         drop((state, disk));
         let dir = uploads.versions.package_dir(&key.0, key.1);
-        let loaded = self.shared.cache.reload(&dir, &Leniency::kept());
+        let loaded = self.shared.cache.reload(&dir, &Leniency::for_imported());
         self.register(key, loaded)?.ok_or(UploadError::NoVersion)
     }
 }
@@ -231,7 +232,7 @@ fn remove_all(root: &Path, paths: &[PathBuf]) -> io::Result<()> {
 
 /// Loads the package in the directory `id` of `incoming`, and checks that it is supported.
 fn staged(
-    incoming: &Incoming,
+    incoming: &StagingDir,
     id: &ProblemId,
     leniency: &Leniency,
 ) -> Result<ProblemPackage, UploadError> {

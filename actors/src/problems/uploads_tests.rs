@@ -39,7 +39,7 @@ fn open(dir: &Path, store: &Store) -> ProblemLibrary {
     write(&dir.join("problems"), "0\n");
     let library = ProblemLibrary::load(vec![dir.join("problems")], dir);
     library.open_uploads(&dir.join("packages")).unwrap();
-    library.follow(store, true);
+    library.follow_records(store, true);
     library
 }
 
@@ -65,17 +65,20 @@ impl Fixture {
         self.library = open(self.dir.path(), self.records.store());
     }
 
-    fn incoming(&self, answer: &str) -> Incoming {
-        let incoming = self.library.incoming().unwrap();
+    fn incoming(&self, answer: &str) -> StagingDir {
+        let incoming = self.library.create_staging_dir().unwrap();
         write(incoming.path(), answer);
         incoming
     }
 
     fn hold(&self, answer: &str) -> ContentHash {
         let incoming = self.incoming(answer);
-        let hash = Staged::read(&incoming, &self.id).unwrap().package.hash;
+        let hash = StagedPackage::read(&incoming, &self.id)
+            .unwrap()
+            .package
+            .hash;
         self.library
-            .hold(&incoming, &(self.id.clone(), hash))
+            .store_and_hold(&incoming, &(self.id.clone(), hash))
             .unwrap()
             .hash
     }
@@ -92,7 +95,7 @@ impl Fixture {
 
     async fn apply(&self, write: Write) {
         self.records.write_all(vec![write]).await.unwrap();
-        self.library.settle().unwrap();
+        self.library.reconcile_versions().unwrap();
     }
 
     /// Applies the upload of a version as the first commit of a stream.
@@ -131,7 +134,7 @@ impl Fixture {
     }
 
     fn on_disk(&self) -> usize {
-        self.library.settle().unwrap();
+        self.library.reconcile_versions().unwrap();
         fs::read_dir(self.dir.path().join("packages/sum")).map_or(0, Iterator::count)
     }
 }
@@ -147,7 +150,7 @@ async fn the_latest_record_counts_and_files_stay_while_they_are_used() {
         assert_eq!(fixture.active(), hash);
     }
     fixture.restart();
-    assert_eq!(fixture.library.unrecorded(9), []);
+    assert_eq!(fixture.library.unrecorded_marks(9), []);
     for hash in [configured, first, second] {
         assert_eq!(fixture.library.with_hash(hash).unwrap().unwrap().hash, hash);
     }
@@ -164,7 +167,7 @@ async fn a_crash_after_an_undone_upload_does_not_bring_it_back() {
     let mut fixture = Fixture::new();
     let [undone, winner] = ["3", "4"].map(|it| fixture.hold(it));
     fixture.commit_first(undone).await;
-    fixture.library.settle().unwrap();
+    fixture.library.reconcile_versions().unwrap();
     assert_eq!(fixture.active(), undone);
     let store = fixture.records.store().clone();
     let sets = store.records(None).unwrap();
@@ -174,12 +177,12 @@ async fn a_crash_after_an_undone_upload_does_not_bring_it_back() {
         revision: set.revision,
     });
     store.expire(removals.collect()).await;
-    store.note_undone(sets).await.unwrap();
+    store.record_undone_packages(sets).await.unwrap();
     fixture.commit_first(winner).await;
     fixture.restart();
-    assert_eq!(fixture.library.unrecorded(9), []);
+    assert_eq!(fixture.library.unrecorded_marks(9), []);
     assert_eq!(
-        fixture.library.marks(|it| it.versions(&fixture.id)),
+        fixture.library.version_marks(|it| it.versions(&fixture.id)),
         [winner]
     );
 }
@@ -228,14 +231,24 @@ async fn nothing_replaces_a_damaged_version_until_its_files_arrive() {
     for delay in [1, 2, 4, 8] {
         assert_eq!(library.current(&key.0).unwrap_err(), Unavailable::Arriving);
         assert_eq!(
-            (library.wanted(now).len(), library.arriving_since_start()),
+            (
+                library.versions_to_fetch(now).len(),
+                library.arriving_since_start()
+            ),
             (1, 1)
         );
         library.fetch_failed(&key, now);
         now += Duration::from_secs(delay);
-        assert_eq!(library.wanted(now - Duration::from_millis(1)), []);
+        assert_eq!(
+            library.versions_to_fetch(now - Duration::from_millis(1)),
+            []
+        );
     }
-    assert!(library.hold(&fixture.incoming("other"), &key).is_err());
+    assert!(
+        library
+            .store_and_hold(&fixture.incoming("other"), &key)
+            .is_err()
+    );
     assert!(matches!(library.current(&key.0), Err(Unavailable::Lost(_))));
     assert_eq!(library.arriving_since_start(), 0);
     let changed = library.changed();
@@ -249,9 +262,9 @@ async fn an_older_list_does_not_restore_a_deleted_version() {
     let fixture = Fixture::new();
     let hash = fixture.hold("3");
     fixture.record(hash, Uploaded).await;
-    let older = fixture.library.marks(Clone::clone);
+    let older = fixture.library.version_marks(Clone::clone);
     fixture.record(hash, Deleted).await;
-    fixture.library.adopt(&older);
+    fixture.library.adopt_marks(&older);
     assert!(fixture.library.is_configured(&fixture.id));
 }
 
@@ -270,7 +283,7 @@ async fn what_counts_as_absent_goes_and_what_was_stored_with_it_stays() {
         }
         incoming
     });
-    let read = Staged::read(&new, &fixture.id).unwrap();
+    let read = StagedPackage::read(&new, &fixture.id).unwrap();
     let messages = read.warnings.iter().map(ToString::to_string);
     assert_eq!(
         messages
@@ -285,10 +298,12 @@ async fn what_counts_as_absent_goes_and_what_was_stored_with_it_stays() {
         2
     );
 
-    let hash = staged(&old, &fixture.id, &Leniency::kept()).unwrap().hash;
+    let hash = staged(&old, &fixture.id, &Leniency::for_imported())
+        .unwrap()
+        .hash;
     fixture
         .library
-        .hold(&old, &(fixture.id.clone(), hash))
+        .store_and_hold(&old, &(fixture.id.clone(), hash))
         .unwrap();
     fixture.record(hash, Uploaded).await;
     fixture.restart();
@@ -301,7 +316,7 @@ async fn a_limit_that_nobody_could_use_is_refused() {
     let upload = |yaml: &str| {
         let incoming = fixture.incoming("3");
         fs::write(incoming.path().join("sum/problem.yaml"), yaml).unwrap();
-        match Staged::read(&incoming, &fixture.id) {
+        match StagedPackage::read(&incoming, &fixture.id) {
             Ok(uploaded) => Ok(uploaded.package.max_submission_bytes()),
             Err(UploadError::Package(broken)) => Err(broken.code),
             Err(other) => panic!("{other}"),

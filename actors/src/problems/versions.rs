@@ -15,8 +15,8 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
-use super::inventory::{Entry, Inventory, Mark, VersionState};
-use super::{Summary, VersionKey};
+use super::inventory::{Entry, Inventory, VersionMark, VersionState};
+use super::{VersionKey, VersionSummary};
 use crate::checksummed;
 
 const INCOMING: &str = ".incoming";
@@ -44,11 +44,11 @@ pub(super) struct Versions {
 
 /// A staging directory for an upload. It is removed when this is dropped.
 #[derive(Debug)]
-pub struct Incoming {
+pub struct StagingDir {
     dir: PathBuf,
 }
 
-impl Incoming {
+impl StagingDir {
     /// Where its files may be put.
     #[must_use]
     pub fn path(&self) -> &Path {
@@ -56,7 +56,7 @@ impl Incoming {
     }
 }
 
-impl Drop for Incoming {
+impl Drop for StagingDir {
     fn drop(&mut self) {
         if let Err(error) = fs::remove_dir_all(&self.dir)
             && error.kind() != io::ErrorKind::NotFound
@@ -86,7 +86,7 @@ impl Versions {
             } else if is_described(&dir) {
                 checksummed::verify(&dir.join(DESCRIPTION));
                 if let Some(mark) = stored_mark(&dir) {
-                    inventory.note(&Entry {
+                    inventory.record(&Entry {
                         problem,
                         hash,
                         mark,
@@ -118,11 +118,11 @@ impl Versions {
     }
 
     /// An empty directory on the same file system.
-    pub(super) fn incoming(&self) -> io::Result<Incoming> {
+    pub(super) fn incoming(&self) -> io::Result<StagingDir> {
         judging::reserve::check(&self.root, 0)?;
         let dir = self.root.join(INCOMING).join(Uuid::now_v7().to_string());
         fs::create_dir_all(&dir)?;
-        Ok(Incoming { dir })
+        Ok(StagingDir { dir })
     }
 
     /// The directory of a version's package.
@@ -131,7 +131,7 @@ impl Versions {
     }
 
     /// Reads the description of a version.
-    pub(super) fn summary(&self, key: &VersionKey) -> Option<Summary> {
+    pub(super) fn summary(&self, key: &VersionKey) -> Option<VersionSummary> {
         read(&self.dir(&key.0, key.1).join(DESCRIPTION)).ok()
     }
 
@@ -154,7 +154,7 @@ impl Versions {
     }
 
     /// Durably notes that a version was committed with this mark.
-    pub(super) fn describe(&self, package: &ProblemPackage, mark: Mark) -> io::Result<()> {
+    pub(super) fn describe(&self, package: &ProblemPackage, mark: VersionMark) -> io::Result<()> {
         let description = Description {
             uploaded_at: mark.at,
             number: mark.number,
@@ -238,7 +238,7 @@ impl StoredPackages {
             }
             let package = dir.join(problem.as_str());
             let description = dir.join(DESCRIPTION);
-            let reason = match packages::load_with(&package, &Leniency::kept()) {
+            let reason = match packages::load_with(&package, &Leniency::for_imported()) {
                 Ok(loaded) if loaded.hash == hash => read::<Description>(&description)
                     .err()
                     .filter(|_| is_described(&dir))
@@ -251,12 +251,14 @@ impl StoredPackages {
                     "version {hash} of problem {problem} is damaged ({reason}): upload it again"
                 )
             }));
-            stored.damage.extend(checksummed::damage(&description));
+            stored
+                .damage
+                .extend(checksummed::describe_damage(&description));
             stored.paths.extend([package, description]);
         }
         stored
             .damage
-            .extend(checksummed::damage(&root.join(DELETIONS)));
+            .extend(checksummed::describe_damage(&root.join(DELETIONS)));
         stored.paths.push(root.join(DELETIONS));
         stored.paths.retain(|path| path.exists());
         Ok(stored)
@@ -266,15 +268,15 @@ impl StoredPackages {
 /// Whether the version in `dir` has a description, or has lost it.
 fn is_described(dir: &Path) -> bool {
     let path = dir.join(DESCRIPTION);
-    path.exists() || checksummed::damage(&path).is_some()
+    path.exists() || checksummed::describe_damage(&path).is_some()
 }
 
 /// Reads the mark of the version in `dir`. An unreadable description is logged.
-fn stored_mark(dir: &Path) -> Option<Mark> {
+fn stored_mark(dir: &Path) -> Option<VersionMark> {
     let stored = read::<Description>(&dir.join(DESCRIPTION)).inspect_err(|error| {
         tracing::error!(dir = %dir.display(), %error, "a version of a problem cannot be read");
     });
-    stored.ok().map(|it| Mark {
+    stored.ok().map(|it| VersionMark {
         at: it.uploaded_at,
         number: it.number,
         fate: VersionState::Uploaded,

@@ -38,7 +38,7 @@ async fn whatever_a_frozen_worker_is_asked_has_an_end() {
         *world.script.frozen.lock() = 1;
         let answer = match question {
             0 => sandbox.place(Vec::new()).await,
-            1 => sandbox.furnish(Vec::new(), true).await,
+            1 => sandbox.populate_dir(Vec::new(), true).await,
             2 => sandbox.reset_work(&[]).await,
             3 => sandbox.take("/tmp", &[]).await.map(drop),
             _ => sandbox.collect("/tmp", limits).await.map(drop),

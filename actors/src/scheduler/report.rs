@@ -3,7 +3,7 @@
 use actix::prelude::*;
 use judging::ids::{JudgementId, LanguageId, ProblemId, Timestamp};
 
-use super::{Counts, Scheduler};
+use super::{JobCounts, Scheduler};
 use crate::job_source::QueueDepth;
 use crate::pool::{PoolKind, PoolReport};
 
@@ -39,7 +39,7 @@ pub struct SchedulerReport {
     /// Jobs that wait.
     pub waiting: QueueDepth,
     /// Counts of job outcomes since startup.
-    pub counts: Counts,
+    pub counts: JobCounts,
     /// Whether it is shutting down.
     pub draining: bool,
 }

@@ -190,7 +190,7 @@ async fn what_only_a_broken_pool_can_run_waits_for_it_and_holds_nobody_up() {
     tokio::time::pause();
     *world.script.unprepared.lock() = 5;
     let lease = world.pool.lease(Urgency::Foreground).await.unwrap();
-    while world.pool.works() {
+    while world.pool.is_healthy() {
         drop(lease.sandbox().await);
     }
     drop(lease);

@@ -3,27 +3,27 @@
 
 use contests::decisions::{PENALTIES, penalty_minutes};
 use contests::scoreboards::Change;
-use judging::amendments::{Amendment, Current};
+use judging::amendments::{Amendment, CurrentJudgement};
 use judging::events::Event;
 use judging::ids::{ContestId, SubmissionId};
-use store::{Fetch, Store, StoreError};
+use store::{OutputFetch, Store, StoreError};
 
-use super::outcomes::Outcomes;
+use super::outcomes::OutcomeReader;
 
 /// Returns the contest of a submission, and the changes that give its board the current judgement.
 /// `considered` is an amendment that counts as if it were stored.
 pub(super) fn changes(
     store: &Store,
-    outcomes: &mut Outcomes<'_>,
+    outcomes: &mut OutcomeReader<'_>,
     submission: SubmissionId,
     considered: Option<&Amendment>,
 ) -> Result<Option<(ContestId, Vec<Change>)>, StoreError> {
-    let Some(head) = store.view(submission)?.map(|it| it.submission) else {
+    let Some(head) = store.submission_view(submission)?.map(|it| it.submission) else {
         return Ok(None);
     };
     let mut amendments = store.amendments(submission)?;
     amendments.extend(considered.cloned());
-    let current = Current::of(submission, &amendments);
+    let current = CurrentJudgement::of(submission, &amendments);
     let (Some(contest), Some(team), Some(summary)) =
         (head.contest, head.team, store.summary_of(&current)?)
     else {
@@ -36,7 +36,7 @@ pub(super) fn changes(
         return Ok(Some((contest, vec![Change::Withdrawn { submission }])));
     }
     let report = (summary.score.is_some() || summary.overridden)
-        .then(|| store.report_with(&current, Fetch::Nothing));
+        .then(|| store.report_with_outputs(&current, OutputFetch::Nothing));
     let outcome = match report.transpose()?.flatten() {
         Some(report) => outcomes.of(&head.problem, &report).amended(&amendments),
         None => summary.verdict.into(),

@@ -14,9 +14,9 @@ use contests::{Contest, Phase};
 use judging::ids::Timestamp;
 
 use super::table::Table;
-use super::watchers::{Traffic, Watchers};
+use super::watchers::{UpdateCost, Watchers};
 use crate::problems::VersionKey;
-use crate::sessions::{Content, Frame, Notice, Outbox};
+use crate::sessions::{ContestNotice, Frame, FrameContent, Outbox};
 
 const VIEWS: [View; 2] = [View::Jury, View::Public];
 
@@ -38,7 +38,7 @@ pub(super) struct Board {
 /// One view of one board.
 struct Side {
     table: Arc<Table>,
-    /// By their [`Traffic`].
+    /// By their [`UpdateCost`].
     watchers: [Watchers; 2],
 }
 
@@ -54,7 +54,7 @@ impl Board {
         let phase = scoreboard.contest().phase(at.now);
         let mut side = |view| Side {
             table: Arc::new(Table::first(&mut scoreboard, view, phase, at.seq, at.now)),
-            watchers: [Traffic::Light, Traffic::Heavy].map(Watchers::new),
+            watchers: [UpdateCost::Light, UpdateCost::Heavy].map(Watchers::new),
         };
         Self {
             jury: side(View::Jury),
@@ -120,13 +120,13 @@ impl Board {
     /// Sends the current table, and later ones.
     pub(super) fn subscribe(
         &mut self,
-        (view, traffic): (View, Traffic),
+        (view, traffic): (View, UpdateCost),
         session: u64,
         outbox: &Arc<Outbox>,
         seq: u64,
     ) {
         let table = self.table(view);
-        outbox.push(&Frame::new(seq, Content::Board(Arc::clone(&table))));
+        outbox.push(&Frame::new(seq, FrameContent::Board(Arc::clone(&table))));
         self.side(view).watchers[traffic as usize].add(session, outbox, table);
     }
 
@@ -143,7 +143,7 @@ impl Board {
     /// Tells the subscribers that the contest is gone.
     pub(super) fn close(&self, seq: u64) {
         let id = self.scoreboard.contest().id.clone();
-        let frame = Frame::new(seq, Content::Contest(id, Notice::Edited));
+        let frame = Frame::new(seq, FrameContent::Contest(id, ContestNotice::Edited));
         self.watchers().for_each(|it| it.push(&frame));
     }
 
@@ -153,7 +153,7 @@ impl Board {
         for view in VIEWS {
             let version =
                 u64::from(self.scoreboard.has_changed(view)) + self.side(view).table.version;
-            for traffic in [Traffic::Light, Traffic::Heavy] {
+            for traffic in [UpdateCost::Light, UpdateCost::Heavy] {
                 match self.side(view).watchers[traffic as usize].due(version) {
                     Some(due) if due <= time::Instant::now() => {
                         let table = self.table(view);

@@ -23,9 +23,9 @@ use tokio::sync::Semaphore;
 use self::state::State;
 use super::amending;
 use super::board::{Board, Instant};
-use super::outcomes::Outcomes;
+use super::outcomes::OutcomeReader;
 use super::table::Table;
-use super::watchers::Traffic;
+use super::watchers::UpdateCost;
 use crate::contests::Registry;
 use crate::problems::ProblemLibrary;
 use crate::sessions::Outbox;
@@ -93,7 +93,7 @@ impl Boards {
 
     /// Returns the sequence number up to which the boards have followed the log.
     #[must_use]
-    pub fn reached(&self) -> u64 {
+    pub fn applied_seq(&self) -> u64 {
         self.state.lock().reached()
     }
 
@@ -101,9 +101,12 @@ impl Boards {
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn changes_by(&self, amendments: &[Amendment]) -> Result<Vec<Change>, StoreError> {
+    pub fn changes_from_amendments(
+        &self,
+        amendments: &[Amendment],
+    ) -> Result<Vec<Change>, StoreError> {
         let mut all = Vec::new();
-        let mut outcomes = Outcomes::new(&self.problems);
+        let mut outcomes = OutcomeReader::new(&self.problems);
         for one in amendments {
             let found = amending::changes(&self.store, &mut outcomes, one.submission, Some(one))?;
             all.extend(found.into_iter().flat_map(|(_, changes)| changes));
@@ -133,7 +136,7 @@ impl Boards {
     pub(crate) fn subscribe(
         &self,
         contest: &ContestId,
-        sort: (View, Traffic),
+        sort: (View, UpdateCost),
         session: u64,
         outbox: &Arc<Outbox>,
     ) -> bool {

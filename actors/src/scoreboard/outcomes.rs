@@ -4,24 +4,24 @@ use std::collections::HashMap;
 
 use contests::scoreboards::Outcome;
 use judging::amendments::OVERRIDE_MESSAGE;
-use judging::grading::Scheme;
+use judging::grading::ScoringScheme;
 use judging::ids::{ContentHash, ProblemId};
-use judging::judgements::{Basis, VerdictReport};
+use judging::judgements::{ScoringBasis, VerdictReport};
 use store::{Store, StoreError};
 
-use crate::problems::{ProblemLibrary, Rules, VersionKey, VersionRules};
+use crate::problems::{ProblemLibrary, ScoringRules, VersionKey, VersionRules};
 
 /// Reads the rules of each version only once. Its methods block.
-pub struct Outcomes<'a> {
+pub struct OutcomeReader<'a> {
     problems: &'a ProblemLibrary,
     rules: HashMap<VersionKey, VersionRules>,
-    schemes: HashMap<Option<ContentHash>, Option<(Scheme, u64)>>,
+    schemes: HashMap<Option<ContentHash>, Option<(ScoringScheme, u64)>>,
     /// The versions whose rules this gateway does not have yet. Their judgements must be read
     /// again once [`ProblemLibrary::has_rules`] is true.
     pub missing: Vec<VersionKey>,
 }
 
-impl<'a> Outcomes<'a> {
+impl<'a> OutcomeReader<'a> {
     /// Creates an empty cache.
     #[must_use]
     pub fn new(problems: &'a ProblemLibrary) -> Self {
@@ -35,13 +35,13 @@ impl<'a> Outcomes<'a> {
 
     /// Returns the outcome of a judgement, without any subtasks that the jury has named.
     pub fn of(&mut self, problem: &ProblemId, report: &VerdictReport) -> Outcome {
-        let rules = self.rules(problem, report.basis());
+        let rules = self.rules(problem, report.scoring_basis());
         if report.score.is_none() && report.message != OVERRIDE_MESSAGE {
             return Outcome::of(report, rules.scale, None);
         }
         let scheme = self.schemes.entry(rules.version);
         let scheme = scheme.or_insert_with(|| {
-            let scheme = self.problems.scheme(problem, &rules)?;
+            let scheme = self.problems.scoring_scheme(problem, &rules)?;
             let fingerprint = scheme.fingerprint();
             Some((scheme, fingerprint))
         });
@@ -71,9 +71,9 @@ impl<'a> Outcomes<'a> {
     }
 
     /// Like [`ProblemLibrary::rules`].
-    pub fn rules(&mut self, problem: &ProblemId, basis: Option<Basis>) -> Rules {
-        let Some(Basis { version, at }) = basis else {
-            return Rules::default();
+    pub fn rules(&mut self, problem: &ProblemId, basis: Option<ScoringBasis>) -> ScoringRules {
+        let Some(ScoringBasis { version, at }) = basis else {
+            return ScoringRules::default();
         };
         let key = (problem.clone(), version);
         let problems = self.problems;

@@ -17,7 +17,7 @@ use supervision::{Faults, PanicPlace, Ping, Supervision};
 use super::*;
 use crate::contests::{Files, Registry};
 use crate::problems::ProblemLibrary;
-use crate::sessions::{Content, Delivery, Hub, Inbox, SessionHub, Topic};
+use crate::sessions::{Delivery, FrameContent, Hub, Inbox, SessionHub, Topic};
 
 const START: i64 = 1_700_000_000_000;
 const MINUTE: i64 = 60_000;
@@ -43,7 +43,7 @@ fn by_team(n: u64, team: &str, minute: i64) -> Event {
     Event::SubmissionAccepted(Box::new(one))
 }
 
-struct House {
+struct Fixture {
     _dir: tempfile::TempDir,
     clock: Arc<ManualClock>,
     store: Store,
@@ -53,7 +53,7 @@ struct House {
     tree: Supervision,
 }
 
-async fn house(before: Vec<Event>) -> House {
+async fn fixture(before: Vec<Event>) -> Fixture {
     let dir = tempfile::tempdir().expect("a directory");
     let tree = Supervision::new(Faults::on(), |_| {});
     let clock = Arc::new(ManualClock::new(Timestamp(START)));
@@ -68,7 +68,7 @@ async fn house(before: Vec<Event>) -> House {
     let actor = ScoreboardActor::new(Arc::clone(&boards), log);
     boards.prepare(&id()).await;
     let addr = tree.supervise("scoreboard", 16, |_| actor);
-    House {
+    Fixture {
         _dir: dir,
         clock,
         store,
@@ -83,10 +83,10 @@ fn id() -> ContestId {
     "final".into()
 }
 
-impl House {
+impl Fixture {
     async fn append(&self, events: Vec<Event>) {
         let seq = self.store.log().append(events).await.expect("it appends");
-        while self.boards.reached() < seq {
+        while self.boards.applied_seq() < seq {
             self.addr.send(Ping).await.ok();
         }
     }
@@ -109,8 +109,8 @@ impl House {
 fn drain(inbox: &mut Inbox) -> Vec<String> {
     let name = |delivery| match delivery {
         Delivery::Frame(frame) => match &frame.content {
-            Content::Board(table) if table.version == 0 => format!("s{}", frame.seq),
-            Content::Board(_) => format!("d{}", frame.seq),
+            FrameContent::Board(table) if table.version == 0 => format!("s{}", frame.seq),
+            FrameContent::Board(_) => format!("d{}", frame.seq),
             _ => format!("e{}", frame.seq),
         },
         Delivery::Resync { last_seq } => format!("resync {last_seq}"),
@@ -126,20 +126,20 @@ fn row(team: &str, solved: u32, time: u64) -> (String, u32, u64) {
 
 #[actix::test]
 async fn a_reader_gets_the_events_that_the_actor_has_not_applied() {
-    let house = house(vec![]).await;
-    let registry = Registry::open(&house.store, files()).expect("it reads");
+    let fixture = fixture(vec![]).await;
+    let registry = Registry::open(&fixture.store, files()).expect("it reads");
     let dir = tempfile::tempdir().expect("a directory");
     let problems = ProblemLibrary::load(Vec::new(), dir.path());
     let without_actor = Boards::new(
-        Arc::clone(&house.clock) as _,
+        Arc::clone(&fixture.clock) as _,
         registry,
-        &house.store,
+        &fixture.store,
         problems,
     );
     without_actor.reload_all();
     let mut events = Vec::from_iter((1..=300).map(|n| by_team(n, "1", n as i64 / 2)));
     events.push(judged(1, Verdict::Ac));
-    house.append(events).await;
+    fixture.append(events).await;
     assert!(!without_actor.is_ready(&id()));
     let board = without_actor
         .snapshot(&id(), View::Jury)
@@ -151,20 +151,20 @@ async fn a_reader_gets_the_events_that_the_actor_has_not_applied() {
 
 #[actix::test]
 async fn a_board_is_built_from_the_store_and_changed_by_the_log() {
-    let house = house(vec![by_team(1, "1", 10), judged(1, Verdict::Ac)]).await;
+    let fixture = fixture(vec![by_team(1, "1", 10), judged(1, Verdict::Ac)]).await;
     assert_eq!(
-        house.standings(View::Public),
+        fixture.standings(View::Public),
         [row("1", 1, 10), row("2", 0, 0)]
     );
-    house
+    fixture
         .append(vec![by_team(2, "2", 5), judged(2, Verdict::Ac)])
         .await;
     assert_eq!(
-        house.standings(View::Public),
+        fixture.standings(View::Public),
         [row("2", 1, 5), row("1", 1, 10)]
     );
     assert!(
-        house
+        fixture
             .boards
             .snapshot(&"other".into(), View::Public)
             .is_none()
@@ -173,17 +173,17 @@ async fn a_board_is_built_from_the_store_and_changed_by_the_log() {
 
 #[actix::test]
 async fn a_watcher_gets_the_current_table_and_then_each_change() {
-    let house = house(vec![by_team(1, "1", 10)]).await;
-    let (mut session, mut inbox) = house.hub.open();
+    let fixture = fixture(vec![by_team(1, "1", 10)]).await;
+    let (mut session, mut inbox) = fixture.hub.open();
     session
         .subscribe(Topic::Board(id(), View::Public), None)
         .expect("it watches");
     assert_eq!(drain(&mut inbox), ["s1"]);
-    house
+    fixture
         .append(vec![judged(1, Verdict::Ac), by_team(2, "2", 11)])
         .await;
     assert_eq!(drain(&mut inbox), ["d2", "d3"]);
-    let table = house.snapshot(View::Public).table;
+    let table = fixture.snapshot(View::Public).table;
     let tried = |version| {
         table
             .standings_of(version)
@@ -198,14 +198,14 @@ async fn a_watcher_gets_the_current_table_and_then_each_change() {
         "earlier versions are kept"
     );
     drop(session);
-    house.append(vec![judged(2, Verdict::Wa)]).await;
+    fixture.append(vec![judged(2, Verdict::Wa)]).await;
     assert_eq!(drain(&mut inbox), [] as [&str; 0]);
 }
 
 #[actix::test]
 async fn a_board_that_is_ahead_of_the_hub_waits_for_the_events_of_a_submission() {
-    let house = house(vec![by_team(1, "1", 10)]).await;
-    let (mut session, mut inbox) = house.hub.open();
+    let fixture = fixture(vec![by_team(1, "1", 10)]).await;
+    let (mut session, mut inbox) = fixture.hub.open();
     for topic in [
         Topic::Board(id(), View::Public),
         Topic::Submission(submission(1, "user").id),
@@ -214,11 +214,11 @@ async fn a_board_that_is_ahead_of_the_hub_waits_for_the_events_of_a_submission()
     }
     assert_eq!(drain(&mut inbox), ["s1"]);
     let events = vec![started(1, 1), judged(1, Verdict::Ac)];
-    house.append(events).await;
+    fixture.append(events).await;
     assert_eq!(drain(&mut inbox), [] as [&str; 0]);
-    let feeder = SessionHub::new(Arc::clone(&house.hub), Arc::new(house.store.log()));
-    let feeder = house.tree.supervise("sessions", 16, |_| feeder);
-    while house.hub.published() < 3 {
+    let feeder = SessionHub::new(Arc::clone(&fixture.hub), Arc::new(fixture.store.log()));
+    let feeder = fixture.tree.supervise("sessions", 16, |_| feeder);
+    while fixture.hub.last_published_seq() < 3 {
         feeder.send(Ping).await.ok();
     }
     assert_eq!(drain(&mut inbox), ["e2", "e3", "d3"]);
@@ -226,43 +226,43 @@ async fn a_board_that_is_ahead_of_the_hub_waits_for_the_events_of_a_submission()
 
 #[actix::test]
 async fn the_freeze_hides_from_the_public_until_the_thaw() {
-    let house = house(vec![]).await;
-    let (mut session, mut inbox) = house.hub.open();
+    let fixture = fixture(vec![]).await;
+    let (mut session, mut inbox) = fixture.hub.open();
     session
         .subscribe(Topic::Board(id(), View::Public), None)
         .expect("it watches");
-    house
+    fixture
         .append(vec![by_team(1, "1", 250), judged(1, Verdict::Ac)])
         .await;
-    assert_eq!(house.standings(View::Jury)[0], row("1", 1, 250));
-    assert_eq!(house.standings(View::Public)[0].1, 0);
+    assert_eq!(fixture.standings(View::Jury)[0], row("1", 1, 250));
+    assert_eq!(fixture.standings(View::Public)[0].1, 0);
     assert_eq!(drain(&mut inbox), ["s0", "d1"], "the verdict shows nothing");
-    assert_eq!(house.snapshot(View::Public).table.public_seq, 1);
-    house.boards.keep_time();
+    assert_eq!(fixture.snapshot(View::Public).table.public_seq, 1);
+    fixture.boards.keep_time();
     assert_eq!(drain(&mut inbox), [] as [&str; 0]);
-    house.clock.advance(Duration::from_secs(250 * 60));
-    house.boards.keep_time();
-    house.boards.keep_time();
+    fixture.clock.advance(Duration::from_secs(250 * 60));
+    fixture.boards.keep_time();
+    fixture.boards.keep_time();
     assert_eq!(drain(&mut inbox), ["s2"], "it is told once that it froze");
-    house.clock.advance(Duration::from_secs(24 * 3600));
-    house.boards.keep_time();
-    assert_eq!(house.standings(View::Public)[0], row("1", 1, 250));
+    fixture.clock.advance(Duration::from_secs(24 * 3600));
+    fixture.boards.keep_time();
+    assert_eq!(fixture.standings(View::Public)[0], row("1", 1, 250));
     assert_eq!(drain(&mut inbox), ["s2"]);
 }
 
 #[actix::test]
 async fn after_a_panic_the_board_is_right_and_watchers_get_it_whole() {
-    let house = house(vec![by_team(1, "1", 10)]).await;
-    let (mut session, mut inbox) = house.hub.open();
+    let fixture = fixture(vec![by_team(1, "1", 10)]).await;
+    let (mut session, mut inbox) = fixture.hub.open();
     session
         .subscribe(Topic::Board(id(), View::Jury), None)
         .expect("it watches");
-    assert!(house.tree.inject_panic("scoreboard", PanicPlace::Handler));
-    house.append(vec![judged(1, Verdict::Ac)]).await;
-    house.addr.send(Ping).await.expect("it is back");
-    assert_eq!(house.standings(View::Jury)[0], row("1", 1, 10));
+    assert!(fixture.tree.inject_panic("scoreboard", PanicPlace::Handler));
+    fixture.append(vec![judged(1, Verdict::Ac)]).await;
+    fixture.addr.send(Ping).await.expect("it is back");
+    assert_eq!(fixture.standings(View::Jury)[0], row("1", 1, 10));
     assert_eq!(
-        house
+        fixture
             .tree
             .registry()
             .get("scoreboard")
@@ -278,70 +278,70 @@ async fn after_a_panic_the_board_is_right_and_watchers_get_it_whole() {
 
 #[actix::test]
 async fn the_board_of_a_past_contest_is_in_memory_only_while_it_is_used() {
-    let house = house(vec![by_team(1, "1", 10), by_team(2, "2", 5)]).await;
+    let fixture = fixture(vec![by_team(1, "1", 10), by_team(2, "2", 5)]).await;
     let is_loaded_after = |hours: u64| {
-        house.clock.advance(Duration::from_secs(hours * 3600));
-        house.boards.keep_time();
-        house.boards.is_loaded(&id())
+        fixture.clock.advance(Duration::from_secs(hours * 3600));
+        fixture.boards.keep_time();
+        fixture.boards.is_loaded(&id())
     };
     assert!(is_loaded_after(6));
     assert!(!is_loaded_after(48));
-    house
+    fixture
         .store
         .log()
         .append(vec![judged(1, Verdict::Ac)])
         .await
         .expect("it appends");
-    house.boards.reload_all();
+    fixture.boards.reload_all();
     assert!(!is_loaded_after(0), "a start does not build it");
-    assert_eq!(house.standings(View::Public)[0], row("1", 1, 10));
+    assert_eq!(fixture.standings(View::Public)[0], row("1", 1, 10));
     assert!(is_loaded_after(0));
-    let (mut session, _inbox) = house.hub.open();
+    let (mut session, _inbox) = fixture.hub.open();
     session
         .subscribe(Topic::Board(id(), View::Public), None)
         .expect("it watches");
     assert!(is_loaded_after(1));
-    house.append(vec![judged(2, Verdict::Ac)]).await;
-    assert_eq!(house.standings(View::Public)[0], row("2", 1, 5));
+    fixture.append(vec![judged(2, Verdict::Ac)]).await;
+    assert_eq!(fixture.standings(View::Public)[0], row("2", 1, 5));
     drop(session);
     assert!(!is_loaded_after(1));
 }
 
 #[actix::test]
 async fn a_busy_board_does_not_hold_up_another() {
-    let house = house(vec![]).await;
-    let boards = Arc::clone(&house.boards);
+    let fixture = fixture(vec![]).await;
+    let boards = Arc::clone(&fixture.boards);
     let barrier = Arc::new(std::sync::Barrier::new(2));
     let inside = Arc::clone(&barrier);
     let holder = std::thread::spawn(move || {
         boards.inspect(&"beside".into(), |_| [inside.wait(), inside.wait()])
     });
     barrier.wait();
-    assert!(!house.boards.is_ready(&"beside".into()));
-    house.boards.keep_time();
-    let (mut session, mut inbox) = house.hub.open();
+    assert!(!fixture.boards.is_ready(&"beside".into()));
+    fixture.boards.keep_time();
+    let (mut session, mut inbox) = fixture.hub.open();
     session
         .subscribe(Topic::Board(id(), View::Public), None)
         .expect("it watches");
-    house
+    fixture
         .append(vec![by_team(1, "1", 10), judged(1, Verdict::Ac)])
         .await;
     assert_eq!(drain(&mut inbox), ["s0", "d1", "d2"]);
-    assert_eq!(house.standings(View::Public)[0], row("1", 1, 10));
+    assert_eq!(fixture.standings(View::Public)[0], row("1", 1, 10));
     barrier.wait();
     holder.join().unwrap();
 }
 
 #[actix::test]
 async fn many_watchers_get_merged_updates_and_then_the_last_one() {
-    let house = house(vec![]).await;
-    let mut all = Vec::from_iter((0..2000).map(|_| house.hub.open()));
+    let fixture = fixture(vec![]).await;
+    let mut all = Vec::from_iter((0..2000).map(|_| fixture.hub.open()));
     for (session, _) in &mut all {
         session
             .subscribe(Topic::Board(id(), View::Public), None)
             .expect("it watches");
     }
-    house
+    fixture
         .append((1..=100).map(|n| by_team(n, "1", 10)).collect())
         .await;
     let mut count = 0;

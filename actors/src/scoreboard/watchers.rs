@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 use contests::scoreboards::Difference;
 
 use super::table::Table;
-use crate::sessions::{Content, Frame, Outbox};
+use crate::sessions::{Frame, FrameContent, Outbox};
 
 /// The most messages or rows that are not followed by a pause.
 const FREE_ITEMS: usize = 64;
@@ -21,7 +21,7 @@ const ROW_PAUSE: Duration = Duration::from_micros(100);
 
 /// What an update costs a subscriber. The two sorts have their own pauses.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Traffic {
+pub enum UpdateCost {
     /// It gets a compact delta, or a few rows.
     Light,
     /// It gets every row whose rank has moved.
@@ -29,7 +29,7 @@ pub enum Traffic {
 }
 
 pub(super) struct Watchers {
-    traffic: Traffic,
+    traffic: UpdateCost,
     /// The table that was last sent to all of them. It is `None` while there are none.
     sent: Option<Arc<Table>>,
     paused_until: Instant,
@@ -37,7 +37,7 @@ pub(super) struct Watchers {
 }
 
 impl Watchers {
-    pub(super) fn new(traffic: Traffic) -> Self {
+    pub(super) fn new(traffic: UpdateCost) -> Self {
         Self {
             traffic,
             sent: None,
@@ -73,7 +73,7 @@ impl Watchers {
         let old = std::mem::replace(sent, Arc::clone(table));
         let messages = self.sessions.len();
         let mut rows = 0;
-        if self.traffic == Traffic::Heavy && old.epoch == table.epoch {
+        if self.traffic == UpdateCost::Heavy && old.epoch == table.epoch {
             rows = Difference::between(&old.standings, &table.standings).row_count();
         }
         if messages.max(rows) > FREE_ITEMS {
@@ -81,7 +81,7 @@ impl Watchers {
             // After a quiet time, a submission and its verdict are both sent at once.
             self.paused_until = (self.paused_until + pause).max(Instant::now());
         }
-        self.push(&Frame::new(seq, Content::Board(Arc::clone(table))));
+        self.push(&Frame::new(seq, FrameContent::Board(Arc::clone(table))));
     }
 
     pub(super) fn push(&self, frame: &Arc<Frame>) {

@@ -8,11 +8,11 @@ use judging::ids::{TeamId, UserId};
 use judging::submissions::Submission;
 
 use super::Outbox;
-use crate::scoreboard::Traffic;
+use crate::scoreboard::UpdateCost;
 
 /// What a subscriber needs of a topic.
 #[derive(Clone, Debug)]
-pub enum Interest {
+pub enum TopicFilter {
     /// The whole topic.
     Everything,
     /// Of a contest's submissions, those of this user or team.
@@ -35,20 +35,20 @@ pub(super) struct Entrants {
     keys: HashMap<u64, Vec<Key>>,
 }
 
-impl Interest {
-    pub(super) fn traffic(&self) -> Traffic {
+impl TopicFilter {
+    pub(super) fn traffic(&self) -> UpdateCost {
         match self {
-            Self::FewRows => Traffic::Light,
-            Self::Everything | Self::Own(..) => Traffic::Heavy,
+            Self::FewRows => UpdateCost::Light,
+            Self::Everything | Self::Own(..) => UpdateCost::Heavy,
         }
     }
 }
 
 impl Entrants {
-    pub(super) fn add(&mut self, session: u64, outbox: &Arc<Outbox>, interest: Interest) {
+    pub(super) fn add(&mut self, session: u64, outbox: &Arc<Outbox>, interest: TopicFilter) {
         let keys = match interest {
-            Interest::Own(user, team) => vec![Key::User(user), Key::Team(team)],
-            Interest::Everything | Interest::FewRows => vec![Key::Everything],
+            TopicFilter::Own(user, team) => vec![Key::User(user), Key::Team(team)],
+            TopicFilter::Everything | TopicFilter::FewRows => vec![Key::Everything],
         };
         for key in &keys {
             self.by_key

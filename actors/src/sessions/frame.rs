@@ -16,20 +16,20 @@ type Encoding = OnceLock<Box<dyn Any + Send + Sync>>;
 
 /// The content of a frame.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Content {
+pub enum FrameContent {
     /// An event of a submission.
     Event(Arc<Sequenced>),
     /// The new state of a contest's submission.
     Change(Box<store::SubmissionView>),
     /// News about a contest.
-    Contest(ContestId, Notice),
+    Contest(ContestId, ContestNotice),
     /// A version of a scoreboard.
     Board(Arc<Table>),
 }
 
 /// What has changed in a contest.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Notice {
+pub enum ContestNotice {
     /// Only teams or their members have changed.
     Teams {
         /// The teams.
@@ -54,14 +54,14 @@ pub struct Frame {
     /// Its sequence number in the event log.
     pub seq: u64,
     /// The payload.
-    pub content: Content,
+    pub content: FrameContent,
     encoded: [Encoding; Audience::ALL.len()],
     shared: Mutex<HashMap<String, Arc<Encoding>>>,
 }
 
 impl Frame {
     /// Creates a frame that is not encoded yet.
-    pub fn new(seq: u64, content: Content) -> Arc<Self> {
+    pub fn new(seq: u64, content: FrameContent) -> Arc<Self> {
         Arc::new(Self {
             seq,
             content,
@@ -86,7 +86,11 @@ impl Frame {
     }
 
     /// Like [`Frame::encoded`], for anything that the sessions with the same `key` can share.
-    pub fn shared<T: Clone + Send + Sync + 'static>(&self, key: String, make: impl Fn() -> T) -> T {
+    pub fn encoded_by_key<T: Clone + Send + Sync + 'static>(
+        &self,
+        key: String,
+        make: impl Fn() -> T,
+    ) -> T {
         let cell = Arc::clone(self.shared.lock().entry(key).or_default());
         let shared = cell.get_or_init(|| Box::new(make()));
         shared.downcast_ref().cloned().unwrap_or_else(make)

@@ -17,11 +17,11 @@ use parking_lot::Mutex;
 use store::Store;
 use store::event_log::EventLog;
 
-use super::entrants::{Entrants, Interest};
-use super::frame::{Content, Delivery, Frame};
+use super::entrants::{Entrants, TopicFilter};
+use super::frame::{Delivery, Frame, FrameContent};
 use super::notices::Notices;
 use super::outbox::{Next, Outbox, Replay};
-use super::resuming::resume;
+use super::resuming::resume_position;
 use crate::scoreboard::{Boards, View};
 
 /// The maximum number of topics per session. The web UI needs only a few for a contestant.
@@ -127,7 +127,7 @@ impl Hub {
 
     /// The newest number that was published.
     #[must_use]
-    pub fn published(&self) -> u64 {
+    pub fn last_published_seq(&self) -> u64 {
         self.routes.lock().published
     }
 
@@ -146,7 +146,7 @@ impl Hub {
             let Some(listeners) = routes.by_submission.get_mut(&event.event.submission()) else {
                 continue;
             };
-            let frame = Frame::new(event.seq, Content::Event(Arc::clone(event)));
+            let frame = Frame::new(event.seq, FrameContent::Event(Arc::clone(event)));
             for route in listeners
                 .iter_mut()
                 .filter(|route| route.carried < event.seq)
@@ -161,7 +161,7 @@ impl Hub {
 
     /// Tells the subscribers of contests what has changed since the last call.
     pub(super) fn announce(&self) {
-        let seq = self.published();
+        let seq = self.last_published_seq();
         self.notices.lock().announce(&self.boards, &self.store, seq);
     }
 
@@ -173,7 +173,7 @@ impl Hub {
         {
             return;
         }
-        if let Ok(Some(found)) = self.store.view(one.event.submission())
+        if let Ok(Some(found)) = self.store.submission_view(one.event.submission())
             && let Some(listeners) = found
                 .submission
                 .contest
@@ -181,7 +181,7 @@ impl Hub {
                 .and_then(|id| routes.by_contest.get(id))
         {
             let listeners = listeners.of(&found.submission);
-            let frame = Frame::new(one.seq, Content::Change(Box::new(found)));
+            let frame = Frame::new(one.seq, FrameContent::Change(Box::new(found)));
             listeners.values().for_each(|it| it.push(&frame));
         }
     }
@@ -195,7 +195,10 @@ impl Hub {
         };
         let frame = |seq| {
             let event = event.clone();
-            Frame::new(seq, Content::Event(Arc::new(Sequenced { seq, at, event })))
+            Frame::new(
+                seq,
+                FrameContent::Event(Arc::new(Sequenced { seq, at, event })),
+            )
         };
         let shared = frame(routes.published);
         for route in listeners {
@@ -231,8 +234,9 @@ impl Hub {
         } else {
             self.go_live(outbox, replay.submission, last.max(durable));
         }
-        let frame =
-            |event: Arc<Sequenced>| Delivery::Frame(Frame::new(event.seq, Content::Event(event)));
+        let frame = |event: Arc<Sequenced>| {
+            Delivery::Frame(Frame::new(event.seq, FrameContent::Event(event)))
+        };
         events.into_iter().map(frame).collect()
     }
 
@@ -263,7 +267,7 @@ impl Hub {
         // number.
         let known = self.log.last_seq();
         match self.store.verdict_seq(submission) {
-            Ok(verdict) => resume(since, known, verdict),
+            Ok(verdict) => resume_position(since, known, verdict),
             Err(error) => {
                 tracing::warn!(%error, %submission, "failed to look for a verdict");
                 0
@@ -353,18 +357,18 @@ impl Session {
     /// # Errors
     /// [`SubscribeError`].
     pub fn subscribe(&mut self, topic: Topic, since: Option<u64>) -> Result<(), SubscribeError> {
-        self.subscribe_to(topic, since, Interest::Everything)
+        self.subscribe_filtered(topic, since, TopicFilter::Everything)
     }
 
     /// Like [`Session::subscribe`], for a part of a topic.
     ///
     /// # Errors
     /// [`SubscribeError`].
-    pub fn subscribe_to(
+    pub fn subscribe_filtered(
         &mut self,
         topic: Topic,
         since: Option<u64>,
-        interest: Interest,
+        interest: TopicFilter,
     ) -> Result<(), SubscribeError> {
         self.unsubscribe(&topic);
         if self.topics.len() >= MAX_TOPICS {
@@ -443,7 +447,7 @@ impl Session {
     /// The number from which the session can be resumed at another gateway: everything up to it was
     /// read from the inbox.
     #[must_use]
-    pub fn resumable(&self) -> u64 {
+    pub fn resume_seq(&self) -> u64 {
         let routes = self.hub.routes.lock();
         self.outbox.unread().min(routes.published)
     }

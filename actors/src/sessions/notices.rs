@@ -10,7 +10,7 @@ use judging::ids::{ContentHash, ContestId, ProblemId, Timestamp};
 use judging::records::{BALLOON, CLARIFICATION};
 use store::Store;
 
-use super::{Content, Frame, Notice, Outbox};
+use super::{ContestNotice, Frame, FrameContent, Outbox};
 use crate::contests::{Contests, Following};
 use crate::problems::ProblemLibrary;
 use crate::scoreboard::Boards;
@@ -49,7 +49,7 @@ impl Subscribers {
 
     /// Returns a notice for each problem that has changed since the last call. It asks the library,
     /// because a version's record can arrive before its files.
-    fn corrections(&mut self, library: &ProblemLibrary) -> Vec<Notice> {
+    fn corrections(&mut self, library: &ProblemLibrary) -> Vec<ContestNotice> {
         let before = std::mem::take(&mut self.problems);
         let mut notices = Vec::new();
         let Some(Version(contest, ..)) = &self.known else {
@@ -59,7 +59,7 @@ impl Subscribers {
             let package = library.get(&library.listed_id(contest, &listed.id));
             let state = package.map(|it| (it.hash, library.time_limit(&it)));
             if before.get(&listed.id).is_some_and(|it| *it != state) {
-                notices.push(Notice::Problem(listed.id.clone()));
+                notices.push(ContestNotice::Problem(listed.id.clone()));
             }
             self.problems.insert(listed.id.clone(), state);
         }
@@ -78,9 +78,9 @@ impl Version {
     }
 
     /// Returns the notice about the changes since `old`, if they concern only teams.
-    fn changed_teams(&self, old: &Self) -> Option<Notice> {
+    fn changed_teams(&self, old: &Self) -> Option<ContestNotice> {
         let (had, has) = (&old.0.teams, &self.0.teams);
-        if self.1 != old.1 || !self.0.has_setup_of(&old.0) {
+        if self.1 != old.1 || !self.0.has_same_setup(&old.0) {
             return None;
         }
         let changes = has.changes_since(had);
@@ -94,7 +94,7 @@ impl Version {
         for (account, team) in has.members.changes_since(&had.members) {
             ids.extend(team.into_iter().chain(had.members.get(account)).cloned());
         }
-        Some(Notice::Teams { ids, is_public })
+        Some(ContestNotice::Teams { ids, is_public })
     }
 }
 
@@ -146,12 +146,12 @@ impl Notices {
         }
         let (count, keys) = store.journal_since(self.announced);
         self.announced = count;
-        let mut news = HashMap::<ContestId, Vec<Notice>>::new();
+        let mut news = HashMap::<ContestId, Vec<ContestNotice>>::new();
         for (kind, key) in keys.iter().flatten() {
             let (id, rest) = split_key(key);
             let notice = match *kind {
-                CLARIFICATION => Notice::Clarification(split_key(rest).0.0),
-                BALLOON => Notice::Balloons,
+                CLARIFICATION => ContestNotice::Clarification(split_key(rest).0.0),
+                BALLOON => ContestNotice::Balloons,
                 _ => continue,
             };
             let notices = news.entry(id).or_default();
@@ -164,19 +164,19 @@ impl Notices {
         for (id, subscribers) in &mut self.by_contest {
             let version = Version::of(&contests, id, now);
             let mut first = match keys {
-                None => Some(Notice::Everything),
+                None => Some(ContestNotice::Everything),
                 Some(_) if version == subscribers.known => None,
                 Some(_) => {
                     let both = version.as_ref().zip(subscribers.known.as_ref());
                     Some(
                         both.and_then(|(new, old)| new.changed_teams(old))
-                            .unwrap_or(Notice::Edited),
+                            .unwrap_or(ContestNotice::Edited),
                     )
                 }
             };
             if matches!(
                 first,
-                Some(Notice::Teams {
+                Some(ContestNotice::Teams {
                     is_public: true,
                     ..
                 })
@@ -190,7 +190,7 @@ impl Notices {
                 .into_iter()
                 .chain(subscribers.corrections(boards.problems()));
             for notice in first.chain(news.remove(id).unwrap_or_default()) {
-                let frame = Frame::new(seq, Content::Contest(id.clone(), notice));
+                let frame = Frame::new(seq, FrameContent::Contest(id.clone(), notice));
                 subscribers.sessions.values().for_each(|it| it.push(&frame));
             }
         }

@@ -13,7 +13,7 @@ use futures_util::task::AtomicWaker;
 use judging::ids::SubmissionId;
 use parking_lot::Mutex;
 
-use super::frame::{Content, Delivery, Frame};
+use super::frame::{Delivery, Frame, FrameContent};
 
 /// The most frames that wait for one session. A judgement of 250 testcases fits, even if its client
 /// reads nothing meanwhile; 5,000 sessions hold at most 5,000 x 256 pointers.
@@ -117,7 +117,7 @@ impl Outbox {
             let Delivery::Frame(frame) = delivery else {
                 return true;
             };
-            !matches!(&frame.content, Content::Event(one) if one.event.submission() == submission)
+            !matches!(&frame.content, FrameContent::Event(one) if one.event.submission() == submission)
         });
     }
 
@@ -151,7 +151,7 @@ impl Outbox {
 /// have its sequence number.
 fn turn(delivery: &Delivery) -> (u64, bool) {
     match delivery {
-        Delivery::Frame(frame) => (frame.seq, !matches!(frame.content, Content::Event(_))),
+        Delivery::Frame(frame) => (frame.seq, !matches!(frame.content, FrameContent::Event(_))),
         Delivery::Resync { .. } => (0, false),
     }
 }

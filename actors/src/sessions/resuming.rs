@@ -10,7 +10,7 @@
 /// saw. The result is at most `known`, the last number here, and is before the newest `verdict` if
 /// there is one.
 #[must_use]
-pub fn resume(since: u64, known: u64, verdict: Option<u64>) -> u64 {
+pub fn resume_position(since: u64, known: u64, verdict: Option<u64>) -> u64 {
     let unjudged = verdict.map_or(u64::MAX, |verdict| verdict.saturating_sub(1));
     since.min(known).min(unjudged)
 }
@@ -21,10 +21,10 @@ mod tests {
 
     #[test]
     fn a_verdict_is_never_behind_the_place_to_go_on_from() {
-        assert_eq!(resume(7, 9, None), 7);
-        assert_eq!(resume(12, 9, None), 9, "it counted more elsewhere");
-        assert_eq!(resume(5, 9, Some(8)), 5);
-        assert_eq!(resume(9, 9, Some(8)), 7, "seen or not, it comes");
-        assert_eq!(resume(12, 9, Some(1)), 0);
+        assert_eq!(resume_position(7, 9, None), 7);
+        assert_eq!(resume_position(12, 9, None), 9, "it counted more elsewhere");
+        assert_eq!(resume_position(5, 9, Some(8)), 5);
+        assert_eq!(resume_position(9, 9, Some(8)), 7, "seen or not, it comes");
+        assert_eq!(resume_position(12, 9, Some(1)), 0);
     }
 }

@@ -17,7 +17,7 @@ use super::outbox::QUEUE_FRAMES;
 use super::*;
 use crate::scoreboard::Boards;
 
-struct House {
+struct Fixture {
     _dir: tempfile::TempDir,
     store: Store,
     hub: Arc<Hub>,
@@ -25,7 +25,7 @@ struct House {
     tree: Supervision,
 }
 
-fn house() -> House {
+fn fixture() -> Fixture {
     let dir = tempfile::tempdir().expect("a directory");
     let tree = Supervision::new(Faults::on(), |_| {});
     let clock = Arc::new(ManualClock::new(Timestamp(9_000_000)));
@@ -38,7 +38,7 @@ fn house() -> House {
     let hub = Hub::new(Arc::clone(&log), &store, boards);
     let feeder = SessionHub::new(Arc::clone(&hub), log);
     let addr = tree.supervise("sessions", 16, |_| feeder);
-    House {
+    Fixture {
         _dir: dir,
         store,
         hub,
@@ -47,10 +47,10 @@ fn house() -> House {
     }
 }
 
-impl House {
+impl Fixture {
     async fn append(&self, events: Vec<Event>) -> u64 {
         let seq = self.store.log().append(events).await.expect("it appends");
-        while self.hub.published() < seq {
+        while self.hub.last_published_seq() < seq {
             self.addr.send(Ping).await.ok();
         }
         seq
@@ -78,27 +78,27 @@ fn drain(inbox: &mut Inbox) -> Vec<i64> {
 
 #[actix::test]
 async fn a_session_gets_what_it_listens_to_and_nothing_else() {
-    let house = house();
-    let (mut session, mut inbox) = house.hub.open();
+    let fixture = fixture();
+    let (mut session, mut inbox) = fixture.hub.open();
     session
         .subscribe(Topic::Submission(id(1)), None)
         .expect("it listens");
-    house
+    fixture
         .append(vec![accepted(1), accepted(2), started(2, 1), started(1, 1)])
         .await;
     assert_eq!(drain(&mut inbox), [1, 4]);
     session.unsubscribe(&Topic::Submission(id(1)));
-    house.append(vec![judged(1, Verdict::Ac)]).await;
+    fixture.append(vec![judged(1, Verdict::Ac)]).await;
     assert_eq!(drain(&mut inbox), [] as [i64; 0]);
 }
 
 #[actix::test]
 async fn since_replays_and_goes_live_without_gap_or_duplicate() {
-    let house = house();
+    let fixture = fixture();
     let mut events = vec![accepted(1), accepted(2), started(1, 1)];
     events.extend(runs(1, 200));
-    house.append(events).await;
-    let (mut session, mut inbox) = house.hub.open();
+    fixture.append(events).await;
+    let (mut session, mut inbox) = fixture.hub.open();
     session
         .subscribe(Topic::Submission(id(1)), Some(0))
         .expect("it listens");
@@ -110,13 +110,13 @@ async fn since_replays_and_goes_live_without_gap_or_duplicate() {
         };
         seen.push(i64::try_from(frame.seq).expect("small"));
     }
-    house
+    fixture
         .append(vec![judged(1, Verdict::Ac), judged(2, Verdict::Ac)])
         .await;
     seen.extend(drain(&mut inbox));
     let expected: Vec<i64> = (1..=204).filter(|seq| *seq != 2).collect();
     assert_eq!(seen, expected);
-    let (mut late, mut inbox) = house.hub.open();
+    let (mut late, mut inbox) = fixture.hub.open();
     late.subscribe(Topic::Submission(id(1)), Some(202))
         .expect("it listens");
     assert_eq!(drain(&mut inbox), [203, 204]);
@@ -124,15 +124,15 @@ async fn since_replays_and_goes_live_without_gap_or_duplicate() {
 
 #[actix::test]
 async fn whenever_a_session_subscribes_it_sees_every_event_once() {
-    let house = house();
+    let fixture = fixture();
     let total = 60;
-    house.append(vec![accepted(1)]).await;
+    fixture.append(vec![accepted(1)]).await;
     let mut sessions: Vec<(Session, Inbox, Vec<i64>)> = Vec::new();
     for event in runs(1, total) {
-        let (mut session, inbox) = house.hub.open();
+        let (mut session, inbox) = fixture.hub.open();
         let since = u64::try_from(sessions.len()).expect("small") / 2;
         // The append is on its way while the session subscribes and reads.
-        let appended = house.store.log().append(vec![event]);
+        let appended = fixture.store.log().append(vec![event]);
         session
             .subscribe(Topic::Submission(id(1)), Some(since))
             .expect("it listens");
@@ -142,7 +142,7 @@ async fn whenever_a_session_subscribes_it_sees_every_event_once() {
         }
         appended.await.expect("it appends");
     }
-    house.append(vec![judged(1, Verdict::Ac)]).await;
+    fixture.append(vec![judged(1, Verdict::Ac)]).await;
     for (n, (_, inbox, seen)) in sessions.iter_mut().enumerate() {
         seen.extend(drain(inbox));
         let since = i64::try_from(n / 2).expect("small");
@@ -157,17 +157,17 @@ async fn whenever_a_session_subscribes_it_sees_every_event_once() {
 /// Otherwise a client that resumes with the highest number would miss events.
 #[actix::test]
 async fn replays_and_live_events_of_several_submissions_arrive_in_log_order() {
-    let house = house();
+    let fixture = fixture();
     let mut events = vec![accepted(1), accepted(2), accepted(3)];
     let pairs = runs(1, 100).into_iter().zip(runs(2, 100));
     events.extend(pairs.flat_map(<[Event; 2]>::from));
-    house.append(events).await;
-    let (mut session, mut inbox) = house.hub.open();
+    fixture.append(events).await;
+    let (mut session, mut inbox) = fixture.hub.open();
     for (n, since) in [(3, None), (2, Some(0)), (1, Some(0))] {
         let topic = Topic::Submission(id(n));
         session.subscribe(topic, since).expect("it listens");
     }
-    house.append(vec![judged(3, Verdict::Ac)]).await;
+    fixture.append(vec![judged(3, Verdict::Ac)]).await;
     let expected: Vec<i64> = (1..=204).filter(|seq| *seq != 3).collect();
     assert_eq!(drain(&mut inbox), expected);
 }
@@ -175,12 +175,12 @@ async fn replays_and_live_events_of_several_submissions_arrive_in_log_order() {
 /// A client may come from a gateway that counts differently, as replicas of a repaired log do.
 #[actix::test]
 async fn who_comes_with_a_number_from_elsewhere_gets_his_verdict() {
-    let house = house();
-    house
+    let fixture = fixture();
+    fixture
         .append(vec![accepted(1), accepted(2), judged(1, Verdict::Ac)])
         .await;
     let follow = |n, since| {
-        let (mut session, inbox) = house.hub.open();
+        let (mut session, inbox) = fixture.hub.open();
         let topic = Topic::Submission(id(n));
         session.subscribe(topic, Some(since)).expect("it listens");
         (session, inbox)
@@ -191,44 +191,44 @@ async fn who_comes_with_a_number_from_elsewhere_gets_his_verdict() {
     assert_eq!(drain(&mut inbox), [3]);
     let (_pending, mut inbox) = follow(2, 900);
     assert_eq!(drain(&mut inbox), [] as [i64; 0]);
-    house.append(vec![judged(2, Verdict::Ac)]).await;
+    fixture.append(vec![judged(2, Verdict::Ac)]).await;
     assert_eq!(drain(&mut inbox), [4]);
 }
 
 #[actix::test]
 async fn a_slow_session_is_told_to_resync_and_goes_on() {
-    let house = house();
-    let (mut session, mut inbox) = house.hub.open();
+    let fixture = fixture();
+    let (mut session, mut inbox) = fixture.hub.open();
     session
         .subscribe(Topic::Submission(id(1)), None)
         .expect("it listens");
     let mut events = vec![accepted(1)];
     events.extend(runs(1, u32::try_from(QUEUE_FRAMES).expect("small") + 9));
-    house.append(events).await;
+    fixture.append(events).await;
     let dropped = i64::try_from(QUEUE_FRAMES).expect("small") + 1;
     let expected: Vec<i64> = std::iter::once(-dropped)
         .chain(dropped + 1..=dropped + 9)
         .collect();
     assert_eq!(drain(&mut inbox), expected);
-    house.append(vec![judged(1, Verdict::Ac)]).await;
+    fixture.append(vec![judged(1, Verdict::Ac)]).await;
     assert_eq!(drain(&mut inbox), [dropped + 10]);
 }
 
 #[actix::test]
 async fn a_panic_of_the_feeder_is_noticed_by_no_session() {
-    let house = house();
-    let (mut session, mut inbox) = house.hub.open();
+    let fixture = fixture();
+    let (mut session, mut inbox) = fixture.hub.open();
     session
         .subscribe(Topic::Submission(id(1)), None)
         .expect("it listens");
-    house.append(vec![accepted(1)]).await;
-    assert!(house.tree.inject_panic("sessions", PanicPlace::Spawned));
-    house
+    fixture.append(vec![accepted(1)]).await;
+    assert!(fixture.tree.inject_panic("sessions", PanicPlace::Spawned));
+    fixture
         .append(vec![started(1, 1), judged(1, Verdict::Ac)])
         .await;
     assert_eq!(drain(&mut inbox), [1, 2, 3]);
     assert_eq!(
-        house
+        fixture
             .tree
             .registry()
             .get("sessions")
@@ -239,14 +239,14 @@ async fn a_panic_of_the_feeder_is_noticed_by_no_session() {
 
 #[actix::test]
 async fn one_event_is_encoded_once_for_all_sessions() {
-    let house = house();
-    let mut sessions: Vec<(Session, Inbox)> = (0..100).map(|_| house.hub.open()).collect();
+    let fixture = fixture();
+    let mut sessions: Vec<(Session, Inbox)> = (0..100).map(|_| fixture.hub.open()).collect();
     for (session, _) in &mut sessions {
         session
             .subscribe(Topic::Submission(id(1)), None)
             .expect("it listens");
     }
-    house.append(vec![accepted(1)]).await;
+    fixture.append(vec![accepted(1)]).await;
     let encoded = AtomicUsize::new(0);
     for (_, inbox) in &mut sessions {
         let Some(Delivery::Frame(frame)) = inbox.next().await else {
@@ -263,8 +263,8 @@ async fn one_event_is_encoded_once_for_all_sessions() {
 
 #[actix::test]
 async fn topics_are_bounded_and_freed() {
-    let house = house();
-    let (mut session, _inbox) = house.hub.open();
+    let fixture = fixture();
+    let (mut session, _inbox) = fixture.hub.open();
     for n in 0..MAX_TOPICS {
         session
             .subscribe(Topic::Submission(id(n as u64)), None)
@@ -282,5 +282,5 @@ async fn topics_are_bounded_and_freed() {
     );
     assert_eq!(unknown, Err(SubscribeError::UnknownContest));
     drop(session);
-    assert!(house.hub.is_idle());
+    assert!(fixture.hub.is_idle());
 }

@@ -16,10 +16,10 @@ use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
-use sandboxes::outcome::{Captured, Exit, Outcome, Stop};
+use sandboxes::outcome::{CapturedOutput, Exit, Outcome, Stop};
 use sandboxes::sandbox::{
-    Backend, BackendError, CollectLimits, CollectedFile, Content, PlacedFile, Run, Sandbox, Slot,
-    WantedFile,
+    Backend, BackendError, CollectLimits, CollectedFile, Content, PlacedFile, RequestedFile, Run,
+    Sandbox, Slot,
 };
 use tokio::sync::Notify;
 
@@ -202,7 +202,7 @@ impl Sandbox for Scripted {
     fn take<'a>(
         &'a mut self,
         _: &'a str,
-        wanted: &'a [WantedFile],
+        wanted: &'a [RequestedFile],
     ) -> BoxFuture<'a, Result<Vec<CollectedFile>, BackendError>> {
         let find = |name: &str| self.feedback.iter().position(|(path, _)| path == name);
         let mut taken = Vec::new();
@@ -223,7 +223,11 @@ impl Sandbox for Scripted {
         self.answer(taken)
     }
 
-    fn furnish(&mut self, _: Vec<PlacedFile>, _: bool) -> BoxFuture<'_, Result<(), BackendError>> {
+    fn populate_dir(
+        &mut self,
+        _: Vec<PlacedFile>,
+        _: bool,
+    ) -> BoxFuture<'_, Result<(), BackendError>> {
         self.answer(())
     }
 
@@ -261,7 +265,7 @@ impl Scripted {
         match program.as_str() {
             "--version" if take(&self.script.brittle) => return Err(broken()),
             "--version" => {
-                outcome.stdout = Captured::of_bytes(b"toy 1.0".to_vec());
+                outcome.stdout = CapturedOutput::of_bytes(b"toy 1.0".to_vec());
                 return Ok(outcome);
             }
             "--check" => {
@@ -293,7 +297,7 @@ impl Scripted {
             self.obey(command, run, &input, &mut outcome, &mut output)
                 .await?;
         }
-        outcome.stdout = Captured::of_bytes(output);
+        outcome.stdout = CapturedOutput::of_bytes(output);
         Ok(outcome)
     }
 
@@ -376,7 +380,7 @@ fn blank() -> Outcome {
         forked: false,
         not_forked: None,
         ended_at: Duration::ZERO,
-        stdout: Captured::of_bytes(Vec::new()),
+        stdout: CapturedOutput::of_bytes(Vec::new()),
         piped_bytes: 0,
         stderr: Vec::new(),
         stderr_len: 0,

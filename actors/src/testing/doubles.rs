@@ -10,7 +10,7 @@ use parking_lot::Mutex;
 use store::event_log::{EventLog, LogError};
 use tokio::sync::{Notify, watch};
 
-use crate::job_source::{Classify, Job, JobSource, QueueDepth};
+use crate::job_source::{Job, JobSource, PoolSelector, QueueDepth};
 use crate::pool::PoolKind;
 
 /// An in-memory event log.
@@ -82,7 +82,7 @@ pub(crate) struct MemoryJobs {
     pub(crate) given_back: Mutex<Vec<(JudgementId, u32)>>,
     wake: Arc<Notify>,
     /// Selects the pool for a job. The default is the container pool.
-    pub(crate) classify: OnceLock<Classify>,
+    pub(crate) classify: OnceLock<PoolSelector>,
 }
 
 impl MemoryJobs {

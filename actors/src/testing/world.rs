@@ -12,7 +12,7 @@ use judging::judgements::VerdictReport;
 use judging::submissions::{Priority, SourceFile, Submission};
 use sandboxes::languages::Catalogue;
 use sandboxes::native::{NATIVE_PROGRAM_BYTES, NativeBackend, NativeConfig};
-use sandboxes::root::{Account, Host, RootPlan};
+use sandboxes::root::{Account, HostFs, RootPlan};
 use sandboxes::sandbox::{Backend, Slot};
 use supervision::clock::SystemClock;
 use supervision::{Faults, Supervision};
@@ -24,11 +24,12 @@ use crate::breaker::BreakerConfig;
 use crate::compile_cache::CompileCache;
 use crate::job_source::Job;
 use crate::judge::{
-    Environment, JudgingOptions, Measuring, OptionsBySubmission, PrecompiledPackages, Transcripts,
+    JudgeEnvironment, JudgingOptions, MeasurementLocks, OptionsBySubmission, PrecompiledPackages,
+    TranscriptMode,
 };
 use crate::pool::{
-    Host as Machine, Pool, PoolBounds, PoolConfig, PoolHandle, PoolKind, Pools, Routing, Step,
-    WarmTarget,
+    FallbackStep, Host as Machine, Pool, PoolBounds, PoolConfig, PoolHandle, PoolKind, Pools,
+    Routing, WarmTarget,
 };
 use crate::problems::ProblemLibrary;
 use crate::scheduler::Scheduler;
@@ -104,7 +105,7 @@ impl Package {
 }
 
 pub(crate) struct World {
-    pub(crate) env: Arc<Environment>,
+    pub(crate) env: Arc<JudgeEnvironment>,
     pub(crate) scheduler: Addr<Scheduler>,
     pub(crate) pool: PoolHandle,
     pub(crate) script: Arc<Script>,
@@ -179,7 +180,7 @@ impl World {
         let toolchains = roots.iter().map(|root| {
             let catalogue = vec![("toy.toml".to_owned(), TOY.to_owned())];
             let catalogue = Catalogue::from_texts(catalogue).unwrap();
-            Toolchains::new(catalogue, Host::below(dir.path().join(root)))
+            Toolchains::new(catalogue, HostFs::rooted_at(dir.path().join(root)))
         });
         let toolchains = toolchains.collect();
         let slots = (0..slots).map(|index| Slot { index, cpu: index }).collect();
@@ -193,7 +194,7 @@ impl World {
         let Ok(turn) = std::env::var("NEXTEST_TEST_GLOBAL_SLOT") else {
             return Self::real_on_every_cpu(packages);
         };
-        let own = Slot::in_turn(turn.parse().unwrap());
+        let own = Slot::nth(turn.parse().unwrap());
         Self::native(packages, &[own.cpu], FIRST_UID + own.index)
     }
 
@@ -210,7 +211,7 @@ impl World {
             id: first_uid + slot.index,
         });
         let accounts: Vec<_> = accounts.collect();
-        let host = Host::this();
+        let host = HostFs::local();
         let catalogue = Catalogue::load().unwrap();
         let root = RootPlan::of_host(&host, &catalogue, &accounts);
         let config = NativeConfig {
@@ -269,7 +270,7 @@ impl World {
         });
         let others: Vec<_> = others.collect();
         let mut routing = Routing::default();
-        let link = |other: &PoolHandle| Step {
+        let link = |other: &PoolHandle| FallbackStep {
             from: PoolKind::Container,
             to: other.kind(),
         };
@@ -277,7 +278,7 @@ impl World {
         let pool = Pool::start(config, backend, Arc::clone(&clock), &supervision);
         let log = Arc::new(MemoryLog::default());
         let jobs = Arc::new(MemoryJobs::default());
-        let env = Arc::new(Environment {
+        let env = Arc::new(JudgeEnvironment {
             judgehost: "here".to_owned(),
             library: ProblemLibrary::load(vec![dir.path().join("problems")], dir.path()),
             cache: CompileCache::open(&dir.path().join("cache"), 64 << 20).unwrap(),
@@ -286,10 +287,10 @@ impl World {
             jobs: jobs.clone(),
             clock,
             testlib: std::env::var_os("GAVEL_TEST_TESTLIB").map(Into::into),
-            measuring: Measuring::default(),
+            measuring: MeasurementLocks::default(),
             precompiled_packages: PrecompiledPackages::default(),
             options: OptionsBySubmission::default(),
-            transcripts: Transcripts::default(),
+            transcripts: TranscriptMode::default(),
             fork_policy: crate::judge::ForkPolicy::default(),
             repeat_margin: 0.1,
             spreads: true,
@@ -367,7 +368,7 @@ impl World {
         options: JudgingOptions,
     ) -> VerdictReport {
         let id = self.submit_files(problem, language, None, &[(name, source)], 1);
-        let _held = self.env.options.hold(id, options);
+        let _held = self.env.options.set_scoped(id, options);
         self.verdict(id).await
     }
 

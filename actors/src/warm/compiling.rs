@@ -29,7 +29,7 @@ pub struct WarmConfig {
 }
 
 /// The preambles and spare compilers of a machine.
-pub struct Warm {
+pub struct WarmCompilers {
     pub(super) config: WarmConfig,
     pub(super) preambles: Mutex<PreambleCache<(Preamble, PoolHandle), PrecompiledPreamble>>,
     pub(super) spares: Mutex<Spares>,
@@ -40,7 +40,7 @@ pub struct Warm {
 /// A compilation's report, and the sandbox and memory that hold its files.
 pub(crate) type Finished = (CompileReport, Box<dyn Sandbox>, MemoryLease);
 
-impl Warm {
+impl WarmCompilers {
     /// Creates empty tables, and deletes the preambles of an earlier process. Blocks.
     #[must_use]
     pub fn new(config: WarmConfig) -> Self {
@@ -117,7 +117,7 @@ pub(crate) async fn compile_plainly(
 async fn memory(plan: &CompilePlan, lease: &SlotLease) -> MemoryLease {
     let limit = plan.steps.iter().map(|step| step.limits.memory_bytes).max();
     let bytes = lease.pool().memory_of(&[limit.unwrap_or_default()], false);
-    lease.memory(bytes).await
+    lease.reserve_memory(bytes).await
 }
 
 fn count<T>(technique: &'static str, attempt: Option<T>) -> Option<T> {

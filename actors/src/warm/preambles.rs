@@ -128,10 +128,10 @@ impl<R: Clone, F> PreambleCache<R, F> {
 
     /// Stores a preamble, and evicts those in least demand to make room.
     pub(super) fn insert(&mut self, key: String, files: F, bytes: u64, now: Instant) {
-        let Some(room) = self.capacity_bytes.checked_sub(bytes) else {
+        let Some(remaining) = self.capacity_bytes.checked_sub(bytes) else {
             return self.failed(&key);
         };
-        while self.ready.len() >= MAX_READY || self.size().1 > room {
+        while self.ready.len() >= MAX_READY || self.size().1 > remaining {
             remove_least(&mut self.ready, |it| (it.demand, it.used));
         }
         let demand = self.tracked.remove(&key).map_or(0, |it| it.misses);

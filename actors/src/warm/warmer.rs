@@ -8,12 +8,12 @@ use std::time::{Duration, Instant};
 
 use actix::prelude::*;
 use sandboxes::languages::{Preamble, PrecompileError};
-use sandboxes::sandbox::{BackendError, in_full};
+use sandboxes::sandbox::{BackendError, format_error_chain};
 use store::disk_space;
 use supervision::Supervision;
 use tokio::time::{sleep, timeout};
 
-use super::Warm;
+use super::WarmCompilers;
 use super::spares::Demand;
 use crate::language_tester::StopBackgroundWork;
 use crate::pool::{PoolHandle, SlotLease, Urgency};
@@ -29,20 +29,24 @@ const BACKOFF: Duration = Duration::from_secs(2);
 /// A compiler that is not ready after this time counts as stuck.
 const WARM_UP_TIMEOUT: Duration = Duration::from_secs(120);
 
-/// The actor behind [`Warm`].
+/// The actor behind [`WarmCompilers`].
 pub struct Warmer {
     work: Arc<Work>,
     running: Option<SpawnHandle>,
 }
 
 struct Work {
-    warm: Arc<Warm>,
+    warm: Arc<WarmCompilers>,
     pools: Vec<PoolHandle>,
 }
 
 impl Warmer {
     /// Starts the actor under supervision on the arbiter of the pools.
-    pub fn start(warm: Arc<Warm>, pools: Vec<PoolHandle>, supervision: &Supervision) -> Addr<Self> {
+    pub fn start(
+        warm: Arc<WarmCompilers>,
+        pools: Vec<PoolHandle>,
+        supervision: &Supervision,
+    ) -> Addr<Self> {
         let warmer = Self {
             work: Arc::new(Work { warm, pools }),
             running: None,
@@ -98,10 +102,12 @@ impl Work {
         let (preamble, pool) = &next.recipe;
         if next.is_frequent {
             let lease = pool.lease(Urgency::Foreground).await.map_err(|_| Yielded)?;
-            let _memory = lease.memory(preamble.memory_bytes()).await;
+            let _memory = lease.reserve_memory(preamble.memory_bytes()).await;
             self.precompile(next.key, preamble, &lease).await;
         } else if let Some(lease) = pool.try_lease_idle() {
-            let _memory = lease.try_memory(preamble.memory_bytes()).ok_or(Yielded)?;
+            let _memory = lease
+                .try_reserve_memory(preamble.memory_bytes())
+                .ok_or(Yielded)?;
             let work = self.precompile(next.key, preamble, &lease);
             self.while_idle(work).await?;
         }
@@ -112,7 +118,7 @@ impl Work {
         let root = &self.warm.config.directory;
         let built = async {
             let path = root.join(uuid::Uuid::now_v7().to_string());
-            if !disk_space::remains_after(root.parent().unwrap_or(root), preamble.max_bytes()) {
+            if !disk_space::has_space_after(root.parent().unwrap_or(root), preamble.max_bytes()) {
                 let source = std::io::ErrorKind::StorageFull.into();
                 return Err(PrecompileError::Keep { path, source });
             }
@@ -126,7 +132,10 @@ impl Work {
                 self.warm.is_active.send_replace(true);
             }
             Err(error) => {
-                tracing::info!(reason = in_full(&error), "a preamble was not precompiled");
+                tracing::info!(
+                    reason = format_error_chain(&error),
+                    "a preamble was not precompiled"
+                );
                 self.warm.preambles.lock().failed(&key);
             }
         }
@@ -144,9 +153,13 @@ impl Work {
 
     async fn warm_up(&self, demand: &Demand, lease: &SlotLease) -> Result<(), Yielded> {
         let plan = &demand.plan;
-        let memory = lease.try_memory(plan.reserved_bytes).ok_or(Yielded)?;
+        let memory = lease
+            .try_reserve_memory(plan.reserved_bytes)
+            .ok_or(Yielded)?;
         // This also shows that a compilation still fits beside the waiting compiler.
-        let _limit = lease.try_memory(plan.memory_bytes()).ok_or(Yielded)?;
+        let _limit = lease
+            .try_reserve_memory(plan.memory_bytes())
+            .ok_or(Yielded)?;
         let start = async { plan.start(lease.separate_sandbox().await?).await };
         let started = self.while_idle(timeout(WARM_UP_TIMEOUT, start)).await?;
         let late = |_| Err(BackendError::Lost("timed out while warming up".to_owned()).into());
@@ -154,7 +167,7 @@ impl Work {
             Ok(compiler) => self.warm.spares.lock().insert(demand, compiler, memory),
             Err(error) => {
                 let language = &demand.language;
-                let reason = in_full(&error);
+                let reason = format_error_chain(&error);
                 tracing::warn!(language, reason, "failed to start a spare compiler");
                 self.warm.spares.lock().failed(demand);
             }
@@ -164,7 +177,8 @@ impl Work {
 
     /// Runs `work` until it ends or a job waits.
     async fn while_idle<T>(&self, work: impl Future<Output = T>) -> Result<T, Yielded> {
-        let waits = |pool: &PoolHandle| (pool.works() && pool.has_waiters()) || pool.lacks_memory();
+        let waits =
+            |pool: &PoolHandle| (pool.is_healthy() && pool.has_waiters()) || pool.lacks_memory();
         let needed = async {
             while !self.pools.iter().any(waits) {
                 sleep(YIELD_POLL_INTERVAL).await;

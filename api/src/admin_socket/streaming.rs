@@ -11,9 +11,9 @@ use std::os::unix::net::UnixStream;
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use actors::in_full;
+use actors::format_error_chain;
 use anyhow::{Context, bail};
-use gavel_service::operations::backup::Source;
+use gavel_service::operations::backup::BackupSource;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use store::Progress;
@@ -34,7 +34,11 @@ pub enum LongRequest {
 }
 
 /// Does the work and writes the response. Blocks.
-pub(super) fn answer(stream: &UnixStream, request: LongRequest, source: &Source) -> io::Result<()> {
+pub(super) fn answer(
+    stream: &UnixStream,
+    request: LongRequest,
+    source: &BackupSource,
+) -> io::Result<()> {
     stream.set_nonblocking(false)?;
     stream.set_write_timeout(Some(WRITE_TIMEOUT))?;
     let frames = Frames {
@@ -50,7 +54,7 @@ pub(super) fn answer(stream: &UnixStream, request: LongRequest, source: &Source)
     };
     let result = match result {
         Ok(value) => Ok(value?),
-        Err(error) => Err(in_full(&error)),
+        Err(error) => Err(format_error_chain(&error)),
     };
     match &result {
         Ok(_) => tracing::info!(?request, "a request of gavel admin has finished"),
@@ -61,7 +65,7 @@ pub(super) fn answer(stream: &UnixStream, request: LongRequest, source: &Source)
 
 /// Sends a request to the server that uses `data`, and writes the archive, if any, to `out`.
 /// Returns `None` if no server runs.
-pub fn ask<T: DeserializeOwned>(
+pub fn send_request<T: DeserializeOwned>(
     data: &Path,
     request: LongRequest,
     out: &mut dyn Write,

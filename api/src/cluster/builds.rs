@@ -3,7 +3,7 @@
 use actix_web::body::SizedStream;
 use actix_web::{HttpResponse, web};
 use cluster::transfer::PackageTar;
-use cluster::transfer::builds::{Claim, TrialClaim, unpack_tests};
+use cluster::transfer::builds::{BuildClaim, TrialClaim, unpack_tests};
 use futures_util::StreamExt;
 use gavel_service::Refusal;
 use judging::packages::Leniency;
@@ -21,7 +21,7 @@ const OVERHEAD_BYTES: u64 = 256 << 20;
 pub(super) async fn claim(
     state: web::Data<ClusterState>,
     body: web::Bytes,
-) -> Result<web::Json<Option<Claim>>, ApiError> {
+) -> Result<web::Json<Option<BuildClaim>>, ApiError> {
     Ok(web::Json(state.builds.claim(parse(&body)?)))
 }
 
@@ -40,11 +40,11 @@ pub(super) async fn files(
     token: web::Path<Uuid>,
 ) -> Result<HttpResponse, ApiError> {
     let (dir, _) = state.builds.files(*token).ok_or_else(absent)?;
-    let tar = web::block(move || PackageTar::of(&dir, &Leniency::kept()))
+    let tar = web::block(move || PackageTar::of(&dir, &Leniency::for_imported()))
         .await
         .map_err(|error| ApiError::internal("list a build", &error))?
         .map_err(|error| ApiError::internal("list a build", &error))?;
-    let body = SizedStream::new(tar.length(), pieces(tar, PackageTar::next_piece));
+    let body = SizedStream::new(tar.length(), pieces(tar, PackageTar::next_chunk));
     Ok(HttpResponse::Ok()
         .content_type("application/x-tar")
         .body(body))
@@ -57,7 +57,7 @@ pub(super) async fn tests(
     body: web::Payload,
 ) -> Result<web::Json<bool>, ApiError> {
     let (_, max_bytes) = state.builds.files(*token).ok_or_else(absent)?;
-    let dir = state.problems.incoming().map_err(Refusal::from)?;
+    let dir = state.problems.create_staging_dir().map_err(Refusal::from)?;
     let archive = dir.path().join("tests.tar");
     let body = body.map(|piece| piece.map_err(|error| ApiError::from(&error)));
     save(body, &archive, max_bytes.saturating_add(OVERHEAD_BYTES)).await?;

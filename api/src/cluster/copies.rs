@@ -22,12 +22,12 @@ pub(super) async fn hold(
 ) -> Result<HttpResponse, ApiError> {
     let given = request.headers().get(header::AUTHORIZATION);
     if !given.is_some_and(|given| state.secret.authenticates_gateway(given.as_bytes())) {
-        let sentence = "storing a version requires the gateway secret";
-        return Err(ApiError::new(Code::Unauthorized, sentence));
+        let message = "storing a version requires the gateway secret";
+        return Err(ApiError::new(Code::Unauthorized, message));
     }
     let key = (query.into_inner().problem, parse(&hash)?);
     let copies = state.copies.as_ref().ok_or_else(absent)?;
-    let held = copies.hold(&state.problems, &key).await;
+    let held = copies.hold_for_peer(&state.problems, &key).await;
     held.map_err(|error| ApiError::internal("copy a version", &error))?;
     Ok(HttpResponse::NoContent().finish())
 }

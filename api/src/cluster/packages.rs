@@ -24,12 +24,14 @@ pub(super) async fn package(
     let limits = state.problems.limits().get(hash);
     let mut response = HttpResponse::Ok();
     if let Some(Ok(limits)) = limits.as_ref().map(serde_json::to_string) {
-        response.insert_header((wire::TIME_LIMITS, limits));
+        response.insert_header((wire::TIME_LIMITS_HEADER, limits));
     }
     let (held, members) = open(state, hash).await?;
     let manifest = ManifestStream::new(members);
-    let body = pieces((held, manifest), |(_, manifest)| manifest.next_piece());
-    Ok(response.content_type(wire::MANIFEST).streaming(body))
+    let body = pieces((held, manifest), |(_, manifest)| manifest.next_chunk());
+    Ok(response
+        .content_type(wire::MANIFEST_MEDIA_TYPE)
+        .streaming(body))
 }
 
 /// Streams the contents of the files that the body selects.
@@ -42,7 +44,7 @@ pub(super) async fn files(
     let files = FileStream::new(members, &selection);
     Ok(HttpResponse::Ok()
         .content_type("application/octet-stream")
-        .streaming(pieces((held, files), |(_, files)| files.next_piece())))
+        .streaming(pieces((held, files), |(_, files)| files.next_chunk())))
 }
 
 /// Finds a package in the library or among the uploads that are being tried, and lists its files.

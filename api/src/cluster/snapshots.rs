@@ -7,7 +7,7 @@ use std::time::Duration;
 use actix_web::http::header;
 use actix_web::web::Bytes;
 use actix_web::{HttpRequest, HttpResponse, web};
-use actors::in_full;
+use actors::format_error_chain;
 use cluster::stream_log::StreamLog;
 use cluster::transfer::wire;
 use futures_util::stream::poll_fn;
@@ -31,10 +31,10 @@ pub(super) async fn send(
 ) -> Result<HttpResponse, ApiError> {
     let given = request.headers().get(header::AUTHORIZATION);
     if !given.is_some_and(|given| state.secret.authenticates_gateway(given.as_bytes())) {
-        let sentence = "fetching a snapshot requires the gateway secret";
-        return Err(ApiError::new(Code::Unauthorized, sentence));
+        let message = "fetching a snapshot requires the gateway secret";
+        return Err(ApiError::new(Code::Unauthorized, message));
     }
-    let busy = |sentence| ApiError::new(Code::Busy, sentence).retry_after(RETRY_AFTER);
+    let busy = |message| ApiError::new(Code::Busy, message).retry_after(RETRY_AFTER);
     if state.log.as_ref().is_some_and(StreamLog::lacks_history) {
         return Err(busy("this gateway is waiting for a snapshot itself"));
     }
@@ -52,7 +52,7 @@ fn stream(store: Store, permit: OwnedSemaphorePermit) -> io::Result<HttpResponse
         let _permit = permit;
         let mut out = BufWriter::with_capacity(PIECE_BYTES, BodyWriter(&sender));
         if let Err(error) = store.write_snapshot(&mut out) {
-            tracing::error!(error = %in_full(&error), "failed to send a snapshot");
+            tracing::error!(error = %format_error_chain(&error), "failed to send a snapshot");
             // The peer may be gone.
             let _ = sender.blocking_send(Err(io::Error::other(error)));
         }
@@ -62,7 +62,7 @@ fn stream(store: Store, permit: OwnedSemaphorePermit) -> io::Result<HttpResponse
         .spawn(export)?;
     Ok(HttpResponse::Ok()
         .content_type("application/octet-stream")
-        .insert_header((wire::SNAPSHOT_VERSION, "2"))
+        .insert_header((wire::SNAPSHOT_VERSION_HEADER, "2"))
         .streaming(poll_fn(move |context| receiver.poll_recv(context))))
 }
 

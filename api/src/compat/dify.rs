@@ -3,15 +3,15 @@
 use std::time::Duration;
 
 use actix_web::{HttpRequest, HttpResponse, ResponseError, web};
-use judging::drafts::SnippetBody;
+use judging::drafts::RunRequestBody;
 use judging::evidence::Exit;
 use judging::judgements::RunReport;
-use judging::snippets::{Input, Limits, Snippet};
+use judging::run_spec::{Input, Limits, RunSpec};
 use judging::verdicts::Verdict;
 use serde_json::{Value, json};
 
-use super::{Api, ApiError, CompatResult, Failure, Foreign, Routes, results};
-use gavel_service::{Deadline, SnippetDraft};
+use super::{ApiError, CompatApi, CompatResult, Failure, Foreign, Routes, results};
+use gavel_service::{Deadline, RunDraft};
 
 /// Less than Dify's own timeout of one minute.
 const MAX_WAIT: Duration = Duration::from_secs(55);
@@ -44,7 +44,7 @@ async fn run(
     payload: web::Payload,
 ) -> CompatResult {
     let (caller, json, reservation) = foreign
-        .authenticate_and_read(Api::Dify, &request, payload)
+        .authenticate_and_read(CompatApi::Dify, &request, payload)
         .await?;
     let language = match json["language"].as_str() {
         Some("python3") => "python3",
@@ -60,33 +60,33 @@ async fn run(
     };
     drop(json);
     let time = foreign.config.dify.timeout.0;
-    let mut snippet = Snippet {
+    let mut spec = RunSpec {
         inputs: vec![Input::default()],
         limits: Limits {
             cpu: time,
             wall: time,
             ..Limits::default()
         },
-        ..Snippet::default()
+        ..RunSpec::default()
     };
-    snippet.lower_to(foreign.service().runs().ceilings());
-    let mut body = SnippetBody {
+    spec.clamp_limits(foreign.service().runs().ceilings());
+    let mut body = RunRequestBody {
         language: language.to_owned(),
         source: Some(source.into()),
-        snippet,
-        ..SnippetBody::default()
+        spec,
+        ..RunRequestBody::default()
     };
-    super::launching::adapt(Api::Dify, foreign.service(), &mut body);
-    let draft = SnippetDraft::new(body);
+    super::launching::adapt(CompatApi::Dify, foreign.service(), &mut body);
+    let draft = RunDraft::new(body);
     // An operator who allows longer runs has raised Dify's timeout too.
     let deadline = Deadline::Answer(MAX_WAIT.max(time * 2));
     let ran = foreign
         .run_held(&request, &caller, draft, reservation, deadline)
         .await
-        .map_err(|it| Api::Dify.failure(it))?;
+        .map_err(|it| CompatApi::Dify.failure(it))?;
     let ran = ran.ok_or_else(|| refused(503, "Too many requests"))?;
     let run = ran
-        .deciding()
+        .deciding_run()
         .ok_or_else(|| refused(500, &format!("the judge failed at run {}", ran.id)))?;
     Ok(HttpResponse::Ok().json(json!({"code": 0, "message": "success", "data": data(run)})))
 }

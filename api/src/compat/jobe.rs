@@ -7,14 +7,14 @@ mod parameters;
 mod request;
 
 use actix_web::{HttpRequest, HttpResponse, ResponseError, web};
-use gavel_service::{Deadline, SnippetDraft};
+use gavel_service::{Deadline, RunDraft};
 
 use self::languages::LANGUAGES;
 use self::outcomes::Outcome;
-use self::request::RunSpec;
-use super::{Api, ApiError, CompatResult, Failure, Foreign, Routes};
+use self::request::JobeRequest;
+use super::{ApiError, CompatApi, CompatResult, Failure, Foreign, Routes};
 
-const API: Api = Api::Jobe;
+const API: CompatApi = CompatApi::Jobe;
 /// Jobe reports an overload for this source, so that clients can test how they handle one.
 const OVERLOAD_PROBE: &[u8] = b"!** TESTING OVERLOAD EXCEPTION **!";
 
@@ -43,7 +43,7 @@ fn invalid(message: impl Into<String>) -> Failure {
 async fn list_languages(foreign: web::Data<Foreign>, request: HttpRequest) -> CompatResult {
     foreign.caller(API, &request).await?;
     let offered = LANGUAGES.iter().filter_map(|language| {
-        let version = foreign.service().offered(language.ours)?.version;
+        let version = foreign.service().offered_language(language.ours)?.version;
         Some((language.id, version.unwrap_or_else(|| "Unknown".to_owned())))
     });
     Ok(HttpResponse::Ok().json(Vec::from_iter(offered)))
@@ -69,16 +69,16 @@ async fn execute(
     let service = foreign.service();
     let (caller, json, mut reservation) =
         foreign.authenticate_and_read(API, request, payload).await?;
-    let mut spec = RunSpec::read(service, json)?;
-    if spec.body.snippet.files[0].content == OVERLOAD_PROBE {
+    let mut spec = JobeRequest::read(service, json)?;
+    if spec.body.spec.files[0].content == OVERLOAD_PROBE {
         return Ok(Outcome::overload());
     }
-    let snippet = &mut spec.body.snippet;
-    files::add(service, &caller, spec.files, snippet, &mut reservation).await?;
-    let draft = SnippetDraft {
+    let run_spec = &mut spec.body.spec;
+    files::add(service, &caller, spec.files, run_spec, &mut reservation).await?;
+    let draft = RunDraft {
         awaited: true,
         reports_rate_limit: true,
-        ..SnippetDraft::new(spec.body)
+        ..RunDraft::new(spec.body)
     };
     let deadline = Deadline::Start(foreign.config.jobe.max_wait.0);
     let ran = foreign

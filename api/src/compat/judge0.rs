@@ -15,11 +15,11 @@ use actix_web::{FromRequest, HttpRequest, HttpResponse, ResponseError, web};
 use futures_util::future::LocalBoxFuture;
 use serde_json::{Value, json};
 
-pub use self::fields::callback;
+pub use self::fields::callback_body;
 use self::params::Params;
 pub(super) use self::statistics::Statistics;
 use super::keys::SentKey;
-use super::{Api, ApiError, CompatResult, Failure, Foreign, Routes, header};
+use super::{ApiError, CompatApi, CompatResult, Failure, Foreign, Routes, header};
 use crate::middleware::bodies::Reservation;
 use gavel_service::{Caller, Refusal, Scope};
 
@@ -69,10 +69,10 @@ impl FromRequest for Call {
         let request = request.clone();
         Box::pin(async move {
             let foreign = web::Data::<Foreign>::extract(&request).await?;
-            let caller = foreign.caller(Api::Judge0, &request).await?;
+            let caller = foreign.caller(CompatApi::Judge0, &request).await?;
             let (params, reservation) = Params::read(&foreign, &request, payload.await?)
                 .await
-                .map_err(|it| Api::Judge0.failure(it))?;
+                .map_err(|it| CompatApi::Judge0.failure(it))?;
             Ok(Self {
                 foreign,
                 request,
@@ -97,7 +97,7 @@ impl FromRequest for PublicCall {
         let request = request.clone();
         Box::pin(async move {
             let foreign = web::Data::<Foreign>::extract(&request).await?;
-            foreign.admit_reader(Api::Judge0, &request).await?;
+            foreign.admit_reader(CompatApi::Judge0, &request).await?;
             Ok(Self { foreign })
         })
     }
@@ -120,12 +120,12 @@ impl Call {
             };
             self.caller = self
                 .foreign
-                .identify(Api::Judge0, &self.request, &[key])
+                .identify(CompatApi::Judge0, &self.request, &[key])
                 .await
                 .map_err(forbidden)?;
         }
         self.caller
-            .needs(Scope::Admin)
+            .require_scope(Scope::Admin)
             .map_err(|refusal| forbidden(refusal.into()))?;
         Ok(self)
     }
@@ -164,15 +164,15 @@ impl Call {
             "enable_batched_submissions",
             "batched submissions are not allowed",
         )?;
-        let most = self.foreign.settings.number("max_submission_batch_size") as usize;
+        let max = self.foreign.settings.number("max_submission_batch_size") as usize;
         match size {
             0 => Err(error(
                 400,
                 "there should be at least one submission in a batch",
             )),
-            _ if size > most => Err(error(
+            _ if size > max => Err(error(
                 400,
-                format!("number of submissions in a batch should be less than or equal to {most}"),
+                format!("number of submissions in a batch should be less than or equal to {max}"),
             )),
             _ => Ok(()),
         }
@@ -184,8 +184,8 @@ pub(super) fn token(request: &HttpRequest, name: &str) -> Option<String> {
     header(request, name).or_else(|| Params::of_query(request).text(name))
 }
 
-fn error(status: u16, sentence: impl Into<Value>) -> Failure {
-    Failure::new(status, json!({"error": sentence.into()}))
+fn error(status: u16, message: impl Into<Value>) -> Failure {
+    Failure::new(status, json!({"error": message.into()}))
 }
 
 fn not_found() -> Failure {
@@ -193,7 +193,7 @@ fn not_found() -> Failure {
 }
 
 fn refused(refusal: Refusal) -> Failure {
-    Api::Judge0.failure(refusal)
+    CompatApi::Judge0.failure(refusal)
 }
 
 pub(super) fn failure(ours: &ApiError) -> Failure {

@@ -2,7 +2,7 @@
 
 use actix_web::HttpRequest;
 
-use super::{Api, header, judge0};
+use super::{CompatApi, header, judge0};
 
 /// The headers of the marketplaces that host Judge0: RapidAPI and AllThingsDev.
 const HOSTED_JUDGE0: [&str; 2] = ["X-RapidAPI-Key", "X-ApiHub-Key"];
@@ -20,30 +20,30 @@ pub(super) struct SentKey {
 }
 
 /// Returns the header in which the original product takes its key.
-pub(super) fn own_header(api: Api) -> &'static str {
+pub(super) fn own_header(api: CompatApi) -> &'static str {
     match api {
-        Api::Judge0 => "X-Auth-Token",
+        CompatApi::Judge0 => "X-Auth-Token",
         _ => "X-Api-Key",
     }
 }
 
 /// Returns all tokens of a request, in the order in which they are tried. Applications that support
 /// several services fill the other headers with placeholders, or with their own session's token.
-pub(super) fn sent(api: Api, request: &HttpRequest) -> Vec<SentKey> {
+pub(super) fn sent(api: CompatApi, request: &HttpRequest) -> Vec<SentKey> {
     let own = match api {
-        Api::Judge0 => judge0::token(request, own_header(api)),
+        CompatApi::Judge0 => judge0::token(request, own_header(api)),
         _ => header(request, own_header(api)),
     };
     // The scheme is optional, because Piston's public server takes a bare token.
     let authorization = header(request, "Authorization")
         .and_then(|value| value.rsplit(' ').next().map(str::to_owned));
     // Piston's clients and CodeRunner come with keys for public servers.
-    let has_public_server = matches!(api, Api::Piston | Api::Jobe);
+    let has_public_server = matches!(api, CompatApi::Piston | CompatApi::Jobe);
     let mut places = vec![
         (own_header(api), own, has_public_server),
         ("Authorization", authorization, has_public_server),
     ];
-    if api == Api::Judge0 {
+    if api == CompatApi::Judge0 {
         places.extend(HOSTED_JUDGE0.map(|name| (name, header(request, name), true)));
         let in_query = judge0::token(request, HOSTED_JUDGE0_PARAMETER);
         places.push((HOSTED_JUDGE0_PARAMETER, in_query, true));

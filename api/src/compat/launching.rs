@@ -6,11 +6,11 @@
 mod sandboxfusion;
 
 use gavel_service::Service;
-use judging::drafts::SnippetBody;
-use judging::snippets::{File, Snippet};
+use judging::drafts::RunRequestBody;
+use judging::run_spec::{File, RunSpec};
 use sandboxes::languages::Language;
 
-use super::Api;
+use super::CompatApi;
 
 /// The starts of the compiler arguments that only contests use.
 pub(super) const CONTEST_FLAGS: &str = "-O -optimize -DONLINE_JUDGE -DDOMJUDGE -dONLINE_JUDGE \
@@ -52,92 +52,92 @@ pub(super) fn without_contest_flags(args: &[String]) -> Vec<String> {
 }
 
 /// Changes how `body` is named, compiled and started.
-pub(super) fn adapt(api: Api, service: &Service, body: &mut SnippetBody) {
+pub(super) fn adapt(api: CompatApi, service: &Service, body: &mut RunRequestBody) {
     // The service layer refuses a language that is unknown.
     let catalogue = service.catalogue();
     let Some(language) = catalogue.get(&body.language) else {
         return;
     };
-    body.snippet.launch.hides_judge = true;
+    body.spec.launch.hides_judge = true;
     if language.runs_tests() {
         return;
     }
-    debug_build(language, &mut body.snippet);
-    plain_start(language, &mut body.snippet);
+    debug_build(language, &mut body.spec);
+    plain_start(language, &mut body.spec);
     match api {
-        Api::Judge0 => judge0(language, body),
-        Api::Piston => piston(language, &mut body.snippet),
-        Api::SandboxFusion => sandboxfusion::adapt(body),
-        Api::Dify | Api::Jobe => {}
+        CompatApi::Judge0 => judge0(language, body),
+        CompatApi::Piston => piston(language, &mut body.spec),
+        CompatApi::SandboxFusion => sandboxfusion::adapt(body),
+        CompatApi::Dify | CompatApi::Jobe => {}
     }
 }
 
-fn debug_build(language: &Language, snippet: &mut Snippet) {
+fn debug_build(language: &Language, spec: &mut RunSpec) {
     if !language.takes_options() {
         return;
     }
     match extension(language) {
         "c" | "cs" | "d" | "f90" | "m" | "pas" => {
-            snippet.launch.change().without = words(CONTEST_FLAGS);
+            spec.launch.change().without = words(CONTEST_FLAGS);
         }
         "cpp" => {
-            let changes = snippet.launch.change();
+            let changes = spec.launch.change();
             changes.without = words(CONTEST_FLAGS);
             changes.lists = [("dialect".to_owned(), words("-std=gnu++17"))].into();
             changes.precompiled = Some(DEBUG_HEADERS.to_owned());
         }
         // These turn on assertions. As options, they also reach judgehosts of older versions.
-        "hs" => prepend_options(snippet, "-O0"),
-        "rs" => prepend_options(snippet, "-C opt-level=0"),
-        "swift" => prepend_options(snippet, "-Onone"),
+        "hs" => prepend_options(spec, "-O0"),
+        "rs" => prepend_options(spec, "-C opt-level=0"),
+        "swift" => prepend_options(spec, "-Onone"),
         _ => {}
     }
 }
 
 /// The client's own options come later, and so take precedence.
-fn prepend_options(snippet: &mut Snippet, options: &str) {
-    snippet.compiler_options.splice(..0, words(options));
+fn prepend_options(spec: &mut RunSpec, options: &str) {
+    spec.compiler_options.splice(..0, words(options));
 }
 
-fn plain_start(language: &Language, snippet: &mut Snippet) {
-    let has_files = !snippet.archive.is_empty() || snippet.files.iter().any(|it| !it.is_source);
+fn plain_start(language: &Language, spec: &mut RunSpec) {
+    let has_files = !spec.archive.is_empty() || spec.files.iter().any(|it| !it.is_source);
     match extension(language) {
-        "java" if has_files => snippet.launch.change().class_path = words("."),
+        "java" if has_files => spec.launch.change().class_path = words("."),
         // As with Rscript, the value of each top-level expression is printed.
         "R" if language.programs.contains_key("r") => {
-            snippet.launch.change().run = words("{r} --vanilla --no-echo --file={entry} --args");
+            spec.launch.change().run = words("{r} --vanilla --no-echo --file={entry} --args");
         }
         _ => {}
     }
 }
 
-fn judge0(language: &Language, body: &mut SnippetBody) {
-    let snippet = &mut body.snippet;
+fn judge0(language: &Language, body: &mut RunRequestBody) {
+    let spec = &mut body.spec;
     if let Some(source) = body.source.take() {
         let name = judge0_file_name(language);
-        snippet.files.insert(0, File::source(&name, source));
+        spec.files.insert(0, File::source(&name, source));
     }
     if language.programs.contains_key("sqlite") {
-        let run = &mut snippet.launch.change().run;
+        let run = &mut spec.launch.change().run;
         *run = words("{sqlite} -batch -init /dev/null db.sqlite");
         run.push(".read {entry}".to_owned());
     }
-    report_signals(language, snippet);
+    report_signals(language, spec);
 }
 
-fn piston(language: &Language, snippet: &mut Snippet) {
+fn piston(language: &Language, spec: &mut RunSpec) {
     match extension(language) {
-        "c" => snippet.launch.change().flags = words("-std=gnu11"),
-        "sql" => snippet.launch.change().without = words("-bail"),
+        "c" => spec.launch.change().flags = words("-std=gnu11"),
+        "sql" => spec.launch.change().without = words("-bail"),
         _ => {}
     }
-    report_signals(language, snippet);
+    report_signals(language, spec);
 }
 
 /// Judge0 and Piston start programs from a Bash script.
-fn report_signals(language: &Language, snippet: &mut Snippet) {
-    let source = snippet.files.iter().find(|it| it.is_source);
-    snippet.launch.shell_command = Some(match source {
+fn report_signals(language: &Language, spec: &mut RunSpec) {
+    let source = spec.files.iter().find(|it| it.is_source);
+    spec.launch.shell_command = Some(match source {
         Some(source) if language.is_script() => format!("{} {}", language.id, source.path),
         _ => "./a.out".to_owned(),
     });

@@ -13,8 +13,8 @@ use judging::verdicts::Verdict;
 use serde_json::{Value, json};
 
 use self::runtimes::Runtime;
-use super::{Api, ApiError, CompatResult, Failure, Foreign, Routes, results};
-use gavel_service::{Deadline, SnippetDraft};
+use super::{ApiError, CompatApi, CompatResult, Failure, Foreign, Routes, results};
+use gavel_service::{Deadline, RunDraft};
 
 /// Piston has no queue timeout, but no client waits longer than this.
 const DEADLINE: Deadline = Deadline::Start(Duration::from_secs(600));
@@ -56,7 +56,7 @@ fn invalid(message: impl Into<String>) -> Failure {
 }
 
 async fn list(foreign: web::Data<Foreign>, request: HttpRequest) -> CompatResult {
-    foreign.admit_reader(Api::Piston, &request).await?;
+    foreign.admit_reader(CompatApi::Piston, &request).await?;
     Ok(HttpResponse::Ok().json(Runtime::all(foreign.service())))
 }
 
@@ -66,23 +66,23 @@ async fn execute(
     payload: web::Payload,
 ) -> CompatResult {
     let (caller, json, reservation) = foreign
-        .authenticate_and_read(Api::Piston, &request, payload)
+        .authenticate_and_read(CompatApi::Piston, &request, payload)
         .await?;
     let (runtime, mut body) = request::read(&foreign, &json)?;
     drop(json);
-    super::launching::adapt(Api::Piston, foreign.service(), &mut body);
-    let draft = SnippetDraft {
+    super::launching::adapt(CompatApi::Piston, foreign.service(), &mut body);
+    let draft = RunDraft {
         awaited: true,
-        ..SnippetDraft::new(body)
+        ..RunDraft::new(body)
     };
     let ran = foreign
         .run_held(&request, &caller, draft, reservation, DEADLINE)
         .await
-        .map_err(|it| Api::Piston.failure(it))?;
+        .map_err(|it| CompatApi::Piston.failure(it))?;
     let ran =
         ran.ok_or_else(|| Failure::new(503, json!({"message": "timed out waiting in the queue"})))?;
     let run = ran
-        .deciding()
+        .deciding_run()
         .map(run_stage)
         .or_else(|| ran.compile().filter(|it| !it.success).map(compile_stage));
     let run = run.ok_or_else(|| Failure::new(500, Value::Null))?;
@@ -121,7 +121,7 @@ fn run_stage(run: &RunReport) -> Value {
     let used = run.evidence;
     let is_flood = run
         .output(judging::outputs::STDERR)
-        .is_some_and(|it| it.kept == judging::outputs::Kept::Cut);
+        .is_some_and(|it| it.kept == judging::outputs::OutputState::Cut);
     let end = match (run.verdict, used.exit) {
         _ if is_flood => killed("EL", "stderr length exceeded"),
         (Verdict::Tle, _) if used.stop == Some(Stop::WallLimit) => {

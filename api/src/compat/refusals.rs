@@ -13,7 +13,7 @@ use actix_web::http::header::ORIGIN;
 use actix_web::middleware::Next;
 use parking_lot::Mutex;
 
-use super::{Api, Failure};
+use super::{CompatApi, Failure};
 
 const INTERVAL: Duration = Duration::from_secs(60);
 /// How many different reasons are logged in an interval, for each API and status. A flood of one
@@ -22,11 +22,11 @@ const MAX_REASONS: usize = 8;
 /// The length to which a client's text is cut.
 const MAX_CHARACTERS: usize = 300;
 
-static RECENT: Mutex<BTreeMap<(Api, u16), RecentReasons>> = Mutex::new(BTreeMap::new());
+static RECENT: Mutex<BTreeMap<(CompatApi, u16), RecentReasons>> = Mutex::new(BTreeMap::new());
 
 /// The middleware that logs the failures of an API's routes.
 pub(super) async fn watch(
-    api: Api,
+    api: CompatApi,
     request: ServiceRequest,
     next: Next<BoxBody>,
 ) -> actix_web::Result<ServiceResponse> {
@@ -34,7 +34,7 @@ pub(super) async fn watch(
     let error = response.response().error();
     if let Some(failure) = error.and_then(|it| it.as_error::<Failure>()) {
         // CodeRunner learns from a 404 that it must upload a file.
-        let is_routine = api == Api::Jobe && failure.status == 404;
+        let is_routine = api == CompatApi::Jobe && failure.status == 404;
         if !is_routine {
             let head = response.request().head();
             log(api, head, failure.status, &failure.reason());
@@ -44,7 +44,7 @@ pub(super) async fn watch(
 }
 
 /// Logs a refusal, unless its reason or too many others were logged within the last minute.
-pub(crate) fn log(api: Api, request: &RequestHead, status: u16, reason: &str) {
+pub(crate) fn log(api: CompatApi, request: &RequestHead, status: u16, reason: &str) {
     let reason = cut(reason);
     let omitted = RECENT
         .lock()

@@ -8,19 +8,19 @@ use actix_web::{HttpRequest, HttpResponse, ResponseError, web};
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use judging::bytes::from_base64;
-use judging::drafts::SnippetBody;
+use judging::drafts::RunRequestBody;
 use judging::evidence::Exit;
 use judging::judgements::RunReport;
 use judging::outputs;
-use judging::snippets::{File, Input, Limits, Snippet, plain_path};
+use judging::run_spec::{File, Input, Limits, RunSpec, normalize_path};
 use judging::verdicts::Verdict;
 use serde::de::DeserializeOwned;
 use serde_json::{Map, Value, json};
 
-use super::{Api, ApiError, CompatResult, Failure, Foreign, Routes, launching, results};
-use gavel_service::{Deadline, RunState, Service, SnippetDraft};
+use super::{ApiError, CompatApi, CompatResult, Failure, Foreign, Routes, launching, results};
+use gavel_service::{Deadline, RunDraft, RunState, Service};
 
-const API: Api = Api::SandboxFusion;
+const API: CompatApi = CompatApi::SandboxFusion;
 /// SandboxFusion's languages. Those that Gavel lacks, such as CUDA, return `SandboxError`.
 const LANGUAGES: &str = "python cpp nodejs go go_test java php csharp bash typescript sql rust cuda lua R perl D_ut ruby scala julia pytest \
     junit kotlin_script jest verilog python_gpu lean swift racket";
@@ -68,17 +68,17 @@ async fn run_code(
     launching::adapt(API, foreign.service(), &mut body);
     let is_one_stage = ONE_STAGE.contains(&body.language.as_str());
     body.language = environment.unwrap_or(body.language);
-    body.snippet.fetch = fetch.iter().map(|it| plain_path(it)).collect();
-    body.snippet.lower_to(foreign.service().runs().ceilings());
-    let max_wait = body.snippet.limits.compile + body.snippet.limits.wall + BEYOND_LIMITS;
+    body.spec.fetch = fetch.iter().map(|it| normalize_path(it)).collect();
+    body.spec.clamp_limits(foreign.service().runs().ceilings());
+    let max_wait = body.spec.limits.compile + body.spec.limits.wall + BEYOND_LIMITS;
     if is_one_stage {
-        body.snippet.limits.compile = Limits::default().compile;
+        body.spec.limits.compile = Limits::default().compile;
     }
     let ran = foreign
         .run_held(
             &request,
             &caller,
-            SnippetDraft::new(body),
+            RunDraft::new(body),
             reservation,
             Deadline::Answer(max_wait),
         )
@@ -128,7 +128,7 @@ fn field<T: DeserializeOwned>(json: &mut Value, name: &str) -> Result<Option<T>,
 fn fetch_files(json: &mut Value) -> Result<Vec<String>, Failure> {
     const FIELD: &str = "fetch_files";
     let mut paths: Vec<String> = field(json, FIELD)?.unwrap_or_default();
-    paths.retain(|path| !plain_path(path).starts_with('/'));
+    paths.retain(|path| !normalize_path(path).starts_with('/'));
     paths.shrink_to_fit();
     if paths.iter().any(|path| path.len() > 1024) {
         return Err(invalid(FIELD, "a path is too long", "value_error"));
@@ -136,7 +136,7 @@ fn fetch_files(json: &mut Value) -> Result<Vec<String>, Failure> {
     Ok(paths)
 }
 
-fn body(mut json: Value) -> Result<SnippetBody, Failure> {
+fn body(mut json: Value) -> Result<RunRequestBody, Failure> {
     let mut needed = |name| {
         field::<String>(&mut json, name)?.ok_or_else(|| invalid(name, "Field required", "missing"))
     };
@@ -161,7 +161,7 @@ fn body(mut json: Value) -> Result<SnippetBody, Failure> {
     let stdin = field::<String>(&mut json, "stdin")?
         .unwrap_or_default()
         .into();
-    let mut snippet = Snippet {
+    let mut spec = RunSpec {
         inputs: vec![Input {
             stdin,
             expected: None,
@@ -173,7 +173,7 @@ fn body(mut json: Value) -> Result<SnippetBody, Failure> {
             memory_bytes,
             ..Limits::default()
         },
-        ..Snippet::default()
+        ..RunSpec::default()
     };
     let files: BTreeMap<String, Option<String>> = field(&mut json, "files")?.unwrap_or_default();
     for (path, content) in files {
@@ -182,9 +182,8 @@ fn body(mut json: Value) -> Result<SnippetBody, Failure> {
             .map(from_base64)
             .transpose()
             .map_err(|error| invalid("files", error, "value_error"))?;
-        snippet
-            .files
-            .extend(content.map(|it| File::beside(&path, it)));
+        spec.files
+            .extend(content.map(|it| File::data_file(&path, it)));
     }
     let language = match name.as_str() {
         "nodejs" => "javascript",
@@ -193,11 +192,11 @@ fn body(mut json: Value) -> Result<SnippetBody, Failure> {
         "D_ut" => "d",
         same => same,
     };
-    Ok(SnippetBody {
+    Ok(RunRequestBody {
         language: language.to_owned(),
         source: Some(code.into()),
-        snippet,
-        ..SnippetBody::default()
+        spec,
+        ..RunRequestBody::default()
     })
 }
 
@@ -220,9 +219,9 @@ fn answer(ran: &RunState, fetch: Vec<String>) -> Value {
         let (code, message) = results::compiler(compile);
         answer["compile_result"] = stage(code, compile.wall, "", message);
     }
-    if let Some(run) = ran.deciding() {
+    if let Some(run) = ran.deciding_run() {
         let left = |path: String| {
-            let file = run.output(&outputs::file(&plain_path(&path)))?;
+            let file = run.output(&outputs::file_output_name(&normalize_path(&path)))?;
             Some((path, STANDARD.encode(file.content).into()))
         };
         answer["files"] = Map::from_iter(fetch.into_iter().filter_map(left)).into();

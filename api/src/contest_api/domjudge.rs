@@ -81,7 +81,7 @@ async fn submit(
     id: web::Path<ContestId>,
     payload: web::Payload,
 ) -> ApiResult {
-    caller.needs(Scope::Submit)?;
+    caller.require_scope(Scope::Submit)?;
     if !bodies::is_of_type(&request, "multipart/form-data") {
         return Err(ApiError::new(
             Code::UnsupportedMediaType,
@@ -98,7 +98,7 @@ async fn submit(
     let mut packed = service.domjudge_draft(&caller, &id, form)?;
     packed.draft.idempotency_key = idempotency_key(request.headers())?;
     let submitted = service.api_submit(&caller, &id, packed).await;
-    rate_limits::note(&request, service.allowances(&caller));
+    rate_limits::note(&request, service.remaining_limits(&caller));
     let mut object = submitted?;
     // Before Python 3.11, the client cannot parse `Z`.
     let time = object["time"].as_str().map(|it| it.replace('Z', "+00:00"));

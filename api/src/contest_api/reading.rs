@@ -134,15 +134,15 @@ pub(super) async fn event_feed(
     let chunks = stream::unfold(feed, move |mut feed| async move {
         let chunk = match follows {
             true => feed.next_chunk().await?,
-            false => feed.available()?,
+            false => feed.try_next_chunk()?,
         };
         Some((Ok::<_, Infallible>(web::Bytes::from(chunk)), feed))
     });
     Ok(response.streaming(chunks.take_until(async move {
         tokio::select! {
-            () = system.service().access().lapsed(&caller, &grant) => {}
+            () = system.service().access().wait_until_revoked(&caller, &grant) => {}
             // A download that was ended here would look complete.
-            () = system.stopping(), if follows => {}
+            () = system.wait_for_shutdown(), if follows => {}
         }
     })))
 }

@@ -29,7 +29,7 @@ pub(super) async fn patch(
     payload: web::Payload,
 ) -> ApiResult {
     let service = system.service();
-    service.may_organise(&caller)?;
+    service.require_organiser(&caller)?;
     let patch = read_json(&request, payload).await?;
     let contest = service
         .api_patch_contest(&caller, (version, &id), patch)
@@ -53,7 +53,9 @@ pub(super) async fn create(
         "submissions" => submit(&system, &request, id, payload).await?,
         "clarifications" => {
             let (caller, _) = identify(&system, &request).await?;
-            caller.needs(Scope::Judge).or(caller.needs(Scope::Submit))?;
+            caller
+                .require_scope(Scope::Judge)
+                .or(caller.require_scope(Scope::Submit))?;
             let body = read_json(&request, payload).await?;
             system
                 .service()
@@ -91,7 +93,7 @@ async fn submit(
     packed.draft.idempotency_key = idempotency_key(request.headers())?;
     reservation.grow(packed.max_bytes)?;
     let submitted = service.api_submit(&caller, id, packed).await;
-    rate_limits::note(request, service.allowances(&caller));
+    rate_limits::note(request, service.remaining_limits(&caller));
     Ok(submitted?)
 }
 

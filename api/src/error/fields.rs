@@ -58,8 +58,8 @@ impl ApiError {
                 .map(str::to_owned)
                 .or_else(|| mistyped_parameter(operation, request.query_string()))
         } else {
-            let usual = of_code.into_iter().flat_map(|it| it.1.split(' '));
-            let mut words = usual.chain(message.split(' ').take(SUBJECT_WORDS));
+            let default = of_code.into_iter().flat_map(|it| it.1.split(' '));
+            let mut words = default.chain(message.split(' ').take(SUBJECT_WORDS));
             words.find_map(|word| field_named(operation, word, message))
         };
         let field = field.unwrap_or_else(|| pointer("", message));

@@ -40,7 +40,7 @@ pub(crate) struct Body {
 impl Body {
     /// Parses the body as JSON.
     pub(crate) fn json(self) -> Result<(Value, Reservation), ApiError> {
-        self.parse(|bytes| json::parse_within(bytes, json::ALLOWANCE))
+        self.parse(|bytes| json::parse_bounded(bytes, json::BASE_OVERHEAD))
     }
 
     /// Parses the body and frees its bytes. The reservation then covers the parsed value.
@@ -104,13 +104,13 @@ pub(crate) fn is_of_type(request: &HttpRequest, wanted: &str) -> bool {
     kind.is_some_and(|it| it.trim().eq_ignore_ascii_case(wanted))
 }
 
-/// Reads a body of at most `most` bytes, both as it is sent and decompressed.
+/// Reads a body of at most `max` bytes, both as it is sent and decompressed.
 pub(crate) async fn read(
     request: &HttpRequest,
     mut payload: impl Stream<Item = Result<web::Bytes, PayloadError>> + Unpin,
-    most: usize,
+    max: usize,
 ) -> Result<Body, ApiError> {
-    let body = gather(request, &mut payload, most).await;
+    let body = gather(request, &mut payload, max).await;
     if body
         .as_ref()
         .is_err_and(|error| error.seconds_to_wait().is_some())
@@ -131,22 +131,28 @@ async fn discard(mut payload: impl Stream<Item = Result<web::Bytes, PayloadError
 async fn gather(
     request: &HttpRequest,
     payload: &mut (impl Stream<Item = Result<web::Bytes, PayloadError>> + Unpin),
-    most: usize,
+    max: usize,
 ) -> Result<Body, ApiError> {
     let announced = length(request).unwrap_or(0);
-    if announced > most {
+    if announced > max {
         return Err(too_large());
     }
     let body = Body {
         bytes: Vec::new(),
         reservation: BUDGET.reserve(announced)?,
     };
-    let mut decoder = Decoder::new(request, Sink { body, most });
+    let mut decoder = Decoder::new(
+        request,
+        Sink {
+            body,
+            max_bytes: max,
+        },
+    );
     let mut received = 0;
     while let Some(chunk) = payload.next().await {
         let chunk = chunk.map_err(|error| ApiError::from(&error))?;
         received += chunk.len();
-        if received > most {
+        if received > max {
             return Err(too_large());
         }
         decoder.write(&chunk).map_err(not_decoded)?;
@@ -167,13 +173,13 @@ fn not_decoded(error: io::Error) -> ApiError {
 /// Stores decompressed bytes. Its errors wrap an [`ApiError`].
 struct Sink {
     body: Body,
-    most: usize,
+    max_bytes: usize,
 }
 
 impl Write for Sink {
     fn write(&mut self, piece: &[u8]) -> io::Result<usize> {
         let Body { bytes, reservation } = &mut self.body;
-        if bytes.len() + piece.len() > self.most {
+        if bytes.len() + piece.len() > self.max_bytes {
             return Err(io::Error::other(too_large()));
         }
         reservation.grow(piece.len()).map_err(io::Error::other)?;

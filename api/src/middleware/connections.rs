@@ -309,8 +309,8 @@ impl Incoming {
 
     fn is_too_slow(&self) -> bool {
         let (all, silent) = self.naps;
-        let most = self.max_wait + Duration::from_secs(self.taken / SLOWEST);
-        silent >= NAPS || self.max_wait / NAPS * all >= most
+        let max = self.max_wait + Duration::from_secs(self.taken / SLOWEST);
+        silent >= NAPS || self.max_wait / NAPS * all >= max
     }
 }
 

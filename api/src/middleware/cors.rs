@@ -13,7 +13,7 @@ use futures_util::future::{Either, LocalBoxFuture, MapOk};
 use gavel_server::system::System;
 
 use super::{guard, origin, rate_limits};
-use crate::compat::{Api, refusals};
+use crate::compat::{CompatApi, refusals};
 use crate::v1::contests;
 use crate::v1::submissions::create;
 
@@ -23,7 +23,7 @@ type Response = ServiceResponse<EitherBody<BoxBody>>;
 pub(crate) struct CorsLayer(Cors);
 
 impl CorsLayer {
-    pub(crate) fn new(system: web::Data<System>, only: Option<Api>) -> Self {
+    pub(crate) fn new(system: web::Data<System>, only: Option<CompatApi>) -> Self {
         Self(cors(system, only))
     }
 }
@@ -79,15 +79,15 @@ impl<S: Service<ServiceRequest, Response = ServiceResponse, Error = Error> + 'st
 }
 
 /// Builds the CORS policy: allowed origins, methods and exposed headers.
-fn cors(system: web::Data<System>, only: Option<Api>) -> Cors {
+fn cors(system: web::Data<System>, only: Option<CompatApi>) -> Cors {
     // Other origins must not be able to use the cookie of an authenticating proxy.
     let cors = match system.http.behind_access_control {
         true => Cors::default(),
         false => Cors::default().supports_credentials(),
     };
     cors.allowed_origin_fn(move |_, head| {
-        let has_prefix = |api: &Api| head.uri.path().starts_with(api.prefix());
-        let Some(api) = only.or_else(|| Api::ALL.into_iter().find(has_prefix)) else {
+        let has_prefix = |api: &CompatApi| head.uri.path().starts_with(api.prefix());
+        let Some(api) = only.or_else(|| CompatApi::ALL.into_iter().find(has_prefix)) else {
             return origin::check(head.headers(), &system).is_ok();
         };
         // The compatible APIs ignore cookies, so a site gains nothing from a visitor's browser.

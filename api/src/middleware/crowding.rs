@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use actix_web::dev::{Extensions, ServiceRequest};
-use actors::admission::network;
+use actors::admission::client_network;
 use parking_lot::Mutex;
 use tokio::net::TcpStream;
 
@@ -83,7 +83,7 @@ impl ConnectionCounts {
         {
             return;
         }
-        let address = network(address);
+        let address = client_network(address);
         let seated = *self
             .by_address
             .lock()

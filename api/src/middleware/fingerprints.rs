@@ -146,11 +146,11 @@ impl Digest {
     }
 
     fn hash(&mut self, bytes: &[u8]) {
-        let room = self
+        let remaining = self
             .limit
             .and_then(|it| usize::try_from(it.saturating_sub(self.bytes)).ok());
         self.hasher
-            .update(&bytes[..bytes.len().min(room.unwrap_or(usize::MAX))]);
+            .update(&bytes[..bytes.len().min(remaining.unwrap_or(usize::MAX))]);
         self.bytes += bytes.len() as u64;
     }
 

@@ -227,7 +227,7 @@ fn name_shortage(error: ApiError, request: &HttpRequest) -> ApiError {
     let Some((symptom, service)) = symptom.zip(request.app_data::<web::Data<Service>>()) else {
         return error;
     };
-    match service.shortage() {
+    match service.store_shortage() {
         _ if service.is_out_of_space() => Refusal::DiskFull.into(),
         // This code says that the change may have been applied.
         Some(cause) if symptom == Code::StoreFailed => {

@@ -62,7 +62,7 @@ pub(crate) async fn identify(
     if !DIAGNOSES.contains(&request.path()) {
         access.catch_up().await?;
     } else if let Some(gateway) = system.gateway() {
-        gateway.barrier.probe().await;
+        gateway.barrier.try_catch_up().await;
     }
     if !only_reads || headers.contains_key(UPGRADE) {
         origin::check(headers, system)?;
@@ -71,14 +71,14 @@ pub(crate) async fn identify(
         system,
         request,
         access
-            .identify(
+            .authenticate(
                 credentials(headers, system.session_cookie),
                 address(system, request),
             )
             .await,
     )?;
     if let Some(user) = headers.get(USER) {
-        let spoken = access.speak_for(&mut caller, user.to_str().unwrap_or_default());
+        let spoken = access.act_on_behalf_of(&mut caller, user.to_str().unwrap_or_default());
         // The header does not affect reads, so an error is ignored for them.
         spoken.or_else(|refusal| if only_reads { Ok(()) } else { Err(refusal) })?;
     }

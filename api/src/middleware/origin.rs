@@ -37,7 +37,8 @@ pub(crate) fn check(headers: &HeaderMap, system: &System) -> Result<(), ApiError
 fn is_allowed(origin: &str, host: Option<&str>, http: &Http, is_open: bool) -> bool {
     let own = Some(http.public_url.trim_end_matches('/')).filter(|url| !url.is_empty());
     let mut named = http.allowed_origins.iter().map(String::as_str).chain(own);
-    if named.any(|named| without_usual_port(named).eq_ignore_ascii_case(without_usual_port(origin)))
+    if named
+        .any(|named| without_default_port(named).eq_ignore_ascii_case(without_default_port(origin)))
     {
         return true;
     }
@@ -52,7 +53,7 @@ fn is_allowed(origin: &str, host: Option<&str>, http: &Http, is_open: bool) -> b
     own.is_none() && host.is_some() && host == origin.strip_prefix("https://").or(plain)
 }
 
-fn without_usual_port(origin: &str) -> &str {
+fn without_default_port(origin: &str) -> &str {
     let port = if origin.starts_with("https:") {
         ":443"
     } else {

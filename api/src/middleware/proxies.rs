@@ -37,8 +37,8 @@ pub(crate) fn client(request: &HttpRequest, trusted: &[IpNet], header: ProxyHead
         Some(reached)
     };
     let standard = elements(request, "forwarded").map(|hop| node(parameter(hop, "for")?));
-    let usual = elements(request, "x-forwarded-for").map(node);
-    let address = match (origin(standard.collect()), origin(usual.collect())) {
+    let default = elements(request, "x-forwarded-for").map(node);
+    let address = match (origin(standard.collect()), origin(default.collect())) {
         (one, _) if header == ProxyHeader::Forwarded => one.or(address),
         (_, other) if header == ProxyHeader::XForwardedFor => other.or(address),
         // A proxy that writes one header forwards the other unchanged, so either could be forged.
@@ -90,22 +90,22 @@ mod tests {
 
     #[test]
     fn only_what_trusted_proxies_wrote_counts() {
-        let usual = "x-forwarded-for";
+        let default = "x-forwarded-for";
         let standard = "forwarded";
-        check("192.0.2.9", &[(usual, "192.0.2.1")], "192.0.2.9");
+        check("192.0.2.9", &[(default, "192.0.2.1")], "192.0.2.9");
         check("10.0.0.1", &[], "10.0.0.1");
-        check("::ffff:10.0.0.1", &[(usual, "192.0.2.1:80")], "192.0.2.1");
+        check("::ffff:10.0.0.1", &[(default, "192.0.2.1:80")], "192.0.2.1");
         check(
             "10.0.0.1",
-            &[(usual, "10.6.6.6, 192.0.2.1, 10.0.0.2")],
+            &[(default, "10.6.6.6, 192.0.2.1, 10.0.0.2")],
             "192.0.2.1",
         );
         check(
             "10.0.0.1",
-            &[(usual, "192.0.2.6"), (usual, "192.0.2.1")],
+            &[(default, "192.0.2.6"), (default, "192.0.2.1")],
             "192.0.2.1",
         );
-        check("10.0.0.1", &[(usual, "192.0.2.6, unknown")], "10.0.0.1");
+        check("10.0.0.1", &[(default, "192.0.2.6, unknown")], "10.0.0.1");
         check(
             "10.0.0.1",
             &[(
@@ -116,7 +116,7 @@ mod tests {
         );
         check(
             "10.0.0.1",
-            &[(standard, "for=192.0.2.6"), (usual, "192.0.2.1")],
+            &[(standard, "for=192.0.2.6"), (default, "192.0.2.1")],
             "10.0.0.1",
         );
     }

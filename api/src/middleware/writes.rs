@@ -65,7 +65,7 @@ pub(crate) async fn write(
     // Changes of problems write files before they reach the store.
     if route.contains(" /api/v1/problems")
         && let Some(service) = head.app_data::<web::Data<Service>>()
-        && let Some(shortage) = service.shortage()
+        && let Some(shortage) = service.store_shortage()
     {
         return Ok(request.error_response(ApiError::from(Refusal::from(shortage))));
     }
@@ -196,13 +196,13 @@ async fn replay(
 ) -> Result<ServiceResponse, ApiError> {
     body.check_repeats(&key.fingerprint_of(claim)?).await?;
     let declared = &openapi::operation_of(&request)["responses"];
-    let usual = [201_u16, 200, 204]
+    let default = [201_u16, 200, 204]
         .into_iter()
         .find(|it| declared.get(it.to_string()).is_some())
         .unwrap_or(202);
     let mut response = HttpResponse::Ok();
     response.insert_header((REPLAYED, "true"));
-    let (status, body) = match key.replay(claim, usual != 204).await? {
+    let (status, body) = match key.replay(claim, default != 204).await? {
         Replay::Exact(stored) => {
             for header in stored.headers {
                 response.insert_header(header);
@@ -216,7 +216,7 @@ async fn replay(
         }
         Replay::Provisional(body) => {
             response.content_type("application/json");
-            (usual, body)
+            (default, body)
         }
     };
     response.status(StatusCode::from_u16(status).unwrap_or_default());

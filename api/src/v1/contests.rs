@@ -22,7 +22,7 @@ use contests::Team;
 use contests::scoreboards::OwnRow;
 use gavel_service::Service;
 use gavel_service::contests::scoreboards::{AffiliationList, AffiliationQuery, Range};
-use gavel_service::contests::standings::{StandingsView, public};
+use gavel_service::contests::standings::{StandingsView, default_view};
 use gavel_service::contests::views::{ContestForm, ContestList, ContestView};
 use gavel_service::contests::{ContestProblems, ContestQuery, TeamList, TeamQuery};
 use gavel_service::paging::PageQuery;
@@ -43,7 +43,7 @@ pub(crate) const CURSOR: HeaderName = HeaderName::from_static("x-gavel-cursor");
 #[into_params(parameter_in = Query)]
 pub(crate) struct BoardQuery {
     /// `public` hides what was received after the freeze; `jury` shows everything.
-    #[serde(default = "public")]
+    #[serde(default = "default_view")]
     #[param(inline)]
     view: View,
     /// The position of the first row, counted from 1. Tied teams have consecutive positions.
@@ -74,7 +74,7 @@ pub(crate) struct BoardQuery {
 #[into_params(parameter_in = Query)]
 pub(crate) struct ViewQuery {
     /// `public` hides what was received after the freeze; `jury` shows everything.
-    #[serde(default = "public")]
+    #[serde(default = "default_view")]
     #[param(inline)]
     view: View,
     /// The maximum number of items.
@@ -102,7 +102,7 @@ pub(crate) async fn problems(
     service.prepare_scoreboard(&caller, &id).await;
     Ok(web::Json(
         service
-            .once_arrived(|| service.contest_problems(&caller, &id, query.view, &page))
+            .retry_while_fetching(|| service.contest_problems(&caller, &id, query.view, &page))
             .await?,
     ))
 }

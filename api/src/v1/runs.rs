@@ -9,11 +9,11 @@ use std::time::Duration;
 use actix_web::http::header::LOCATION;
 use actix_web::{HttpRequest, HttpResponse, web};
 use gavel_server::system::System;
-use gavel_service::runs::views::snippets::SnippetView;
+use gavel_service::runs::views::standalone::SnippetView;
 use gavel_service::submissions::views::shapes::Status;
 use gavel_service::webhooks::WebhookRequest;
-use gavel_service::{Caller, Refusal, RunState, Scope, Service, SnippetDraft, submission_id};
-use judging::drafts::{Fields, Names};
+use gavel_service::{Caller, Refusal, RunDraft, RunState, Scope, Service, submission_id};
+use judging::drafts::{Fields, NamePolicy};
 use judging::ids::SubmissionId;
 use judging::submissions::Priority;
 use serde::Deserialize;
@@ -123,10 +123,10 @@ pub(crate) async fn create(
     let (caller, body) =
         authenticate_and_read(&system, &request, payload, system.max_run_body).await?;
     let (json, reservation) = body.json()?;
-    caller.needs(Scope::Read)?;
+    caller.require_scope(Scope::Read)?;
     let (draft, unknown) = draft(service, json)?;
     let warnings = unknown_fields::warnings(&request, &unknown)?;
-    let draft = SnippetDraft {
+    let draft = RunDraft {
         awaited: !wait.is_zero(),
         idempotency_key: idempotency_key(request.headers())?,
         ..draft
@@ -134,7 +134,7 @@ pub(crate) async fn create(
     let run = async |draft| {
         let receipt = service.runs().run(&caller, draft).await;
         drop(reservation);
-        rate_limits::note(&request, service.allowances(&caller));
+        rate_limits::note(&request, service.remaining_limits(&caller));
         let receipt = receipt?;
         Ok((
             waited(&system, &caller, receipt.submission, wait).await?,
@@ -170,7 +170,7 @@ pub(crate) async fn read(
 ) -> Result<web::Json<SnippetView>, ApiError> {
     system
         .service()
-        .read_up_to(query.min_offset.unwrap_or(0))
+        .wait_for_offset(query.min_offset.unwrap_or(0))
         .await?;
     Ok(web::Json(SnippetView::from(
         &waited(&system, &caller, submission_id(&id)?, wait.time()?).await?,
@@ -178,18 +178,15 @@ pub(crate) async fn read(
 }
 
 /// Parses the body. Also returns the unknown fields.
-pub(crate) fn draft(
-    service: &Service,
-    json: Value,
-) -> Result<(SnippetDraft, Vec<String>), ApiError> {
-    let mut fields = Fields::of(json, Names::AsGiven)?;
-    let draft = SnippetDraft::new(fields.snippet(service.runs().ceilings())?);
+pub(crate) fn draft(service: &Service, json: Value) -> Result<(RunDraft, Vec<String>), ApiError> {
+    let mut fields = Fields::of(json, NamePolicy::AsGiven)?;
+    let draft = RunDraft::new(fields.run_body(service.runs().ceilings())?);
     Ok((
-        SnippetDraft {
+        RunDraft {
             webhook: WebhookRequest::read(&mut fields)?,
             ..draft
         },
-        fields.unread(),
+        fields.unread_fields(),
     ))
 }
 
@@ -204,6 +201,6 @@ pub(crate) async fn waited(
     tokio::select! {
         biased;
         ran = runs.ran(caller, id, wait) => ran,
-        () = system.stopping() => runs.ran(caller, id, Duration::ZERO).await,
+        () = system.wait_for_shutdown() => runs.ran(caller, id, Duration::ZERO).await,
     }
 }

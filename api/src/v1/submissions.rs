@@ -19,7 +19,7 @@ use gavel_service::Selection;
 use gavel_service::paging::PageQuery;
 use gavel_service::submissions::views::lists::{Sources, SubmissionPage};
 use gavel_service::submissions::views::shapes::{Status, SubmissionView};
-use gavel_service::views::Seen;
+use gavel_service::views::AudienceView;
 use gavel_service::{Caller, Service, submission_id};
 use judging::ids::{ContestId, LanguageId, ProblemId, SubmissionId, TeamId, TenantId, UserId};
 use judging::verdicts::Verdict;
@@ -103,7 +103,7 @@ pub(crate) async fn list(
     } = query.into_inner();
     let asks_for_results = verdict.is_some() || solved.is_some();
     let filter = Filter {
-        snippets: Some(false),
+        standalone_runs: Some(false),
         // A client that asks for accepted submissions is looking for solved problems.
         samples_only: samples_only.or(asks_for_results.then_some(false)),
         tenant: tenant.as_deref().map(TenantId::named),
@@ -152,11 +152,11 @@ pub(crate) async fn read(
     id: web::Path<String>,
     query: web::Query<ReadQuery>,
     wait: web::Query<Wait>,
-) -> Result<web::Json<Seen<SubmissionView>>, ApiError> {
+) -> Result<web::Json<AudienceView<SubmissionView>>, ApiError> {
     let service = system.service();
     let id = submission_id(&id)?;
     if let Some(offset) = query.min_offset {
-        service.read_up_to(offset).await?;
+        service.wait_for_offset(offset).await?;
     }
     await_verdict(&system, &caller, id, wait.time()?).await;
     Ok(web::Json(service.read(&caller, id).await?))
@@ -170,7 +170,7 @@ async fn await_verdict(system: &System, caller: &Caller, id: SubmissionId, wait:
     let judged = tokio::time::timeout(wait, system.service().await_verdict(caller, id));
     tokio::select! {
         judged = judged => matches!(judged, Ok(Ok(()))),
-        () = system.stopping() => false,
+        () = system.wait_for_shutdown() => false,
     }
 }
 
@@ -194,7 +194,7 @@ pub(crate) async fn source(
     service: web::Data<Service>,
     Authenticated(caller): Authenticated,
     id: web::Path<String>,
-) -> Result<web::Json<Seen<Sources>>, ApiError> {
+) -> Result<web::Json<AudienceView<Sources>>, ApiError> {
     let id = submission_id(&id)?;
     Ok(web::Json(service.sources(&caller, id).await?))
 }
@@ -211,7 +211,7 @@ pub(crate) async fn cancel(
     service: web::Data<Service>,
     Authenticated(caller): Authenticated,
     id: web::Path<String>,
-) -> Result<web::Json<Seen<SubmissionView>>, ApiError> {
+) -> Result<web::Json<AudienceView<SubmissionView>>, ApiError> {
     let id = submission_id(&id)?;
     Ok(web::Json(service.cancel(&caller, id).await?))
 }

@@ -27,7 +27,7 @@ use crate::middleware::bodies;
 use crate::middleware::identity::Authenticated;
 
 /// Large enough for the maximum file size in base64.
-const MOST_BODY: usize = 16 << 20;
+const MAX_BODY: usize = 16 << 20;
 
 /// A number of seconds, or a string with a unit, such as `10m`.
 #[derive(Deserialize, ToSchema)]
@@ -145,9 +145,9 @@ pub(crate) fn duration(given: Option<Lifetime>, field: &str) -> Result<Option<Du
 pub(crate) async fn body<T: DeserializeOwned>(
     request: &HttpRequest,
     payload: web::Payload,
-    most: usize,
+    max: usize,
 ) -> Result<(T, bodies::Reservation), ApiError> {
-    let body = bodies::read(request, payload, most).await?;
+    let body = bodies::read(request, payload, max).await?;
     let (json, reservation) = match body.bytes[..] {
         [] => (serde_json::json!({}), body.reservation),
         _ if bodies::is_of_type(request, "application/json") => body.json()?,
@@ -167,7 +167,7 @@ fn encoded(files: Vec<WorkspaceFile>) -> Result<Vec<(String, String)>, ApiError>
             .map(|text| BASE64_STANDARD.encode(text))
             .xor(it.content_base64);
         Ok((
-            judging::snippets::plain_path(&it.name),
+            judging::run_spec::normalize_path(&it.name),
             content.ok_or_else(|| {
                 ApiError::new(
                     Code::InvalidRequest,
@@ -190,9 +190,9 @@ pub(crate) async fn create(
     payload: web::Payload,
 ) -> Result<HttpResponse, ApiError> {
     workspaces.may_create(&caller)?;
-    let (new, _reservation): (NewWorkspace, _) = body(&request, payload, MOST_BODY).await?;
+    let (new, _reservation): (NewWorkspace, _) = body(&request, payload, MAX_BODY).await?;
     let files = encoded(new.files.unwrap_or_default())?;
-    let wish = StartOptions {
+    let options = StartOptions {
         prompt: new.prompt,
         files,
         repository: new.repository_url,
@@ -205,7 +205,7 @@ pub(crate) async fn create(
     let asked = WorkspaceRequest {
         profiles: new.profile.map(|it| vec![it]),
         is_race: false,
-        wish,
+        options,
         idempotency_key: idempotency_key(request.headers())?,
     };
     let made = workspaces.create(&caller, asked).await?;
@@ -237,7 +237,7 @@ pub(crate) async fn profiles(
 ) -> Result<web::Json<Profiles>, ApiError> {
     let (profiles, contenders) = workspaces.profiles(&caller);
     let suggested = gavel_service::workspaces::suggested_contenders(&profiles, &contenders);
-    let page = page.open::<usize>("profiles")?.by_position(profiles);
+    let page = page.open::<usize>("profiles")?.page_by_position(profiles);
     Ok(web::Json(Profiles {
         profiles: page.items,
         contenders,
@@ -400,7 +400,7 @@ pub(crate) async fn upload(
     payload: web::Payload,
 ) -> Result<web::Json<WorkspaceView>, ApiError> {
     workspaces.writable(&caller, *id)?;
-    let (ChangedFiles { files }, _reservation) = body(&request, payload, MOST_BODY).await?;
+    let (ChangedFiles { files }, _reservation) = body(&request, payload, MAX_BODY).await?;
     let written = workspaces.write_files(&caller, *id, encoded(files)?);
     Ok(web::Json(written.await?))
 }

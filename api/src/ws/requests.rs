@@ -6,7 +6,7 @@ use actors::scoreboard::View;
 use actors::sessions::Topic;
 use gavel_service::contests::scoreboards::{BoardOptions, Range};
 use gavel_service::submission_id;
-use gavel_service::workspaces::following::Form;
+use gavel_service::workspaces::following::OutputFormat;
 use judging::ids::ContestId;
 use serde::Deserialize;
 use serde_json::{Map, Value};
@@ -34,7 +34,7 @@ pub(crate) enum Request {
     /// Asks for a `pong`.
     Ping,
     /// Subscribes to a workspace or a race.
-    Follow(Uuid, Form),
+    Follow(Uuid, OutputFormat),
     Unfollow(Uuid),
     Type(Typed, Input),
 }
@@ -214,14 +214,14 @@ fn request(
         .map(|id| id.parse().unwrap_or_default());
     match (r#type, workspace.or(race)) {
         ("subscribe", Some(id)) if payload.terminals == Some(false) => {
-            Ok(Request::Follow(id, Form::None))
+            Ok(Request::Follow(id, OutputFormat::None))
         }
         ("subscribe", Some(id)) => Ok(Request::Follow(
             id,
             if payload.binary {
-                Form::Binary
+                OutputFormat::Binary
             } else {
-                Form::Json
+                OutputFormat::Json
             },
         )),
         ("unsubscribe", Some(id)) => Ok(Request::Unfollow(id)),
@@ -279,8 +279,8 @@ fn malformed(error: impl std::fmt::Display) -> ApiError {
     ApiError::new(Code::MalformedJson, format!("invalid message: {error}"))
 }
 
-fn invalid(sentence: &str) -> ApiError {
-    ApiError::new(Code::InvalidRequest, sentence)
+fn invalid(message: &str) -> ApiError {
+    ApiError::new(Code::InvalidRequest, message)
 }
 
 /// A token bucket that limits a client's message rate.

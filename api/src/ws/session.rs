@@ -29,9 +29,9 @@ use gavel_service::access::Grant;
 use gavel_service::contests::scoreboards::BoardOptions;
 use gavel_service::submissions::views::feed;
 use gavel_service::views::times;
-use gavel_service::{Caller, Watch};
+use gavel_service::{Caller, Subscriptions};
 use serde::Serialize;
-use supervision::Adopted;
+use supervision::RegistrationGuard;
 use utoipa::ToSchema;
 
 use super::parameters::SubscriptionName;
@@ -52,9 +52,9 @@ pub(crate) struct Place(Arc<AtomicUsize>);
 
 impl Place {
     /// Takes a slot. Returns `None` if the limit is reached.
-    pub(crate) fn take(open: &Arc<AtomicUsize>, most: usize) -> Option<Self> {
+    pub(crate) fn take(open: &Arc<AtomicUsize>, max: usize) -> Option<Self> {
         let taken = open.fetch_update(Ordering::Relaxed, Ordering::Relaxed, |now| {
-            (now < most).then_some(now + 1)
+            (now < max).then_some(now + 1)
         });
         taken.is_ok().then(|| Self(Arc::clone(open)))
     }
@@ -69,7 +69,7 @@ impl Drop for Place {
 /// The actor of one WebSocket connection.
 pub(crate) struct Session {
     system: web::Data<System>,
-    watch: Watch,
+    watch: Subscriptions,
     followed: HashMap<uuid::Uuid, terminals::Followed>,
     inbox: Option<Inbox>,
     grant: Grant,
@@ -88,7 +88,7 @@ pub(crate) struct Session {
     /// Pings since the client's last message.
     unanswered: u32,
     reports_positions: bool,
-    adopted: Option<Adopted>,
+    adopted: Option<RegistrationGuard>,
     _place: Place,
 }
 
@@ -227,7 +227,7 @@ impl Session {
             } => {
                 self.subscribe(topic.clone(), since, &board, subscription.clone(), ctx)?;
                 if let (true, Topic::Submission(id)) = (queue, topic) {
-                    self.watch.follow_position(id);
+                    self.watch.track_queue_position(id);
                     self.report_positions_after(MOVES / 10, ctx);
                 }
                 Ok(())
@@ -256,7 +256,7 @@ impl Session {
     ) -> Result<(), ApiError> {
         if let Some(awaited) = self.watch.subscribe(topic, since, board)? {
             ctx.run_later(ARRIVAL, move |session, ctx| {
-                if let Err(refusal) = session.watch.give_up(awaited) {
+                if let Err(refusal) = session.watch.expire_if_missing(awaited) {
                     complain(&refusal.into(), name.as_ref(), ctx);
                 }
             });
@@ -271,7 +271,7 @@ impl Session {
         }
         ctx.run_later(pause, |session, ctx| {
             session.reports_positions = false;
-            if let Some(moves) = session.watch.moves() {
+            if let Some(moves) = session.watch.queue_position_updates() {
                 moves.into_iter().for_each(|text| ctx.text(text));
                 session.report_positions_after(MOVES, ctx);
             }
@@ -343,18 +343,18 @@ impl Actor for Session {
             self.system
                 .supervision
                 .registry()
-                .adopt("session", Some(inject)),
+                .register_external("session", Some(inject)),
         );
         if let Some(inbox) = self.inbox.take() {
             ctx.add_stream(inbox);
         }
         self.watch_grant(ctx);
-        let stopping = wrap_future::<_, Self>(self.system.stopping());
+        let stopping = wrap_future::<_, Self>(self.system.wait_for_shutdown());
         ctx.spawn(
             stopping.map(|(), session, ctx| session.send_elsewhere("the server is stopping", ctx)),
         );
         if let Some(gateway) = self.system.gateway() {
-            let lost = wrap_future::<_, Self>(gateway.barrier.lost());
+            let lost = wrap_future::<_, Self>(gateway.barrier.wait_until_too_stale());
             ctx.spawn(lost.map(|(), session, ctx| session.send_elsewhere(BEHIND, ctx)));
         }
         let every = self.system.websocket.ping_interval.0;
@@ -380,7 +380,7 @@ impl Session {
 
     /// Closes the connection, with the sequence number from which to resume on another server.
     fn send_elsewhere(&mut self, cause: &str, ctx: &mut WebsocketContext<Self>) {
-        let seq = self.watch.resumable();
+        let seq = self.watch.resume_seq();
         let reason = format!("{cause}; resume elsewhere with since {seq}");
         Self::end(ctx, CloseCode::Restart, &reason);
     }
@@ -427,7 +427,7 @@ impl StreamHandler<Delivery> for Session {
                     0,
                     times::now(),
                     Dropped {
-                        last_seq: self.watch.rounded(last_seq),
+                        last_seq: self.watch.visible_seq(last_seq),
                     },
                 ));
             }

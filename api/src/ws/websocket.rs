@@ -36,8 +36,8 @@ pub(crate) async fn open(
     let limits = &system.websocket;
     // Reserve a tenth of all connections for ordinary requests.
     let all = system.connections.api;
-    let most = (all - all.div_ceil(10)).clamp(1, limits.max_sessions);
-    let place = Place::take(&system.open_sessions, most).ok_or_else(|| {
+    let max = (all - all.div_ceil(10)).clamp(1, limits.max_sessions);
+    let place = Place::take(&system.open_sessions, max).ok_or_else(|| {
         ApiError::new(
             Code::TooManySessions,
             "too many WebSocket sessions; retry later",

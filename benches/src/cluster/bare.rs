@@ -107,10 +107,10 @@ impl Hop {
     fn source(&self) -> (String, Option<&'static str>) {
         let jobs = self.topology.job_queue("container", "normal");
         match self.number {
-            0 => (self.topology.intake(), None),
+            0 => (self.topology.intake_queue(), None),
             1 => (jobs, None),
-            2 => (self.topology.events(), Some("next")),
-            _ => (self.topology.journal(), None),
+            2 => (self.topology.event_stream(), Some("next")),
+            _ => (self.topology.journal_queue(), None),
         }
     }
 

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use anyhow::Context;
-use cluster::broker::{Broker, BrokerConfig, Purpose};
-use cluster::messages::{Envelope, Judged, StreamMessage};
+use cluster::broker::{Broker, BrokerConfig, ConnectionPurpose};
+use cluster::messages::{Envelope, StreamMessage, VerdictMessage};
 use cluster::topology::Topology;
 use judging::ids::{
     ContentHash, JudgementId, LanguageId, ProblemId, SubmissionId, TenantId, Timestamp, UserId,
@@ -50,7 +50,10 @@ impl Fixture {
             url,
             dir: tempfile::tempdir()?,
         };
-        let connection = fixture.broker.connect_once(Purpose::Publish).await;
+        let connection = fixture
+            .broker
+            .connect_once(ConnectionPurpose::Publish)
+            .await;
         let connection = connection.context("the bench's broker cannot be used")?;
         for topology in [&fixture.topology, &fixture.bare] {
             topology.declare(&connection).await?;
@@ -142,7 +145,7 @@ impl Fixture {
     pub(super) async fn renew_stream(&self, topology: &Topology) -> anyhow::Result<()> {
         let connection = self.connect().await?;
         let channel = connection.create_channel().await?;
-        let stream = topology.events();
+        let stream = topology.event_stream();
         let options = QueueDeleteOptions::default();
         channel.queue_delete(stream.into(), options).await?;
         Ok(topology.declare(&connection).await?)
@@ -227,7 +230,7 @@ pub(super) fn events() -> [StreamMessage; 2] {
         generation: 1,
     };
     let report = verdict(judgement, "bench");
-    let judged = Judged {
+    let judged = VerdictMessage {
         report,
         of: of.clone(),
     };

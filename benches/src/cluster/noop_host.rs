@@ -10,7 +10,7 @@ use actors::pool::PoolKind;
 use anyhow::Context;
 use cluster::broker::Broker;
 use cluster::gateway::{Announcement, LiveParts, Members, announce_and_listen};
-use cluster::judgehost::{AmqpJobs, HostLog, HostParts, NothingNeeded};
+use cluster::judgehost::{AmqpJobs, HostLog, HostParts, NoLocalContent};
 use cluster::publisher::Publisher;
 use cluster::rules::presence::Role;
 use judging::events::Event;
@@ -91,7 +91,7 @@ impl NoopHost {
             kinds: KINDS.to_vec(),
             outbox,
             transfer: None,
-            shelf: Arc::new(NothingNeeded),
+            shelf: Arc::new(NoLocalContent),
             lacks: Arc::new(|_, _| None),
             differences: Arc::new(|_, _| Vec::new()),
             has_language: Arc::new(|_, _| true),
@@ -119,7 +119,7 @@ impl NoopHost {
         let announcement: Announcement = serde_json::from_value(serde_json::json!({
             "role": Role::Judgehost, "name": self.name, "version": env!("CARGO_PKG_VERSION"),
             "slots": slots, "serves": KINDS, "languages": ["c"],
-            "reads": [judging::records::REJUDGING, cluster::messages::RELAYED_WAKES],
+            "reads": [judging::records::REJUDGING, cluster::messages::RELAYED_WAKES_CAPABILITY],
         }))?;
         self.works.spawn(announce_and_listen(LiveParts {
             broker: self.broker.clone(),
@@ -128,7 +128,7 @@ impl NoopHost {
             members: Members::new(SystemClock::shared(), Vec::new()),
             announce: Arc::new(move || vec![announcement.clone()]),
             now: Arc::default(),
-            hears_all: false,
+            receives_all: false,
             news: Arc::new(|_| {}),
             usage: Arc::new(|_| {}),
         }));

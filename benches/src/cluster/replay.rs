@@ -47,7 +47,7 @@ pub(super) async fn measure(fixture: &Fixture, output: &mut Output) -> anyhow::R
 async fn read(fixture: &Fixture, topology: &Topology, events: usize) -> anyhow::Result<f64> {
     let connection = fixture.connect().await?;
     let begun = Instant::now();
-    let stream = topology.events();
+    let stream = topology.event_stream();
     let (_channel, mut deliveries) =
         client::consume(&connection, &stream, READ_AHEAD, Some("first")).await?;
     let mut seen = 0;

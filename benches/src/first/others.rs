@@ -9,7 +9,7 @@ use sandboxes::languages::{
     Artifact, ArtifactRule, Catalogue, CompileBounds, Language, LanguageState, compile, self_test,
 };
 use sandboxes::native::{NativeBackend, NativeConfig};
-use sandboxes::root::{Account, Host, RootPlan};
+use sandboxes::root::{Account, HostFs, RootPlan};
 use sandboxes::sandbox::{BOX_DIR, Backend, Slot, WORK_DIR};
 
 use super::trial::{Trial, quoted};
@@ -26,7 +26,7 @@ pub(super) fn backend(catalogue: &Catalogue) -> anyhow::Result<NativeBackend> {
         name: "bench".to_owned(),
         id: config.first_uid,
     };
-    config.root = RootPlan::of_host(&Host::this(), catalogue, &[account]);
+    config.root = RootPlan::of_host(&HostFs::local(), catalogue, &[account]);
     Ok(NativeBackend::new(config)?)
 }
 
@@ -37,8 +37,8 @@ pub(super) async fn trial(
     backend: &NativeBackend,
     language: &Arc<Language>,
 ) -> anyhow::Result<Option<Trial>> {
-    let slot = Slot::in_turn(0);
-    let toolchain = match self_test(language, &Host::this(), backend, slot).await {
+    let slot = Slot::nth(0);
+    let toolchain = match self_test(language, &HostFs::local(), backend, slot).await {
         LanguageState::On { toolchain, .. } => toolchain,
         LanguageState::Off { reason } => {
             anstream::eprintln!("{}: left out: {reason}", language.name);
@@ -103,7 +103,7 @@ fn word(language: &Language, argument: &str) -> String {
         .replace(BOX_DIR, r#"'"$box"'"#)
         .replace(WORK_DIR, r#"'"$work"'"#);
     for mount in &language.host.mounts {
-        if let Some(place) = Host::this().behind(language, &mount.inside) {
+        if let Some(place) = HostFs::local().host_path_of(language, &mount.inside) {
             let place = quoted(&place.to_string_lossy());
             word = word.replace(&mount.inside, &format!("'{place}'"));
         }

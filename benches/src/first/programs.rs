@@ -2,7 +2,7 @@
 //! it with nothing precompiled.
 
 use sandboxes::languages::Catalogue;
-use sandboxes::root::Host;
+use sandboxes::root::HostFs;
 
 use super::trial::{Trial, quoted};
 use crate::problems;
@@ -45,7 +45,7 @@ impl Program {
 fn rust(catalogue: &Catalogue) -> Option<String> {
     let language = catalogue.get("rust")?;
     let mut places = language.programs.get("rustc")?.iter();
-    let compiler = places.find_map(|inside| Host::this().behind(language, inside))?;
+    let compiler = places.find_map(|inside| HostFs::local().host_path_of(language, inside))?;
     Some(quoted(&compiler.parent()?.to_string_lossy()))
 }
 

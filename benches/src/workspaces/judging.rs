@@ -31,7 +31,7 @@ pub(super) async fn run(fixture: &Fixture, output: &mut Output) -> anyhow::Resul
         runs[is_busy].extend(micros(
             &compare(
                 &backend,
-                Slot::in_turn(0),
+                Slot::nth(0),
                 &programs.nothing,
                 count,
                 Duration::ZERO,

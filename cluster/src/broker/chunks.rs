@@ -100,14 +100,14 @@ impl Chunks {
         stream: &str,
         from: u64,
     ) -> Result<Self, ChunksError> {
-        let (property, usual) = match url.uri().scheme {
+        let (property, default) = match url.uri().scheme {
             AMQPScheme::AMQP => ("stream_port", PORT),
             AMQPScheme::AMQPS => ("stream_tls_port", TLS_PORT),
         };
         let advertised = properties::property(config, url, property).await;
         let port = advertised
             .and_then(|port| port.parse().ok())
-            .unwrap_or(usual);
+            .unwrap_or(default);
         let line = connecting::stream(config, &url.at(port)).await?;
         let mut chunks = Self {
             line: Box::new(line),

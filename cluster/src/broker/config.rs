@@ -83,7 +83,7 @@ impl NodeUrl {
     }
 
     /// Returns `host:port` for use in messages.
-    pub fn node(&self) -> String {
+    pub fn host_and_port(&self) -> String {
         format!("{}:{}", self.0.authority.host, self.0.authority.port)
     }
 
@@ -115,7 +115,7 @@ impl fmt::Display for NodeUrl {
         } else {
             &self.0.vhost
         };
-        write!(f, "{}://{}/{vhost}", self.0.scheme, self.node())
+        write!(f, "{}://{}/{vhost}", self.0.scheme, self.host_and_port())
     }
 }
 

@@ -19,7 +19,7 @@ use super::{BrokerConfig, BrokerError, NodeUrl};
 /// The purpose of a connection. A resource alarm blocks a whole connection, so publishing and
 /// consuming never share one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Purpose {
+pub enum ConnectionPurpose {
     /// Publishing with confirms.
     Publish,
     /// Consuming jobs, dead letters and live messages.
@@ -34,7 +34,7 @@ pub enum Purpose {
     Lookout,
 }
 
-impl Purpose {
+impl ConnectionPurpose {
     /// Returns whether accepting or judging submissions needs this connection. The other
     /// connections can fail on their own, because of an undecodable message or a shorter heartbeat.
     pub(super) fn is_vital(self) -> bool {
@@ -64,7 +64,7 @@ pub(super) const HANDSHAKE: Duration = Duration::from_secs(5);
 pub(super) async fn open(
     config: &BrokerConfig,
     url: &NodeUrl,
-    purpose: Purpose,
+    purpose: ConnectionPurpose,
 ) -> Result<(Connection, Option<OwnedFd>), BrokerError> {
     let tls = Tls::of(config, url)?;
     let trusted = tls.trusted.clone();
@@ -74,7 +74,7 @@ pub(super) async fn open(
             .reveal()
             .clone_into(&mut uri.authority.userinfo.password);
     }
-    let heartbeat = if purpose == Purpose::Leader {
+    let heartbeat = if purpose == ConnectionPurpose::Leader {
         config.heartbeat / 2
     } else {
         config.heartbeat
@@ -106,7 +106,7 @@ pub(super) async fn open(
             Ok((connection, socket))
         }
         Err(_) => Err(BrokerError::Timeout {
-            node: url.node(),
+            node: url.host_and_port(),
             seconds: HANDSHAKE.as_secs(),
         }),
     }

@@ -161,7 +161,7 @@ impl BrokerError {
 
     /// Classifies the error of a connection attempt.
     pub(super) fn of_connecting(url: &NodeUrl, trusted: String, source: lapin::Error) -> Self {
-        let node = url.node();
+        let node = url.host_and_port();
         let source = Box::new(source);
         match source.kind() {
             ErrorKind::IOError(e) if e.kind() == io::ErrorKind::ConnectionRefused => {

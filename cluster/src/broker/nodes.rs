@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
-use super::{Purpose, connecting};
+use super::{ConnectionPurpose, connecting};
 
 /// A node's index in the configuration.
 pub(super) type Node = usize;
@@ -18,7 +18,7 @@ pub(super) struct Nodes {
     /// The node to try first.
     first: AtomicUsize,
     /// The node of the newest connection for each purpose.
-    at: Mutex<HashMap<Purpose, Node>>,
+    at: Mutex<HashMap<ConnectionPurpose, Node>>,
     /// How many times each node was abandoned.
     left: watch::Sender<Vec<u64>>,
 }
@@ -60,7 +60,7 @@ impl Nodes {
 
     /// Records a new connection. Later connections try the same node first, so that a process uses
     /// a single node.
-    pub(super) fn arrived(&self, purpose: Purpose, line: &Line) {
+    pub(super) fn arrived(&self, purpose: ConnectionPurpose, line: &Line) {
         if !line.is_left() {
             self.first.store(line.node, Ordering::Relaxed);
         }
@@ -69,7 +69,7 @@ impl Nodes {
 
     /// Makes later connections try another node than that of this connection first, unless they
     /// already do.
-    pub(super) fn avoid_that_of(&self, purpose: Purpose) {
+    pub(super) fn avoid_that_of(&self, purpose: ConnectionPurpose) {
         if let Some(node) = self.at.lock().get(&purpose) {
             self.avoid(*node);
         }
@@ -129,15 +129,15 @@ mod tests {
     #[test]
     fn who_avoids_a_node_moves_on_once() {
         let nodes = Nodes::new(3);
-        nodes.arrived(Purpose::Publish, &nodes.line(2));
-        nodes.arrived(Purpose::Stream, &nodes.line(2));
-        nodes.avoid_that_of(Purpose::Publish);
+        nodes.arrived(ConnectionPurpose::Publish, &nodes.line(2));
+        nodes.arrived(ConnectionPurpose::Stream, &nodes.line(2));
+        nodes.avoid_that_of(ConnectionPurpose::Publish);
         assert_eq!(nodes.first(), 0);
-        nodes.avoid_that_of(Purpose::Stream);
+        nodes.avoid_that_of(ConnectionPurpose::Stream);
         assert_eq!(nodes.first(), 0, "that is not where its trouble was");
         let late = nodes.line(1);
         nodes.leave(1, 2);
-        nodes.arrived(Purpose::Stream, &late);
+        nodes.arrived(ConnectionPurpose::Stream, &late);
         assert_eq!(nodes.first(), 2, "nobody goes back to a node that was left");
     }
 

@@ -8,7 +8,7 @@ use lapin::types::FieldTable;
 use lapin::{Channel, Connection, ExchangeKind};
 
 use super::nodes::Node;
-use super::{Broker, BrokerError, Purpose, connecting};
+use super::{Broker, BrokerError, ConnectionPurpose, connecting};
 use crate::topology::{Topology, is_not_found};
 
 /// How long a request may take before its node counts as silent. It normally takes milliseconds.
@@ -24,7 +24,8 @@ pub(super) struct Probe {
 impl Probe {
     pub(super) async fn take(broker: &Broker, node: Node) -> Result<Self, BrokerError> {
         let url = &broker.config.urls[node];
-        let (connection, socket) = connecting::open(&broker.config, url, Purpose::Lookout).await?;
+        let (connection, socket) =
+            connecting::open(&broker.config, url, ConnectionPurpose::Lookout).await?;
         let channel = connection.create_channel().await;
         let channel = channel.map_err(|error| BrokerError::of_declaring("a channel", error))?;
         Ok(Self {
@@ -36,7 +37,9 @@ impl Probe {
 
     /// Creates a queue and deletes it.
     pub(super) async fn makes_a_queue(&self, topology: &Topology) -> Result<(), BrokerError> {
-        let queue = topology.declare_wake(&self.channel, "lookout", &[]).await?;
+        let queue = topology
+            .declare_wake_queue(&self.channel, "lookout", &[])
+            .await?;
         self.delete_queue(&queue).await
     }
 
@@ -53,7 +56,9 @@ impl Probe {
         &self,
         topology: &Topology,
     ) -> Result<String, BrokerError> {
-        let name = topology.declare_wake(&self.channel, "lookout", &[]).await?;
+        let name = topology
+            .declare_wake_queue(&self.channel, "lookout", &[])
+            .await?;
         let failed = |error| BrokerError::of_declaring(&name, error);
         let options = ExchangeDeclareOptions {
             auto_delete: true,

@@ -11,7 +11,7 @@ pub(super) async fn version_of_any(broker: &Broker) -> (String, String) {
         if let Ok(Some(version)) =
             tokio::time::timeout(connecting::HANDSHAKE, version_of(broker, url)).await
         {
-            return (version, url.node());
+            return (version, url.host_and_port());
         }
     }
     (
@@ -20,7 +20,7 @@ pub(super) async fn version_of_any(broker: &Broker) -> (String, String) {
             .config
             .urls
             .first()
-            .map(NodeUrl::node)
+            .map(NodeUrl::host_and_port)
             .unwrap_or_default(),
     )
 }

@@ -10,7 +10,7 @@ use lapin::{Connection, ErrorKind, Event};
 use parking_lot::Mutex;
 use tokio::sync::watch;
 
-use super::Purpose;
+use super::ConnectionPurpose;
 
 /// The broker's state as seen by this process.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -39,7 +39,7 @@ pub(crate) struct Health {
 #[derive(Debug)]
 struct Parts {
     /// The number identifies the connection, so that late events of an old connection are ignored.
-    states: HashMap<Purpose, (u64, BrokerState)>,
+    states: HashMap<ConnectionPurpose, (u64, BrokerState)>,
     next: u64,
     published: watch::Sender<BrokerState>,
 }
@@ -66,7 +66,7 @@ impl Health {
 
     /// Marks the connection for `purpose` as down, because connecting failed or its user found it
     /// broken.
-    pub(crate) fn down(&self, purpose: Purpose, reason: String) {
+    pub(crate) fn down(&self, purpose: ConnectionPurpose, reason: String) {
         self.parts
             .lock()
             .begin(purpose, BrokerState::Down { reason });
@@ -76,7 +76,7 @@ impl Health {
     /// of this connection alone. `line` closes the connection when its node is abandoned.
     pub(super) fn watch(
         &self,
-        purpose: Purpose,
+        purpose: ConnectionPurpose,
         connection: &Connection,
         line: impl Future<Output = Infallible> + Send + 'static,
     ) -> watch::Receiver<BrokerState> {
@@ -126,14 +126,14 @@ fn is_soft(error: &lapin::Error) -> bool {
 }
 
 impl Parts {
-    fn begin(&mut self, purpose: Purpose, state: BrokerState) -> u64 {
+    fn begin(&mut self, purpose: ConnectionPurpose, state: BrokerState) -> u64 {
         self.next += 1;
         self.states.insert(purpose, (self.next, state));
         self.publish();
         self.next
     }
 
-    fn set(&mut self, purpose: Purpose, number: u64, state: Option<BrokerState>) {
+    fn set(&mut self, purpose: ConnectionPurpose, number: u64, state: Option<BrokerState>) {
         match self.states.get_mut(&purpose) {
             Some((current, held)) if *current == number => match state {
                 Some(state) => *held = state,
@@ -146,7 +146,7 @@ impl Parts {
         self.publish();
     }
 
-    fn forget_unless_down(&mut self, purpose: Purpose, number: u64) {
+    fn forget_unless_down(&mut self, purpose: ConnectionPurpose, number: u64) {
         if !matches!(
             self.states.get(&purpose),
             Some((_, BrokerState::Down { .. }))
@@ -189,8 +189,14 @@ mod tests {
             reason: reason.to_owned(),
         };
         assert_eq!(*seen.borrow(), down("not connected yet"));
-        let publish = health.parts.lock().begin(Purpose::Publish, BrokerState::Up);
-        let consume = health.parts.lock().begin(Purpose::Consume, BrokerState::Up);
+        let publish = health
+            .parts
+            .lock()
+            .begin(ConnectionPurpose::Publish, BrokerState::Up);
+        let consume = health
+            .parts
+            .lock()
+            .begin(ConnectionPurpose::Consume, BrokerState::Up);
         assert_eq!(*seen.borrow(), BrokerState::Up);
         let blocked = BrokerState::Blocked {
             reason: "low on memory".to_owned(),
@@ -198,29 +204,32 @@ mod tests {
         health
             .parts
             .lock()
-            .set(Purpose::Publish, publish, Some(blocked.clone()));
+            .set(ConnectionPurpose::Publish, publish, Some(blocked.clone()));
         assert_eq!(*seen.borrow(), blocked);
         health
             .parts
             .lock()
-            .set(Purpose::Consume, consume, Some(down("gone")));
+            .set(ConnectionPurpose::Consume, consume, Some(down("gone")));
         assert_eq!(*seen.borrow(), down("gone"));
         // A cleanly closed connection is forgotten, but a failed one is not.
         health
             .parts
             .lock()
-            .forget_unless_down(Purpose::Publish, publish);
+            .forget_unless_down(ConnectionPurpose::Publish, publish);
         health
             .parts
             .lock()
-            .forget_unless_down(Purpose::Consume, consume);
+            .forget_unless_down(ConnectionPurpose::Consume, consume);
         assert_eq!(*seen.borrow(), down("gone"));
         // A late event of the old connection does not override the state of the new one.
-        health.parts.lock().begin(Purpose::Consume, BrokerState::Up);
         health
             .parts
             .lock()
-            .set(Purpose::Consume, consume, Some(down("late")));
+            .begin(ConnectionPurpose::Consume, BrokerState::Up);
+        health
+            .parts
+            .lock()
+            .set(ConnectionPurpose::Consume, consume, Some(down("late")));
         assert_eq!(*seen.borrow(), BrokerState::Up);
     }
 
@@ -229,14 +238,18 @@ mod tests {
     fn who_loses_the_intake_or_the_lead_still_takes_submissions() {
         let health = Health::default();
         let seen = health.subscribe();
-        for vital in [Purpose::Publish, Purpose::Consume, Purpose::Stream] {
+        for vital in [
+            ConnectionPurpose::Publish,
+            ConnectionPurpose::Consume,
+            ConnectionPurpose::Stream,
+        ] {
             health.parts.lock().begin(vital, BrokerState::Up);
         }
-        for lost in [Purpose::Intake, Purpose::Leader] {
+        for lost in [ConnectionPurpose::Intake, ConnectionPurpose::Leader] {
             health.down(lost, "it cannot be decoded".to_owned());
             assert_eq!(*seen.borrow(), BrokerState::Up, "{lost:?}");
         }
-        health.down(Purpose::Stream, "gone".to_owned());
+        health.down(ConnectionPurpose::Stream, "gone".to_owned());
         assert!(matches!(&*seen.borrow(), BrokerState::Down { reason } if reason == "gone"));
     }
 }

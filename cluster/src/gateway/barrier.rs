@@ -30,7 +30,7 @@ const IDLE_INTERVAL: Duration = Duration::from_secs(1);
 
 /// Why a gateway may lack an acknowledged change.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Stale {
+pub enum StaleReason {
     /// It has the broker, but its marker did not come back in time.
     #[error("this gateway is behind the others: it has not read the stream to its end")]
     Behind,
@@ -52,7 +52,7 @@ pub struct ReadBarrier {
     confirmed_at: Mutex<Instant>,
     wake: Notify,
     /// The number and the result of the last round that ended.
-    ended: watch::Sender<(u64, Result<(), Stale>)>,
+    ended: watch::Sender<(u64, Result<(), StaleReason>)>,
     /// Whether rounds have failed for [`MAX_WAIT`].
     is_lost: watch::Sender<bool>,
     /// The last attachment for which no peer had anything left to repair.
@@ -70,7 +70,7 @@ impl ReadBarrier {
             overdue: AtomicU64::new(0),
             confirmed_at: Mutex::new(Instant::now()),
             wake: Notify::new(),
-            ended: watch::Sender::new((0, Err(Stale::Behind))),
+            ended: watch::Sender::new((0, Err(StaleReason::Behind))),
             is_lost: watch::Sender::new(false),
             repaired: Mutex::default(),
         })
@@ -79,12 +79,12 @@ impl ReadBarrier {
     /// Waits until this gateway has every change that was acknowledged before the call.
     ///
     /// # Errors
-    /// [`Stale`] if that takes too long.
-    pub async fn pass(&self) -> Result<(), Stale> {
+    /// [`StaleReason`] if that takes too long.
+    pub async fn wait_until_current(&self) -> Result<(), StaleReason> {
         self.pass_within(MAX_WAIT).await
     }
 
-    async fn pass_within(&self, max_wait: Duration) -> Result<(), Stale> {
+    async fn pass_within(&self, max_wait: Duration) -> Result<(), StaleReason> {
         let arrived = Instant::now();
         let mut ended = self.ended.subscribe();
         let needed = self.begun.load(Ordering::SeqCst) + 1;
@@ -95,8 +95,10 @@ impl ReadBarrier {
         let decided = ended.wait_for(|(round, result)| match result {
             Ok(()) => *round >= needed,
             // While the connection is open, the stream may only be electing a leader.
-            Err(Stale::CutOff(_)) => arrived.elapsed() >= SHORT_WAIT && !shared.is_connected(),
-            Err(Stale::Behind) => false,
+            Err(StaleReason::CutOff(_)) => {
+                arrived.elapsed() >= SHORT_WAIT && !shared.is_connected()
+            }
+            Err(StaleReason::Behind) => false,
         });
         if let Ok(Ok(ended)) = timeout(max_wait, decided).await {
             return ended.1.clone();
@@ -105,12 +107,12 @@ impl ReadBarrier {
         if !shared.has_broker() {
             self.state()?;
         }
-        Err(Stale::Behind)
+        Err(StaleReason::Behind)
     }
 
     /// Brings the gateway up to date if that is quick. This is for diagnoses, which must also be
     /// answered by a gateway that is behind.
-    pub async fn probe(&self) {
+    pub async fn try_catch_up(&self) {
         if self.state().is_ok() {
             // The round's result becomes the state.
             let _ = self.pass_within(SHORT_WAIT).await;
@@ -120,26 +122,26 @@ impl ReadBarrier {
     /// Says whether this gateway is up to date, as far as it knows without a new round.
     ///
     /// # Errors
-    /// [`Stale`] if the last round failed, the next one is overdue, or the replica is not near the
-    /// end of the stream.
-    pub fn state(&self) -> Result<(), Stale> {
+    /// [`StaleReason`] if the last round failed, the next one is overdue, or the replica is not
+    /// near the end of the stream.
+    pub fn state(&self) -> Result<(), StaleReason> {
         let (last_round, result) = self.ended.borrow().clone();
         result?;
         // A dead connection looks like a quiet stream, so the lag does not show it. A recent round
         // keeps all gateways from failing their probes together while the stream elects a leader.
         let is_overdue = self.overdue.load(Ordering::SeqCst) > last_round;
         if is_overdue && self.confirmed_at.lock().elapsed() >= MAX_WAIT {
-            return Err(Stale::Behind);
+            return Err(StaleReason::Behind);
         }
         let shared = &self.peers.log.shared;
         match shared.lag() {
             Some(lag) if lag <= MAX_WAIT || !shared.has_broker() => Ok(()),
-            _ => Err(Stale::Behind),
+            _ => Err(StaleReason::Behind),
         }
     }
 
     /// Waits until this gateway has been stale for so long that its clients should move.
-    pub fn lost(&self) -> impl Future<Output = ()> + use<> {
+    pub fn wait_until_too_stale(&self) -> impl Future<Output = ()> + use<> {
         let mut is_lost = self.is_lost.subscribe();
         // A snapshot changes the store without events, however short the interruption is.
         let history_lost = self.peers.log.history_lost();
@@ -219,9 +221,9 @@ impl ReadBarrier {
         }
     }
 
-    async fn round(&self) -> Result<(), Stale> {
+    async fn round(&self) -> Result<(), StaleReason> {
         if self.peers.log.lacks_history() {
-            return Err(Stale::Behind);
+            return Err(StaleReason::Behind);
         }
         let mut broker = self.peers.log.shared.broker.state();
         tokio::select! {
@@ -240,21 +242,21 @@ impl ReadBarrier {
             .await
             .is_err()
         {
-            self.peers.log.suspect_outage();
+            self.peers.log.check_for_outage();
         }
     }
 
-    async fn through_stream(&self) -> Result<(), Stale> {
+    async fn through_stream(&self) -> Result<(), StaleReason> {
         let shared = &self.peers.log.shared;
         let mut current = shared.attachment.subscribe();
         loop {
             let attachment = timeout(MAX_WAIT, self.repaired_stream()).await;
-            let attachment = attachment.map_err(|_| Stale::Behind)?;
+            let attachment = attachment.map_err(|_| StaleReason::Behind)?;
             tokio::select! {
                 biased;
                 // The marker may now come from a stream that has lost its end.
                 _ = current.wait_for(|it| *it != Some(attachment)) => {}
-                passed = shared.pass_marker() => return passed.then_some(()).ok_or(Stale::Behind),
+                passed = shared.pass_marker() => return passed.then_some(()).ok_or(StaleReason::Behind),
             }
         }
     }

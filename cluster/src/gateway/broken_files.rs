@@ -56,12 +56,12 @@ impl BrokenFileReports {
 
     fn report(&self, file: &BrokenFile) -> BrokenFile {
         let mut file = file.clone();
-        let mut room = MAX_WORD_BYTES;
+        let mut remaining = MAX_WORD_BYTES;
         file.path = file.path.to_string_lossy().into_owned().into();
         file.reason = format!("at gateway {}: {:.1000}", self.name, file.reason);
         file.words.retain(|word| {
-            let left = room.checked_sub(serde_json::json!(word).to_string().len() + 1);
-            room = left.unwrap_or(room);
+            let left = remaining.checked_sub(serde_json::json!(word).to_string().len() + 1);
+            remaining = left.unwrap_or(remaining);
             left.is_some()
         });
         file
@@ -89,7 +89,7 @@ impl BrokenFileReports {
         if gateway == self.name {
             return Ok(true);
         }
-        if !self.members.are_known() || self.members.has_gateway(gateway) {
+        if !self.members.is_discovery_complete() || self.members.has_gateway(gateway) {
             return Ok(false);
         }
         let files = self.contests.files();

@@ -21,18 +21,22 @@ const COUNTS: u32 = 3;
 pub(super) async fn run(shared: &Shared, members: &Members) {
     let topology = &shared.topology;
     // The broker counts only the active consumer of the queue `leader`, so that is left out.
-    let queues = [topology.intake(), topology.journal(), topology.dead()];
+    let queues = [
+        topology.intake_queue(),
+        topology.journal_queue(),
+        topology.dead_letter_queue(),
+    ];
     let mut counts_with_surplus = queues.map(|queue| (queue, 0_u32));
     loop {
         tokio::time::sleep(INTERVAL).await;
-        let connection = shared.broker.shared().await;
+        let connection = shared.broker.shared_connection().await;
         let mut reported = BTreeMap::new();
         for (queue, counts) in &mut counts_with_surplus {
             // A missing queue has no consumers.
             let consumers = count(&connection, queue).await.unwrap_or(0);
             // Each gateway has at most one consumer of a queue.
             let surplus = consumers.saturating_sub(members.gateway_count());
-            if surplus == 0 || !members.are_known() {
+            if surplus == 0 || !members.is_discovery_complete() {
                 *counts = 0;
                 continue;
             }

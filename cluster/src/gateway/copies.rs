@@ -16,7 +16,7 @@ use ureq::http::HeaderValue;
 use super::members::Members;
 use super::roster::{KnownGateway, with_live};
 use super::sharing::{ShareError, fetch};
-use crate::transfer::{Secret, Transfer, TransferError, wire};
+use crate::transfer::{Secret, TransferClient, TransferError, wire};
 
 /// How long an upload waits for the first copy. Proxies commonly give up after 60 s.
 const FIRST_TIMEOUT: Duration = Duration::from_secs(30);
@@ -30,18 +30,18 @@ const POLL_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Both sides of the request to hold a version.
 #[derive(Clone)]
-pub struct Copies {
+pub struct VersionReplicator {
     /// The name of this gateway.
     pub name: String,
     /// The other processes of the cluster.
     pub members: Arc<Members>,
     /// The client that fetches packages.
-    pub transfer: Transfer,
+    pub transfer: TransferClient,
     /// The secret of the cluster.
     pub secret: Secret,
 }
 
-impl Copies {
+impl VersionReplicator {
     /// Whether another gateway is live or known. One that has just started, including this one, is
     /// not stored yet.
     #[must_use]
@@ -52,11 +52,11 @@ impl Copies {
 
     /// Returns whether a second copy of a version exists now. Slower copies continue afterwards.
     /// `has_peers` says whether the cluster is known to have other gateways.
-    pub async fn make(&self, package: &Arc<ProblemPackage>, has_peers: bool) -> bool {
+    pub async fn replicate(&self, package: &Arc<ProblemPackage>, has_peers: bool) -> bool {
         let deadline = Instant::now() + DISCOVERY_TIME;
         while has_peers
             && self.peers().is_empty()
-            && !self.members.are_known()
+            && !self.members.is_discovery_complete()
             && Instant::now() < deadline
         {
             sleep(POLL_INTERVAL).await;
@@ -83,7 +83,11 @@ impl Copies {
     ///
     /// # Errors
     /// If it cannot be fetched or stored.
-    pub async fn hold(&self, library: &ProblemLibrary, key: &VersionKey) -> Result<(), ShareError> {
+    pub async fn hold_for_peer(
+        &self,
+        library: &ProblemLibrary,
+        key: &VersionKey,
+    ) -> Result<(), ShareError> {
         let own = library.clone();
         let wanted = key.clone();
         if supervision::blocking(move || own.hold_stored(&wanted)).await? {
@@ -105,7 +109,7 @@ impl Copies {
     /// Returns the URLs of the other gateways that can hold a version.
     fn peers(&self) -> Vec<String> {
         let mut urls = Vec::new();
-        self.members.each(|it| {
+        self.members.for_each_member(|it| {
             if it.state.name != self.name && it.silent_ms < MAX_SILENCE_MS {
                 urls.extend(it.state.url.clone());
             }
@@ -124,10 +128,10 @@ impl Copies {
             .put(format!(
                 "{}{}/copies/{hash}",
                 url.trim_end_matches('/'),
-                wire::BASE
+                wire::BASE_PATH
             ))
             .query("problem", problem.as_str())
-            .header("authorization", self.secret.gateways_bearer());
+            .header("authorization", self.secret.gateway_bearer());
         let gone = async {
             while self.peers().contains(&url) {
                 sleep(POLL_INTERVAL).await;
@@ -136,7 +140,7 @@ impl Copies {
         let is_own = |name: &HeaderValue| *name == self.name;
         let error = tokio::select! {
             sent = supervision::blocking(move || request.send_empty()) => match sent {
-                Ok(Ok(response)) if response.headers().get(wire::GATEWAY).is_some_and(is_own) => {
+                Ok(Ok(response)) if response.headers().get(wire::GATEWAY_HEADER).is_some_and(is_own) => {
                     "its address leads back to this gateway; correct its cluster.advertise".to_owned()
                 }
                 Ok(Ok(response)) if response.status() == 204 => return true,

@@ -24,12 +24,18 @@ use super::restarts::Restarts;
 use super::sweeping::publish_end;
 use super::{ClusterLanguages, Members};
 use crate::broker::start_consumer;
-use crate::messages::{Envelope, GENERATION, StreamMessage, Wake, history, number, passed_job};
+use crate::messages::{
+    Envelope, GENERATION_HEADER, StreamMessage, WakeNotice, integer_header, passed_job_message,
+    passing_history,
+};
 use crate::publisher::{Message, PublishError};
 use crate::rules::Millis;
-use crate::rules::delivery::Origin;
+use crate::rules::delivery::SourceQueue;
 use crate::rules::delivery::dead_lettered_early;
-use crate::rules::passing::{DELIVERIES_EXHAUSTED, Lack, NextStep, Passed, Resting, Who};
+use crate::rules::passing::{
+    DELIVERIES_EXHAUSTED, HeldDeadLetter, HostAvailability, MissingResource, NextStep,
+    PassingHistory,
+};
 use crate::stream_log::Shared;
 use crate::topology::{self, JobQueue};
 
@@ -42,20 +48,20 @@ const PUBLISH_TIMEOUT: Duration = Duration::from_secs(10);
 const PREFETCH: u16 = 2000;
 /// Maximum time to hold a delivery. After half an hour the broker requeues it and closes the whole
 /// connection.
-const HELD_AT_MOST: Duration = Duration::from_secs(1200);
+const MAX_HOLD: Duration = Duration::from_secs(1200);
 /// How long to wait for this replica to read the submission of a job that was passed on.
 const UNKNOWN_FOR: Millis = 300_000;
 
 pub(super) async fn run(shared: &Arc<Shared>, members: &Members, languages: &ClusterLanguages) {
     let restarts = Restarts::default();
     loop {
-        let connection = shared.broker.shared().await;
+        let connection = shared.broker.shared_connection().await;
         if let Err(error) = consume(shared, members, languages, &restarts, &connection).await {
             tracing::debug!(%error, "lost the connection to the dead-letter queue");
             // The queue may have been deleted. Dead letters wait in quarantine until it exists
             // again.
-            let queue = shared.topology.dead();
-            if let Err(error) = shared.topology.declare_one(&connection, &queue).await {
+            let queue = shared.topology.dead_letter_queue();
+            if let Err(error) = shared.topology.declare_queue(&connection, &queue).await {
                 tracing::debug!(%error, "the dead-letter queue cannot be declared yet");
             }
         }
@@ -74,7 +80,7 @@ async fn consume(
     channel
         .basic_qos(PREFETCH, BasicQosOptions::default())
         .await?;
-    let queue = shared.topology.dead();
+    let queue = shared.topology.dead_letter_queue();
     let options = BasicConsumeOptions::default();
     let none = FieldTable::default();
     let mut dead = start_consumer(&channel, &queue, options, none).await?;
@@ -99,7 +105,7 @@ async fn settle(
     delivery: Delivery,
 ) -> Result<(), lapin::Error> {
     let handled = handle(shared, members, languages, restarts, &delivery);
-    if tokio::time::timeout(HELD_AT_MOST, handled).await.is_ok() {
+    if tokio::time::timeout(MAX_HOLD, handled).await.is_ok() {
         let settled = delivery.acker.ack(BasicAckOptions::default());
         return settled.await.map(drop);
     }
@@ -123,15 +129,15 @@ async fn handle(
     let Ok(StreamMessage::Accepted(envelope)) = StreamMessage::read(kind, &delivery.data) else {
         return park(shared, delivery).await;
     };
-    let generation = number(&delivery.properties, GENERATION).unwrap_or(1);
+    let generation = integer_header(&delivery.properties, GENERATION_HEADER).unwrap_or(1);
     let judgement = JudgementId {
         submission: envelope.id(),
         generation: u32::try_from(generation).unwrap_or(1),
     };
     let _rests = members.rests(judgement);
-    let mut passed = history(&delivery.properties).unwrap_or_default();
-    if delivery.routing_key.as_str() != topology::PASSED {
-        let count = number(&delivery.properties, "x-delivery-count");
+    let mut passed = passing_history(&delivery.properties).unwrap_or_default();
+    if delivery.routing_key.as_str() != topology::PASSED_ROUTING_KEY {
+        let count = integer_header(&delivery.properties, "x-delivery-count");
         match dead_lettered_early(count.and_then(|count| u64::try_from(count).ok())) {
             None => return end_unless_judged(shared, members, judgement, *envelope).await,
             Some(deliveries) => passed.deliveries = deliveries,
@@ -189,8 +195,8 @@ async fn known(shared: &Shared, envelope: &Envelope) -> Known {
     let id = envelope.id();
     let since = shared.now();
     while shared.now().saturating_sub(since) < UNKNOWN_FOR {
-        let known = Envelope::stored(&shared.store, id);
-        match known.map(|known| known.map(|known| known.repeats(envelope))) {
+        let known = Envelope::from_stored(&shared.store, id);
+        match known.map(|known| known.map(|known| known.has_same_content(envelope))) {
             Ok(Some(true)) => return Known::Accepted,
             Ok(Some(false)) => return Known::Superseded,
             Ok(None) if shared.store.is_repetition(id).unwrap_or(false) => {
@@ -208,7 +214,7 @@ async fn resume(
     shared: &Arc<Shared>,
     judgement: JudgementId,
     mut envelope: Envelope,
-    mut passed: Passed,
+    mut passed: PassingHistory,
 ) {
     loop {
         // This also slows down a job that returns because a judgehost still knows of the pause.
@@ -216,11 +222,12 @@ async fn resume(
         if shared.store.has_verdict(judgement).unwrap_or(false) {
             return;
         }
-        if can_lead(shared) && matches!(shared.store.is_paused(envelope.head()), Ok(false)) {
+        if can_lead(shared) && matches!(shared.store.is_paused(envelope.without_files()), Ok(false))
+        {
             break;
         }
     }
-    envelope.package = (shared.route)(envelope.head()).package;
+    envelope.package = (shared.route)(envelope.without_files()).package;
     (passed.is_paused, passed.is_resumed) = (false, true);
     hand_over(shared, judgement, envelope, passed).await;
 }
@@ -232,9 +239,9 @@ async fn restart(
     restarts: &Restarts,
     judgement: JudgementId,
     envelope: Envelope,
-    passed: Passed,
+    passed: PassingHistory,
 ) {
-    let turn = restarts.wait_for_turn(shared, members, judgement, envelope.head());
+    let turn = restarts.wait_for_turn(shared, members, judgement, envelope.without_files());
     if !turn.await {
         return;
     }
@@ -254,28 +261,28 @@ async fn find_another(
     languages: &ClusterLanguages,
     judgement: JudgementId,
     envelope: Envelope,
-    passed: Passed,
+    passed: PassingHistory,
 ) {
-    let language = envelope.head().language.clone();
-    let mut resting = Resting::new(passed, shared.now());
+    let language = envelope.without_files().language.clone();
+    let mut resting = HeldDeadLetter::new(passed, shared.now());
     while !shared.store.has_verdict(judgement).unwrap_or(false) {
-        let pool = (shared.route)(envelope.head()).pool;
+        let pool = (shared.route)(envelope.without_files()).pool;
         let unable = &resting.passed.unable;
         let (mut who, has_language) = members.who_judges(pool, &language, unable);
         let table = languages.table();
         if table.is_away(language.as_str()) {
             // A judgehost that passed the job on may be the next to get the language.
             resting.passed.unable.clear();
-            who = who.max(Who::Later);
+            who = who.max(HostAvailability::Later);
         } else if has_language && table.away().next().is_some() {
             // The problem's own programs may need the language that is away.
-            who = who.max(Who::Later);
+            who = who.max(HostAvailability::Later);
         }
         match resting.next(who, shared.now()) {
             NextStep::Rest(pause) => tokio::time::sleep(Duration::from_millis(pause)).await,
             NextStep::HandOver => {
                 // A gateway that has just connected may not have heard the right judgehost yet.
-                if members.are_known() {
+                if members.is_discovery_complete() {
                     let listed = table.listed_versions();
                     resting.passed.waived = members.waivers(pool, &resting.passed, &listed);
                 }
@@ -294,11 +301,11 @@ async fn hand_over(
     shared: &Arc<Shared>,
     judgement: JudgementId,
     mut envelope: Envelope,
-    mut passed: Passed,
+    mut passed: PassingHistory,
 ) {
-    let destination = (shared.route)(envelope.head());
+    let destination = (shared.route)(envelope.without_files());
     let pool = destination.pool;
-    let own_queue = JobQueue::of(pool, envelope.head());
+    let own_queue = JobQueue::of(pool, envelope.without_files());
     let is_stopped = std::mem::take(&mut passed.is_stopped);
     passed.is_restarted |= is_stopped;
     let priority = match passed.lack {
@@ -306,12 +313,12 @@ async fn hand_over(
         _ if is_stopped => own_queue.priority,
         // The job has already waited its turn. At the end of its queue it would wait again for each
         // host that cannot judge it.
-        Lack::Ability => Priority::High,
+        MissingResource::Ability => Priority::High,
         // The requested package version may be gone for good, but every gateway has the current
         // one.
-        Lack::Content | Lack::Gone => {
+        MissingResource::Content | MissingResource::Gone => {
             envelope.package = destination.package.or(envelope.package);
-            envelope.head().priority
+            envelope.without_files().priority
         }
     };
     let queue = JobQueue {
@@ -319,16 +326,16 @@ async fn hand_over(
         ..own_queue
     };
     let key = match passed.next_queue() {
-        Origin::Job => queue.name(&shared.topology),
-        Origin::Quarantine => shared.topology.quarantine(pool.name()),
+        SourceQueue::Job => queue.name(&shared.topology),
+        SourceQueue::Quarantine => shared.topology.quarantine_queue(pool.name()),
     };
-    let wake = Wake {
+    let wake = WakeNotice {
         unable: passed.unable.clone(),
-        ..Wake::of(&envelope)
+        ..WakeNotice::of(&envelope)
     };
     let message = Message {
         key,
-        ..passed_job(envelope, judgement, &passed, shared.clock.now())
+        ..passed_job_message(envelope, judgement, &passed, shared.clock.now())
     };
     while let Err(error) = shared
         .publisher
@@ -343,7 +350,7 @@ async fn hand_over(
         tokio::time::sleep(PAUSE).await;
     }
     let wake = wake.message(&shared.topology, queue.key());
-    shared.publisher.transient(wake);
+    shared.publisher.publish_transient(wake);
 }
 
 /// Moves a message that cannot be processed to the queue of invalid messages, where an operator can

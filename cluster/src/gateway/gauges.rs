@@ -4,7 +4,7 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
-use actors::autoscaler::need::{Bounds, Need, Sample};
+use actors::autoscaler::need::{Sample, SlotBounds, SlotEstimator};
 use actors::calibration::compare;
 use actors::pool::PoolKind;
 use judging::judgements::VerdictReport;
@@ -17,7 +17,7 @@ use crate::topology::{JobQueue, Topology, depth};
 
 /// Interval between updates.
 const EVERY: Millis = 5_000;
-/// The wait target for [`Need`]. Longer waits call for more slots.
+/// The wait target for [`SlotEstimator`]. Longer waits call for more slots.
 const SLO: Duration = Duration::from_secs(10);
 pub(super) const KINDS: [PoolKind; 3] = [PoolKind::Container, PoolKind::Microvm, PoolKind::Trusted];
 const PRIORITIES: [Priority; 3] = [Priority::High, Priority::Normal, Priority::Low];
@@ -25,7 +25,7 @@ const PRIORITIES: [Priority; 3] = [Priority::High, Priority::Normal, Priority::L
 const NO_BOUND: usize = 1_000_000;
 
 struct Pool {
-    need: Need,
+    need: SlotEstimator,
     arrived: u64,
     service: Option<Duration>,
 }
@@ -40,14 +40,14 @@ pub(super) struct Gauges {
 
 impl Gauges {
     pub(super) fn new(now: Millis) -> Self {
-        let bounds = Bounds {
+        let bounds = SlotBounds {
             min: 1,
             max: NO_BOUND,
             spare: 0,
         };
         let pool = |kind| {
             let pool = Pool {
-                need: Need::new(bounds, SLO),
+                need: SlotEstimator::new(bounds, SLO),
                 arrived: 0,
                 service: None,
             };
@@ -158,7 +158,7 @@ impl Gauges {
 /// judgement, so all of them count towards its first pool.
 fn running(members: &Members) -> HashMap<PoolKind, usize> {
     let mut running = HashMap::new();
-    members.each(|member| {
+    members.for_each_member(|member| {
         let state = member.state;
         if let Some((kind, _)) = state.backends.first() {
             *running.entry(*kind).or_default() += state.running.len();

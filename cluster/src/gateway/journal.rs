@@ -40,7 +40,7 @@ struct Entry {
 pub(super) async fn run(shared: &Arc<Shared>) {
     loop {
         await_can_lead(shared, true).await;
-        let connection = shared.broker.shared().await;
+        let connection = shared.broker.shared_connection().await;
         if let Err(error) = read_entries(shared, &connection).await {
             tracing::debug!(%error, "lost the connection to the journal");
         }
@@ -53,7 +53,7 @@ async fn read_entries(shared: &Arc<Shared>, connection: &Connection) -> Result<(
     channel
         .basic_qos(PREFETCH, BasicQosOptions::default())
         .await?;
-    let queue = shared.topology.journal();
+    let queue = shared.topology.journal_queue();
     let options = BasicConsumeOptions::default();
     let none = FieldTable::default();
     let mut journal = start_consumer(&channel, &queue, options, none).await?;
@@ -77,7 +77,7 @@ async fn read_entries(shared: &Arc<Shared>, connection: &Connection) -> Result<(
                 };
                 let tag = delivery.delivery_tag;
                 // The next batch finds out whether the event is on disk.
-                let _ = core.delivered(tag, &message.id(), false, shared.now());
+                let _ = core.record_delivery(tag, &message.id(), false, shared.now());
                 entries.insert(tag, Entry { delivery, message });
                 arrived += 1;
                 due = match arrived >= BATCH {
@@ -94,7 +94,7 @@ async fn read_entries(shared: &Arc<Shared>, connection: &Connection) -> Result<(
             }
             _ = looking.tick() => {
                 settle(shared, &mut core, &mut entries).await?;
-                let due = core.due(shared.now());
+                let due = core.due_for_republish(shared.now());
                 if !due.is_empty() {
                     // Either the stream lost these events and republishing restores them, or this
                     // replica has stopped receiving the stream.
@@ -117,7 +117,7 @@ fn read(delivery: &Delivery) -> Option<StreamMessage> {
     let message = StreamMessage::read(kind.map_or("", |kind| kind.as_str()), &delivery.data);
     message
         .ok()
-        .filter(|message| message.may_come_under(delivery.routing_key.as_str()))
+        .filter(|message| message.allows_routing_key(delivery.routing_key.as_str()))
 }
 
 /// Acknowledges the entries that are on disk.
@@ -128,7 +128,7 @@ async fn settle(
 ) -> Result<(), lapin::Error> {
     let here = entries.values().filter(|entry| shared.has(&entry.message));
     let here: Vec<String> = here.map(|entry| entry.message.id()).collect();
-    let tags = here.iter().flat_map(|event| core.folded(event));
+    let tags = here.iter().flat_map(|event| core.record_applied(event));
     let mut done = BTreeMap::from_iter(tags.filter_map(|tag| entries.remove_entry(&tag)));
     // One acknowledgement covers everything before the first entry that must stay.
     let later = done.split_off(entries.keys().min().unwrap_or(&u64::MAX));

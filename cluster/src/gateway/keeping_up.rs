@@ -36,7 +36,7 @@ pub(super) async fn run(shared: &Arc<Shared>, members: &Members) {
         let is_idle = std::mem::replace(&mut own, newest) == newest;
         let mut is_behind = false;
         let mut now = HashMap::new();
-        members.each(|member| {
+        members.for_each_member(|member| {
             let (Role::Gateway, Some(seq)) = (member.role, member.state.seq) else {
                 return;
             };

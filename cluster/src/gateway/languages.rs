@@ -17,7 +17,7 @@ use store::records::{RecordError, Records};
 use tokio::sync::watch;
 
 use super::toolchains::{AnnouncedToolchain, MAX_LANGUAGES};
-use super::{Announcement, Members, ToolchainMismatch, Versions};
+use super::{Announcement, Members, ToolchainMismatch, ToolchainVersions};
 use crate::rules::Millis;
 use crate::rules::presence::Role;
 
@@ -51,7 +51,7 @@ pub struct LanguageTable {
     live: BTreeMap<String, Rank>,
     mismatches: BTreeSet<ToolchainMismatch>,
     has_hosts: bool,
-    has_heard_all: bool,
+    has_all_announcements: bool,
     /// Whether a self-test, or a judgehost that has not been heard yet, may add a language.
     may_grow: bool,
 }
@@ -60,13 +60,13 @@ impl LanguageTable {
     fn new(recorded: Arc<Toolchains>, members: &Members) -> Self {
         let mut table = Self {
             offered: Toolchains::clone(&recorded),
-            may_grow: recorded.is_empty() && !members.are_known(),
-            has_heard_all: members.are_known(),
+            may_grow: recorded.is_empty() && !members.is_discovery_complete(),
+            has_all_announcements: members.is_discovery_complete(),
             recorded,
             ..Self::default()
         };
         for step in [Self::add, Self::compare] {
-            members.each(|member| {
+            members.for_each_member(|member| {
                 if member.role == Role::Judgehost && !member.state.serves.is_empty() {
                     step(&mut table, member.state);
                 }
@@ -123,8 +123,8 @@ impl LanguageTable {
     /// Returns the versions to judge with: the offered ones, or the recorded ones until this
     /// gateway has heard all judgehosts.
     #[must_use]
-    pub fn listed_versions(&self) -> Versions {
-        let all = match self.has_heard_all {
+    pub fn listed_versions(&self) -> ToolchainVersions {
+        let all = match self.has_all_announcements {
             true => self.offered.iter(),
             false => self.recorded.iter(),
         };
@@ -134,14 +134,14 @@ impl LanguageTable {
 
     /// Returns the toolchains that judgehosts have or recently had, by language id.
     #[must_use]
-    pub fn offered(&self) -> &BTreeMap<String, AnnouncedToolchain> {
+    pub fn offered_toolchains(&self) -> &BTreeMap<String, AnnouncedToolchain> {
         &self.offered
     }
 
     /// Whether there are judgehosts, and none has the language, recently had it or may turn out to
     /// have it.
     #[must_use]
-    pub fn lacks(&self, language: &LanguageId) -> bool {
+    pub fn is_unavailable(&self, language: &LanguageId) -> bool {
         let id = language.as_str();
         let is_known = self.offered.contains_key(id) || self.live.contains_key(id);
         self.has_hosts && !self.may_grow && !is_known
@@ -181,7 +181,7 @@ struct Cache {
     /// The count of record changes at which the records were read.
     changes: Option<u64>,
     /// The count of announcements, and the second, at which the table was built.
-    heard: (u64, u64),
+    built_at: (u64, u64),
     table: Arc<LanguageTable>,
 }
 
@@ -203,9 +203,9 @@ impl ClusterLanguages {
     pub fn table(&self) -> Arc<LanguageTable> {
         let changes = Some(*self.changes.borrow());
         let count = self.members.announcements.load(Ordering::Acquire);
-        let heard = (count, self.now() / 1000);
+        let received = (count, self.now() / 1000);
         let mut cache = self.cache.lock().clone();
-        if (cache.changes, cache.heard) == (changes, heard) {
+        if (cache.changes, cache.built_at) == (changes, received) {
             return cache.table;
         }
         let mut recorded = Arc::clone(&cache.table.recorded);
@@ -215,7 +215,7 @@ impl ClusterLanguages {
                 Err(error) => tracing::debug!(%error, "failed to read the cluster's languages"),
             }
         }
-        cache.heard = heard;
+        cache.built_at = received;
         cache.table = Arc::new(LanguageTable::new(recorded, &self.members));
         self.cache.lock().clone_from(&cache);
         cache.table
@@ -228,7 +228,7 @@ impl ClusterLanguages {
         let mut reported = BTreeSet::new();
         loop {
             tokio::time::sleep(CHECK_INTERVAL).await;
-            if !self.members.are_known() || is_behind() {
+            if !self.members.is_discovery_complete() || is_behind() {
                 away_since.clear();
                 continue;
             }
@@ -313,7 +313,7 @@ mod tests {
 
     #[test]
     fn a_language_is_lacking_only_if_no_judgehost_has_had_or_may_have_it() {
-        let lacks = |hosts: &[Value], id: &str| table(hosts).lacks(&id.into());
+        let lacks = |hosts: &[Value], id: &str| table(hosts).is_unavailable(&id.into());
         assert!(!lacks(&[], "go"));
         assert!(!lacks(&[json!({"role": "gateway"})], "go"));
         assert!(lacks(&[with_c("1")], "go"));
@@ -372,7 +372,7 @@ mod tests {
             "l1": {"environment": {"name": "l1", "language": "c", "libraries": libraries}},
         }})]);
         assert_eq!(table.offered.len(), MAX_LANGUAGES);
-        assert!(table.lacks(&"../x".into()));
+        assert!(table.is_unavailable(&"../x".into()));
         assert_eq!(
             json!(table.offered["l0"]),
             json!({"version": "ä ".repeat(85)})

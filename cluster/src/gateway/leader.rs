@@ -12,9 +12,9 @@ use lapin::types::FieldTable;
 use lapin::{BasicProperties, Connection};
 use parking_lot::Mutex;
 
-use crate::broker::{Purpose, start_consumer};
+use crate::broker::{ConnectionPurpose, start_consumer};
 use crate::rules::Millis;
-use crate::rules::leadership::{Leadership, TICK_EVERY};
+use crate::rules::leadership::{Leadership, TICK_INTERVAL};
 use crate::stream_log::Shared;
 
 /// Delay before reconnecting.
@@ -27,11 +27,11 @@ const CHECK_INTERVAL: Duration = Duration::from_millis(100);
 
 /// Tracks whether this gateway is the leader. Cheap to clone.
 #[derive(Clone, Default)]
-pub struct Leading {
+pub struct LeaderState {
     core: Arc<Mutex<Leadership>>,
 }
 
-impl Leading {
+impl LeaderState {
     /// Returns whether this gateway is the leader at `now`.
     #[must_use]
     pub fn is_leader(&self, now: Millis) -> bool {
@@ -41,7 +41,7 @@ impl Leading {
 
 /// Resigns when it is dropped. The task is cancelled while the replica lacks its history, and
 /// another gateway then leads at once.
-struct Candidacy<'a>(&'a Leading);
+struct Candidacy<'a>(&'a LeaderState);
 
 impl Drop for Candidacy<'_> {
     fn drop(&mut self) {
@@ -63,10 +63,10 @@ pub(super) async fn await_can_lead(shared: &Shared, wanted: bool) {
     }
 }
 
-pub(super) async fn run(shared: &Arc<Shared>, leading: &Leading) {
+pub(super) async fn run(shared: &Arc<Shared>, leading: &LeaderState) {
     loop {
         await_can_lead(shared, true).await;
-        let connection = shared.broker.connect(Purpose::Leader).await;
+        let connection = shared.broker.connect(ConnectionPurpose::Leader).await;
         if let Err(error) = ticking(shared, leading, &connection).await {
             tracing::debug!(%error, "lost the connection to the leader queue");
         }
@@ -77,18 +77,18 @@ pub(super) async fn run(shared: &Arc<Shared>, leading: &Leading) {
 
 async fn ticking(
     shared: &Shared,
-    leading: &Leading,
+    leading: &LeaderState,
     connection: &Connection,
 ) -> Result<(), lapin::Error> {
     let _candidacy = Candidacy(leading);
-    let queue = shared.topology.leader();
+    let queue = shared.topology.leader_queue();
     let out = connection.create_channel().await?;
     let listening = connection.create_channel().await?;
     listening.basic_qos(4, BasicQosOptions::default()).await?;
     let options = BasicConsumeOptions::default();
     let none = FieldTable::default();
     let mut ticks = start_consumer(&listening, &queue, options, none).await?;
-    let mut every = tokio::time::interval(Duration::from_millis(TICK_EVERY));
+    let mut every = tokio::time::interval(Duration::from_millis(TICK_INTERVAL));
     loop {
         tokio::select! {
             biased;
@@ -109,7 +109,7 @@ async fn ticking(
                 let tick = tick?;
                 let now = shared.now();
                 let was = leading.is_leader(now);
-                leading.core.lock().ticked(now);
+                leading.core.lock().record_tick(now);
                 if !was {
                     tracing::info!(gateway = shared.name, "this gateway now leads");
                 }

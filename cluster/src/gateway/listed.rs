@@ -14,11 +14,11 @@ use actors::pool::PoolKind;
 
 use super::toolchains::shorten;
 use super::{Announcement, Members};
-use crate::rules::passing::Passed;
+use crate::rules::passing::PassingHistory;
 use crate::rules::presence::Role;
 
 /// Version lines by language id.
-pub type Versions = BTreeMap<String, String>;
+pub type ToolchainVersions = BTreeMap<String, String>;
 
 /// A judgehost whose toolchain for a language is not the listed one.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -71,7 +71,7 @@ impl Members {
     pub fn lists_other_version(&self, language: &str, own: &str) -> bool {
         let mut is_listed = false;
         let mut is_allowed = false;
-        self.each(|member| {
+        self.for_each_member(|member| {
             let status = member.state.status.as_ref();
             let versions = status.and_then(|it| it.listed_versions.as_ref());
             match (member.role, versions.map(|it| it.get(language))) {
@@ -91,12 +91,12 @@ impl Members {
     pub(super) fn waivers(
         &self,
         kind: PoolKind,
-        passed: &Passed,
-        listed: &Versions,
+        passed: &PassingHistory,
+        listed: &ToolchainVersions,
     ) -> BTreeSet<String> {
         let needed = &passed.languages;
         let mut best = vec![false; needed.len()];
-        self.each(|member| {
+        self.for_each_member(|member| {
             let host = member.state;
             let is_suitable = host.is_in_service()
                 && host.serves.contains(&kind)
@@ -132,7 +132,7 @@ pub(super) mod tests {
                 "serves": ["container"]});
             let more = host.as_object().unwrap().clone();
             all.as_object_mut().unwrap().extend(more);
-            members.heard(serde_json::from_value(all).unwrap());
+            members.record_announcement(serde_json::from_value(all).unwrap());
         }
         members
     }

@@ -16,7 +16,7 @@ use tokio::sync::Notify;
 use super::members::{Announcement, Members, key};
 use super::usage::{USED, USED_KEY};
 use crate::broker::{Broker, start_consumer};
-use crate::messages::{AT, PROGRESS, StreamMessage, number};
+use crate::messages::{PROGRESS_TYPE, StreamMessage, TIMESTAMP_HEADER, integer_header};
 use crate::publisher::{Message, Publisher};
 use crate::rules::presence::Role;
 use crate::topology::Topology;
@@ -46,15 +46,15 @@ pub struct LiveParts {
     /// Notify this to announce a change immediately.
     pub now: Arc<Notify>,
     /// Whether to receive messages from judgehosts too, as a gateway does.
-    pub hears_all: bool,
+    pub receives_all: bool,
     /// Called for each update about a judgement.
-    pub news: Arc<dyn Fn(News) + Send + Sync>,
+    pub news: Arc<dyn Fn(JudgementUpdate) + Send + Sync>,
     /// Called for each report of used rate limits.
     pub usage: Arc<dyn Fn(UsageReport) + Send + Sync>,
 }
 
 /// An update about a judgement.
-pub enum News {
+pub enum JudgementUpdate {
     /// A progress event and its time.
     Progress(Event, Timestamp),
     /// A judgehost announced that it holds the judgement.
@@ -66,7 +66,7 @@ pub enum News {
 /// Builds the message that notifies judgehosts of a cancelled judgement. It uses the routing key of
 /// the gateway's announcements, the only key that judgehosts may read.
 #[must_use]
-pub fn cancellation(topology: &Topology, gateway: &str, judgement: JudgementId) -> Message {
+pub fn cancellation_message(topology: &Topology, gateway: &str, judgement: JudgementId) -> Message {
     Message {
         exchange: topology.live_exchange(),
         key: format!("host.gateway.{gateway}"),
@@ -91,7 +91,7 @@ pub async fn announce_and_listen(parts: LiveParts) {
                 }
                 parts
                     .publisher
-                    .transient(announcing_message(&parts.topology, &announcement));
+                    .publish_transient(announcement_message(&parts.topology, &announcement));
             }
             let _ = tokio::time::timeout(EVERY, now.notified()).await;
             // Limits the rate when many processes appear together.
@@ -100,7 +100,7 @@ pub async fn announce_and_listen(parts: LiveParts) {
     };
     let listening = async {
         loop {
-            let connection = parts.broker.shared().await;
+            let connection = parts.broker.shared_connection().await;
             if let Err(error) = listen(&parts, &connection, now).await {
                 tracing::debug!(%error, "lost the connection to the live exchange");
             }
@@ -127,7 +127,7 @@ fn believed(announcement: Announcement, under: &str) -> Option<Announcement> {
 
 /// Builds the message by which a process announces itself.
 #[must_use]
-pub fn announcing_message(topology: &Topology, announcement: &Announcement) -> Message {
+pub fn announcement_message(topology: &Topology, announcement: &Announcement) -> Message {
     Message {
         exchange: topology.live_exchange(),
         key: key(announcement),
@@ -144,12 +144,15 @@ async fn listen(
     now: &Notify,
 ) -> Result<(), lapin::Error> {
     let channel = connection.create_channel().await?;
-    let what = if parts.hears_all {
+    let what = if parts.receives_all {
         &["run.#", "host.#"][..]
     } else {
         &["host.gateway.#"][..]
     };
-    let queue = parts.topology.declare_live(&channel, "member", what).await;
+    let queue = parts
+        .topology
+        .declare_live_queue(&channel, "member", what)
+        .await;
     let queue = queue.map_err(std::io::Error::other)?;
     let options = BasicConsumeOptions {
         no_ack: true,
@@ -175,25 +178,25 @@ async fn listen(
                     if announcement.role == Role::Judgehost {
                         announcement
                             .at()
-                            .for_each(|id| (parts.news)(News::Held(*id)));
+                            .for_each(|id| (parts.news)(JudgementUpdate::Held(*id)));
                     }
-                    if parts.members.heard(announcement) {
+                    if parts.members.record_announcement(announcement) {
                         now.notify_one();
                     }
                 }
                 Err(error) => tracing::debug!(%error, "an announcement cannot be read"),
             },
-            Some(PROGRESS) => {
-                let at = number(&delivery.properties, AT).unwrap_or(0);
+            Some(PROGRESS_TYPE) => {
+                let at = integer_header(&delivery.properties, TIMESTAMP_HEADER).unwrap_or(0);
                 if let Ok(StreamMessage::Progress(event)) =
-                    StreamMessage::read(PROGRESS, &delivery.data)
+                    StreamMessage::read(PROGRESS_TYPE, &delivery.data)
                 {
-                    (parts.news)(News::Progress(*event, Timestamp(at)));
+                    (parts.news)(JudgementUpdate::Progress(*event, Timestamp(at)));
                 }
             }
             Some(CANCELLED) if delivery.routing_key.as_str().starts_with("host.gateway.") => {
                 if let Ok(judgement) = serde_json::from_slice(&delivery.data) {
-                    (parts.news)(News::Cancelled(judgement));
+                    (parts.news)(JudgementUpdate::Cancelled(judgement));
                 }
             }
             Some(USED) if delivery.routing_key.as_str() == USED_KEY => {

@@ -8,7 +8,7 @@ use supervision::clock::SystemClock;
 use uuid::Uuid;
 
 use super::*;
-use crate::rules::passing::Who;
+use crate::rules::passing::HostAvailability;
 
 fn announcement(role: Role, name: &str) -> Announcement {
     Announcement {
@@ -70,26 +70,26 @@ fn who_can_judge_is_told_from_who_may_later() {
         let who = members.who_judges(PoolKind::Container, &language.into(), &unable);
         assert_eq!(who, expected, "{language}");
     };
-    members.heard(announcement(Role::Judgehost, "small"));
-    check("c", (Who::Nobody, true));
-    check("d", (Who::Nobody, false));
-    members.heard(Announcement {
+    members.record_announcement(announcement(Role::Judgehost, "small"));
+    check("c", (HostAvailability::Nobody, true));
+    check("d", (HostAvailability::Nobody, false));
+    members.record_announcement(Announcement {
         draining: true,
         ..announcement(Role::Judgehost, "ends")
     });
-    check("c", (Who::Later, true));
-    members.heard(Announcement {
+    check("c", (HostAvailability::Later, true));
+    members.record_announcement(Announcement {
         serves: vec![PoolKind::Trusted],
         ..announcement(Role::Judgehost, "elsewhere")
     });
-    check("c", (Who::Later, true));
-    members.heard(announcement(Role::Judgehost, "can"));
-    check("c", (Who::Now, true));
-    members.heard(Announcement {
+    check("c", (HostAvailability::Later, true));
+    members.record_announcement(announcement(Role::Judgehost, "can"));
+    check("c", (HostAvailability::Now, true));
+    members.record_announcement(Announcement {
         testing: true,
         ..announcement(Role::Judgehost, "new")
     });
-    check("d", (Who::Later, false));
+    check("d", (HostAvailability::Later, false));
 }
 
 #[test]
@@ -102,7 +102,7 @@ fn what_rests_with_a_gateway_is_no_judgement_and_not_lost() {
     let twice = [members.rests(judgement), members.rests(judgement)];
     let resting = members.resting.lock().clone();
     assert_eq!(resting.len(), 2);
-    members.heard(Announcement {
+    members.record_announcement(Announcement {
         resting,
         ..announcement(Role::Gateway, "one")
     });
@@ -110,7 +110,7 @@ fn what_rests_with_a_gateway_is_no_judgement_and_not_lost() {
     assert_eq!(members.running()[0].0, "host.gateway.one");
     drop(twice);
     assert!(members.resting.lock().is_empty());
-    members.heard(Announcement {
+    members.record_announcement(Announcement {
         running: vec![judgement],
         ..announcement(Role::Judgehost, "one")
     });

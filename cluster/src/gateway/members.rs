@@ -16,8 +16,8 @@ use tokio::sync::watch;
 use super::AnnouncedToolchain;
 use crate::operating::{MemberStatus, OwnStatus};
 use crate::rules::Millis;
-use crate::rules::passing::Who;
-use crate::rules::presence::{Heard, Member, Presence, Role};
+use crate::rules::passing::HostAvailability;
+use crate::rules::presence::{AnnouncementKind, Member, Presence, Role};
 
 /// A process that has been silent for this long is considered gone.
 pub(super) const FORGET_AFTER: Millis = 15_000;
@@ -33,7 +33,7 @@ const UNFIT: Millis = 5000;
 const OLDEST_VERSION: [u32; 2] = [0, 4];
 
 /// The entries of [`Announcement::reads`] without which members of 0.4.0 refuse some requests.
-pub const RELEASED_ABILITIES: [&str; 4] = [
+pub const RELEASED_CAPABILITIES: [&str; 4] = [
     "testcase-selection",
     "function-shapes",
     "function-names",
@@ -41,10 +41,10 @@ pub const RELEASED_ABILITIES: [&str; 4] = [
 ];
 
 /// The entry by which a gateway says that it has version 3 of the scoring rules.
-pub const SCORING_3: &str = "scoring-3";
+pub const SCORING_V3_CAPABILITY: &str = "scoring-3";
 
 /// The entry by which a gateway says that it knows the setting `showFailedTestcase` of problems.
-pub const FAILED_TESTCASES: &str = "failed-testcases";
+pub const FAILED_TESTCASE_CAPABILITY: &str = "failed-testcases";
 
 /// The entry by which a gateway says that it lets the leader decide what expires.
 pub const SHARED_EXPIRY: &str = "shared-expiry";
@@ -228,7 +228,7 @@ impl Members {
     }
 
     /// Records an announcement. Returns whether the process is new.
-    pub(crate) fn heard(&self, announcement: Announcement) -> bool {
+    pub(crate) fn record_announcement(&self, announcement: Announcement) -> bool {
         let mut announcement = announcement.with_valid_languages();
         let now = self.now();
         let mut presence = self.presence.lock();
@@ -249,8 +249,14 @@ impl Members {
                 .clock
                 .add(sent_at.0.saturating_sub(self.wall_now().0));
         }
-        let heard = presence.heard(role, &name, instance.unwrap_or_default(), announcement, now);
-        if heard == Heard::Duplicate {
+        let received = presence.record_announcement(
+            role,
+            &name,
+            instance.unwrap_or_default(),
+            announcement,
+            now,
+        );
+        if received == AnnouncementKind::Duplicate {
             tracing::error!(?role, name, "two members have the same cluster.name");
         }
         let announced = presence
@@ -262,7 +268,7 @@ impl Members {
         urls.sort();
         urls.dedup();
         replace(&self.gateways, urls);
-        heard == Heard::New
+        received == AnnouncementKind::New
     }
 
     /// Returns what this process has found out about itself.
@@ -282,7 +288,7 @@ impl Members {
 
     /// Watches the URLs of the gateways.
     #[must_use]
-    pub fn gateways(&self) -> watch::Receiver<Vec<String>> {
+    pub fn watch_gateway_urls(&self) -> watch::Receiver<Vec<String>> {
         self.gateways.subscribe()
     }
 
@@ -292,7 +298,7 @@ impl Members {
     }
 
     /// Returns whether this process has listened long enough to know all members.
-    pub fn are_known(&self) -> bool {
+    pub fn is_discovery_complete(&self) -> bool {
         let since = *self.listening.lock();
         since.is_some_and(|since| self.now().saturating_sub(since) >= ROUND)
     }
@@ -307,7 +313,7 @@ impl Members {
     }
 
     /// Returns the name of a gateway that would ignore records of this kind, if there is one.
-    pub fn gateway_ignoring(&self, kind: &str) -> Option<String> {
+    pub fn gateway_without_support(&self, kind: &str) -> Option<String> {
         let presence = self.presence.lock();
         let mut members = presence.members(self.now());
         let found = members.find(|member| member.state.ignores_kind(kind));
@@ -316,7 +322,7 @@ impl Members {
 
     /// Names a live member that is too old, with advice. `role` restricts the search.
     #[must_use]
-    pub fn outdated(&self, role: Option<Role>) -> Option<String> {
+    pub fn outdated_member(&self, role: Option<Role>) -> Option<String> {
         let presence = self.presence.lock();
         let mut members = presence
             .members(self.now())
@@ -326,7 +332,7 @@ impl Members {
     }
 
     /// Calls `look` for each member.
-    pub fn each(&self, mut look: impl FnMut(&Member<'_, Announcement>)) {
+    pub fn for_each_member(&self, mut look: impl FnMut(&Member<'_, Announcement>)) {
         let now = self.now();
         let presence = self.presence.lock();
         presence.members(now).for_each(|member| look(&member));
@@ -336,7 +342,7 @@ impl Members {
     /// working pool for it, returns the time until the first may recover. Returns `None` if there
     /// is no such judgehost at all, so that the work waits for one.
     #[must_use]
-    pub fn back_in(&self, kind: PoolKind, language: Option<&str>) -> Option<Duration> {
+    pub fn retry_after(&self, kind: PoolKind, language: Option<&str>) -> Option<Duration> {
         let presence = self.presence.lock();
         let could = |member: &Member<'_, Announcement>| {
             let state = member.state;
@@ -355,7 +361,7 @@ impl Members {
     /// Returns the judgements that each member has announced.
     pub(super) fn running(&self) -> Vec<(String, Vec<JudgementId>)> {
         let mut running = Vec::new();
-        self.each(|member| {
+        self.for_each_member(|member| {
             let ids = member.state.at().copied();
             running.push((key(member.state), ids.collect()));
         });
@@ -365,7 +371,7 @@ impl Members {
     /// Returns whether a judgehost has announced this judgement.
     pub(super) fn is_judged(&self, judgement: JudgementId) -> bool {
         let mut is_judged = false;
-        self.each(|member| {
+        self.for_each_member(|member| {
             let host = member.role == Role::Judgehost;
             is_judged |= host && member.state.at().any(|id| *id == judgement);
         });
@@ -379,23 +385,23 @@ impl Members {
         kind: PoolKind,
         language: &LanguageId,
         unable: &BTreeSet<String>,
-    ) -> (Who, bool) {
+    ) -> (HostAvailability, bool) {
         // Answers to a submit-answer problem need no toolchain.
         let has = |all: &[String]| {
             language.as_str() == "answer" || all.iter().any(|id| id == language.as_str())
         };
         // A host that lacks the language says nothing about another one with the same name.
         let mut unable = unable.clone();
-        self.each(|member| {
+        self.for_each_member(|member| {
             let state = member.state;
             let speaks = has(&state.languages);
             if member.role == Role::Judgehost && !speaks && !state.testing {
                 unable.remove(member.name);
             }
         });
-        let mut who = Who::Nobody;
+        let mut who = HostAvailability::Nobody;
         let mut has_language = false;
-        self.each(|member| {
+        self.for_each_member(|member| {
             let state = member.state;
             let speaks = has(&state.languages);
             has_language |= speaks;
@@ -404,9 +410,9 @@ impl Members {
                 return;
             }
             if speaks && !state.draining && state.unfit.is_none() {
-                who = Who::Now;
+                who = HostAvailability::Now;
             } else if speaks || state.testing {
-                who = who.max(Who::Later);
+                who = who.max(HostAvailability::Later);
             }
         });
         (who, has_language)
@@ -424,7 +430,7 @@ impl Members {
     /// Counts the slots of all judgehosts that accept this kind of work.
     pub(super) fn slots_for(&self, kind: PoolKind) -> usize {
         let mut slots = 0;
-        self.each(|member| {
+        self.for_each_member(|member| {
             let state = member.state;
             let takes = member.role == Role::Judgehost && !state.draining && state.unfit.is_none();
             if takes && state.serves.contains(&kind) {
@@ -443,7 +449,7 @@ impl Members {
     #[must_use]
     pub fn calibrations(&self) -> Vec<(String, Calibration)> {
         let mut all = Vec::new();
-        self.each(|member| {
+        self.for_each_member(|member| {
             all.extend(
                 member
                     .state
@@ -457,7 +463,7 @@ impl Members {
     /// Counts the live gateways, including this one.
     pub(super) fn gateway_count(&self) -> usize {
         let mut count = 0;
-        self.each(|member| count += usize::from(member.role == Role::Gateway));
+        self.for_each_member(|member| count += usize::from(member.role == Role::Gateway));
         count.max(1)
     }
 
@@ -465,7 +471,7 @@ impl Members {
     #[must_use]
     pub fn has_gateway(&self, name: &str) -> bool {
         let now = self.now();
-        self.presence.lock().is_there(Role::Gateway, name, now)
+        self.presence.lock().is_live(Role::Gateway, name, now)
     }
 }
 

@@ -7,7 +7,7 @@ use std::time::Duration;
 use futures_util::future::join_all;
 use store::records::{RecordError, Records};
 
-use super::{Members, Stale, roster};
+use super::{Members, StaleReason, roster};
 use crate::stream_log::{Attachment, ReplicaStatus, StreamLog};
 use crate::transfer::StatusClient;
 
@@ -30,17 +30,17 @@ pub struct PeerChecks {
 
 impl PeerChecks {
     /// Succeeds if every peer confirms that it has no broker either and is not ahead.
-    pub(super) async fn check_without_broker(&self) -> Result<(), Stale> {
-        let own = self.log.status().map_err(|_| Stale::Behind)?;
+    pub(super) async fn check_without_broker(&self) -> Result<(), StaleReason> {
+        let own = self.log.status().map_err(|_| StaleReason::Behind)?;
         if own.offset.is_none() && !own.is_repairing {
-            return Err(Stale::CutOff(
+            return Err(StaleReason::CutOff(
                 "this gateway has not read the stream yet".to_owned(),
             ));
         }
         if self.stale_reads {
             return Ok(());
         }
-        for (name, status) in self.ask_all().await.map_err(|_| Stale::Behind)? {
+        for (name, status) in self.ask_all().await.map_err(|_| StaleReason::Behind)? {
             let objection = match status {
                 None if self.has_stopped(&name) => continue,
                 None => "does not answer and may be ahead",
@@ -48,7 +48,7 @@ impl PeerChecks {
                 Some(peer) if peer.may_be_ahead_of(&own) => "is ahead",
                 Some(_) => continue,
             };
-            return Err(Stale::CutOff(format!("gateway {name} {objection}")));
+            return Err(StaleReason::CutOff(format!("gateway {name} {objection}")));
         }
         Ok(())
     }

@@ -12,7 +12,7 @@ use store::event_log::LogError;
 use store::records::{RecordError, RecordLog, Records};
 
 use super::members::Members;
-use super::{ReadBarrier, Stale, roster};
+use super::{ReadBarrier, StaleReason, roster};
 use crate::broker::BrokerState;
 use crate::messages::StreamMessage;
 use crate::rules::presence::Role;
@@ -87,10 +87,13 @@ impl RecordLog for StreamRecords {
     }
 
     fn catch_up(&self) -> Option<BoxFuture<'_, Result<(), RecordError>>> {
-        let passed = self.barrier.pass().map_err(|stale| match stale {
-            Stale::Behind => RecordError::Behind,
-            Stale::CutOff(_) => RecordError::CutOff,
-        });
+        let passed = self
+            .barrier
+            .wait_until_current()
+            .map_err(|stale| match stale {
+                StaleReason::Behind => RecordError::Behind,
+                StaleReason::CutOff(_) => RecordError::CutOff,
+            });
         (!self.skips_barrier).then(|| passed.boxed())
     }
 }
@@ -98,11 +101,11 @@ impl RecordLog for StreamRecords {
 impl StreamRecords {
     /// Fails if a live gateway is outdated or would ignore one of these kinds.
     fn check_support(&self, kinds: BTreeSet<&str>) -> Result<(), RecordError> {
-        if let Some(advice) = self.members.outdated(Some(Role::Gateway)) {
+        if let Some(advice) = self.members.outdated_member(Some(Role::Gateway)) {
             return Err(RecordError::OutdatedMember(advice));
         }
         for kind in kinds {
-            if let Some(member) = self.members.gateway_ignoring(kind) {
+            if let Some(member) = self.members.gateway_without_support(kind) {
                 let kind = kind.to_owned();
                 return Err(RecordError::UpgradeUnfinished { member, kind });
             }
@@ -128,7 +131,7 @@ impl StreamRecords {
     fn is_anyone_repairing(&self) -> bool {
         let mut found = false;
         self.members
-            .each(|it| found |= it.role == Role::Gateway && it.state.repairing);
+            .for_each_member(|it| found |= it.role == Role::Gateway && it.state.repairing);
         found
     }
 }

@@ -11,10 +11,10 @@ use lapin::Channel;
 use parking_lot::Mutex;
 use store::Store;
 
-use super::{Leading, Members};
-use crate::messages::{Envelope, JobNote, StreamMessage, Wake};
+use super::{LeaderState, Members};
+use crate::messages::{Envelope, JobMetadata, StreamMessage, WakeNotice};
 use crate::publisher::Message;
-use crate::rules::deferral::Room;
+use crate::rules::deferral::QueueCapacity;
 use crate::stream_log::Shared;
 use crate::topology::{JobQueue, depth};
 
@@ -32,13 +32,13 @@ const PUBLISH_TIMEOUT: Duration = Duration::from_secs(5);
 
 struct Releasing<'a> {
     shared: &'a Arc<Shared>,
-    leading: &'a Leading,
+    leading: &'a LeaderState,
     members: &'a Members,
     /// Released submissions that have not been reported to the other gateways yet.
     unreported: Vec<SubmissionId>,
 }
 
-pub(super) async fn run(shared: &Arc<Shared>, leading: &Leading, members: &Members) {
+pub(super) async fn run(shared: &Arc<Shared>, leading: &LeaderState, members: &Members) {
     let mut releasing = Releasing {
         shared,
         leading,
@@ -46,7 +46,7 @@ pub(super) async fn run(shared: &Arc<Shared>, leading: &Leading, members: &Membe
         unreported: Vec::new(),
     };
     loop {
-        let connection = shared.broker.shared().await;
+        let connection = shared.broker.shared_connection().await;
         let ended = match connection.create_channel().await {
             Ok(channel) => releasing.connected(&channel).await,
             Err(error) => Err(error),
@@ -89,7 +89,7 @@ impl Releasing<'_> {
         let places = window
             .saturating_sub(ready)
             .div_ceil(self.members.gateway_count());
-        let room = Room {
+        let capacity = QueueCapacity {
             places,
             trials: slots_for_trials(slots),
         };
@@ -100,11 +100,11 @@ impl Releasing<'_> {
             let look_up = || !self.shared.store.may_resume(&of.0, &of.1);
             *pauses.lock().entry(of.clone()).or_insert_with(look_up)
         };
-        let may = |note: &JobNote| {
+        let may = |note: &JobMetadata| {
             (note.via == self.shared.name || (leads && !self.members.has_gateway(&note.via)))
                 && !note.of.as_ref().is_some_and(is_paused)
         };
-        let chosen = self.shared.turns.choose(queue, room, may);
+        let chosen = self.shared.turns.choose(queue, capacity, may);
         let jobs = chosen
             .into_iter()
             .map(|(id, note)| self.enqueue_job(id, note, queue));
@@ -117,7 +117,7 @@ impl Releasing<'_> {
     async fn enqueue_job(
         &self,
         id: SubmissionId,
-        note: JobNote,
+        note: JobMetadata,
         queue: JobQueue,
     ) -> Option<SubmissionId> {
         let shared = self.shared;
@@ -130,12 +130,12 @@ impl Releasing<'_> {
             shared.turns.put_back(id);
             return None;
         };
-        envelope.take_note(note);
+        envelope.restore_job_metadata(note);
         if pause.is_some() {
             // The jury may have corrected the problem since the submission arrived.
-            envelope.package = (shared.route)(envelope.head()).package;
+            envelope.package = (shared.route)(envelope.without_files()).package;
         }
-        let wake = Wake::of(&envelope);
+        let wake = WakeNotice::of(&envelope);
         let message = StreamMessage::Accepted(Box::new(envelope));
         let message = Message {
             exchange: String::new(),
@@ -150,7 +150,7 @@ impl Releasing<'_> {
         }
         metrics::counter!("gavel_released_total").increment(1);
         let wake = wake.message(&shared.topology, queue.key());
-        shared.publisher.transient(wake);
+        shared.publisher.publish_transient(wake);
         Some(id)
     }
 

@@ -13,7 +13,7 @@ use parking_lot::Mutex;
 
 use super::Members;
 use super::sweeping::is_pending;
-use crate::rules::deferral::Claim;
+use crate::rules::deferral::JobOwner;
 use crate::stream_log::Shared;
 use crate::topology::JobQueue;
 
@@ -31,7 +31,7 @@ type Restarted = Arc<tokio::sync::Mutex<Vec<JudgementId>>>;
 
 /// The restarted runs, by job queue and party.
 #[derive(Default)]
-pub(super) struct Restarts(Mutex<HashMap<(JobQueue, Claim), Restarted>>);
+pub(super) struct Restarts(Mutex<HashMap<(JobQueue, JobOwner), Restarted>>);
 
 impl Restarts {
     /// Waits until a stopped run may be queued again. Returns `false` if it has ended meanwhile.
@@ -46,7 +46,7 @@ impl Restarts {
             return true;
         }
         let queue = JobQueue::of((shared.route)(run).pool, run);
-        let of_party = self.of_party(shared, (queue, Claim::of(run)));
+        let of_party = self.of_party(shared, (queue, JobOwner::of(run)));
         let mut restarted = of_party.lock().await;
         let mut grown = shared.store_grown();
         while is_pending(&shared.store, judgement) {
@@ -64,7 +64,7 @@ impl Restarts {
     }
 
     /// Returns the entry of a party, and removes those that are no longer needed.
-    fn of_party(&self, shared: &Shared, key: (JobQueue, Claim)) -> Restarted {
+    fn of_party(&self, shared: &Shared, key: (JobQueue, JobOwner)) -> Restarted {
         let has_pending = |runs: &[JudgementId]| {
             let mut runs = runs.iter();
             runs.any(|run| is_pending(&shared.store, *run))

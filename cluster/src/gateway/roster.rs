@@ -18,8 +18,8 @@ use store::records::{RecordError, Records};
 use uuid::Uuid;
 
 use super::{Members, PeerChecks, ReadBarrier, SHARED_EXPIRY};
-use crate::operating::SILENT_MS;
-use crate::rules::presence::{MEMBERS_MAX, Role};
+use crate::operating::SILENCE_THRESHOLD_MS;
+use crate::rules::presence::{MAX_MEMBERS, Role};
 use crate::stream_log::PUBLISH_TIMEOUT;
 
 const GATEWAYS: RecordType<KnownGateway, 1> = RecordType::new(CLUSTER, "gateway/{name}");
@@ -110,9 +110,9 @@ pub async fn record_stop(
 }
 
 /// Notes that a gateway has told this one directly of its start.
-pub fn note_start(members: &Members, name: String, instance: Uuid) {
+pub fn record_start(members: &Members, name: String, instance: Uuid) {
     let mut started = members.started.lock();
-    if started.len() >= MEMBERS_MAX {
+    if started.len() >= MAX_MEMBERS {
         started.pop_first();
     }
     started.insert(name, instance);
@@ -153,13 +153,13 @@ impl PeerChecks {
 ///
 /// # Errors
 /// [`RecordError`] when the records cannot be read.
-pub fn commits_started(records: &Records) -> Result<bool, RecordError> {
+pub fn have_commits_started(records: &Records) -> Result<bool, RecordError> {
     Ok(records.get(&COMMITS_STARTED.key([]))?.is_some())
 }
 
 /// Writes the marker that precedes the first commit, unless it exists.
 pub(super) async fn mark_commits(records: &Records) -> Result<(), RecordError> {
-    if !commits_started(records)? {
+    if !have_commits_started(records)? {
         records.set(&COMMITS_STARTED.key([]), &true).await?;
     }
     Ok(())
@@ -168,7 +168,7 @@ pub(super) async fn mark_commits(records: &Records) -> Result<(), RecordError> {
 /// Waits until this process has heard from all live members.
 pub(super) async fn await_members(members: &Members) -> Result<(), RecordError> {
     let known = tokio::time::timeout(PUBLISH_TIMEOUT, async {
-        while !members.are_known() {
+        while !members.is_discovery_complete() {
             tokio::time::sleep(POLL_INTERVAL).await;
         }
     });
@@ -176,7 +176,7 @@ pub(super) async fn await_members(members: &Members) -> Result<(), RecordError> 
 }
 
 /// Adds the live gateways to the known ones, and marks the silent ones. Runs forever.
-pub async fn keep(
+pub async fn record_live_gateways(
     name: String,
     records: Records,
     members: Arc<Members>,
@@ -194,17 +194,17 @@ pub async fn keep(
 
 async fn update(own_name: &str, records: &Records, members: &Members) -> Result<(), RecordError> {
     let known = known_gateways(records)?;
-    let mut heard = BTreeSet::new();
-    members.each(|member| {
-        if member.role == Role::Gateway && member.silent_ms < SILENT_MS {
-            heard.insert(member.name.to_owned());
+    let mut received = BTreeSet::new();
+    members.for_each_member(|member| {
+        if member.role == Role::Gateway && member.silent_ms < SILENCE_THRESHOLD_MS {
+            received.insert(member.name.to_owned());
         }
     });
     // A gateway that hears nobody, not even itself, knows nothing about the others.
-    let can_hear = members.are_known() && heard.contains(own_name);
+    let can_hear = members.is_discovery_complete() && received.contains(own_name);
     for (name, mut gateway) in with_live(known.clone(), members) {
         if can_hear && gateway.stopped.is_none() {
-            gateway.silent = !heard.contains(&name);
+            gateway.silent = !received.contains(&name);
         }
         let key = GATEWAYS.key([&name]);
         if !known.contains(&(name, gateway.clone())) {
@@ -220,7 +220,7 @@ pub(super) fn with_live(
     members: &Members,
 ) -> Vec<(String, KnownGateway)> {
     let mut all = BTreeMap::from_iter(known);
-    members.each(|member| {
+    members.for_each_member(|member| {
         if member.role == Role::Gateway {
             // A gateway announces no URL while it starts or stops.
             let before = all.remove(member.name);

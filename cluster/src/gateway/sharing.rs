@@ -16,7 +16,7 @@ use futures_util::stream::FuturesUnordered;
 use supervision::clock::Clock;
 use tokio::sync::{Notify, watch};
 
-use crate::transfer::{Transfer, TransferError};
+use crate::transfer::{TransferClient, TransferError};
 
 /// Interval between checks for failed work to retry.
 const POLL_INTERVAL: Duration = Duration::from_secs(1);
@@ -27,9 +27,9 @@ const FETCHES: usize = 4;
 
 /// The task that replicates packages, with its dependencies.
 #[derive(Clone)]
-pub struct Sharing {
+pub struct PackageSync {
     /// The client that fetches from other gateways.
-    pub transfer: Transfer,
+    pub transfer: TransferClient,
     /// The library that stores the packages.
     pub library: ProblemLibrary,
     /// The clock.
@@ -54,7 +54,7 @@ pub enum ShareError {
     Ended(#[from] tokio::task::JoinError),
 }
 
-impl Sharing {
+impl PackageSync {
     /// Runs forever. Retries missing versions immediately when `gateways` changes.
     pub async fn run(self, gateways: watch::Receiver<Vec<String>>) {
         tokio::join!(
@@ -69,7 +69,7 @@ impl Sharing {
         let mut running = FuturesUnordered::new();
         loop {
             let changed = self.library.changed();
-            for key in self.library.wanted(self.clock.monotonic()) {
+            for key in self.library.versions_to_fetch(self.clock.monotonic()) {
                 if started.len() < FETCHES && started.insert(key.clone()) {
                     running.push(self.fetch_committed(key));
                 }
@@ -134,7 +134,7 @@ impl Sharing {
 
 /// Fetches a version, and has the library hold it.
 pub(super) async fn fetch(
-    transfer: &Transfer,
+    transfer: &TransferClient,
     library: &ProblemLibrary,
     key: &VersionKey,
 ) -> Result<(), ShareError> {
@@ -142,12 +142,12 @@ pub(super) async fn fetch(
     let library = library.clone();
     let key = key.clone();
     let held = supervision::blocking(move || {
-        let incoming = library.incoming()?;
+        let incoming = library.create_staging_dir()?;
         link(package.path(), &incoming.path().join(key.0.as_str())).map_err(UploadError::Disk)?;
         if let Some(limits) = package.measured_limits() {
             library.limits().adopt(key.1, limits.clone());
         }
-        library.hold(&incoming, &key).map(drop)
+        library.store_and_hold(&incoming, &key).map(drop)
     });
     Ok(held.await??)
 }

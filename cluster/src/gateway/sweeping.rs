@@ -20,12 +20,12 @@ use store::event_log::EventLog;
 use store::{Store, StoreError};
 
 use super::gauges::Gauges;
-use super::{Leading, Members};
-use crate::messages::{Envelope, Judged, RESEND, StreamMessage, with_header};
+use super::{LeaderState, Members};
+use crate::messages::{Envelope, RESEND_HEADER, StreamMessage, VerdictMessage, with_header};
 use crate::publisher::Message;
 use crate::rules::Millis;
 use crate::rules::presence::Role;
-use crate::rules::sweeper::{Sweep, Sweeper, SweeperConfig};
+use crate::rules::sweeper::{SweepAction, Sweeper, SweeperConfig};
 use crate::stream_log::Shared;
 use crate::topology::{self, JobQueue, depth};
 
@@ -58,14 +58,14 @@ struct Sweeping<'a> {
 
 pub(super) async fn run(
     shared: &Arc<Shared>,
-    leading: &Leading,
+    leading: &LeaderState,
     members: &Members,
     max_wait: Option<Duration>,
     useless: Duration,
 ) {
     let mut sweeping = Sweeping::new(shared, config(max_wait), useless);
     loop {
-        let connection = shared.broker.shared().await;
+        let connection = shared.broker.shared_connection().await;
         let ended = sweeping.connected(&connection, leading, members).await;
         tracing::debug!(error = ?ended.err(), "the sweeper lost its connection");
         // A queue may have been deleted with its jobs.
@@ -116,7 +116,7 @@ impl<'a> Sweeping<'a> {
         self.due.insert(judgement, queue);
         let now = self.shared.now();
         self.sweeper
-            .accepted(judgement, queue.priority, queue.pool, now);
+            .track(judgement, queue.priority, queue.pool, now);
     }
 
     /// Restarts the timeout of a job that has just been queued.
@@ -132,7 +132,7 @@ impl<'a> Sweeping<'a> {
     async fn connected(
         &mut self,
         connection: &Connection,
-        leading: &Leading,
+        leading: &LeaderState,
         members: &Members,
     ) -> Result<(), lapin::Error> {
         let channel = connection.create_channel().await?;
@@ -146,13 +146,13 @@ impl<'a> Sweeping<'a> {
             }
             let now = self.shared.now();
             for (host, running) in members.running() {
-                self.sweeper.running(&host, &running, now);
+                self.sweeper.record_running(&host, &running, now);
             }
             let leads = leading.is_leader(now);
             if now.saturating_sub(self.counted_at) >= COUNT_INTERVAL {
                 self.counted_at = now;
                 self.count(&channel, members, leads).await?;
-                let due = self.sweeper.due(self.shared.now(), leads);
+                let due = self.sweeper.take_due(self.shared.now(), leads);
                 self.sweep(due).await;
             }
             let topology = &self.shared.topology;
@@ -172,7 +172,7 @@ impl<'a> Sweeping<'a> {
     /// Returns the queue of each run that a gateway holds, usually until it may restart.
     fn held_runs(&self, members: &Members) -> Vec<JobQueue> {
         let mut queues = Vec::new();
-        members.each(|member| {
+        members.for_each_member(|member| {
             if member.role == Role::Gateway {
                 let held = member.state.resting.iter();
                 queues.extend(held.filter_map(|id| self.due.get(id).copied()));
@@ -203,7 +203,7 @@ impl<'a> Sweeping<'a> {
                             self.gauges.judged(queue.pool, report);
                         }
                         let now = self.shared.now();
-                        self.sweeper.judged(report.judgement, now);
+                        self.sweeper.record_verdict(report.judgement, now);
                     }
                     _ => {}
                 }
@@ -225,13 +225,13 @@ impl<'a> Sweeping<'a> {
             priority: Priority::High,
             ..queue
         };
-        let can_tell = leads && shared.has_broker() && members.are_known();
+        let can_tell = leads && shared.has_broker() && members.is_discovery_complete();
         let queues: HashSet<JobQueue> = self.due.values().copied().collect();
         for queue in queues {
             if can_tell && members.serves(queue.pool) {
                 let own = depth(channel, &queue.name(topology)).await? as usize
-                    + depth(channel, &topology.quarantine(queue.pool.name())).await? as usize
-                    + depth(channel, &topology.dead()).await? as usize;
+                    + depth(channel, &topology.quarantine_queue(queue.pool.name())).await? as usize
+                    + depth(channel, &topology.dead_letter_queue()).await? as usize;
                 let high = depth(channel, &urgent(queue).name(topology)).await? as usize;
                 depths.insert(queue, (own, high));
             }
@@ -251,29 +251,31 @@ impl<'a> Sweeping<'a> {
                 Some(own + high.saturating_sub(expected))
             });
             self.sweeper
-                .count(ids, messages.unwrap_or(usize::MAX), shared.now());
+                .record_queue_depth(ids, messages.unwrap_or(usize::MAX), shared.now());
         }
         Ok(())
     }
 
-    async fn sweep(&mut self, due: Vec<Sweep>) {
+    async fn sweep(&mut self, due: Vec<SweepAction>) {
         let shared = self.shared;
         let mut lost = Vec::new();
         for sweep in due {
             match sweep {
-                Sweep::Resend(id) | Sweep::GiveUp(id) if !is_pending(&shared.store, id) => {
+                SweepAction::Resend(id) | SweepAction::GiveUp(id)
+                    if !is_pending(&shared.store, id) =>
+                {
                     self.due.remove(&id);
                     self.sweeper.forget(id);
                 }
-                Sweep::Resend(id) => lost.extend(self.due.get(&id).map(|queue| (id, *queue))),
-                Sweep::GiveUp(id) => self.give_up(id).await,
+                SweepAction::Resend(id) => lost.extend(self.due.get(&id).map(|queue| (id, *queue))),
+                SweepAction::GiveUp(id) => self.give_up(id).await,
             }
         }
         for batch in lost.chunks(RESEND_BATCH) {
             let resends = batch.iter().map(|it| enqueue_job(shared, it.0, it.1));
             let confirmed = join_all(resends).await;
             for ((id, _), _) in batch.iter().zip(confirmed).filter(|it| !it.1) {
-                self.sweeper.not_resent(*id);
+                self.sweeper.record_failed_resend(*id);
             }
         }
     }
@@ -288,20 +290,22 @@ impl<'a> Sweeping<'a> {
     fn must_reseed(&self, members: &Members) -> bool {
         let mut has_leader = false;
         let mut turn = 1;
-        members.each(|it| {
+        members.for_each_member(|it| {
             if it.role == Role::Gateway {
                 has_leader |= it.state.leads;
                 turn += u32::from(it.name < self.shared.name.as_str());
             }
         });
-        !has_leader && members.are_known() && self.shared.unusable() > self.useless * turn
+        !has_leader
+            && members.is_discovery_complete()
+            && self.shared.unusable() > self.useless * turn
     }
 
     /// Deletes and recreates the stream. The gateways then start a new history in it.
     async fn reseed(&self, connection: &Connection) {
         tracing::error!("cannot attach to the stream; recreating it");
         metrics::counter!("gavel_stream_reseeds_total").increment(1);
-        let queue = self.shared.topology.events();
+        let queue = self.shared.topology.event_stream();
         let deleted = async {
             let channel = connection.create_channel().await?;
             let options = lapin::options::QueueDeleteOptions::default();
@@ -325,7 +329,7 @@ fn for_each_pending(
         match store.submission(judgement.submission) {
             Ok(Some(submission)) => visit(judgement, &submission),
             Ok(None) => {}
-            Err(error) if error.is_of_a_record() => {
+            Err(error) if error.affects_only_one_record() => {
                 tracing::error!(%judgement, %error, "a pending submission is damaged");
             }
             Err(error) => return Err(error),
@@ -373,7 +377,7 @@ pub(super) async fn enqueue_job(shared: &Shared, judgement: JudgementId, queue: 
     envelope.via.clone_from(&shared.name);
     let message = StreamMessage::Accepted(Box::new(envelope));
     let properties = message.properties(shared.clock.now());
-    let properties = with_header(properties, RESEND, AMQPValue::LongInt(1));
+    let properties = with_header(properties, RESEND_HEADER, AMQPValue::LongInt(1));
     let message = Message {
         exchange: String::new(),
         key: queue,
@@ -407,11 +411,11 @@ pub(super) async fn publish_end(
     of: Envelope,
 ) -> Result<(), crate::publisher::PublishError> {
     let now = shared.clock.now();
-    let report = VerdictReport::unjudged(judgement, reason.to_owned(), now);
-    let message = StreamMessage::Judged(Box::new(Judged { report, of }));
+    let report = VerdictReport::judge_error(judgement, reason.to_owned(), now);
+    let message = StreamMessage::Judged(Box::new(VerdictMessage { report, of }));
     let message = Message {
         exchange: shared.topology.exchange(),
-        key: topology::VERDICTS.to_owned(),
+        key: topology::VERDICT_ROUTING_KEY.to_owned(),
         body: message.body(),
         properties: message.properties(now),
     };

@@ -20,7 +20,7 @@ const REPORT_INTERVAL: Duration = Duration::from_millis(20);
 pub async fn report_usage((outbox, publisher, topology): (Arc<UsageOutbox>, Publisher, Topology)) {
     loop {
         let report = outbox.next_report().await;
-        publisher.transient(Message {
+        publisher.publish_transient(Message {
             exchange: topology.live_exchange(),
             key: USED_KEY.to_owned(),
             body: serde_json::to_vec(&report).unwrap_or_default(),

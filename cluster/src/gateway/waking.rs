@@ -12,10 +12,10 @@ use tokio::time::{Instant, sleep, timeout_at};
 
 use super::Housekeeping;
 use super::gauges::KINDS;
-use crate::messages::{Notice, TO_ALL, UpcomingPackages, Wake, key_of_host};
+use crate::messages::{Notice, TO_ALL, UpcomingPackages, WakeNotice, key_of_host};
 use crate::publisher::Publisher;
 use crate::rules::presence::Role;
-use crate::rules::waking::{Candidate, Waking};
+use crate::rules::waking::{WakeCandidate, WakeSelector};
 use crate::topology::{JobQueue, Topology, WakeQueue, depth};
 
 /// How long the chosen judgehost has to pull its job.
@@ -33,12 +33,12 @@ struct Relay<'a> {
     gateway: &'a Housekeeping,
     channel: Channel,
     wakes: WakeQueue,
-    waking: Waking,
+    waking: WakeSelector,
     /// The last known depths by the name of the queue, and when they were last sent.
     depths: BTreeMap<String, u32>,
     reported_at: Instant,
     /// The number of each queue's jobs in the current turn, and the last of them.
-    fresh: HashMap<JobQueue, (u32, Wake)>,
+    fresh: HashMap<JobQueue, (u32, WakeNotice)>,
 }
 
 pub(super) async fn run(gateway: &Housekeeping) {
@@ -59,12 +59,12 @@ fn leads(gateway: &Housekeeping) -> bool {
 
 async fn lead(gateway: &Housekeeping) -> Result<(), lapin::Error> {
     let shared = &gateway.log.shared;
-    let connection = shared.broker.shared().await;
+    let connection = shared.broker.shared_connection().await;
     let mut relay = Relay {
         gateway,
         channel: connection.create_channel().await?,
         wakes: WakeQueue::open(&shared.topology, &connection, "leader").await?,
-        waking: Waking::default(),
+        waking: WakeSelector::default(),
         depths: BTreeMap::new(),
         reported_at: Instant::now(),
         fresh: HashMap::new(),
@@ -85,7 +85,7 @@ impl Relay<'_> {
         let shared = &self.gateway.log.shared;
         shared
             .publisher
-            .transient(notice.message(&shared.topology, key));
+            .publish_transient(notice.message(&shared.topology, key));
     }
 
     /// Returns the depth of a queue, and keeps relaying meanwhile.
@@ -118,7 +118,7 @@ impl Relay<'_> {
                     self.report().await?;
                 }
             }
-            let name = topology.quarantine(pool.name());
+            let name = topology.quarantine_queue(pool.name());
             let count = self.depth(&name).await?;
             self.depths.insert(name, count);
         }
@@ -127,13 +127,13 @@ impl Relay<'_> {
 
     async fn report(&mut self) -> Result<(), lapin::Error> {
         let mut hosts = 0;
-        self.gateway.members.each(|member| {
+        self.gateway.members.for_each_member(|member| {
             hosts += usize::from(member.role == Role::Judgehost);
         });
         self.depths.retain(|_, count| *count > 0);
         let depths = self.depths.clone();
         let relays = hosts >= RELAY_FROM;
-        self.wakes.hear_jobs(&KINDS, relays).await?;
+        self.wakes.set_subscribed_to_jobs(&KINDS, relays).await?;
         self.send(TO_ALL, &Notice::Queues { depths, relays });
         self.reported_at = Instant::now();
         Ok(())
@@ -158,7 +158,7 @@ impl Relay<'_> {
 
     fn relay(&mut self, delivery: &Delivery) {
         let queue = JobQueue::with_key(&KINDS, delivery.routing_key.as_str());
-        let (Some(queue), Ok(wake)) = (queue, serde_json::from_slice::<Wake>(&delivery.data))
+        let (Some(queue), Ok(wake)) = (queue, serde_json::from_slice::<WakeNotice>(&delivery.data))
         else {
             return;
         };
@@ -171,7 +171,7 @@ impl Relay<'_> {
     }
 
     /// Wakes one judgehost, or else all.
-    fn wake(&self, host: Option<&str>, queue: JobQueue, wake: Wake) {
+    fn wake(&self, host: Option<&str>, queue: JobQueue, wake: WakeNotice) {
         let to = if host.is_some() { "one" } else { "all" };
         metrics::counter!("gavel_wakes_relayed_total", "to" => to).increment(1);
         let key = queue.key();
@@ -181,10 +181,10 @@ impl Relay<'_> {
         );
     }
 
-    fn candidates(&self, queue: JobQueue, wake: &Wake) -> Vec<Candidate> {
+    fn candidates(&self, queue: JobQueue, wake: &WakeNotice) -> Vec<WakeCandidate> {
         let language = wake.program.as_ref().map(|it| it.1.as_str());
         let mut hosts = Vec::new();
-        self.gateway.members.each(|member| {
+        self.gateway.members.for_each_member(|member| {
             let host = member.state;
             if host.role == Role::Judgehost
                 && host.serves.contains(&queue.pool)
@@ -192,7 +192,7 @@ impl Relay<'_> {
                 && !(host.draining || host.unfit.is_some() || wake.unable.contains(member.name))
                 && language.is_none_or(|id| host.languages.iter().any(|it| it == id))
             {
-                hosts.push(Candidate {
+                hosts.push(WakeCandidate {
                     name: host.name.clone(),
                     slots: host.slots,
                     running: host.running.len() + host.resting.len(),
@@ -215,7 +215,8 @@ pub async fn announce_packages(
     loop {
         let packages = upcoming();
         if packages != sent || (!sent.is_empty() && sent_at.elapsed() >= PACKAGES_INTERVAL) {
-            publisher.transient(Notice::Packages(packages.clone()).message(&topology, TO_ALL));
+            publisher
+                .publish_transient(Notice::Packages(packages.clone()).message(&topology, TO_ALL));
             (sent, sent_at) = (packages, Instant::now());
         }
         sleep(POLL_INTERVAL).await;

@@ -5,7 +5,7 @@ use std::time::Duration;
 use futures_util::future::BoxFuture;
 use judging::ids::TenantId;
 
-use super::{Outcome, Problem, SubmissionRequest};
+use super::{Outcome, ProblemDetails, SubmissionRequest};
 
 /// A request was accepted and is durable.
 #[derive(Clone, Debug)]
@@ -32,7 +32,7 @@ pub enum Refused {
     },
     /// Permanent: the request refers to something that does not exist, or another submission has
     /// its id.
-    Never(Problem),
+    Never(ProblemDetails),
 }
 
 /// Creates submissions from requests. A request may be passed twice, with the same id.

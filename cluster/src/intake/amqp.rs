@@ -6,13 +6,13 @@ use lapin::message::Delivery;
 use lapin::types::{AMQPValue, FieldTable, ShortString};
 
 use super::opened::TRACEPARENT;
-use super::{HeaderValue, Incoming, Reply};
-use crate::messages::{text as text_of, with_header};
+use super::{HeaderValue, IncomingMessage, Reply};
+use crate::messages::{string_value as text_of, with_header};
 use crate::publisher::Message;
 
 /// Converts a delivery. Moves its body out to avoid a copy.
 #[must_use]
-pub fn incoming(delivery: &mut Delivery, arrived_at: Timestamp) -> Incoming {
+pub fn from_delivery(delivery: &mut Delivery, arrived_at: Timestamp) -> IncomingMessage {
     let properties = &delivery.properties;
     let headers = properties.headers().as_ref().map(|table| {
         table
@@ -21,7 +21,7 @@ pub fn incoming(delivery: &mut Delivery, arrived_at: Timestamp) -> Incoming {
             .map(|(name, value)| (name.as_str().to_owned(), header(value)))
             .collect()
     });
-    Incoming {
+    IncomingMessage {
         content_type: text(properties.content_type()),
         content_encoding: text(properties.content_encoding()),
         delivery_mode: *properties.delivery_mode(),
@@ -106,7 +106,7 @@ pub fn message(reply: Reply) -> Message {
 
 /// Adds the request's `traceparent` header (W3C Trace Context) to a message.
 #[must_use]
-pub fn traced(message: Message, traceparent: Option<&str>) -> Message {
+pub fn with_traceparent(message: Message, traceparent: Option<&str>) -> Message {
     let Some(traceparent) = traceparent else {
         return message;
     };

@@ -13,7 +13,7 @@ use serde_json::Value;
 use super::opened::{
     CREATE, CREATE_RUN, Opened, check_media_type, json, object, of_properties, shortened,
 };
-use super::{Code, HeaderValue, Incoming, Problem};
+use super::{Code, HeaderValue, IncomingMessage, ProblemDetails};
 use crate::messages::ReplyForm;
 
 /// The task that creates a submission.
@@ -22,28 +22,28 @@ const SUBMIT: &str = "gavel.submit";
 const RUN: &str = "gavel.run";
 
 /// Whether the message is a Celery task.
-pub(super) fn is_call(incoming: &Incoming) -> bool {
+pub(super) fn is_call(incoming: &IncomingMessage) -> bool {
     incoming.text("task").is_some()
 }
 
 /// Extracts the keyword arguments of a task.
-pub(super) fn open(incoming: &Incoming) -> Result<Opened, Problem> {
+pub(super) fn open(incoming: &IncomingMessage) -> Result<Opened, ProblemDetails> {
     let kind = match incoming.text("task").unwrap_or_default() {
         SUBMIT => CREATE,
         RUN => CREATE_RUN,
         task => {
-            let sentence = format!("unknown task {:?}: use {SUBMIT} or {RUN}", shortened(task));
-            return Err(Problem::new(Code::UnknownType, sentence));
+            let message = format!("unknown task {:?}: use {SUBMIT} or {RUN}", shortened(task));
+            return Err(ProblemDetails::new(Code::UnknownType, message));
         }
     };
     check_media_type(incoming, "application/json")?;
     if let Some(compression) = incoming.text("compression") {
-        let sentence = format!("compression {:?} is not supported", shortened(compression));
-        return Err(Problem::new(Code::UnsupportedMediaType, sentence));
+        let message = format!("compression {:?} is not supported", shortened(compression));
+        return Err(ProblemDetails::new(Code::UnsupportedMediaType, message));
     }
     if incoming.text("eta").is_some() {
-        let sentence = "eta and countdown are not supported: send the task when it is due";
-        return Err(Problem::new(Code::InvalidRequest, sentence));
+        let message = "eta and countdown are not supported: send the task when it is due";
+        return Err(ProblemDetails::new(Code::InvalidRequest, message));
     }
     let kwargs = named_arguments(json(&bytes(incoming)?)?)?;
     let id = task_id(incoming);
@@ -64,7 +64,7 @@ pub(super) fn open(incoming: &Incoming) -> Result<Opened, Problem> {
 }
 
 /// Returns Celery's id of the task.
-pub(super) fn task_id(incoming: &Incoming) -> Option<String> {
+pub(super) fn task_id(incoming: &IncomingMessage) -> Option<String> {
     incoming
         .text("id")
         .map(ToOwned::to_owned)
@@ -72,36 +72,36 @@ pub(super) fn task_id(incoming: &Incoming) -> Option<String> {
 }
 
 /// Returns the body, decoded if a kombu transport has marked it as base64.
-fn bytes(incoming: &Incoming) -> Result<Vec<u8>, Problem> {
+fn bytes(incoming: &IncomingMessage) -> Result<Vec<u8>, ProblemDetails> {
     match incoming.text("body_encoding") {
         Some("base64") => STANDARD.decode(&incoming.body).map_err(|error| {
-            let sentence = format!("the body is not base64: {error}");
-            Problem::new(Code::MalformedJson, sentence)
+            let message = format!("the body is not base64: {error}");
+            ProblemDetails::new(Code::MalformedJson, message)
         }),
         _ => Ok(incoming.body.clone()),
     }
 }
 
-fn named_arguments(body: Value) -> Result<Value, Problem> {
-    let wrong = |sentence: &str| Problem::new(Code::InvalidRequest, sentence);
+fn named_arguments(body: Value) -> Result<Value, ProblemDetails> {
+    let wrong = |message: &str| ProblemDetails::new(Code::InvalidRequest, message);
     let Value::Array(mut parts) = body else {
-        return Err(wrong("a Celery body must be [args, kwargs, embed]").at(""));
+        return Err(wrong("a Celery body must be [args, kwargs, embed]").with_pointer(""));
     };
     if parts.len() != 3 {
-        return Err(wrong("a Celery body must be [args, kwargs, embed]").at(""));
+        return Err(wrong("a Celery body must be [args, kwargs, embed]").with_pointer(""));
     }
     if parts[0].as_array().is_none_or(|args| !args.is_empty()) {
-        return Err(wrong("args must be empty: use keyword arguments").at("/0"));
+        return Err(wrong("args must be empty: use keyword arguments").with_pointer("/0"));
     }
     Ok(parts.swap_remove(1))
 }
 
-fn expiry(text: &str) -> Result<judging::ids::Timestamp, Problem> {
+fn expiry(text: &str) -> Result<judging::ids::Timestamp, ProblemDetails> {
     parse_time(text).ok_or_else(|| {
-        let sentence = format!(
+        let message = format!(
             "expires must be a time with a time zone, not {:?}",
             shortened(text)
         );
-        Problem::new(Code::InvalidProperty, sentence)
+        ProblemDetails::new(Code::InvalidProperty, message)
     })
 }

@@ -7,13 +7,13 @@ use judging::times::parse_time;
 use serde_json::{Map, Value};
 
 use super::opened::{Opened, check_media_type, is_media_type, json, object, of_properties};
-use super::{Code, Incoming, Problem};
+use super::{Code, IncomingMessage, ProblemDetails};
 
 const STRUCTURED: &str = "application/cloudevents+json";
 const PREFIXES: [&str; 2] = ["cloudEvents:", "cloudEvents_"];
 
 /// Whether the message uses structured mode, with the attributes in the body.
-pub(super) fn is_structured(incoming: &Incoming) -> bool {
+pub(super) fn is_structured(incoming: &IncomingMessage) -> bool {
     is_media_type(
         incoming.content_type.as_deref().unwrap_or_default(),
         STRUCTURED,
@@ -21,12 +21,12 @@ pub(super) fn is_structured(incoming: &Incoming) -> bool {
 }
 
 /// Whether the message uses binary mode, with the attributes in the headers.
-pub(super) fn is_binary(incoming: &Incoming) -> bool {
+pub(super) fn is_binary(incoming: &IncomingMessage) -> bool {
     header(incoming, "specversion").is_some()
 }
 
 /// Unwraps an event in structured mode.
-pub(super) fn open_structured(incoming: &Incoming) -> Result<Opened, Problem> {
+pub(super) fn open_structured(incoming: &IncomingMessage) -> Result<Opened, ProblemDetails> {
     check_media_type(incoming, STRUCTURED)?;
     let mut event = object(json(&incoming.body)?, "")?;
     let opened = attributes(incoming, |name| match event.get(name) {
@@ -41,17 +41,17 @@ pub(super) fn open_structured(incoming: &Incoming) -> Result<Opened, Problem> {
     })
 }
 
-fn data(event: &mut Map<String, Value>) -> Result<(Value, &'static str), Problem> {
+fn data(event: &mut Map<String, Value>) -> Result<(Value, &'static str), ProblemDetails> {
     match (event.remove("data"), event.remove("data_base64")) {
         (Some(data), None) => Ok((data, "/data")),
         (None, Some(Value::String(encoded))) => {
             let bytes = STANDARD.decode(encoded.as_bytes()).map_err(|error| {
-                let sentence = format!("data_base64 is not base64: {error}");
-                Problem::new(Code::InvalidRequest, sentence).at("/data_base64")
+                let message = format!("data_base64 is not base64: {error}");
+                ProblemDetails::new(Code::InvalidRequest, message).with_pointer("/data_base64")
             })?;
             Ok((json(&bytes)?, "/data_base64"))
         }
-        _ => Err(Problem::new(
+        _ => Err(ProblemDetails::new(
             Code::InvalidRequest,
             "the event must have either data or data_base64",
         )),
@@ -59,7 +59,7 @@ fn data(event: &mut Map<String, Value>) -> Result<(Value, &'static str), Problem
 }
 
 /// Unwraps an event in binary mode.
-pub(super) fn open_binary(incoming: &Incoming) -> Result<Opened, Problem> {
+pub(super) fn open_binary(incoming: &IncomingMessage) -> Result<Opened, ProblemDetails> {
     check_media_type(incoming, "application/json")?;
     let opened = attributes(incoming, |name| header(incoming, name))?;
     Ok(Opened {
@@ -68,7 +68,7 @@ pub(super) fn open_binary(incoming: &Incoming) -> Result<Opened, Problem> {
     })
 }
 
-fn header(incoming: &Incoming, name: &str) -> Option<String> {
+fn header(incoming: &IncomingMessage, name: &str) -> Option<String> {
     PREFIXES
         .iter()
         .find_map(|prefix| incoming.text(&format!("{prefix}{name}")))
@@ -78,22 +78,22 @@ fn header(incoming: &Incoming, name: &str) -> Option<String> {
 /// Reads the attributes through `get`. They override AMQP properties, because the producer set them
 /// explicitly.
 fn attributes(
-    incoming: &Incoming,
+    incoming: &IncomingMessage,
     get: impl Fn(&str) -> Option<String>,
-) -> Result<Opened, Problem> {
+) -> Result<Opened, ProblemDetails> {
     if get("specversion").as_deref() != Some("1.0") {
-        let sentence = "specversion of an event should be \"1.0\"";
-        return Err(Problem::new(Code::InvalidRequest, sentence));
+        let message = "specversion of an event should be \"1.0\"";
+        return Err(ProblemDetails::new(Code::InvalidRequest, message));
     }
     if let Some(kind) = get("datacontenttype")
         && !is_media_type(&kind, "application/json")
     {
-        let sentence = "datacontenttype should be application/json";
-        return Err(Problem::new(Code::UnsupportedMediaType, sentence));
+        let message = "datacontenttype should be application/json";
+        return Err(ProblemDetails::new(Code::UnsupportedMediaType, message));
     }
     let (Some(id), Some(kind), Some(source)) = (get("id"), get("type"), get("source")) else {
-        let sentence = "the event must have id, type and source";
-        return Err(Problem::new(Code::InvalidRequest, sentence));
+        let message = "the event must have id, type and source";
+        return Err(ProblemDetails::new(Code::InvalidRequest, message));
     };
     let properties = of_properties(incoming);
     Ok(Opened {

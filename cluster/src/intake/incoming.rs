@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use judging::ids::{TenantId, Timestamp};
-use judging::snippets::MaxLimits;
+use judging::run_spec::MaxLimits;
 use judging::submissions::Priority;
 
 /// The value of a header. Types that the intake does not use become [`HeaderValue::Other`].
@@ -20,7 +20,7 @@ pub enum HeaderValue {
 
 /// A message as the broker delivered it.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Incoming {
+pub struct IncomingMessage {
     /// The media type, such as `application/json`.
     pub content_type: Option<String>,
     /// `utf-8` or absent.
@@ -54,7 +54,7 @@ pub struct Incoming {
     pub arrived_at: Timestamp,
 }
 
-impl Incoming {
+impl IncomingMessage {
     /// Returns the value of a header if it is text.
     #[must_use]
     pub fn text(&self, header: &str) -> Option<&str> {
@@ -67,7 +67,7 @@ impl Incoming {
 
 /// The permissions of one producer.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Producer {
+pub struct ProducerPermissions {
     /// The maximum priority. Higher priorities are lowered to it.
     pub highest: Priority,
     /// Whether its messages may name another tenant, as a multi-tenant platform needs.
@@ -76,7 +76,7 @@ pub struct Producer {
     pub reply_prefixes: Vec<String>,
 }
 
-impl Default for Producer {
+impl Default for ProducerPermissions {
     fn default() -> Self {
         Self {
             highest: Priority::High,
@@ -104,9 +104,9 @@ pub struct IntakeBounds {
     /// such messages.
     pub anonymous: Option<TenantId>,
     /// The permissions of producers that are not in `producers`.
-    pub usual: Producer,
+    pub default_producer: ProducerPermissions,
     /// Permissions by broker user name.
-    pub producers: BTreeMap<String, Producer>,
+    pub producers: BTreeMap<String, ProducerPermissions>,
 }
 
 impl Default for IntakeBounds {
@@ -121,7 +121,7 @@ impl Default for IntakeBounds {
             },
             hold: Duration::from_secs(20 * 60),
             anonymous: Some(TenantId("anonymous".to_owned())),
-            usual: Producer::default(),
+            default_producer: ProducerPermissions::default(),
             producers: BTreeMap::new(),
         }
     }
@@ -130,7 +130,7 @@ impl Default for IntakeBounds {
 impl IntakeBounds {
     /// Returns the permissions of a broker user.
     #[must_use]
-    pub fn producer(&self, user: &str) -> &Producer {
-        self.producers.get(user).unwrap_or(&self.usual)
+    pub fn producer(&self, user: &str) -> &ProducerPermissions {
+        self.producers.get(user).unwrap_or(&self.default_producer)
     }
 }

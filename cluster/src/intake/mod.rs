@@ -27,11 +27,11 @@ pub mod service;
 mod settling;
 mod waiting;
 
-pub use incoming::{HeaderValue, Incoming, IntakeBounds, Producer};
+pub use incoming::{HeaderValue, IncomingMessage, IntakeBounds, ProducerPermissions};
 pub use judging::codes::Code;
-pub use problem::Problem;
-pub use reply::{Outcome, Reply, accepted, rejected};
-pub use request::{SubmissionRequest, Work, address, read};
+pub use problem::ProblemDetails;
+pub use reply::{Outcome, Reply, accepted_reply, rejected_reply};
+pub use request::{RequestedWork, SubmissionRequest, read, reply_address};
 
 #[cfg(test)]
 mod tests;

@@ -5,7 +5,7 @@
 use serde_json::{Map, Value};
 
 use super::opened::{CREATE, CREATE_RUN, Opened, object, of_properties};
-use super::{Incoming, Problem};
+use super::{IncomingMessage, ProblemDetails};
 
 /// The pattern that creates a run. Every other pattern creates a submission.
 const RUN: &str = "submit.run";
@@ -17,7 +17,10 @@ pub(super) fn is_message(body: &Map<String, Value>) -> bool {
 }
 
 /// Extracts the request from the field `data`.
-pub(super) fn open(incoming: &Incoming, mut body: Map<String, Value>) -> Result<Opened, Problem> {
+pub(super) fn open(
+    incoming: &IncomingMessage,
+    mut body: Map<String, Value>,
+) -> Result<Opened, ProblemDetails> {
     let outer = of_properties(incoming);
     let is_run = body.get("pattern").is_some_and(|pattern| pattern == RUN);
     let kind = if is_run { CREATE_RUN } else { CREATE };

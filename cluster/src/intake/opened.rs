@@ -4,7 +4,7 @@ use judging::ids::Timestamp;
 use judging::json::JsonError;
 use serde_json::{Map, Value};
 
-use super::{Code, Incoming, Problem};
+use super::{Code, IncomingMessage, ProblemDetails};
 use crate::messages::ReplyForm;
 
 /// The message type of a submission, which is the default.
@@ -42,7 +42,7 @@ pub(super) struct Opened {
 pub(super) const TRACEPARENT: &str = "traceparent";
 
 /// Reads the metadata from the AMQP properties.
-pub(super) fn of_properties(incoming: &Incoming) -> Opened {
+pub(super) fn of_properties(incoming: &IncomingMessage) -> Opened {
     Opened {
         kind: incoming.kind.clone(),
         message_id: incoming.message_id.clone(),
@@ -61,10 +61,13 @@ fn from_seconds(seconds: u64) -> Option<Timestamp> {
 }
 
 /// Checks the content type and the content encoding.
-pub(super) fn check_media_type(incoming: &Incoming, wanted: &str) -> Result<(), Problem> {
+pub(super) fn check_media_type(
+    incoming: &IncomingMessage,
+    wanted: &str,
+) -> Result<(), ProblemDetails> {
     let kind = incoming.content_type.as_deref().unwrap_or_default();
     if !is_media_type(kind, wanted) {
-        return Err(Problem::new(
+        return Err(ProblemDetails::new(
             Code::UnsupportedMediaType,
             format!("content_type is {:?}, not {wanted}", shortened(kind)),
         ));
@@ -76,7 +79,7 @@ pub(super) fn check_media_type(incoming: &Incoming, wanted: &str) -> Result<(), 
     {
         return Ok(());
     }
-    Err(Problem::new(
+    Err(ProblemDetails::new(
         Code::UnsupportedMediaType,
         format!("content_encoding is {:?}, not utf-8", shortened(encoding)),
     ))
@@ -89,13 +92,13 @@ pub(super) fn is_media_type(kind: &str, wanted: &str) -> bool {
 }
 
 /// Reads bytes as JSON.
-pub(super) fn json(bytes: &[u8]) -> Result<Value, Problem> {
+pub(super) fn json(bytes: &[u8]) -> Result<Value, ProblemDetails> {
     judging::json::parse(bytes).map_err(|error| match error {
-        JsonError::Malformed(_) => Problem::new(
+        JsonError::Malformed(_) => ProblemDetails::new(
             Code::MalformedJson,
             format!("the body is not JSON: {error}"),
         ),
-        JsonError::TooManyValues => Problem::new(
+        JsonError::TooManyValues => ProblemDetails::new(
             Code::BodyTooLarge,
             format!("the body is too large: {error}"),
         ),
@@ -103,10 +106,12 @@ pub(super) fn json(bytes: &[u8]) -> Result<Value, Problem> {
 }
 
 /// Returns the fields of the JSON object at the pointer `root`.
-pub(super) fn object(value: Value, root: &str) -> Result<Map<String, Value>, Problem> {
+pub(super) fn object(value: Value, root: &str) -> Result<Map<String, Value>, ProblemDetails> {
     match value {
         Value::Object(fields) => Ok(fields),
-        _ => Err(Problem::new(Code::InvalidRequest, "expected a JSON object").at(root)),
+        _ => Err(
+            ProblemDetails::new(Code::InvalidRequest, "expected a JSON object").with_pointer(root),
+        ),
     }
 }
 

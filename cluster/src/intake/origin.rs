@@ -8,7 +8,7 @@ use judging::submissions::is_name;
 use uuid::Uuid;
 
 use super::opened::{Opened, shortened};
-use super::{Code, Incoming, IntakeBounds, Problem, Producer};
+use super::{Code, IncomingMessage, IntakeBounds, ProblemDetails, ProducerPermissions};
 use crate::messages::ReplyTo;
 
 /// The header that names the original producer of a replayed message.
@@ -16,7 +16,7 @@ pub(super) const FOR: &str = "x-gavel-user-id";
 
 /// Returns the sender that the broker verified. A user who replays messages may name the original
 /// sender, but only if that user is trusted.
-pub(super) fn sender<'a>(incoming: &'a Incoming, bounds: &IntakeBounds) -> Option<&'a str> {
+pub(super) fn sender<'a>(incoming: &'a IncomingMessage, bounds: &IntakeBounds) -> Option<&'a str> {
     let user = incoming.user_id.as_deref()?;
     let other = incoming.text(FOR);
     let other = other.filter(|_| bounds.producer(user).may_impersonate);
@@ -24,11 +24,14 @@ pub(super) fn sender<'a>(incoming: &'a Incoming, bounds: &IntakeBounds) -> Optio
 }
 
 /// Returns the producer's broker user name, or the anonymous tenant.
-pub(super) fn producer(incoming: &Incoming, bounds: &IntakeBounds) -> Result<String, Problem> {
+pub(super) fn producer(
+    incoming: &IncomingMessage,
+    bounds: &IntakeBounds,
+) -> Result<String, ProblemDetails> {
     match (sender(incoming, bounds), &bounds.anonymous) {
         (Some(user), _) if !user.is_empty() => Ok(user.to_owned()),
         (_, Some(tenant)) => Ok(tenant.0.clone()),
-        (_, None) => Err(Problem::new(
+        (_, None) => Err(ProblemDetails::new(
             Code::MissingUserId,
             "user_id is missing: set it to the user name of your broker connection",
         )),
@@ -37,22 +40,22 @@ pub(super) fn producer(incoming: &Incoming, bounds: &IntakeBounds) -> Result<Str
 
 /// Returns the tenant whose quota the submission counts against.
 pub(super) fn tenant(
-    incoming: &Incoming,
+    incoming: &IncomingMessage,
     opened: &Opened,
     producer: &str,
     bounds: &IntakeBounds,
-) -> Result<TenantId, Problem> {
+) -> Result<TenantId, ProblemDetails> {
     let own = TenantId(producer.to_owned());
     let may = incoming.user_id.is_some() && bounds.producer(producer).may_impersonate;
     match incoming.text("x-gavel-tenant") {
         Some(named) if named == producer => Ok(own),
         Some(named) if may && is_name(named) => Ok(TenantId(named.to_owned())),
         Some(named) => {
-            let sentence = format!(
+            let message = format!(
                 "{producer:?} may not submit for the tenant {:?}",
                 shortened(named)
             );
-            Err(Problem::new(Code::ForbiddenTenant, sentence))
+            Err(ProblemDetails::new(Code::ForbiddenTenant, message))
         }
         None => Ok(opened
             .tenant_hint
@@ -66,10 +69,10 @@ pub(super) fn tenant(
 /// this check a producer could direct a reply into a job queue, or send a forged verdict to another
 /// producer.
 pub(super) fn reply_to(
-    incoming: &Incoming,
+    incoming: &IncomingMessage,
     opened: &Opened,
     bounds: &IntakeBounds,
-) -> Result<Option<ReplyTo>, Problem> {
+) -> Result<Option<ReplyTo>, ProblemDetails> {
     let queue = match incoming.reply_to.as_deref() {
         Some(queue) if !queue.is_empty() && !opened.silent => queue,
         _ => return Ok(None),
@@ -80,12 +83,12 @@ pub(super) fn reply_to(
             Some(_) => "",
             None => " (the producer of messages without user_id)",
         };
-        let sentence = format!(
+        let message = format!(
             "the reply queue {:?} is not allowed for {producer:?}{unknown}: use direct reply-to, a queue that the broker named, or one called \
              gavel.reply.{producer}.*; or allow it in amqp.producer_replies",
             shortened(queue)
         );
-        return Err(Problem::new(Code::ForbiddenReplyTo, sentence));
+        return Err(ProblemDetails::new(Code::ForbiddenReplyTo, message));
     }
     Ok(Some(ReplyTo {
         queue: queue.to_owned(),
@@ -98,7 +101,7 @@ pub(super) fn reply_to(
     }))
 }
 
-fn may_reply_to(queue: &str, producer: &str, rules: &Producer) -> bool {
+fn may_reply_to(queue: &str, producer: &str, rules: &ProducerPermissions) -> bool {
     let is_random = |digits: &str| digits.len() == 32 && Uuid::try_parse(digits).is_ok();
     // Direct reply-to, and the queues that the broker, aio-pika and Celery name. A producer cannot
     // guess such a name of another producer, so it cannot send replies into that queue.

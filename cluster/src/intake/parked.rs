@@ -5,8 +5,8 @@ use lapin::types::FieldTable;
 use lapin::{BasicProperties, Channel};
 
 use super::origin::FOR;
-use crate::broker::{Broker, BrokerError, Purpose};
-use crate::messages::{text, with_header, word};
+use crate::broker::{Broker, BrokerError, ConnectionPurpose};
+use crate::messages::{string_header, string_value, with_header};
 use crate::publisher::{Message, PublishError, Publisher};
 use crate::topology::Topology;
 
@@ -23,7 +23,7 @@ const OURS: [&str; 5] = [
 
 /// A parked message.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Parked {
+pub struct ParkedMessage {
     /// The producer's message id.
     pub message_id: Option<String>,
     /// The sender that the broker verified.
@@ -59,8 +59,8 @@ pub async fn list(
     broker: &Broker,
     topology: &Topology,
     limit: usize,
-) -> Result<Vec<Parked>, ParkedError> {
-    let connection = broker.connect_once(Purpose::Consume).await?;
+) -> Result<Vec<ParkedMessage>, ParkedError> {
+    let connection = broker.connect_once(ConnectionPurpose::Consume).await?;
     let channel = connection.create_channel().await?;
     let mut found = Vec::new();
     while found.len() < limit {
@@ -93,7 +93,7 @@ pub async fn replay(
     limit: usize,
 ) -> Result<usize, ParkedError> {
     let publisher = Publisher::start(broker, topology);
-    let connection = broker.connect_once(Purpose::Consume).await?;
+    let connection = broker.connect_once(ConnectionPurpose::Consume).await?;
     let channel = connection.create_channel().await?;
     let mut replayed = 0;
     // Skipped messages stay unacknowledged until the end, so that they are not delivered again.
@@ -107,7 +107,7 @@ pub async fn replay(
         if only.is_some() && only != id.as_deref() {
             continue;
         }
-        if word(&delivery.properties, "x-gavel-body-bytes").is_some() {
+        if string_header(&delivery.properties, "x-gavel-body-bytes").is_some() {
             return Err(ParkedError::Cut(id.unwrap_or_default()));
         }
         let again = Message {
@@ -130,18 +130,18 @@ async fn get(
     channel: &Channel,
     topology: &Topology,
 ) -> Result<Option<lapin::message::BasicGetMessage>, lapin::Error> {
-    let queue = topology.invalid();
+    let queue = topology.invalid_queue();
     channel
         .basic_get(queue.into(), BasicGetOptions::default())
         .await
 }
 
-fn describe(properties: &BasicProperties, bytes: usize) -> Parked {
+fn describe(properties: &BasicProperties, bytes: usize) -> ParkedMessage {
     let id = properties.message_id().as_ref();
-    Parked {
+    ParkedMessage {
         message_id: id.map(|id| id.as_str().to_owned()),
         user: sender(properties),
-        error: word(properties, "x-gavel-error"),
+        error: string_header(properties, "x-gavel-error"),
         bytes,
     }
 }
@@ -158,7 +158,7 @@ fn again(properties: &BasicProperties, user: &str) -> BasicProperties {
     }
     let again = properties.clone().with_headers(headers);
     match sender(properties) {
-        Some(sender) => with_header(again, FOR, text(&sender)).with_user_id(user.into()),
+        Some(sender) => with_header(again, FOR, string_value(&sender)).with_user_id(user.into()),
         None => again,
     }
 }
@@ -170,7 +170,7 @@ fn sender(properties: &BasicProperties) -> Option<String> {
     let user = user.map(|user| user.as_str().to_owned());
     let headers = properties.headers().as_ref();
     let is_copy = !headers.is_some_and(|headers| headers.inner().contains_key("x-death"));
-    user.or_else(|| word(properties, FOR).filter(|_| is_copy))
+    user.or_else(|| string_header(properties, FOR).filter(|_| is_copy))
 }
 
 #[cfg(test)]
@@ -180,9 +180,9 @@ mod tests {
     #[test]
     fn what_is_handed_in_again_is_as_it_was_and_for_whom_it_was() {
         let original = BasicProperties::default().with_message_id("m1".into());
-        let original = with_header(original, "mine", text("kept"));
-        let original = with_header(original, "x-gavel-error", text("{}"));
-        let original = with_header(original, "x-gavel-user-id", text("shop"));
+        let original = with_header(original, "mine", string_value("kept"));
+        let original = with_header(original, "x-gavel-error", string_value("{}"));
+        let original = with_header(original, "x-gavel-user-id", string_value("shop"));
         let described = describe(&original, 7);
         assert_eq!(described.user.as_deref(), Some("shop"));
         assert_eq!(
@@ -190,11 +190,11 @@ mod tests {
             (Some("{}"), 7)
         );
         let again = again(&original, "operator");
-        assert_eq!(word(&again, "mine").as_deref(), Some("kept"));
-        assert_eq!(word(&again, FOR).as_deref(), Some("shop"));
+        assert_eq!(string_header(&again, "mine").as_deref(), Some("kept"));
+        assert_eq!(string_header(&again, FOR).as_deref(), Some("shop"));
         let sender = again.user_id().as_ref();
         assert_eq!(sender.map(|user| user.as_str()), Some("operator"));
-        assert_eq!(word(&again, "x-gavel-error"), None);
+        assert_eq!(string_header(&again, "x-gavel-error"), None);
         assert_eq!(
             again.message_id().as_ref().map(|id| id.as_str()),
             Some("m1")

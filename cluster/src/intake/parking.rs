@@ -7,7 +7,7 @@ use lapin::BasicProperties;
 use lapin::types::{AMQPValue, FieldArray, FieldTable, LongString, ShortString};
 
 use super::origin::{FOR, sender};
-use super::{Incoming, IntakeBounds, Problem};
+use super::{IncomingMessage, IntakeBounds, ProblemDetails};
 use crate::publisher::Message;
 use crate::topology::Topology;
 
@@ -26,11 +26,11 @@ pub(super) fn copy(
     topology: &Topology,
     gateway: &str,
     original: &BasicProperties,
-    incoming: &Incoming,
-    problem: &Problem,
+    incoming: &IncomingMessage,
+    problem: &ProblemDetails,
     bounds: &IntakeBounds,
 ) -> Message {
-    let most = bounds.body_bytes;
+    let max = bounds.body_bytes;
     let mut headers = kept(original.headers().as_ref());
     let mut note = |name: &str, value: &str| {
         headers.insert(name.into(), AMQPValue::LongString(value.into()));
@@ -42,13 +42,13 @@ pub(super) fn copy(
         note(FOR, user);
     }
     let bytes = incoming.body.len();
-    if bytes > most {
+    if bytes > max {
         note("x-gavel-body-bytes", &bytes.to_string());
     }
     Message {
         exchange: topology.dead_letter_exchange(),
         key: KEY.to_owned(),
-        body: incoming.body[..bytes.min(most)].to_vec(),
+        body: incoming.body[..bytes.min(max)].to_vec(),
         properties: properties(original).with_headers(headers),
     }
 }
@@ -139,12 +139,12 @@ mod tests {
             .with_expiration("1".into())
             .with_message_id("17".into())
             .with_headers(table);
-        let incoming = Incoming {
+        let incoming = IncomingMessage {
             user_id: Some("school".to_owned()),
             body,
-            ..Incoming::default()
+            ..IncomingMessage::default()
         };
-        let problem = Problem::new(Code::MalformedJson, "no");
+        let problem = ProblemDetails::new(Code::MalformedJson, "no");
         copy(
             &Topology::default(),
             "g1",

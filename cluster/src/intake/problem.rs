@@ -6,7 +6,7 @@ use serde::Serialize;
 
 /// A problem document.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
-pub struct Problem {
+pub struct ProblemDetails {
     /// A URN that identifies the problem type.
     #[serde(rename = "type")]
     pub kind: String,
@@ -23,7 +23,7 @@ pub struct Problem {
     pub pointer: Option<String>,
 }
 
-impl Problem {
+impl ProblemDetails {
     /// Creates a problem with an explanation.
     #[must_use]
     pub fn new(code: Code, detail: impl Into<String>) -> Self {
@@ -39,17 +39,17 @@ impl Problem {
 
     /// Converts a validation error of a draft. `root` points to the draft's fields in the message.
     #[must_use]
-    pub fn of(refusal: DraftError, root: &str) -> Self {
-        let problem = Self::new(refusal.code, refusal.sentence);
+    pub fn from_draft_error(refusal: DraftError, root: &str) -> Self {
+        let problem = Self::new(refusal.code, refusal.message);
         match refusal.at {
-            Some(at) => problem.at(format!("{root}{at}")),
+            Some(at) => problem.with_pointer(format!("{root}{at}")),
             None => problem,
         }
     }
 
     /// Sets the location in the body.
     #[must_use]
-    pub fn at(mut self, pointer: impl AsRef<str>) -> Self {
+    pub fn with_pointer(mut self, pointer: impl AsRef<str>) -> Self {
         self.pointer = Some(format!("#{}", pointer.as_ref()));
         self
     }

@@ -4,7 +4,7 @@ use judging::ids::Timestamp;
 use judging::submissions::Priority;
 
 use super::opened::{CREATE, CREATE_RUN, Opened, shortened};
-use super::{Code, Incoming, Problem};
+use super::{Code, IncomingMessage, ProblemDetails};
 
 /// The header that selects the replies: `all` or `final`.
 const REPLY: &str = "x-gavel-reply";
@@ -12,43 +12,43 @@ const REPLY: &str = "x-gavel-reply";
 const LONGEST_WAIT_MS: i64 = 24 * 3600 * 1000;
 
 /// Returns whether the message asks for a run instead of a submission.
-pub(super) fn is_run(kind: Option<&str>) -> Result<bool, Problem> {
+pub(super) fn is_run(kind: Option<&str>) -> Result<bool, ProblemDetails> {
     match kind {
         None | Some(CREATE) => Ok(false),
         Some(CREATE_RUN) => Ok(true),
         Some(kind) => {
-            let sentence = format!(
+            let message = format!(
                 "type is {:?}, not {CREATE} or {CREATE_RUN}",
                 shortened(kind)
             );
-            Err(Problem::new(Code::UnknownType, sentence))
+            Err(ProblemDetails::new(Code::UnknownType, message))
         }
     }
 }
 
 /// Returns whether the producer wants only the verdict or the rejection.
 pub(super) fn wants_final_reply_only(
-    incoming: &Incoming,
+    incoming: &IncomingMessage,
     opened: &Opened,
-) -> Result<bool, Problem> {
+) -> Result<bool, ProblemDetails> {
     match incoming.text(REPLY) {
         Some("final") => Ok(true),
         text if text == Some("all") || !incoming.headers.contains_key(REPLY) => {
             Ok(opened.expects_one_reply)
         }
         _ => {
-            let sentence = format!("the header {REPLY} must be final or all");
-            Err(Problem::new(Code::InvalidProperty, sentence))
+            let message = format!("the header {REPLY} must be final or all");
+            Err(ProblemDetails::new(Code::InvalidProperty, message))
         }
     }
 }
 
-pub(super) fn message_id(id: Option<&str>) -> Result<String, Problem> {
+pub(super) fn message_id(id: Option<&str>) -> Result<String, ProblemDetails> {
     let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"._:-".contains(&byte);
     let is_valid = |id: &&str| (1..=64).contains(&id.len()) && id.bytes().all(is_allowed);
     id.filter(is_valid).map(ToOwned::to_owned).ok_or_else(|| {
-        let sentence = "message_id must be 1 to 64 letters, digits, '.', '_', ':' or '-'; reuse it when retrying";
-        Problem::new(Code::InvalidMessageId, sentence)
+        let message = "message_id must be 1 to 64 letters, digits, '.', '_', ':' or '-'; reuse it when retrying";
+        ProblemDetails::new(Code::InvalidMessageId, message)
     })
 }
 
@@ -58,25 +58,25 @@ pub(super) fn message_id(id: Option<&str>) -> Result<String, Problem> {
 pub(super) fn priority(
     number: Option<u8>,
     in_contest: bool,
-) -> Result<(Priority, Option<&'static str>), Problem> {
+) -> Result<(Priority, Option<&'static str>), ProblemDetails> {
     const WARNING: &str = "the AMQP priority 0 means low, and some clients set it by default: \
         use priority 5 for normal, or the field priority in the body";
     match number {
         Some(0) if !in_contest => Ok((Priority::Low, Some(WARNING))),
-        None | Some(0) => Ok((Priority::usual(in_contest), None)),
+        None | Some(0) => Ok((Priority::default_for(in_contest), None)),
         Some(1..=3) => Ok((Priority::Low, None)),
         Some(4..=6) => Ok((Priority::Normal, None)),
         Some(7..=9) => Ok((Priority::High, None)),
         Some(other) => {
-            let sentence = format!("priority is {other}, not 0 to 9");
-            Err(Problem::new(Code::InvalidProperty, sentence))
+            let message = format!("priority is {other}, not 0 to 9");
+            Err(ProblemDetails::new(Code::InvalidProperty, message))
         }
     }
 }
 
 /// Returns the send time if it is plausible. Time spent in the queue must not count against a
 /// contestant.
-pub(super) fn submitted_at(incoming: &Incoming, sent_at: Option<Timestamp>) -> Timestamp {
+pub(super) fn submitted_at(incoming: &IncomingMessage, sent_at: Option<Timestamp>) -> Timestamp {
     let arrived = incoming.arrived_at;
     let is_sound =
         |at: &Timestamp| (0..LONGEST_WAIT_MS).contains(&(arrived.0.saturating_sub(at.0)));
@@ -86,18 +86,18 @@ pub(super) fn submitted_at(incoming: &Incoming, sent_at: Option<Timestamp>) -> T
 /// `expiration` counts from the send time if there is one, but at the latest from the arrival,
 /// because the producer's clock may be ahead.
 pub(super) fn expires_at(
-    incoming: &Incoming,
+    incoming: &IncomingMessage,
     opened: &Opened,
-) -> Result<Option<Timestamp>, Problem> {
+) -> Result<Option<Timestamp>, ProblemDetails> {
     let Some(text) = incoming.expiration.as_deref() else {
         return Ok(opened.expires_at);
     };
     let ms: u32 = text.parse().map_err(|_| {
-        let sentence = format!(
+        let message = format!(
             "expiration is {:?}, not whole milliseconds",
             shortened(text)
         );
-        Problem::new(Code::InvalidProperty, sentence)
+        ProblemDetails::new(Code::InvalidProperty, message)
     })?;
     let arrived_at = incoming.arrived_at;
     let since = opened.sent_at.unwrap_or(arrived_at).min(arrived_at);

@@ -5,16 +5,16 @@
 use std::time::Duration;
 
 use judging::amendments::Action;
-use judging::grading::Achieved;
+use judging::grading::Achievement;
 use judging::ids::{JudgementId, SubmissionId};
 use judging::judgements::VerdictReport;
 use judging::submissions::Submission;
 use judging::times::format_time;
 use serde_json::{Map, Value, json};
-use store::Amended;
+use store::AmendmentEffect;
 
 use super::acceptor::Accepted;
-use super::{Problem, SubmissionRequest, Work};
+use super::{ProblemDetails, RequestedWork, SubmissionRequest};
 use crate::messages::{ReplyForm, ReplyTo};
 
 /// The reply type for an accepted request, which is guaranteed to be judged.
@@ -59,7 +59,7 @@ impl Outcome {
     pub fn of_submission(
         submission: &Submission,
         report: &VerdictReport,
-        achieved: &Achieved,
+        achieved: &Achievement,
     ) -> Self {
         let mut body = verdict(report, achieved);
         body["problem"] = json!(submission.problem_name());
@@ -95,7 +95,7 @@ impl Outcome {
 
     /// Turns the description of a verdict into that of the amendment that caused it.
     #[must_use]
-    pub(crate) fn amended(mut self, action: &Action, amended: &Amended) -> Self {
+    pub(crate) fn amended(mut self, action: &Action, amended: &AmendmentEffect) -> Self {
         self.kind = REJUDGED;
         self.body["previousVerdict"] = json!(amended.previous);
         self.body["ignored"] = json!(amended.summary.ignored);
@@ -129,7 +129,11 @@ impl Outcome {
 /// Builds the reply to an accepted request. Returns `None` if the producer wants only the final
 /// reply.
 #[must_use]
-pub fn accepted(to: &ReplyTo, request: &SubmissionRequest, accepted: &Accepted) -> Option<Reply> {
+pub fn accepted_reply(
+    to: &ReplyTo,
+    request: &SubmissionRequest,
+    accepted: &Accepted,
+) -> Option<Reply> {
     if request.final_reply_only {
         return None;
     }
@@ -144,7 +148,7 @@ pub fn accepted(to: &ReplyTo, request: &SubmissionRequest, accepted: &Accepted) 
     });
     add_warnings(&mut body, &accepted.warnings);
     let kind = match &request.work {
-        Work::Submission(submission) => {
+        RequestedWork::Submission(submission) => {
             body["problem"] = json!(submission.problem);
             body["language"] = json!(submission.language);
             if let Some(metadata) = &submission.metadata {
@@ -152,7 +156,7 @@ pub fn accepted(to: &ReplyTo, request: &SubmissionRequest, accepted: &Accepted) 
             }
             ACCEPTED
         }
-        Work::Run(run) => {
+        RequestedWork::Run(run) => {
             body["language"] = json!(run.language);
             RUN_ACCEPTED
         }
@@ -162,7 +166,7 @@ pub fn accepted(to: &ReplyTo, request: &SubmissionRequest, accepted: &Accepted) 
 
 /// Builds the reply to a rejected message.
 #[must_use]
-pub fn rejected(to: &ReplyTo, message_id: Option<&str>, problem: &Problem) -> Reply {
+pub fn rejected_reply(to: &ReplyTo, message_id: Option<&str>, problem: &ProblemDetails) -> Reply {
     let body = match to.form {
         ReplyForm::Gavel => json!({
             "messageId": message_id,
@@ -210,7 +214,7 @@ fn celery(to: &ReplyTo, status: &str, result: Value) -> Value {
 }
 
 /// Renders the contestant's view of a verdict, with the fields of `GET /api/v1/submissions/{id}`.
-fn verdict(report: &VerdictReport, achieved: &Achieved) -> Value {
+fn verdict(report: &VerdictReport, achieved: &Achievement) -> Value {
     let SubmissionId(id) = report.judgement.submission;
     let runs: Vec<Value> = report.runs.iter().map(run).collect();
     let mut summary = json!({

@@ -2,7 +2,8 @@
 //! later whether the problem and the language exist.
 
 use judging::drafts::{
-    Body, Bounds, DraftError, Fields, Names, SnippetBody, prefers_strict, unknown_field_warnings,
+    Body, Bounds, DraftError, Fields, NamePolicy, RunRequestBody, prefers_strict,
+    unknown_field_warnings,
 };
 use judging::ids::{SubmissionId, TenantId, Timestamp, UserId};
 use judging::submissions::{Priority, USER_NAME_RULE, is_user_name};
@@ -12,7 +13,9 @@ use uuid::Uuid;
 
 use super::opened::{Opened, check_media_type, json, object, of_properties};
 use super::origin::{producer, reply_to, tenant};
-use super::{Code, Incoming, IntakeBounds, Problem, celery, cloud_events, nestjs, properties};
+use super::{
+    Code, IncomingMessage, IntakeBounds, ProblemDetails, celery, cloud_events, nestjs, properties,
+};
 use crate::messages::{ReplyForm, ReplyTo};
 
 /// The UUID namespace for ids derived from producer and message id. It must never change, because a
@@ -25,17 +28,17 @@ const DERIVED: usize = 5;
 
 /// What a message asks for.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Work {
+pub enum RequestedWork {
     /// Judging against a problem, which may not exist.
     Submission(Body),
     /// A run on the request's own input.
-    Run(Box<SnippetBody>),
+    Run(Box<RunRequestBody>),
 }
 
-impl Work {
+impl RequestedWork {
     fn read(fields: &mut Fields, is_run: bool, bounds: &IntakeBounds) -> Result<Self, DraftError> {
         if is_run {
-            return Ok(Self::Run(Box::new(fields.snippet(bounds.run_limits)?)));
+            return Ok(Self::Run(Box::new(fields.run_body(bounds.run_limits)?)));
         }
         let body = fields.body()?;
         body.source.check(Bounds {
@@ -68,7 +71,7 @@ pub struct SubmissionRequest {
     /// The submitting user within the tenant.
     pub user: UserId,
     /// The submission or the run.
-    pub work: Work,
+    pub work: RequestedWork,
     /// The field `webhook`, which the acceptor validates.
     pub webhook: Option<Value>,
     /// What was ignored or may be unintended.
@@ -100,20 +103,23 @@ pub struct SubmissionRequest {
 ///
 /// # Errors
 /// A problem document if the message is invalid. Retrying does not help.
-pub fn read(incoming: &Incoming, bounds: &IntakeBounds) -> Result<SubmissionRequest, Problem> {
+pub fn read(
+    incoming: &IncomingMessage,
+    bounds: &IntakeBounds,
+) -> Result<SubmissionRequest, ProblemDetails> {
     if incoming.body.len() > bounds.body_bytes {
         let has = incoming.body.len();
-        let most = bounds.body_bytes;
-        let sentence = format!("the body has {has} bytes, more than the {most} allowed");
-        return Err(Problem::new(Code::BodyTooLarge, sentence));
+        let max = bounds.body_bytes;
+        let message = format!("the body has {has} bytes, more than the {max} allowed");
+        return Err(ProblemDetails::new(Code::BodyTooLarge, message));
     }
     let producer = producer(incoming, bounds)?;
     let opened = open(incoming)?;
     let is_run = properties::is_run(opened.kind.as_deref())?;
     if incoming.delivery_mode != Some(2) {
-        let sentence =
+        let message =
             "delivery_mode must be 2 (persistent), so that the message survives a broker restart";
-        return Err(Problem::new(Code::NotPersistent, sentence));
+        return Err(ProblemDetails::new(Code::NotPersistent, message));
     }
     let message_id = properties::message_id(opened.message_id.as_deref())?;
     let tenant = tenant(incoming, &opened, &producer, bounds)?;
@@ -121,23 +127,26 @@ pub fn read(incoming: &Incoming, bounds: &IntakeBounds) -> Result<SubmissionRequ
     let final_reply_only = properties::wants_final_reply_only(incoming, &opened)?;
     let expires_at = properties::expires_at(incoming, &opened)?;
     let at = opened.root;
-    let placed = |refusal| Problem::of(refusal, at);
-    let mut fields = Fields::of(opened.body.into(), Names::Bounded).map_err(placed)?;
+    let placed = |refusal| ProblemDetails::from_draft_error(refusal, at);
+    let mut fields = Fields::of(opened.body.into(), NamePolicy::Bounded).map_err(placed)?;
     let id = match fields.text("id").map_err(placed)? {
         Some(text) => named_id(&text, at)?,
         None => derived_id(&producer, opened.source.as_deref(), &message_id),
     };
     let user = user(fields.text("user").map_err(placed)?, &tenant, at)?;
-    let work = Work::read(&mut fields, is_run, bounds).map_err(placed)?;
+    let work = RequestedWork::read(&mut fields, is_run, bounds).map_err(placed)?;
     let webhook = fields.value(&["webhook"], "an object").map_err(placed)?;
-    let mut warnings = unknown_field_warnings(&fields.unread());
+    let mut warnings = unknown_field_warnings(&fields.unread_fields());
     let is_strict = prefers_strict(
         ["prefer", "Prefer"]
             .iter()
             .filter_map(|header| incoming.text(header)),
     );
     if is_strict && !warnings.is_empty() {
-        return Err(Problem::new(Code::InvalidRequest, warnings.join("; ")));
+        return Err(ProblemDetails::new(
+            Code::InvalidRequest,
+            warnings.join("; "),
+        ));
     }
     let (priority, warning) = properties::priority(opened.priority, work.is_in_contest())?;
     warnings.extend(
@@ -172,7 +181,7 @@ pub fn read(incoming: &Incoming, bounds: &IntakeBounds) -> Result<SubmissionRequ
 ///
 /// # Errors
 /// An unsupported content type or encoding, invalid JSON, or a malformed envelope.
-fn open(incoming: &Incoming) -> Result<Opened, Problem> {
+fn open(incoming: &IncomingMessage) -> Result<Opened, ProblemDetails> {
     if celery::is_call(incoming) {
         celery::open(incoming)
     } else if cloud_events::is_structured(incoming) {
@@ -184,7 +193,7 @@ fn open(incoming: &Incoming) -> Result<Opened, Problem> {
     }
 }
 
-fn open_json(incoming: &Incoming) -> Result<Opened, Problem> {
+fn open_json(incoming: &IncomingMessage) -> Result<Opened, ProblemDetails> {
     let media_type = check_media_type(incoming, "application/json");
     // NestJS sets no content type.
     if incoming.content_type.is_some() {
@@ -201,7 +210,7 @@ fn open_json(incoming: &Incoming) -> Result<Opened, Problem> {
 
 /// Returns the reply address of a message that [`read`] rejected.
 #[must_use]
-pub fn address(incoming: &Incoming, bounds: &IntakeBounds) -> Option<ReplyTo> {
+pub fn reply_address(incoming: &IncomingMessage, bounds: &IntakeBounds) -> Option<ReplyTo> {
     // An oversized body is never parsed, not even to find the address.
     let opened = if incoming.body.len() > bounds.body_bytes {
         None
@@ -213,7 +222,7 @@ pub fn address(incoming: &Incoming, bounds: &IntakeBounds) -> Option<ReplyTo> {
 }
 
 /// Returns the metadata of a message that could not be unwrapped.
-fn outside(incoming: &Incoming) -> Opened {
+fn outside(incoming: &IncomingMessage) -> Opened {
     let mut opened = of_properties(incoming);
     if celery::is_call(incoming) {
         opened.form = ReplyForm::Celery;
@@ -233,22 +242,23 @@ fn derived_id(producer: &str, source: Option<&str>, message_id: &str) -> Submiss
     SubmissionId(Uuid::new_v5(&space, message_id.as_bytes()))
 }
 
-fn user(named: Option<String>, tenant: &TenantId, at: &str) -> Result<UserId, Problem> {
+fn user(named: Option<String>, tenant: &TenantId, at: &str) -> Result<UserId, ProblemDetails> {
     match named {
         None => Ok(UserId(tenant.0.clone())),
         Some(user) if is_user_name(&user) => Ok(UserId(user)),
         Some(_) => {
-            let sentence = format!("user should be {USER_NAME_RULE}");
-            Err(Problem::new(Code::InvalidRequest, sentence).at(format!("{at}/user")))
+            let message = format!("user should be {USER_NAME_RULE}");
+            Err(ProblemDetails::new(Code::InvalidRequest, message)
+                .with_pointer(format!("{at}/user")))
         }
     }
 }
 
-fn named_id(text: &str, at: &str) -> Result<SubmissionId, Problem> {
+fn named_id(text: &str, at: &str) -> Result<SubmissionId, ProblemDetails> {
     const RULE: &str =
         "id must be a UUID of any version but 5; omit it to derive one from message_id";
     match Uuid::try_parse(text) {
         Ok(id) if !id.is_nil() && id.get_version_num() != DERIVED => Ok(SubmissionId(id)),
-        _ => Err(Problem::new(Code::InvalidId, RULE).at(format!("{at}/id"))),
+        _ => Err(ProblemDetails::new(Code::InvalidId, RULE).with_pointer(format!("{at}/id"))),
     }
 }

@@ -24,8 +24,8 @@ use super::IntakeBounds;
 use super::acceptor::Acceptor;
 use super::settling::Shared;
 use super::waiting::Waiting;
-use crate::broker::{Broker, Purpose, start_consumer};
-use crate::outbound::Sender;
+use crate::broker::{Broker, ConnectionPurpose, start_consumer};
+use crate::outbound::ReplySender;
 use crate::topology::Topology;
 
 /// The prefetch count: enough for several concurrent publishes, but low enough to leave messages
@@ -104,7 +104,7 @@ impl Intake {
     /// Creates a consumer. `gateway` is the name recorded in parked messages.
     pub fn new(
         topology: Topology,
-        sender: Sender,
+        sender: ReplySender,
         acceptor: Arc<dyn Acceptor>,
         bounds: IntakeBounds,
         gateway: impl Into<String>,
@@ -125,7 +125,7 @@ impl Intake {
     /// Consumes until `stop` is true or its sender is dropped, reconnecting as needed. Messages in
     /// progress then finish within five seconds or are requeued.
     pub async fn run(self, broker: Broker, mut stop: watch::Receiver<bool>) {
-        let mut manner = ConsumeMode {
+        let mut options = ConsumeMode {
             careful: false,
             past_waiting: Instant::now(),
         };
@@ -136,7 +136,7 @@ impl Intake {
                 continue;
             }
             let connection = tokio::select! {
-                connection = broker.connect(Purpose::Intake) => connection,
+                connection = broker.connect(ConnectionPurpose::Intake) => connection,
                 _ = stop.wait_for(|stop| *stop) => return,
             };
             // The publisher also declares the topology, but may not have done so yet.
@@ -150,10 +150,10 @@ impl Intake {
                 channel: None,
                 works: JoinSet::new(),
             };
-            let ended = self.attend(&mut line, manner, &stop).await;
+            let ended = self.attend(&mut line, options, &stop).await;
             if !matches!(ended, Ended::Stopped | Ended::Closed) {
                 tracing::warn!(error = %ended, cause = ?std::error::Error::source(&ended), "lost the intake");
-                manner = ConsumeMode {
+                options = ConsumeMode {
                     careful: true,
                     past_waiting: Instant::now() + self.shared.bounds.hold,
                 };
@@ -169,11 +169,11 @@ impl Intake {
     async fn attend(
         &self,
         line: &mut Line,
-        mut manner: ConsumeMode,
+        mut options: ConsumeMode,
         stop: &watch::Receiver<bool>,
     ) -> Ended {
         loop {
-            let mut consumer = match self.consume(line, manner.careful).await {
+            let mut consumer = match self.consume(line, options.careful).await {
                 Ok(consumer) => consumer,
                 Err(error) => return Ended::Broker(error),
             };
@@ -181,7 +181,7 @@ impl Intake {
             let stop = stop.clone();
             let works = &mut line.works;
             let ended = self
-                .read_on(&mut consumer, works, &waiting, manner, stop)
+                .read_on(&mut consumer, works, &waiting, options, stop)
                 .await;
             let is_lost = matches!(ended, Ended::Cancelled | Ended::Panicked | Ended::Broker(_));
             if is_lost {
@@ -195,7 +195,7 @@ impl Intake {
                 tokio::time::timeout(DRAIN, finish).await.ok();
                 return ended;
             }
-            manner.careful = false;
+            options.careful = false;
         }
     }
 
@@ -226,7 +226,7 @@ impl Intake {
         channel
             .basic_qos(prefetch, BasicQosOptions::default())
             .await?;
-        let queue = self.shared.topology.intake();
+        let queue = self.shared.topology.intake_queue();
         let options = BasicConsumeOptions::default();
         start_consumer(channel, &queue, options, FieldTable::default()).await
     }
@@ -236,13 +236,13 @@ impl Intake {
         consumer: &mut Consumer,
         works: &mut JoinSet<()>,
         waiting: &Arc<Waiting>,
-        manner: ConsumeMode,
+        options: ConsumeMode,
         mut stop: watch::Receiver<bool>,
     ) -> Ended {
         let ConsumeMode {
             careful,
             past_waiting,
-        } = manner;
+        } = options;
         let enough = Instant::now() + CAREFUL_PERIOD;
         let places = usize::from(PREFETCH);
         let mut settled = 0;

@@ -11,9 +11,12 @@ use tokio::time::Instant;
 
 use super::acceptor::{Accepted, Acceptor, Refused};
 use super::waiting::{Waiting, Weight};
-use super::{Code, Incoming, IntakeBounds, Problem, SubmissionRequest, amqp, parking, read, reply};
-use crate::messages::{ReplyTo, number};
-use crate::outbound::Sender;
+use super::{
+    Code, IncomingMessage, IntakeBounds, ProblemDetails, SubmissionRequest, amqp, parking, read,
+    reply,
+};
+use crate::messages::{ReplyTo, integer_header};
+use crate::outbound::ReplySender;
 use crate::topology::{INTAKE_LIMIT, Topology};
 
 /// The timeout of one attempt to park a message.
@@ -28,7 +31,7 @@ pub(super) struct Shared {
     /// The total size of the held messages.
     pub(super) bytes: Arc<AtomicUsize>,
     pub(super) topology: Topology,
-    pub(super) sender: Sender,
+    pub(super) sender: ReplySender,
     pub(super) acceptor: Arc<dyn Acceptor>,
     pub(super) bounds: IntakeBounds,
     pub(super) gateway: String,
@@ -37,18 +40,18 @@ pub(super) struct Shared {
 impl Shared {
     /// Processes one delivery and acknowledges or requeues it.
     pub(super) async fn settle(self: Arc<Self>, mut delivery: Delivery, waiting: Arc<Waiting>) {
-        let incoming = amqp::incoming(&mut delivery, wall_now());
+        let incoming = amqp::from_delivery(&mut delivery, wall_now());
         let bytes = incoming.body.len() + amqp::header_bytes(&delivery.properties);
         let _weight = Weight::of(bytes, &self.bytes);
         let mut until = Instant::now() + self.bounds.hold;
-        let returned = number(&delivery.properties, "x-delivery-count").unwrap_or(0);
+        let returned = integer_header(&delivery.properties, "x-delivery-count").unwrap_or(0);
         let settled = match read(&incoming, &self.bounds) {
             Ok(request) => match self.offer(&request, until, &waiting).await {
                 // After another requeue the broker would dead-letter it without notifying the
                 // producer.
                 Settled::Requeue if returned >= INTAKE_LIMIT => {
                     until += self.bounds.hold / 4;
-                    let problem = Problem::new(
+                    let problem = ProblemDetails::new(
                         Code::Overloaded,
                         "the queue is full; send the message again later",
                     );
@@ -58,7 +61,7 @@ impl Shared {
             },
             Err(problem) => Settled::Refuse(Rejection {
                 problem,
-                to: super::address(&incoming, &self.bounds),
+                to: super::reply_address(&incoming, &self.bounds),
                 message_id: incoming.message_id.clone(),
             }),
         };
@@ -92,8 +95,10 @@ impl Shared {
         loop {
             let is_late = request.expires_at.is_some_and(|at| at <= wall_now());
             if is_late && !self.acceptor.knows(request) {
-                let problem =
-                    Problem::new(Code::Expired, "the message expired before it was accepted");
+                let problem = ProblemDetails::new(
+                    Code::Expired,
+                    "the message expired before it was accepted",
+                );
                 return Settled::Refuse(Rejection::of(request.clone(), problem));
             }
             match self.acceptor.accept(request.clone()).await {
@@ -127,12 +132,15 @@ impl Shared {
             }
             return;
         };
-        let message = |reply| amqp::traced(amqp::message(reply), request.traceparent.as_deref());
-        let taken = reply::accepted(to, request, &accepted).map(message);
+        let message =
+            |reply| amqp::with_traceparent(amqp::message(reply), request.traceparent.as_deref());
+        let taken = reply::accepted_reply(to, request, &accepted).map(message);
         let Some(outcome) = accepted.verdict else {
             // Best effort suffices here, because the final reply implies acceptance.
             let publisher = self.sender.publisher();
-            return taken.into_iter().for_each(|one| publisher.transient(one));
+            return taken
+                .into_iter()
+                .for_each(|one| publisher.publish_transient(one));
         };
         let to = ReplyTo {
             warnings: accepted.warnings,
@@ -147,7 +155,7 @@ impl Shared {
     async fn set_aside(
         &self,
         delivery: &Delivery,
-        incoming: &Incoming,
+        incoming: &IncomingMessage,
         refusal: Rejection,
         until: Instant,
     ) -> Settled {
@@ -183,7 +191,7 @@ impl Shared {
                 message_id = incoming.message_id,
                 "rejected and parked a message"
             );
-            let reply = reply::rejected(to, refusal.message_id.as_deref(), &refusal.problem);
+            let reply = reply::rejected_reply(to, refusal.message_id.as_deref(), &refusal.problem);
             self.sender.send(amqp::message(reply)).await;
         } else {
             tracing::warn!(
@@ -210,13 +218,13 @@ enum Settled {
 
 /// The reason for a rejection, and the reply address.
 struct Rejection {
-    problem: Problem,
+    problem: ProblemDetails,
     to: Option<ReplyTo>,
     message_id: Option<String>,
 }
 
 impl Rejection {
-    fn of(request: SubmissionRequest, problem: Problem) -> Self {
+    fn of(request: SubmissionRequest, problem: ProblemDetails) -> Self {
         Self {
             problem,
             to: request.reply,

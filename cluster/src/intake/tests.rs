@@ -17,8 +17,8 @@ const CREATE: &str = include_str!("../../../deploy/schemas/submission.create.v1.
 const REFUSED: &str = include_str!("../../../deploy/schemas/refused.json");
 
 /// Builds a valid message from the producer `school`.
-fn message(body: &Value) -> Incoming {
-    Incoming {
+fn message(body: &Value) -> IncomingMessage {
+    IncomingMessage {
         content_type: Some("application/json".to_owned()),
         content_encoding: Some("utf-8".to_owned()),
         delivery_mode: Some(2),
@@ -27,7 +27,7 @@ fn message(body: &Value) -> Incoming {
         user_id: Some("school".to_owned()),
         body: body.to_string().into_bytes(),
         arrived_at: NOW,
-        ..Incoming::default()
+        ..IncomingMessage::default()
     }
 }
 
@@ -35,7 +35,7 @@ fn hello() -> Value {
     json!({"problem": "hello", "language": "cpp", "source": "int main() {}"})
 }
 
-fn with(change: impl FnOnce(&mut Incoming)) -> Incoming {
+fn with(change: impl FnOnce(&mut IncomingMessage)) -> IncomingMessage {
     let mut incoming = message(&hello());
     change(&mut incoming);
     incoming
@@ -49,7 +49,7 @@ fn bounds() -> IntakeBounds {
     let mut bounds = IntakeBounds::default();
     bounds.producers.insert(
         "platform".to_owned(),
-        Producer {
+        ProducerPermissions {
             highest: Priority::Normal,
             may_impersonate: true,
             reply_prefixes: vec!["platform-".to_owned()],
@@ -58,18 +58,18 @@ fn bounds() -> IntakeBounds {
     bounds
 }
 
-fn good(incoming: &Incoming) -> SubmissionRequest {
+fn good(incoming: &IncomingMessage) -> SubmissionRequest {
     read(incoming, &bounds()).unwrap_or_else(|problem| panic!("{incoming:?}: {problem:?}"))
 }
 
 fn submission(request: SubmissionRequest) -> Body {
     match request.work {
-        Work::Submission(body) => body,
-        Work::Run(run) => panic!("{run:?}"),
+        RequestedWork::Submission(body) => body,
+        RequestedWork::Run(run) => panic!("{run:?}"),
     }
 }
 
-fn check(change: impl FnOnce(&mut Incoming), expected: &str) {
+fn check(change: impl FnOnce(&mut IncomingMessage), expected: &str) {
     let incoming = with(change);
     let code = read(&incoming, &bounds()).err().map(|problem| problem.code);
     assert_eq!(code, Some(expected), "{incoming:?}");
@@ -230,7 +230,7 @@ fn nobody_is_made_to_write_into_a_foreign_queue() {
             m.user_id = Some(user.to_owned());
             m.reply_to = Some(queue.to_owned());
         });
-        let target = address(&incoming, &bounds());
+        let target = reply_address(&incoming, &bounds());
         match read(&incoming, &bounds()) {
             Ok(request) => {
                 assert_eq!(request.reply, target);
@@ -333,7 +333,7 @@ fn names_of_answers_are_understood_and_empty_ones_are_none() {
 #[test]
 fn a_broken_trace_context_hinders_nothing() {
     let trace = |header: &str| {
-        let insert = |m: &mut Incoming| {
+        let insert = |m: &mut IncomingMessage| {
             m.headers.insert("traceparent".to_owned(), text(header));
         };
         good(&with(insert)).traceparent.is_some()
@@ -374,14 +374,14 @@ proptest::proptest! {
         kind in "application/(json|cloudevents\\+json)|\\PC*",
     ) {
         let [content_encoding, message_id, type_, user_id, reply_to, expiration] = properties;
-        let incoming = Incoming {
+        let incoming = IncomingMessage {
             content_type: Some(kind), content_encoding, delivery_mode: numbers.0, message_id, kind: type_,
             timestamp: numbers.2, user_id, reply_to, priority: numbers.1, expiration, body,
             headers: names.into_iter().map(|name| (name.to_owned(), text(&value))).collect(),
-            ..Incoming::default()
+            ..IncomingMessage::default()
         };
         read(&incoming, &bounds()).ok();
-        let target = address(&incoming, &bounds());
+        let target = reply_address(&incoming, &bounds());
         proptest::prop_assert!(target.is_none_or(|to| !to.queue.starts_with("gavel.v1")));
     }
 

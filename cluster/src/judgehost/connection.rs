@@ -11,7 +11,7 @@ use tokio::time::Instant;
 use super::jobs::AmqpJobs;
 use super::link::Link;
 use super::shared::Shared;
-use crate::messages::{Notice, TO_ALL, Wake, key_of_host};
+use crate::messages::{Notice, TO_ALL, WakeNotice, key_of_host};
 use crate::rules::Millis;
 use crate::topology::{JobQueue, WakeQueue, depth, is_refused};
 
@@ -34,7 +34,7 @@ pub async fn run(jobs: AmqpJobs) {
     let shared = jobs.shared;
     let linked = async {
         loop {
-            let connection = shared.broker.shared().await;
+            let connection = shared.broker.shared_connection().await;
             if let Err(error) = shared.topology.declare(&connection).await {
                 tracing::warn!(%error, "the job queues are not available yet");
                 tokio::time::sleep(POLL_INTERVAL).await;
@@ -59,8 +59,10 @@ async fn linked(
     let link = Link::open(connection).await?;
     let mut looking = Some(connection.create_channel().await?);
     let mut wakes = WakeQueue::open(&shared.topology, connection, &shared.name).await?;
-    wakes.hear(TO_ALL, true).await?;
-    wakes.hear(&key_of_host(&shared.name), true).await?;
+    wakes.set_subscribed(TO_ALL, true).await?;
+    wakes
+        .set_subscribed(&key_of_host(&shared.name), true)
+        .await?;
     let link = Arc::new(link);
     shared.state.lock().link = Some(Arc::clone(&link));
     let mut next_look = Instant::now();
@@ -70,7 +72,7 @@ async fn linked(
         tokio::select! {
             delivery = wakes.receive() => {
                 if let Some(relays) = handle(shared, &delivery?) {
-                    wakes.hear_jobs(&shared.kinds, !relays).await?;
+                    wakes.set_subscribed_to_jobs(&shared.kinds, !relays).await?;
                     next_look = Instant::now() + LEADER_TIMEOUT;
                     check_health(shared);
                 }
@@ -79,7 +81,7 @@ async fn linked(
                 return Err(std::io::Error::other("the broker closed a job channel").into());
             }
             () = tokio::time::sleep_until(next_look) => {
-                wakes.hear_jobs(&shared.kinds, true).await?;
+                wakes.set_subscribed_to_jobs(&shared.kinds, true).await?;
                 if !has_runs && next_look >= next_probe {
                     has_runs = has_queues_of_runs(shared, connection).await?;
                     next_probe = next_look + PROBE;
@@ -140,7 +142,7 @@ fn handle(shared: &Arc<Shared>, delivery: &Delivery) -> Option<bool> {
                 for queue in JobQueue::all(*kind) {
                     state.note_reported(queue, depth(queue.name(&shared.topology)));
                 }
-                let quarantined = depth(shared.topology.quarantine(kind.name()));
+                let quarantined = depth(shared.topology.quarantine_queue(kind.name()));
                 state.quarantined.insert(*kind, quarantined);
             }
             if state.ready_of(&shared.kinds) > 0 {
@@ -155,7 +157,7 @@ fn handle(shared: &Arc<Shared>, delivery: &Delivery) -> Option<bool> {
 /// Handles a gateway's notice that it queued a job. Unless it was chosen for the job, a host that
 /// would have to fetch the package waits briefly, so that hosts that have it pull first. If none of
 /// them is free, the job is still queued afterwards.
-fn note_wake(shared: &Arc<Shared>, key: &str, wake: Option<Wake>, is_chosen: bool) {
+fn note_wake(shared: &Arc<Shared>, key: &str, wake: Option<WakeNotice>, is_chosen: bool) {
     if let Some(queue) = JobQueue::with_key(&shared.kinds, key) {
         let is_unable = wake.as_ref().is_some_and(|wake| {
             let program = wake.program.as_ref();
@@ -203,7 +205,7 @@ async fn look(
             shared.state.lock().ready.insert(queue, depth);
             any |= depth > 0;
         }
-        let depth = depth(shared.topology.quarantine(kind.name())).await?;
+        let depth = depth(shared.topology.quarantine_queue(kind.name())).await?;
         shared.state.lock().quarantined.insert(*kind, depth);
         any |= depth > 0;
     }
@@ -217,7 +219,7 @@ async fn look(
 fn check_health(shared: &Arc<Shared>) {
     let now = shared.now();
     let mut state = shared.state.lock();
-    if state.health.unfit().is_some() {
+    if state.health.unfit_reason().is_some() {
         let since = *state.unfit_since.get_or_insert(now);
         if now.saturating_sub(since) >= UNFIT_FOR {
             tracing::warn!("checking whether this host can judge again");
@@ -227,7 +229,7 @@ fn check_health(shared: &Arc<Shared>) {
     } else {
         state.unfit_since = None;
     }
-    let test = state.health.must_test_itself() && !state.testing;
+    let test = state.health.needs_self_test() && !state.testing;
     state.testing |= test;
     drop(state);
     if test {
@@ -245,7 +247,7 @@ fn test_oneself(shared: &Arc<Shared>) {
             tracing::error!(reason, "this host cannot judge and accepts no work");
         }
         let mut state = shared.state.lock();
-        state.health.self_tested(outcome);
+        state.health.record_self_test(outcome);
         state.testing = false;
         drop(state);
         shared.wake.notify_one();

@@ -17,15 +17,15 @@ use tokio::runtime::Handle;
 use tokio::sync::{Notify, watch};
 
 use super::link::PULLS;
+use super::local_content::LocalContent;
 use super::outbox::Outbox;
 use super::passing::PreparingGuard;
 use super::pull::fetch;
-use super::shared::{Differences, HasLanguage, Lacks, Place, SelfTest, Shared};
-use super::shelf::Shelf;
+use super::shared::{CapabilityCheck, HasLanguage, Place, SelfTest, Shared, ToolchainDifferences};
 use crate::broker::Broker;
 use crate::publisher::Publisher;
 use crate::topology::{JobQueue, Topology};
-use crate::transfer::Transfer;
+use crate::transfer::TransferClient;
 
 /// The dependencies and settings of a judgehost in a cluster.
 pub struct HostParts {
@@ -46,13 +46,13 @@ pub struct HostParts {
     /// The path of the outbox file.
     pub outbox: PathBuf,
     /// Fetches packages and large files. If it is `None`, everything must be available locally.
-    pub transfer: Option<Transfer>,
+    pub transfer: Option<TransferClient>,
     /// The locally available packages and files.
-    pub shelf: Arc<dyn Shelf>,
+    pub shelf: Arc<dyn LocalContent>,
     /// Reports what this host lacks to judge a submission.
-    pub lacks: Lacks,
+    pub lacks: CapabilityCheck,
     /// Compares the toolchains that a submission needs with the listed ones.
-    pub differences: Differences,
+    pub differences: ToolchainDifferences,
     /// Tells from the notice of a job whether to pull it at once.
     pub has_language: HasLanguage,
     /// Tests whether this host can judge.
@@ -126,14 +126,14 @@ impl AmqpJobs {
 
     /// Returns the reason why this host accepts no work, if any.
     #[must_use]
-    pub fn unfit(&self) -> Option<String> {
+    pub fn unfit_reason(&self) -> Option<String> {
         let state = self.shared.state.lock();
-        state.health.unfit().map(ToString::to_string)
+        state.health.unfit_reason().map(ToString::to_string)
     }
 
     /// Records the result of a self-test.
-    pub fn self_tested(&self, outcome: Result<(), String>) {
-        self.shared.state.lock().health.self_tested(outcome);
+    pub fn record_self_test(&self, outcome: Result<(), String>) {
+        self.shared.state.lock().health.record_self_test(outcome);
         self.shared.wake.notify_one();
     }
 
@@ -159,7 +159,7 @@ impl AmqpJobs {
 
     /// Waits until the broker has received every verdict and acknowledgement. Call this after
     /// [`AmqpJobs::stop_pulling`], once no judgement is running.
-    pub async fn drained(&self) {
+    pub async fn wait_until_drained(&self) {
         let link = self.shared.state.lock().link.take();
         self.shared.outbox.emptied().await;
         // A judged job that is not acknowledged would be judged again on another host.
@@ -228,7 +228,7 @@ impl JobSource for AmqpJobs {
         let Some(held) = state.held.get(&judgement) else {
             return false;
         };
-        let run = held.envelope.head();
+        let run = held.envelope.without_files();
         let may_stop = run.extras.snippet.is_some_and(|head| head.may_stop);
         let is_first_turn = held.attempt == 1 && !held.passed.is_restarted;
         let has_backlog = state.ready_in(Place::Jobs(JobQueue::of(held.pool, run))) > 0;
@@ -251,7 +251,7 @@ impl JobSource for AmqpJobs {
     fn settle(&self, judgement: JudgementId) {
         let held = self.shared.state.lock().held.remove(&judgement);
         if let Some(held) = held {
-            self.shared.faults.deadly("verdict-noted");
+            self.shared.faults.crash_point("verdict-noted");
             self.shared.acknowledge(held.acker);
         }
         self.shared.wake.notify_one();
@@ -264,7 +264,9 @@ impl JobSource for AmqpJobs {
         };
         if job.attempt > held.attempt {
             let id = job.judgement.submission;
-            state.health.failed(id, "an attempt to judge failed here");
+            state
+                .health
+                .record_failure(id, "an attempt to judge failed here");
         }
         drop(state);
         self.shared.requeue(held.acker);

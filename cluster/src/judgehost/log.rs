@@ -15,7 +15,7 @@ use super::jobs::AmqpJobs;
 use super::outbox::Receipt;
 use super::outbox_file::Name;
 use super::shared::Shared;
-use crate::messages::{Judged, StreamMessage};
+use crate::messages::{StreamMessage, VerdictMessage};
 use crate::publisher::Message;
 
 /// The event log of a judgehost. Cheap to clone.
@@ -50,7 +50,7 @@ impl EventLog for HostLog {
                 progress => self
                     .shared
                     .publisher
-                    .transient(self.shared.progress(progress)),
+                    .publish_transient(self.shared.progress(progress)),
             }
         }
         async move {
@@ -98,14 +98,14 @@ impl Shared {
                 if held.lacked_memory || lacking.is_some() {
                     return Ok(self.pass_on_late(judgement, held, reason));
                 }
-                state.health.failed(judgement.submission, reason);
+                state.health.record_failure(judgement.submission, reason);
             }
-            _ => state.health.judged(),
+            _ => state.health.record_verdict(),
         }
         drop(state);
         self.wake.notify_one();
-        let content = of.content();
-        let message = StreamMessage::Judged(Box::new(Judged { report, of }));
+        let content = of.content_hash();
+        let message = StreamMessage::Judged(Box::new(VerdictMessage { report, of }));
         Ok(self.outbox.send(message, Name { judgement, content }))
     }
 

@@ -14,7 +14,7 @@ use supervision::clock::Clock;
 use tokio::sync::{Notify, oneshot};
 
 use super::outbox_file::{Name, OutboxFile};
-use crate::messages::{JUDGED, StreamMessage, publish_fitting};
+use crate::messages::{JUDGED_TYPE, StreamMessage, publish_fitting};
 use crate::publisher::{Message, PublishError, Publisher};
 use crate::rules::{self, Millis};
 use crate::topology::Topology;
@@ -181,7 +181,7 @@ impl Outbox {
         };
         match publish_fitting(&self.publisher, message, PUBLISH_TIMEOUT).await {
             Ok(()) => {
-                self.faults.deadly("verdict-confirmed");
+                self.faults.crash_point("verdict-confirmed");
                 return self.end(id, Ok(())).await;
             }
             Err(error @ PublishError::TooLarge) => {
@@ -197,7 +197,7 @@ impl Outbox {
         }
         let mut state = self.state.lock();
         state.in_flight.remove(&id);
-        state.core.unknown(&id, self.now());
+        state.core.record_unconfirmed(&id, self.now());
     }
 
     /// Writes a verdict to the file or reads it from there, and returns its message. Blocks.
@@ -210,7 +210,7 @@ impl Outbox {
         };
         let Some(verdict) = self.state.lock().unwritten.get(&id).cloned() else {
             let body = self.file.lock().read(id)?;
-            return Some(encode(&StreamMessage::read(JUDGED, &body).ok()?));
+            return Some(encode(&StreamMessage::read(JUDGED_TYPE, &body).ok()?));
         };
         let message = encode(&verdict);
         let mut file = self.file.lock();
@@ -249,7 +249,7 @@ impl Outbox {
         if result.is_err() {
             state.written.remove(&id);
         }
-        state.core.confirmed(id);
+        state.core.record_confirm(id);
         for sender in state.waiting.remove(&id).unwrap_or_default() {
             // The receiver may have been dropped. The verdict is published either way.
             let _ = sender.send(result.clone());

@@ -14,10 +14,10 @@ use tokio::sync::oneshot;
 
 use super::outbox::Receipt;
 use super::shared::{Held, Shared};
-use crate::messages::{Envelope, passed_job};
+use crate::messages::{Envelope, passed_job_message};
 use crate::operating::AnnouncedPause;
 use crate::publisher::Message;
-use crate::rules::passing::{Lack, Passed};
+use crate::rules::passing::{MissingResource, PassingHistory};
 use crate::topology;
 
 /// Timeout for one publish.
@@ -29,7 +29,7 @@ const BACKOFF: ExponentialBuilder = ExponentialBuilder::new()
     .without_max_times();
 /// Maximum time to hold a job while publishing fails. The broker requeues a delivery after half an
 /// hour.
-const HELD_AT_MOST: Duration = Duration::from_secs(1200);
+const MAX_HOLD: Duration = Duration::from_secs(1200);
 
 /// A guard for a judgement that this host works on without a slot. The judgement is announced until
 /// the guard is dropped, so that it is not considered lost.
@@ -64,7 +64,7 @@ impl Shared {
         envelope: &Envelope,
         package: Option<&ProblemPackage>,
     ) -> Option<String> {
-        (self.lacks)(envelope.head(), package)
+        (self.lacks)(envelope.without_files(), package)
     }
 
     /// Like [`Shared::lacking`], but reads the package's programs on a thread that may block.
@@ -76,7 +76,7 @@ impl Shared {
         match package.cloned() {
             Some(package) if actors::judge::has_jury_programs(&package) => {
                 let lacks = Arc::clone(&self.lacks);
-                let head = envelope.head().clone();
+                let head = envelope.without_files().clone();
                 let found = supervision::blocking(move || lacks(&head, Some(&*package)));
                 // After a failure, judging finds out what is missing.
                 found.await.ok().flatten()
@@ -86,10 +86,14 @@ impl Shared {
     }
 
     /// Returns the history to pass a job on with, if a pause keeps it from starting.
-    pub(super) fn pausing(&self, envelope: &Envelope, passed: &Passed) -> Option<Passed> {
+    pub(super) fn pausing(
+        &self,
+        envelope: &Envelope,
+        passed: &PassingHistory,
+    ) -> Option<PassingHistory> {
         let stops = |pause: &AnnouncedPause| pause.stops(envelope, passed);
         let is_stopped = self.state.lock().problem_pauses.iter().any(stops);
-        is_stopped.then(|| passed.clone().paused())
+        is_stopped.then(|| passed.clone().record_paused())
     }
 
     /// Returns the history to pass a job on with, if this host should leave it to one with the
@@ -98,16 +102,16 @@ impl Shared {
         &self,
         envelope: &Envelope,
         package: Option<&ProblemPackage>,
-        passed: &Passed,
-    ) -> Option<Passed> {
-        let needed = (self.differences)(envelope.head(), package);
+        passed: &PassingHistory,
+    ) -> Option<PassingHistory> {
+        let needed = (self.differences)(envelope.without_files(), package);
         let (language, _) = needed
             .iter()
             .find(|(id, differs)| *differs && !passed.waived.contains(id))?;
         let submission = envelope.id();
         tracing::info!(%submission, language, "the API lists another toolchain; passing a job on");
         let mut passed = passed.clone();
-        passed.yielded(needed.into_iter().map(|it| it.0).collect());
+        passed.record_yielded(needed.into_iter().map(|it| it.0).collect());
         Some(passed)
     }
 
@@ -116,18 +120,18 @@ impl Shared {
         &self,
         guard: PreparingGuard,
         envelope: &Envelope,
-        mut passed: Passed,
-        (lack, why): (Lack, &str),
+        mut passed: PassingHistory,
+        (lack, why): (MissingResource, &str),
         acker: Acker,
     ) {
         let judgement = guard.judgement;
         match lack {
-            Lack::Ability => {
+            MissingResource::Ability => {
                 tracing::info!(%judgement, why, "a job needs another judgehost; passing it on")
             }
             _ => tracing::warn!(%judgement, why, "a job cannot be started here; passing it on"),
         }
-        passed.lacked(&self.name, lack, why);
+        passed.record_missing(&self.name, lack, why);
         let message = self.passed(judgement, envelope, &passed);
         self.hand_on(guard, message, acker);
     }
@@ -145,7 +149,7 @@ impl Shared {
                     return shared.acknowledge(acker);
                 };
                 tracing::warn!(%judgement, %error, "failed to pass a job on; retrying");
-                if began.elapsed() > HELD_AT_MOST {
+                if began.elapsed() > MAX_HOLD {
                     return shared.requeue(acker);
                 }
                 tokio::time::sleep(pause).await;
@@ -159,7 +163,7 @@ impl Shared {
     pub(super) fn pass_on_late(&self, judgement: JudgementId, held: &Held, why: &str) -> Receipt {
         tracing::info!(%judgement, why, "a started job needs another judgehost; passing it on");
         let mut passed = held.passed.clone();
-        passed.lacked(&self.name, Lack::Ability, why);
+        passed.record_missing(&self.name, MissingResource::Ability, why);
         passed.needs_memory |= held.lacked_memory;
         self.hand_on_late(self.passed(judgement, &held.envelope, &passed))
     }
@@ -181,13 +185,13 @@ impl Shared {
         &self,
         judgement: JudgementId,
         envelope: &Envelope,
-        passed: &Passed,
+        passed: &PassingHistory,
     ) -> Message {
         metrics::counter!("gavel_jobs_passed_on_total").increment(1);
         Message {
             exchange: self.topology.exchange(),
-            key: topology::PASSED.to_owned(),
-            ..passed_job(envelope.clone(), judgement, passed, self.clock.now())
+            key: topology::PASSED_ROUTING_KEY.to_owned(),
+            ..passed_job_message(envelope.clone(), judgement, passed, self.clock.now())
         }
     }
 }

@@ -8,7 +8,7 @@ use std::error::Error;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use actors::judge::{Environment, precompile};
+use actors::judge::{JudgeEnvironment, precompile};
 use judging::ids::{ContentHash, ProblemId};
 use judging::packages::{self, Leniency};
 
@@ -29,7 +29,7 @@ struct Attempt {
 }
 
 /// Prepares the packages that gateways name, until they fill half of the cache. Runs forever.
-pub async fn prefetch(jobs: AmqpJobs, env: Arc<Environment>, cache_bytes: u64) {
+pub async fn prefetch(jobs: AmqpJobs, env: Arc<JudgeEnvironment>, cache_bytes: u64) {
     let shared = &jobs.shared;
     let mut upcoming = shared.upcoming.subscribe();
     let mut attempts = HashMap::<ContentHash, Attempt>::new();
@@ -82,7 +82,7 @@ fn is_idle(shared: &Shared) -> bool {
 /// Returns what the package takes in the cache, or `None` if a job has interrupted the work.
 async fn prepare(
     shared: &Shared,
-    env: &Environment,
+    env: &JudgeEnvironment,
     problem: &ProblemId,
     hash: ContentHash,
 ) -> Result<Option<u64>, Box<dyn Error>> {
@@ -101,6 +101,7 @@ async fn prepare(
     }
     let path = pinned.path().to_owned();
     let package =
-        supervision::blocking(move || packages::load_with(&path, &Leniency::kept())).await??;
+        supervision::blocking(move || packages::load_with(&path, &Leniency::for_imported()))
+            .await??;
     Ok(precompile(env, &package).await.then_some(pinned.bytes()))
 }

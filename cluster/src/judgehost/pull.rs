@@ -12,7 +12,7 @@ use lapin::options::BasicGetOptions;
 use super::link::Link;
 use super::receiving;
 use super::shared::{Place, Shared, State};
-use crate::rules::delivery::{Origin, Pull};
+use crate::rules::delivery::{PullTarget, SourceQueue};
 use crate::topology::JobQueue;
 
 /// Pulls a job for these pools, if one is queued, and makes it ready for the scheduler.
@@ -34,11 +34,11 @@ pub(super) async fn fetch(shared: &Arc<Shared>, pools: &[PoolKind]) {
             return;
         };
         let (pool, queue, origin) = match under_way.place {
-            Place::Jobs(queue) => (queue.pool, queue.name(&shared.topology), Origin::Job),
+            Place::Jobs(queue) => (queue.pool, queue.name(&shared.topology), SourceQueue::Job),
             Place::Quarantine(pool) => (
                 pool,
-                shared.topology.quarantine(pool.name()),
-                Origin::Quarantine,
+                shared.topology.quarantine_queue(pool.name()),
+                SourceQueue::Quarantine,
             ),
         };
         let options = BasicGetOptions::default();
@@ -69,7 +69,7 @@ fn ready_link(shared: &Shared, pools: &[PoolKind]) -> Option<Arc<Link>> {
 /// A pull in progress.
 struct UnderWay {
     shared: Arc<Shared>,
-    pull: Pull,
+    pull: PullTarget,
     place: Place,
     /// The queue's wake-up count when the pull started.
     wakes: u32,
@@ -125,7 +125,7 @@ impl State {
     }
 
     /// Records that a pull has started. Returns the queue's wake-up count.
-    fn begin_pull(&mut self, place: Place, pull: Pull) -> u32 {
+    fn begin_pull(&mut self, place: Place, pull: PullTarget) -> u32 {
         // Two pulls must not compete for the same job.
         let ready = self.ready_in(place);
         *self.ready_mut(place) = ready.saturating_sub(1);
@@ -160,7 +160,7 @@ mod tests {
     use super::*;
 
     const POOL: PoolKind = PoolKind::Container;
-    const PULL: Pull = Pull::Job(Priority::High);
+    const PULL: PullTarget = PullTarget::Job(Priority::High);
     const QUEUE: JobQueue = JobQueue {
         pool: POOL,
         priority: Priority::High,
@@ -205,7 +205,7 @@ mod tests {
     #[test]
     fn a_pull_under_way_has_its_slot() {
         let mut state = State::default();
-        state.begin_pull(Place::Quarantine(POOL), Pull::Quarantine);
+        state.begin_pull(Place::Quarantine(POOL), PullTarget::Quarantine);
         let slots = state.slots(2);
         assert_eq!((slots.busy, slots.quarantined), (1, true));
     }

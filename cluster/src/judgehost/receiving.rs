@@ -16,9 +16,11 @@ use lapin::message::Delivery;
 use super::outbox_file::Name;
 use super::passing::PreparingGuard;
 use super::shared::{Held, Shared};
-use crate::messages::{Envelope, GENERATION, Judged, StreamMessage, history, number};
-use crate::rules::delivery::{DeliveryAction, JOB_DELIVERIES, Origin, delivery_action};
-use crate::rules::passing::{Lack, Passed};
+use crate::messages::{
+    Envelope, GENERATION_HEADER, StreamMessage, VerdictMessage, integer_header, passing_history,
+};
+use crate::rules::delivery::{DeliveryAction, JOB_DELIVERIES, SourceQueue, delivery_action};
+use crate::rules::passing::{MissingResource, PassingHistory};
 use crate::transfer::TransferError;
 
 /// Timeout for preparing a job. The broker requeues a delivery after half an hour.
@@ -28,7 +30,7 @@ const FETCHING: Duration = Duration::from_secs(1200);
 pub(super) async fn receive(
     shared: &Arc<Shared>,
     pool: PoolKind,
-    origin: Origin,
+    origin: SourceQueue,
     delivery: Delivery,
 ) {
     let kind = delivery.properties.kind().as_ref();
@@ -40,18 +42,18 @@ pub(super) async fn receive(
             return shared.refuse(delivery.acker);
         }
     };
-    let generation = number(&delivery.properties, GENERATION).unwrap_or(1);
+    let generation = integer_header(&delivery.properties, GENERATION_HEADER).unwrap_or(1);
     let judgement = JudgementId {
         submission: envelope.id(),
         generation: u32::try_from(generation).unwrap_or(1),
     };
     let name = Name {
         judgement,
-        content: envelope.content(),
+        content: envelope.content_hash(),
     };
-    let count = number(&delivery.properties, "x-delivery-count");
+    let count = integer_header(&delivery.properties, "x-delivery-count");
     let count = count.and_then(|count| u64::try_from(count).ok());
-    let mut passed = history(&delivery.properties).unwrap_or_default();
+    let mut passed = passing_history(&delivery.properties).unwrap_or_default();
     let attempt = match delivery_action(origin, count, shared.outbox.has(name)) {
         DeliveryAction::RepublishStored => return republish(shared, name, delivery.acker),
         DeliveryAction::ReenterQuarantine => {
@@ -83,7 +85,7 @@ pub(super) async fn receive(
     };
     // Fetch in the background, because it can take minutes and the slot could run other jobs. A
     // quarantined job must run alone, so it keeps its slot.
-    if origin == Origin::Job && arrived.must_be_fetched_for(shared) {
+    if origin == SourceQueue::Job && arrived.must_be_fetched_for(shared) {
         let shared = Arc::clone(shared);
         tokio::spawn(async move {
             arrived.get_ready(&shared).await;
@@ -97,10 +99,10 @@ pub(super) async fn receive(
 /// A received job that needs judging.
 struct Arrived {
     pool: PoolKind,
-    origin: Origin,
+    origin: SourceQueue,
     name: Name,
     envelope: Arc<Envelope>,
-    passed: Passed,
+    passed: PassingHistory,
     acker: Acker,
     /// Announces the job, which would otherwise be considered lost.
     guard: PreparingGuard,
@@ -110,10 +112,10 @@ impl Arrived {
     /// Returns whether files must be fetched and the limit on background fetches allows it. The
     /// limit leaves jobs to hosts that may already have the files.
     fn must_be_fetched_for(&self, shared: &Shared) -> bool {
-        let problem = &self.envelope.head().problem;
+        let problem = &self.envelope.without_files().problem;
         let package = self.envelope.package;
         let is_here = package.is_none_or(|hash| shared.shelf.has(problem, hash));
-        let has_all = is_here && self.envelope.elsewhere().next().is_none();
+        let has_all = is_here && self.envelope.external_file_hashes().next().is_none();
         !has_all && shared.state.lock().preparing.len() <= shared.slots
     }
 
@@ -122,7 +124,7 @@ impl Arrived {
         let judgement = self.name.judgement;
         if self.passed.is_too_large_for(&shared.name) {
             let why = self.passed.why.clone();
-            let lacking = (Lack::Ability, why.as_str());
+            let lacking = (MissingResource::Ability, why.as_str());
             return shared.pass_on(self.guard, &self.envelope, self.passed, lacking, self.acker);
         }
         let prepared = tokio::select! {
@@ -165,8 +167,8 @@ impl Arrived {
                 }
             }
             Err((lack, why)) => {
-                if lack == Lack::Content {
-                    shared.state.lock().health.missed();
+                if lack == MissingResource::Content {
+                    shared.state.lock().health.record_failed_download();
                 }
                 let lacking = (lack, why.as_str());
                 shared.pass_on(self.guard, &self.envelope, self.passed, lacking, self.acker);
@@ -177,10 +179,10 @@ impl Arrived {
 
 /// Returns the attempt number for the scheduler, which gives up after three failures. A job from
 /// quarantine is on its last attempt.
-fn attempt_of(origin: Origin, attempt: u32) -> u32 {
+fn attempt_of(origin: SourceQueue, attempt: u32) -> u32 {
     match origin {
-        Origin::Job => attempt.min(actors::scheduler::MAX_ATTEMPTS),
-        Origin::Quarantine => actors::scheduler::MAX_ATTEMPTS,
+        SourceQueue::Job => attempt.min(actors::scheduler::MAX_ATTEMPTS),
+        SourceQueue::Quarantine => actors::scheduler::MAX_ATTEMPTS,
     }
 }
 
@@ -208,7 +210,7 @@ fn expire(shared: &Arc<Shared>, name: Name, envelope: Arc<Envelope>, acker: Acke
     let now = shared.clock.now();
     let report = expired(name.judgement, now);
     let of = envelope.as_ref().clone();
-    let message = StreamMessage::Judged(Box::new(Judged { report, of }));
+    let message = StreamMessage::Judged(Box::new(VerdictMessage { report, of }));
     let sent = shared.outbox.send(message, name);
     let shared = Arc::clone(shared);
     tokio::spawn(async move {
@@ -224,12 +226,12 @@ fn expired(judgement: JudgementId, now: Timestamp) -> VerdictReport {
     let reason = "the expiry time that its producer set has passed".to_owned();
     VerdictReport {
         message: "expired before it was judged".to_owned(),
-        ..VerdictReport::unjudged(judgement, reason, now)
+        ..VerdictReport::judge_error(judgement, reason, now)
     }
 }
 
 /// The kind of thing that a job lacks to start, and the reason.
-type Lacking = (Lack, String);
+type Lacking = (MissingResource, String);
 
 /// Fetches everything that judging needs beyond the message, or returns why the job cannot start
 /// here.
@@ -241,23 +243,28 @@ async fn prepared(
     let other = {
         let state = shared.state.lock();
         let held = state.held.get(&name.judgement);
-        held.is_some_and(|held| held.envelope.content() != name.content)
+        held.is_some_and(|held| held.envelope.content_hash() != name.content)
     };
     if other {
         let why = "a different submission with the same id is being judged here";
-        return Err((Lack::Content, why.to_owned()));
+        return Err((MissingResource::Content, why.to_owned()));
     }
     let fetching = async {
         let package = package(shared, envelope).await?;
         if let Some(lacking) = shared.find_lacking(envelope, package.as_ref()).await {
             let why = format!("{} lacks {lacking}", shared.name);
-            return Err((Lack::Ability, why));
+            return Err((MissingResource::Ability, why));
         }
         Ok((submission(shared, envelope).await?, package))
     };
     let fetched = tokio::time::timeout(FETCHING, fetching).await;
     // The download continues, so the package is available when the job is redelivered.
-    let late = |_| (Lack::Content, "timed out fetching its package".to_owned());
+    let late = |_| {
+        (
+            MissingResource::Content,
+            "timed out fetching its package".to_owned(),
+        )
+    };
     fetched.map_err(late)?
 }
 
@@ -268,17 +275,17 @@ async fn package(
     shared: &Shared,
     envelope: &Envelope,
 ) -> Result<Option<Arc<ProblemPackage>>, Lacking> {
-    if envelope.head().is_snippet() {
+    if envelope.without_files().is_standalone_run() {
         return Ok(None);
     }
-    let problem = &envelope.head().problem;
+    let problem = &envelope.without_files().problem;
     let wanted = envelope.package;
     let shelf = &shared.shelf;
-    let broken = |why| (Lack::Content, why);
+    let broken = |why| (MissingResource::Content, why);
     let Some(hash) = wanted else {
         let any = shelf.package(problem, None).map_err(broken)?;
         let none = || format!("its job names no version of problem {problem}, and none is here");
-        return any.map(Some).ok_or_else(|| (Lack::Gone, none()));
+        return any.map(Some).ok_or_else(|| (MissingResource::Gone, none()));
     };
     if shelf.has(problem, hash) {
         return shelf.package(problem, wanted).map_err(broken);
@@ -291,7 +298,7 @@ async fn package(
     }
     let nowhere = || {
         let why = format!("package {hash} of {problem}: {NOWHERE}");
-        (Lack::Content, why)
+        (MissingResource::Content, why)
     };
     let transfer = shared.transfer.as_ref().ok_or_else(nowhere)?;
     let mut package = transfer.package(problem, hash).await;
@@ -313,14 +320,19 @@ async fn package(
 /// Returns the submission with all its files.
 async fn submission(shared: &Shared, envelope: &Envelope) -> Result<Submission, Lacking> {
     let mut contents = std::collections::HashMap::new();
-    for hash in envelope.elsewhere() {
+    for hash in envelope.external_file_hashes() {
         let content = match (shared.shelf.artifact(hash), &shared.transfer) {
             (Some(content), _) => content,
             (None, Some(transfer)) => {
                 let content = transfer.artifact(hash).await;
                 content.map_err(|error| lacking(&error))?
             }
-            (None, None) => return Err((Lack::Content, format!("content {hash}: {NOWHERE}"))),
+            (None, None) => {
+                return Err((
+                    MissingResource::Content,
+                    format!("content {hash}: {NOWHERE}"),
+                ));
+            }
         };
         contents.insert(hash, content);
     }
@@ -328,7 +340,7 @@ async fn submission(shared: &Shared, envelope: &Envelope) -> Result<Submission, 
         let content = contents.get(&hash).cloned();
         content.ok_or_else(|| {
             (
-                Lack::Content,
+                MissingResource::Content,
                 format!("content {hash} is not available here"),
             )
         })
@@ -337,13 +349,13 @@ async fn submission(shared: &Shared, envelope: &Envelope) -> Result<Submission, 
 
 fn lacking(error: &TransferError) -> Lacking {
     let lack = match error {
-        TransferError::NotFound(_) => Lack::Gone,
-        _ => Lack::Content,
+        TransferError::NotFound(_) => MissingResource::Gone,
+        _ => MissingResource::Content,
     };
     (lack, error.to_string())
 }
 
 fn aborted(error: tokio::task::JoinError) -> Lacking {
     let why = format!("the task that reads the package was aborted: {error}");
-    (Lack::Content, why)
+    (MissingResource::Content, why)
 }

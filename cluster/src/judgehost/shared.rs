@@ -24,26 +24,27 @@ use tokio::runtime::Handle;
 use tokio::sync::{Notify, watch};
 
 use super::link::Link;
+use super::local_content::LocalContent;
 use super::outbox::Outbox;
-use super::shelf::Shelf;
 use crate::broker::Broker;
 use crate::messages::{Envelope, UpcomingPackages};
 use crate::operating::AnnouncedPause;
 use crate::publisher::Publisher;
 use crate::rules::Millis;
-use crate::rules::delivery::{Origin, Pull, PullOrder, Slots, Waiting};
+use crate::rules::delivery::{PullOrder, PullTarget, QueuedKinds, Slots, SourceQueue};
 use crate::rules::host_health::HostHealth;
-use crate::rules::passing::Passed;
+use crate::rules::passing::PassingHistory;
 use crate::topology::{JobQueue, Topology};
-use crate::transfer::Transfer;
+use crate::transfer::TransferClient;
 
 /// Returns what this host lacks to judge a submission, as far as is known before judging starts.
 /// Without a package, it checks only what does not depend on one.
-pub type Lacks = Arc<dyn Fn(&Submission, Option<&ProblemPackage>) -> Option<String> + Send + Sync>;
+pub type CapabilityCheck =
+    Arc<dyn Fn(&Submission, Option<&ProblemPackage>) -> Option<String> + Send + Sync>;
 
 /// Returns the languages that judging a submission needs, its own first. Each comes with whether
 /// the API lists another toolchain than this host's. It may be empty if none of them differs.
-pub type Differences =
+pub type ToolchainDifferences =
     Arc<dyn Fn(&Submission, Option<&ProblemPackage>) -> Vec<(String, bool)> + Send + Sync>;
 
 /// Whether this host may have a language for the jobs of a pool.
@@ -58,9 +59,9 @@ pub(super) struct Held {
     pub(super) envelope: Arc<Envelope>,
     /// The pool from whose queues it was pulled.
     pub(super) pool: PoolKind,
-    pub(super) origin: Origin,
+    pub(super) origin: SourceQueue,
     /// The job's history of being passed on.
-    pub(super) passed: Passed,
+    pub(super) passed: PassingHistory,
     /// The attempt number that the scheduler was given.
     pub(super) attempt: u32,
     /// The package that was loaded for the job, if any.
@@ -89,7 +90,7 @@ pub(super) struct State {
     /// Those numbers when the leader last reported the depths.
     pub(super) wakes_at_report: HashMap<JobQueue, u32>,
     /// Pulls in progress.
-    pub(super) pulls: Vec<Pull>,
+    pub(super) pulls: Vec<PullTarget>,
     pub(super) order: PullOrder,
     /// For each priority, whether the queue for runs has the next turn.
     pub(super) runs_are_next: [bool; 3],
@@ -117,10 +118,10 @@ pub(super) struct Shared {
     pub(super) slots: usize,
     pub(super) kinds: Vec<PoolKind>,
     pub(super) outbox: Outbox,
-    pub(super) transfer: Option<Transfer>,
-    pub(super) shelf: Arc<dyn Shelf>,
-    pub(super) lacks: Lacks,
-    pub(super) differences: Differences,
+    pub(super) transfer: Option<TransferClient>,
+    pub(super) shelf: Arc<dyn LocalContent>,
+    pub(super) lacks: CapabilityCheck,
+    pub(super) differences: ToolchainDifferences,
     pub(super) has_language: HasLanguage,
     pub(super) self_test: SelfTest,
     pub(super) faults: Faults,
@@ -142,8 +143,8 @@ impl State {
         Slots {
             total,
             busy: busy().count() + self.pulls.len(),
-            quarantined: busy().any(|held| held.origin == Origin::Quarantine)
-                || self.pulls.contains(&Pull::Quarantine),
+            quarantined: busy().any(|held| held.origin == SourceQueue::Quarantine)
+                || self.pulls.contains(&PullTarget::Quarantine),
         }
     }
 
@@ -158,15 +159,15 @@ impl State {
 
     /// Returns a queue in which this pull would find a job for these pools. Runs and submissions
     /// take turns.
-    pub(super) fn place_for(&self, pools: &[PoolKind], pull: Pull) -> Option<Place> {
+    pub(super) fn place_for(&self, pools: &[PoolKind], pull: PullTarget) -> Option<Place> {
         let places = [false, true].into_iter().flat_map(|is_second| {
             pools.iter().map(move |&pool| match pull {
-                Pull::Job(priority) => Place::Jobs(JobQueue {
+                PullTarget::Job(priority) => Place::Jobs(JobQueue {
                     pool,
                     priority,
                     of_runs: self.runs_are_next[priority as usize] != is_second,
                 }),
-                Pull::Quarantine => Place::Quarantine(pool),
+                PullTarget::Quarantine => Place::Quarantine(pool),
             })
         });
         places.into_iter().find(|place| self.ready_in(*place) > 0)
@@ -180,13 +181,13 @@ impl State {
     }
 
     /// Returns which kinds of jobs are queued for these pools.
-    pub(super) fn waiting(&self, pools: &[PoolKind]) -> Waiting {
-        let any = |priority| self.place_for(pools, Pull::Job(priority)).is_some();
-        Waiting {
+    pub(super) fn waiting(&self, pools: &[PoolKind]) -> QueuedKinds {
+        let any = |priority| self.place_for(pools, PullTarget::Job(priority)).is_some();
+        QueuedKinds {
             high: any(Priority::High),
             normal: any(Priority::Normal),
             low: any(Priority::Low),
-            quarantine: self.place_for(pools, Pull::Quarantine).is_some(),
+            quarantine: self.place_for(pools, PullTarget::Quarantine).is_some(),
         }
     }
 

@@ -1,12 +1,12 @@
 //! The message format of a submission, with the metadata needed for judging and replying.
 
-use judging::content::Content;
+use judging::content::SubmissionContent;
 use judging::ids::{ContentHash, ContestId, ProblemId, SubmissionId, Timestamp};
 use judging::submissions::{SourceFile, Submission};
 use serde::{Deserialize, Serialize};
 use store::{Store, StoreError};
 
-use super::INLINE_BYTES;
+use super::MAX_INLINE_BYTES;
 
 /// A file of a submission, or the hash of a file that is sent in a separate message.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -80,7 +80,7 @@ pub struct Envelope {
     /// Whether it was published again by a replica because the stream had lost it.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub restored: bool,
-    /// See [`store::Replicated::key_free_at`].
+    /// See [`store::ReplicatedEntry::key_free_at`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub key_free_at: Option<u64>,
 }
@@ -88,7 +88,7 @@ pub struct Envelope {
 /// The metadata of a job, stored while its submission is deferred.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct JobNote {
+pub struct JobMetadata {
     /// As in [`Envelope::package`].
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub package: Option<ContentHash>,
@@ -108,7 +108,7 @@ pub struct JobNote {
     pub of: Option<(ContestId, ProblemId)>,
 }
 
-impl JobNote {
+impl JobMetadata {
     /// Serialises the note.
     #[must_use]
     pub fn bytes(&self) -> Vec<u8> {
@@ -131,7 +131,7 @@ impl Envelope {
         let files = std::mem::take(&mut submission.files).into_iter();
         let files = files
             .map(|file| {
-                if file.content.len() <= INLINE_BYTES {
+                if file.content.len() <= MAX_INLINE_BYTES {
                     return File::Here(file);
                 }
                 let name = file.name;
@@ -157,12 +157,12 @@ impl Envelope {
         (envelope, large)
     }
 
-    /// Returns a stored submission for comparison with [`Envelope::repeats`]. It has only the
-    /// hashes of the files, so it needs no object store and must not be published.
+    /// Returns a stored submission for comparison with [`Envelope::has_same_content`]. It has only
+    /// the hashes of the files, so it needs no object store and must not be published.
     ///
     /// # Errors
     /// Fails if the store cannot be read.
-    pub fn stored(store: &Store, id: SubmissionId) -> Result<Option<Self>, StoreError> {
+    pub fn from_stored(store: &Store, id: SubmissionId) -> Result<Option<Self>, StoreError> {
         let Some((mut submission, hashes)) = store.submission_with_hashes(id)? else {
             return Ok(None);
         };
@@ -179,8 +179,8 @@ impl Envelope {
 
     /// Returns the job's metadata.
     #[must_use]
-    pub fn job_note(&self) -> JobNote {
-        JobNote {
+    pub fn job_metadata(&self) -> JobMetadata {
+        JobMetadata {
             package: self.package,
             reply: self.reply.clone(),
             traceparent: self.traceparent.clone(),
@@ -190,8 +190,8 @@ impl Envelope {
         }
     }
 
-    /// Restores the metadata that [`Envelope::job_note`] returned.
-    pub fn take_note(&mut self, note: JobNote) {
+    /// Restores the metadata that [`Envelope::job_metadata`] returned.
+    pub fn restore_job_metadata(&mut self, note: JobMetadata) {
         self.package = note.package;
         self.reply = note.reply;
         self.traceparent = note.traceparent;
@@ -207,28 +207,28 @@ impl Envelope {
 
     /// The submission without its files.
     #[must_use]
-    pub fn head(&self) -> &Submission {
+    pub fn without_files(&self) -> &Submission {
         &self.submission
     }
 
     /// The hashes of the files that are not in the envelope.
-    pub fn elsewhere(&self) -> impl Iterator<Item = ContentHash> {
+    pub fn external_file_hashes(&self) -> impl Iterator<Item = ContentHash> {
         self.files.iter().filter_map(|file| match file {
             File::Elsewhere { hash, .. } => Some(*hash),
             File::Here(_) => None,
         })
     }
 
-    /// Returns whether another envelope has the same [`Envelope::content`].
+    /// Returns whether another envelope has the same [`Envelope::content_hash`].
     #[must_use]
-    pub fn repeats(&self, other: &Self) -> bool {
-        self.content() == other.content()
+    pub fn has_same_content(&self, other: &Self) -> bool {
+        self.content_hash() == other.content_hash()
     }
 
-    /// Returns its [`Content::job_hash`].
+    /// Returns its [`SubmissionContent::job_hash`].
     #[must_use]
-    pub fn content(&self) -> ContentHash {
-        Content::of(&self.submission).job_hash(self.files.iter().map(File::named))
+    pub fn content_hash(&self) -> ContentHash {
+        SubmissionContent::of(&self.submission).job_hash(self.files.iter().map(File::named))
     }
 
     /// Rebuilds the submission. `find` looks up the content of a large file by its hash.

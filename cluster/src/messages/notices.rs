@@ -7,12 +7,12 @@ use judging::ids::{ContentHash, ProblemId};
 use lapin::BasicProperties;
 use serde::{Deserialize, Serialize};
 
-use super::Wake;
+use super::WakeNotice;
 use crate::publisher::Message;
 use crate::topology::Topology;
 
 /// The entry of an announcement's `reads` by which a judgehost says that it can be woken alone.
-pub const RELAYED_WAKES: &str = "relayed-wakes";
+pub const RELAYED_WAKES_CAPABILITY: &str = "relayed-wakes";
 
 /// The routing key of notices for all judgehosts.
 pub(crate) const TO_ALL: &str = "all";
@@ -33,7 +33,7 @@ pub(crate) enum Notice {
     /// A relayed wake-up message and its routing key.
     Job {
         key: String,
-        wake: Wake,
+        wake: WakeNotice,
     },
     Packages(UpcomingPackages),
 }

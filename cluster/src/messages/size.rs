@@ -4,13 +4,13 @@ use std::time::Duration;
 
 use judging::judgements::VerdictReport;
 
-use super::Judged;
+use super::VerdictMessage;
 use crate::publisher::{Message, PublishError, Publisher};
 
 /// RabbitMQ 4 takes messages of up to 16 MiB by default.
 pub(super) const MAX_BYTES: usize = 15 << 20;
 
-impl Judged {
+impl VerdictMessage {
     /// Encodes it in at most `max_bytes`, unless its submission alone is larger. A report that
     /// cannot be shortened enough becomes a judge error, because scores are computed from its runs.
     pub(super) fn encode(&self, max_bytes: usize) -> Vec<u8> {
@@ -28,7 +28,7 @@ impl Judged {
         let reason = "the report is too large for the broker: raise its max_message_size";
         let mut smaller = Self {
             of: self.of.clone(),
-            report: VerdictReport::unjudged(judgement, reason.to_owned(), ended_at),
+            report: VerdictReport::judge_error(judgement, reason.to_owned(), ended_at),
         };
         smaller
             .report
@@ -55,13 +55,13 @@ pub(crate) async fn publish_fitting(
             .properties
             .kind()
             .as_ref()
-            .is_some_and(|it| it.as_str() == super::JUDGED);
+            .is_some_and(|it| it.as_str() == super::JUDGED_TYPE);
         if result != Err(PublishError::TooLarge) || !is_verdict {
             return result;
         }
         let body = message.body;
         let smaller = supervision::blocking(move || {
-            let judged: Judged = serde_json::from_slice(&body).ok()?;
+            let judged: VerdictMessage = serde_json::from_slice(&body).ok()?;
             Some(judged.encode(body.len() / 4 * 3)).filter(|it| it.len() < body.len())
         });
         message.body = smaller.await.ok().flatten().ok_or(PublishError::TooLarge)?;
@@ -71,7 +71,7 @@ pub(crate) async fn publish_fitting(
 #[cfg(test)]
 mod tests {
     use judging::judgements::Attachment;
-    use judging::outputs::{Kept, STDOUT, attach};
+    use judging::outputs::{OutputState, STDOUT, output_attachment};
     use judging::verdicts::Verdict;
     use store::samples;
 
@@ -87,20 +87,25 @@ mod tests {
                 name: "judgeimage.png".to_owned(),
                 content: vec![0xff; 9000],
             };
-            run.attachments = vec![image, attach(STDOUT, "é".repeat(1000).into(), false)];
+            run.attachments = vec![
+                image,
+                output_attachment(STDOUT, "é".repeat(1000).into(), false),
+            ];
         }
         let of = Envelope::pack(samples::submission(1, "ada")).0;
-        let body = Judged { report, of }.encode(max_bytes);
+        let body = VerdictMessage { report, of }.encode(max_bytes);
         assert!(body.len() <= max_bytes, "{} of {max_bytes}", body.len());
-        serde_json::from_slice::<Judged>(&body).unwrap().report
+        serde_json::from_slice::<VerdictMessage>(&body)
+            .unwrap()
+            .report
     }
 
     #[test]
     fn a_verdict_loses_its_largest_parts_first_and_keeps_its_runs() {
         for (max_bytes, attachments, kept) in [
-            (MAX_BYTES, 2, Kept::Whole),
-            (200_000, 1, Kept::Whole),
-            (20_000, 1, Kept::Cut),
+            (MAX_BYTES, 2, OutputState::Whole),
+            (200_000, 1, OutputState::Whole),
+            (20_000, 1, OutputState::Cut),
         ] {
             let report = encoded_in(max_bytes);
             assert_eq!((report.verdict, report.runs.len()), (Verdict::Wa, 20));

@@ -37,17 +37,20 @@ fn check(message: &StreamMessage) {
     assert_eq!(&read, message);
     assert_eq!(read.id(), message.id());
     let properties = message.properties(Timestamp(1_234_567));
-    assert_eq!(number(&properties, AT), Some(1_234_567));
+    assert_eq!(
+        integer_header(&properties, TIMESTAMP_HEADER),
+        Some(1_234_567)
+    );
 }
 
 #[test]
 fn large_files_are_left_behind_and_found_again() {
-    let large = vec![b'x'; INLINE_BYTES + 1];
+    let large = vec![b'x'; MAX_INLINE_BYTES + 1];
     let original = submission(&[b"int main(){}", &large, b"\xff\xfe"]);
     let (envelope, behind) = Envelope::pack(original.clone());
     assert_eq!(behind, std::slice::from_ref(&large));
     let hash = ContentHash::of(&large);
-    assert_eq!(envelope.elsewhere().collect::<Vec<_>>(), [hash]);
+    assert_eq!(envelope.external_file_hashes().collect::<Vec<_>>(), [hash]);
     let message = StreamMessage::Accepted(Box::new(envelope.clone()));
     assert!(message.body().len() < 2_000);
     check(&message);
@@ -61,10 +64,13 @@ fn the_content_is_what_a_repetition_repeats() {
     let pack = |submission: &Submission| Envelope::pack(submission.clone()).0;
     let same = |one: &Submission, other: &Submission| {
         let (one, other) = (pack(one), pack(other));
-        assert_eq!(one.repeats(&other), one.content() == other.content());
-        one.repeats(&other)
+        assert_eq!(
+            one.has_same_content(&other),
+            one.content_hash() == other.content_hash()
+        );
+        one.has_same_content(&other)
     };
-    let large = vec![b'x'; INLINE_BYTES + 1];
+    let large = vec![b'x'; MAX_INLINE_BYTES + 1];
     let original = submission(&[b"a", &large]);
     let mut again = original.clone();
     again.received_at = Timestamp(99);
@@ -100,8 +106,8 @@ fn a_verdict_carries_its_submission() {
         started_at: Timestamp(1),
         ended_at: Timestamp(2),
     };
-    let message = StreamMessage::Judged(Box::new(Judged { report, of }));
-    assert!(message.may_come_under("ev.judged"));
+    let message = StreamMessage::Judged(Box::new(VerdictMessage { report, of }));
+    assert!(message.allows_routing_key("ev.judged"));
     check(&message);
     check(&StreamMessage::Artifact(vec![0, 255, 10]));
     check(&StreamMessage::Released(vec![judgement.submission]));
@@ -116,14 +122,17 @@ fn under_the_key_of_verdicts_only_verdicts_are_believed() {
         StreamMessage::Artifact(vec![1]),
         StreamMessage::Skip(7),
         StreamMessage::Start(StartMarker {
-            history: store::History::default(),
+            history: store::ReplicaHistory::default(),
             decided_at: 0,
-            base: crate::rules::history::Base::Stream { compared_after: 0 },
+            base: crate::rules::history::HistoryBase::Stream { compared_after: 0 },
         }),
         StreamMessage::Accepted(Box::new(of)),
     ] {
-        assert!(!message.may_come_under("ev.judged"), "{message:?}");
-        assert!(message.may_come_under("job.container.high"), "{message:?}");
+        assert!(!message.allows_routing_key("ev.judged"), "{message:?}");
+        assert!(
+            message.allows_routing_key("job.container.high"),
+            "{message:?}"
+        );
     }
 }
 
@@ -133,7 +142,7 @@ fn what_makes_no_sense_is_said() {
         StreamMessage::read("x", b""),
         Err(UnreadableMessage::Type(_))
     ));
-    for kind in [ACCEPTED, JUDGED, PROGRESS] {
+    for kind in [ACCEPTED_TYPE, JUDGED_TYPE, PROGRESS_TYPE] {
         let read = StreamMessage::read(kind, b"{}");
         assert!(matches!(read, Err(UnreadableMessage::Body(_))), "{kind}");
     }

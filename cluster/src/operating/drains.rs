@@ -12,7 +12,7 @@ use utoipa::ToSchema;
 use crate::rules::presence::Role;
 
 /// The record of the list.
-pub const DRAINED: RecordType<DrainList, 0> = RecordType::new(CLUSTER, "drained");
+pub const DRAIN_LIST_RECORD: RecordType<DrainList, 0> = RecordType::new(CLUSTER, "drained");
 /// The order in which members were drained.
 pub const DRAIN_ORDER: RecordType<Vec<MemberName>, 0> = RecordType::new(CLUSTER, "drain-order");
 /// The maximum length of the list, which is part of every gateway's announcement.
@@ -42,7 +42,7 @@ impl DrainList {
     /// # Errors
     /// Fails if the store cannot be read.
     pub fn read(records: &Records) -> Result<Self, RecordError> {
-        Ok(records.get(&DRAINED.key([]))?.unwrap_or_default())
+        Ok(records.get(&DRAIN_LIST_RECORD.key([]))?.unwrap_or_default())
     }
 
     /// Returns whether this member is drained.
@@ -69,7 +69,7 @@ impl fmt::Display for MemberName {
 
 /// Shortens a list that is too long by forgetting judgehosts that are gone, the earliest first.
 /// Later ones may only be down for maintenance.
-pub fn make_room(
+pub fn prune_absent(
     drained: &mut BTreeSet<MemberName>,
     order: &[MemberName],
     live: &BTreeSet<MemberName>,
@@ -93,7 +93,7 @@ mod tests {
         let mut order = vec![MemberName::new(Role::Gateway, "g")];
         order.extend((0..MAX_DRAINED).rev().map(host));
         let mut drained = BTreeSet::from_iter(order.clone());
-        make_room(&mut drained, &order, &BTreeSet::from([order[1].clone()]));
+        prune_absent(&mut drained, &order, &BTreeSet::from([order[1].clone()]));
         order.remove(2);
         assert_eq!(drained, BTreeSet::from_iter(order));
     }

@@ -17,9 +17,9 @@ const RETRY_DELAY: Duration = Duration::from_secs(10);
 
 /// Returns the rounds that the live members with a role announce. Older versions have none.
 #[must_use]
-pub fn rounds(members: &Members, role: Role) -> Vec<i64> {
+pub fn announced_rounds(members: &Members, role: Role) -> Vec<i64> {
     let mut all = Vec::new();
-    members.each(|member| {
+    members.for_each_member(|member| {
         let status = member.state.status.as_ref().filter(|_| member.role == role);
         all.extend(status.and_then(|status| status.erasure_round));
     });
@@ -28,9 +28,9 @@ pub fn rounds(members: &Members, role: Role) -> Vec<i64> {
 
 /// Returns the shortest retention period that a live gateway announces.
 #[must_use]
-pub fn shortest_period(members: &Members) -> Option<Period> {
+pub fn shortest_retention(members: &Members) -> Option<Period> {
     let mut all = Vec::<Period>::new();
-    members.each(|member| {
+    members.for_each_member(|member| {
         let status = member
             .state
             .status
@@ -42,15 +42,19 @@ pub fn shortest_period(members: &Members) -> Option<Period> {
 }
 
 /// Follows the highest round of the gateways, and announces each change. Runs forever.
-pub async fn follow(programs: Arc<ProgramErasure>, members: Arc<Members>, announce: Arc<Notify>) {
-    let mut announced = programs.round();
+pub async fn follow_erasure_rounds(
+    programs: Arc<ProgramErasure>,
+    members: Arc<Members>,
+    announce: Arc<Notify>,
+) {
+    let mut announced = programs.completed_round();
     loop {
-        let highest = rounds(&members, Role::Gateway).into_iter().max();
+        let highest = announced_rounds(&members, Role::Gateway).into_iter().max();
         if let Err(error) = programs.advance(highest.unwrap_or(0)).await {
             tracing::warn!(%error, "failed to delete compiled programs after an erasure; retrying");
             tokio::time::sleep(RETRY_DELAY).await;
         }
-        if std::mem::replace(&mut announced, programs.round()) != announced {
+        if std::mem::replace(&mut announced, programs.completed_round()) != announced {
             announce.notify_one();
         }
         tokio::time::sleep(INTERVAL).await;

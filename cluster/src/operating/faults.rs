@@ -10,7 +10,7 @@ use crate::rules::presence::Role;
 use crate::transfer::wire;
 
 /// A member that was silent for this long has missed at least two announcements.
-pub const SILENT_MS: Millis = 6000;
+pub const SILENCE_THRESHOLD_MS: Millis = 6000;
 /// Clocks may differ by this much. Synchronised ones differ by milliseconds.
 const MAX_CLOCK_DIFFERENCE_MS: u64 = 2000;
 /// An election takes a few seconds, or the heartbeat timeout after a machine has failed.
@@ -77,10 +77,10 @@ impl Members {
     pub fn faults(&self) -> Vec<Fault> {
         let mut outdated = Vec::new();
         let mut live = Vec::new();
-        self.each(|member| {
+        self.for_each_member(|member| {
             if member.state.is_outdated() {
                 outdated.push(member.state.upgrade_advice());
-            } else if member.silent_ms < SILENT_MS {
+            } else if member.silent_ms < SILENCE_THRESHOLD_MS {
                 let mut says = member.state.clone();
                 let status = says.status.take().unwrap_or_default();
                 live.push(Live { says, status });

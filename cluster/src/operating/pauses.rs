@@ -10,7 +10,7 @@ use store::Store;
 use utoipa::ToSchema;
 
 use crate::messages::Envelope;
-use crate::rules::passing::Passed;
+use crate::rules::passing::PassingHistory;
 
 /// How long a pause is announced after its end, for the jobs that were queued throughout.
 const ANNOUNCED_FOR_MS: i64 = 86_400_000;
@@ -55,8 +55,8 @@ impl AnnouncedPause {
     }
 
     /// Whether a job must wait for this pause, or names a version from before its end.
-    pub(crate) fn stops(&self, job: &Envelope, passed: &Passed) -> bool {
-        let head = job.head();
+    pub(crate) fn stops(&self, job: &Envelope, passed: &PassingHistory) -> bool {
+        let head = job.without_files();
         let is_outdated = |end: Timestamp| {
             head.received_at <= end && job.package != self.version && !passed.is_resumed
         };

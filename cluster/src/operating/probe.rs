@@ -34,7 +34,7 @@ pub(super) async fn accepts(
 ) -> Result<bool, ProbeError> {
     let (path, bearer) = match kind {
         SecretKind::Cluster => ("auth/member", secret.bearer()),
-        SecretKind::Gateway => ("auth/gateway", secret.gateways_bearer()),
+        SecretKind::Gateway => ("auth/gateway", secret.gateway_bearer()),
     };
     let response = get(url, path, secret, bearer).await.map_err(|error| {
         if error.contains("invalid peer certificate") {
@@ -43,7 +43,7 @@ pub(super) async fn accepts(
             ProbeError::Unreachable(error)
         }
     })?;
-    let responder = response.headers().get(wire::GATEWAY);
+    let responder = response.headers().get(wire::GATEWAY_HEADER);
     let responder = responder.and_then(|value| value.to_str().ok());
     if let Some((responder, name)) = responder.zip(name)
         && responder != name
@@ -85,7 +85,7 @@ async fn get(
     secret: &Secret,
     bearer: HeaderValue,
 ) -> Result<Response<Body>, String> {
-    let url = format!("{}{}/{path}", url.trim_end_matches('/'), wire::BASE);
+    let url = format!("{}{}/{path}", url.trim_end_matches('/'), wire::BASE_PATH);
     let config = secret.client().timeout_global(Some(TIMEOUT)).build();
     let sent = supervision::blocking(move || {
         let request = config.new_agent().get(url).header("authorization", bearer);

@@ -77,7 +77,7 @@ impl SelfCheck {
         let mut failed = Vec::new();
         own.problem_directories = self.problem_directories();
         loop {
-            own.is_checked |= self.members.are_known();
+            own.is_checked |= self.members.is_discovery_complete();
             let all = self.participants();
             self.follow_drains(&mut own, &all).await;
             let targets = self.targets(&all);
@@ -95,7 +95,7 @@ impl SelfCheck {
                 if !lists.is_empty() {
                     jobs.set_problem_pauses(lists.concat());
                 }
-                jobs.set_paused(own.why_paused().is_some());
+                jobs.set_paused(own.pause_reason().is_some());
             }
             let list = self
                 .records
@@ -119,7 +119,7 @@ impl SelfCheck {
 
     fn participants(&self) -> Vec<Participant> {
         let mut all = Vec::new();
-        self.members.each(|member| {
+        self.members.for_each_member(|member| {
             all.push(Participant {
                 role: member.role,
                 name: member.name.to_owned(),
@@ -306,7 +306,7 @@ impl SelfCheck {
             role: self.role(),
             name: self.name.clone(),
             url: None,
-            status: own.announced(self.role()),
+            status: own.to_announcement(self.role()),
         };
         let wrong = this.wrong_secret(all);
         if std::mem::replace(&mut own.wrong_secret, wrong) != wrong {

@@ -145,7 +145,7 @@ impl OwnStatus {
 
     /// Returns the reason why this process must take no jobs or builds, if any.
     #[must_use]
-    pub fn why_paused(&self) -> Option<&'static str> {
+    pub fn pause_reason(&self) -> Option<&'static str> {
         if let Some(kind) = self.wrong_secret(Role::Judgehost) {
             Some(kind.advice())
         } else if self.is_host_drained {
@@ -157,7 +157,7 @@ impl OwnStatus {
 
     /// Returns the results as a member with this role announces them.
     #[must_use]
-    pub fn announced(&self, role: Role) -> MemberStatus {
+    pub fn to_announcement(&self, role: Role) -> MemberStatus {
         let mut status = MemberStatus {
             instance: self.instance,
             drained: role == Role::Judgehost && self.is_host_drained,

@@ -4,16 +4,16 @@
 use judging::ids::{JudgementId, SubmissionId};
 use judging::records::{DELIVERY, RecordType};
 use serde::{Deserialize, Serialize};
-use store::Fetch;
+use store::OutputFetch;
 use store::records::RecordError;
 
 use super::Outbound;
 use crate::cursor::receiver_name;
 use crate::intake::Outcome;
-use crate::messages::{JobNote, ReplyTo};
+use crate::messages::{JobMetadata, ReplyTo};
 
 /// The additional addresses of a submission.
-pub(super) const REPLY_ADDRESSES: RecordType<Address, 2> =
+pub(super) const REPLY_ADDRESSES: RecordType<ReplyAddress, 2> =
     RecordType::new(DELIVERY, "reply {submission} {name}");
 
 /// The maximum number of additional addresses. A producer may have a new one after each restart.
@@ -21,7 +21,7 @@ const ADDITIONAL: usize = 4;
 
 /// Where to send a verdict.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Address {
+pub struct ReplyAddress {
     /// The queue and the format.
     pub to: ReplyTo,
     /// The W3C trace context of the request.
@@ -38,10 +38,10 @@ impl Outbound {
     ///
     /// # Errors
     /// Fails if the store cannot be read or the address cannot be stored.
-    pub async fn verdict_for(
+    pub async fn handle_repeated_request(
         &self,
         submission: SubmissionId,
-        address: Address,
+        address: ReplyAddress,
     ) -> Result<Option<Outcome>, RecordError> {
         if let Some(outcome) = self.first_outcome(submission).await? {
             return Ok(Some(outcome));
@@ -76,7 +76,9 @@ impl Outbound {
         submission: SubmissionId,
     ) -> Result<Option<Outcome>, RecordError> {
         let judgement = JudgementId::first(submission);
-        let report = self.store.judgement_with(judgement, Fetch::Nothing);
+        let report = self
+            .store
+            .judgement_with_outputs(judgement, OutputFetch::Nothing);
         if report.map_err(RecordError::Read)?.is_none() {
             return Ok(None);
         }
@@ -88,14 +90,21 @@ impl Outbound {
     pub(super) fn addresses(
         &self,
         submission: SubmissionId,
-    ) -> Result<Vec<(Option<String>, Address)>, RecordError> {
-        let note = self.store.note(submission).map_err(RecordError::Read)?;
+    ) -> Result<Vec<(Option<String>, ReplyAddress)>, RecordError> {
+        let note = self
+            .store
+            .submission_note(submission)
+            .map_err(RecordError::Read)?;
         let note = note
-            .and_then(|note| JobNote::read(&note))
+            .and_then(|note| JobMetadata::read(&note))
             .unwrap_or_default();
         let traceparent = note.traceparent;
-        let first = note.reply.map(|to| (None, Address { to, traceparent }));
-        let additional = self.records.all(&REPLY_ADDRESSES.below([&submission]))?;
+        let first = note
+            .reply
+            .map(|to| (None, ReplyAddress { to, traceparent }));
+        let additional = self
+            .records
+            .all(&REPLY_ADDRESSES.with_prefix([&submission]))?;
         let additional = additional
             .into_iter()
             .map(|(key, address)| (Some(key), address));

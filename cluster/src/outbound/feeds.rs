@@ -11,7 +11,7 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
-use actors::in_full;
+use actors::format_error_chain;
 use backon::{BackoffBuilder, ExponentialBuilder};
 use futures_util::future::join_all;
 use judging::events::{Event, Sequenced};
@@ -24,8 +24,8 @@ use tokio::task::{AbortHandle, JoinSet};
 use uuid::Uuid;
 
 use super::sender::{INITIAL_BACKOFF, MAX_BACKOFF};
-use super::{Outbound, Outputs};
-use crate::consumer::{Consumer, FollowError, Step};
+use super::{Outbound, OutputInclusion};
+use crate::consumer::{ConsumerStep, FollowError, LogConsumer};
 use crate::cursor::Cursor;
 use crate::duty::CHECK_INTERVAL;
 use crate::intake::amqp::message;
@@ -83,7 +83,7 @@ impl Outbound {
     ///
     /// # Errors
     /// Fails if the feeds cannot be read.
-    pub async fn fill_feeds(&self) -> Result<Infallible, FollowError> {
+    pub async fn run_feeds(&self) -> Result<Infallible, FollowError> {
         let mut tasks = JoinSet::new();
         let mut running = HashMap::<String, (Feed, AbortHandle)>::new();
         let mut changes = self.records.watch();
@@ -100,7 +100,7 @@ impl Outbound {
                     running.entry(user.clone()).or_insert_with(|| {
                         let task = FeedTask {
                             outbound: self.clone(),
-                            queue: self.topology.feed(&user),
+                            queue: self.topology.verdict_feed_queue(&user),
                             feed: feed.clone(),
                             user,
                         };
@@ -147,7 +147,7 @@ impl FeedTask {
             let Err(error) = ended else { return };
             tracing::warn!(
                 queue = self.queue,
-                error = in_full(&error),
+                error = format_error_chain(&error),
                 "a feed failed; retrying"
             );
             tokio::time::sleep(delay).await;
@@ -193,14 +193,14 @@ impl FeedTask {
         let queue = topology.feed_queue(&self.user, self.feed.max_messages);
         self.on_channel(async |channel| {
             let declared = declare_queue(&channel, &queue).await;
-            declared.map_err(|error| in_full(&error))
+            declared.map_err(|error| format_error_chain(&error))
         })
         .await?;
         let mut consumer = self.resume().await?;
         loop {
             let read = consumer.position();
             self.note_lag(store.log().last_seq().saturating_sub(read));
-            if let Step::Events(events) = consumer.next().await? {
+            if let ConsumerStep::Events(events) = consumer.next().await? {
                 let messages = self.messages(read, &events)?;
                 if !messages.is_empty() {
                     self.publish(messages, read).await?;
@@ -211,18 +211,18 @@ impl FeedTask {
     }
 
     /// Resumes from the stored cursor, or stores the first one.
-    async fn resume(&self) -> Result<Consumer, FollowError> {
+    async fn resume(&self) -> Result<LogConsumer, FollowError> {
         let records = &self.outbound.records;
         let key = self.feed.cursor_key();
         if let Some(cursor) = records.get(&key)? {
-            return Consumer::resume(records, key, cursor, BATCH);
+            return LogConsumer::resume(records, key, cursor, BATCH);
         }
         let cursor = match self.feed.has_history {
-            true => Cursor::at(0),
-            false => Cursor::at(self.feed.created_after),
+            true => Cursor::starting_after(0),
+            false => Cursor::starting_after(self.feed.created_after),
         };
         records.set(&key, &cursor).await?;
-        Consumer::resume(records, key, cursor, BATCH)
+        LogConsumer::resume(records, key, cursor, BATCH)
     }
 
     /// Builds the messages for the tenant's verdicts among the events that follow `read`.
@@ -246,17 +246,21 @@ impl FeedTask {
             if !matches!(event.event, Event::Judged(_) | Event::Amended(_)) {
                 continue;
             }
-            let is_own = match self.outbound.store.view(event.event.submission()) {
+            let is_own = match self
+                .outbound
+                .store
+                .submission_view(event.event.submission())
+            {
                 Ok(found) => {
                     found.is_some_and(|found| found.submission.tenant.owner() == self.feed.tenant)
                 }
-                Err(error) if error.is_of_a_record() => false,
+                Err(error) if error.affects_only_one_record() => false,
                 Err(error) => return Err(error.into()),
             };
             let outcome = match &event.event {
-                Event::Judged(it) if is_own => {
-                    self.outbound.outcome(it.judgement, Outputs::Omitted)?
-                }
+                Event::Judged(it) if is_own => self
+                    .outbound
+                    .outcome(it.judgement, OutputInclusion::Omitted)?,
                 Event::Amended(it) if is_own => self.outbound.amendment(it)?,
                 _ => None,
             };

@@ -8,18 +8,18 @@ use judging::amendments::Amendment;
 use judging::ids::JudgementId;
 use judging::judgements::VerdictReport;
 use store::records::Records;
-use store::{Fetch, Store, StoreError, SubmissionView};
+use store::{OutputFetch, Store, StoreError, SubmissionView};
 use supervision::Faults;
 use supervision::clock::Clock;
 
-use super::Sender;
-use crate::duty::Duty;
+use super::ReplySender;
+use crate::duty::LeaderDuty;
 use crate::intake::Outcome;
 use crate::topology::Topology;
 
 /// Whether the result of a run includes what the program wrote.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Outputs {
+pub enum OutputInclusion {
     /// With standard output and standard error.
     Included,
     /// Without them.
@@ -27,13 +27,14 @@ pub enum Outputs {
 }
 
 /// Builds the message about a finished submission or run.
-pub type Describe = fn(&ProblemLibrary, SubmissionView, VerdictReport, Outputs) -> Outcome;
+pub type OutcomeBuilder =
+    fn(&ProblemLibrary, SubmissionView, VerdictReport, OutputInclusion) -> Outcome;
 
 /// Sends replies and feeds. Cheap to clone.
 #[derive(Clone)]
 pub struct Outbound {
     /// Publishes the messages.
-    pub sender: Sender,
+    pub sender: ReplySender,
     /// The names of the queues.
     pub topology: Topology,
     /// The store that holds the verdicts.
@@ -41,9 +42,9 @@ pub struct Outbound {
     /// The records that hold cursors, feeds and additional reply addresses.
     pub records: Records,
     /// Whether this gateway is the one that sends.
-    pub duty: Duty,
+    pub duty: LeaderDuty,
     /// Builds the messages.
-    pub describe: Describe,
+    pub describe: OutcomeBuilder,
     /// The problems, whose rules say what a score means.
     pub problems: ProblemLibrary,
     /// The clock.
@@ -60,12 +61,12 @@ pub struct Outbound {
 impl Outbound {
     /// Like [`Outbound::outcome`], for the judgement that an amendment began.
     pub(super) fn amendment(&self, amendment: &Amendment) -> Result<Option<Outcome>, StoreError> {
-        let amended = match self.store.amended(amendment) {
+        let amended = match self.store.amendment_effect(amendment) {
             Ok(Some(amended)) => amended,
-            Err(error) if !error.is_of_a_record() => return Err(error),
+            Err(error) if !error.affects_only_one_record() => return Err(error),
             Ok(None) | Err(_) => return Ok(None),
         };
-        let outcome = self.outcome(amended.summary.judgement, Outputs::Omitted)?;
+        let outcome = self.outcome(amended.summary.judgement, OutputInclusion::Omitted)?;
         Ok(outcome.map(|outcome| outcome.amended(&amendment.action, &amended)))
     }
 
@@ -75,8 +76,8 @@ impl Outbound {
         judgement: JudgementId,
     ) -> Result<Option<Outcome>, StoreError> {
         let own = self.clone();
-        let read = move |_: &Store| own.outcome(judgement, Outputs::Included);
-        self.store.fetching(read).await
+        let read = move |_: &Store| own.outcome(judgement, OutputInclusion::Included);
+        self.store.read_with_downloads(read).await
     }
 
     /// Builds the message about a judgement. Returns `None` if it is no longer stored, or if its
@@ -84,23 +85,23 @@ impl Outbound {
     pub(super) fn outcome(
         &self,
         judgement: JudgementId,
-        outputs: Outputs,
+        outputs: OutputInclusion,
     ) -> Result<Option<Outcome>, StoreError> {
         let read = || {
-            let found = self.store.view(judgement.submission)?;
+            let found = self.store.submission_view(judgement.submission)?;
             let is_run = found
                 .as_ref()
-                .is_some_and(|found| found.submission.is_snippet());
+                .is_some_and(|found| found.submission.is_standalone_run());
             let fetch = match outputs {
-                Outputs::Included if is_run => Fetch::WithoutEvidence,
-                _ => Fetch::Nothing,
+                OutputInclusion::Included if is_run => OutputFetch::WithoutEvidence,
+                _ => OutputFetch::Nothing,
             };
-            Ok::<_, StoreError>(found.zip(self.store.judgement_with(judgement, fetch)?))
+            Ok::<_, StoreError>(found.zip(self.store.judgement_with_outputs(judgement, fetch)?))
         };
         match read() {
             Ok(found) => Ok(found
                 .map(|(found, report)| (self.describe)(&self.problems, found, report, outputs))),
-            Err(error) if error.is_of_a_record() => {
+            Err(error) if error.affects_only_one_record() => {
                 tracing::error!(%judgement, %error, "a verdict cannot be read and is not sent");
                 Ok(None)
             }

@@ -10,10 +10,10 @@ use store::event_log::EventLog;
 
 use super::addresses::REPLY_ADDRESSES;
 use super::sender::MAX_WAITING;
-use super::{Address, Outbound, Outputs};
-use crate::consumer::{Consumer, FollowError, Step};
-use crate::cursor::{Cursor, MARGIN, receiver_name};
-use crate::intake::amqp::{message, traced};
+use super::{Outbound, OutputInclusion, ReplyAddress};
+use crate::consumer::{ConsumerStep, FollowError, LogConsumer};
+use crate::cursor::{Cursor, MAX_SEQ_DRIFT, receiver_name};
+use crate::intake::amqp::{message, with_traceparent};
 
 /// The position of the replies in the log.
 const REPLY_CURSOR: RecordType<Cursor, 0> = RecordType::new(DELIVERY, "replies");
@@ -42,7 +42,7 @@ impl Outbound {
         let replying = Replying(&self.is_replying);
         loop {
             replying.0.store(!consumer.is_saved(), Ordering::Relaxed);
-            let Step::Events(events) = consumer.next().await? else {
+            let ConsumerStep::Events(events) = consumer.next().await? else {
                 continue;
             };
             for event in &events {
@@ -52,7 +52,8 @@ impl Outbound {
                         self.start_replies(&mut consumer, event, report.judgement)?;
                     }
                     Event::SubmissionAccepted(submission)
-                        if !consumer.is_in_use && self.store.note(submission.id)?.is_some() =>
+                        if !consumer.is_in_use
+                            && self.store.submission_note(submission.id)?.is_some() =>
                     {
                         consumer.save_soon()
                     }
@@ -64,24 +65,28 @@ impl Outbound {
 
     /// Also returns the event up to which the cursor is a guess, because it was missing or had to
     /// be rewound.
-    fn resume_replies(&self) -> Result<(Consumer, u64), FollowError> {
+    fn resume_replies(&self) -> Result<(LogConsumer, u64), FollowError> {
         let stored: Option<Cursor> = self.records.get(&REPLY_CURSOR.key([]))?;
         // No cursor is stored until a producer has asked for a reply.
         let is_in_use = stored.is_some();
         let of_older_version = self.store.cursor(&format!("replies/{}", self.name))?;
         let newest = self.store.log().last_seq();
-        let (guessed_through, cursor) = match stored.or(of_older_version.map(Cursor::at)) {
-            Some(cursor) => (cursor.least(), cursor),
-            None => (newest, Cursor::at(newest.saturating_sub(MARGIN))),
-        };
-        let mut consumer = Consumer::resume(&self.records, REPLY_CURSOR.key([]), cursor, BATCH)?;
+        let (guessed_through, cursor) =
+            match stored.or(of_older_version.map(Cursor::starting_after)) {
+                Some(cursor) => (cursor.lowest_position(), cursor),
+                None => (
+                    newest,
+                    Cursor::starting_after(newest.saturating_sub(MAX_SEQ_DRIFT)),
+                ),
+            };
+        let mut consumer = LogConsumer::resume(&self.records, REPLY_CURSOR.key([]), cursor, BATCH)?;
         (consumer.is_in_use, consumer.max_deliveries) = (is_in_use, 2 * MAX_WAITING);
         Ok((consumer, guessed_through))
     }
 
     fn start_replies(
         &self,
-        consumer: &mut Consumer,
+        consumer: &mut LogConsumer,
         event: &Sequenced,
         judgement: JudgementId,
     ) -> Result<(), FollowError> {
@@ -107,16 +112,16 @@ impl Outbound {
         Ok(())
     }
 
-    async fn reply(&self, judgement: JudgementId, address: &Address) {
+    async fn reply(&self, judgement: JudgementId, address: &ReplyAddress) {
         let build = |outputs| async move {
             let outcome = match outputs {
-                Outputs::Included => self.outcome_with_outputs(judgement).await?,
-                Outputs::Omitted => self.outcome(judgement, outputs)?,
+                OutputInclusion::Included => self.outcome_with_outputs(judgement).await?,
+                OutputInclusion::Omitted => self.outcome(judgement, outputs)?,
             };
             let reply = outcome.map(|outcome| message(outcome.reply(&address.to)));
-            Ok(reply.map(|reply| traced(reply, address.traceparent.as_deref())))
+            Ok(reply.map(|reply| with_traceparent(reply, address.traceparent.as_deref())))
         };
-        self.faults.deadly("reply-due");
+        self.faults.crash_point("reply-due");
         let queue = &address.to.queue;
         let id = judgement.to_string();
         self.sender.deliver(queue, &id, build).await;

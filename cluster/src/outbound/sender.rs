@@ -13,8 +13,8 @@ use store::StoreError;
 use tokio::sync::{Semaphore, watch};
 use tokio::time::Instant;
 
-use super::Outputs;
-use crate::publisher::{CONFIRM, Message, PublishError, Publisher};
+use super::OutputInclusion;
+use crate::publisher::{CONFIRM_TIMEOUT, Message, PublishError, Publisher};
 
 /// The maximum number of concurrent attempts. It leaves half of the publisher's channels for
 /// submissions.
@@ -35,7 +35,7 @@ const TOO_LARGE: &str = "it exceeds the broker's max_message_size";
 
 /// Publishes replies. Cheap to clone.
 #[derive(Clone)]
-pub struct Sender {
+pub struct ReplySender {
     shared: Arc<Shared>,
 }
 
@@ -86,7 +86,7 @@ struct Waiting<'a> {
 /// A reply that exists only in memory. Dropping it before it is settled gives it up.
 struct Unsettled(Option<(String, String)>);
 
-impl Sender {
+impl ReplySender {
     /// Creates a sender that gives a reply up after `retry_for`.
     #[must_use]
     pub fn new(publisher: Publisher, retry_for: Duration) -> Self {
@@ -119,7 +119,7 @@ impl Sender {
             Err(Failed::Temporarily(_)) => {}
         }
         let bytes = u32::try_from(message.body.len() + OVERHEAD).unwrap_or(u32::MAX);
-        let Ok(room) = Arc::clone(&self.shared.bytes).try_acquire_many_owned(bytes) else {
+        let Ok(permit) = Arc::clone(&self.shared.bytes).try_acquire_many_owned(bytes) else {
             return give_up(&queue, &id, "too many replies are waiting");
         };
         let own = self.clone();
@@ -128,7 +128,7 @@ impl Sender {
             own.deliver(&queue, &id, |_| async { Ok(Some(message.clone())) })
                 .await;
             unsettled.settle();
-            drop(room);
+            drop(permit);
         });
     }
 
@@ -139,7 +139,7 @@ impl Sender {
         &self,
         queue: &str,
         id: &str,
-        build: impl Fn(Outputs) -> F,
+        build: impl Fn(OutputInclusion) -> F,
     ) {
         let deadline = Instant::now() + self.shared.retry_for;
         let waiting = Waiting::new(&self.shared, queue);
@@ -148,8 +148,8 @@ impl Sender {
             Ok(None) => Err(Failed::Permanently("the verdict is no longer stored")),
             Err(error) => Err(Failed::Temporarily(error.to_string())),
         };
-        let attempt = async || match attempt_with(Outputs::Included).await {
-            Err(Failed::TooLarge) => attempt_with(Outputs::Omitted).await,
+        let attempt = async || match attempt_with(OutputInclusion::Included).await {
+            Err(Failed::TooLarge) => attempt_with(OutputInclusion::Omitted).await,
             result => result,
         };
         let turn = waiting.queue.first_attempts.acquire().await;
@@ -177,7 +177,10 @@ impl Sender {
     pub(super) async fn publish(&self, message: Message) -> Result<(), PublishError> {
         let _turn = self.shared.attempts.acquire().await;
         // With a longer timeout, a queue that does not respond would make the publisher reconnect.
-        self.shared.publisher.publish(message, CONFIRM).await
+        self.shared
+            .publisher
+            .publish(message, CONFIRM_TIMEOUT)
+            .await
     }
 
     async fn attempt(&self, message: Message) -> Result<(), Failed> {

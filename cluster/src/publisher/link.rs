@@ -5,15 +5,15 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use actors::in_full;
+use actors::format_error_chain;
 use lapin::options::{BasicPublishOptions, ConfirmSelectOptions};
 use lapin::{Channel, Confirmation, Connection};
 use parking_lot::Mutex;
 use tokio::runtime::Handle;
 use tokio::sync::{Notify, watch};
 
-use super::{CONFIRM, Message};
-use crate::broker::{Broker, BrokerState, Purpose, backoff};
+use super::{CONFIRM_TIMEOUT, Message};
+use crate::broker::{Broker, BrokerState, ConnectionPurpose, backoff};
 use crate::topology::Topology;
 
 /// If messages with one routing key stay unconfirmed for this long, the connection is abandoned
@@ -186,7 +186,7 @@ impl Drop for UnconfirmedGuard<'_> {
     fn drop(&mut self) {
         if let Some(channel) = self.channel.cloned() {
             self.runtime.spawn(async move {
-                let _ = tokio::time::timeout(CONFIRM, channel.wait_for_confirms()).await;
+                let _ = tokio::time::timeout(CONFIRM_TIMEOUT, channel.wait_for_confirms()).await;
             });
         }
     }
@@ -229,7 +229,7 @@ pub(super) async fn keep_up(
     let mut silences = Silences::default();
     loop {
         let connected = tokio::select! {
-            connected = broker.connect_watched(Purpose::Publish) => connected,
+            connected = broker.connect_watched(ConnectionPurpose::Publish) => connected,
             () = up.closed() => return,
         };
         let link = Arc::new(Link::new(
@@ -239,8 +239,8 @@ pub(super) async fn keep_up(
         ));
         if let Err(reason) = declare(&topology, &link.connection).await {
             tracing::error!(%reason, "the topology cannot be declared; trying again");
-            broker.note_down(Purpose::Publish, reason);
-            broker.avoid_node_of(Purpose::Publish);
+            broker.note_down(ConnectionPurpose::Publish, reason);
+            broker.avoid_node_of(ConnectionPurpose::Publish);
             drop(link);
             tokio::time::sleep(waits.next().unwrap_or(SILENCE)).await;
             continue;
@@ -254,10 +254,10 @@ pub(super) async fn keep_up(
         up.send_replace(None);
         tracing::warn!(%reason, "lost the connection for publishing");
         if link.given_up.load(Ordering::Relaxed) {
-            broker.avoid_node_of(Purpose::Publish);
+            broker.avoid_node_of(ConnectionPurpose::Publish);
             silences = std::mem::take(&mut link.silences.lock());
         }
-        broker.note_down(Purpose::Publish, reason);
+        broker.note_down(ConnectionPurpose::Publish, reason);
         link.idle.lock().clear();
     }
 }
@@ -265,7 +265,7 @@ pub(super) async fn keep_up(
 async fn declare(topology: &Topology, connection: &Connection) -> Result<(), String> {
     match tokio::time::timeout(DECLARE, topology.declare(connection)).await {
         Ok(Ok(())) => Ok(()),
-        Ok(Err(error)) => Err(in_full(&error)),
+        Ok(Err(error)) => Err(format_error_chain(&error)),
         Err(_) => Err(format!("no response for {} s", DECLARE.as_secs())),
     }
 }

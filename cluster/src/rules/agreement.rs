@@ -8,7 +8,7 @@ use std::cmp::Reverse;
 use std::collections::{BTreeSet, VecDeque};
 
 use serde::{Deserialize, Serialize};
-use store::{Digest, History, Position};
+use store::{Digest, Position, ReplicaHistory};
 use uuid::Uuid;
 
 use super::history::Peer;
@@ -46,7 +46,7 @@ pub struct Own<'a> {
     /// The id of its process.
     pub instance: Uuid,
     /// The history that it follows.
-    pub history: Option<&'a History>,
+    pub history: Option<&'a ReplicaHistory>,
     /// Whether the leader decides what expires. A gateway of 0.4.0 then differs for good.
     pub has_shared_expiry: bool,
 }
@@ -79,12 +79,12 @@ struct Difference {
 
 /// A replica's latest checkpoints in one history.
 #[derive(Debug, Default)]
-pub struct Trail {
+pub struct CheckpointLog {
     checkpoints: VecDeque<Checkpoint>,
     difference: Option<Difference>,
 }
 
-impl Trail {
+impl CheckpointLog {
     /// Notes the digest after the next message. If that is unknown, the trail starts again.
     pub fn push(&mut self, position: &Position, digest: Option<Digest>) {
         let Some(digest) = digest else {
@@ -171,7 +171,7 @@ impl Trail {
 
 impl Compared<'_> {
     fn is_equal(&self, own: Own<'_>) -> bool {
-        let id = |history: &History| history.id;
+        let id = |history: &ReplicaHistory| history.id;
         self.own.hash == self.theirs.digest.hash
             && own.history.map(id) == self.peer.standing.history.as_ref().map(id)
     }
@@ -179,7 +179,7 @@ impl Compared<'_> {
     /// The later history wins, then the majority, then the gateway that has applied more of the
     /// stream's messages, and then the older process.
     fn outweighs(&self, own: Own<'_>, own_majority: bool, their_majority: bool) -> bool {
-        let age = |history: &History| (history.restored_at, history.generation);
+        let age = |history: &ReplicaHistory| (history.restored_at, history.generation);
         let theirs = (
             self.peer.standing.history.as_ref().map(age),
             their_majority,
@@ -203,7 +203,7 @@ mod tests {
     /// Returns the gateways that yield first. Each is given by its hash, its number of inputs and
     /// whether it votes, the oldest process first.
     fn yielding(gateways: &[(u64, u64, bool)]) -> Vec<usize> {
-        let history = History::default();
+        let history = ReplicaHistory::default();
         let position = Position {
             offset: 7,
             anchor: "m7".to_owned(),
@@ -211,7 +211,7 @@ mod tests {
         let mut trails = Vec::new();
         let mut peers = Vec::new();
         for (number, &(hash, inputs, votes)) in (1..).zip(gateways) {
-            let mut trail = Trail::default();
+            let mut trail = CheckpointLog::default();
             trail.push(&position, Some(Digest { hash, inputs }));
             let mut peer = Peer {
                 instance: Uuid::from_u128(number),

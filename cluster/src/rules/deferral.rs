@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, HashMap};
 use std::hash::Hash;
 
 use judging::ids::{SubmissionId, TenantId};
-use judging::submissions::{Party, Submission};
+use judging::submissions::{Submission, Submitter};
 
 /// While a tenant has fewer unfinished submissions than this, which is its default share, one is
 /// deferred only because its party has an earlier one.
@@ -20,23 +20,23 @@ const TENANT_SHARE: usize = 100;
 
 /// For whom a submission counts.
 #[derive(Clone, Debug, PartialEq, Eq, Hash)]
-pub struct Claim {
+pub struct JobOwner {
     /// The tenant.
     pub tenant: TenantId,
     /// The team or user.
-    pub party: Party,
+    pub party: Submitter,
     /// Whether it is a trial run, of which a party may not have one on every slot. These are
     /// counted apart from the party's other submissions.
     pub leaves_slot: bool,
 }
 
-impl Claim {
+impl JobOwner {
     /// Returns the claim of a submission.
     #[must_use]
     pub fn of(submission: &Submission) -> Self {
         Self {
             tenant: submission.tenant.clone(),
-            party: submission.party(),
+            party: submission.submitter(),
             leaves_slot: submission.extras.leaves_slot,
         }
     }
@@ -44,7 +44,7 @@ impl Claim {
 
 /// How many jobs a queue may get.
 #[derive(Clone, Copy, Debug)]
-pub struct Room {
+pub struct QueueCapacity {
     /// The number of free places.
     pub places: usize,
     /// How many trial runs of one party may have a job at the same time.
@@ -53,7 +53,7 @@ pub struct Room {
 
 #[derive(Clone, Debug)]
 struct Entry<Q, N> {
-    claim: Claim,
+    claim: JobOwner,
     /// Whether only its party was over its share. It then needs no free place once the party has no
     /// job, like a new submission of that party. Otherwise new ones could overtake it forever.
     is_within_share: bool,
@@ -68,22 +68,22 @@ struct Entry<Q, N> {
 /// The deferred submissions. `Q` identifies a job queue, and `N` is the metadata that a job needs
 /// in addition to its submission.
 #[derive(Clone, Debug)]
-pub struct Deferral<Q, N> {
+pub struct DeferredJobs<Q, N> {
     entries: HashMap<SubmissionId, Entry<Q, N>>,
     /// Submissions that wait and are not chosen, by job queue and claim, in order of arrival.
-    queues: HashMap<Q, HashMap<Claim, BTreeMap<u64, SubmissionId>>>,
+    queues: HashMap<Q, HashMap<JobOwner, BTreeMap<u64, SubmissionId>>>,
     /// Submissions that have a job and no verdict, with their claims.
-    out: HashMap<SubmissionId, Claim>,
+    out: HashMap<SubmissionId, JobOwner>,
     /// The number of those submissions per tenant.
     of_tenant: HashMap<TenantId, usize>,
     /// Their number per claim.
-    of_claim: HashMap<Claim, usize>,
+    of_claim: HashMap<JobOwner, usize>,
     /// The number of entries per tenant.
     held: HashMap<TenantId, usize>,
     arrivals: u64,
 }
 
-impl<Q, N> Default for Deferral<Q, N> {
+impl<Q, N> Default for DeferredJobs<Q, N> {
     fn default() -> Self {
         Self {
             entries: HashMap::new(),
@@ -97,16 +97,16 @@ impl<Q, N> Default for Deferral<Q, N> {
     }
 }
 
-impl<Q: Copy + Eq + Hash, N: Clone> Deferral<Q, N> {
+impl<Q: Copy + Eq + Hash, N: Clone> DeferredJobs<Q, N> {
     /// Records a submission whose job was queued immediately.
-    pub fn direct(&mut self, id: SubmissionId, claim: &Claim) {
+    pub fn record_queued(&mut self, id: SubmissionId, claim: &JobOwner) {
         if !self.entries.contains_key(&id) {
             self.goes_out(id, claim.clone());
         }
     }
 
     /// Records a deferred submission.
-    pub fn deferred(&mut self, id: SubmissionId, claim: &Claim, queue: Q, note: N) {
+    pub fn record_deferred(&mut self, id: SubmissionId, claim: &JobOwner, queue: Q, note: N) {
         if self.entries.contains_key(&id) || self.out.contains_key(&id) {
             return;
         }
@@ -126,14 +126,14 @@ impl<Q: Copy + Eq + Hash, N: Clone> Deferral<Q, N> {
     }
 
     /// Records that some gateway has queued a submission's job.
-    pub fn released(&mut self, id: SubmissionId) {
+    pub fn record_released(&mut self, id: SubmissionId) {
         if let Some(entry) = self.leave(id) {
             self.goes_out(id, entry.claim);
         }
     }
 
     /// Records that a submission has a verdict.
-    pub fn judged(&mut self, id: SubmissionId) {
+    pub fn record_judged(&mut self, id: SubmissionId) {
         self.leave(id);
         self.comes_back(id);
     }
@@ -143,13 +143,13 @@ impl<Q: Copy + Eq + Hash, N: Clone> Deferral<Q, N> {
     pub fn choose(
         &mut self,
         queue: Q,
-        room: Room,
+        capacity: QueueCapacity,
         may: impl Fn(&N) -> bool,
     ) -> Vec<(SubmissionId, N)> {
         let mut chosen = Vec::new();
         loop {
-            let places = room.places.saturating_sub(chosen.len());
-            let Some(id) = self.next(queue, Room { places, ..room }, &may) else {
+            let places = capacity.places.saturating_sub(chosen.len());
+            let Some(id) = self.next(queue, QueueCapacity { places, ..capacity }, &may) else {
                 break;
             };
             let Some(entry) = self.entries.get_mut(&id) else {
@@ -177,13 +177,13 @@ impl<Q: Copy + Eq + Hash, N: Clone> Deferral<Q, N> {
 
     /// Returns whether a submission is waiting or its job is being published.
     #[must_use]
-    pub fn holds(&self, id: SubmissionId) -> bool {
+    pub fn contains(&self, id: SubmissionId) -> bool {
         self.entries.contains_key(&id)
     }
 
     /// Returns the job metadata of a waiting submission.
     #[must_use]
-    pub fn note(&self, id: SubmissionId) -> Option<&N> {
+    pub fn job_metadata(&self, id: SubmissionId) -> Option<&N> {
         self.entries.get(&id).map(|entry| &entry.note)
     }
 
@@ -196,14 +196,19 @@ impl<Q: Copy + Eq + Hash, N: Clone> Deferral<Q, N> {
             .collect()
     }
 
-    fn next(&self, queue: Q, room: Room, may: &impl Fn(&N) -> bool) -> Option<SubmissionId> {
+    fn next(
+        &self,
+        queue: Q,
+        capacity: QueueCapacity,
+        may: &impl Fn(&N) -> bool,
+    ) -> Option<SubmissionId> {
         let fronts = self
             .queues
             .get(&queue)?
             .iter()
             .filter_map(|(claim, waiting)| {
                 let own = count(&self.of_claim, claim);
-                if claim.leaves_slot && own >= room.trials || room.places == 0 && own > 0 {
+                if claim.leaves_slot && own >= capacity.trials || capacity.places == 0 && own > 0 {
                     return None;
                 }
                 let mut entries = waiting
@@ -216,7 +221,7 @@ impl<Q: Copy + Eq + Hash, N: Clone> Deferral<Q, N> {
                     entry.arrival,
                     *id,
                 );
-                (room.places > 0 || entry.is_within_share).then_some(order)
+                (capacity.places > 0 || entry.is_within_share).then_some(order)
             });
         fronts.min().map(|(.., id)| id)
     }
@@ -249,7 +254,7 @@ impl<Q: Copy + Eq + Hash, N: Clone> Deferral<Q, N> {
         }
     }
 
-    fn goes_out(&mut self, id: SubmissionId, claim: Claim) {
+    fn goes_out(&mut self, id: SubmissionId, claim: JobOwner) {
         if let std::collections::hash_map::Entry::Vacant(free) = self.out.entry(id) {
             *self.of_tenant.entry(claim.tenant.clone()).or_default() += 1;
             *self.of_claim.entry(claim.clone()).or_default() += 1;
@@ -288,92 +293,92 @@ mod tests {
         SubmissionId(Uuid::from_u128(number))
     }
 
-    fn tenant(name: &str) -> Claim {
-        Claim {
+    fn tenant(name: &str) -> JobOwner {
+        JobOwner {
             tenant: name.into(),
-            party: Party::User(name.into()),
+            party: Submitter::User(name.into()),
             leaves_slot: false,
         }
     }
 
-    fn team(name: &str, leaves_slot: bool) -> Claim {
-        Claim {
+    fn team(name: &str, leaves_slot: bool) -> JobOwner {
+        JobOwner {
             tenant: "school/".into(),
-            party: Party::Team(name.into()),
+            party: Submitter::Team(name.into()),
             leaves_slot,
         }
     }
 
-    fn room(places: usize) -> Room {
-        Room { places, trials: 2 }
+    fn capacity(places: usize) -> QueueCapacity {
+        QueueCapacity { places, trials: 2 }
     }
 
-    fn chosen(deferral: &mut Deferral<u8, &'static str>, most: usize) -> Vec<u128> {
-        let chosen = deferral.choose(0, room(most), |note| *note == "here");
+    fn chosen(deferral: &mut DeferredJobs<u8, &'static str>, max: usize) -> Vec<u128> {
+        let chosen = deferral.choose(0, capacity(max), |note| *note == "here");
         chosen.iter().map(|(id, _)| id.0.as_u128()).collect()
     }
 
     #[test]
     fn who_has_the_fewest_jobs_comes_first_and_each_comes_once() {
-        let mut deferral = Deferral::default();
+        let mut deferral = DeferredJobs::default();
         for number in 0..4 {
-            deferral.direct(id(number), &tenant("flood"));
+            deferral.record_queued(id(number), &tenant("flood"));
         }
         for number in 10..20 {
-            deferral.deferred(id(number), &tenant("flood"), 0, "here");
+            deferral.record_deferred(id(number), &tenant("flood"), 0, "here");
         }
         for number in 20..22 {
-            deferral.deferred(id(number), &tenant("ada"), 0, "here");
+            deferral.record_deferred(id(number), &tenant("ada"), 0, "here");
         }
-        deferral.deferred(id(30), &tenant("bob"), 0, "elsewhere");
-        deferral.deferred(id(31), &tenant("bob"), 1, "here");
+        deferral.record_deferred(id(30), &tenant("bob"), 0, "elsewhere");
+        deferral.record_deferred(id(31), &tenant("bob"), 1, "here");
         assert_eq!(chosen(&mut deferral, 3), [20, 21, 10]);
-        assert_eq!(deferral.choose(1, room(9), |_| true).len(), 1);
+        assert_eq!(deferral.choose(1, capacity(9), |_| true).len(), 1);
         assert_eq!(deferral.waiting(), [(0, 10)]);
         deferral.put_back(id(20));
         deferral.put_back(id(20));
         assert_eq!(chosen(&mut deferral, 1), [20]);
         assert_eq!(chosen(&mut deferral, 99).len(), 9);
         assert_eq!(chosen(&mut deferral, 99), [0u128; 0]);
-        assert!(deferral.holds(id(10)) && deferral.note(id(10)).is_some());
-        deferral.released(id(10));
-        deferral.deferred(id(10), &tenant("flood"), 0, "here");
-        assert!(!deferral.holds(id(10)), "it has its job");
-        deferral.judged(id(10));
-        deferral.judged(id(10));
+        assert!(deferral.contains(id(10)) && deferral.job_metadata(id(10)).is_some());
+        deferral.record_released(id(10));
+        deferral.record_deferred(id(10), &tenant("flood"), 0, "here");
+        assert!(!deferral.contains(id(10)), "it has its job");
+        deferral.record_judged(id(10));
+        deferral.record_judged(id(10));
         assert_eq!(deferral.of_tenant[&tenant("flood").tenant], 13);
     }
 
     #[test]
     fn the_teams_of_a_tenant_take_turns() {
-        let mut deferral = Deferral::default();
-        deferral.direct(id(0), &team("otters", false));
+        let mut deferral = DeferredJobs::default();
+        deferral.record_queued(id(0), &team("otters", false));
         for (number, name) in [(1, "otters"), (2, "otters"), (3, "newts"), (4, "newts")] {
-            deferral.deferred(id(number), &team(name, false), 0, "here");
+            deferral.record_deferred(id(number), &team(name, false), 0, "here");
         }
         assert_eq!(chosen(&mut deferral, 9), [3, 1, 4, 2]);
     }
 
     #[test]
     fn a_full_queue_does_not_starve_a_team_without_a_job() {
-        let mut deferral = Deferral::default();
-        deferral.direct(id(0), &team("otters", false));
+        let mut deferral = DeferredJobs::default();
+        deferral.record_queued(id(0), &team("otters", false));
         for number in 1..3 {
-            deferral.deferred(id(number), &team("otters", false), 0, "here");
+            deferral.record_deferred(id(number), &team("otters", false), 0, "here");
         }
         assert_eq!(chosen(&mut deferral, 0), [0u128; 0]);
-        deferral.judged(id(0));
+        deferral.record_judged(id(0));
         assert_eq!(chosen(&mut deferral, 0), [1]);
     }
 
     #[test]
     fn trial_runs_leave_a_slot_to_others() {
-        let mut deferral = Deferral::default();
+        let mut deferral = DeferredJobs::default();
         for number in 0..4 {
-            deferral.deferred(id(number), &team("otters", true), 0, "here");
+            deferral.record_deferred(id(number), &team("otters", true), 0, "here");
         }
         assert_eq!(chosen(&mut deferral, 9), [0, 1]);
-        deferral.judged(id(1));
+        deferral.record_judged(id(1));
         assert_eq!(chosen(&mut deferral, 9), [2]);
     }
 
@@ -382,15 +387,15 @@ mod tests {
         /// waiting submission is in exactly one queue.
         #[test]
         fn the_books_agree(steps in prop::collection::vec((0u8..6, 0u128..8, 0u8..2), 0..80)) {
-            let mut deferral = Deferral::default();
+            let mut deferral = DeferredJobs::default();
             for (step, number, queue) in steps {
                 let whose = tenant(if number % 2 == 0 { "even" } else { "odd" });
                 match step {
-                    0 => deferral.direct(id(number), &whose),
-                    1 => deferral.deferred(id(number), &whose, queue, ()),
-                    2 => deferral.released(id(number)),
-                    3 => deferral.judged(id(number)),
-                    4 => drop(deferral.choose(queue, room(2), |()| true)),
+                    0 => deferral.record_queued(id(number), &whose),
+                    1 => deferral.record_deferred(id(number), &whose, queue, ()),
+                    2 => deferral.record_released(id(number)),
+                    3 => deferral.record_judged(id(number)),
+                    4 => drop(deferral.choose(queue, capacity(2), |()| true)),
                     _ => deferral.put_back(id(number)),
                 }
                 let counted: usize = deferral.of_tenant.values().sum();

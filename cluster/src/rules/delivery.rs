@@ -3,7 +3,7 @@
 //! **Invariants**: only a free slot pulls. With two or more slots, the last free one is never given
 //! to a low-priority job. A quarantined job runs alone, because it may crash its host.
 
-use actors::job_source::{Choice, Weights};
+use actors::job_source::{WeightedRoundRobin, Weights};
 use judging::submissions::Priority;
 
 use super::Millis;
@@ -20,7 +20,7 @@ pub const QUARANTINE_MAX_WAIT: Millis = 10_000;
 
 /// The kind of queue that a delivery came from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Origin {
+pub enum SourceQueue {
     /// A job queue of some pool and priority.
     Job,
     /// The quarantine queue of a pool.
@@ -51,11 +51,11 @@ pub enum DeliveryAction {
 /// Returns the attempt number of a delivery. Some brokers omit `x-delivery-count` on the first
 /// delivery.
 #[must_use]
-pub fn attempt(origin: Origin, delivery_count: Option<u64>) -> u32 {
+pub fn attempt_number(origin: SourceQueue, delivery_count: Option<u64>) -> u32 {
     let count = u32::try_from(delivery_count.unwrap_or(0)).unwrap_or(u32::MAX);
     let before = match origin {
-        Origin::Job => 0,
-        Origin::Quarantine => JOB_DELIVERIES,
+        SourceQueue::Job => 0,
+        SourceQueue::Quarantine => JOB_DELIVERIES,
     };
     count.saturating_add(before).saturating_add(1)
 }
@@ -63,20 +63,20 @@ pub fn attempt(origin: Origin, delivery_count: Option<u64>) -> u32 {
 /// Decides how to handle a delivery. `stored` is whether this host has a verdict for it.
 #[must_use]
 pub fn delivery_action(
-    origin: Origin,
+    origin: SourceQueue,
     delivery_count: Option<u64>,
     stored: bool,
 ) -> DeliveryAction {
-    let attempt = attempt(origin, delivery_count);
+    let attempt = attempt_number(origin, delivery_count);
     match origin {
         _ if stored => DeliveryAction::RepublishStored,
-        Origin::Quarantine
+        SourceQueue::Quarantine
             if delivery_count.is_some_and(|count| count >= JOB_DELIVERIES.into()) =>
         {
             DeliveryAction::ReenterQuarantine
         }
-        Origin::Job => DeliveryAction::Judge { attempt },
-        Origin::Quarantine => DeliveryAction::Quarantined { attempt },
+        SourceQueue::Job => DeliveryAction::Judge { attempt },
+        SourceQueue::Quarantine => DeliveryAction::Quarantined { attempt },
     }
 }
 
@@ -103,7 +103,7 @@ pub struct Slots {
 
 /// The kinds of jobs that appear to be queued. A pull may still find the queue empty.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Waiting {
+pub struct QueuedKinds {
     /// Jobs of high priority.
     pub high: bool,
     /// Jobs of normal priority.
@@ -116,7 +116,7 @@ pub struct Waiting {
 
 /// The queue to pull from.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Pull {
+pub enum PullTarget {
     /// A job queue.
     Job(Priority),
     /// The quarantine queue.
@@ -126,7 +126,7 @@ pub enum Pull {
 /// Orders pulls by priority, with default weights of 6:3:1.
 #[derive(Clone, Debug)]
 pub struct PullOrder {
-    choice: Choice,
+    choice: WeightedRoundRobin,
     /// The time since which a quarantined job has been seen waiting.
     quarantine_since: Option<Millis>,
 }
@@ -136,14 +136,14 @@ impl PullOrder {
     #[must_use]
     pub fn new(weights: Weights) -> Self {
         Self {
-            choice: Choice::new(weights),
+            choice: WeightedRoundRobin::new(weights),
             quarantine_since: None,
         }
     }
 
     /// Returns the queue to pull from next, or `None` if no slot is available for the queued jobs.
     /// Call it again after each pull, with updated arguments.
-    pub fn next(&mut self, slots: Slots, waiting: Waiting, now: Millis) -> Option<Pull> {
+    pub fn next(&mut self, slots: Slots, waiting: QueuedKinds, now: Millis) -> Option<PullTarget> {
         if !waiting.quarantine {
             self.quarantine_since = None;
         }
@@ -153,7 +153,7 @@ impl PullOrder {
         if waiting.quarantine {
             if slots.busy == 0 {
                 self.quarantine_since = None;
-                return Some(Pull::Quarantine);
+                return Some(PullTarget::Quarantine);
             }
             let since = *self.quarantine_since.get_or_insert(now);
             if now.saturating_sub(since) >= QUARANTINE_MAX_WAIT {
@@ -164,7 +164,7 @@ impl PullOrder {
         let low = waiting.low && (free > 1 || slots.total == 1);
         self.choice
             .next([waiting.high, waiting.normal, low])
-            .map(Pull::Job)
+            .map(PullTarget::Job)
     }
 }
 
@@ -178,7 +178,7 @@ impl Default for PullOrder {
 mod tests {
     use super::*;
 
-    const ALL: Waiting = Waiting {
+    const ALL: QueuedKinds = QueuedKinds {
         high: true,
         normal: true,
         low: true,
@@ -195,25 +195,25 @@ mod tests {
 
     #[test]
     fn attempts_count_through_the_quarantine() {
-        assert_eq!(attempt(Origin::Job, None), 1);
-        assert_eq!(attempt(Origin::Job, Some(0)), 1);
-        assert_eq!(attempt(Origin::Job, Some(3)), JOB_DELIVERIES);
-        assert_eq!(attempt(Origin::Quarantine, None), 5);
-        assert_eq!(attempt(Origin::Quarantine, Some(2)), 7);
-        assert_eq!(attempt(Origin::Job, Some(u64::MAX)), u32::MAX);
+        assert_eq!(attempt_number(SourceQueue::Job, None), 1);
+        assert_eq!(attempt_number(SourceQueue::Job, Some(0)), 1);
+        assert_eq!(attempt_number(SourceQueue::Job, Some(3)), JOB_DELIVERIES);
+        assert_eq!(attempt_number(SourceQueue::Quarantine, None), 5);
+        assert_eq!(attempt_number(SourceQueue::Quarantine, Some(2)), 7);
+        assert_eq!(attempt_number(SourceQueue::Job, Some(u64::MAX)), u32::MAX);
     }
 
     #[test]
     fn a_stored_verdict_is_never_made_again() {
         assert_eq!(
-            delivery_action(Origin::Job, Some(1), false),
+            delivery_action(SourceQueue::Job, Some(1), false),
             DeliveryAction::Judge { attempt: 2 }
         );
         assert_eq!(
-            delivery_action(Origin::Quarantine, Some(0), false),
+            delivery_action(SourceQueue::Quarantine, Some(0), false),
             DeliveryAction::Quarantined { attempt: 5 }
         );
-        for origin in [Origin::Job, Origin::Quarantine] {
+        for origin in [SourceQueue::Job, SourceQueue::Quarantine] {
             assert_eq!(
                 delivery_action(origin, Some(1), true),
                 DeliveryAction::RepublishStored
@@ -223,11 +223,11 @@ mod tests {
 
     #[test]
     fn an_inherited_count_is_no_count_of_the_quarantine() {
-        let quarantined = |count| delivery_action(Origin::Quarantine, Some(count), false);
+        let quarantined = |count| delivery_action(SourceQueue::Quarantine, Some(count), false);
         assert_eq!(quarantined(2), DeliveryAction::Quarantined { attempt: 7 });
         assert_eq!(quarantined(4), DeliveryAction::ReenterQuarantine);
         assert_eq!(
-            delivery_action(Origin::Quarantine, Some(4), true),
+            delivery_action(SourceQueue::Quarantine, Some(4), true),
             DeliveryAction::RepublishStored
         );
         let counts = [None, Some(0), Some(3), Some(4), Some(6), Some(7)];
@@ -242,7 +242,7 @@ mod tests {
         let mut order = PullOrder::default();
         let pulls: Vec<_> = (0..10).map(|_| order.next(slots(4, 0), ALL, 0)).collect();
         let of = |priority| {
-            let wanted = Some(Pull::Job(priority));
+            let wanted = Some(PullTarget::Job(priority));
             pulls.iter().filter(|pull| **pull == wanted).count()
         };
         assert_eq!(
@@ -254,30 +254,33 @@ mod tests {
 
     #[test]
     fn the_last_free_slot_is_out_of_reach_of_low() {
-        let low = Waiting {
+        let low = QueuedKinds {
             low: true,
-            ..Waiting::default()
+            ..QueuedKinds::default()
         };
         let mut order = PullOrder::default();
         assert_eq!(
             order.next(slots(2, 0), low, 0),
-            Some(Pull::Job(Priority::Low))
+            Some(PullTarget::Job(Priority::Low))
         );
         assert_eq!(order.next(slots(2, 1), low, 0), None);
         assert_eq!(
             order.next(slots(1, 0), low, 0),
-            Some(Pull::Job(Priority::Low))
+            Some(PullTarget::Job(Priority::Low))
         );
     }
 
     #[test]
     fn a_quarantined_job_runs_alone_and_is_not_starved() {
-        let waiting = Waiting {
+        let waiting = QueuedKinds {
             quarantine: true,
             ..ALL
         };
         let mut order = PullOrder::default();
-        assert_eq!(order.next(slots(2, 0), waiting, 0), Some(Pull::Quarantine));
+        assert_eq!(
+            order.next(slots(2, 0), waiting, 0),
+            Some(PullTarget::Quarantine)
+        );
         let alone = Slots {
             quarantined: true,
             ..slots(2, 1)
@@ -288,7 +291,7 @@ mod tests {
         assert_eq!(order.next(slots(2, 1), waiting, 11_000), None, "makes room");
         assert_eq!(
             order.next(slots(2, 0), waiting, 12_000),
-            Some(Pull::Quarantine)
+            Some(PullTarget::Quarantine)
         );
         assert!(order.next(slots(2, 1), ALL, 13_000).is_some());
     }

@@ -3,7 +3,7 @@
 //! **Invariant**: nothing is merged. A thing is published as it is, or it is set aside and
 //! reported.
 
-use judging::records::{Property, RecordSet};
+use judging::records::{KindProperty, RecordSet};
 
 /// A thing in the replaced store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -27,9 +27,9 @@ impl Item {
     /// Classifies a record that no kept commit has written.
     #[must_use]
     pub fn of_record(record: &RecordSet) -> Self {
-        if Property::Rebuilt.applies_to(&record.kind) {
+        if KindProperty::Rebuilt.applies_to(&record.kind) {
             Self::Rebuilt
-        } else if Property::HandedOver.applies_to(&record.kind) && !record.is_committed() {
+        } else if KindProperty::HandedOver.applies_to(&record.kind) && !record.is_committed() {
             Self::Bookkeeping
         } else {
             Self::Record

@@ -9,7 +9,7 @@ use std::collections::BTreeSet;
 
 use judging::ids::Timestamp;
 use serde::{Deserialize, Serialize};
-use store::{Digest, History, Position, ReplicaState};
+use store::{Digest, Position, ReplicaHistory, ReplicaState};
 use uuid::Uuid;
 
 use super::agreement::{Checkpoint, Vote};
@@ -22,20 +22,20 @@ const MAX_EARLIER: usize = 32;
 #[serde(rename_all = "camelCase")]
 pub struct StartMarker {
     /// The new history. Readers fill in its `start`.
-    pub history: History,
+    pub history: ReplicaHistory,
     /// The last offset that its writer had seen.
     pub decided_at: u64,
     /// What the stream continues.
-    pub base: Base,
+    pub base: HistoryBase,
 }
 
 /// What a history starts from.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase", rename_all_fields = "camelCase")]
-pub enum Base {
+pub enum HistoryBase {
     /// The stream before the marker, in a new or an upgraded cluster.
     Stream {
-        /// See [`store::Origin::Log`].
+        /// See [`store::HistoryOrigin::Log`].
         compared_after: u64,
     },
     /// The store of the marker's writer.
@@ -51,7 +51,7 @@ pub enum Base {
 impl StartMarker {
     /// Whether this marker replaces the history that the stream has at its place.
     #[must_use]
-    pub fn replaces(&self, current: Option<&History>) -> bool {
+    pub fn replaces(&self, current: Option<&ReplicaHistory>) -> bool {
         current.is_none_or(|it| it.start <= self.decided_at)
     }
 
@@ -63,14 +63,14 @@ impl StartMarker {
                 .history
                 .as_ref()
                 .is_none_or(|it| self.history.earlier.first() == Some(&it.id))
-            && matches!(self.base, Base::Snapshot { digest, .. } if digest.inputs <= own.snapshot.inputs)
+            && matches!(self.base, HistoryBase::Snapshot { digest, .. } if digest.inputs <= own.snapshot.inputs)
     }
 }
 
 /// What a gateway is doing about the history.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub enum Phase {
+pub enum HistoryPhase {
     /// It cannot continue the stream, and could start a history.
     Candidate,
     /// It needs the snapshot of another gateway.
@@ -86,15 +86,15 @@ pub enum Phase {
 /// What a gateway announces about its replica.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
-pub struct Standing {
+pub struct ReplicaSummary {
     /// What it is doing.
-    pub phase: Phase,
+    pub phase: HistoryPhase,
     /// The history that it follows, or followed last.
-    pub history: Option<History>,
+    pub history: Option<ReplicaHistory>,
     /// The last message that it has read, with its digest there.
     pub checkpoint: Option<Checkpoint>,
     /// How far its store was when it last attached, or `None` if it was empty.
-    pub rank: Option<Rank>,
+    pub rank: Option<StoreRank>,
     /// Its view of a difference. Gateways of 0.4.0 have none.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub vote: Option<Vote>,
@@ -103,14 +103,14 @@ pub struct Standing {
 /// Orders stores by how much a history would lose without them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Rank {
+pub struct StoreRank {
     restored_at: Option<Timestamp>,
     generation: u64,
     seq: u64,
     inputs: u64,
 }
 
-impl Rank {
+impl StoreRank {
     /// Returns `None` for an empty store.
     #[must_use]
     pub fn of(state: &ReplicaState) -> Option<Self> {
@@ -135,12 +135,12 @@ pub struct Peer {
     /// Its last sequence number.
     pub seq: u64,
     /// What it has announced.
-    pub standing: Standing,
+    pub standing: ReplicaSummary,
 }
 
 /// What a replica has found in the part of the stream that it has not applied.
 #[derive(Clone, Debug, Default)]
-pub struct Survey {
+pub struct StreamSurvey {
     /// The first offset of the stream.
     pub first: u64,
     /// Its last offset, which is found after the peers' announcements were read.
@@ -163,7 +163,7 @@ pub struct Survey {
 
 /// The next step of a replica that cannot continue the stream.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Plan {
+pub enum RecoveryPlan {
     /// Its store is the snapshot of this marker.
     Adopt(StartMarker),
     /// It takes the snapshot of one of these gateways.
@@ -182,9 +182,14 @@ pub enum Plan {
     Refused,
 }
 
-impl Survey {
+impl StreamSurvey {
     /// Notes the next message.
-    pub fn note(&mut self, own: &ReplicaState, position: &Position, marker: Option<StartMarker>) {
+    pub fn record_message(
+        &mut self,
+        own: &ReplicaState,
+        position: &Position,
+        marker: Option<StartMarker>,
+    ) {
         self.after.get_or_insert_with(|| position.clone());
         self.reached = Some(position.offset);
         let current = self.markers.last().map(|it| &it.history);
@@ -206,32 +211,32 @@ impl Survey {
 
     /// Whether the replica probably has acknowledged changes that the stream's history lacks.
     #[must_use]
-    pub fn may_lack(&self, own: &ReplicaState) -> bool {
+    pub fn stream_may_lack_changes(&self, own: &ReplicaState) -> bool {
         let id = own.history.as_ref().map(|it| &it.id);
         let is_ahead = |it: &StartMarker| {
             id.is_some()
                 && it.history.earlier.first() == id
-                && matches!(it.base, Base::Snapshot { digest, .. } if digest.inputs >= own.snapshot.inputs)
+                && matches!(it.base, HistoryBase::Snapshot { digest, .. } if digest.inputs >= own.snapshot.inputs)
         };
         own.is_changed || !(own.is_empty || self.has_gap(own) || self.markers.iter().any(is_ahead))
     }
 
     /// Decides for the gateway `name`.
     #[must_use]
-    pub fn plan(&self, name: &str, own: &ReplicaState, peers: &[Peer]) -> Plan {
-        let is_own = |it: &&StartMarker| matches!(&it.base, Base::Snapshot { digest, after } if *digest == own.snapshot && after.offset >= self.first);
+    pub fn plan(&self, name: &str, own: &ReplicaState, peers: &[Peer]) -> RecoveryPlan {
+        let is_own = |it: &&StartMarker| matches!(&it.base, HistoryBase::Snapshot { digest, after } if *digest == own.snapshot && after.offset >= self.first);
         if let Some(marker) = self.markers.iter().rfind(is_own) {
-            return Plan::Adopt(marker.clone());
+            return RecoveryPlan::Adopt(marker.clone());
         }
         if own.was_never_replica() && self.has_cluster_data(peers) {
-            return Plan::Refused;
+            return RecoveryPlan::Refused;
         }
         let absent = self.absent(name, own, peers);
         let peers = Vec::from_iter(peers.iter().filter(|it| !self.is_new_cluster(own, it)));
         let serving = peers.iter().filter(|it| self.is_serving(it));
         let serving = Vec::from_iter(serving.map(|it| it.name.clone()));
         if !serving.is_empty() {
-            return Plan::Fetch(serving);
+            return RecoveryPlan::Fetch(serving);
         }
         let is_held = |id: &Uuid| {
             knows(own.history.as_ref(), id)
@@ -241,18 +246,18 @@ impl Survey {
         };
         let is_blocked = own.is_empty || self.has_gap(own) || !self.named.iter().all(is_held);
         let goes_first = |it: &&&Peer| match it.standing.phase {
-            Phase::Serving | Phase::Attaching => true,
-            Phase::Candidate => {
-                (it.standing.rank, Reverse(&*it.name)) > (Rank::of(own), Reverse(name))
+            HistoryPhase::Serving | HistoryPhase::Attaching => true,
+            HistoryPhase::Candidate => {
+                (it.standing.rank, Reverse(&*it.name)) > (StoreRank::of(own), Reverse(name))
             }
-            Phase::Waiting => false,
+            HistoryPhase::Waiting => false,
         };
         match peers.iter().find(goes_first) {
-            _ if self.reached < Some(self.end) => Plan::Read,
-            _ if is_blocked => Plan::Blocked,
-            Some(peer) => Plan::Defer(peer.name.clone()),
-            None if !absent.is_empty() => Plan::Await(absent),
-            None => Plan::Start,
+            _ if self.reached < Some(self.end) => RecoveryPlan::Read,
+            _ if is_blocked => RecoveryPlan::Blocked,
+            Some(peer) => RecoveryPlan::Defer(peer.name.clone()),
+            None if !absent.is_empty() => RecoveryPlan::Await(absent),
+            None => RecoveryPlan::Start,
         }
     }
 
@@ -297,7 +302,7 @@ impl Survey {
         let mut seen = BTreeSet::new();
         earlier.retain(|it| seen.len() < MAX_EARLIER && seen.insert(*it));
         Some(StartMarker {
-            history: History {
+            history: ReplicaHistory {
                 id: Uuid::new_v4(),
                 earlier,
                 generation: 1 + replaced().map(|it| it.generation).max().unwrap_or(0),
@@ -305,7 +310,7 @@ impl Survey {
                 start: 0,
             },
             decided_at: self.reached?,
-            base: Base::Snapshot {
+            base: HistoryBase::Snapshot {
                 digest: own.snapshot,
                 after: self.after.clone()?,
             },
@@ -316,7 +321,8 @@ impl Survey {
     fn is_serving(&self, peer: &Peer) -> bool {
         let since = self.markers.last().map_or(0, |it| it.history.start);
         let is_here = |it: Checkpoint| (since..=self.end).contains(&it.offset);
-        peer.standing.phase == Phase::Serving && peer.standing.checkpoint.is_some_and(is_here)
+        peer.standing.phase == HistoryPhase::Serving
+            && peer.standing.checkpoint.is_some_and(is_here)
     }
 
     /// Whether a peer has nothing but this stream, and less than the replica. That happens if an
@@ -326,7 +332,8 @@ impl Survey {
             Some(it) => it.generation == 0 && !knows(own.history.as_ref(), &it.id),
             None => own.history.is_some() || own.position.is_none() || peer.seq == 0,
         };
-        let is_placed = peer.standing.phase == Phase::Serving || peer.standing.rank.is_none();
+        let is_placed =
+            peer.standing.phase == HistoryPhase::Serving || peer.standing.rank.is_none();
         is_unrelated
             && is_placed
             && !own.is_empty
@@ -336,6 +343,6 @@ impl Survey {
     }
 }
 
-fn knows(history: Option<&History>, id: &Uuid) -> bool {
+fn knows(history: Option<&ReplicaHistory>, id: &Uuid) -> bool {
     history.is_some_and(|it| it.id == *id || it.earlier.contains(id))
 }

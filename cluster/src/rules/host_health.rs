@@ -13,11 +13,11 @@
 use judging::ids::SubmissionId;
 
 /// A host becomes unfit after this many consecutive failures of different submissions.
-pub const FAILURES_IN_A_ROW: usize = 3;
+pub const MAX_CONSECUTIVE_FAILURES: usize = 3;
 
 /// Why a judgehost stopped accepting work.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum Unfit {
+pub enum UnfitReason {
     /// Its self-test failed.
     #[error("the self-test failed: {0}")]
     SelfTest(String),
@@ -37,18 +37,18 @@ pub struct HostHealth {
     failing: Vec<SubmissionId>,
     /// Whether something has failed since the last successful self-test.
     suspect: bool,
-    unfit: Option<Unfit>,
+    unfit: Option<UnfitReason>,
 }
 
 impl HostHealth {
     /// Records a self-test. A pass clears `suspect` and restores a host that had failed its
     /// self-test. It does not reset the count of consecutive failed judgements.
-    pub fn self_tested(&mut self, outcome: Result<(), String>) {
+    pub fn record_self_test(&mut self, outcome: Result<(), String>) {
         match outcome {
-            Err(why) => self.unfit = Some(Unfit::SelfTest(why)),
+            Err(why) => self.unfit = Some(UnfitReason::SelfTest(why)),
             Ok(()) => {
                 self.suspect = false;
-                if matches!(self.unfit, Some(Unfit::SelfTest(_))) {
+                if matches!(self.unfit, Some(UnfitReason::SelfTest(_))) {
                     self.unfit = None;
                 }
             }
@@ -56,19 +56,19 @@ impl HostHealth {
     }
 
     /// Records a verdict.
-    pub fn judged(&mut self) {
+    pub fn record_verdict(&mut self) {
         self.failing.clear();
     }
 
     /// Records a judgement that failed because of this host.
-    pub fn failed(&mut self, submission: SubmissionId, why: &str) {
+    pub fn record_failure(&mut self, submission: SubmissionId, why: &str) {
         self.suspect = true;
         if self.failing.contains(&submission) {
             return;
         }
         self.failing.push(submission);
-        if self.failing.len() >= FAILURES_IN_A_ROW && self.unfit.is_none() {
-            self.unfit = Some(Unfit::Judgements {
+        if self.failing.len() >= MAX_CONSECUTIVE_FAILURES && self.unfit.is_none() {
+            self.unfit = Some(UnfitReason::Judgements {
                 count: self.failing.len(),
                 last: why.to_owned(),
             });
@@ -78,7 +78,7 @@ impl HostHealth {
     /// Records a failed download. It does not count as a failed judgement, because a gateway may be
     /// at fault and other jobs may be unaffected. It does trigger a self-test, so that other hosts
     /// pull the job first in case this host is at fault.
-    pub fn missed(&mut self) {
+    pub fn record_failed_download(&mut self) {
         self.suspect = true;
     }
 
@@ -89,8 +89,8 @@ impl HostHealth {
 
     /// Returns whether the self-test must run now. The host accepts no work until it passes.
     #[must_use]
-    pub fn must_test_itself(&self) -> bool {
-        self.suspect || matches!(self.unfit, Some(Unfit::SelfTest(_)))
+    pub fn needs_self_test(&self) -> bool {
+        self.suspect || matches!(self.unfit, Some(UnfitReason::SelfTest(_)))
     }
 
     /// Returns whether this host may accept work.
@@ -101,7 +101,7 @@ impl HostHealth {
 
     /// Returns why this host accepts no work, or `None` while it is fit.
     #[must_use]
-    pub fn unfit(&self) -> Option<&Unfit> {
+    pub fn unfit_reason(&self) -> Option<&UnfitReason> {
         self.unfit.as_ref()
     }
 }
@@ -115,8 +115,8 @@ mod tests {
         let mut health = HostHealth::default();
         for failure in failures {
             match failure {
-                0 => health.judged(),
-                id => health.failed(SubmissionId(Uuid::from_u128(*id)), "no cgroup"),
+                0 => health.record_verdict(),
+                id => health.record_failure(SubmissionId(Uuid::from_u128(*id)), "no cgroup"),
             }
         }
         health
@@ -124,34 +124,34 @@ mod tests {
 
     #[test]
     fn three_different_failures_in_a_row_take_it_out() {
-        assert_eq!(health(&[1, 2]).unfit(), None);
+        assert_eq!(health(&[1, 2]).unfit_reason(), None);
         let out = health(&[1, 2, 3]);
         assert_eq!(
-            out.unfit().map(ToString::to_string).as_deref(),
+            out.unfit_reason().map(ToString::to_string).as_deref(),
             Some("3 judgements of different submissions failed in a row, the last one: no cgroup")
         );
     }
 
     #[test]
     fn a_verdict_between_them_resets_and_one_submission_counts_once() {
-        assert_eq!(health(&[1, 2, 0, 3, 4]).unfit(), None);
-        assert_eq!(health(&[1, 1, 1, 1]).unfit(), None);
-        assert_eq!(health(&[1, 2, 1, 2]).unfit(), None);
-        assert!(health(&[1, 2, 1, 2, 3]).unfit().is_some());
+        assert_eq!(health(&[1, 2, 0, 3, 4]).unfit_reason(), None);
+        assert_eq!(health(&[1, 1, 1, 1]).unfit_reason(), None);
+        assert_eq!(health(&[1, 2, 1, 2]).unfit_reason(), None);
+        assert!(health(&[1, 2, 1, 2, 3]).unfit_reason().is_some());
     }
 
     #[test]
     fn a_failed_self_test_takes_it_out_until_one_passes() {
         let mut health = HostHealth::default();
-        health.self_tested(Err("no user namespaces".to_owned()));
+        health.record_self_test(Err("no user namespaces".to_owned()));
         assert_eq!(
-            health.unfit(),
-            Some(&Unfit::SelfTest("no user namespaces".to_owned()))
+            health.unfit_reason(),
+            Some(&UnfitReason::SelfTest("no user namespaces".to_owned()))
         );
-        assert!(health.must_test_itself() && !health.may_pull());
-        health.self_tested(Ok(()));
-        assert_eq!(health.unfit(), None);
-        assert!(!health.must_test_itself() && health.may_pull());
+        assert!(health.needs_self_test() && !health.may_pull());
+        health.record_self_test(Ok(()));
+        assert_eq!(health.unfit_reason(), None);
+        assert!(!health.needs_self_test() && health.may_pull());
     }
 
     /// Otherwise a broken host would requeue the only job and immediately pull it again, seven
@@ -159,14 +159,14 @@ mod tests {
     #[test]
     fn after_a_failure_it_takes_no_work_before_its_self_test_passed() {
         let mut health = health(&[1]);
-        assert!(health.must_test_itself() && !health.may_pull());
-        assert_eq!(health.unfit(), None, "suspect, not out");
-        health.judged();
+        assert!(health.needs_self_test() && !health.may_pull());
+        assert_eq!(health.unfit_reason(), None, "suspect, not out");
+        health.record_verdict();
         assert!(
             !health.may_pull(),
             "what still ran says nothing about the next"
         );
-        health.self_tested(Ok(()));
+        health.record_self_test(Ok(()));
         assert!(health.may_pull());
     }
 
@@ -176,9 +176,9 @@ mod tests {
     fn what_cannot_be_fetched_lets_others_go_first_and_takes_nobody_out() {
         let mut health = HostHealth::default();
         for _ in 0..10 {
-            health.missed();
-            assert!(health.must_test_itself() && !health.may_pull());
-            health.self_tested(Ok(()));
+            health.record_failed_download();
+            assert!(health.needs_self_test() && !health.may_pull());
+            health.record_self_test(Ok(()));
             assert!(health.may_pull());
         }
     }
@@ -187,23 +187,23 @@ mod tests {
     fn self_tests_that_pass_do_not_interrupt_a_row_of_failures() {
         let mut health = HostHealth::default();
         for id in 1..=3 {
-            health.failed(SubmissionId(Uuid::from_u128(id)), "no cgroup");
-            health.self_tested(Ok(()));
+            health.record_failure(SubmissionId(Uuid::from_u128(id)), "no cgroup");
+            health.record_self_test(Ok(()));
         }
-        assert!(health.unfit().is_some() && !health.may_pull());
+        assert!(health.unfit_reason().is_some() && !health.may_pull());
     }
 
     #[test]
     fn a_passing_self_test_does_not_outvote_failed_judgements() {
         let mut out = health(&[1, 2, 3]);
-        out.self_tested(Ok(()));
-        assert!(out.unfit().is_some());
-        out.judged();
+        out.record_self_test(Ok(()));
+        assert!(out.unfit_reason().is_some());
+        out.record_verdict();
         assert!(
-            out.unfit().is_some(),
+            out.unfit_reason().is_some(),
             "what still ran ends well, but it is out"
         );
         out.reset();
-        assert_eq!(out.unfit(), None);
+        assert_eq!(out.unfit_reason(), None);
     }
 }

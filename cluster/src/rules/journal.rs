@@ -10,7 +10,7 @@ use std::collections::{BTreeMap, HashMap};
 use super::Millis;
 
 /// How long an event from the journal may take to appear in the stream.
-pub const SHOWS_WITHIN: Millis = 5000;
+pub const REPUBLISH_AFTER: Millis = 5000;
 
 /// The entries that were delivered and are not acknowledged. Delivery tags are valid on one channel
 /// only, so each channel needs a new `Journal`.
@@ -26,7 +26,7 @@ impl Journal {
     /// event's id, which is the same for every publish. `folded` is whether the replica has stored
     /// it durably.
     #[must_use]
-    pub fn delivered(&mut self, tag: u64, event: &str, folded: bool, now: Millis) -> bool {
+    pub fn record_delivery(&mut self, tag: u64, event: &str, folded: bool, now: Millis) -> bool {
         if folded {
             return true;
         }
@@ -38,7 +38,7 @@ impl Journal {
     /// Records that an event is folded and durable, even if it was a duplicate. Returns the tags to
     /// acknowledge.
     #[must_use]
-    pub fn folded(&mut self, event: &str) -> Vec<u64> {
+    pub fn record_applied(&mut self, event: &str) -> Vec<u64> {
         let tags = self.by_event.remove(event).unwrap_or_default();
         for tag in &tags {
             self.entries.remove(tag);
@@ -48,12 +48,12 @@ impl Journal {
 
     /// Returns the deliveries to publish to the repair exchange now, one per event.
     #[must_use]
-    pub fn due(&mut self, now: Millis) -> Vec<u64> {
+    pub fn due_for_republish(&mut self, now: Millis) -> Vec<u64> {
         let mut due: Vec<u64> = Vec::new();
         for tags in self.by_event.values() {
             let late = tags.iter().all(|tag| {
                 let since = self.entries.get(tag);
-                since.is_some_and(|since| now.saturating_sub(*since) >= SHOWS_WITHIN)
+                since.is_some_and(|since| now.saturating_sub(*since) >= REPUBLISH_AFTER)
             });
             due.extend(tags.first().filter(|_| late));
         }
@@ -84,32 +84,35 @@ mod tests {
     #[test]
     fn what_is_folded_is_acknowledged_at_once_or_when_it_is() {
         let mut journal = Journal::default();
-        assert!(journal.delivered(1, "a", true, 0));
-        assert!(!journal.delivered(2, "b", false, 0));
-        assert!(!journal.delivered(3, "b", false, 0), "published twice");
-        assert_eq!(journal.folded("a"), [0u64; 0]);
-        assert_eq!(journal.folded("b"), [2, 3]);
+        assert!(journal.record_delivery(1, "a", true, 0));
+        assert!(!journal.record_delivery(2, "b", false, 0));
+        assert!(
+            !journal.record_delivery(3, "b", false, 0),
+            "published twice"
+        );
+        assert_eq!(journal.record_applied("a"), [0u64; 0]);
+        assert_eq!(journal.record_applied("b"), [2, 3]);
         assert!(journal.is_empty());
     }
 
     #[test]
     fn what_does_not_show_is_published_again_every_five_seconds() {
         let mut journal = Journal::default();
-        assert!(!journal.delivered(2, "b", false, 1000));
-        assert!(!journal.delivered(3, "c", false, 2000));
-        assert_eq!(journal.due(5_999), [0u64; 0]);
-        assert_eq!(journal.due(6_000), [2]);
-        assert_eq!(journal.due(6_001), [0u64; 0]);
-        assert_eq!(journal.due(11_000), [2, 3]);
+        assert!(!journal.record_delivery(2, "b", false, 1000));
+        assert!(!journal.record_delivery(3, "c", false, 2000));
+        assert_eq!(journal.due_for_republish(5_999), [0u64; 0]);
+        assert_eq!(journal.due_for_republish(6_000), [2]);
+        assert_eq!(journal.due_for_republish(6_001), [0u64; 0]);
+        assert_eq!(journal.due_for_republish(11_000), [2, 3]);
         assert_eq!(journal.len(), 2);
     }
 
     #[test]
     fn copies_of_one_event_are_published_again_once() {
         let mut journal = Journal::default();
-        assert!(!journal.delivered(2, "b", false, 0));
-        assert!(!journal.delivered(3, "b", false, 0));
-        assert_eq!(journal.due(5_000), [2]);
-        assert_eq!(journal.due(5_001), [0u64; 0]);
+        assert!(!journal.record_delivery(2, "b", false, 0));
+        assert!(!journal.record_delivery(3, "b", false, 0));
+        assert_eq!(journal.due_for_republish(5_000), [2]);
+        assert_eq!(journal.due_for_republish(5_001), [0u64; 0]);
     }
 }

@@ -8,11 +8,11 @@
 use super::Millis;
 
 /// How often each gateway publishes a tick.
-pub const TICK_EVERY: Millis = 750;
+pub const TICK_INTERVAL: Millis = 750;
 
 /// How long a gateway is the leader after a tick. This exceeds the two seconds that a tick lives in
 /// the queue.
-pub const LEADS_FOR: Millis = 3000;
+pub const LEASE_DURATION: Millis = 3000;
 
 /// Tracks whether this gateway is the leader.
 #[derive(Clone, Copy, Debug, Default)]
@@ -22,7 +22,7 @@ pub struct Leadership {
 
 impl Leadership {
     /// Records a tick from any gateway.
-    pub fn ticked(&mut self, now: Millis) {
+    pub fn record_tick(&mut self, now: Millis) {
         self.last_tick = Some(self.last_tick.map_or(now, |last| last.max(now)));
     }
 
@@ -35,7 +35,7 @@ impl Leadership {
     #[must_use]
     pub fn is_leader(&self, now: Millis) -> bool {
         self.last_tick
-            .is_some_and(|last| now.saturating_sub(last) < LEADS_FOR)
+            .is_some_and(|last| now.saturating_sub(last) < LEASE_DURATION)
     }
 }
 
@@ -47,10 +47,10 @@ mod tests {
     fn a_tick_leads_for_three_seconds() {
         let mut leadership = Leadership::default();
         assert!(!leadership.is_leader(0));
-        leadership.ticked(1000);
+        leadership.record_tick(1000);
         assert!(leadership.is_leader(3999));
         assert!(!leadership.is_leader(4000));
-        leadership.ticked(4000);
+        leadership.record_tick(4000);
         assert!(leadership.is_leader(6999));
         leadership.resign();
         assert!(!leadership.is_leader(4000));

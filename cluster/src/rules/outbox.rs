@@ -14,13 +14,13 @@ use super::Millis;
 
 /// Number of confirmed verdicts to remember. This exceeds the slots of any host and the jobs that a
 /// broker redelivers in one burst.
-pub const REMEMBERED: usize = 4096;
+pub const MAX_REMEMBERED_VERDICTS: usize = 4096;
 
 /// How long to wait for a confirm before the outcome counts as unknown.
-pub const CONFIRM_WITHIN: Millis = 10_000;
+pub const CONFIRM_TIMEOUT: Millis = 10_000;
 
 /// Delay after a refused publish, to give a full queue time to drain.
-pub const PAUSE: Millis = 500;
+pub const RETRY_DELAY: Millis = 500;
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum State {
@@ -82,7 +82,7 @@ impl<K: Clone + Eq + Hash> Outbox<K> {
         for (id, state) in self.waiting.values_mut() {
             let is_due = match *state {
                 State::Due(from) => from <= now,
-                State::Sent(at) => now.saturating_sub(at) >= CONFIRM_WITHIN,
+                State::Sent(at) => now.saturating_sub(at) >= CONFIRM_TIMEOUT,
             };
             if is_due {
                 *state = State::Sent(now);
@@ -96,24 +96,24 @@ impl<K: Clone + Eq + Hash> Outbox<K> {
     /// acknowledged.
     ///
     /// Returns the oldest remembered verdict if it was evicted to make room.
-    pub fn confirmed(&mut self, id: K) -> Option<K> {
+    pub fn record_confirm(&mut self, id: K) -> Option<K> {
         let order = self.order.remove(&id)?;
         self.waiting.remove(&order);
         if !self.confirmed.contains(&id) {
             self.confirmed.push_back(id);
         }
-        (self.confirmed.len() > REMEMBERED)
+        (self.confirmed.len() > MAX_REMEMBERED_VERDICTS)
             .then(|| self.confirmed.pop_front())
             .flatten()
     }
 
     /// Schedules a verdict for republishing, because the broker refused it, returned it or did not
     /// respond.
-    pub fn unknown(&mut self, id: &K, now: Millis) {
+    pub fn record_unconfirmed(&mut self, id: &K, now: Millis) {
         if let Some(order) = self.order.get(id)
             && let Some((_, state)) = self.waiting.get_mut(order)
         {
-            *state = State::Due(now + PAUSE);
+            *state = State::Due(now + RETRY_DELAY);
         }
     }
 
@@ -154,11 +154,11 @@ mod tests {
         let mut outbox = outbox(1..=3);
         assert_eq!(outbox.publish(0), [1, 2, 3]);
         assert!(outbox.publish(100).is_empty());
-        assert_eq!(outbox.confirmed(2), None);
-        outbox.unknown(&1, 100);
+        assert_eq!(outbox.record_confirm(2), None);
+        outbox.record_unconfirmed(&1, 100);
         assert!(outbox.publish(599).is_empty());
         assert_eq!(outbox.publish(600), [1]);
-        assert_eq!(outbox.publish(CONFIRM_WITHIN), [3]);
+        assert_eq!(outbox.publish(CONFIRM_TIMEOUT), [3]);
     }
 
     #[test]
@@ -166,14 +166,14 @@ mod tests {
         assert!(!outbox(1..=2).must_stop_pulling());
         let mut full = outbox(1..=3);
         assert!(full.must_stop_pulling());
-        full.confirmed(1);
+        full.record_confirm(1);
         assert!(!full.must_stop_pulling());
     }
 
     #[test]
     fn remembers_what_it_judged_after_the_confirm() {
         let mut outbox = outbox(1..=1);
-        outbox.confirmed(1);
+        outbox.record_confirm(1);
         assert!(outbox.is_empty() && outbox.has(&1) && !outbox.has(&2));
         assert!(
             outbox.publish(99_999).is_empty(),
@@ -181,15 +181,15 @@ mod tests {
         );
         outbox.put(1, 100_000);
         assert_eq!(outbox.publish(100_000), [1], "asked for again");
-        outbox.confirmed(1);
+        outbox.record_confirm(1);
         assert_eq!(outbox.confirmed.len(), 1);
     }
 
     #[test]
     fn the_memory_is_bounded() {
-        let mut outbox = outbox(0..=REMEMBERED);
-        let forgotten: Vec<_> = (0..=REMEMBERED)
-            .filter_map(|number| outbox.confirmed(number))
+        let mut outbox = outbox(0..=MAX_REMEMBERED_VERDICTS);
+        let forgotten: Vec<_> = (0..=MAX_REMEMBERED_VERDICTS)
+            .filter_map(|number| outbox.record_confirm(number))
             .collect();
         assert_eq!(forgotten, [0]);
         assert!(!outbox.has(&0) && outbox.has(&1));

@@ -15,7 +15,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use super::Millis;
-use super::delivery::{JOB_DELIVERIES, Origin, QUARANTINE_DELIVERIES};
+use super::delivery::{JOB_DELIVERIES, QUARANTINE_DELIVERIES, SourceQueue};
 
 /// Maximum interval between checks.
 const POLL_INTERVAL: Millis = 1_000;
@@ -42,7 +42,7 @@ const WHY_MAX: usize = 1_000;
 /// The kind of thing that a judgehost lacked.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub enum Lack {
+pub enum MissingResource {
     /// The language, or enough memory for a run. Another judgehost may have it.
     #[default]
     Ability,
@@ -56,9 +56,9 @@ pub enum Lack {
 /// The history of a job that was passed on.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, rename_all = "camelCase")]
-pub struct Passed {
+pub struct PassingHistory {
     /// The kind of thing that was lacking most recently.
-    pub lack: Lack,
+    pub lack: MissingResource,
     /// A description of it.
     pub why: String,
     /// Judgehosts that cannot judge the job, whichever languages they announce.
@@ -94,12 +94,12 @@ pub struct Passed {
     pub is_restarted: bool,
 }
 
-impl Passed {
+impl PassingHistory {
     /// Records that a judgehost could not start the job.
-    pub fn lacked(&mut self, host: &str, lack: Lack, why: &str) {
+    pub fn record_missing(&mut self, host: &str, lack: MissingResource, why: &str) {
         self.lack = lack;
         self.why = why.chars().take(WHY_MAX).collect();
-        if lack != Lack::Ability {
+        if lack != MissingResource::Ability {
             self.missed = self.missed.saturating_add(1);
             return;
         }
@@ -117,8 +117,8 @@ impl Passed {
 
     /// Records that a judgehost left the job to those with the listed toolchains of `languages`.
     /// It does not become unable, because it judges the job if they cannot.
-    pub fn yielded(&mut self, languages: Vec<String>) {
-        self.lack = Lack::Ability;
+    pub fn record_yielded(&mut self, languages: Vec<String>) {
+        self.lack = MissingResource::Ability;
         self.why = "a judgehost has another toolchain than the listed one".to_owned();
         self.refused = self.refused.saturating_add(1);
         self.languages = languages;
@@ -126,9 +126,9 @@ impl Passed {
 
     /// Records that a judgehost did not start the job because of a pause. It counts as a refusal.
     #[must_use]
-    pub fn paused(self) -> Self {
+    pub fn record_paused(self) -> Self {
         Self {
-            lack: Lack::Ability,
+            lack: MissingResource::Ability,
             refused: self.refused.saturating_add(1),
             is_paused: true,
             ..self
@@ -137,13 +137,13 @@ impl Passed {
 
     /// Returns the kind of queue that the job goes to next. Call it once each time the job is
     /// requeued.
-    pub fn next_queue(&mut self) -> Origin {
+    pub fn next_queue(&mut self) -> SourceQueue {
         if self.deliveries < JOB_DELIVERIES {
-            return Origin::Job;
+            return SourceQueue::Job;
         }
         // The judgehost that pulls the job from quarantine adds these deliveries back.
         self.deliveries -= JOB_DELIVERIES;
-        Origin::Quarantine
+        SourceQueue::Quarantine
     }
 
     /// Explains to staff why the job failed. `has_language` is whether any judgehost has its
@@ -155,9 +155,9 @@ impl Passed {
             return DELIVERIES_EXHAUSTED.to_owned();
         }
         match self.lack {
-            Lack::Ability if has_language => format!("no judgehost can judge it: {why}"),
-            Lack::Ability => format!("no judgehost has the language {language}"),
-            Lack::Content | Lack::Gone => {
+            MissingResource::Ability if has_language => format!("no judgehost can judge it: {why}"),
+            MissingResource::Ability => format!("no judgehost has the language {language}"),
+            MissingResource::Content | MissingResource::Gone => {
                 format!("a file that it needs could not be fetched: {why}")
             }
         }
@@ -168,14 +168,14 @@ impl Passed {
     }
 
     fn pause(&self) -> Millis {
-        let doubled = |(first, most): (Millis, Millis), times: u32| {
+        let doubled = |(first, max): (Millis, Millis), times: u32| {
             let times = times.min(32);
-            most.min(first << times)
+            max.min(first << times)
         };
         match (self.lack, self.refused) {
             // The first judgehost was merely faster than the others, so retry immediately.
-            (Lack::Ability, 0 | 1) => 0,
-            (Lack::Ability, refused) => doubled(REFUSED, refused - 2),
+            (MissingResource::Ability, 0 | 1) => 0,
+            (MissingResource::Ability, refused) => doubled(REFUSED, refused - 2),
             _ => doubled(MISSED, self.missed.saturating_sub(1)),
         }
     }
@@ -186,7 +186,7 @@ pub const DELIVERIES_EXHAUSTED: &str = "every judgehost that started the job cra
 
 /// The availability of judgehosts for a job.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Who {
+pub enum HostAvailability {
     /// No judgehost can judge it.
     Nobody,
     /// A judgehost could judge it, but accepts no work at the moment.
@@ -208,17 +208,17 @@ pub enum NextStep {
 
 /// A dead letter that a gateway is holding.
 #[derive(Clone, Debug)]
-pub struct Resting {
+pub struct HeldDeadLetter {
     /// The job's history.
-    pub passed: Passed,
+    pub passed: PassingHistory,
     since: Millis,
     nobody_since: Option<Millis>,
 }
 
-impl Resting {
+impl HeldDeadLetter {
     /// Starts holding a job at `now`.
     #[must_use]
-    pub fn new(passed: Passed, now: Millis) -> Self {
+    pub fn new(passed: PassingHistory, now: Millis) -> Self {
         Self {
             passed,
             since: now,
@@ -227,12 +227,12 @@ impl Resting {
     }
 
     /// Decides the next step for the job.
-    pub fn next(&mut self, who: Who, now: Millis) -> NextStep {
+    pub fn next(&mut self, who: HostAvailability, now: Millis) -> NextStep {
         let passed = &self.passed;
         let given_up = match passed.lack {
-            Lack::Ability => false,
-            Lack::Content => passed.missed >= MISSED_MAX,
-            Lack::Gone => passed.missed >= GONE_MAX,
+            MissingResource::Ability => false,
+            MissingResource::Content => passed.missed >= MISSED_MAX,
+            MissingResource::Gone => passed.missed >= GONE_MAX,
         };
         if given_up || passed.is_deadly() {
             return NextStep::End;
@@ -244,9 +244,9 @@ impl Resting {
         }
         let everybody = passed.unable.len() >= UNABLE_MAX;
         match who {
-            _ if passed.lack != Lack::Ability => NextStep::HandOver,
-            Who::Now if !everybody => NextStep::HandOver,
-            Who::Later if !everybody => {
+            _ if passed.lack != MissingResource::Ability => NextStep::HandOver,
+            HostAvailability::Now if !everybody => NextStep::HandOver,
+            HostAvailability::Later if !everybody => {
                 self.nobody_since = None;
                 NextStep::Rest(POLL_INTERVAL)
             }
@@ -265,19 +265,22 @@ impl Resting {
 mod tests {
     use super::*;
 
-    fn passed(lacks: &[Lack]) -> Passed {
-        let mut passed = Passed::default();
+    fn passed(lacks: &[MissingResource]) -> PassingHistory {
+        let mut passed = PassingHistory::default();
         for (host, lack) in lacks.iter().enumerate() {
-            passed.lacked(&format!("j{host}"), *lack, "it is not here");
+            passed.record_missing(&format!("j{host}"), *lack, "it is not here");
         }
         passed
     }
 
     /// Advances the time until the job is requeued or fails. Returns the elapsed time and the
     /// outcome.
-    fn rest(passed: Passed, who: impl Fn(Millis) -> Who) -> (Millis, NextStep) {
+    fn rest(
+        passed: PassingHistory,
+        who: impl Fn(Millis) -> HostAvailability,
+    ) -> (Millis, NextStep) {
         let mut now = 7;
-        let mut resting = Resting::new(passed, 7);
+        let mut resting = HeldDeadLetter::new(passed, 7);
         loop {
             match resting.next(who(now - 7), now) {
                 NextStep::Rest(pause) => now += pause.max(1),
@@ -288,59 +291,75 @@ mod tests {
 
     #[test]
     fn what_one_cannot_judge_goes_to_another_at_once() {
-        let now = |_| Who::Now;
-        assert_eq!(rest(passed(&[Lack::Ability]), now), (0, NextStep::HandOver));
-        let pause = |times| rest(passed(&vec![Lack::Ability; times]), now).0;
+        let now = |_| HostAvailability::Now;
+        assert_eq!(
+            rest(passed(&[MissingResource::Ability]), now),
+            (0, NextStep::HandOver)
+        );
+        let pause = |times| rest(passed(&vec![MissingResource::Ability; times]), now).0;
         assert_eq!([2, 3, 6, 7, 99].map(pause), [100, 200, 1_600, 2_000, 2_000]);
     }
 
     #[test]
     fn what_nobody_can_judge_ends_when_nobody_came_for_a_minute() {
-        let one = || passed(&[Lack::Ability]);
-        assert_eq!(rest(one(), |_| Who::Nobody), (NOBODY_FOR, NextStep::End));
+        let one = || passed(&[MissingResource::Ability]);
+        assert_eq!(
+            rest(one(), |_| HostAvailability::Nobody),
+            (NOBODY_FOR, NextStep::End)
+        );
         // The only judgehost that can judge the job is restarting.
-        let back = |now| if now < 40_000 { Who::Nobody } else { Who::Now };
+        let back = |now| {
+            if now < 40_000 {
+                HostAvailability::Nobody
+            } else {
+                HostAvailability::Now
+            }
+        };
         assert_eq!(rest(one(), back), (40_000, NextStep::HandOver));
         let unfit = |now| match now {
-            0..30_000 => Who::Nobody,
-            30_000..600_000 => Who::Later,
-            _ => Who::Nobody,
+            0..30_000 => HostAvailability::Nobody,
+            30_000..600_000 => HostAvailability::Later,
+            _ => HostAvailability::Nobody,
         };
         assert_eq!(rest(one(), unfit), (600_000 + NOBODY_FOR, NextStep::End));
         let mut all = one();
         for host in 0..UNABLE_MAX {
-            all.lacked(&format!("host-{host}"), Lack::Ability, "too small");
+            all.record_missing(
+                &format!("host-{host}"),
+                MissingResource::Ability,
+                "too small",
+            );
         }
         assert_eq!(all.unable.len(), UNABLE_MAX);
-        assert_eq!(rest(all, |_| Who::Now).1, NextStep::End);
+        assert_eq!(rest(all, |_| HostAvailability::Now).1, NextStep::End);
     }
 
     /// A package that is unavailable for 20 s must not turn valid submissions into judge errors.
     #[test]
     fn what_could_not_be_fetched_is_asked_for_again_for_long_and_then_ends() {
         let last = |lack| {
-            let mut passed = Passed::default();
+            let mut passed = PassingHistory::default();
             let mut waited = 0;
             loop {
-                passed.lacked("j1", lack, "no answer");
-                match rest(passed.clone(), |_| Who::Nobody) {
+                passed.record_missing("j1", lack, "no answer");
+                match rest(passed.clone(), |_| HostAvailability::Nobody) {
                     (_, NextStep::End) => return waited,
                     (rested, _) => waited += rested,
                 }
             }
         };
-        assert_eq!(last(Lack::Content), 1_410_000, "24 minutes");
-        assert_eq!(last(Lack::Gone), 126_000, "two minutes");
+        assert_eq!(last(MissingResource::Content), 1_410_000, "24 minutes");
+        assert_eq!(last(MissingResource::Gone), 126_000, "two minutes");
     }
 
     #[test]
     fn two_hosts_that_lack_different_things_do_not_keep_it_for_ever() {
-        let mut passed = Passed::default();
+        let mut passed = PassingHistory::default();
         for turn in 0.. {
             assert!(turn < 2 * MISSED_MAX, "for ever");
-            let lack = [Lack::Content, Lack::Ability][turn as usize % 2];
-            passed.lacked("j1", lack, "");
-            if rest(passed.clone(), |_| Who::Now).1 == NextStep::End {
+            let lack = [MissingResource::Content, MissingResource::Ability][turn as usize % 2];
+            passed.record_missing("j1", lack, "");
+            if rest(passed.clone(), |_| HostAvailability::Now).1 == NextStep::End {
                 break;
             }
         }
@@ -348,18 +367,27 @@ mod tests {
 
     #[test]
     fn deliveries_add_up_through_the_quarantine() {
-        let mut passed = passed(&[Lack::Ability]);
+        let mut passed = passed(&[MissingResource::Ability]);
         passed.deliveries = JOB_DELIVERIES - 1;
-        assert_eq!((passed.next_queue(), passed.deliveries), (Origin::Job, 3));
-        passed.deliveries += 1;
-        assert_eq!(rest(passed.clone(), |_| Who::Now), (0, NextStep::HandOver));
         assert_eq!(
             (passed.next_queue(), passed.deliveries),
-            (Origin::Quarantine, 0)
+            (SourceQueue::Job, 3)
+        );
+        passed.deliveries += 1;
+        assert_eq!(
+            rest(passed.clone(), |_| HostAvailability::Now),
+            (0, NextStep::HandOver)
+        );
+        assert_eq!(
+            (passed.next_queue(), passed.deliveries),
+            (SourceQueue::Quarantine, 0)
         );
         // The next judgehost counts four deliveries before the quarantine and three in it.
         passed.deliveries += JOB_DELIVERIES + QUARANTINE_DELIVERIES;
-        assert_eq!(rest(passed.clone(), |_| Who::Now), (0, NextStep::End));
+        assert_eq!(
+            rest(passed.clone(), |_| HostAvailability::Now),
+            (0, NextStep::End)
+        );
         assert_eq!(passed.reason("c", true), DELIVERIES_EXHAUSTED);
     }
 
@@ -369,22 +397,22 @@ mod tests {
             assert_eq!(passed(&[lack]).reason("haskell", has_language), expected);
         };
         check(
-            Lack::Ability,
+            MissingResource::Ability,
             false,
             "no judgehost has the language haskell",
         );
         check(
-            Lack::Ability,
+            MissingResource::Ability,
             true,
             "no judgehost can judge it: it is not here",
         );
         check(
-            Lack::Gone,
+            MissingResource::Gone,
             true,
             "a file that it needs could not be fetched: it is not here",
         );
-        let mut long = Passed::default();
-        long.lacked("j1", Lack::Content, &"ä".repeat(5_000));
+        let mut long = PassingHistory::default();
+        long.record_missing("j1", MissingResource::Content, &"ä".repeat(5_000));
         assert_eq!(long.why.chars().count(), WHY_MAX);
     }
 }

@@ -17,7 +17,7 @@ use super::Millis;
 
 /// Maximum number of members, far above any real cluster. The member that has been silent the
 /// longest is evicted first.
-pub const MEMBERS_MAX: usize = 4096;
+pub const MAX_MEMBERS: usize = 4096;
 
 /// The role of a process in the cluster.
 #[derive(
@@ -79,14 +79,14 @@ type Key = (Role, String, Uuid);
 
 #[derive(Clone, Debug)]
 struct Entry<T> {
-    heard: Millis,
+    last_seen: Millis,
     is_replaced: bool,
     state: T,
 }
 
 /// What an announcement shows about its process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Heard {
+pub enum AnnouncementKind {
     /// The process has started or returned.
     New,
     /// The process was already listed.
@@ -106,32 +106,32 @@ impl<T> Presence<T> {
     }
 
     /// Records an announcement.
-    pub fn heard(
+    pub fn record_announcement(
         &mut self,
         role: Role,
         name: &str,
         instance: Uuid,
         state: T,
         now: Millis,
-    ) -> Heard {
-        self.forget(now);
+    ) -> AnnouncementKind {
+        self.remove_expired(now);
         let key = (role, name.to_owned(), instance);
-        let heard = match self.members.get(&key) {
-            None => Heard::New,
-            Some(entry) if entry.is_replaced => Heard::Duplicate,
-            Some(_) => Heard::Known,
+        let received = match self.members.get(&key) {
+            None => AnnouncementKind::New,
+            Some(entry) if entry.is_replaced => AnnouncementKind::Duplicate,
+            Some(_) => AnnouncementKind::Known,
         };
-        if heard == Heard::New {
+        if received == AnnouncementKind::New {
             for (_, entry) in self.members.range_mut(instances(role, name)) {
                 entry.is_replaced = true;
             }
         }
-        if self.members.len() >= MEMBERS_MAX
-            && heard == Heard::New
+        if self.members.len() >= MAX_MEMBERS
+            && received == AnnouncementKind::New
             && let Some(quietest) = self
                 .members
                 .iter()
-                .min_by_key(|(_, entry)| entry.heard)
+                .min_by_key(|(_, entry)| entry.last_seen)
                 .map(|(key, _)| key.clone())
         {
             self.members.remove(&quietest);
@@ -139,12 +139,12 @@ impl<T> Presence<T> {
         self.members.insert(
             key,
             Entry {
-                heard: now,
+                last_seen: now,
                 is_replaced: false,
                 state,
             },
         );
-        heard
+        received
     }
 
     /// Returns the last announcement of a process.
@@ -155,10 +155,10 @@ impl<T> Presence<T> {
     }
 
     /// Drops members that were silent for too long.
-    pub fn forget(&mut self, now: Millis) {
+    pub fn remove_expired(&mut self, now: Millis) {
         let forget_after = self.forget_after;
         self.members
-            .retain(|_, entry| now.saturating_sub(entry.heard) < forget_after);
+            .retain(|_, entry| now.saturating_sub(entry.last_seen) < forget_after);
     }
 
     /// Returns the members that are live at `now`, gateways first, sorted by name.
@@ -166,7 +166,7 @@ impl<T> Presence<T> {
         self.members
             .iter()
             .filter_map(move |((role, name, _), entry)| {
-                let silent_ms = now.saturating_sub(entry.heard);
+                let silent_ms = now.saturating_sub(entry.last_seen);
                 (silent_ms < self.forget_after && !entry.is_replaced).then_some(Member {
                     name,
                     role: *role,
@@ -178,10 +178,10 @@ impl<T> Presence<T> {
 
     /// Returns whether the named process is live at `now`.
     #[must_use]
-    pub fn is_there(&self, role: Role, name: &str, now: Millis) -> bool {
+    pub fn is_live(&self, role: Role, name: &str, now: Millis) -> bool {
         self.members
             .range(instances(role, name))
-            .any(|(_, entry)| now.saturating_sub(entry.heard) < self.forget_after)
+            .any(|(_, entry)| now.saturating_sub(entry.last_seen) < self.forget_after)
     }
 }
 
@@ -203,13 +203,13 @@ mod tests {
     #[test]
     fn the_silent_are_forgotten_and_the_latest_word_counts() {
         let mut presence = Presence::new(15_000);
-        presence.heard(Role::Judgehost, "b", Uuid::nil(), 1, 0);
-        presence.heard(Role::Judgehost, "b", Uuid::nil(), 2, 5_000);
-        presence.heard(Role::Gateway, "a", Uuid::nil(), 3, 10_000);
+        presence.record_announcement(Role::Judgehost, "b", Uuid::nil(), 1, 0);
+        presence.record_announcement(Role::Judgehost, "b", Uuid::nil(), 2, 5_000);
+        presence.record_announcement(Role::Gateway, "a", Uuid::nil(), 3, 10_000);
         assert_eq!(names(&presence, 10_000), [("a", 0, 3), ("b", 5_000, 2)]);
         assert_eq!(names(&presence, 20_000), [("a", 10_000, 3)]);
-        assert!(!presence.is_there(Role::Judgehost, "b", 20_000));
-        assert!(!presence.is_there(Role::Judgehost, "a", 20_000));
+        assert!(!presence.is_live(Role::Judgehost, "b", 20_000));
+        assert!(!presence.is_live(Role::Judgehost, "a", 20_000));
     }
 
     #[test]
@@ -218,27 +218,33 @@ mod tests {
         let mut hear = |instance: u32, now| {
             let id = Uuid::from_u128(instance.into());
             (
-                presence.heard(Role::Judgehost, "a", id, instance, now),
+                presence.record_announcement(Role::Judgehost, "a", id, instance, now),
                 presence.members(now).count(),
             )
         };
-        assert_eq!(hear(1, 0), (Heard::New, 1));
-        assert_eq!(hear(2, 1), (Heard::New, 1));
-        assert_eq!(hear(2, 2), (Heard::Known, 1));
-        assert_eq!(hear(1, 3), (Heard::Duplicate, 2));
-        assert_eq!(hear(2, 9_000), (Heard::Known, 2));
-        assert_eq!(hear(2, 16_000), (Heard::Known, 1));
+        assert_eq!(hear(1, 0), (AnnouncementKind::New, 1));
+        assert_eq!(hear(2, 1), (AnnouncementKind::New, 1));
+        assert_eq!(hear(2, 2), (AnnouncementKind::Known, 1));
+        assert_eq!(hear(1, 3), (AnnouncementKind::Duplicate, 2));
+        assert_eq!(hear(2, 9_000), (AnnouncementKind::Known, 2));
+        assert_eq!(hear(2, 16_000), (AnnouncementKind::Known, 1));
     }
 
     #[test]
     fn the_table_is_bounded_and_the_quietest_makes_room() {
         let mut presence = Presence::new(1_000_000);
-        for host in 0..=MEMBERS_MAX as u64 {
-            presence.heard(Role::Judgehost, &format!("h{host}"), Uuid::nil(), 0, host);
+        for host in 0..=MAX_MEMBERS as u64 {
+            presence.record_announcement(
+                Role::Judgehost,
+                &format!("h{host}"),
+                Uuid::nil(),
+                0,
+                host,
+            );
         }
-        let now = MEMBERS_MAX as u64;
-        assert_eq!(presence.members(now).count(), MEMBERS_MAX);
-        assert!(!presence.is_there(Role::Judgehost, "h0", now));
-        assert!(presence.is_there(Role::Judgehost, "h1", now));
+        let now = MAX_MEMBERS as u64;
+        assert_eq!(presence.members(now).count(), MAX_MEMBERS);
+        assert!(!presence.is_live(Role::Judgehost, "h0", now));
+        assert!(presence.is_live(Role::Judgehost, "h1", now));
     }
 }

@@ -18,7 +18,7 @@ pub struct Position {
 
 /// Where to start reading.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Attach {
+pub enum StartOffset {
     /// At the first available message.
     FromStart,
     /// At this offset, inclusive. Its message is the anchor.
@@ -27,7 +27,7 @@ pub enum Attach {
 
 /// The result of comparing the stream with the replica's position.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Finding {
+pub enum StreamComparison {
     /// The stream is the one that the replica knows. Continue reading.
     Resumed,
     /// The stream lost its tail or was recreated. The replica needs a history again.
@@ -39,8 +39,10 @@ pub enum Finding {
 
 /// Returns where a replica starts reading.
 #[must_use]
-pub fn attach(stored: Option<&Position>) -> Attach {
-    stored.map_or(Attach::FromStart, |stored| Attach::At(stored.offset))
+pub fn start_offset(stored: Option<&Position>) -> StartOffset {
+    stored.map_or(StartOffset::FromStart, |stored| {
+        StartOffset::At(stored.offset)
+    })
 }
 
 /// Classifies the stream by its last offset and the first delivery.
@@ -50,28 +52,28 @@ pub fn attach(stored: Option<&Position>) -> Attach {
 /// alone decides, and the caller calls again after the delivery. The early call matters, because a
 /// consumer that attaches past the end never receives a delivery.
 #[must_use]
-pub fn first_delivery(
+pub fn classify_first_delivery(
     stored: Option<&Position>,
     last_in_stream: Option<u64>,
     first: Option<(u64, &str)>,
-) -> Finding {
+) -> StreamComparison {
     let Some(stored) = stored else {
         return match first {
             // The first message ever has offset 0, so retention must have deleted the start.
-            Some((offset, _)) if offset > 0 => Finding::Gap,
-            _ => Finding::Resumed,
+            Some((offset, _)) if offset > 0 => StreamComparison::Gap,
+            _ => StreamComparison::Resumed,
         };
     };
     if last_in_stream.is_none_or(|last| last < stored.offset) {
-        return Finding::Regressed;
+        return StreamComparison::Regressed;
     }
     match first {
-        None => Finding::Resumed,
+        None => StreamComparison::Resumed,
         Some((offset, anchor)) if offset == stored.offset && anchor == stored.anchor => {
-            Finding::Resumed
+            StreamComparison::Resumed
         }
-        Some((offset, _)) if offset > stored.offset => Finding::Gap,
-        Some(_) => Finding::Regressed,
+        Some((offset, _)) if offset > stored.offset => StreamComparison::Gap,
+        Some(_) => StreamComparison::Regressed,
     }
 }
 
@@ -86,10 +88,15 @@ mod tests {
         }
     }
 
-    fn check(stored: Option<u64>, last: Option<u64>, first: Option<(u64, &str)>, found: Finding) {
+    fn check(
+        stored: Option<u64>,
+        last: Option<u64>,
+        first: Option<(u64, &str)>,
+        found: StreamComparison,
+    ) {
         let stored = stored.map(at);
         assert_eq!(
-            first_delivery(stored.as_ref(), last, first),
+            classify_first_delivery(stored.as_ref(), last, first),
             found,
             "{stored:?} {last:?} {first:?}"
         );
@@ -97,36 +104,56 @@ mod tests {
 
     #[test]
     fn reads_from_its_own_offset_inclusive() {
-        assert_eq!(attach(None), Attach::FromStart);
-        assert_eq!(attach(Some(&at(7))), Attach::At(7));
+        assert_eq!(start_offset(None), StartOffset::FromStart);
+        assert_eq!(start_offset(Some(&at(7))), StartOffset::At(7));
     }
 
     #[test]
     fn the_anchor_tells_the_same_stream_from_another() {
-        check(Some(7), Some(7), Some((7, "m7")), Finding::Resumed);
-        check(Some(7), Some(9), Some((7, "m7")), Finding::Resumed);
-        check(Some(7), Some(9), Some((7, "other")), Finding::Regressed);
-        check(Some(7), Some(9), Some((3, "m3")), Finding::Regressed);
+        check(Some(7), Some(7), Some((7, "m7")), StreamComparison::Resumed);
+        check(Some(7), Some(9), Some((7, "m7")), StreamComparison::Resumed);
+        check(
+            Some(7),
+            Some(9),
+            Some((7, "other")),
+            StreamComparison::Regressed,
+        );
+        check(
+            Some(7),
+            Some(9),
+            Some((3, "m3")),
+            StreamComparison::Regressed,
+        );
     }
 
     #[test]
     fn ahead_of_the_end_is_found_without_any_delivery() {
-        check(Some(7), Some(6), None, Finding::Regressed);
-        check(Some(7), None, None, Finding::Regressed);
-        check(Some(0), None, None, Finding::Regressed);
-        check(Some(7), Some(7), None, Finding::Resumed);
+        check(Some(7), Some(6), None, StreamComparison::Regressed);
+        check(Some(7), None, None, StreamComparison::Regressed);
+        check(Some(0), None, None, StreamComparison::Regressed);
+        check(Some(7), Some(7), None, StreamComparison::Resumed);
     }
 
     #[test]
     fn behind_retention_is_a_gap() {
-        check(Some(5), Some(9000), Some((8820, "m8820")), Finding::Gap);
-        check(None, Some(9000), Some((8820, "m8820")), Finding::Gap);
+        check(
+            Some(5),
+            Some(9000),
+            Some((8820, "m8820")),
+            StreamComparison::Gap,
+        );
+        check(
+            None,
+            Some(9000),
+            Some((8820, "m8820")),
+            StreamComparison::Gap,
+        );
     }
 
     #[test]
     fn a_fresh_replica_takes_an_empty_or_a_whole_stream() {
-        check(None, None, None, Finding::Resumed);
-        check(None, Some(3), None, Finding::Resumed);
-        check(None, Some(3), Some((0, "m0")), Finding::Resumed);
+        check(None, None, None, StreamComparison::Resumed);
+        check(None, Some(3), None, StreamComparison::Resumed);
+        check(None, Some(3), Some((0, "m0")), StreamComparison::Resumed);
     }
 }

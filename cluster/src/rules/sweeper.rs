@@ -50,7 +50,7 @@ impl Default for SweeperConfig {
 
 /// An action that the sweeper requests.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Sweep {
+pub enum SweepAction {
     /// Republish the job directly to its queue.
     Resend(JudgementId),
     /// Publish a judge error. This is requested again in each interval until that verdict is
@@ -58,7 +58,7 @@ pub enum Sweep {
     GiveUp(JudgementId),
 }
 
-/// What the last [`Sweeper::count`] found out about a job.
+/// What the last [`Sweeper::record_queue_depth`] found out about a job.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Count {
     Unknown,
@@ -83,7 +83,7 @@ struct Open {
 
 #[derive(Clone, Debug)]
 struct Host {
-    heard: Millis,
+    last_seen: Millis,
     running: Vec<JudgementId>,
 }
 
@@ -126,7 +126,7 @@ impl Sweeper {
     }
 
     /// Starts tracking a judgement that was accepted or requested again.
-    pub fn accepted(&mut self, id: JudgementId, priority: Priority, pool: PoolKind, now: Millis) {
+    pub fn track(&mut self, id: JudgementId, priority: Priority, pool: PoolKind, now: Millis) {
         if self.open.contains_key(&id) {
             return;
         }
@@ -146,7 +146,7 @@ impl Sweeper {
     }
 
     /// Records that the broker has at most `messages` of these jobs, which belong to one queue.
-    pub fn count(&mut self, jobs: &[JudgementId], messages: usize, now: Millis) {
+    pub fn record_queue_depth(&mut self, jobs: &[JudgementId], messages: usize, now: Millis) {
         let held = self.held();
         let waiting = jobs.iter().filter(|id| !held.contains(*id));
         let waiting = waiting.filter_map(|id| Some((self.open.get(id)?.queued, *id)));
@@ -171,7 +171,7 @@ impl Sweeper {
     }
 
     /// Records that a resend failed, so that it does not count.
-    pub fn not_resent(&mut self, id: JudgementId) {
+    pub fn record_failed_resend(&mut self, id: JudgementId) {
         if let Some(open) = self.open.get_mut(&id) {
             open.queued = open.accepted;
             open.resends = open.resends.saturating_sub(1);
@@ -179,7 +179,7 @@ impl Sweeper {
     }
 
     /// Records that a judgement has a verdict.
-    pub fn judged(&mut self, id: JudgementId, now: Millis) {
+    pub fn record_verdict(&mut self, id: JudgementId, now: Millis) {
         let Some(open) = self.open.remove(&id) else {
             return;
         };
@@ -197,7 +197,7 @@ impl Sweeper {
 
     /// Records the judgements that a member holds, and restarts their timeouts. A job that the
     /// member releases may be in transit to another member.
-    pub fn running(&mut self, host: &str, ids: &[JudgementId], now: Millis) {
+    pub fn record_running(&mut self, host: &str, ids: &[JudgementId], now: Millis) {
         for id in ids {
             if let Some(open) = self.open.get_mut(id) {
                 self.by_age.remove(&(open.sent, *id));
@@ -217,17 +217,17 @@ impl Sweeper {
         self.hosts.insert(
             host.to_owned(),
             Host {
-                heard: now,
+                last_seen: now,
                 running,
             },
         );
     }
 
     /// Returns the sweeps that are due and records them. Returns none unless `leader` is true.
-    pub fn due(&mut self, now: Millis, leader: bool) -> Vec<Sweep> {
+    pub fn take_due(&mut self, now: Millis, leader: bool) -> Vec<SweepAction> {
         let silence = self.config.host_silence;
         self.hosts
-            .retain(|_, host| now.saturating_sub(host.heard) < silence);
+            .retain(|_, host| now.saturating_sub(host.last_seen) < silence);
         if !leader {
             return Vec::new();
         }
@@ -259,7 +259,12 @@ impl Sweeper {
         hosts.flat_map(|it| &it.running).copied().collect()
     }
 
-    fn sweep(&mut self, id: JudgementId, now: Millis, max_wait: &[Millis; 9]) -> Option<Sweep> {
+    fn sweep(
+        &mut self,
+        id: JudgementId,
+        now: Millis,
+        max_wait: &[Millis; 9],
+    ) -> Option<SweepAction> {
         let open = self.open.get_mut(&id)?;
         // The broker needs some time to redeliver the jobs of a judgehost that has gone silent.
         let doublings = open.resends + 2 * u32::from(open.started);
@@ -275,11 +280,11 @@ impl Sweeper {
         open.sent = now;
         self.by_age.insert((now, id));
         if open.resends >= self.config.resends_max {
-            return Some(Sweep::GiveUp(id));
+            return Some(SweepAction::GiveUp(id));
         }
         open.resends += 1;
         open.queued = now;
-        Some(Sweep::Resend(id))
+        Some(SweepAction::Resend(id))
     }
 
     /// Returns the timeout of a queue: `max(minimum, 3 x p99 of the waits + judgement limit)`.
@@ -330,7 +335,7 @@ mod tests {
             ..SweeperConfig::default()
         });
         for number in numbers {
-            sweeper.accepted(id(*number), Priority::Normal, PoolKind::Container, 0);
+            sweeper.track(id(*number), Priority::Normal, PoolKind::Container, 0);
         }
         sweeper
     }
@@ -338,18 +343,18 @@ mod tests {
     #[test]
     fn resends_once_per_interval_and_gives_up_after_five() {
         let mut sweeper = owing(&[1]);
-        assert_eq!(sweeper.due(59_999, true), []);
+        assert_eq!(sweeper.take_due(59_999, true), []);
         let mut sweeps = Vec::new();
         for second in 60..500 {
             sweeps.extend(
                 sweeper
-                    .due(second * 1000, true)
+                    .take_due(second * 1000, true)
                     .into_iter()
                     .map(|it| (second, it)),
             );
         }
-        let resend = |second| (second, Sweep::Resend(id(1)));
-        let give_up = |second| (second, Sweep::GiveUp(id(1)));
+        let resend = |second| (second, SweepAction::Resend(id(1)));
+        let give_up = |second| (second, SweepAction::GiveUp(id(1)));
         assert_eq!(
             sweeps,
             [
@@ -368,23 +373,32 @@ mod tests {
     #[test]
     fn only_a_leader_acts_and_a_verdict_ends_it() {
         let mut sweeper = owing(&[1, 2]);
-        assert_eq!(sweeper.due(70_000, false), []);
-        sweeper.judged(id(1), 70_000);
-        assert_eq!(sweeper.due(500_000, true), [Sweep::Resend(id(2))]);
-        sweeper.judged(id(2), 500_000);
-        sweeper.judged(id(2), 500_001);
+        assert_eq!(sweeper.take_due(70_000, false), []);
+        sweeper.record_verdict(id(1), 70_000);
+        assert_eq!(
+            sweeper.take_due(500_000, true),
+            [SweepAction::Resend(id(2))]
+        );
+        sweeper.record_verdict(id(2), 500_000);
+        sweeper.record_verdict(id(2), 500_001);
         assert_eq!((sweeper.outstanding(), sweeper.by_age.len()), (0, 0));
     }
 
     #[test]
     fn what_a_live_host_runs_is_left_alone_until_the_host_falls_silent() {
         let mut sweeper = owing(&[1]);
-        sweeper.running("h", &[id(1)], 55_000);
-        assert_eq!(sweeper.due(69_999, true), []);
-        assert_eq!(sweeper.due(300_000, true), [Sweep::Resend(id(1))]);
-        sweeper.running("h", &[id(1)], 300_000);
-        sweeper.running("h", &[], 301_000);
-        assert_eq!(sweeper.due(900_000, true), [Sweep::Resend(id(1))]);
+        sweeper.record_running("h", &[id(1)], 55_000);
+        assert_eq!(sweeper.take_due(69_999, true), []);
+        assert_eq!(
+            sweeper.take_due(300_000, true),
+            [SweepAction::Resend(id(1))]
+        );
+        sweeper.record_running("h", &[id(1)], 300_000);
+        sweeper.record_running("h", &[], 301_000);
+        assert_eq!(
+            sweeper.take_due(900_000, true),
+            [SweepAction::Resend(id(1))]
+        );
     }
 
     /// A job that judgehosts keep passing on is briefly held by no member. It must not count as
@@ -394,25 +408,34 @@ mod tests {
         let mut sweeper = owing(&[1]);
         for minute in 1..=60 {
             let now = minute * 60_000;
-            sweeper.running("h", &[id(1)], now);
-            sweeper.running("h", &[], now + 2_000);
-            assert_eq!(sweeper.due(now + 3_000, true), []);
+            sweeper.record_running("h", &[id(1)], now);
+            sweeper.record_running("h", &[], now + 2_000);
+            assert_eq!(sweeper.take_due(now + 3_000, true), []);
         }
-        assert_eq!(sweeper.due(4_000_000, true), [Sweep::Resend(id(1))]);
+        assert_eq!(
+            sweeper.take_due(4_000_000, true),
+            [SweepAction::Resend(id(1))]
+        );
     }
 
     #[test]
     fn long_waits_of_the_same_queue_make_it_patient() {
         let mut sweeper = owing(&[1, 2]);
-        sweeper.running("h", &[id(1)], 50_000);
-        sweeper.running("h", &[id(1)], 58_000);
-        sweeper.judged(id(1), 59_000);
+        sweeper.record_running("h", &[id(1)], 50_000);
+        sweeper.record_running("h", &[id(1)], 58_000);
+        sweeper.record_verdict(id(1), 59_000);
         // 3 x 50 s + 10 s
-        assert_eq!(sweeper.due(159_999, true), []);
-        sweeper.accepted(id(3), Priority::High, PoolKind::Container, 0);
-        assert_eq!(sweeper.due(159_999, true), [Sweep::Resend(id(3))]);
-        assert_eq!(sweeper.due(160_000, true), [Sweep::Resend(id(2))]);
-        sweeper.judged(id(2), 1_000_000);
+        assert_eq!(sweeper.take_due(159_999, true), []);
+        sweeper.track(id(3), Priority::High, PoolKind::Container, 0);
+        assert_eq!(
+            sweeper.take_due(159_999, true),
+            [SweepAction::Resend(id(3))]
+        );
+        assert_eq!(
+            sweeper.take_due(160_000, true),
+            [SweepAction::Resend(id(2))]
+        );
+        sweeper.record_verdict(id(2), 1_000_000);
         assert_eq!(sweeper.max_wait(1), 160_000, "a lost job is no wait");
     }
 
@@ -420,18 +443,21 @@ mod tests {
     fn missing_jobs_are_resent_together_while_newer_ones_are_queued() {
         let mut sweeper = owing(&[1, 2, 3, 4, 5]);
         let all = [5, 4, 3, 2, 1].map(id);
-        sweeper.count(&all, 2, 1_000);
+        sweeper.record_queue_depth(&all, 2, 1_000);
         // The first had just been pulled.
-        sweeper.running("h", &[id(1)], 3_000);
-        sweeper.count(&all, 2, 3_000);
-        assert_eq!(sweeper.due(6_999, true), []);
-        assert_eq!(sweeper.due(7_000, true), [2, 3].map(id).map(Sweep::Resend));
-        sweeper.not_resent(id(3));
-        sweeper.count(&all, 3, 9_000);
-        assert_eq!(sweeper.due(13_000, true), [Sweep::Resend(id(3))]);
-        sweeper.judged(id(1), 13_000);
-        sweeper.count(&all, 4, 15_000);
-        assert_eq!(sweeper.due(9_000_000, true), []);
+        sweeper.record_running("h", &[id(1)], 3_000);
+        sweeper.record_queue_depth(&all, 2, 3_000);
+        assert_eq!(sweeper.take_due(6_999, true), []);
+        assert_eq!(
+            sweeper.take_due(7_000, true),
+            [2, 3].map(id).map(SweepAction::Resend)
+        );
+        sweeper.record_failed_resend(id(3));
+        sweeper.record_queue_depth(&all, 3, 9_000);
+        assert_eq!(sweeper.take_due(13_000, true), [SweepAction::Resend(id(3))]);
+        sweeper.record_verdict(id(1), 13_000);
+        sweeper.record_queue_depth(&all, 4, 15_000);
+        assert_eq!(sweeper.take_due(9_000_000, true), []);
     }
 
     #[test]
@@ -439,12 +465,15 @@ mod tests {
         let mut sweeper = owing(&[1, 2]);
         let all = [1, 2].map(id);
         for minute in 1..60 {
-            sweeper.count(&all, 1, minute * 60_000);
-            let due = sweeper.due(minute * 60_000, true);
-            assert!(due.iter().all(|it| matches!(it, Sweep::Resend(_))));
+            sweeper.record_queue_depth(&all, 1, minute * 60_000);
+            let due = sweeper.take_due(minute * 60_000, true);
+            assert!(due.iter().all(|it| matches!(it, SweepAction::Resend(_))));
         }
-        sweeper.count(&all, 0, 4_000_000);
-        assert_eq!(sweeper.due(5_000_000, true), all.map(Sweep::GiveUp));
+        sweeper.record_queue_depth(&all, 0, 4_000_000);
+        assert_eq!(
+            sweeper.take_due(5_000_000, true),
+            all.map(SweepAction::GiveUp)
+        );
     }
 
     #[test]
@@ -452,12 +481,15 @@ mod tests {
         let mut sweeper = owing(&[1]);
         sweeper.forget(id(1));
         assert_eq!(
-            (sweeper.outstanding(), sweeper.due(100_000, true)),
+            (sweeper.outstanding(), sweeper.take_due(100_000, true)),
             (0, vec![])
         );
-        sweeper.accepted(id(1), Priority::Normal, PoolKind::Container, 100_000);
-        assert_eq!(sweeper.due(159_999, true), []);
-        assert_eq!(sweeper.due(160_000, true), [Sweep::Resend(id(1))]);
+        sweeper.track(id(1), Priority::Normal, PoolKind::Container, 100_000);
+        assert_eq!(sweeper.take_due(159_999, true), []);
+        assert_eq!(
+            sweeper.take_due(160_000, true),
+            [SweepAction::Resend(id(1))]
+        );
         assert_eq!(sweeper.max_wait(1), 60_000, "it waited for nobody here");
     }
 
@@ -465,8 +497,8 @@ mod tests {
     fn the_sample_of_waits_is_bounded() {
         let mut sweeper = owing(&[]);
         for number in 0..1000 {
-            sweeper.accepted(id(number), Priority::Low, PoolKind::Trusted, 0);
-            sweeper.judged(id(number), 5);
+            sweeper.track(id(number), Priority::Low, PoolKind::Trusted, 0);
+            sweeper.record_verdict(id(number), 5);
         }
         assert_eq!(
             sweeper.waits[queue_index(Priority::Low, PoolKind::Trusted)].len(),

@@ -11,7 +11,7 @@ const MAX_SILENCE: Millis = 5000;
 
 /// A judgehost that could take a job, as it last announced itself.
 #[derive(Clone, Debug)]
-pub struct Candidate {
+pub struct WakeCandidate {
     /// Its name.
     pub name: String,
     /// The number of its slots.
@@ -24,17 +24,22 @@ pub struct Candidate {
 
 /// Remembers the jobs that the announcements cannot show yet.
 #[derive(Debug, Default)]
-pub struct Waking {
+pub struct WakeSelector {
     /// When each judgehost was first woken after an announcement, and how often since.
     woken: HashMap<String, (Millis, usize)>,
 }
 
-impl Waking {
+impl WakeSelector {
     /// Chooses a judgehost, and counts the job towards its load.
-    pub fn choose(&mut self, hosts: Vec<Candidate>, problem: &str, now: Millis) -> Option<String> {
+    pub fn choose(
+        &mut self,
+        hosts: Vec<WakeCandidate>,
+        problem: &str,
+        now: Millis,
+    ) -> Option<String> {
         self.woken
             .retain(|_, (since, _)| now.saturating_sub(*since) <= MAX_SILENCE);
-        let woken = |host: &Candidate| {
+        let woken = |host: &WakeCandidate| {
             let known = self.woken.get(&host.name).copied();
             known
                 .filter(|(since, _)| since + host.silent_ms >= now)
@@ -57,8 +62,8 @@ mod tests {
     use super::*;
 
     /// Host N has N + 1 slots, and every third host has one job.
-    fn hosts(silent_ms: Millis) -> Vec<Candidate> {
-        Vec::from_iter((0..30).map(|it| Candidate {
+    fn hosts(silent_ms: Millis) -> Vec<WakeCandidate> {
+        Vec::from_iter((0..30).map(|it| WakeCandidate {
             name: it.to_string(),
             slots: it + 1,
             running: usize::from(it % 3 == 0),
@@ -69,7 +74,7 @@ mod tests {
     #[test]
     fn a_burst_fills_every_free_slot_once() {
         let mut free = Vec::from_iter(hosts(0).iter().map(|it| it.slots - it.running));
-        let mut waking = Waking::default();
+        let mut waking = WakeSelector::default();
         for now in 0..free.iter().sum::<usize>() as Millis {
             let name = waking.choose(hosts(now), "sum", now).unwrap();
             free[name.parse::<usize>().unwrap()] -= 1;
@@ -79,7 +84,7 @@ mod tests {
 
     #[test]
     fn a_problem_returns_to_its_idle_host_unless_that_is_silent() {
-        let mut waking = Waking::default();
+        let mut waking = WakeSelector::default();
         let first = waking.choose(hosts(0), "sum", 0);
         assert_ne!(waking.choose(hosts(900), "sum", 900), first);
         assert_eq!(waking.choose(hosts(0), "sum", 2000), first);

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::{Duration, Instant};
 
-use actors::in_full;
+use actors::format_error_chain;
 use lapin::Connection;
 use tokio::sync::Notify;
 
@@ -20,8 +20,8 @@ use super::folding::fold;
 use super::joining::{self, HistorySource};
 use super::reader::{QUIET, Reader, Received};
 use super::{Shared, StreamLog, catching_up, comparing, handover, rereading};
-use crate::broker::Purpose;
-use crate::rules::history::Phase;
+use crate::broker::ConnectionPurpose;
+use crate::rules::history::HistoryPhase;
 
 /// Delay before reattaching.
 const PAUSE: Duration = Duration::from_millis(200);
@@ -38,10 +38,10 @@ pub async fn run(log: StreamLog, source: HistorySource) {
 async fn keep_attached(shared: &Arc<Shared>, source: &HistorySource) {
     let mut since: Option<Instant> = None;
     let mut knows_turns = false;
-    shared.set_phase(Phase::Attaching);
+    shared.set_phase(HistoryPhase::Attaching);
     joining::await_peers_with_data(shared, source).await;
     loop {
-        let connection = shared.broker.connect(Purpose::Stream).await;
+        let connection = shared.broker.connect(ConnectionPurpose::Stream).await;
         let began = Instant::now();
         if !knows_turns && let Err(error) = shared.turns.load(&shared.store, &shared.route) {
             tracing::error!(%error, "failed to load the deferred submissions; retrying");
@@ -62,7 +62,7 @@ async fn keep_attached(shared: &Arc<Shared>, source: &HistorySource) {
                 Err(error) => break error,
             }
         };
-        shared.set_phase(Phase::Attaching);
+        shared.set_phase(HistoryPhase::Attaching);
         // A snapshot has other deferred submissions, and a failed handover interrupts the reader.
         knows_turns = !*shared.lacks_history.borrow() && !matches!(error, Detached::ReadAgain);
         if matches!(error, Detached::ReadAgain | Detached::Joined) {
@@ -71,7 +71,7 @@ async fn keep_attached(shared: &Arc<Shared>, source: &HistorySource) {
             continue;
         }
         let lasted = began.elapsed();
-        tracing::warn!(error = %in_full(&error), "lost the stream; attaching again");
+        tracing::warn!(error = %format_error_chain(&error), "lost the stream; attaching again");
         metrics::counter!("gavel_stream_detached_total").increment(1);
         // Closing a broken connection may fail or hang.
         let _ = tokio::time::timeout(PAUSE, connection.close(200, "".into())).await;
@@ -82,7 +82,7 @@ async fn keep_attached(shared: &Arc<Shared>, source: &HistorySource) {
         if useless || matches!(error, Detached::Silent) {
             // The node may be at fault. After a partition it can lack a replica of the stream for
             // minutes.
-            shared.broker.avoid_node_of(Purpose::Stream);
+            shared.broker.avoid_node_of(ConnectionPurpose::Stream);
         }
         let from = *since.get_or_insert(began);
         if !useless {
@@ -98,7 +98,7 @@ async fn attached(
     connection: &Connection,
     source: &HistorySource,
 ) -> Result<Infallible, Detached> {
-    let state = shared.load_standing()?;
+    let state = shared.load_summary()?;
     let (last, reader) = in_time(async {
         shared.topology.declare(connection).await?;
         let last = attach::last_offset(shared, connection).await?;

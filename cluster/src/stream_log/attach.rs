@@ -14,7 +14,7 @@ use super::reader::{PREFETCH, Reader, position};
 use super::{ECHO, Shared};
 use crate::broker::start_consumer;
 use crate::publisher::PublishError;
-use crate::rules::replica::{self, Attach, Finding};
+use crate::rules::replica::{self, StartOffset, StreamComparison};
 
 /// How much earlier than the replica's last read the survey of another stream begins. It allows for
 /// the difference between the clocks of the gateway and the broker.
@@ -39,12 +39,13 @@ pub(super) async fn resume(
         anchor: at.anchor,
     });
     let resumes = |first: Option<(u64, &str)>| {
-        replica::first_delivery(stored.as_ref(), Some(last), first) == Finding::Resumed
+        replica::classify_first_delivery(stored.as_ref(), Some(last), first)
+            == StreamComparison::Resumed
     };
     if !resumes(None) {
         return Ok(None);
     }
-    let mut consumer = consume(shared, connection, replica::attach(stored.as_ref())).await?;
+    let mut consumer = consume(shared, connection, replica::start_offset(stored.as_ref())).await?;
     let delivery = consumer.next().await.ok_or(Detached::Cancelled)??;
     let first = position(&delivery)?;
     Ok(resumes(Some((first.offset, &first.anchor)))
@@ -68,11 +69,13 @@ pub(super) async fn read_since(
 pub(super) async fn consume(
     shared: &Shared,
     connection: &Connection,
-    at: Attach,
+    at: StartOffset,
 ) -> Result<Consumer, Detached> {
     let from = match at {
-        Attach::FromStart => text("first"),
-        Attach::At(offset) => AMQPValue::LongLongInt(i64::try_from(offset).unwrap_or(i64::MAX)),
+        StartOffset::FromStart => text("first"),
+        StartOffset::At(offset) => {
+            AMQPValue::LongLongInt(i64::try_from(offset).unwrap_or(i64::MAX))
+        }
     };
     open(shared, connection, from, PREFETCH).await
 }
@@ -90,7 +93,7 @@ async fn open(
         .await?;
     let mut arguments = FieldTable::default();
     arguments.insert("x-stream-offset".into(), from);
-    let queue = shared.topology.events();
+    let queue = shared.topology.event_stream();
     let options = BasicConsumeOptions::default();
     Ok(start_consumer(&channel, &queue, options, arguments).await?)
 }

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Instant;
 
-use actors::in_full;
+use actors::format_error_chain;
 use futures_util::Stream;
 use futures_util::stream::try_unfold;
 use store::Position;
@@ -53,7 +53,7 @@ pub(super) async fn catch_up(shared: &Arc<Shared>, last: Option<u64>) -> Result<
             Err(error)
         }
         Err(error) => {
-            let reason = in_full(&error);
+            let reason = format_error_chain(&error);
             tracing::info!(
                 behind,
                 reason,
@@ -70,7 +70,7 @@ async fn read(
     last: Option<u64>,
 ) -> Result<(), Detached> {
     let from = known.as_ref().map_or(0, |known| known.offset);
-    let stream = shared.topology.events();
+    let stream = shared.topology.event_stream();
     let chunks = shared.broker.chunks(&stream, from).await?;
     let mut reader = Reader::new(messages(chunks, known), GROUP);
     let mut contents = Contents::default();

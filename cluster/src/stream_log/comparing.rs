@@ -5,14 +5,14 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use store::event_log::EventLog;
-use store::{History, Store, StoreError, Target};
+use store::{ReplicaHistory, Store, StoreError, Target};
 use uuid::Uuid;
 
 use super::Shared;
 use super::detached::Detached;
 use super::joining::HistorySource;
 use crate::messages::StreamMessage;
-use crate::rules::history::{Base, Peer, Phase, StartMarker};
+use crate::rules::history::{HistoryBase, HistoryPhase, Peer, StartMarker};
 use crate::rules::presence::Role;
 
 const INTERVAL: Duration = Duration::from_secs(1);
@@ -55,7 +55,7 @@ async fn check(
     let Some(members) = source
         .members
         .as_ref()
-        .filter(|_| own.phase == Phase::Serving)
+        .filter(|_| own.phase == HistoryPhase::Serving)
     else {
         return Ok(());
     };
@@ -65,7 +65,7 @@ async fn check(
     let mut serving = Vec::new();
     for peer in peers
         .iter()
-        .filter(|it| it.standing.phase == Phase::Serving)
+        .filter(|it| it.standing.phase == HistoryPhase::Serving)
     {
         let older = earlier
             .remove(&peer.instance)
@@ -80,12 +80,18 @@ async fn check(
         }
         serving.push(peer);
     }
-    if shared.compare(instance, &serving)? && members.are_known() && own.history.is_some() {
+    if shared.compare(instance, &serving)?
+        && members.is_discovery_complete()
+        && own.history.is_some()
+    {
         shared.standing.state.lock().announced.agreed_at = Some(shared.clock.now());
     }
     let has_none = own.history.is_none() && peers.iter().all(|it| it.standing.history.is_none());
     // An outdated gateway would skip the marker.
-    if has_none && members.are_known() && members.outdated(Some(Role::Gateway)).is_none() {
+    if has_none
+        && members.is_discovery_complete()
+        && members.outdated_member(Some(Role::Gateway)).is_none()
+    {
         shared
             .publish_to_stream(&first_marker(&shared.store)?)
             .await?;
@@ -102,12 +108,12 @@ pub(super) fn first_marker(store: &Store) -> Result<StreamMessage, StoreError> {
         cursor => cursor.midpoint(newest),
     };
     Ok(StreamMessage::Start(StartMarker {
-        history: History {
+        history: ReplicaHistory {
             id: Uuid::new_v4(),
-            ..History::default()
+            ..ReplicaHistory::default()
         },
         decided_at: 0,
-        base: Base::Stream {
+        base: HistoryBase::Stream {
             compared_after: purged.max(newest.saturating_sub(MAX_COMPARED)),
         },
     }))

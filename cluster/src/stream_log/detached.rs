@@ -53,12 +53,12 @@ pub(crate) enum Detached {
 
 impl From<store::event_log::LogError> for Detached {
     fn from(error: store::event_log::LogError) -> Self {
-        Self::Store(actors::in_full(&error))
+        Self::Store(actors::format_error_chain(&error))
     }
 }
 
 impl From<store::StoreError> for Detached {
     fn from(error: store::StoreError) -> Self {
-        Self::Store(actors::in_full(&error))
+        Self::Store(actors::format_error_chain(&error))
     }
 }

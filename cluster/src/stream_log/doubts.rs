@@ -13,19 +13,19 @@ use crate::rules::Millis;
 
 /// Maximum submissions in doubt. This is more than a gateway publishes in the few seconds until
 /// doubts are settled. The sweeper finds any others.
-const MOST: usize = 20_000;
+const MAX_UNCONFIRMED: usize = 20_000;
 
 /// The submissions in doubt, each with the time of its first publish.
 #[derive(Default)]
-pub(crate) struct Doubts {
+pub(crate) struct UnconfirmedSubmissions {
     open: Mutex<HashMap<SubmissionId, Millis>>,
 }
 
-impl Doubts {
+impl UnconfirmedSubmissions {
     /// Records that a submission is about to be sent.
     pub(super) fn begin(&self, id: SubmissionId, now: Millis) {
         let mut open = self.open.lock();
-        if open.len() < MOST {
+        if open.len() < MAX_UNCONFIRMED {
             open.entry(id).or_insert(now);
         }
     }
@@ -51,7 +51,7 @@ mod tests {
 
     #[test]
     fn a_doubt_ages_from_the_first_try_until_it_is_settled() {
-        let doubts = Doubts::default();
+        let doubts = UnconfirmedSubmissions::default();
         let id = SubmissionId(uuid::Uuid::from_u128(7));
         doubts.begin(id, 1_000);
         doubts.begin(id, 5_000);

@@ -3,20 +3,20 @@
 use std::collections::HashMap;
 
 use parking_lot::Mutex;
-use store::Folded;
+use store::ApplyResult;
 use tokio::sync::oneshot;
 
 /// The waiting requests, by the id of their message.
 #[derive(Default)]
 pub(crate) struct Echoes {
-    waiting: Mutex<HashMap<String, Vec<oneshot::Sender<Folded>>>>,
+    waiting: Mutex<HashMap<String, Vec<oneshot::Sender<ApplyResult>>>>,
 }
 
 /// A waiting request. Dropping it cancels the wait.
 pub(crate) struct Echo<'a> {
     echoes: &'a Echoes,
     id: String,
-    arrival: oneshot::Receiver<Folded>,
+    arrival: oneshot::Receiver<ApplyResult>,
 }
 
 impl Echoes {
@@ -33,7 +33,7 @@ impl Echoes {
     }
 
     /// Reports that a message was read back and everything up to it is on disk.
-    pub(crate) fn arrived(&self, id: &str, folded: Folded) {
+    pub(crate) fn arrived(&self, id: &str, folded: ApplyResult) {
         if let Some(waiting) = self.waiting.lock().remove(id) {
             for one in waiting {
                 // The request may have stopped waiting. The client then retries.
@@ -51,7 +51,7 @@ impl Echoes {
 
 impl Echo<'_> {
     /// Waits for the message, and returns its effect.
-    pub(crate) async fn came(mut self) -> Folded {
+    pub(crate) async fn came(mut self) -> ApplyResult {
         match (&mut self.arrival).await {
             Ok(folded) => folded,
             // Only an arrival removes the sender.
@@ -83,7 +83,7 @@ mod tests {
         let first = echoes.expect("a".to_owned());
         let second = echoes.expect("a".to_owned());
         drop(echoes.expect("b".to_owned()));
-        let folded = Folded {
+        let folded = ApplyResult {
             seq: 7,
             applied: true,
             digest: None,

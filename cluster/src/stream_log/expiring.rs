@@ -15,7 +15,7 @@ use store::{Expiry, ExpiryStart};
 use super::detached::Detached;
 use super::reader::Received;
 use super::{Shared, StreamLog};
-use crate::duty::Duty;
+use crate::duty::LeaderDuty;
 use crate::gateway::{Members, roster};
 use crate::messages::StreamMessage;
 
@@ -27,7 +27,7 @@ pub struct StreamExpiry {
     /// The event log of this gateway.
     pub log: StreamLog,
     /// Whether it works for the whole cluster.
-    pub duty: Duty,
+    pub duty: LeaderDuty,
     /// The other processes of the cluster.
     pub members: Arc<Members>,
 }
@@ -49,7 +49,7 @@ impl ExpiryStream for StreamExpiry {
         let store = &self.log.shared.store;
         let records = Records::new(store, store.clone());
         let delaying = roster::with_local_expiry(&records, &self.members);
-        self.members.are_known()
+        self.members.is_discovery_complete()
             && self.log.agreement().standing.history.is_some()
             && delaying.is_ok_and(|names| names.is_empty())
     }

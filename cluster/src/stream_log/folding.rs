@@ -5,14 +5,14 @@ use std::sync::Arc;
 
 use std::time::Duration;
 
-use store::{Folded, Origin};
+use store::{ApplyResult, HistoryOrigin};
 
 use super::Shared;
 use super::detached::Detached;
 use super::meaning::{Contents, Prepared};
 use super::reader::Received;
 use crate::messages::StreamMessage;
-use crate::rules::history::Base;
+use crate::rules::history::HistoryBase;
 
 /// Delay between attempts.
 const PAUSE: Duration = Duration::from_millis(200);
@@ -39,13 +39,13 @@ pub(super) async fn fold(
             continue;
         }
         let marker = next.start_marker().ok_or(Detached::OtherHistory)?;
-        let Base::Stream { compared_after } = marker.base else {
+        let HistoryBase::Stream { compared_after } = marker.base else {
             return Err(Detached::OtherHistory);
         };
         shared
             .start_history(
                 marker.history,
-                Origin::Log { compared_after },
+                HistoryOrigin::Log { compared_after },
                 next.position.clone(),
             )
             .await?;
@@ -56,7 +56,7 @@ pub(super) async fn fold(
 pub(super) async fn replicate(
     shared: &Arc<Shared>,
     prepared: &mut Prepared,
-) -> Result<Vec<Folded>, Detached> {
+) -> Result<Vec<ApplyResult>, Detached> {
     if let Some(first) = prepared.group.first() {
         shared.prepare_deletion(first).await?;
     }
@@ -66,7 +66,7 @@ pub(super) async fn replicate(
     loop {
         let waiting = Arc::clone(shared);
         let ids = Arc::clone(&ids);
-        let notify = move |folded: &[Folded]| {
+        let notify = move |folded: &[ApplyResult]| {
             for (id, folded) in ids.iter().zip(folded) {
                 if let Some(id) = id {
                     waiting.echoes.arrived(id, *folded);
@@ -90,7 +90,7 @@ pub(super) async fn replicate(
 
 impl Shared {
     /// Notifies the other parts of the log that a group is on disk.
-    pub(super) fn folded(&self, group: &[Received], folded: &[Folded]) {
+    pub(super) fn folded(&self, group: &[Received], folded: &[ApplyResult]) {
         self.note_folded(group, folded);
         for (received, folded) in group.iter().zip(folded) {
             let message = &received.message;

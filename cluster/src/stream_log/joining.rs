@@ -12,7 +12,7 @@ use std::time::{Duration, Instant};
 use judging::records::{AUDIT, RecordSet};
 use lapin::Connection;
 use store::records::Records;
-use store::{Origin, ReplicaState, Store};
+use store::{HistoryOrigin, ReplicaState, Store};
 use tokio::sync::Notify;
 use tokio::time::sleep;
 
@@ -23,9 +23,11 @@ use super::handover::{Restrictions, blocking};
 use super::reader::{Reader, Received};
 use crate::gateway::{Members, roster};
 use crate::messages::{CommitMessage, StreamMessage};
-use crate::rules::history::{Base, Peer, Phase, Plan, StartMarker, Survey};
+use crate::rules::history::{
+    HistoryBase, HistoryPhase, Peer, RecoveryPlan, StartMarker, StreamSurvey,
+};
 use crate::rules::presence::Role;
-use crate::transfer::Transfer;
+use crate::transfer::TransferClient;
 
 /// The shortest and the longest delay between two decisions.
 const DELAYS: (Duration, Duration) = (Duration::from_millis(200), Duration::from_secs(3));
@@ -47,7 +49,7 @@ pub struct HistorySource {
     /// Has this gateway announce itself at once.
     pub announce: Arc<Notify>,
     /// Fetches a snapshot from another gateway.
-    pub peers: Option<Transfer>,
+    pub peers: Option<TransferClient>,
     /// Whether to continue without the missing events if no peer provides a snapshot.
     pub accept_missing: bool,
     /// Repeats the restrictions of a store that a snapshot has replaced. Without it, the replica
@@ -63,7 +65,7 @@ impl HistorySource {
         };
         let mut peers = Vec::new();
         let is_recent = |ms| Duration::from_millis(ms) < OUTDATED;
-        members.each(|member| {
+        members.for_each_member(|member| {
             if member.role != Role::Gateway || member.name == own || !is_recent(member.silent_ms) {
                 return;
             }
@@ -86,21 +88,23 @@ impl HistorySource {
     /// Returns the peers that count for a replica that has been waiting for this long.
     fn peers_after(&self, own: &str, waited: Duration) -> Vec<Peer> {
         let mut peers = self.live_peers(own);
-        peers.retain(|it| it.standing.phase != Phase::Attaching || waited < ATTACH_WAIT);
+        peers.retain(|it| it.standing.phase != HistoryPhase::Attaching || waited < ATTACH_WAIT);
         peers
     }
 }
 
 /// Keeps an empty gateway from starting a cluster of its own beside one that has data.
 pub(super) async fn await_peers_with_data(shared: &Shared, source: &HistorySource) {
-    if !shared.load_standing().is_ok_and(|it| it.is_empty) || source.members.is_none() {
+    if !shared.load_summary().is_ok_and(|it| it.is_empty) || source.members.is_none() {
         return;
     }
     let began = Instant::now();
     while began.elapsed() < ROUND {
         sleep(DELAYS.0).await;
         let peers = source.live_peers(&shared.name);
-        if peers.iter().any(|it| it.standing.phase == Phase::Serving)
+        if peers
+            .iter()
+            .any(|it| it.standing.phase == HistoryPhase::Serving)
             || began.elapsed() > 4 * DELAYS.0 && peers.iter().all(|it| it.standing.rank.is_none())
         {
             return;
@@ -115,21 +119,26 @@ pub(super) async fn join(
     source: &HistorySource,
 ) -> Result<(), Detached> {
     tracing::warn!("the stream is not the one this replica knows; looking for its history");
-    let own = shared.load_standing()?;
+    let own = shared.load_summary()?;
     shared.lose_history("this gateway is looking for the stream's history".to_owned());
-    shared.set_phase(Phase::Attaching);
+    shared.set_phase(HistoryPhase::Attaching);
 
     let (mut survey, mut reader) = in_time(begin_survey(shared, connection, &own)).await?;
     let mut waiting = Waiting::new();
-    let mut plan = Plan::Read;
+    let mut plan = RecoveryPlan::Read;
     let mut is_accepted = false;
     loop {
-        let are_known = source.members.as_ref().is_none_or(|it| it.are_known());
+        let are_known = source
+            .members
+            .as_ref()
+            .is_none_or(|it| it.is_discovery_complete());
         let peers = source.peers_after(&shared.name, waiting.since.elapsed());
-        let all_wait = peers.iter().all(|it| it.standing.phase == Phase::Waiting);
+        let all_wait = peers
+            .iter()
+            .all(|it| it.standing.phase == HistoryPhase::Waiting);
         // Each search for the end adds a marker, and a gateway may wait for days.
-        let waits_for_operator = |plan: &Plan| match plan {
-            Plan::Blocked | Plan::Await(_) => all_wait,
+        let waits_for_operator = |plan: &RecoveryPlan| match plan {
+            RecoveryPlan::Blocked | RecoveryPlan::Await(_) => all_wait,
             _ => false,
         };
         if !waits_for_operator(&plan) {
@@ -137,18 +146,21 @@ pub(super) async fn join(
         }
         read_on(&mut survey, &mut reader, &own).await?;
         plan = survey.plan(&shared.name, &own, &peers);
-        shared.standing.state.lock().has_more = plan != Plan::Refused && survey.may_lack(&own);
+        shared.standing.state.lock().has_more =
+            plan != RecoveryPlan::Refused && survey.stream_may_lack_changes(&own);
         // A full stream may drop the message that a marker continues. The next attempt then does
         // not wait again.
         let may_accept = source.accept_missing && shared.time_without_history() >= ROUND;
         match plan {
-            Plan::Blocked if may_accept && all_wait => (plan, is_accepted) = (Plan::Start, true),
-            Plan::Await(_) if may_accept => plan = Plan::Start,
+            RecoveryPlan::Blocked if may_accept && all_wait => {
+                (plan, is_accepted) = (RecoveryPlan::Start, true)
+            }
+            RecoveryPlan::Await(_) if may_accept => plan = RecoveryPlan::Start,
             _ => {}
         }
         shared.set_phase(phase_of(&plan));
         let reason = match &plan {
-            Plan::Adopt(marker) => {
+            RecoveryPlan::Adopt(marker) => {
                 if is_accepted {
                     tracing::error!(
                         "no gateway provided a snapshot: older submissions are unknown here"
@@ -157,28 +169,30 @@ pub(super) async fn join(
                 }
                 return adopt(shared, marker.clone()).await;
             }
-            Plan::Fetch(names) => match fetch(shared, source, names).await {
+            RecoveryPlan::Fetch(names) => match fetch(shared, source, names).await {
                 Ok(()) => return Ok(()),
                 Err(error) => format!("it is waiting for a snapshot: {error}"),
             },
-            Plan::Start if are_known => {
+            RecoveryPlan::Start if are_known => {
                 let marker = StreamMessage::Start(survey.marker(&own).ok_or(Detached::Silent)?);
                 let published = shared.publish_to_stream(&marker).await;
                 published.map_err(|error| Detached::Publish(error.to_string()))?;
                 continue;
             }
-            Plan::Read => continue,
-            Plan::Start => "it is listening for other gateways".to_owned(),
-            Plan::Defer(name) => format!("it is waiting for gateway {name}"),
-            Plan::Blocked => "it is waiting for a snapshot: start a gateway that has the older \
+            RecoveryPlan::Read => continue,
+            RecoveryPlan::Start => "it is listening for other gateways".to_owned(),
+            RecoveryPlan::Defer(name) => format!("it is waiting for gateway {name}"),
+            RecoveryPlan::Blocked => {
+                "it is waiting for a snapshot: start a gateway that has the older \
                               events, or set cluster.accept_missing_history"
-                .to_owned(),
-            Plan::Await(names) => format!(
+                    .to_owned()
+            }
+            RecoveryPlan::Await(names) => format!(
                 "it is waiting for gateways that may have later changes ({}): start them, or set \
                  cluster.accept_missing_history",
                 names.join(", ")
             ),
-            Plan::Refused => return refuse(shared).await,
+            RecoveryPlan::Refused => return refuse(shared).await,
         };
         waiting
             .pause(
@@ -201,11 +215,15 @@ async fn refuse(shared: &Shared) -> Result<(), Detached> {
 }
 
 /// Returns the phase that a gateway with this plan announces.
-pub(super) fn phase_of(plan: &Plan) -> Phase {
+pub(super) fn phase_of(plan: &RecoveryPlan) -> HistoryPhase {
     match plan {
-        Plan::Start | Plan::Defer(_) | Plan::Await(_) => Phase::Candidate,
-        Plan::Blocked | Plan::Fetch(_) | Plan::Refused => Phase::Waiting,
-        Plan::Adopt(_) | Plan::Read => Phase::Attaching,
+        RecoveryPlan::Start | RecoveryPlan::Defer(_) | RecoveryPlan::Await(_) => {
+            HistoryPhase::Candidate
+        }
+        RecoveryPlan::Blocked | RecoveryPlan::Fetch(_) | RecoveryPlan::Refused => {
+            HistoryPhase::Waiting
+        }
+        RecoveryPlan::Adopt(_) | RecoveryPlan::Read => HistoryPhase::Attaching,
     }
 }
 
@@ -219,10 +237,10 @@ pub(super) async fn yield_to(shared: &Shared, source: &HistorySource, peer: &str
     metrics::counter!("gavel_gateway_differences_total").increment(1);
     let reason = format!("this gateway differs from gateway {peer}, and needs its snapshot");
     shared.lose_history(reason.clone());
-    shared.set_phase(Phase::Waiting);
+    shared.set_phase(HistoryPhase::Waiting);
     let mut waiting = Waiting::new();
     let names = [peer.to_owned()];
-    let serves = |it: &Peer| it.name == peer && it.standing.phase == Phase::Serving;
+    let serves = |it: &Peer| it.name == peer && it.standing.phase == HistoryPhase::Serving;
     while source.live_peers(&shared.name).iter().any(serves)
         && let Err(error) = fetch(shared, source, &names).await
     {
@@ -259,14 +277,14 @@ async fn begin_survey(
     shared: &Shared,
     connection: &Connection,
     own: &ReplicaState,
-) -> Result<(Survey, Reader), Detached> {
+) -> Result<(StreamSurvey, Reader), Detached> {
     let end = last_offset(shared, connection).await?;
     let resumed = resume(shared, connection, own, end).await?;
-    let survey = Survey {
+    let survey = StreamSurvey {
         first: first_offset(shared, connection).await?,
         has_position: resumed.is_some() && own.position.is_some(),
         running: running_gateways(&shared.store)?,
-        ..Survey::default()
+        ..StreamSurvey::default()
     };
     match resumed {
         Some(reader) => Ok((survey, reader)),
@@ -277,7 +295,7 @@ async fn begin_survey(
 /// Returns the gateways that were running when a replica last read its stream.
 pub(super) fn running_gateways(store: &Store) -> Result<Vec<String>, Detached> {
     let known = roster::known_gateways(&Records::new(store, store.clone()));
-    let known = known.map_err(|error| Detached::Store(actors::in_full(&error)))?;
+    let known = known.map_err(|error| Detached::Store(actors::format_error_chain(&error)))?;
     let running = known
         .into_iter()
         .filter(|(_, gateway)| gateway.may_be_ahead());
@@ -285,7 +303,7 @@ pub(super) fn running_gateways(store: &Store) -> Result<Vec<String>, Detached> {
 }
 
 async fn read_on(
-    survey: &mut Survey,
+    survey: &mut StreamSurvey,
     reader: &mut Reader,
     own: &ReplicaState,
 ) -> Result<(), Detached> {
@@ -308,10 +326,10 @@ async fn read_on(
     }
 }
 
-pub(super) fn note(survey: &mut Survey, own: &ReplicaState, received: &Received) {
+pub(super) fn note(survey: &mut StreamSurvey, own: &ReplicaState, received: &Received) {
     survey.named.extend(received.history);
     survey.has_client_writes |= received.message.as_ref().is_some_and(is_client_write);
-    survey.note(own, &received.position, received.start_marker());
+    survey.record_message(own, &received.position, received.start_marker());
 }
 
 /// A gateway that merely starts writes records, and commits only its contest files.
@@ -332,11 +350,11 @@ fn is_client_write(message: &StreamMessage) -> bool {
 
 /// Starts the history whose snapshot this store is.
 pub(super) async fn adopt(shared: &Shared, marker: StartMarker) -> Result<(), Detached> {
-    let Base::Snapshot { digest, after } = marker.base else {
+    let HistoryBase::Snapshot { digest, after } = marker.base else {
         return Err(Detached::OtherHistory);
     };
     shared
-        .start_history(marker.history, Origin::Snapshot(digest), after)
+        .start_history(marker.history, HistoryOrigin::Snapshot(digest), after)
         .await
 }
 

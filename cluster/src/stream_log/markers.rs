@@ -8,11 +8,11 @@ use std::time::Duration;
 
 use lapin::BasicProperties;
 use lapin::types::AMQPValue;
-use store::Folded;
+use store::ApplyResult;
 
 use super::reader::Received;
 use super::{ECHO, Shared};
-use crate::messages::{AT, RELEASED, StreamMessage, with_header};
+use crate::messages::{RELEASED_TYPE, StreamMessage, TIMESTAMP_HEADER, with_header};
 use crate::publisher::Message;
 
 /// A marker is first sent without a confirm. It is sent again, with one, after this time.
@@ -26,7 +26,7 @@ impl Shared {
     pub(super) fn new_marker(&self) -> (String, Message) {
         let id = uuid::Uuid::new_v4().simple().to_string();
         let properties = BasicProperties::default()
-            .with_type(RELEASED.into())
+            .with_type(RELEASED_TYPE.into())
             .with_message_id(id.as_str().into());
         let marker = Message {
             exchange: self.topology.repair_exchange(),
@@ -34,7 +34,7 @@ impl Shared {
             body: b"[]".to_vec(),
             properties: with_header(
                 self.name_history(properties),
-                AT,
+                TIMESTAMP_HEADER,
                 AMQPValue::LongLongInt(self.clock.now().0),
             ),
         };
@@ -47,7 +47,7 @@ impl Shared {
         let echo = pin!(self.echoes.expect(id).came());
         let sent_at = self.now();
         metrics::counter!("gavel_read_barriers_total").increment(1);
-        self.publisher.transient(marker.clone());
+        self.publisher.publish_transient(marker.clone());
         let resend = async {
             tokio::time::sleep(RESEND_AFTER).await;
             if self.publisher.publish(marker, ECHO).await.is_ok() {
@@ -70,7 +70,7 @@ impl Shared {
         let mut skipped = 0;
         for marker in group.iter().take_while(|it| is_marker(it)) {
             let id = marker.id.as_deref().unwrap_or_default();
-            self.echoes.arrived(id, Folded::default());
+            self.echoes.arrived(id, ApplyResult::default());
             skipped += usize::from(marker.position.offset % STORED_EVERY != 0);
         }
         skipped == group.len() && self.note_unchanged(group)

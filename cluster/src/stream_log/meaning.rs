@@ -3,10 +3,10 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use actors::in_full;
+use actors::format_error_chain;
 use judging::events::Event;
 use judging::ids::{ContentHash, SubmissionId};
-use store::{Aside, Deferral, Replicated, StoreError};
+use store::{DeferralChange, ReplicatedEntry, StoreError, UnsequencedData};
 
 use super::Shared;
 use super::detached::Detached;
@@ -26,7 +26,7 @@ struct Meaning {
     void: bool,
     /// The verdict's submission is unknown here, and is taken from the verdict's message.
     brings: bool,
-    /// See [`Replicated::restored`].
+    /// See [`ReplicatedEntry::restored`].
     restored: bool,
 }
 
@@ -37,7 +37,7 @@ pub(super) struct Prepared {
     /// deletion.
     pub(super) rest: Vec<Received>,
     meanings: Vec<Meaning>,
-    entries: Vec<Replicated>,
+    entries: Vec<ReplicatedEntry>,
 }
 
 /// Returns how many messages can be applied together. A deletion is applied alone, so that its
@@ -65,7 +65,7 @@ impl Prepared {
 
     /// Returns the entries for the store. Later calls rebuild them, for a retry after the store
     /// failed.
-    pub(super) fn entries(&mut self, shared: &Shared) -> Result<Vec<Replicated>, Detached> {
+    pub(super) fn entries(&mut self, shared: &Shared) -> Result<Vec<ReplicatedEntry>, Detached> {
         if !self.entries.is_empty() {
             return Ok(std::mem::take(&mut self.entries));
         }
@@ -125,20 +125,20 @@ impl Contents {
 
     fn first(&mut self, envelope: &Envelope) {
         let accepted = self.accepted.entry(envelope.id());
-        accepted.or_insert_with(|| envelope.content());
+        accepted.or_insert_with(|| envelope.content_hash());
     }
 
     /// Returns whether this content was the first accepted with its id, or `None` if the id is
     /// unknown.
     fn has(&self, shared: &Shared, envelope: &Envelope) -> Result<Option<bool>, Detached> {
         let id = envelope.id();
-        let stored = Envelope::stored(&shared.store, id);
+        let stored = Envelope::from_stored(&shared.store, id);
         let stored = stored.map_err(|error| Detached::Store(error.to_string()))?;
         if let Some(stored) = stored {
-            return Ok(Some(stored.repeats(envelope)));
+            return Ok(Some(stored.has_same_content(envelope)));
         }
         let first = self.before.get(&id).or_else(|| self.accepted.get(&id));
-        Ok(first.map(|first| *first == envelope.content()))
+        Ok(first.map(|first| *first == envelope.content_hash()))
     }
 
     /// Interprets the next message of the group. An artifact is stored immediately, for later
@@ -192,7 +192,7 @@ impl Shared {
     pub(super) async fn keep(&self, content: &[u8]) -> Result<(), Detached> {
         let store = self.store.clone();
         let content = content.to_vec();
-        let kept = supervision::blocking(move || store.keep_artifact(content)).await;
+        let kept = supervision::blocking(move || store.put_artifact(content)).await;
         kept.map_err(|error| Detached::Store(error.to_string()))??;
         Ok(())
     }
@@ -203,12 +203,12 @@ impl Shared {
     }
 
     /// Converts a message into an entry for the store.
-    fn entry(&self, received: &Received, meaning: Meaning) -> Result<Replicated, Detached> {
+    fn entry(&self, received: &Received, meaning: Meaning) -> Result<ReplicatedEntry, Detached> {
         let (events, deferral) = match &received.message {
             Some(StreamMessage::Accepted(envelope)) => {
-                let deferral = envelope.deferred.then(|| Deferral::Deferred {
+                let deferral = envelope.deferred.then(|| DeferralChange::Deferred {
                     submission: envelope.id(),
-                    note: envelope.job_note().bytes(),
+                    note: envelope.job_metadata().bytes(),
                 });
                 (self.accepted(envelope)?.into_iter().collect(), deferral)
             }
@@ -221,7 +221,7 @@ impl Shared {
             }
             Some(StreamMessage::Amended(message)) => (message.events(), None),
             Some(StreamMessage::Released(submissions)) => {
-                let released = Deferral::Released(submissions.clone());
+                let released = DeferralChange::Released(submissions.clone());
                 (Vec::new(), Some(released))
             }
             None
@@ -239,13 +239,15 @@ impl Shared {
                 | StreamMessage::Results(_),
             ) => (Vec::new(), None),
         };
-        Ok(Replicated {
+        Ok(ReplicatedEntry {
             position: received.position.clone(),
             at: received.written_at(self),
             events,
             deferral,
             aside: match &received.message {
-                Some(StreamMessage::Commit(it)) => it.unpack(&self.store)?.map(Aside::Commit),
+                Some(StreamMessage::Commit(it)) => {
+                    it.unpack(&self.store)?.map(UnsequencedData::Commit)
+                }
                 other => other.as_ref().and_then(aside),
             },
             restored: meaning.restored,
@@ -270,25 +272,28 @@ impl Shared {
                 tracing::error!(submission = %envelope.id(), "a file of a submission cannot be found");
                 Ok(None)
             }
-            Err(Some(error)) => Err(Detached::Store(in_full(&error))),
+            Err(Some(error)) => Err(Detached::Store(format_error_chain(&error))),
         }
     }
 }
 
 /// Returns the additional data to store: a record, or the address to which a verdict must be sent.
 /// The address in a verdict counts only if the submission's own message was not stored with one.
-fn aside(message: &StreamMessage) -> Option<Aside> {
+fn aside(message: &StreamMessage) -> Option<UnsequencedData> {
     let envelope = match message {
-        StreamMessage::Record(set) => return Some(Aside::Record(set.clone())),
-        StreamMessage::Results(rows) => return Some(Aside::Results(rows.clone())),
-        StreamMessage::Skip(through) => return Some(Aside::Skip(*through)),
-        StreamMessage::ExpiryStart(_) => return Some(Aside::StartExpiry),
-        StreamMessage::Expiry(expiry) => return Some(Aside::Expiry(expiry.clone())),
+        StreamMessage::Record(set) => return Some(UnsequencedData::Record(set.clone())),
+        StreamMessage::Results(rows) => return Some(UnsequencedData::Results(rows.clone())),
+        StreamMessage::Skip(through) => return Some(UnsequencedData::Skip(*through)),
+        StreamMessage::ExpiryStart(_) => return Some(UnsequencedData::StartExpiry),
+        StreamMessage::Expiry(expiry) => return Some(UnsequencedData::Expiry(expiry.clone())),
         StreamMessage::Accepted(envelope) => envelope,
         StreamMessage::Judged(judged) => &judged.of,
         _ => return None,
     };
-    let note = envelope.reply.as_ref().map(|_| envelope.job_note().bytes());
+    let note = envelope
+        .reply
+        .as_ref()
+        .map(|_| envelope.job_metadata().bytes());
     let note = note.filter(|note| note.len() <= MAX_NOTE_BYTES)?;
-    Some(Aside::Note(envelope.id(), note))
+    Some(UnsequencedData::Note(envelope.id(), note))
 }

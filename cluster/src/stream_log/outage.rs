@@ -9,7 +9,7 @@ use tokio::time::{sleep, timeout};
 
 use super::{ECHO, Shared, StreamLog};
 use crate::broker::BrokerState;
-use crate::publisher::CONFIRM;
+use crate::publisher::CONFIRM_TIMEOUT;
 
 /// The minimum interval between checks.
 const CHECK_INTERVAL: Duration = Duration::from_millis(250);
@@ -24,7 +24,7 @@ pub(crate) struct Outage {
 
 impl StreamLog {
     /// Starts a check of whether the broker still stores messages in the stream.
-    pub fn suspect_outage(&self) {
+    pub fn check_for_outage(&self) {
         self.shared.outage.suspected.notify_one();
     }
 }
@@ -56,7 +56,7 @@ impl Shared {
         let (_, marker) = self.new_marker();
         // The longer wait lets the publisher give up a silent node and try another.
         let mut published = pin!(self.publisher.publish(marker, ECHO));
-        let result = if let Ok(result) = timeout(CONFIRM, &mut published).await {
+        let result = if let Ok(result) = timeout(CONFIRM_TIMEOUT, &mut published).await {
             result
         } else {
             self.set_outage(true);

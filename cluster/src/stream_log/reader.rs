@@ -4,7 +4,7 @@
 use std::pin::{Pin, pin};
 use std::time::{Duration, Instant};
 
-use actors::in_full;
+use actors::format_error_chain;
 use futures_util::stream::BoxStream;
 use futures_util::{FutureExt, Stream, StreamExt};
 use judging::ids::Timestamp;
@@ -17,9 +17,12 @@ use uuid::Uuid;
 use super::Shared;
 use super::detached::Detached;
 use crate::broker::Stored;
-use crate::messages::{AT, HISTORY, OFFSET, PUBLISH, StreamMessage, number, word};
+use crate::messages::{
+    HISTORY_HEADER, OFFSET_HEADER, PUBLISH_ID_HEADER, StreamMessage, TIMESTAMP_HEADER,
+    integer_header, string_header,
+};
 use crate::rules::history::StartMarker;
-use crate::topology::VERDICTS;
+use crate::topology::VERDICT_ROUTING_KEY;
 
 /// Maximum unacknowledged messages.
 pub(super) const PREFETCH: u16 = 1000;
@@ -58,9 +61,9 @@ impl Received {
         Ok(Self {
             position: position(&delivery)?,
             id: id.map(|id| id.as_str().to_owned()),
-            at: number(properties, AT).map(Timestamp),
+            at: integer_header(properties, TIMESTAMP_HEADER).map(Timestamp),
             history: history(
-                word(properties, HISTORY).as_deref(),
+                string_header(properties, HISTORY_HEADER).as_deref(),
                 delivery.routing_key.as_str(),
             ),
             message: read(kind, delivery.routing_key.as_str(), &delivery.data),
@@ -73,7 +76,7 @@ impl Received {
     pub(super) fn in_a_chunk(stored: &Stored) -> Option<Self> {
         let id = stored.id();
         let kind = stored.kind();
-        let publish = stored.word(PUBLISH);
+        let publish = stored.word(PUBLISH_ID_HEADER);
         // Gateways and judgehosts set all three, so finding only some indicates an unknown format.
         // Other publishers may set none.
         if publish.is_some() && (id.is_none() || kind.is_none()) {
@@ -84,8 +87,8 @@ impl Received {
         Some(Self {
             position: Position { offset, anchor },
             id: id.map(ToOwned::to_owned),
-            at: stored.number(AT).map(Timestamp),
-            history: history(stored.word(HISTORY), stored.key()?),
+            at: stored.number(TIMESTAMP_HEADER).map(Timestamp),
+            history: history(stored.word(HISTORY_HEADER), stored.key()?),
             message: read(kind.unwrap_or_default(), stored.key()?, stored.body()),
             bytes: stored.body().len(),
             delivery: None,
@@ -125,10 +128,10 @@ impl Received {
 
 /// Returns a message's offset in the stream and its anchor.
 pub(super) fn position(delivery: &Delivery) -> Result<Position, Detached> {
-    let offset = number(&delivery.properties, OFFSET).ok_or(Detached::NoOffset)?;
+    let offset = integer_header(&delivery.properties, OFFSET_HEADER).ok_or(Detached::NoOffset)?;
     let offset = u64::try_from(offset).map_err(|_| Detached::NoOffset)?;
     let id = delivery.properties.message_id().as_ref();
-    let anchor = word(&delivery.properties, PUBLISH)
+    let anchor = string_header(&delivery.properties, PUBLISH_ID_HEADER)
         .or_else(|| id.map(|id| id.as_str().to_owned()))
         .unwrap_or_default();
     Ok(Position { offset, anchor })
@@ -179,14 +182,14 @@ impl Reader {
     pub(super) async fn group(&mut self) -> Result<Vec<Received>, Detached> {
         if self.ahead.is_empty() && self.ended.is_none() {
             match tokio::time::timeout(QUIET, self.messages.next()).await {
-                Ok(next) => self.hear(next),
+                Ok(next) => self.receive_message(next),
                 Err(_) => return Ok(Vec::new()),
             }
         }
-        while self.has_room()
+        while self.has_disk_space()
             && let Some(next) = self.messages.next().now_or_never()
         {
-            self.hear(next);
+            self.receive_message(next);
         }
         if self.ahead.is_empty() {
             return Err(self.ended.take().unwrap_or(Detached::Cancelled));
@@ -231,11 +234,11 @@ impl Reader {
         &mut self,
         mut work: Pin<&mut impl Future<Output = T>>,
     ) -> Option<T> {
-        while self.has_room() {
+        while self.has_disk_space() {
             tokio::select! {
                 biased;
                 done = &mut work => return Some(done),
-                next = self.messages.next() => self.hear(next),
+                next = self.messages.next() => self.receive_message(next),
             }
         }
         None
@@ -246,11 +249,11 @@ impl Reader {
         self.ahead.is_empty()
     }
 
-    fn has_room(&self) -> bool {
+    fn has_disk_space(&self) -> bool {
         self.ended.is_none() && self.ahead.len() < self.group && self.bytes < GROUP_BYTES
     }
 
-    fn hear(&mut self, next: Option<Result<Received, Detached>>) {
+    fn receive_message(&mut self, next: Option<Result<Received, Detached>>) {
         match next {
             Some(Ok(received)) => {
                 self.bytes += received.bytes;
@@ -264,12 +267,12 @@ impl Reader {
 
 /// Judgehosts can set any header, but only with the routing key of verdicts.
 fn history(header: Option<&str>, key: &str) -> Option<Uuid> {
-    header.filter(|_| key != VERDICTS)?.parse().ok()
+    header.filter(|_| key != VERDICT_ROUTING_KEY)?.parse().ok()
 }
 
 fn read(kind: &str, key: &str, body: &[u8]) -> Option<StreamMessage> {
     match StreamMessage::read(kind, body) {
-        Ok(message) if message.may_come_under(key) => Some(message),
+        Ok(message) if message.allows_routing_key(key) => Some(message),
         Ok(_) => {
             metrics::counter!("gavel_stream_forged_total").increment(1);
             tracing::error!(
@@ -280,7 +283,7 @@ fn read(kind: &str, key: &str, body: &[u8]) -> Option<StreamMessage> {
         }
         Err(error) => {
             metrics::counter!("gavel_stream_unreadable_total").increment(1);
-            tracing::error!(error = %in_full(&error), kind, "skipping a stream message that cannot be read");
+            tracing::error!(error = %format_error_chain(&error), kind, "skipping a stream message that cannot be read");
             None
         }
     }

@@ -12,7 +12,7 @@ use super::attach::{consume, reached};
 use super::detached::Detached;
 use super::reader::{Reader, Received};
 use crate::messages::StreamMessage;
-use crate::rules::replica::Attach;
+use crate::rules::replica::StartOffset;
 
 /// How long to wait for a message while the stream is known to have more.
 const SILENCE: Duration = Duration::from_secs(10);
@@ -31,22 +31,26 @@ pub(super) async fn reread_records(
         until,
         "an older version filled this replica: reading the stream again"
     );
-    let consumer = consume(shared, connection, Attach::FromStart).await?;
+    let consumer = consume(shared, connection, StartOffset::FromStart).await?;
     let mut reader = Reader::over_amqp(consumer, None);
     let mut read = None;
-    let mut heard = Instant::now();
+    let mut received = Instant::now();
     while read < Some(until) {
         let group = reader.group().await?;
         match group.last() {
-            Some(last) => (read, heard) = (Some(last.position.offset), Instant::now()),
-            None if heard.elapsed() > SILENCE => return Err(Detached::Silent),
+            Some(last) => (read, received) = (Some(last.position.offset), Instant::now()),
+            None if received.elapsed() > SILENCE => return Err(Detached::Silent),
             None => continue,
         }
         let known = group.partition_point(|it| it.position.offset <= until);
         fold(shared, &group[..known]).await?;
         reader.done_with(group).await?;
     }
-    shared.store.understood().await.map_err(of_store)?;
+    shared
+        .store
+        .mark_skipped_applied()
+        .await
+        .map_err(of_store)?;
     Ok(true)
 }
 
@@ -59,7 +63,7 @@ async fn fold(shared: &Shared, group: &[Received]) -> Result<(), Detached> {
             Some(StreamMessage::CommitPart(part)) => shared.keep(part).await?,
             Some(StreamMessage::Commit(message)) => {
                 store
-                    .keep_records(std::mem::take(&mut sets))
+                    .write_local_records(std::mem::take(&mut sets))
                     .await
                     .map_err(of_store)?;
                 if let Some(commit) = message.unpack(store)? {
@@ -68,7 +72,7 @@ async fn fold(shared: &Shared, group: &[Received]) -> Result<(), Detached> {
             }
             Some(StreamMessage::Amended(message)) => {
                 store
-                    .keep_records(std::mem::take(&mut sets))
+                    .write_local_records(std::mem::take(&mut sets))
                     .await
                     .map_err(of_store)?;
                 store
@@ -80,7 +84,7 @@ async fn fold(shared: &Shared, group: &[Received]) -> Result<(), Detached> {
             _ => {}
         }
     }
-    store.keep_records(sets).await.map_err(of_store)
+    store.write_local_records(sets).await.map_err(of_store)
 }
 
 fn of_store(error: impl ToString) -> Detached {

@@ -120,9 +120,9 @@ impl World {
         for _ in 0..steps {
             self.clock.advance(Duration::from_millis(10));
             let at = self.random.below(self.gateways.len());
-            let most = self.random.below(6);
+            let max = self.random.below(6);
             if self.random.permille(400) || !self.request(at).await {
-                self.step(at, 1 + most).await;
+                self.step(at, 1 + max).await;
             }
         }
     }

@@ -51,7 +51,7 @@ impl Shared {
 
     /// Whether an erasure has deleted a submission, or would keep it from being stored.
     fn is_erased(&self, envelope: &Envelope) -> bool {
-        let head = envelope.head();
+        let head = envelope.without_files();
         self.store.is_erased(head).unwrap_or(false)
             && matches!(self.store.has_submission(head.id), Ok(false))
     }
@@ -59,8 +59,8 @@ impl Shared {
     /// Returns whether a verdict is ignored, because another submission was accepted first with the
     /// same id or idempotency key.
     fn is_superseded(&self, envelope: &Envelope) -> Result<bool, store::StoreError> {
-        if let Some(first) = Envelope::stored(&self.store, envelope.id())? {
-            return Ok(!first.repeats(envelope));
+        if let Some(first) = Envelope::from_stored(&self.store, envelope.id())? {
+            return Ok(!first.has_same_content(envelope));
         }
         self.store.is_repetition(envelope.id())
     }

@@ -4,7 +4,7 @@ use judging::ids::{JudgementId, SubmissionId, Timestamp};
 use judging::judgements::VerdictReport;
 use judging::submissions::{Priority, SourceFile};
 
-use store::{Position, Replicated, StoreConfig};
+use store::{Position, ReplicatedEntry, StoreConfig};
 use supervision::clock::{ManualClock, SystemClock};
 use supervision::{Faults, Supervision};
 use uuid::Uuid;
@@ -78,7 +78,7 @@ async fn what_only_repeated_an_idempotency_key_is_known() {
     let first = submission(1, "once");
     let second = submission(2, "once");
     let entries = [&first, &second].into_iter().zip(0..);
-    let entries = entries.map(|(submission, offset)| Replicated {
+    let entries = entries.map(|(submission, offset)| ReplicatedEntry {
         position: Position {
             offset,
             anchor: offset.to_string(),
@@ -118,8 +118,8 @@ async fn a_verdict_finds_its_submission_in_the_group_before() {
             submission: of.id(),
             generation: 1,
         };
-        let report = VerdictReport::unjudged(judgement, String::new(), Timestamp(2));
-        StreamMessage::Judged(Box::new(Judged { report, of }))
+        let report = VerdictReport::judge_error(judgement, String::new(), Timestamp(2));
+        StreamMessage::Judged(Box::new(VerdictMessage { report, of }))
     };
     let mut contents = Contents::default();
     let groups = [
@@ -167,14 +167,18 @@ async fn a_verdict_brings_the_submission_that_its_history_begins_after() {
         let shared = log(dir.path()).shared;
         let of = Envelope::pack(submission(1, "key")).0;
         let id = of.id();
-        let report = VerdictReport::unjudged(JudgementId::first(id), String::new(), Timestamp(2));
+        let report =
+            VerdictReport::judge_error(JudgementId::first(id), String::new(), Timestamp(2));
         let mut messages = vec![
             Received::at(0, StreamMessage::Accepted(Box::new(of.clone()))),
-            Received::at(1, StreamMessage::Judged(Box::new(Judged { report, of }))),
+            Received::at(
+                1,
+                StreamMessage::Judged(Box::new(VerdictMessage { report, of })),
+            ),
         ];
-        let origin = store::Origin::Snapshot(store::Digest::default());
+        let origin = store::HistoryOrigin::Snapshot(store::Digest::default());
         let after = messages[0].position.clone();
-        let started = shared.start_history(store::History::default(), origin, after);
+        let started = shared.start_history(store::ReplicaHistory::default(), origin, after);
         started.await.unwrap();
         while !messages.is_empty() {
             let group = messages.drain(..group_size).collect();

@@ -8,34 +8,38 @@ use judging::submissions::Submission;
 use parking_lot::Mutex;
 use store::{Store, StoreError};
 
-use super::Route;
-use crate::messages::{JobNote, StreamMessage};
-use crate::rules::deferral::{Claim, Deferral, Room};
+use super::DestinationResolver;
+use crate::messages::{JobMetadata, StreamMessage};
+use crate::rules::deferral::{DeferredJobs, JobOwner, QueueCapacity};
 use crate::topology::JobQueue;
 
 /// The deferred submissions.
 #[derive(Default)]
 pub(crate) struct Turns {
-    core: Mutex<Deferral<JobQueue, JobNote>>,
+    core: Mutex<DeferredJobs<JobQueue, JobMetadata>>,
     /// Submissions whose jobs were queued since the sweeper's last call.
     gone_out: Mutex<Vec<SubmissionId>>,
 }
 
 impl Turns {
     /// Replaces the state with the deferred submissions in the store.
-    pub(super) fn load(&self, store: &Store, route: &Route) -> Result<(), StoreError> {
-        let mut notes: HashMap<_, _> = store.deferred()?.into_iter().collect();
-        let mut core = Deferral::default();
+    pub(super) fn load(
+        &self,
+        store: &Store,
+        route: &DestinationResolver,
+    ) -> Result<(), StoreError> {
+        let mut notes: HashMap<_, _> = store.deferred_submissions()?.into_iter().collect();
+        let mut core = DeferredJobs::default();
         for one in store.pending()? {
             let id = one.judgement.submission;
-            let note = notes.remove(&id).and_then(|note| JobNote::read(&note));
+            let note = notes.remove(&id).and_then(|note| JobMetadata::read(&note));
             let Some(submission) = store.submission(id)? else {
                 continue;
             };
-            let claim = Claim::of(&submission);
+            let claim = JobOwner::of(&submission);
             match note {
-                Some(note) => core.deferred(id, &claim, queue_of(&submission, route), note),
-                None => core.direct(id, &claim),
+                Some(note) => core.record_deferred(id, &claim, queue_of(&submission, route), note),
+                None => core.record_queued(id, &claim),
             }
         }
         *self.core.lock() = core;
@@ -43,21 +47,25 @@ impl Turns {
     }
 
     /// Records a message that has changed the store.
-    pub(super) fn folded(&self, message: &StreamMessage, route: &Route) {
+    pub(super) fn folded(&self, message: &StreamMessage, route: &DestinationResolver) {
         match message {
             StreamMessage::Accepted(envelope) => {
                 let id = envelope.id();
-                let head = envelope.head();
+                let head = envelope.without_files();
                 if envelope.deferred {
                     let queue = queue_of(head, route);
-                    let note = envelope.job_note();
-                    self.core.lock().deferred(id, &Claim::of(head), queue, note);
+                    let note = envelope.job_metadata();
+                    self.core
+                        .lock()
+                        .record_deferred(id, &JobOwner::of(head), queue, note);
                 } else {
-                    self.core.lock().direct(id, &Claim::of(head));
+                    self.core.lock().record_queued(id, &JobOwner::of(head));
                 }
             }
             StreamMessage::Judged(judged) => {
-                self.core.lock().judged(judged.report.judgement.submission);
+                self.core
+                    .lock()
+                    .record_judged(judged.report.judgement.submission);
             }
             StreamMessage::Released(_)
             | StreamMessage::Results(_)
@@ -77,7 +85,7 @@ impl Turns {
     /// Records that the jobs of these submissions are queued.
     pub(super) fn released(&self, submissions: &[SubmissionId]) {
         let mut core = self.core.lock();
-        submissions.iter().for_each(|id| core.released(*id));
+        submissions.iter().for_each(|id| core.record_released(*id));
         drop(core);
         self.gone_out.lock().extend_from_slice(submissions);
     }
@@ -89,7 +97,7 @@ impl Turns {
 
     /// Returns whether a submission is still deferred.
     pub(crate) fn holds(&self, id: SubmissionId) -> bool {
-        self.core.lock().holds(id)
+        self.core.lock().contains(id)
     }
 
     /// Counts the waiting submissions for each job queue.
@@ -97,14 +105,14 @@ impl Turns {
         self.core.lock().waiting()
     }
 
-    /// Chooses the submissions to release; see [`Deferral::choose`].
+    /// Chooses the submissions to release; see [`DeferredJobs::choose`].
     pub(crate) fn choose(
         &self,
         queue: JobQueue,
-        room: Room,
-        may: impl Fn(&JobNote) -> bool,
-    ) -> Vec<(SubmissionId, JobNote)> {
-        self.core.lock().choose(queue, room, may)
+        capacity: QueueCapacity,
+        may: impl Fn(&JobMetadata) -> bool,
+    ) -> Vec<(SubmissionId, JobMetadata)> {
+        self.core.lock().choose(queue, capacity, may)
     }
 
     /// Puts back a chosen submission whose job could not be published.
@@ -113,6 +121,6 @@ impl Turns {
     }
 }
 
-fn queue_of(submission: &Submission, route: &Route) -> JobQueue {
+fn queue_of(submission: &Submission, route: &DestinationResolver) -> JobQueue {
     JobQueue::of(route(submission).pool, submission)
 }

@@ -2,7 +2,7 @@
 
 use lapin::types::{AMQPValue, FieldTable};
 
-use super::{KINDS, PASSED, PRIORITIES, Topology, WITHOUT_LIMIT};
+use super::{PASSED_ROUTING_KEY, POOL_KINDS, PRIORITIES, Topology, UNLIMITED_DELIVERIES};
 
 /// Redeliveries of a job before it goes to quarantine.
 const JOB_LIMIT: i64 = 3;
@@ -105,30 +105,30 @@ impl Topology {
         };
         let mut queues = vec![
             Queue::new(
-                self.dead(),
-                Arguments::quorum(WITHOUT_LIMIT),
-                vec![bind(&dlx, "dead"), bind(&main, PASSED)],
+                self.dead_letter_queue(),
+                Arguments::quorum(UNLIMITED_DELIVERIES),
+                vec![bind(&dlx, "dead"), bind(&main, PASSED_ROUTING_KEY)],
             ),
             Queue::new(
-                self.invalid(),
-                Arguments::quorum(WITHOUT_LIMIT)
+                self.invalid_queue(),
+                Arguments::quorum(UNLIMITED_DELIVERIES)
                     .number("x-max-length", 100_000)
                     .number("x-message-ttl", 1_209_600_000),
                 vec![bind(&dlx, "invalid")],
             ),
             Queue::new(
-                self.events(),
+                self.event_stream(),
                 Arguments::stream(self.stream_bytes),
                 self.bindings_of_the_stream(),
             ),
             Queue::new(
-                self.journal(),
-                Arguments::quorum(WITHOUT_LIMIT),
+                self.journal_queue(),
+                Arguments::quorum(UNLIMITED_DELIVERIES),
                 // A submission without a job is in no other queue that survives a power cut.
                 vec![bind(&main, "ev.#"), bind(&main, "deferred.#")],
             ),
             Queue::new(
-                self.intake(),
+                self.intake_queue(),
                 Arguments::quorum(INTAKE_LIMIT)
                     .number("x-max-length", 5000)
                     .number(MAX_BYTES, 268_435_456)
@@ -136,8 +136,8 @@ impl Topology {
                 vec![bind(&self.intake_exchange(), "submit.#")],
             ),
             Queue::new(
-                self.leader(),
-                Arguments::quorum(WITHOUT_LIMIT)
+                self.leader_queue(),
+                Arguments::quorum(UNLIMITED_DELIVERIES)
                     .yes("x-single-active-consumer")
                     .number("x-max-length", 1)
                     .text("x-overflow", "drop-head")
@@ -145,11 +145,11 @@ impl Topology {
                 Vec::new(),
             ),
         ];
-        for pool in KINDS {
+        for pool in POOL_KINDS {
             let key = Self::quarantine_key(pool);
             let arguments = Arguments::quorum(QUARANTINE_LIMIT).dead_letters(self, "dead");
             queues.push(Queue::new(
-                self.quarantine(pool),
+                self.quarantine_queue(pool),
                 arguments,
                 vec![bind(&dlx, &key)],
             ));
@@ -170,15 +170,15 @@ impl Topology {
 
     /// Returns the queue of a verdict feed. When it is full it refuses messages and drops none.
     pub(crate) fn feed_queue(&self, broker_user: &str, max_messages: u32) -> Queue {
-        let arguments = Arguments::quorum(WITHOUT_LIMIT)
+        let arguments = Arguments::quorum(UNLIMITED_DELIVERIES)
             .number("x-max-length", max_messages.into())
             .number(MAX_BYTES, 256 << 20)
             .text("x-overflow", "reject-publish");
-        Queue::new(self.feed(broker_user), arguments, Vec::new())
+        Queue::new(self.verdict_feed_queue(broker_user), arguments, Vec::new())
     }
 
     fn bindings_of_the_stream(&self) -> Vec<Binding> {
-        let exact = KINDS.iter().flat_map(|pool| {
+        let exact = POOL_KINDS.iter().flat_map(|pool| {
             PRIORITIES
                 .iter()
                 .map(move |priority| Self::job_key(pool, priority))

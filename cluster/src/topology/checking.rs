@@ -9,7 +9,7 @@ use uuid::Uuid;
 
 use super::Topology;
 use super::declaring::{declare_queue, exists, is_other_stream_size};
-use crate::broker::{Broker, BrokerError, Purpose};
+use crate::broker::{Broker, BrokerError, ConnectionPurpose};
 
 /// The result of checking the broker.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -27,7 +27,7 @@ pub struct BrokerInfo {
 
 pub(super) async fn check(topology: &Topology, broker: &Broker) -> Result<BrokerInfo, BrokerError> {
     // Only a full connection verifies the user, password and virtual host.
-    let connection = broker.connect_once(Purpose::Consume).await?;
+    let connection = broker.connect_once(ConnectionPurpose::Consume).await?;
     let (version, node) = broker.version().await;
     let mut info = BrokerInfo {
         version,

@@ -65,7 +65,7 @@ pub(super) fn is_other_stream_size(topology: &Topology, error: &BrokerError) -> 
     let BrokerError::Topology { queue, reason } = error else {
         return false;
     };
-    let is_size = *queue == topology.events()
+    let is_size = *queue == topology.event_stream()
         && (reason.contains(MAX_BYTES) || reason.contains(SEGMENT_BYTES));
     if is_size {
         WARNED.call_once(|| {

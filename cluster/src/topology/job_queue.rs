@@ -26,7 +26,7 @@ impl JobQueue {
         Self {
             pool,
             priority,
-            of_runs: submission.is_snippet(),
+            of_runs: submission.is_standalone_run(),
         }
     }
 

@@ -17,7 +17,7 @@ pub(crate) struct WakeQueue {
     channel: Channel,
     name: String,
     exchange: String,
-    hears_jobs: bool,
+    is_subscribed_to_jobs: bool,
 }
 
 impl WakeQueue {
@@ -28,7 +28,7 @@ impl WakeQueue {
         node: &str,
     ) -> Result<Self, lapin::Error> {
         let channel = connection.create_channel().await?;
-        let name = topology.declare_wake(&channel, node, &[]).await;
+        let name = topology.declare_wake_queue(&channel, node, &[]).await;
         let name = name.map_err(io::Error::other)?;
         let options = BasicConsumeOptions {
             no_ack: true,
@@ -40,17 +40,21 @@ impl WakeQueue {
             channel,
             name,
             exchange: topology.wake_exchange(),
-            hears_jobs: false,
+            is_subscribed_to_jobs: false,
         })
     }
 
     /// Starts or stops receiving the messages with a routing key.
-    pub(crate) async fn hear(&self, key: &str, hears: bool) -> Result<(), lapin::Error> {
+    pub(crate) async fn set_subscribed(
+        &self,
+        key: &str,
+        is_subscribed: bool,
+    ) -> Result<(), lapin::Error> {
         let queue = self.name.as_str().into();
         let exchange = self.exchange.as_str().into();
         let channel = &self.channel;
         let none = FieldTable::default();
-        if hears {
+        if is_subscribed {
             let options = QueueBindOptions::default();
             channel
                 .queue_bind(queue, exchange, key.into(), options, none)
@@ -63,14 +67,14 @@ impl WakeQueue {
     }
 
     /// Starts or stops receiving the wake-up message of every job for these pools.
-    pub(crate) async fn hear_jobs(
+    pub(crate) async fn set_subscribed_to_jobs(
         &mut self,
         pools: &[PoolKind],
-        hears: bool,
+        is_subscribed: bool,
     ) -> Result<(), lapin::Error> {
-        if std::mem::replace(&mut self.hears_jobs, hears) != hears {
+        if std::mem::replace(&mut self.is_subscribed_to_jobs, is_subscribed) != is_subscribed {
             for pool in pools {
-                self.hear(&Topology::job_key(pool.name(), "#"), hears)
+                self.set_subscribed(&Topology::job_key(pool.name(), "#"), is_subscribed)
                     .await?;
             }
         }

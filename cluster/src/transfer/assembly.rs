@@ -28,7 +28,7 @@ const NAME_COST: u64 = 256;
 
 /// A package that is being built.
 pub(super) struct Assembly<'a, 'm> {
-    room: Reservation<'a>,
+    reservation: Reservation<'a>,
     /// The files that do not exist yet. Each list has at least one.
     missing: HashMap<Content, Vec<&'m ListedFile>>,
 }
@@ -49,16 +49,19 @@ impl<'a, 'm> Assembly<'a, 'm> {
             manifest.directories.len() as u64 * FILE_COST + manifest.files.len() as u64 * NAME_COST;
         let costs = missing.keys().map(|content| content.cost());
         cache.check_size(costs.fold(overhead, u64::saturating_add))?;
-        let mut room = cache.reserve()?;
-        room.take(overhead)?;
-        unpack::make_dir(&room.files())?;
+        let mut reservation = cache.reserve()?;
+        reservation.take(overhead)?;
+        unpack::make_dir(&reservation.files())?;
         for directory in &manifest.directories {
-            unpack::make_dir(&room.files().join(directory))?;
+            unpack::make_dir(&reservation.files().join(directory))?;
         }
-        let mut assembly = Self { room, missing };
+        let mut assembly = Self {
+            reservation,
+            missing,
+        };
         assembly.search(cache, library, id)?;
         // Files that were linked from the library are new to the cache.
-        assembly.room.take(0)?;
+        assembly.reservation.take(0)?;
         Ok(assembly)
     }
 
@@ -75,7 +78,7 @@ impl<'a, 'm> Assembly<'a, 'm> {
                 .into_iter()
                 .flat_map(|library| uploaded(library, id)),
         ) {
-            self.reuse(&root, &Leniency::kept(), true, &mut seen)?;
+            self.reuse(&root, &Leniency::for_imported(), true, &mut seen)?;
         }
         match library.and_then(|library| library.get(id)) {
             Some(active) => self.reuse(&active.root, &active.leniency, false, &mut seen),
@@ -102,7 +105,7 @@ impl<'a, 'm> Assembly<'a, 'm> {
                 && let Some(first) = self.missing.get(&content).map(|all| all[0])
             {
                 if may_link && self.link(&real, first) {
-                    self.room.share(Inode::of(&metadata));
+                    self.reservation.share(Inode::of(&metadata));
                     self.complete(first)?;
                 } else {
                     self.add(first, file)?;
@@ -127,7 +130,7 @@ impl<'a, 'm> Assembly<'a, 'm> {
 
     /// Returns the package, which the caller must verify.
     pub(super) fn finish(self) -> Reservation<'a> {
-        self.room
+        self.reservation
     }
 
     /// Creates the other files with the content of `first`.
@@ -151,14 +154,14 @@ impl<'a, 'm> Assembly<'a, 'm> {
     }
 
     fn write(&mut self, file: &ListedFile, mut content: impl Read) -> Result<(), Failure> {
-        self.room.take(file.content.cost())?;
+        self.reservation.take(file.content.cost())?;
         let bytes = file.content.bytes;
         let path = self.path(file);
         Ok(unpack::write(&mut content, bytes, &path, file.executable)?)
     }
 
     fn path(&self, file: &ListedFile) -> PathBuf {
-        self.room.files().join(&file.path)
+        self.reservation.files().join(&file.path)
     }
 }
 

@@ -156,7 +156,7 @@ fn manifest_text(package: &ProblemPackage) -> io::Result<Vec<u8>> {
     let members = packages::members(&package.root, &package.leniency).map_err(io::Error::other)?;
     let mut stream = ManifestStream::new(members);
     let mut text = Vec::new();
-    while let Some(piece) = stream.next_piece()? {
+    while let Some(piece) = stream.next_chunk()? {
         text.extend(piece);
     }
     Ok(text)

@@ -13,7 +13,7 @@ mod worker;
 use std::path::Path;
 use std::time::Duration;
 
-use actors::judge::Environment;
+use actors::judge::JudgeEnvironment;
 use actors::judge::building::{self, BuildFailure, BuildLimits, BuildProgress, BuildRequest};
 use formats::WORK_DIR;
 use formats::plan::{AnswerSource, BuildPlan};
@@ -22,11 +22,11 @@ use tokio::sync::watch;
 use uuid::Uuid;
 
 pub use self::queue::{BuildQueue, unpack_tests};
-pub use self::trials::{TRIAL_TIMEOUT, TRIALS, TrialClaim, TrialQueue, TrialReport};
+pub use self::trials::{TRIAL_TIMEOUT, TRIALS_CAPABILITY, TrialClaim, TrialQueue, TrialReport};
 pub use self::worker::BuildWorker;
 
 /// The name of an unfinished package in the directory of a job or an attempt.
-pub const PACKAGE: &str = "package";
+pub const PACKAGE_DIR: &str = "package";
 
 /// What to build.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
@@ -40,7 +40,7 @@ pub struct BuildSpec {
 
 /// A build that a judgehost has claimed.
 #[derive(Debug, Serialize, Deserialize)]
-pub struct Claim {
+pub struct BuildClaim {
     /// Identifies this attempt in later requests.
     pub token: Uuid,
     /// What to build.
@@ -64,7 +64,7 @@ pub type ProgressSender = watch::Sender<Option<Progress>>;
 /// Why an attempt produced no tests.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub enum Failure {
+pub enum AttemptFailure {
     /// The problem is at fault.
     Problem(String),
     /// The machine lacks a language.
@@ -76,11 +76,11 @@ pub enum Failure {
 /// What a judgehost tells the gateway about its attempt.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub enum Report {
+pub enum AttemptReport {
     /// It is still working.
     Working(Progress),
     /// It has given up.
-    Failed(Failure),
+    Failed(AttemptFailure),
 }
 
 /// The file in the work directory that has the warnings of a build.
@@ -94,13 +94,13 @@ const REPORT_TIMEOUT: Duration = Duration::from_secs(20);
 /// attempt in that directory.
 ///
 /// # Errors
-/// [`Failure`].
-pub async fn build_here(
-    env: &Environment,
+/// [`AttemptFailure`].
+pub async fn build_locally(
+    env: &JudgeEnvironment,
     spec: &BuildSpec,
     files: &Path,
     progress: &ProgressSender,
-) -> Result<(), Failure> {
+) -> Result<(), AttemptFailure> {
     let mut limits = BuildLimits::default();
     limits.total_bytes = limits.total_bytes.min(spec.max_bytes);
     let report = |BuildProgress { done, total, step }| {
@@ -115,9 +115,9 @@ pub async fn build_here(
     };
     let built = building::build_tests(env, request).await;
     let warnings = built.map_err(|failure| match failure {
-        BuildFailure::Problem(why) => Failure::Problem(why),
-        BuildFailure::Unavailable(why) => Failure::Unavailable(why),
-        BuildFailure::Internal(why) => Failure::Internal(why),
+        BuildFailure::Problem(why) => AttemptFailure::Problem(why),
+        BuildFailure::Unavailable(why) => AttemptFailure::Unavailable(why),
+        BuildFailure::Internal(why) => AttemptFailure::Internal(why),
     })?;
     let written = async {
         tokio::fs::create_dir_all(files.join(WORK_DIR)).await?;
@@ -129,7 +129,7 @@ pub async fn build_here(
     };
     written
         .await
-        .map_err(|error| Failure::Internal(error.to_string()))
+        .map_err(|error| AttemptFailure::Internal(error.to_string()))
 }
 
 /// Returns the warnings of the build that has completed a package. Blocks.

@@ -71,7 +71,7 @@ impl Cache {
             limit,
         };
         cache.read_all(&packages)?;
-        cache.make_room(0)?;
+        cache.make_space(0)?;
         Ok(cache)
     }
 
@@ -108,14 +108,14 @@ impl Cache {
         })
     }
 
-    /// Returns the directories of up to `most` versions of a problem, the last used first. They are
+    /// Returns the directories of up to `max` versions of a problem, the last used first. They are
     /// neither verified nor pinned. Blocks.
-    pub(super) fn versions_of(&self, id: &ProblemId, most: usize) -> Vec<PathBuf> {
+    pub(super) fn versions_of(&self, id: &ProblemId, max: usize) -> Vec<PathBuf> {
         let used = |entry: &Arc<Entry>| (entry.used.load(Ordering::Relaxed), entry.dir.join("ids"));
         let mut all = Vec::from_iter(self.index.lock().entries.values().map(used));
         all.sort_unstable();
         let named = all.iter().rev().map(|(_, ids)| ids.join(id.as_str()));
-        named.filter(|path| path.exists()).take(most).collect()
+        named.filter(|path| path.exists()).take(max).collect()
     }
 
     pub(super) fn has(&self, hash: ContentHash) -> bool {
@@ -185,7 +185,7 @@ impl Cache {
     }
 
     /// Reserves `bytes` more, evicting the least recently used entries as needed.
-    fn make_room(&self, bytes: u64) -> Result<(), TransferError> {
+    fn make_space(&self, bytes: u64) -> Result<(), TransferError> {
         let mut gone = Vec::new();
         let mut index = self.index.lock();
         while index.total.saturating_add(bytes) > self.limit {
@@ -315,7 +315,7 @@ impl Reservation<'_> {
 
     /// Reserves `bytes` more.
     pub(super) fn take(&mut self, bytes: u64) -> Result<(), TransferError> {
-        self.cache.make_room(bytes)?;
+        self.cache.make_space(bytes)?;
         self.bytes += bytes;
         Ok(())
     }

@@ -27,13 +27,13 @@ impl Fixture {
 
     /// Adds a package whose content is `name`, as if it had been fetched.
     fn add(&self, cache: &Cache, name: &str) -> Result<Arc<Entry>, TransferError> {
-        let mut room = cache.reserve()?;
-        room.take(BYTES)?;
-        fs::create_dir(room.files()).unwrap();
-        fs::write(room.files().join("problem.yaml"), name).unwrap();
-        let hash = packages::content_hash(&room.files()).unwrap();
+        let mut reservation = cache.reserve()?;
+        reservation.take(BYTES)?;
+        fs::create_dir(reservation.files()).unwrap();
+        fs::write(reservation.files().join("problem.yaml"), name).unwrap();
+        let hash = packages::content_hash(&reservation.files()).unwrap();
         let measured = MeasuredLimits::all(Duration::from_millis(1500));
-        room.commit(hash, Some(measured))
+        reservation.commit(hash, Some(measured))
     }
 
     fn on_disk(&self, dir: &str) -> usize {
@@ -119,10 +119,10 @@ fn what_was_not_committed_leaves_nothing() {
     let fixture = Fixture::new();
     let cache = fixture.open(2);
     let kept = fixture.add(&cache, "a").unwrap().hash;
-    let mut room = cache.reserve().unwrap();
-    room.take(BYTES).unwrap();
-    fs::create_dir(room.files()).unwrap();
-    drop(room);
+    let mut reservation = cache.reserve().unwrap();
+    reservation.take(BYTES).unwrap();
+    fs::create_dir(reservation.files()).unwrap();
+    drop(reservation);
     assert_eq!(fixture.on_disk("incoming"), 0);
     fixture.add(&cache, "b").unwrap();
     assert!(cache.has(kept), "the room was given back");

@@ -26,7 +26,7 @@ use super::cache::Cache;
 use super::config::TransferConfig;
 use super::download::{Download, Source};
 use super::entry::{Entry, PinnedPackage, check_id};
-use super::error::{Attempt, TransferError, Wanted};
+use super::error::{FailedAttempt, TransferError, TransferTarget};
 use super::fetch::{Failure, Fetch, OUTDATED};
 use super::gateways::Gateways;
 use super::wire;
@@ -39,7 +39,7 @@ const MAX_ARTIFACT: u64 = 64 << 20;
 
 /// Fetches from gateways; cheap to clone. Its methods need a tokio runtime.
 #[derive(Clone)]
-pub struct Transfer {
+pub struct TransferClient {
     pub(super) shared: Arc<Shared>,
 }
 
@@ -56,7 +56,7 @@ pub(super) struct Shared {
     flights: Mutex<HashMap<ContentHash, Flight>>,
 }
 
-impl Transfer {
+impl TransferClient {
     /// Opens the cache. Blocks.
     ///
     /// # Errors
@@ -97,12 +97,12 @@ impl Transfer {
         self.shared.cache.pin(entry, id)
     }
 
-    /// Like [`Transfer::package`], but asks only one gateway and waits for no other download. The
-    /// caller limits the number of concurrent calls.
+    /// Like [`TransferClient::package`], but asks only one gateway and waits for no other download.
+    /// The caller limits the number of concurrent calls.
     ///
     /// # Errors
     /// [`TransferError`].
-    pub async fn package_at(
+    pub async fn package_from_gateway(
         &self,
         gateway: &str,
         id: &ProblemId,
@@ -153,7 +153,7 @@ impl Transfer {
         let shared = Arc::clone(&self.shared);
         shared.gateways.first().await;
         supervision::blocking(move || {
-            let wanted = Wanted::Artifact(hash);
+            let wanted = TransferTarget::Artifact(hash);
             shared.ask(shared.gateways.in_order(), wanted, |gateway| {
                 shared.artifact(gateway, hash)
             })
@@ -176,7 +176,7 @@ impl Transfer {
         let shared = Arc::clone(&self.shared);
         let to = to.to_owned();
         supervision::blocking(move || {
-            shared.ask(gateways, Wanted::Snapshot, |gateway| {
+            shared.ask(gateways, TransferTarget::Snapshot, |gateway| {
                 shared.snapshot(gateway, &to)
             })
         })
@@ -212,7 +212,7 @@ impl Shared {
     fn ask<T>(
         &self,
         gateways: Vec<String>,
-        wanted: Wanted,
+        wanted: TransferTarget,
         mut ask: impl FnMut(&str) -> Result<T, Failure>,
     ) -> Result<T, TransferError> {
         if gateways.is_empty() {
@@ -230,7 +230,7 @@ impl Shared {
             };
             unsure |= !matches!(failure, Failure::NotThere);
             let failure = self.note_failure(&gateway, wanted, failure)?;
-            attempts.push(Attempt { gateway, failure });
+            attempts.push(FailedAttempt { gateway, failure });
         }
         match unsure {
             false => Err(TransferError::NotFound(wanted)),
@@ -242,7 +242,7 @@ impl Shared {
     pub(super) fn note_failure(
         &self,
         gateway: &str,
-        wanted: Wanted,
+        wanted: TransferTarget,
         failure: Failure,
     ) -> Result<String, TransferError> {
         match failure {
@@ -265,19 +265,19 @@ impl Shared {
     }
 
     fn artifact(&self, gateway: &str, hash: ContentHash) -> Result<Vec<u8>, Failure> {
-        let mut response = self.fetch.get(gateway, &wire::artifact(hash))?;
+        let mut response = self.fetch.get(gateway, &wire::artifact_path(hash))?;
         let body = response.body_mut().with_config().limit(MAX_ARTIFACT);
         let bytes = body.read_to_vec().map_err(broke_off)?;
         match ContentHash::of(&bytes) {
             found if found == hash => Ok(bytes),
-            found => Err(wrong(gateway, Wanted::Artifact(hash), found)),
+            found => Err(wrong(gateway, TransferTarget::Artifact(hash), found)),
         }
     }
 
     fn snapshot(&self, gateway: &str, to: &Path) -> Result<(), Failure> {
-        let response = self.fetch.get(gateway, &wire::snapshot())?;
+        let response = self.fetch.get(gateway, &wire::snapshot_path())?;
         // The snapshot contains its hashes, and the import checks them.
-        if header(&response, wire::SNAPSHOT_VERSION) != Some("2") {
+        if header(&response, wire::SNAPSHOT_VERSION_HEADER) != Some("2") {
             return Err(Failure::Gateway(OUTDATED.to_owned()));
         }
         let mut staged = to.as_os_str().to_owned();
@@ -328,7 +328,7 @@ fn broke_off(error: ureq::Error) -> Failure {
 
 /// Reports a hash mismatch. An operator should investigate, because it indicates a faulty disk on
 /// the gateway or tampering in transit.
-pub(super) fn wrong(gateway: &str, wanted: Wanted, found: ContentHash) -> Failure {
+pub(super) fn wrong(gateway: &str, wanted: TransferTarget, found: ContentHash) -> Failure {
     tracing::error!(gateway, %wanted, %found, "a gateway sent something else than it was asked for");
     metrics::counter!("gavel_transfers_wrong_total").increment(1);
     Failure::Gateway(format!("sent something else, with the hash {found}"))

@@ -9,7 +9,7 @@ use tokio::sync::watch;
 use super::bucket::PackageBucket;
 use super::secret::Secret;
 
-/// The settings of a [`super::Transfer`].
+/// The settings of a [`super::TransferClient`].
 #[derive(Clone)]
 pub struct TransferConfig {
     /// The current gateway URLs, as `http://HOST:PORT` or `https://HOST:PORT`.

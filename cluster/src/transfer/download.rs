@@ -16,7 +16,7 @@ use super::bucket::PackageBucket;
 use super::cache::Reservation;
 use super::client::{Shared, header, wrong};
 use super::entry::Entry;
-use super::error::{Attempt, TransferError, Wanted};
+use super::error::{FailedAttempt, TransferError, TransferTarget};
 use super::fetch::{Failure, OUTDATED};
 use super::manifest::{self, Manifest};
 use super::wire;
@@ -65,7 +65,7 @@ impl<'a> Download<'a> {
     /// Returns the package from the cache or from one of `sources`.
     pub(super) fn run(&self, sources: Vec<Source>) -> Result<Arc<Entry>, TransferError> {
         let shared = self.shared;
-        let wanted = Wanted::Package(self.hash);
+        let wanted = TransferTarget::Package(self.hash);
         if let Some(entry) = shared.cache.get_checked(self.hash) {
             return Ok(entry);
         }
@@ -82,7 +82,7 @@ impl<'a> Download<'a> {
             };
             unsure |= !matches!(failure, Failure::NotThere);
             let failure = shared.note_failure(&gateway, wanted, failure)?;
-            attempts.push(Attempt { gateway, failure });
+            attempts.push(FailedAttempt { gateway, failure });
         }
         Err(match (unsure, has_gateway) {
             (true, _) => TransferError::Failed { wanted, attempts },
@@ -137,13 +137,15 @@ impl<'a> Download<'a> {
     }
 
     fn receive(&self, source: &str, found: Found) -> Result<Arc<Entry>, Failure> {
-        let (room, measured) = match found {
+        let (reservation, measured) = match found {
             Found::Gateway(response) => {
                 // Without this header, the time limits are measured locally.
-                let measured = header(&response, wire::TIME_LIMITS);
+                let measured = header(&response, wire::TIME_LIMITS_HEADER);
                 let measured = measured.and_then(|text| serde_json::from_str(text).ok());
                 match header(&response, "content-type") {
-                    Some(wire::MANIFEST) => (self.by_content(source, *response)?, measured),
+                    Some(wire::MANIFEST_MEDIA_TYPE) => {
+                        (self.by_content(source, *response)?, measured)
+                    }
                     _ => return Err(Failure::Gateway(OUTDATED.to_owned())),
                 }
             }
@@ -153,13 +155,13 @@ impl<'a> Download<'a> {
                 (assembly.finish(), None)
             }
         };
-        match packages::content_hash(&room.files()) {
+        match packages::content_hash(&reservation.files()) {
             Ok(found) if found == self.hash => {}
-            Ok(found) => return Err(wrong(source, Wanted::Package(self.hash), found)),
+            Ok(found) => return Err(wrong(source, TransferTarget::Package(self.hash), found)),
             Err(error) => return Err(Failure::Gateway(format!("sent no package: {error}"))),
         }
         metrics::counter!("gavel_packages_fetched_total").increment(1);
-        Ok(room.commit(self.hash, measured)?)
+        Ok(reservation.commit(self.hash, measured)?)
     }
 
     fn by_content(

@@ -34,7 +34,9 @@ impl Inode {
     /// Lists the distinct files of the package in `root`. Blocks.
     pub(super) fn all_in(root: &Path) -> io::Result<Vec<Self>> {
         let mut all = Vec::new();
-        for member in packages::members(root, &Leniency::kept()).map_err(io::Error::other)? {
+        for member in
+            packages::members(root, &Leniency::for_imported()).map_err(io::Error::other)?
+        {
             if let MemberKind::File { real, .. } = member.kind {
                 all.push(Self::of(&fs::metadata(real)?));
             }

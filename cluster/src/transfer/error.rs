@@ -10,7 +10,7 @@ use store::bucket::BucketError;
 
 /// The object of a transfer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Wanted {
+pub enum TransferTarget {
     /// A problem package.
     Package(ContentHash),
     /// An artifact.
@@ -19,7 +19,7 @@ pub enum Wanted {
     Snapshot,
 }
 
-impl fmt::Display for Wanted {
+impl fmt::Display for TransferTarget {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
             Self::Package(hash) => write!(f, "problem package {hash}"),
@@ -31,7 +31,7 @@ impl fmt::Display for Wanted {
 
 /// A failed request to a gateway.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Attempt {
+pub struct FailedAttempt {
     /// The gateway's URL.
     pub gateway: String,
     /// A description of the failure.
@@ -60,17 +60,17 @@ pub enum TransferError {
     },
     /// No gateway's address is known.
     #[error("no gateway is known to fetch {0} from")]
-    NoGateway(Wanted),
+    NoGateway(TransferTarget),
     /// Every gateway responded that it does not have the object.
     #[error("no gateway has {0}")]
-    NotFound(Wanted),
+    NotFound(TransferTarget),
     /// Every gateway was tried, and at least one request failed.
     #[error("failed to fetch {wanted}: {}", Attempts(.attempts))]
     Failed {
         /// The requested object.
-        wanted: Wanted,
+        wanted: TransferTarget,
         /// The requests, in order.
-        attempts: Vec<Attempt>,
+        attempts: Vec<FailedAttempt>,
     },
     /// The cache is full of packages that are in use, or the package is larger than the cache.
     #[error(
@@ -112,7 +112,7 @@ impl From<BucketError> for TransferError {
     }
 }
 
-struct Attempts<'a>(&'a [Attempt]);
+struct Attempts<'a>(&'a [FailedAttempt]);
 
 impl fmt::Display for Attempts<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -43,7 +43,7 @@ impl From<TransferError> for Failure {
 impl From<UnpackError> for Failure {
     fn from(error: UnpackError) -> Self {
         match error {
-            UnpackError::NoRoom(error) => Self::Own(error),
+            UnpackError::NoSpace(error) => Self::Own(error),
             UnpackError::Disk { path, source } => {
                 Self::Own(TransferError::disk("write", &path)(source))
             }
@@ -87,7 +87,7 @@ impl Fetch {
     /// Requests `path` from `gateway`.
     pub(super) fn get(&self, gateway: &str, path: &str) -> Result<Response<Body>, Failure> {
         let request = self.agent.get(url(gateway, path)?);
-        let response = if path == wire::snapshot() {
+        let response = if path == wire::snapshot_path() {
             // A large store takes hours, so only a transfer that stalls is given up.
             let request = request
                 .config()
@@ -95,8 +95,8 @@ impl Fetch {
                 .timeout_global(None)
                 .build();
             request
-                .header("authorization", self.secret.gateways_bearer())
-                .header(wire::SNAPSHOT_VERSION, "2")
+                .header("authorization", self.secret.gateway_bearer())
+                .header(wire::SNAPSHOT_VERSION_HEADER, "2")
                 .call()
         } else {
             request.header("authorization", self.secret.bearer()).call()
@@ -110,9 +110,9 @@ impl Fetch {
         gateway: &str,
         hash: ContentHash,
     ) -> Result<Response<Body>, Failure> {
-        let request = self.agent.get(url(gateway, &wire::package(hash))?);
+        let request = self.agent.get(url(gateway, &wire::package_path(hash))?);
         let request = request.header("authorization", self.secret.bearer());
-        checked(request.header("accept", wire::MANIFEST).call())
+        checked(request.header("accept", wire::MANIFEST_MEDIA_TYPE).call())
     }
 
     /// Requests the selected files of a package whose manifest the gateway has sent.
@@ -122,7 +122,9 @@ impl Fetch {
         hash: ContentHash,
         selection: &[u8],
     ) -> Result<Response<Body>, Failure> {
-        let request = self.agent.post(url(gateway, &wire::package_files(hash))?);
+        let request = self
+            .agent
+            .post(url(gateway, &wire::package_files_path(hash))?);
         let request = request.header("authorization", self.secret.bearer());
         checked(request.send(selection)).map_err(|failure| match failure {
             // The address may lead to several gateways, so the package may still exist.
@@ -151,8 +153,8 @@ impl Fetch {
 
 fn url(gateway: &str, path: &str) -> Result<String, Failure> {
     if !wire::is_url(gateway) {
-        let sentence = "is not an address of a gateway: expected http[s]://HOST:PORT";
-        return Err(Failure::Gateway(sentence.to_owned()));
+        let message = "is not an address of a gateway: expected http[s]://HOST:PORT";
+        return Err(Failure::Gateway(message.to_owned()));
     }
     Ok(format!("{}{path}", gateway.trim_end_matches('/')))
 }

@@ -12,7 +12,7 @@ use judging::ids::ContentHash;
 use judging::packages::{Member, MemberKind};
 use serde::{Deserialize, Serialize};
 
-use super::pack::PIECE;
+use super::pack::CHUNK_BYTES;
 use super::unpack::{FILE_COST, MAX_ENTRIES, checked};
 
 /// The maximum size of a manifest, enough for [`MAX_ENTRIES`] paths of 150 bytes.
@@ -112,10 +112,10 @@ impl ManifestStream {
     ///
     /// # Errors
     /// If a file cannot be read.
-    pub fn next_piece(&mut self) -> io::Result<Option<Vec<u8>>> {
+    pub fn next_chunk(&mut self) -> io::Result<Option<Vec<u8>>> {
         let mut piece = Vec::new();
         let mut hashed = 0;
-        while piece.len() < PIECE
+        while piece.len() < CHUNK_BYTES
             && hashed < HASHED_PER_PIECE
             && let Some(member) = self.0.next()
         {
@@ -177,12 +177,12 @@ impl FileStream {
     ///
     /// # Errors
     /// If a file cannot be read.
-    pub fn next_piece(&mut self) -> io::Result<Option<Vec<u8>>> {
-        let mut piece = Vec::with_capacity(PIECE);
-        while piece.len() < PIECE {
-            let room = (PIECE - piece.len()) as u64;
+    pub fn next_chunk(&mut self) -> io::Result<Option<Vec<u8>>> {
+        let mut piece = Vec::with_capacity(CHUNK_BYTES);
+        while piece.len() < CHUNK_BYTES {
+            let remaining = (CHUNK_BYTES - piece.len()) as u64;
             if let Some(file) = &self.open
-                && file.take(room).read_to_end(&mut piece)? > 0
+                && file.take(remaining).read_to_end(&mut piece)? > 0
             {
                 continue;
             }

@@ -16,7 +16,7 @@ const BLOCK: u64 = 512;
 const END: [u8; 1024] = [0; 1024];
 /// Bytes per piece: large enough that system calls are negligible, and small enough for a thousand
 /// connections.
-pub(super) const PIECE: usize = 128 << 10;
+pub(super) const CHUNK_BYTES: usize = 128 << 10;
 
 /// A tar archive that is generated while it is read.
 #[derive(Debug)]
@@ -73,9 +73,9 @@ impl PackageTar {
     ///
     /// # Errors
     /// When a file cannot be read, or is shorter than it was.
-    pub fn next_piece(&mut self) -> io::Result<Option<Vec<u8>>> {
-        let mut piece = Vec::with_capacity(PIECE);
-        while piece.len() < PIECE && !self.ended {
+    pub fn next_chunk(&mut self) -> io::Result<Option<Vec<u8>>> {
+        let mut piece = Vec::with_capacity(CHUNK_BYTES);
+        while piece.len() < CHUNK_BYTES && !self.ended {
             match &mut self.open {
                 Some(open) if open.left > 0 => open.read(&mut piece)?,
                 Some(open) => {
@@ -109,9 +109,9 @@ impl PackageTar {
 
 impl Open {
     fn read(&mut self, piece: &mut Vec<u8>) -> io::Result<()> {
-        let room = (PIECE - piece.len()) as u64;
+        let remaining = (CHUNK_BYTES - piece.len()) as u64;
         let read = (&mut self.file)
-            .take(room.min(self.left))
+            .take(remaining.min(self.left))
             .read_to_end(piece)?;
         if read == 0 {
             let shorter = "a file of the package became shorter";
@@ -161,7 +161,7 @@ mod tests {
         fs::create_dir_all(&deep).unwrap();
         fs::create_dir_all(root.join("submissions/accepted")).unwrap();
         fs::write(root.join("problem.yaml"), "name: Sum\n").unwrap();
-        fs::write(deep.join("1.in"), vec![b'x'; 3 * PIECE + 7]).unwrap();
+        fs::write(deep.join("1.in"), vec![b'x'; 3 * CHUNK_BYTES + 7]).unwrap();
         fs::write(deep.join("1.ans"), vec![b'y'; 512]).unwrap();
         fs::write(deep.join("2.in"), "").unwrap();
         root
@@ -171,8 +171,8 @@ mod tests {
         let mut tar = PackageTar::of(root, &Leniency::default()).unwrap();
         let length = tar.length();
         let mut whole = Vec::new();
-        while let Some(piece) = tar.next_piece().unwrap() {
-            assert!(piece.len() <= PIECE + 4096, "{}", piece.len());
+        while let Some(piece) = tar.next_chunk().unwrap() {
+            assert!(piece.len() <= CHUNK_BYTES + 4096, "{}", piece.len());
             whole.extend(piece);
         }
         assert_eq!(whole.len() as u64, length);
@@ -224,7 +224,7 @@ mod tests {
         let mut tar = PackageTar::of(&root, &Leniency::default()).unwrap();
         fs::write(root.join("problem.yaml"), "name\n").unwrap();
         let error = loop {
-            match tar.next_piece() {
+            match tar.next_chunk() {
                 Ok(piece) => assert!(piece.is_some(), "it came to its end"),
                 Err(error) => break error,
             }

@@ -106,7 +106,7 @@ impl Secret {
 
     /// Sets a separate secret for gateway-only access. By default the shared secret is used.
     #[must_use]
-    pub fn with_gateways(self, gateways: &Self) -> Self {
+    pub fn with_gateway_secret(self, gateways: &Self) -> Self {
         let gateways = Arc::clone(&gateways.shared);
         Self {
             accepted_gateways: Arc::clone(&gateways),
@@ -117,7 +117,7 @@ impl Secret {
 
     /// Also accepts the secrets of `other`, which members have before or after a rotation.
     #[must_use]
-    pub fn accepting(self, other: Self) -> Self {
+    pub fn also_accepting(self, other: Self) -> Self {
         Self {
             accepted_shared: other.shared,
             accepted_gateways: other.gateways,
@@ -127,7 +127,7 @@ impl Secret {
 
     /// Sets the certificate authorities of the gateways. By default, none is trusted.
     #[must_use]
-    pub fn trusting(self, authorities: Vec<CertificateDer<'static>>) -> Self {
+    pub fn with_authorities(self, authorities: Vec<CertificateDer<'static>>) -> Self {
         Self {
             authorities: authorities.into(),
             ..self
@@ -157,7 +157,7 @@ impl Secret {
     /// Derives a key for `purpose` from each secret. The first is that of the gateways' current
     /// secret, and the others are only for decrypting.
     #[must_use]
-    pub fn keys_for(&self, purpose: &str) -> [[u8; 32]; 4] {
+    pub fn derive_keys(&self, purpose: &str) -> [[u8; 32]; 4] {
         [
             &self.gateways,
             &self.accepted_gateways,
@@ -189,7 +189,7 @@ impl Secret {
 
     /// Returns the `Authorization` header value for gateway-only requests.
     #[must_use]
-    pub fn gateways_bearer(&self) -> HeaderValue {
+    pub fn gateway_bearer(&self) -> HeaderValue {
         bearer(&self.gateways)
     }
 }
@@ -255,11 +255,11 @@ mod tests {
             "only one"
         );
         let other = Secret::parse("fedcba9876543210", "there").unwrap();
-        let both = one.clone().with_gateways(&other);
+        let both = one.clone().with_gateway_secret(&other);
         assert!(!both.authenticates_gateway(one.bearer().as_bytes()));
-        assert!(both.authenticates_gateway(both.gateways_bearer().as_bytes()));
-        assert_eq!(both.gateways_bearer(), other.bearer());
-        for header in [both.bearer(), both.gateways_bearer()] {
+        assert!(both.authenticates_gateway(both.gateway_bearer().as_bytes()));
+        assert_eq!(both.gateway_bearer(), other.bearer());
+        for header in [both.bearer(), both.gateway_bearer()] {
             assert!(both.authenticates_member(header.as_bytes()));
         }
         assert!(!one.authenticates_member(other.bearer().as_bytes()));

@@ -31,7 +31,7 @@ impl StatusClient {
     /// Tells the gateway at `url` that this one has started, if it can be reached.
     pub(crate) async fn report_start(&self, url: String, name: &str, instance: uuid::Uuid) {
         let fetch = Arc::clone(&self.0);
-        let path = format!("{}/started/{name}/{instance}", wire::BASE);
+        let path = format!("{}/started/{name}/{instance}", wire::BASE_PATH);
         let sent = supervision::blocking(move || fetch.post(&url, &path, "").map(drop));
         if let Ok(Err(error)) = sent.await {
             tracing::debug!(?error, "a gateway was not told of this one's start");
@@ -42,7 +42,9 @@ impl StatusClient {
     pub(crate) async fn ask(&self, url: String) -> Option<ReplicaStatus> {
         let fetch = Arc::clone(&self.0);
         let asked = supervision::blocking(move || {
-            let mut response = fetch.get(&url, &format!("{}/replica", wire::BASE)).ok()?;
+            let mut response = fetch
+                .get(&url, &format!("{}/replica", wire::BASE_PATH))
+                .ok()?;
             let body = response.body_mut().with_config().limit(MAX_BYTES);
             serde_json::from_slice(&body.read_to_vec().ok()?).ok()
         });

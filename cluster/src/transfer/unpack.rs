@@ -42,7 +42,7 @@ pub(super) enum UnpackError {
     TooMany,
     /// The cache has no more room.
     #[error("{0}")]
-    NoRoom(super::TransferError),
+    NoSpace(super::TransferError),
     /// A local disk operation failed.
     #[error("failed to write {path}", path = .path.display())]
     Disk {
@@ -84,12 +84,12 @@ pub(super) fn unpack(
         let path = into.join(checked(&name)?);
         match kind {
             EntryType::Directory => {
-                take(FILE_COST).map_err(UnpackError::NoRoom)?;
+                take(FILE_COST).map_err(UnpackError::NoSpace)?;
                 make_dir(&path)?;
             }
             EntryType::Regular => {
                 let bytes = entry.size();
-                take(bytes.saturating_add(FILE_COST)).map_err(UnpackError::NoRoom)?;
+                take(bytes.saturating_add(FILE_COST)).map_err(UnpackError::NoSpace)?;
                 let executable = entry.header().mode().is_ok_and(|mode| mode & 0o111 != 0);
                 write(&mut entry, bytes, &path, executable)?;
             }
@@ -196,8 +196,8 @@ fn copy(
 ) -> Result<(), UnpackError> {
     let mut piece = vec![0; 64 << 10];
     while left > 0 {
-        let room = piece.len().min(usize::try_from(left).unwrap_or(usize::MAX));
-        let read = match from.read(&mut piece[..room]) {
+        let remaining = piece.len().min(usize::try_from(left).unwrap_or(usize::MAX));
+        let read = match from.read(&mut piece[..remaining]) {
             Ok(0) => {
                 return Err(UnpackError::Stream(io::ErrorKind::UnexpectedEof.into()));
             }

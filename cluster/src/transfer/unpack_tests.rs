@@ -138,7 +138,7 @@ fn room_is_asked_for_before_it_is_used() {
         asked = bytes;
         Err(full.clone())
     });
-    assert!(matches!(result, Err(UnpackError::NoRoom(_))), "{result:?}");
+    assert!(matches!(result, Err(UnpackError::NoSpace(_))), "{result:?}");
     assert_eq!(asked, (1 << 40) + FILE_COST);
     assert!(!into.join("huge").exists());
 }
@@ -160,7 +160,7 @@ fn a_bundled_package_arrives_as_it_was() {
     ));
     let mut tar = PackageTar::of(root, &Leniency::default()).unwrap();
     let mut bytes = Vec::new();
-    while let Some(piece) = tar.next_piece().unwrap() {
+    while let Some(piece) = tar.next_chunk().unwrap() {
         bytes.extend(piece);
     }
     let dir = tempfile::tempdir().unwrap();
@@ -176,7 +176,7 @@ fn a_bundled_package_arrives_as_it_was() {
     assert_eq!(arrived.hash, sent.hash);
     assert_eq!(arrived.testcases.len(), sent.testcases.len());
     let before = packages::members(root, &Leniency::default()).unwrap();
-    let after = packages::members(&into, &Leniency::kept()).unwrap();
+    let after = packages::members(&into, &Leniency::for_imported()).unwrap();
     let shown = |members: &[packages::Member]| {
         let kind = |kind: &packages::MemberKind| match kind {
             packages::MemberKind::Directory => "directory".to_owned(),

@@ -5,17 +5,17 @@ use std::net::IpAddr;
 use judging::ids::ContentHash;
 
 /// The path prefix of every route.
-pub const BASE: &str = "/cluster/v1";
+pub const BASE_PATH: &str = "/cluster/v1";
 /// The header with the name of the gateway that responds. An address may lead to another gateway
 /// than the one that has announced it. Gateways of 0.4.0 do not send it.
-pub const GATEWAY: &str = "x-gavel-gateway";
+pub const GATEWAY_HEADER: &str = "x-gavel-gateway";
 /// In a request, the newest snapshot format that the gateway reads. In a response, the format that
 /// is sent.
-pub const SNAPSHOT_VERSION: &str = "x-gavel-snapshot-version";
+pub const SNAPSHOT_VERSION_HEADER: &str = "x-gavel-snapshot-version";
 /// The header with the time limits that a gateway measured for a package, if any, as JSON.
-pub const TIME_LIMITS: &str = "x-gavel-time-limits";
+pub const TIME_LIMITS_HEADER: &str = "x-gavel-time-limits";
 /// The media type of a package's manifest.
-pub const MANIFEST: &str = "application/vnd.gavel.manifest.v1";
+pub const MANIFEST_MEDIA_TYPE: &str = "application/vnd.gavel.manifest.v1";
 
 /// Whether a text has the scheme of a gateway's URL.
 #[must_use]
@@ -40,48 +40,48 @@ pub fn is_wildcard(address: IpAddr) -> bool {
 
 /// Returns the path of a package's manifest.
 #[must_use]
-pub fn package(hash: ContentHash) -> String {
-    format!("{BASE}/packages/{hash}")
+pub fn package_path(hash: ContentHash) -> String {
+    format!("{BASE_PATH}/packages/{hash}")
 }
 
 /// Returns the path that serves selected files of a package.
 #[must_use]
-pub fn package_files(hash: ContentHash) -> String {
-    format!("{BASE}/packages/{hash}/files")
+pub fn package_files_path(hash: ContentHash) -> String {
+    format!("{BASE_PATH}/packages/{hash}/files")
 }
 
 /// Returns the path of an artifact.
 #[must_use]
-pub fn artifact(hash: ContentHash) -> String {
-    format!("{BASE}/artifacts/{hash}")
+pub fn artifact_path(hash: ContentHash) -> String {
+    format!("{BASE_PATH}/artifacts/{hash}")
 }
 
 /// Returns the path of the snapshot.
 #[must_use]
-pub fn snapshot() -> String {
-    format!("{BASE}/snapshot")
+pub fn snapshot_path() -> String {
+    format!("{BASE_PATH}/snapshot")
 }
 
 /// Returns the path at which a judgehost claims the trial of an upload.
 #[must_use]
-pub fn trials() -> String {
-    format!("{BASE}/trials")
+pub fn trials_path() -> String {
+    format!("{BASE_PATH}/trials")
 }
 
 /// Returns the path for the result of a claimed trial.
 #[must_use]
-pub fn trial_report(token: uuid::Uuid) -> String {
-    format!("{BASE}/trials/{token}/report")
+pub fn trial_report_path(token: uuid::Uuid) -> String {
+    format!("{BASE_PATH}/trials/{token}/report")
 }
 
 /// Returns the path at which a judgehost claims a build.
 #[must_use]
-pub fn builds() -> String {
-    format!("{BASE}/builds")
+pub fn builds_path() -> String {
+    format!("{BASE_PATH}/builds")
 }
 
 /// Returns the path of the `files`, `report` or `tests` of a claimed build.
 #[must_use]
-pub fn build(token: uuid::Uuid, part: &str) -> String {
-    format!("{BASE}/builds/{token}/{part}")
+pub fn build_path(token: uuid::Uuid, part: &str) -> String {
+    format!("{BASE_PATH}/builds/{token}/{part}")
 }

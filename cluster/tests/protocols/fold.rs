@@ -15,7 +15,7 @@ use judging::submissions::{Priority, SourceFile, Submission};
 use judging::verdicts::Verdict;
 use proptest::prelude::*;
 use store::event_log::EventLog;
-use store::{Position, Replicated, State as StoreState, Store, StoreConfig};
+use store::{Position, ReplicatedEntry, State as StoreState, Store, StoreConfig};
 use supervision::clock::SystemClock;
 use supervision::{Faults, Supervision};
 use uuid::Uuid;
@@ -188,7 +188,7 @@ impl Pair {
             .collect();
         let changes = folded.iter().filter(|folded| **folded == Folded::Applied);
         self.applied += changes.count() as u64;
-        let entry = Replicated {
+        let entry = ReplicatedEntry {
             deferral: None,
             aside: None,
             restored: false,
@@ -211,7 +211,7 @@ impl Pair {
 
     fn compare(&self) {
         for number in 0..6 {
-            let view = self.store.view(id(number)).expect("it reads");
+            let view = self.store.submission_view(id(number)).expect("it reads");
             let entry = self.model.submissions.get(&id(number));
             let verdict = view.as_ref().map(|view| match &view.state {
                 StoreState::Judged(summary) => {

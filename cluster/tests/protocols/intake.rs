@@ -1,8 +1,8 @@
 //! Tests the intake against the real broker in `GAVEL_TEST_AMQP` (see `deploy/rabbitmq url`):
 //! requests, replies and the contents of the queues.
 
-mod bench;
 mod examples;
+mod fixture;
 mod losses;
 mod proxy;
 mod replies;
@@ -11,39 +11,39 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use bench::{Bench, Script, hello, submission, taken, verdict, verdict_reply};
 use cluster::intake::acceptor::{Accepted, Refused};
-use cluster::intake::{Code, HeaderValue, IntakeBounds, Problem};
+use cluster::intake::{Code, HeaderValue, IntakeBounds, ProblemDetails};
+use fixture::{Fixture, Script, hello, submission, taken, verdict, verdict_reply};
 use lapin::BasicProperties;
 use lapin::types::{AMQPValue, FieldArray, FieldTable};
 use serde_json::{Value, json};
 
 #[tokio::test]
 async fn an_order_is_taken_answered_and_gone() {
-    let bench = Bench::new(Script::default()).await;
-    bench.send("17", &hello()).await;
-    let (kind, reply, properties) = bench.reply().await;
+    let fixture = Fixture::new(Script::default()).await;
+    fixture.send("17", &hello()).await;
+    let (kind, reply, properties) = fixture.reply().await;
     assert_eq!(
         (kind.as_str(), &reply["status"]),
         ("submission.accepted.v1", &json!("queued"))
     );
     assert_eq!(properties.correlation_id().as_ref().unwrap().as_str(), "17");
-    let requests = bench.requests();
+    let requests = fixture.requests();
     assert_eq!(requests.len(), 1);
     assert_eq!(reply["id"], json!(requests[0].id));
-    assert_eq!(requests[0].tenant.as_str(), bench.user);
+    assert_eq!(requests[0].tenant.as_str(), fixture.user);
 
     // The gateway that sees the verdict sends the reply.
     let to = requests[0].reply.clone().unwrap();
-    bench
+    fixture
         .publisher
-        .transient(verdict_reply(&to, requests[0].id));
-    let (kind, reply, _) = bench.reply().await;
+        .publish_transient(verdict_reply(&to, requests[0].id));
+    let (kind, reply, _) = fixture.reply().await;
     assert_eq!(
         (kind.as_str(), &reply["verdict"]),
         ("submission.judged.v1", &json!("AC"))
     );
-    bench.end(0, 0).await;
+    fixture.end(0, 0).await;
 }
 
 #[tokio::test]
@@ -55,21 +55,21 @@ async fn a_message_sent_again_is_answered_with_the_verdict() {
             ..taken()
         })
     });
-    let bench = Bench::new(script).await;
+    let fixture = Fixture::new(script).await;
     for expected in [json!(false), json!(true)] {
-        bench.send("17", &hello()).await;
-        let (_, reply, _) = bench.reply().await;
+        fixture.send("17", &hello()).await;
+        let (_, reply, _) = fixture.reply().await;
         assert_eq!(reply["repeated"], expected);
     }
-    assert_eq!(bench.reply().await.0, "submission.judged.v1");
-    let requests = bench.requests();
+    assert_eq!(fixture.reply().await.0, "submission.judged.v1");
+    let requests = fixture.requests();
     assert_eq!(requests[0].id, requests[1].id);
-    bench.end(0, 0).await;
+    fixture.end(0, 0).await;
 }
 
 #[tokio::test]
 async fn what_can_never_be_judged_is_set_aside_and_answered_once() {
-    let bench = Bench::new(Script::default()).await;
+    let fixture = Fixture::new(Script::default()).await;
     let bodies: [(&[u8], &str); 4] = [
         (b"{", "malformed_json"),
         (&[0xff, 0x00, 0xfe], "malformed_json"),
@@ -80,62 +80,65 @@ async fn what_can_never_be_judged_is_set_aside_and_answered_once() {
         ),
     ];
     for (body, code) in bodies {
-        bench.send_raw(body, bench.properties("17")).await;
-        let (kind, reply, _) = bench.reply().await;
+        fixture.send_raw(body, fixture.properties("17")).await;
+        let (kind, reply, _) = fixture.reply().await;
         assert_eq!(
             (kind.as_str(), &reply["error"]["code"]),
             ("submission.rejected.v1", &json!(code))
         );
-        let parked = bench.parked().await;
+        let parked = fixture.parked().await;
         assert_eq!(parked.data, body);
         let headers = parked.properties.headers().clone().unwrap();
-        let error: Value = serde_json::from_str(&bench::text(&headers, "x-gavel-error")).unwrap();
+        let error: Value = serde_json::from_str(&fixture::text(&headers, "x-gavel-error")).unwrap();
         assert_eq!(error["code"], code);
-        assert_eq!(bench::text(&headers, "x-gavel-gateway"), "gateway-1");
-        assert_eq!(bench::text(&headers, "x-gavel-user-id"), bench.user);
+        assert_eq!(fixture::text(&headers, "x-gavel-gateway"), "gateway-1");
+        assert_eq!(fixture::text(&headers, "x-gavel-user-id"), fixture.user);
         assert_eq!(
             parked.properties.message_id().as_ref().unwrap().as_str(),
             "17"
         );
     }
-    assert_eq!(bench.requests().len(), 0);
-    bench.end(0, 0).await;
+    assert_eq!(fixture.requests().len(), 0);
+    fixture.end(0, 0).await;
 }
 
 #[tokio::test]
 async fn headers_of_a_bad_message_carry_no_copy_elsewhere() {
-    let bench = Bench::new(Script::default()).await;
+    let fixture = Fixture::new(Script::default()).await;
     let mut headers = FieldTable::default();
     let keys = FieldArray::from(vec![AMQPValue::LongString("dead".into())]);
     headers.insert("CC".into(), AMQPValue::FieldArray(keys));
-    let properties = bench
+    let properties = fixture
         .properties("17")
         .with_headers(headers)
         .with_expiration("60000".into());
-    bench.send_raw(b"{", properties).await;
-    bench.reply().await;
-    assert_eq!(bench.parked().await.properties.expiration(), &None);
-    assert_eq!(bench.count(&bench.topology.dead()).await, 0);
-    bench.end(0, 0).await;
+    fixture.send_raw(b"{", properties).await;
+    fixture.reply().await;
+    assert_eq!(fixture.parked().await.properties.expiration(), &None);
+    assert_eq!(
+        fixture.count(&fixture.topology.dead_letter_queue()).await,
+        0
+    );
+    fixture.end(0, 0).await;
 }
 
 #[tokio::test]
 async fn what_names_nothing_is_refused_by_whoever_takes_it() {
     let script = Script::of(|request, _| {
-        let sentence = format!("there is no problem {}", submission(request).problem);
+        let message = format!("there is no problem {}", submission(request).problem);
         Err(Refused::Never(
-            Problem::new(Code::UnknownProblem, sentence).at("/problem"),
+            ProblemDetails::new(Code::UnknownProblem, message).with_pointer("/problem"),
         ))
     });
-    let bench = Bench::new(script).await;
-    bench.send("17", &hello()).await;
-    let (_, reply, properties) = bench.reply().await;
+    let fixture = Fixture::new(script).await;
+    fixture.send("17", &hello()).await;
+    let (_, reply, properties) = fixture.reply().await;
     assert_eq!(reply["error"]["code"], "unknown_problem");
     assert_eq!(reply["messageId"], "17");
     assert_eq!(properties.correlation_id().as_ref().unwrap().as_str(), "17");
-    bench.parked().await;
-    assert_eq!(bench.requests().len(), 1);
-    bench.end(0, 0).await;
+    fixture.parked().await;
+    assert_eq!(fixture.requests().len(), 1);
+    fixture.end(0, 0).await;
 }
 
 #[tokio::test]
@@ -150,21 +153,21 @@ async fn what_must_wait_holds_its_place_and_nobody_else() {
         }
         Ok(taken())
     });
-    let bench = Bench::new(script).await;
-    bench.send("slow", &hello()).await;
-    bench.send("quick", &hello()).await;
-    assert_eq!(bench.reply().await.1["messageId"], "quick");
+    let fixture = Fixture::new(script).await;
+    fixture.send("slow", &hello()).await;
+    fixture.send("quick", &hello()).await;
+    assert_eq!(fixture.reply().await.1["messageId"], "quick");
     let offered = || {
-        let requests = bench.requests();
+        let requests = fixture.requests();
         let slow = requests
             .iter()
             .filter(|request| request.message_id == "slow");
         slow.count()
     };
-    bench.until(|| offered() >= 3).await;
+    fixture.until(|| offered() >= 3).await;
     may_pass.store(true, Ordering::SeqCst);
-    assert_eq!(bench.reply().await.1["messageId"], "slow");
-    bench.end(0, 0).await;
+    assert_eq!(fixture.reply().await.1["messageId"], "slow");
+    fixture.end(0, 0).await;
 }
 
 /// More messages are deferred than the prefetch count, as happens to low priority under load.
@@ -177,16 +180,16 @@ async fn urgent_orders_pass_those_that_have_to_wait() {
         judging::submissions::Priority::High => Ok(taken()),
         _ => Err(later.clone()),
     });
-    let bench = Bench::new(script).await;
+    let fixture = Fixture::new(script).await;
     for number in 0..40 {
-        bench.send(&number.to_string(), &hello()).await;
+        fixture.send(&number.to_string(), &hello()).await;
     }
     let mut urgent = hello();
     urgent["priority"] = json!("high");
-    bench.send("urgent", &urgent).await;
-    assert_eq!(bench.reply().await.1["messageId"], "urgent");
-    assert_eq!(bench.requests().len(), 41, "each was offered once");
-    bench.end(40, 0).await;
+    fixture.send("urgent", &urgent).await;
+    assert_eq!(fixture.reply().await.1["messageId"], "urgent");
+    assert_eq!(fixture.requests().len(), 41, "each was offered once");
+    fixture.end(40, 0).await;
 }
 
 #[tokio::test]
@@ -194,26 +197,26 @@ async fn what_waits_goes_back_when_the_gateway_stops() {
     let later = Refused::Later {
         retry_after: Duration::from_secs(30),
     };
-    let bench = Bench::new(Script::of(move |_, _| Err(later.clone()))).await;
+    let fixture = Fixture::new(Script::of(move |_, _| Err(later.clone()))).await;
     for id in ["1", "2", "3"] {
-        bench.send(id, &hello()).await;
+        fixture.send(id, &hello()).await;
     }
-    bench.until(|| bench.requests().len() == 3).await;
-    bench.end(3, 0).await;
+    fixture.until(|| fixture.requests().len() == 3).await;
+    fixture.end(3, 0).await;
 }
 
 #[tokio::test]
 async fn who_can_take_nothing_leaves_it_to_others() {
-    let bench = Bench::new(Script::default()).await;
-    bench.is_open.store(false, Ordering::SeqCst);
-    bench.send("1", &hello()).await;
-    let left = bench.take(&bench.topology.intake()).await;
+    let fixture = Fixture::new(Script::default()).await;
+    fixture.is_open.store(false, Ordering::SeqCst);
+    fixture.send("1", &hello()).await;
+    let left = fixture.take(&fixture.topology.intake_queue()).await;
     let id = left.properties.message_id().as_ref().unwrap();
     assert_eq!(id.as_str(), "1");
-    bench.is_open.store(true, Ordering::SeqCst);
-    bench.send("2", &hello()).await;
-    assert_eq!(bench.reply().await.1["messageId"], "2");
-    bench.end(0, 0).await;
+    fixture.is_open.store(true, Ordering::SeqCst);
+    fixture.send("2", &hello()).await;
+    assert_eq!(fixture.reply().await.1["messageId"], "2");
+    fixture.end(0, 0).await;
 }
 
 #[tokio::test]
@@ -221,14 +224,14 @@ async fn what_expired_while_it_waited_is_refused() {
     let later = Refused::Later {
         retry_after: Duration::from_millis(50),
     };
-    let bench = Bench::new(Script::of(move |_, _| Err(later.clone()))).await;
-    let properties = bench.properties("17").with_expiration("2000".into());
-    bench
+    let fixture = Fixture::new(Script::of(move |_, _| Err(later.clone()))).await;
+    let properties = fixture.properties("17").with_expiration("2000".into());
+    fixture
         .send_raw(hello().to_string().as_bytes(), properties)
         .await;
-    assert_eq!(bench.reply().await.1["error"]["code"], "expired");
-    bench.parked().await;
-    bench.end(0, 0).await;
+    assert_eq!(fixture.reply().await.1["error"]["code"], "expired");
+    fixture.parked().await;
+    fixture.end(0, 0).await;
 }
 
 /// The broker silently dead-letters a message that is requeued too often.
@@ -242,16 +245,16 @@ async fn who_waits_until_the_broker_would_give_up_is_told() {
         ..IntakeBounds::default()
     };
     let script = Script::of(move |_, _| Err(later.clone()));
-    let bench = Bench::with(script, &bench::url(), bounds).await;
-    bench.send("17", &hello()).await;
-    assert_eq!(bench.reply().await.1["error"]["code"], "overloaded");
-    bench.parked().await;
-    bench.end(0, 0).await;
+    let fixture = Fixture::with(script, &fixture::url(), bounds).await;
+    fixture.send("17", &hello()).await;
+    assert_eq!(fixture.reply().await.1["error"]["code"], "overloaded");
+    fixture.parked().await;
+    fixture.end(0, 0).await;
 }
 
 #[tokio::test]
 async fn a_call_of_celery_is_answered_in_its_form() {
-    let bench = Bench::new(Script::default()).await;
+    let fixture = Fixture::new(Script::default()).await;
     let mut headers = FieldTable::default();
     let id = "7f0c9b52-7c6e-4b0e-8f6b-5a1d0c2e3f40";
     for (name, value) in [("task", "gavel.submit"), ("id", id), ("lang", "py")] {
@@ -260,44 +263,46 @@ async fn a_call_of_celery_is_answered_in_its_form() {
     let properties = BasicProperties::default()
         .with_content_type("application/json".into())
         .with_content_encoding("utf-8".into())
-        .with_reply_to(bench.replies.as_str().into())
+        .with_reply_to(fixture.replies.as_str().into())
         .with_correlation_id(id.into())
         .with_headers(headers);
     let body = |kwargs: Value| json!([[], kwargs, {}]).to_string().into_bytes();
-    bench.send_raw(&body(json!({})), properties.clone()).await;
-    let (_, reply, answered) = bench.reply().await;
+    fixture.send_raw(&body(json!({})), properties.clone()).await;
+    let (_, reply, answered) = fixture.reply().await;
     assert_eq!(
         (&reply["status"], &reply["task_id"]),
         (&json!("FAILURE"), &json!(id))
     );
     assert_eq!(answered.correlation_id().as_ref().unwrap().as_str(), id);
-    bench.parked().await;
-    bench.send_raw(&body(hello()), properties).await;
-    bench.until(|| bench.requests().len() == 1).await;
-    let to = bench.requests()[0].reply.clone().unwrap();
-    bench
+    fixture.parked().await;
+    fixture.send_raw(&body(hello()), properties).await;
+    fixture.until(|| fixture.requests().len() == 1).await;
+    let to = fixture.requests()[0].reply.clone().unwrap();
+    fixture
         .publisher
-        .transient(verdict_reply(&to, bench.requests()[0].id));
-    assert_eq!(bench.reply().await.1["result"]["verdict"], "AC");
-    bench.end(0, 0).await;
+        .publish_transient(verdict_reply(&to, fixture.requests()[0].id));
+    assert_eq!(fixture.reply().await.1["result"]["verdict"], "AC");
+    fixture.end(0, 0).await;
 }
 
 #[tokio::test]
 async fn a_backlog_is_read_to_its_end() {
-    let bench = Bench::new(Script::default()).await;
+    let fixture = Fixture::new(Script::default()).await;
     let ids: Vec<String> = (0..200).map(|id| id.to_string()).collect();
     for id in &ids {
-        bench.send(id, &hello()).await;
+        fixture.send(id, &hello()).await;
     }
-    bench.until(|| bench.requests().len() == ids.len()).await;
-    let mut seen: Vec<String> = bench
+    fixture
+        .until(|| fixture.requests().len() == ids.len())
+        .await;
+    let mut seen: Vec<String> = fixture
         .requests()
         .into_iter()
         .map(|request| request.message_id)
         .collect();
     seen.sort_by_key(|id| id.parse::<u32>().unwrap());
     assert_eq!(seen, ids);
-    bench.end(0, 0).await;
+    fixture.end(0, 0).await;
 }
 
 #[test]
@@ -312,7 +317,7 @@ fn headers_are_read_as_they_are_written() {
     delivery.properties = BasicProperties::default()
         .with_headers(table)
         .with_priority(3);
-    let incoming = cluster::intake::amqp::incoming(&mut delivery, judging::ids::Timestamp(5));
+    let incoming = cluster::intake::amqp::from_delivery(&mut delivery, judging::ids::Timestamp(5));
     assert_eq!(
         (incoming.text("text"), incoming.text("bytes")),
         (Some("x"), None)

@@ -15,7 +15,7 @@
 
 use std::collections::BTreeMap;
 
-use judging::amendments::{Action, Amendment, Current};
+use judging::amendments::{Action, Amendment, CurrentJudgement};
 use judging::ids::{JudgementId, SubmissionId, Timestamp};
 
 /// A stream event, reduced to the fields that affect the fold. `V` is a verdict.
@@ -150,7 +150,8 @@ impl<V: Clone + PartialEq> State<V> {
 
     /// Returns the generation and the verdict of a submission's current judgement.
     pub(crate) fn current(&self, submission: SubmissionId) -> Option<(u32, &V)> {
-        let current = Current::of(submission, &self.submissions.get(&submission)?.amendments);
+        let current =
+            CurrentJudgement::of(submission, &self.submissions.get(&submission)?.amendments);
         Some((
             current.judgement.generation,
             self.verdict(current.measured)?,
@@ -269,7 +270,7 @@ mod tests {
         state.fold(&judged(1, 1, 3));
         let amendment = rejudging(first.submission, 1);
         let copy = StreamEvent::Judged {
-            judgement: amendment.needs()[1],
+            judgement: amendment.required_verdicts()[1],
             payload: 7,
             verdict: 5,
         };

@@ -150,7 +150,7 @@ fn broken_toml_and_a_missing_file_name_the_file() {
 fn every_key_has_its_own_variable() {
     let keys = leaf_keys(&Figment::from(Serialized::defaults(Config::default())));
     let variables: std::collections::HashSet<String> =
-        keys.iter().map(|key| variable_of(key)).collect();
+        keys.iter().map(|key| env_variable_name(key)).collect();
     assert_eq!(variables.len(), keys.len());
     assert!(
         FOREIGN_VARIABLES
@@ -174,7 +174,7 @@ fn the_file_may_come_from_windows() {
 fn debug_switches_take_effect_only_with_faults() {
     let mut debug = Config::default().debug;
     (debug.skip_commit_conditions, debug.skip_read_barrier) = (true, true);
-    assert_eq!(debug.in_effect(), Config::default().debug);
+    assert_eq!(debug.effective(), Config::default().debug);
     debug.faults = true;
-    assert_eq!(debug.in_effect(), debug);
+    assert_eq!(debug.effective(), debug);
 }

@@ -7,7 +7,7 @@ fn chain(fallback: &[&str]) -> Result<Vec<(&'static str, &'static str)>, String>
         fallback: fallback.iter().map(|text| (*text).to_owned()).collect(),
         ..Pools::default()
     };
-    let steps = pools.chain()?;
+    let steps = pools.fallback_chain()?;
     Ok(steps
         .iter()
         .map(|step| (step.from.name(), step.to.name()))
@@ -47,11 +47,11 @@ fn a_backend_chosen_by_hand_serves_everything() {
         BackendKind::Trusted,
     ] {
         let mut pools = Pools::default();
-        pools.only(backend);
-        let on: Vec<_> = pools.on().map(|(_, pool)| pool.backend).collect();
+        pools.use_only(backend);
+        let on: Vec<_> = pools.enabled().map(|(_, pool)| pool.backend).collect();
         assert_eq!(on, [backend]);
-        assert_eq!(pools.chain().unwrap().len(), 2);
-        assert_eq!(pools.compiler(), Ok(None));
+        assert_eq!(pools.fallback_chain().unwrap().len(), 2);
+        assert_eq!(pools.compiler_pool(), Ok(None));
     }
 }
 
@@ -63,7 +63,7 @@ fn demands_are_read() {
             cpu_demand,
             ..Pools::default()
         };
-        pools.demands()
+        pools.cpu_demands()
     };
     let demands = of(&["java=1.5", "go = 2"]).unwrap();
     assert_eq!((demands["java"], demands["go"]), (1_500, 2_000));

@@ -36,10 +36,10 @@ pub fn check_id(field: &str, id: &str) -> Result<(), EditError> {
 ///
 /// # Errors
 /// Fails if it is too long or has control characters other than line breaks and tabs.
-pub fn check_text(field: &str, text: &str, most: usize) -> Result<String, EditError> {
+pub fn check_text(field: &str, text: &str, max: usize) -> Result<String, EditError> {
     let text = text.trim().replace("\r\n", "\n");
-    if text.chars().count() > most {
-        let reason = format!("may have at most {most} characters");
+    if text.chars().count() > max {
+        let reason = format!("may have at most {max} characters");
         return Err(EditError::field(field, &reason));
     }
     if text.contains(|it: char| it.is_control() && !matches!(it, '\n' | '\t')) {
@@ -49,8 +49,8 @@ pub fn check_text(field: &str, text: &str, most: usize) -> Result<String, EditEr
 }
 
 /// Checks a text of one line. An empty one is `None`.
-pub(crate) fn line(field: &str, text: &str, most: usize) -> Result<Option<String>, EditError> {
-    let text = check_text(field, text, most)?;
+pub(crate) fn line(field: &str, text: &str, max: usize) -> Result<Option<String>, EditError> {
+    let text = check_text(field, text, max)?;
     if text.contains(char::is_control) {
         return Err(EditError::field(field, "must be one line without tabs"));
     }
@@ -62,27 +62,27 @@ impl Limits<'_> {
         &mut self,
         field: &str,
         text: &str,
-        most: usize,
+        max: usize,
     ) -> Result<String, EditError> {
-        check_text(field, text, most).or_else(|error| self.exceeded(error, text.to_owned()))
+        check_text(field, text, max).or_else(|error| self.exceeded(error, text.to_owned()))
     }
 
     pub(super) fn line(
         &mut self,
         field: &str,
         text: &str,
-        most: usize,
+        max: usize,
     ) -> Result<Option<String>, EditError> {
-        line(field, text, most).or_else(|error| self.exceeded(error, Some(text.to_owned())))
+        line(field, text, max).or_else(|error| self.exceeded(error, Some(text.to_owned())))
     }
 
     pub(super) fn required(
         &mut self,
         field: &str,
         text: &str,
-        most: usize,
+        max: usize,
     ) -> Result<String, EditError> {
-        match self.line(field, text, most)? {
+        match self.line(field, text, max)? {
             Some(line) => Ok(line),
             None => self.exceeded(
                 EditError::field(field, "must not be empty"),
@@ -91,17 +91,12 @@ impl Limits<'_> {
         }
     }
 
-    pub(super) fn count(
-        &mut self,
-        field: &str,
-        count: usize,
-        most: usize,
-    ) -> Result<(), EditError> {
-        if count <= most {
+    pub(super) fn count(&mut self, field: &str, count: usize, max: usize) -> Result<(), EditError> {
+        if count <= max {
             return Ok(());
         }
         self.exceeded(
-            EditError::field(field, &format!("may have at most {most} entries")),
+            EditError::field(field, &format!("may have at most {max} entries")),
             (),
         )
     }
@@ -111,9 +106,9 @@ impl Limits<'_> {
         &mut self,
         field: &str,
         given: &[String],
-        most: usize,
+        max: usize,
     ) -> Result<Vec<String>, EditError> {
-        self.count(field, given.len(), most)?;
+        self.count(field, given.len(), max)?;
         let mut all = Vec::new();
         for name in given {
             let name = self.required(field, name, MAX_NAME)?;

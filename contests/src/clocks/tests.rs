@@ -3,8 +3,8 @@
 use serde_json::{Value, json};
 
 use super::*;
-use crate::records::{Assembly, split_key, writes};
-use crate::{Action, ContestBody, ContestFile, EditError, EntryError};
+use crate::records::{ContestAssembler, diff_writes, split_key};
+use crate::{ContestBody, ContestFile, EditError, EntryError, ScheduleAction};
 
 const FILE: &str = "{id: c, start_time: now, duration: 100m, scoreboard_freeze_duration: 10m, \
     problems: [{id: p}], teams: [{id: a}, {id: b, extra_time: 30m}]}";
@@ -21,9 +21,9 @@ fn edited(body: Value) -> Result<Contest, EditError> {
     Ok(contest)
 }
 
-fn ends_after(contest: &mut Contest, actions: &[(Action, i64)]) -> [i64; 2] {
+fn ends_after(contest: &mut Contest, actions: &[(ScheduleAction, i64)]) -> [i64; 2] {
     for (action, at) in actions {
-        contest.schedule.act(*action, minute(*at)).unwrap();
+        contest.schedule.apply_action(*action, minute(*at)).unwrap();
     }
     ["a", "b"].map(|team| contest.clock(&team.into()).span.unwrap().1.0 / 60_000)
 }
@@ -31,9 +31,9 @@ fn ends_after(contest: &mut Contest, actions: &[(Action, i64)]) -> [i64; 2] {
 #[test]
 fn a_pause_in_extra_time_moves_only_the_running_clocks() {
     let mut contest = edited(json!({"thawTime": "1970-01-01T01:40:00Z"})).unwrap();
-    let pause = [(Action::Pause, 110), (Action::Resume, 150)];
+    let pause = [(ScheduleAction::Pause, 110), (ScheduleAction::Resume, 150)];
     assert_eq!(ends_after(&mut contest, &pause), [100, 170]);
-    let admits = |team: &str, at| contest.admits(&team.into(), &"p".into(), minute(at));
+    let admits = |team: &str, at| contest.check_entry(&team.into(), &"p".into(), minute(at));
     assert_eq!(admits("a", 100), Err(EntryError::Over));
     assert_eq!(admits("b", 120), Err(EntryError::Paused));
     assert_eq!(
@@ -44,16 +44,27 @@ fn a_pause_in_extra_time_moves_only_the_running_clocks() {
         [169, 170].map(|at| contest.schedule.is_thawed(minute(at))),
         [false, true]
     );
-    assert!(contest.schedule.act(Action::Finalise, minute(169)).is_err());
+    assert!(
+        contest
+            .schedule
+            .apply_action(ScheduleAction::Finalise, minute(169))
+            .is_err()
+    );
 }
 
 #[test]
 fn only_a_second_end_stops_extra_time() {
     let mut contest = edited(json!({})).unwrap();
-    assert_eq!(ends_after(&mut contest, &[(Action::End, 50)]), [50, 80]);
-    assert_eq!(ends_after(&mut contest, &[(Action::End, 60)]), [50, 60]);
+    assert_eq!(
+        ends_after(&mut contest, &[(ScheduleAction::End, 50)]),
+        [50, 80]
+    );
+    assert_eq!(
+        ends_after(&mut contest, &[(ScheduleAction::End, 60)]),
+        [50, 60]
+    );
     assert_eq!(contest.phase(minute(60)), Phase::Over);
-    let extend = Action::Extend(Duration::from_secs(1200));
+    let extend = ScheduleAction::Extend(Duration::from_secs(1200));
     assert_eq!(ends_after(&mut contest, &[(extend, 61)]), [70, 100]);
 }
 
@@ -63,11 +74,14 @@ fn a_window_ends_with_the_contest_and_survives_the_store() {
     let teams = [team("a", "00:10"), team("b", "01:30")];
     let mut contest = edited(json!({"window": "20m", "teams": teams})).unwrap();
     assert_eq!(
-        ends_after(&mut contest, &[(Action::Pause, 20), (Action::Resume, 25)]),
+        ends_after(
+            &mut contest,
+            &[(ScheduleAction::Pause, 20), (ScheduleAction::Resume, 25)]
+        ),
         [35, 135]
     );
-    let mut assembly = Assembly::default();
-    for write in writes(None, &contest).concat() {
+    let mut assembly = ContestAssembler::default();
+    for write in diff_writes(None, &contest).concat() {
         assembly.set(split_key(&write.key).1, &write.value).unwrap();
     }
     assert_eq!(assembly.contest(&contest.id), Some(contest));

@@ -7,7 +7,7 @@ use serde_json::{Value, json};
 
 use super::{Version, hashed_identifier, identifier, without_nulls};
 use crate::scoreboards::{Cell, Medal, Row};
-use crate::{Contest, Directory, check_id};
+use crate::{AffiliationDirectory, Contest, check_id};
 
 /// The beginning of the ids of the awards that name a problem.
 pub const FIRST_TO_SOLVE: &str = "first-to-solve-";
@@ -91,7 +91,7 @@ pub fn awards(contest: &Contest, rows: &[&Row]) -> Vec<Award> {
             groups.entry(&group.name).or_default().extend(winner);
         }
     }
-    let directory = Directory::new(&contest.teams);
+    let directory = AffiliationDirectory::new(&contest.teams);
     all.extend(groups.into_iter().map(|(name, team_ids)| Award {
         id: match directory.group_id(name) {
             id if id == identifier(name) => award_id("group-winner-", name),

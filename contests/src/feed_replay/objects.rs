@@ -11,11 +11,11 @@ use serde_json::Value;
 
 use super::FeedError;
 use crate::MAX_TEAMS;
-use crate::scoreboards::Supplement;
+use crate::scoreboards::FeedSupplement;
 
 /// The types that [`Feed::apply`] does not ignore.
 pub(super) const SCORED_TYPES: [&str; 10] = [
-    Supplement::EVENT_TYPE,
+    FeedSupplement::EVENT_TYPE,
     "contest",
     "contests",
     "state",
@@ -45,7 +45,7 @@ pub struct Feed {
     pub(super) teams: Collection<Team>,
     pub(super) submissions: Collection<Submission>,
     pub(super) judgements: Collection<Judgement>,
-    pub(super) supplement: Option<Supplement>,
+    pub(super) supplement: Option<FeedSupplement>,
     pub(super) warnings: Warnings,
 }
 
@@ -106,8 +106,8 @@ impl Feed {
                 contest_ms: reltime_ms(&data["contest_time"]),
             })?,
             "judgements" => self.judgements.apply(event, judgement)?,
-            Supplement::EVENT_TYPE => {
-                let data = Supplement::deserialize(&event["data"]);
+            FeedSupplement::EVENT_TYPE => {
+                let data = FeedSupplement::deserialize(&event["data"]);
                 self.supplement = Some(data.map_err(|_| "its data is invalid")?);
             }
             _ => {}
@@ -120,13 +120,13 @@ impl Feed {
         let problems = self.problems.len();
         let setup = teams + problems + self.groups.len() + self.verdicts.len();
         let objects = setup + self.submissions.len() + self.judgements.len();
-        for (count, most, what) in [
+        for (count, max, what) in [
             (teams, MAX_TEAMS, "teams"),
             (teams * problems, MAX_CELLS, "scoreboard cells"),
             (objects, MAX_OBJECTS, "objects"),
         ] {
-            if count > most {
-                return Err(FeedError::TooLarge(most, what));
+            if count > max {
+                return Err(FeedError::TooLarge(max, what));
             }
         }
         Ok(())
@@ -198,12 +198,12 @@ impl Warnings {
             .0 += 1;
     }
 
-    pub(super) fn sentences(self) -> Vec<String> {
-        let sentence = |(what, (count, example))| match count {
+    pub(super) fn messages(self) -> Vec<String> {
+        let message = |(what, (count, example))| match count {
             1 => format!("{what} ({example:.100})"),
             _ => format!("{what} ({example:.100}, and {} more)", count - 1),
         };
-        self.0.into_iter().map(sentence).collect()
+        self.0.into_iter().map(message).collect()
     }
 }
 
@@ -216,18 +216,18 @@ fn replace(object: &mut Value, event: &Value) {
 }
 
 fn verdict(data: &Value) -> Verdict {
-    let usual = usual_verdict(data["id"].as_str().unwrap_or_default());
-    let solved = flag(&data["solved"]).unwrap_or(usual == Verdict::Ac);
-    match flag(&data["penalty"]).unwrap_or(usual.is_penalised()) {
+    let default = default_verdict(data["id"].as_str().unwrap_or_default());
+    let solved = flag(&data["solved"]).unwrap_or(default == Verdict::Ac);
+    match flag(&data["penalty"]).unwrap_or(default.is_penalised()) {
         _ if solved => Verdict::Ac,
         true => Verdict::Wa,
-        false if usual == Verdict::Je => Verdict::Je,
+        false if default == Verdict::Je => Verdict::Je,
         false => Verdict::Ce,
     }
 }
 
 /// Returns how a judgement type is scored if the feed does not say it.
-pub(super) fn usual_verdict(id: &str) -> Verdict {
+pub(super) fn default_verdict(id: &str) -> Verdict {
     match id {
         "AC" | "APE" => Verdict::Ac,
         "CE" | "CTL" => Verdict::Ce,

@@ -15,7 +15,7 @@ use serde_json::{Map, Value, json};
 use uuid::Uuid;
 
 use super::objects::{
-    Judgement, Submission, Warnings, number, reltime_ms, text, time, usual_verdict,
+    Judgement, Submission, Warnings, default_verdict, number, reltime_ms, text, time,
 };
 use super::{Feed, FeedError};
 use crate::contest_api::{Version, scoreboard_rows};
@@ -144,7 +144,7 @@ impl Feed {
         });
         Ok(Standings {
             rows: board.rows(View::Jury),
-            warnings: warnings.sentences(),
+            warnings: warnings.messages(),
             state: state.collect(),
             time: now,
             contest_ms,
@@ -280,7 +280,7 @@ impl Feed {
                 "assumed the usual meaning of an undefined judgement type",
                 result,
             );
-            usual_verdict(result)
+            default_verdict(result)
         });
         if scoring == Scoring::Icpc || verdict == Verdict::Je {
             return verdict.into();

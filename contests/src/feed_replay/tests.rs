@@ -8,7 +8,7 @@ use super::{Feed, FeedError, Standings};
 
 const OLD: &str = include_str!("../../../fuzz/corpus/event_feed/2020-03.ndjson");
 const SCORES: &str = include_str!("../../../fuzz/corpus/event_feed/scores.ndjson");
-const USUAL: &str = "Ötters 1 17, Newts 1 270";
+const EXPECTED_BOARD: &str = "Ötters 1 17, Newts 1 270";
 
 fn score(feed: impl AsRef<[u8]>, at: &str) -> Result<Standings, FeedError> {
     Feed::read(feed.as_ref(), false)?.standings(at.parse().ok())
@@ -42,7 +42,7 @@ fn judged(id: &str, result: Option<&str>) -> Value {
 
 #[test]
 fn the_feed_decides_penalties_and_hidden_teams_and_the_freeze_hides_nothing() {
-    let standings = check(&[], USUAL);
+    let standings = check(&[], EXPECTED_BOARD);
     assert!(standings.warnings.is_empty());
     let object = standings.to_json();
     assert_eq!(object["time"], "2027-01-09T21:10:00.000Z");
@@ -70,18 +70,18 @@ fn the_newest_finished_and_valid_judgement_counts() {
     let better = "Ötters 1 5, Newts 1 270";
     check(&[new.clone(), judged("j1", Some("WA"))], better);
     check(&[judged("j1", Some("YES"))], better);
-    check(&[judged("new", None)], USUAL);
+    check(&[judged("new", None)], EXPECTED_BOARD);
     for key in ["valid", "current"] {
         let mut withdrawn = new.clone();
         withdrawn["data"][key] = false.into();
-        check(&[new.clone(), withdrawn], USUAL);
+        check(&[new.clone(), withdrawn], EXPECTED_BOARD);
     }
     check(
         &[
             new,
             json!({"type": "judgements", "id": "new", "data": null}),
         ],
-        USUAL,
+        EXPECTED_BOARD,
     );
     let standings = check(&[judged("new", Some("JE"))], "Ötters 1 7, Newts 1 270");
     assert_eq!(standings.rows[0].problems[0].num_pending, 1);
@@ -90,7 +90,7 @@ fn the_newest_finished_and_valid_judgement_counts() {
 
 #[test]
 fn objects_can_be_repeated_deleted_and_replaced() {
-    assert_eq!(summary(&score(OLD.repeat(2), "").unwrap()), USUAL);
+    assert_eq!(summary(&score(OLD.repeat(2), "").unwrap()), EXPECTED_BOARD);
     let deletion = json!({"type": "submissions", "id": "s4", "op": "delete", "data": {"id": "s3"}});
     check(&[deletion], "Newts 1 270, Ötters 0 0");
     let standings = check(&[event("teams", json!([{"id": "2"}]))], "2 1 270");
@@ -107,7 +107,7 @@ fn a_cutoff_is_a_contest_time_or_an_absolute_one() {
         assert_eq!(summary(&standings), "Ötters 1 17, Newts 0 0");
         assert_eq!(standings.to_json()["state"]["ended"], Value::Null);
     }
-    assert_eq!(summary(&score(OLD, "4:30:01").unwrap()), USUAL);
+    assert_eq!(summary(&score(OLD, "4:30:01").unwrap()), EXPECTED_BOARD);
 }
 
 #[test]
@@ -134,7 +134,7 @@ fn damage_is_an_error_only_if_a_later_line_follows_and_it_can_matter() {
         let standings = standings.unwrap();
         assert_eq!(
             (&*summary(&standings), standings.warnings.len()),
-            (USUAL, 1)
+            (EXPECTED_BOARD, 1)
         );
     }
     for other in ["", "<html>", &"[".repeat(100_000)] {
@@ -149,6 +149,6 @@ fn saved_forms_give_the_same_result() {
     let mut gzip = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());
     gzip.write_all(OLD.as_bytes()).unwrap();
     for bytes in [windows.into_bytes(), utf16, gzip.finish().unwrap()] {
-        assert_eq!(summary(&score(bytes, "").unwrap()), USUAL);
+        assert_eq!(summary(&score(bytes, "").unwrap()), EXPECTED_BOARD);
     }
 }

@@ -8,7 +8,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use judging::yaml;
 use serde_json::Value;
 
-use crate::sheets::{Sheet, SheetError, heading};
+use crate::sheets::{Sheet, SheetError, normalize_heading};
 
 /// The headings of each field, separated by spaces. The first column that is not empty is used.
 pub(super) const LOGIN: &str = "username login user account loginname userid benutzername";
@@ -68,7 +68,7 @@ pub enum AccountListError {
     LineBreak(usize),
 }
 
-/// The cells of one account, by their [`heading`].
+/// The cells of one account, by their [`normalize_heading`].
 type Row = BTreeMap<String, String>;
 
 impl AccountList {
@@ -109,9 +109,12 @@ impl AccountList {
     /// [`AccountListError`].
     pub fn of_yaml(text: &str) -> Result<Self, AccountListError> {
         let list = yaml::parse_list(text).map_err(AccountListError::Yaml)?;
-        let rows = list
-            .iter()
-            .map(|map| Row::from_iter(map.iter().map(|(key, it)| (heading(key), yaml_cell(it)))));
+        let rows = list.iter().map(|map| {
+            Row::from_iter(
+                map.iter()
+                    .map(|(key, it)| (normalize_heading(key), yaml_cell(it))),
+            )
+        });
         Self::of_rows(&Vec::from_iter(rows), Vec::new())
     }
 
@@ -210,7 +213,7 @@ fn yaml_cell(value: &Value) -> String {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::imports::{AccountKind, Import, Known, Layout};
+    use crate::imports::{AccountKind, ExistingRoster, Import, Layout};
 
     fn read(text: &str) -> Result<AccountList, AccountListError> {
         match text.starts_with('-') {
@@ -241,7 +244,11 @@ mod tests {
         let two_logins = "login,username,pw,role\nbob,ada,secret,judge".to_owned();
         for text in sheets.chain([two_logins]) {
             check(&text, &["ada:secret:judge:"]);
-            let import = Import::of_sheet(text.as_bytes(), &Layout::default(), &Known::default());
+            let import = Import::of_sheet(
+                text.as_bytes(),
+                &Layout::default(),
+                &ExistingRoster::default(),
+            );
             let account = &import.accounts[0];
             assert_eq!(account.login.as_deref(), Some("ada"));
             assert_eq!(account.password.as_deref(), Some("secret"));

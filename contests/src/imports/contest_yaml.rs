@@ -9,7 +9,7 @@ use serde_json::Value;
 
 use super::entries::{self, Entry};
 use super::lists::{self, Names};
-use super::{Import, Notes};
+use super::{Import, ImportDiagnostics};
 use crate::setting_keys::{self, Keys, as_in_json, length, minutes};
 use crate::{ContestBody, Medals, check_id};
 
@@ -82,7 +82,7 @@ pub(super) fn foreign_advice(format: formats::SourceFormat) -> String {
     )
 }
 
-impl Keys for (&mut Entry, &mut Notes) {
+impl Keys for (&mut Entry, &mut ImportDiagnostics) {
     fn read<T>(
         &mut self,
         key: &str,
@@ -93,7 +93,11 @@ impl Keys for (&mut Entry, &mut Notes) {
     }
 }
 
-fn settings(entry: &mut Entry, overrides: &Overrides, notes: &mut Notes) -> ContestBody {
+fn settings(
+    entry: &mut Entry,
+    overrides: &Overrides,
+    notes: &mut ImportDiagnostics,
+) -> ContestBody {
     let body = setting_keys::settings(&mut (&mut *entry, &mut *notes));
     let id = entry.text(&["id", "short_name", "shortname"], notes);
     let name = body.name.or(body.formal_name.clone()).or(id.clone());
@@ -134,7 +138,12 @@ fn settings(entry: &mut Entry, overrides: &Overrides, notes: &mut Notes) -> Cont
     }
 }
 
-fn times(entry: &mut Entry, body: &mut ContestBody, overrides: &Overrides, notes: &mut Notes) {
+fn times(
+    entry: &mut Entry,
+    body: &mut ContestBody,
+    overrides: &Overrides,
+    notes: &mut ImportDiagnostics,
+) {
     let zone = entry.text(&["time_zone", "timezone"], notes);
     let zone = overrides.time_zone.clone().or(zone);
     let read_start = |text: &str| match text.strip_prefix("now") {
@@ -202,7 +211,7 @@ fn millis(length: Duration) -> i64 {
 /// DOMjudge adds the key `enabled`.
 fn medals(value: &Value) -> Option<Medals> {
     let mut map = value.as_object()?.clone();
-    match map.remove("enabled").as_ref().and_then(yaml::flag) {
+    match map.remove("enabled").as_ref().and_then(yaml::boolean) {
         Some(false) => Some(Medals::default()),
         _ => {
             map.retain(|key, _| ["gold", "silver", "bronze"].contains(&key.as_str()));

@@ -4,7 +4,7 @@
 use judging::{text, yaml};
 use serde_json::{Map, Value};
 
-use super::Notes;
+use super::ImportDiagnostics;
 use crate::sheets::{MAX_BYTES, MAX_ROWS};
 
 /// One map of a file.
@@ -37,7 +37,7 @@ impl Entry {
         &mut self,
         keys: &[&str],
         form: &str,
-        notes: &mut Notes,
+        notes: &mut ImportDiagnostics,
         read: impl FnOnce(&Value) -> Option<T>,
     ) -> Option<T> {
         let typed = read(&self.take(keys)?);
@@ -47,25 +47,29 @@ impl Entry {
         typed
     }
 
-    pub(super) fn text(&mut self, keys: &[&str], notes: &mut Notes) -> Option<String> {
+    pub(super) fn text(&mut self, keys: &[&str], notes: &mut ImportDiagnostics) -> Option<String> {
         self.typed(keys, "text", notes, yaml::text)
     }
 
-    pub(super) fn flag(&mut self, key: &str, notes: &mut Notes) -> Option<bool> {
-        self.typed(&[key], "true or false", notes, yaml::flag)
+    pub(super) fn flag(&mut self, key: &str, notes: &mut ImportDiagnostics) -> Option<bool> {
+        self.typed(&[key], "true or false", notes, yaml::boolean)
     }
 
     /// Reads a list of texts, or a single one.
-    pub(super) fn texts(&mut self, keys: &[&str], notes: &mut Notes) -> Option<Vec<String>> {
+    pub(super) fn texts(
+        &mut self,
+        keys: &[&str],
+        notes: &mut ImportDiagnostics,
+    ) -> Option<Vec<String>> {
         self.typed(keys, "a list of names", notes, |value| {
             yaml::texts(value).or_else(|| Some(vec![yaml::text(value)?]))
         })
     }
 
-    /// Warns about the keys that were not read. `usual` are standard keys that need no warning.
-    pub(super) fn finish(self, usual: &[&str], notes: &mut Notes) {
+    /// Warns about the keys that were not read. `default` are standard keys that need no warning.
+    pub(super) fn finish(self, default: &[&str], notes: &mut ImportDiagnostics) {
         for (key, value) in &self.map {
-            if !value.is_null() && !usual.contains(&key.as_str()) {
+            if !value.is_null() && !default.contains(&key.as_str()) {
                 notes.warn(format!("{}: the key \"{key:.60}\" is ignored", self.file));
             }
         }
@@ -94,7 +98,12 @@ pub(super) fn parse(file: &str, text: &str) -> Result<Value, String> {
 }
 
 /// Returns the maps of a list, which may be the value of `key` in a map.
-pub(super) fn list(file: &str, key: &str, mut value: Value, notes: &mut Notes) -> Vec<Entry> {
+pub(super) fn list(
+    file: &str,
+    key: &str,
+    mut value: Value,
+    notes: &mut ImportDiagnostics,
+) -> Vec<Entry> {
     let all = match value.get_mut(key).map(Value::take).unwrap_or(value) {
         Value::Array(all) if all.len() <= MAX_ROWS => all,
         Value::Object(map) if map.is_empty() => Vec::new(),
@@ -116,7 +125,12 @@ pub(super) fn list(file: &str, key: &str, mut value: Value, notes: &mut Notes) -
 }
 
 /// Reads an older list, which has a version line and columns in a fixed order, without quoting.
-pub(super) fn of_tsv(file: &str, text: &str, columns: &[&str], notes: &mut Notes) -> Vec<Entry> {
+pub(super) fn of_tsv(
+    file: &str,
+    text: &str,
+    columns: &[&str],
+    notes: &mut ImportDiagnostics,
+) -> Vec<Entry> {
     let is_version = |line: &str| {
         let word = line.split_whitespace().next().unwrap_or_default();
         ["file_version", "teams", "groups", "accounts"].contains(&&*word.to_lowercase())

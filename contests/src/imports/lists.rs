@@ -7,14 +7,14 @@ use serde_json::Value;
 
 use super::accounts::role_name;
 use super::entries::Entry;
-use super::{AccountKind, ListedAccount, ListedProblem, ListedTeam, Notes};
+use super::{AccountKind, ImportDiagnostics, ListedAccount, ListedProblem, ListedTeam};
 use crate::body::{MAX_NAME, line};
 use crate::contest_api::identifier;
 use crate::setting_keys::{as_in_json, whole};
 use crate::{Affiliation, MAX_PROBLEMS, ProblemEntry, TeamBody, TeamStatus};
 
 /// The keys of the Contest API that describe something for which Gavel has no use.
-const USUAL: [&str; 24] = [
+const IGNORED_STANDARD_KEYS: [&str; 24] = [
     "id",
     "icpc_id",
     "uuid",
@@ -63,7 +63,7 @@ pub(super) struct Names {
 }
 
 impl Names {
-    pub(super) fn add_group(&mut self, mut entry: Entry, notes: &mut Notes) {
+    pub(super) fn add_group(&mut self, mut entry: Entry, notes: &mut ImportDiagnostics) {
         let id = valid_id(&required(&mut entry, &["id"], notes), notes);
         let mut properties = properties(&mut entry, &["name", "icpc_id", "type"], notes);
         let mut name = properties
@@ -85,10 +85,10 @@ impl Names {
         {
             notes.error(&entry.place, "the id is used twice");
         }
-        entry.finish(&USUAL, notes);
+        entry.finish(&IGNORED_STANDARD_KEYS, notes);
     }
 
-    pub(super) fn add_organization(&mut self, mut entry: Entry, notes: &mut Notes) {
+    pub(super) fn add_organization(&mut self, mut entry: Entry, notes: &mut ImportDiagnostics) {
         let given = required(&mut entry, &["id"], notes);
         let mut properties = properties(&mut entry, &ORGANIZATION, notes);
         let formal = properties
@@ -107,7 +107,7 @@ impl Names {
         {
             notes.error(&entry.place, "the id is used twice");
         }
-        entry.finish(&USUAL, notes);
+        entry.finish(&IGNORED_STANDARD_KEYS, notes);
     }
 
     /// Returns the id and the name of a team's organisation. In `teams.tsv`, the team defines it.
@@ -115,7 +115,7 @@ impl Names {
         &mut self,
         team: &mut Entry,
         given: Option<&str>,
-        notes: &mut Notes,
+        notes: &mut ImportDiagnostics,
     ) -> Option<(String, String)> {
         let name = team.text(&["organization", "affiliation"], notes);
         let mut properties = properties(team, &["short_institution", "country"], notes);
@@ -145,7 +145,11 @@ impl Names {
 }
 
 /// Reads those of these keys that have a value which the Contest API allows.
-fn properties(entry: &mut Entry, keys: &[&str], notes: &mut Notes) -> BTreeMap<String, String> {
+fn properties(
+    entry: &mut Entry,
+    keys: &[&str],
+    notes: &mut ImportDiagnostics,
+) -> BTreeMap<String, String> {
     let is_code = |it: &str| it.len() == 3 && it.bytes().all(|it| it.is_ascii_uppercase());
     let mut all = BTreeMap::new();
     for key in keys {
@@ -164,7 +168,7 @@ fn properties(entry: &mut Entry, keys: &[&str], notes: &mut Notes) -> BTreeMap<S
     all
 }
 
-fn valid_id(given: &str, notes: &mut Notes) -> String {
+fn valid_id(given: &str, notes: &mut ImportDiagnostics) -> String {
     let id = identifier(given).into_owned();
     if id != given {
         notes.warn(format!(
@@ -182,7 +186,7 @@ pub fn is_unsupported_account_type(name: &str) -> bool {
         || ["analyst", "staff", "clarification_rw", "cds", "judgehost"].contains(&&*name)
 }
 
-pub(super) fn problems(entries: Vec<Entry>, notes: &mut Notes) -> Vec<ListedProblem> {
+pub(super) fn problems(entries: Vec<Entry>, notes: &mut ImportDiagnostics) -> Vec<ListedProblem> {
     if let Some(extra) = entries.get(MAX_PROBLEMS) {
         notes.error(
             &extra.place,
@@ -191,7 +195,7 @@ pub(super) fn problems(entries: Vec<Entry>, notes: &mut Notes) -> Vec<ListedProb
         return Vec::new();
     }
     let mut all = Vec::from_iter(entries.into_iter().map(|mut entry| {
-        let ordinal = entry.typed(&["ordinal"], "a whole number", notes, yaml::whole);
+        let ordinal = entry.typed(&["ordinal"], "a whole number", notes, yaml::whole_number);
         (ordinal, problem(entry, notes))
     }));
     if all.iter().all(|(ordinal, _)| ordinal.is_some()) {
@@ -200,7 +204,7 @@ pub(super) fn problems(entries: Vec<Entry>, notes: &mut Notes) -> Vec<ListedProb
     all.into_iter().map(|(_, problem)| problem).collect()
 }
 
-fn problem(mut entry: Entry, notes: &mut Notes) -> ListedProblem {
+fn problem(mut entry: Entry, notes: &mut ImportDiagnostics) -> ListedProblem {
     let label = entry.text(&["label", "letter"], notes);
     let id = entry.text(&["id", "short_name", "shortname"], notes);
     let id = id.or(label.clone()).unwrap_or_default();
@@ -225,7 +229,7 @@ fn problem(mut entry: Entry, notes: &mut Notes) -> ListedProblem {
     let seconds = |value: &Value| yaml::number(value).filter(|it| (0.001..1e6).contains(it));
     let limit = entry.typed(&["time_limit", "timelimit"], "seconds", notes, seconds);
     let points = entry.typed(&["points"], "a whole number", notes, whole);
-    entry.finish(&USUAL, notes);
+    entry.finish(&IGNORED_STANDARD_KEYS, notes);
     ListedProblem {
         entry: ProblemEntry {
             id,
@@ -243,7 +247,7 @@ fn problem(mut entry: Entry, notes: &mut Notes) -> ListedProblem {
 pub(super) fn team(
     mut entry: Entry,
     names: &mut Names,
-    notes: &mut Notes,
+    notes: &mut ImportDiagnostics,
 ) -> (ListedTeam, Option<String>) {
     let id = required(&mut entry, &["id"], notes);
     let place = entry.place.clone();
@@ -286,7 +290,7 @@ pub(super) fn team(
         extra_time: entry.text(&["extra_time"], notes),
         ..TeamBody::default()
     };
-    entry.finish(&USUAL, notes);
+    entry.finish(&IGNORED_STANDARD_KEYS, notes);
     (ListedTeam { place, body }, organization_id)
 }
 
@@ -294,7 +298,7 @@ pub(super) fn team(
 pub(super) fn account(
     mut entry: Entry,
     by_number: &HashMap<u64, String>,
-    notes: &mut Notes,
+    notes: &mut ImportDiagnostics,
 ) -> Option<ListedAccount> {
     let login = required(&mut entry, &["username", "id"], notes);
     let place = entry.place.clone();
@@ -303,7 +307,7 @@ pub(super) fn account(
     let kind = entry
         .text(&["type", "role"], notes)
         .map(|it| role_name(&it));
-    entry.finish(&USUAL, notes);
+    entry.finish(&IGNORED_STANDARD_KEYS, notes);
     let kind = match kind.as_deref().unwrap_or("team") {
         "judge" => AccountKind::Judge,
         "balloon" => AccountKind::Balloon,
@@ -349,7 +353,7 @@ pub(super) fn is_problem_id(id: &str) -> bool {
     (1..=100).contains(&id.len()) && id.bytes().all(is_allowed) && !id.starts_with(['.', '-'])
 }
 
-fn required(entry: &mut Entry, keys: &[&str], notes: &mut Notes) -> String {
+fn required(entry: &mut Entry, keys: &[&str], notes: &mut ImportDiagnostics) -> String {
     entry.text(keys, notes).unwrap_or_else(|| {
         notes.error(&entry.place, format!("{} is missing", keys[0]));
         String::new()

@@ -11,7 +11,7 @@ use judging::packages::{archives, is_package, plain};
 
 use super::entries::{self, Entry};
 use super::lists::{self, Names};
-use super::{Import, ListedProblem, Notes, Overrides};
+use super::{Import, ImportDiagnostics, ListedProblem, Overrides};
 use crate::ProblemEntry;
 use crate::logos::{self, Logo, MAX_LOGOS};
 use crate::sheets::MAX_BYTES;
@@ -144,7 +144,7 @@ impl Import {
 
 impl Package {
     /// Finds the package, and returns it with the name and content of its contest file.
-    fn open(dir: &Path, notes: &mut Notes) -> Option<(Self, (String, Vec<u8>))> {
+    fn open(dir: &Path, notes: &mut ImportDiagnostics) -> Option<(Self, (String, Vec<u8>))> {
         let top = dir.canonicalize().unwrap_or_else(|_| dir.to_owned());
         let at = |root: &PathBuf| Self {
             top: top.clone(),
@@ -208,14 +208,19 @@ impl Package {
         names.find_map(|name| self.find(&name).map(|path| (name, path)))
     }
 
-    fn file(&self, stems: &[&str], is_tsv: bool, notes: &mut Notes) -> Option<(String, Vec<u8>)> {
+    fn file(
+        &self,
+        stems: &[&str],
+        is_tsv: bool,
+        notes: &mut ImportDiagnostics,
+    ) -> Option<(String, Vec<u8>)> {
         let (name, path) = self.named(stems, is_tsv)?;
         let bytes = read(&path, MAX_BYTES).map_err(|reason| notes.error(&name, reason));
         Some((name, bytes.ok()?))
     }
 
     /// Reads a list, if the package has it. `columns` are those of its TSV form.
-    fn list(&self, stems: &[&str], columns: &[&str], notes: &mut Notes) -> Vec<Entry> {
+    fn list(&self, stems: &[&str], columns: &[&str], notes: &mut ImportDiagnostics) -> Vec<Entry> {
         let Some((file, bytes)) = self.file(stems, !columns.is_empty(), notes) else {
             return Vec::new();
         };
@@ -243,8 +248,8 @@ impl Package {
             }
             let mut files = self.children(&path);
             files.retain(|(_, it)| archives::is_archive(it) && it.is_file());
-            let is_usual = |name: &str| name == "package.zip" || name == format!("{id}.zip");
-            let archive = files.into_iter().min_by_key(|(name, _)| !is_usual(name));
+            let is_default = |name: &str| name == "package.zip" || name == format!("{id}.zip");
+            let archive = files.into_iter().min_by_key(|(name, _)| !is_default(name));
             let archive = archive.map(|(_, path)| path);
             archive.or_else(|| plain::is_plain(&path).then_some(path))
         })
@@ -273,10 +278,10 @@ fn is_problem(dir: &Path) -> bool {
     is_package(dir) || formats::detect(dir).is_some()
 }
 
-/// Reads at most one byte more than `most`, so that the caller sees that a file is too large.
-fn read(path: &Path, most: usize) -> Result<Vec<u8>, String> {
+/// Reads at most one byte more than `max`, so that the caller sees that a file is too large.
+fn read(path: &Path, max: usize) -> Result<Vec<u8>, String> {
     let mut bytes = Vec::new();
-    let read = File::open(path).and_then(|it| it.take(most as u64 + 1).read_to_end(&mut bytes));
+    let read = File::open(path).and_then(|it| it.take(max as u64 + 1).read_to_end(&mut bytes));
     read.map_err(|error| format!("it cannot be read: {error}"))?;
     Ok(bytes)
 }

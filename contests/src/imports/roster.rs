@@ -12,10 +12,10 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use judging::times::format_reltime;
 
 use self::columns::{ADVICE, Field, Layout, Roster};
-use self::matching::{Known, Matcher};
+use self::matching::{ExistingRoster, Matcher};
 use super::accounts::role_name;
 use super::{AccountKind, Import, ListedAccount, ListedTeam, is_unsupported_account_type};
-use crate::sheets::{Row, heading};
+use crate::sheets::{Row, normalize_heading};
 use crate::teams::folded;
 use crate::{TeamBody, TeamStatus};
 
@@ -95,7 +95,7 @@ impl Entry {
 impl Import {
     /// Reads a spreadsheet.
     #[must_use]
-    pub fn of_sheet(bytes: &[u8], layout: &Layout, known: &Known) -> Self {
+    pub fn of_sheet(bytes: &[u8], layout: &Layout, known: &ExistingRoster) -> Self {
         let mut import = Self::default();
         let read = layout.read(bytes);
         if let Err(reason) = read.and_then(|it| import.read_roster(&it, known)) {
@@ -104,7 +104,7 @@ impl Import {
         import
     }
 
-    fn read_roster(&mut self, roster: &Roster, known: &Known) -> Result<(), String> {
+    fn read_roster(&mut self, roster: &Roster, known: &ExistingRoster) -> Result<(), String> {
         use Field::{FirstName, Id, LastName, Login, Name, PersonId, Team};
         let naming = [Team, Name, FirstName, LastName, Id, PersonId, Login];
         if !roster.sheet.rows.is_empty() && !naming.iter().any(|it| roster.has(*it)) {
@@ -177,7 +177,7 @@ impl Import {
         };
         let role = role_name(text);
         let number = row.number;
-        let is_among = |all: &str| all.split(' ').any(|it| it == heading(&role));
+        let is_among = |all: &str| all.split(' ').any(|it| it == normalize_heading(&role));
         // Under "Type", other words are usual, such as "School" or "Online".
         let is_other = is_among(OTHER_ROLES) || is_unsupported_account_type(&role);
         if role == "judge" {
@@ -276,7 +276,7 @@ impl Import {
         Ok(())
     }
 
-    fn add_entry(&mut self, mut entry: Entry, known: &Known) {
+    fn add_entry(&mut self, mut entry: Entry, known: &ExistingRoster) {
         let id = entry.body.id.clone().unwrap_or_default();
         let place = entry.place();
         let login = entry.logins().next().map(str::to_owned);
@@ -306,29 +306,31 @@ impl Import {
     }
 
     fn team(&mut self, roster: &Roster, row: &Row) -> TeamBody {
-        let status = roster
-            .cell(row, Field::Status)
-            .and_then(|text| match &*heading(text) {
-                "ranked" | "official" => Some(TeamStatus::Ranked),
-                "unranked" | "guest" | "unofficial" => Some(TeamStatus::Unranked),
-                "hidden" => Some(TeamStatus::Hidden),
-                "disqualified" => Some(TeamStatus::Disqualified),
+        let status =
+            roster
+                .cell(row, Field::Status)
+                .and_then(|text| match &*normalize_heading(text) {
+                    "ranked" | "official" => Some(TeamStatus::Ranked),
+                    "unranked" | "guest" | "unofficial" => Some(TeamStatus::Unranked),
+                    "hidden" => Some(TeamStatus::Hidden),
+                    "disqualified" => Some(TeamStatus::Disqualified),
+                    _ => {
+                        let warning =
+                            format!("the status \"{text:.40}\" is ignored; such teams take part");
+                        self.notes.warn(warning);
+                        None
+                    }
+                });
+        let is_hidden =
+            match &*normalize_heading(roster.cell(row, Field::Hidden).unwrap_or_default()) {
+                "yes" | "y" | "true" | "1" | "x" | "ja" | "wahr" | "oui" | "vrai" => true,
+                "no" | "n" | "false" | "0" | "" | "nein" | "falsch" | "non" | "faux" => false,
                 _ => {
-                    let warning =
-                        format!("the status \"{text:.40}\" is ignored; such teams take part");
-                    self.notes.warn(warning);
-                    None
+                    self.notes
+                        .error(&format!("row {}", row.number), "hidden must be yes or no");
+                    false
                 }
-            });
-        let is_hidden = match &*heading(roster.cell(row, Field::Hidden).unwrap_or_default()) {
-            "yes" | "y" | "true" | "1" | "x" | "ja" | "wahr" | "oui" | "vrai" => true,
-            "no" | "n" | "false" | "0" | "" | "nein" | "falsch" | "non" | "faux" => false,
-            _ => {
-                self.notes
-                    .error(&format!("row {}", row.number), "hidden must be yes or no");
-                false
-            }
-        };
+            };
         let groups = roster.cells(row, Field::Group).flat_map(|(heading, cell)| {
             let parts = cell.split(move |it| heading == "groups" && ",;".contains(it));
             parts.map(one_line).filter(|it| !it.is_empty())

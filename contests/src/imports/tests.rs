@@ -36,7 +36,11 @@ fn lines(import: &Import) -> Vec<String> {
 }
 
 fn sheet(text: &str) -> Import {
-    Import::of_sheet(text.as_bytes(), &Layout::default(), &Known::default())
+    Import::of_sheet(
+        text.as_bytes(),
+        &Layout::default(),
+        &ExistingRoster::default(),
+    )
 }
 
 fn package(files: &[(&str, &[u8])]) -> Import {

@@ -13,7 +13,7 @@ use judging::ids::{SubmissionId, Timestamp};
 use judging::verdicts::Verdict;
 
 use super::points::{Points, Unrounded, to_points};
-use super::{Outcome, Valuation};
+use super::{Outcome, ProblemValuation};
 use crate::Scoring;
 
 /// Orders submissions: by time received, then by id.
@@ -30,7 +30,7 @@ type Version = (Option<u64>, Option<Points>);
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Rule {
     pub(super) scoring: Scoring,
-    pub(super) valuation: Valuation,
+    pub(super) valuation: ProblemValuation,
 }
 
 /// What the attempts are worth.
@@ -141,8 +141,8 @@ impl Rule {
     }
 
     fn is_full(self, points: Points, outcome: &Outcome) -> bool {
-        let most = outcome.max_score.filter(|_| self.scoring != Scoring::Icpc);
-        points > 0 && most.is_none_or(|most| points >= to_points(most))
+        let max = outcome.max_score.filter(|_| self.scoring != Scoring::Icpc);
+        points > 0 && max.is_none_or(|max| points >= to_points(max))
     }
 }
 

@@ -8,13 +8,13 @@ use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 use std::time::Duration;
 
-use judging::grading::Scale;
+use judging::grading::ScoreScale;
 use judging::ids::{ProblemId, SubmissionId, TeamId};
 use judging::verdicts::Verdict;
 
 use super::attempts::{Attempt, Attempts, Moment, Rule};
-use super::lines::{Line, Tried, look_alike};
-use super::{Entry, History, Row, Standings, Valuation, View};
+use super::lines::{Tried, UnrankedRow, look_alike};
+use super::{Entry, History, ProblemValuation, Row, Standings, View};
 use crate::{Contest, JURY_TEAM, Team};
 
 #[derive(Clone, Debug)]
@@ -45,7 +45,7 @@ struct ProblemColumn {
     open: BTreeMap<(Duration, Moment, bool), Option<Arc<Team>>>,
     first_to_solve: Option<TeamId>,
     /// The scales of the accepted attempts, in the contest's points.
-    scales: BTreeMap<Moment, Scale>,
+    scales: BTreeMap<Moment, ScoreScale>,
 }
 
 impl Entrant {
@@ -64,7 +64,7 @@ impl Board {
         let columns = contest.problems.iter().map(|problem| ProblemColumn {
             rule: Rule {
                 scoring: contest.settings.scoring,
-                valuation: Valuation::of(contest, problem),
+                valuation: ProblemValuation::of(contest, problem),
             },
             open: BTreeMap::new(),
             first_to_solve: None,
@@ -163,7 +163,7 @@ impl Board {
     }
 
     /// Returns the scale of the last accepted attempt at each problem.
-    pub(super) fn scales(&self) -> impl Iterator<Item = Option<Scale>> {
+    pub(super) fn scales(&self) -> impl Iterator<Item = Option<ScoreScale>> {
         self.problems
             .iter()
             .map(|it| it.scales.values().next_back().copied())
@@ -195,7 +195,7 @@ impl Board {
             let mut entrant = Entrant::new(&Arc::new(Team::new(team.clone(), 0)));
             for (id, entry) in history.entries_of(team) {
                 if let Some(problem) = self.column(&entry.problem, contest)
-                    && (team.as_str() == JURY_TEAM || contest.schedule.counts(entry.at))
+                    && (team.as_str() == JURY_TEAM || contest.schedule.includes(entry.at))
                     && !contest.excludes(id, team)
                 {
                     let rule = self.problems[problem].rule;
@@ -258,7 +258,7 @@ impl Board {
         let attempt = counts.then(|| self.attempt(rule, entry, history));
         let Entrant { team, tried } = self.teams.get_mut(&entry.team)?;
         let column = &mut self.problems[problem];
-        let clock = Some(contest.schedule.clock_of(team)).filter(|it| it.counts(entry.at))?;
+        let clock = Some(contest.schedule.clock_of(team)).filter(|it| it.includes(entry.at))?;
         match attempt.iter().flatten().find_map(|it| it.scale()) {
             Some(scale) if !team.is_virtual => column.scales.insert(moment, scale),
             _ => column.scales.remove(&moment),
@@ -287,18 +287,18 @@ impl Board {
         Some((problem, after != before))
     }
 
-    fn line(&self, team: &TeamId, history: &History) -> Option<Line> {
+    fn line(&self, team: &TeamId, history: &History) -> Option<UnrankedRow> {
         Some(self.line_of(self.teams.get(team)?, history))
     }
 
-    fn line_of(&self, Entrant { team, tried }: &Entrant, history: &History) -> Line {
+    fn line_of(&self, Entrant { team, tried }: &Entrant, history: &History) -> UnrankedRow {
         let tried = tried.iter().filter(|(_, attempts)| !attempts.is_empty());
         let tried = tried.map(|(&problem, attempts)| Tried {
             problem,
             worth: attempts.worth(self.problems[problem].rule),
             is_first: self.problems[problem].first_to_solve.as_ref() == Some(&team.id),
         });
-        Line::new(team, &Vec::from_iter(tried), history, self.revision)
+        UnrankedRow::new(team, &Vec::from_iter(tried), history, self.revision)
     }
 
     /// Returns the attempts of the official teams.

@@ -7,13 +7,13 @@ use std::time::Duration;
 use judging::ids::SubmissionId;
 
 use super::board::Board;
-use super::{Change, Entry, History, Row, Scoreboard, Valuation, View};
+use super::{Change, Entry, History, ProblemValuation, Row, Scoreboard, View};
 use crate::{Contest, Scoring};
 
 impl History {
     /// Returns the jury's rows under a version of the contest, after further changes.
     #[must_use]
-    pub fn rows_with(mut self, contest: Arc<Contest>, changes: &[Change]) -> Vec<Row> {
+    pub fn rows_after_changes(mut self, contest: Arc<Contest>, changes: &[Change]) -> Vec<Row> {
         self.contest = contest;
         if changes.is_empty() {
             return Board::new(&self, View::Jury).rows(&self);
@@ -37,7 +37,7 @@ impl History {
         }
         let moves =
             |(id, entry): (SubmissionId, &Entry)| place(old, id, entry) != place(new, id, entry);
-        if new.has_setup_of(old) {
+        if new.has_same_setup(old) {
             let mut teams = new.teams.differences(&old.teams).flatten().flatten();
             return teams.any(|it| self.entries_of(&it.id).any(moves));
         }
@@ -51,11 +51,11 @@ impl Contest {
     /// Whether the jury's results can differ in another version. If not, an edit such as a freeze
     /// need not wait for the scoreboard.
     #[must_use]
-    pub fn may_score_unlike(&self, other: &Self) -> bool {
+    pub fn may_score_differently(&self, other: &Self) -> bool {
         let one = &self.schedule;
         let two = &other.schedule;
         rules(self) != rules(other)
-            || !one.has_clocks_of(two)
+            || !one.has_same_clocks(two)
             || one.final_entries != two.final_entries
             || self.teams.differences(&other.teams).next().is_some()
     }
@@ -65,15 +65,15 @@ impl Contest {
 fn place(contest: &Contest, id: SubmissionId, entry: &Entry) -> Option<(u8, Duration)> {
     let team = contest.teams.get(&entry.team)?;
     let clock = contest.schedule.clock_of(team);
-    let counts = clock.counts(entry.at) && !contest.excludes(id, &team.id);
-    counts.then(|| (team.tier(), clock.elapsed(entry.at)))
+    let counts = clock.includes(entry.at) && !contest.excludes(id, &team.id);
+    counts.then(|| (team.scoreboard_section(), clock.elapsed(entry.at)))
 }
 
-fn rules(contest: &Contest) -> (Scoring, u32, BTreeMap<&str, Valuation>) {
+fn rules(contest: &Contest) -> (Scoring, u32, BTreeMap<&str, ProblemValuation>) {
     let problems = contest
         .problems
         .iter()
-        .map(|it| (it.id.as_str(), Valuation::of(contest, it)));
+        .map(|it| (it.id.as_str(), ProblemValuation::of(contest, it)));
     (
         contest.settings.scoring,
         contest.settings.penalty(),

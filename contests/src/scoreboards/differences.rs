@@ -5,16 +5,16 @@ use std::collections::BTreeMap;
 use std::ops::Range;
 use std::sync::Arc;
 
-use super::lines::{Line, Score};
-use super::{Order, RankShift, Standings};
+use super::lines::{Score, UnrankedRow};
+use super::{RankShift, RowOrder, Standings};
 
 /// The difference between two versions of [`Standings`] of one epoch.
 #[derive(Debug, Default)]
 pub struct Difference {
     /// The lines that only the older version has, best first.
-    pub removed: Vec<Arc<Line>>,
+    pub removed: Vec<Arc<UnrankedRow>>,
     /// The lines that only the newer version has, best first.
-    pub added: Vec<Arc<Line>>,
+    pub added: Vec<Arc<UnrankedRow>>,
     shifts: Vec<Shift>,
 }
 
@@ -26,12 +26,12 @@ struct Shift {
     ranks: RankShift,
 }
 
-/// Consecutive lines of an [`Order`].
+/// Consecutive lines of an [`RowOrder`].
 pub struct Window<'a> {
-    order: &'a Order,
+    order: &'a RowOrder,
     positions: Range<usize>,
     /// The first and the last line, unless there are none.
-    ends: Option<(&'a Arc<Line>, &'a Arc<Line>)>,
+    ends: Option<(&'a Arc<UnrankedRow>, &'a Arc<UnrankedRow>)>,
 }
 
 impl Difference {
@@ -91,7 +91,7 @@ impl Difference {
         self.added.len() + overall.map(|it| it.to + 1 - it.from).sum::<u32>() as usize
     }
 
-    fn add_shifts(&mut self, group: Option<&String>, old: &Order, gains: BTreeMap<Score, i64>) {
+    fn add_shifts(&mut self, group: Option<&String>, old: &RowOrder, gains: BTreeMap<Score, i64>) {
         let count = |worst: Score| old.0.partition_point(|line| line.score <= worst);
         let mut gains = gains.into_iter().filter(|it| it.1 != 0).peekable();
         let mut by = 0;
@@ -118,7 +118,7 @@ impl Difference {
 impl<'a> Window<'a> {
     /// Selects the lines at these positions, as far as they exist.
     #[must_use]
-    pub fn new(order: &'a Order, positions: Range<usize>) -> Self {
+    pub fn new(order: &'a RowOrder, positions: Range<usize>) -> Self {
         let end = positions.end.min(order.team_count());
         let positions = positions.start.min(end)..end;
         let at = |position: usize| Some(order.0.iter_from(position).next()?.0);
@@ -139,8 +139,8 @@ impl<'a> Window<'a> {
     pub fn without(
         &self,
         other: &Self,
-        changed: &'a [Arc<Line>],
-    ) -> BTreeMap<usize, &'a Arc<Line>> {
+        changed: &'a [Arc<UnrankedRow>],
+    ) -> BTreeMap<usize, &'a Arc<UnrankedRow>> {
         let order = self.order;
         let Range { start, end } = self.positions.clone();
         let (Some((first, last)), Some((its_first, its_last))) = (self.ends, other.ends) else {

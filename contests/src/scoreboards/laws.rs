@@ -18,7 +18,7 @@ use super::naive::RULES;
 use super::tests::{MINUTE, contest, scored};
 use super::*;
 use crate::kept::KeptResult;
-use crate::{Action, Scoring, Team};
+use crate::{ScheduleAction, Scoring, Team};
 
 const TEAMS: [&str; 2] = ["x", "a"];
 /// The points of the subtasks in two versions of each problem.
@@ -165,7 +165,7 @@ impl Game {
             }),
             Correction::Extend(by) => contest
                 .schedule
-                .act(Action::Extend(minutes(by)), Timestamp(0))
+                .apply_action(ScheduleAction::Extend(minutes(by)), Timestamp(0))
                 .unwrap(),
             Correction::Points(points) => contest.problems[0].points = Some(points),
             Correction::Rules(rules) => contest.settings.scoring = rules,
@@ -196,7 +196,7 @@ impl Game {
         let own = self.results.iter().filter(|it| {
             it.team == row.team_id
                 && it.problem == cell.problem_id
-                && self.contest.clock(&it.team).counts(it.received_at)
+                && self.contest.clock(&it.team).includes(it.received_at)
         });
         own.filter_map(KeptResult::current)
             .filter(|it| it.verdict == Verdict::Ac)
@@ -231,9 +231,9 @@ impl Game {
         for row in thawed.update(&mut board) {
             for cell in &row.problems {
                 let solves = |outcome: &Outcome| {
-                    let scale = Scale {
+                    let scale = ScoreScale {
                         max_score: outcome.max_score,
-                        ..Scale::default()
+                        ..ScoreScale::default()
                     };
                     scale.solves(outcome.verdict, outcome.score)
                 };
@@ -247,7 +247,7 @@ impl Game {
                 if let Some(total) = total {
                     let points = self
                         .contest
-                        .listing(&cell.problem_id)
+                        .problem_entry(&cell.problem_id)
                         .unwrap()
                         .full_points();
                     let scaled = total.score * f64::from(points) / 100.0;
@@ -270,7 +270,7 @@ impl Game {
     fn check_cell(&self, row: &Row, cell: &Cell) {
         let full = f64::from(
             self.contest
-                .listing(&cell.problem_id)
+                .problem_entry(&cell.problem_id)
                 .unwrap()
                 .full_points(),
         );
@@ -364,7 +364,7 @@ proptest! {
         let next = game.with(one.clone());
         let history = board.history().clone();
         let is_affected = history.is_affected(&game.contest, &next.contest);
-        let preview = history.rows_with(Arc::new(next.contest.clone()), &next.changes());
+        let preview = history.rows_after_changes(Arc::new(next.contest.clone()), &next.changes());
         prop_assert_eq!(&next.update(&mut board), &preview);
         let undone = if let Correction::Decide(which, _) = one {
             let of = which.get(&game.results).amendments.len().to_string();

@@ -23,7 +23,7 @@ pub(super) struct Score {
 
 /// A team's row without its ranks. Two lines are equal only if they are the same version.
 #[derive(Debug)]
-pub struct Line {
+pub struct UnrankedRow {
     /// The team. Only its fields that a row shows are up to date.
     pub team: Arc<Team>,
     /// Its results.
@@ -52,7 +52,7 @@ pub(super) struct Tried {
     pub(super) is_first: bool,
 }
 
-impl Line {
+impl UnrankedRow {
     pub(super) fn new(team: &Arc<Team>, tried: &[Tried], history: &History, revision: u64) -> Self {
         let settings = &history.contest.settings;
         let clock = history.contest.schedule.clock_of(team);
@@ -93,7 +93,7 @@ impl Line {
                 cells: cells.collect(),
             },
             score: Score {
-                tier: team.tier(),
+                tier: team.scoreboard_section(),
                 points: Reverse(points),
                 seconds,
                 last_solved,
@@ -156,7 +156,7 @@ impl Line {
     }
 }
 
-impl Ord for Line {
+impl Ord for UnrankedRow {
     fn cmp(&self, other: &Self) -> Ordering {
         self.score
             .cmp(&other.score)
@@ -164,19 +164,19 @@ impl Ord for Line {
     }
 }
 
-impl PartialOrd for Line {
+impl PartialOrd for UnrankedRow {
     fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
         Some(self.cmp(other))
     }
 }
 
-impl PartialEq for Line {
+impl PartialEq for UnrankedRow {
     fn eq(&self, other: &Self) -> bool {
         self.cmp(other).is_eq()
     }
 }
 
-impl Eq for Line {}
+impl Eq for UnrankedRow {}
 
 /// Whether a row shows the same of two versions of a team.
 pub(super) fn look_alike(one: &Team, other: &Team) -> bool {

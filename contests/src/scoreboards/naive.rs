@@ -10,7 +10,7 @@ use uuid::Uuid;
 
 use super::tests::{MINUTE, contest, ended, scored, submitted};
 use super::*;
-use crate::{Action, Medals, Scoring, Team, TeamStatus};
+use crate::{Medals, ScheduleAction, Scoring, Team, TeamStatus};
 
 const TEAMS: [&str; 4] = ["x", "a", "n", "late"];
 const PROBLEMS: [&str; 2] = ["p", "q"];
@@ -122,7 +122,7 @@ impl World {
             edit => {
                 self.edit(edit);
                 self.contest.update_overtime();
-                self.is_thawed &= self.contest.has_setup_of(board.contest());
+                self.is_thawed &= self.contest.has_same_setup(board.contest());
                 return board.edit(Arc::new(self.contest.clone()), Timestamp(0));
             }
         };
@@ -134,15 +134,20 @@ impl World {
         let schedule = &mut self.contest.schedule;
         match step {
             Step::Pause(minutes) if self.clock < 200 => {
-                for (action, wait) in [(Action::Pause, 30), (Action::Resume, minutes)] {
+                for (action, wait) in [
+                    (ScheduleAction::Pause, 30),
+                    (ScheduleAction::Resume, minutes),
+                ] {
                     self.clock += wait;
                     let now = Timestamp(self.clock * MINUTE);
-                    schedule.act(action, now).unwrap();
+                    schedule.apply_action(action, now).unwrap();
                 }
             }
             Step::Extend(minutes) => {
-                let by = Action::Extend(Duration::from_secs(minutes * 60));
-                schedule.act(by, Timestamp(self.clock * MINUTE)).unwrap();
+                let by = ScheduleAction::Extend(Duration::from_secs(minutes * 60));
+                schedule
+                    .apply_action(by, Timestamp(self.clock * MINUTE))
+                    .unwrap();
             }
             Step::Team(team, None) => drop(self.contest.teams.remove(&TEAMS[team].into())),
             Step::Team(team, Some(status)) => self.contest.teams.put(Team {
@@ -264,10 +269,10 @@ impl World {
                 .as_ref()
                 .is_some_and(|it| it.verdict != Verdict::Ce)
         };
-        let most = own.iter().map(|it| self.points(it)).fold(0.0, f64::max);
+        let max = own.iter().map(|it| self.points(it)).fold(0.0, f64::max);
         let best = own
             .iter()
-            .position(|it| most > 0.0 && self.points(it) == most);
+            .position(|it| max > 0.0 && self.points(it) == max);
         let counted = match scoring {
             Scoring::IoiLast => own.iter().rposition(|it| compiles(it)),
             _ => best,

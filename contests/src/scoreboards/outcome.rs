@@ -1,7 +1,7 @@
 //! What scoring needs to know about a judgement.
 
 use judging::amendments::{Amendment, OVERRIDE_MESSAGE, SubtaskScores};
-use judging::grading::{PartScore, Scale, Scheme};
+use judging::grading::{PartScore, ScoreScale, ScoringScheme};
 use judging::judgements::VerdictReport;
 use judging::packages::Subtask;
 use judging::verdicts::Verdict;
@@ -24,7 +24,8 @@ pub struct Outcome {
     pub subtasks: Vec<(String, f64)>,
     /// Whether the jury has set the verdict and the score.
     pub is_overridden: bool,
-    /// The [`Scheme::fingerprint`] of its subtasks. Results that an older release has kept lack it.
+    /// The [`ScoringScheme::fingerprint`] of its subtasks. Results that an older release has kept
+    /// lack it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub scheme: Option<u64>,
     /// For an override, the subtasks that the jury has named, or else the measured ones.
@@ -49,7 +50,12 @@ impl From<Verdict> for Outcome {
 impl Outcome {
     /// Returns the outcome of a judgement without its subtasks.
     #[must_use]
-    pub fn new(verdict: Verdict, score: Option<f64>, is_overridden: bool, scale: Scale) -> Self {
+    pub fn new(
+        verdict: Verdict,
+        score: Option<f64>,
+        is_overridden: bool,
+        scale: ScoreScale,
+    ) -> Self {
         Self {
             score: score.filter(|_| !scale.minimises),
             max_score: scale.max_score,
@@ -60,7 +66,7 @@ impl Outcome {
 
     /// Returns the outcome of a judgement, given the rules of the version that judged it.
     #[must_use]
-    pub fn of(report: &VerdictReport, scale: Scale, scheme: Option<&Scheme>) -> Self {
+    pub fn of(report: &VerdictReport, scale: ScoreScale, scheme: Option<&ScoringScheme>) -> Self {
         let is_overridden = report.message == OVERRIDE_MESSAGE;
         let mut outcome = Self::new(report.verdict, report.score, is_overridden, scale);
         if let (Some(_), Some(scheme)) = (outcome.score, scheme) {
@@ -81,7 +87,7 @@ impl Outcome {
     /// Adds the subtasks that the jury has named in these amendments of its submission.
     #[must_use]
     pub fn amended(mut self, amendments: &[Amendment]) -> Self {
-        if let Some(named) = SubtaskScores::named_in(amendments) {
+        if let Some(named) = SubtaskScores::latest_override(amendments) {
             (self.scheme, self.earned) = (Some(named.scheme), named.scores.clone());
         }
         self
@@ -112,8 +118,8 @@ impl Outcome {
 
     /// Returns the scale of its problem, if the outcome tells it. That of a problem that prefers
     /// lower scores is the one of a pass-fail problem.
-    pub(super) fn scale(&self) -> Option<Scale> {
-        (self.verdict == Verdict::Ac && !self.is_overridden).then(|| Scale {
+    pub(super) fn scale(&self) -> Option<ScoreScale> {
+        (self.verdict == Verdict::Ac && !self.is_overridden).then(|| ScoreScale {
             is_scored: self.score.is_some(),
             minimises: false,
             max_score: self.max_score,
@@ -121,7 +127,7 @@ impl Outcome {
         })
     }
 
-    /// Returns [`Scale::needs_full_score`]. It is derived from the subtasks, because they are
+    /// Returns [`ScoreScale::needs_full_score`]. It is derived from the subtasks, because they are
     /// stored with the result of a deleted submission.
     #[must_use]
     pub fn needs_full_score(&self) -> bool {
@@ -139,7 +145,7 @@ impl Outcome {
     /// Grades the subtasks again from the runs. Returns none unless their sum is the score. A
     /// subtask without a score counts as 0.
     #[must_use]
-    pub fn subtasks(report: &VerdictReport, scheme: &Scheme) -> Vec<PartScore> {
+    pub fn subtasks(report: &VerdictReport, scheme: &ScoringScheme) -> Vec<PartScore> {
         let Some(score) = report.score else {
             return Vec::new();
         };
@@ -154,7 +160,7 @@ impl Outcome {
 }
 
 /// Returns the subtasks that the runs have earned, unless the problem does not add them up.
-fn measured_subtasks(report: &VerdictReport, scheme: &Scheme) -> Vec<(String, f64)> {
+fn measured_subtasks(report: &VerdictReport, scheme: &ScoringScheme) -> Vec<(String, f64)> {
     let mut parts = scheme.part_scores(&report.runs);
     let whole = parts
         .iter()

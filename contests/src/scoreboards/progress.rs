@@ -1,7 +1,7 @@
 //! What a contest adds to the progress of a user.
 //!
-//! A single submission solves a problem if [`judging::grading::Scale::solves`] says so. Under rules
-//! that add subtasks, a team can also reach the full score with several submissions.
+//! A single submission solves a problem if [`judging::grading::ScoreScale::solves`] says so. Under
+//! rules that add subtasks, a team can also reach the full score with several submissions.
 //!
 //! **Invariant**: the total comes from the code that scores the boards, and has no frozen result.
 
@@ -12,7 +12,7 @@ use judging::verdicts::Verdict;
 
 use super::attempts::{Attempts, Rule};
 use super::points::to_score;
-use super::{History, Valuation};
+use super::{History, ProblemValuation};
 use crate::Scoring;
 
 /// What the submissions of a team to a problem are worth together.
@@ -44,16 +44,16 @@ impl History {
     ) -> Option<SubtaskTotal> {
         let contest = &self.contest;
         let scoring = Some(contest.settings.scoring).filter(|it| it.adds_subtasks())?;
-        let listed = contest.listing(problem)?;
-        let valuation = Valuation::of(contest, listed).unscaled();
+        let listed = contest.problem_entry(problem)?;
+        let valuation = ProblemValuation::of(contest, listed).unscaled();
         let rule = Rule { scoring, valuation };
         let clock = contest.schedule.clock_of(contest.teams.get(team)?);
         let mut attempts = Attempts::default();
         for (id, entry) in self.entries_of(team) {
             let counts = entry.problem.name_for(&contest.tenant) == listed.id.as_str()
-                && clock.counts(entry.at)
+                && clock.includes(entry.at)
                 && !contest.excludes(id, team)
-                && !contest.schedule.hides(entry.at, now);
+                && !contest.schedule.hides_verdict(entry.at, now);
             if let Some((_, outcome)) = &entry.judged
                 && outcome.verdict == Verdict::Ac
                 && counts

@@ -9,7 +9,7 @@ use std::sync::Arc;
 
 use judging::ids::TeamId;
 
-use super::lines::{Line, Score};
+use super::lines::{Score, UnrankedRow};
 use super::{CompactRow, GroupRank, ProblemTotals, Row};
 use crate::{Contest, SharedMap};
 
@@ -17,19 +17,19 @@ use crate::{Contest, SharedMap};
 #[derive(Clone, Debug, Default)]
 pub struct Standings {
     /// The whole board.
-    pub all: Order,
+    pub all: RowOrder,
     /// The teams of each group, by its name.
-    pub groups: SharedMap<String, Order>,
+    pub groups: SharedMap<String, RowOrder>,
     /// The teams of each organisation, by its name.
-    pub organizations: SharedMap<String, Order>,
-    by_id: SharedMap<TeamId, Arc<Line>>,
+    pub organizations: SharedMap<String, RowOrder>,
+    by_id: SharedMap<TeamId, Arc<UnrankedRow>>,
     columns: Vec<Column>,
-    first_solvers: Order,
+    first_solvers: RowOrder,
 }
 
 /// Lines, best first. Tied teams are sorted by name.
 #[derive(Clone, Debug, Default)]
-pub struct Order(pub(super) SharedMap<Arc<Line>, ()>);
+pub struct RowOrder(pub(super) SharedMap<Arc<UnrankedRow>, ()>);
 
 /// How the ranked teams have fared with one problem.
 #[derive(Clone, Debug, Default)]
@@ -40,7 +40,7 @@ struct Column {
     minutes: SharedMap<u64, usize>,
 }
 
-impl Order {
+impl RowOrder {
     /// Returns the number of lines.
     #[must_use]
     pub fn team_count(&self) -> usize {
@@ -48,30 +48,33 @@ impl Order {
     }
 
     /// Returns all lines.
-    pub fn lines(&self) -> impl Iterator<Item = &Arc<Line>> {
+    pub fn lines(&self) -> impl Iterator<Item = &Arc<UnrankedRow>> {
         self.0.keys()
     }
 
     /// Returns the lines at these positions, which are counted from 0.
-    pub fn slice(&self, positions: Range<usize>) -> impl Iterator<Item = (usize, &Arc<Line>)> {
+    pub fn slice(
+        &self,
+        positions: Range<usize>,
+    ) -> impl Iterator<Item = (usize, &Arc<UnrankedRow>)> {
         let lines = self.0.iter_from(positions.start).map(|it| it.0);
         positions.zip(lines)
     }
 
     /// Returns the number of lines that precede `line`.
     #[must_use]
-    pub fn position(&self, line: &Line) -> usize {
+    pub fn position(&self, line: &UnrankedRow) -> usize {
         self.0.partition_point(|other| **other < *line)
     }
 
     /// Returns whether it has this version of a line.
     #[must_use]
-    pub fn contains(&self, line: &Line) -> bool {
+    pub fn contains(&self, line: &UnrankedRow) -> bool {
         self.0.contains_key(line)
     }
 
     /// Adds or removes a line.
-    pub fn set(&mut self, line: &Arc<Line>, is_added: bool) {
+    pub fn set(&mut self, line: &Arc<UnrankedRow>, is_added: bool) {
         match is_added {
             true => self.0.insert(Arc::clone(line), ()),
             false => self.0.remove(line),
@@ -79,9 +82,10 @@ impl Order {
     }
 
     /// Returns the first line, and those with points up to a rank.
-    fn leaders(&self, last_rank: usize) -> impl Iterator<Item = &Arc<Line>> {
-        let leads =
-            move |line: &Line| line.has_points() && self.rank(line.score) as usize <= last_rank;
+    fn leaders(&self, last_rank: usize) -> impl Iterator<Item = &Arc<UnrankedRow>> {
+        let leads = move |line: &UnrankedRow| {
+            line.has_points() && self.rank(line.score) as usize <= last_rank
+        };
         self.lines()
             .enumerate()
             .take_while(move |(at, it)| *at == 0 || leads(it))
@@ -103,13 +107,13 @@ impl Standings {
 
     /// Returns the line of a team.
     #[must_use]
-    pub fn get(&self, team: &TeamId) -> Option<&Arc<Line>> {
+    pub fn get(&self, team: &TeamId) -> Option<&Arc<UnrankedRow>> {
         self.by_id.get(team)
     }
 
     /// Returns the rank of a line, and its rank in each of its groups.
     #[must_use]
-    pub fn ranks(&self, line: &Line) -> (u32, Vec<GroupRank>) {
+    pub fn ranks(&self, line: &UnrankedRow) -> (u32, Vec<GroupRank>) {
         let groups = line.team.groups.iter().map(|name| GroupRank {
             name: name.clone(),
             rank: self.groups.get(name).map_or(1, |it| it.rank(line.score)),
@@ -143,7 +147,7 @@ impl Standings {
         lines.into_iter().map(move |line| self.row(line, contest))
     }
 
-    pub(super) fn row(&self, line: &Line, contest: &Contest) -> Row {
+    pub(super) fn row(&self, line: &UnrankedRow, contest: &Contest) -> Row {
         Row {
             problems: line.cells(contest),
             ..self.row_without_cells(line, contest)
@@ -152,7 +156,7 @@ impl Standings {
 
     /// Returns the row of a line, whose `problems` are empty.
     #[must_use]
-    pub fn row_without_cells(&self, line: &Line, contest: &Contest) -> Row {
+    pub fn row_without_cells(&self, line: &UnrankedRow, contest: &Contest) -> Row {
         let (rank, groups) = self.ranks(line);
         let team = &line.team;
         let results = &line.results;
@@ -176,7 +180,7 @@ impl Standings {
 
     /// Returns the compact row of a line. `position` is counted from 0.
     #[must_use]
-    pub fn compact_row(&self, line: &Line, position: usize, has_cells: bool) -> CompactRow {
+    pub fn compact_row(&self, line: &UnrankedRow, position: usize, has_cells: bool) -> CompactRow {
         let (rank, groups) = self.ranks(line);
         let team = &line.team;
         let results = &line.results;
@@ -213,7 +217,7 @@ impl Standings {
     }
 
     /// Adds, replaces or removes the line of a team.
-    pub(super) fn set(&mut self, team: &TeamId, line: Option<Line>) {
+    pub(super) fn set(&mut self, team: &TeamId, line: Option<UnrankedRow>) {
         let new = line.map(Arc::new);
         let old = match &new {
             Some(line) => self.by_id.insert(team.clone(), Arc::clone(line)),
@@ -226,7 +230,7 @@ impl Standings {
         }
     }
 
-    fn index(&mut self, line: &Arc<Line>, is_added: bool) {
+    fn index(&mut self, line: &Arc<UnrankedRow>, is_added: bool) {
         self.all.set(line, is_added);
         if line.results.cells.iter().any(|it| it.first_to_solve) {
             self.first_solvers.set(line, is_added);

@@ -5,13 +5,13 @@ use std::collections::BTreeMap;
 use judging::ids::TeamId;
 use serde::{Deserialize, Serialize};
 
-use super::{History, Valuation};
+use super::{History, ProblemValuation};
 use crate::Scoring;
 use crate::schedule::millis;
 
 /// The data of the extra event in an exported feed.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Supplement {
+pub struct FeedSupplement {
     /// The rules.
     pub scoring: Scoring,
     /// Their [version](crate::Settings::scoring_version). Without it, that is 1.
@@ -32,7 +32,7 @@ pub struct Supplement {
     pub clocks: BTreeMap<TeamId, [i64; 2]>,
 }
 
-impl Supplement {
+impl FeedSupplement {
     /// The type of the event.
     pub const EVENT_TYPE: &str = "gavel-scoring";
 }
@@ -40,14 +40,14 @@ impl Supplement {
 impl History {
     /// Returns what is needed besides the event feed to compute this scoreboard.
     #[must_use]
-    pub fn supplement(&self) -> Supplement {
+    pub fn supplement(&self) -> FeedSupplement {
         let settings = &self.contest.settings;
         let mut subtasks = BTreeMap::new();
         let mut versions = BTreeMap::new();
         let valued = self.entries.iter().filter_map(|(id, entry)| {
             let contest = &self.contest;
             let outcome = &entry.judged.as_ref()?.1;
-            let valuation = Valuation::of(contest, contest.listing(&entry.problem)?);
+            let valuation = ProblemValuation::of(contest, contest.problem_entry(&entry.problem)?);
             let matters =
                 settings.scoring != Scoring::Icpc && !contest.schedule.excludes(*id, &entry.team);
             matters.then(|| (id.to_string(), valuation.apply(outcome)))
@@ -71,7 +71,7 @@ impl History {
                 [start, end].map(|at| millis(schedule.elapsed(at))),
             ))
         });
-        Supplement {
+        FeedSupplement {
             scoring: settings.scoring,
             clocks: clocks.collect(),
             penalty_time: settings.penalty(),

@@ -5,8 +5,8 @@ use judging::verdicts::Verdict;
 use uuid::Uuid;
 
 use super::*;
-use crate::records::{Assembly, split_key, writes};
-use crate::{Action, Scoring};
+use crate::records::{ContestAssembler, diff_writes, split_key};
+use crate::{ScheduleAction, Scoring};
 
 pub(super) const MINUTE: i64 = 60_000;
 
@@ -283,13 +283,16 @@ fn a_pause_is_no_contest_time_and_the_past_can_be_shown() {
         judged(2, 1, Verdict::Ac),
     ]);
     let mut paused = contest();
-    for (action, minute) in [(Action::Pause, 10), (Action::Resume, 40)] {
+    for (action, minute) in [(ScheduleAction::Pause, 10), (ScheduleAction::Resume, 40)] {
         let now = Timestamp(minute * MINUTE);
-        paused.schedule.act(action, now).unwrap();
+        paused.schedule.apply_action(action, now).unwrap();
     }
     assert!(board.edit(Arc::new(paused), Timestamp(0)));
     assert_eq!(board.rows(View::Jury)[0].total_time, 20 + 20);
-    let past = board.history().clone().until(Timestamp(50 * MINUTE));
+    let past = board
+        .history()
+        .clone()
+        .scoreboard_until(Timestamp(50 * MINUTE));
     assert!(print(&past.rows(View::Jury)).starts_with("1 Argon 0 0 A1/1/0 "));
 }
 
@@ -337,10 +340,10 @@ fn subtasks_with_fractional_points_add_up_to_the_full_score() {
 fn a_submission_that_is_stored_after_finalising_counts_only_after_reopening() {
     for count in [0, 450] {
         let mut board = board(&[]);
-        let mut assembly = Assembly::default();
+        let mut assembly = ContestAssembler::default();
         let now = Timestamp(i64::MAX);
         let mut store = |old: Option<&Contest>, new: &Contest| {
-            for write in writes(old, new).concat() {
+            for write in diff_writes(old, new).concat() {
                 assembly.set(split_key(&write.key).1, &write.value).unwrap();
             }
             Arc::new(assembly.contest(&new.id).unwrap())
@@ -351,7 +354,10 @@ fn a_submission_that_is_stored_after_finalising_counts_only_after_reopening() {
         }
         let mut contest = contest();
         let rows = board.rows(View::Jury);
-        contest.schedule.act(Action::Finalise, now).unwrap();
+        contest
+            .schedule
+            .apply_action(ScheduleAction::Finalise, now)
+            .unwrap();
         contest.schedule.final_entries = Some(board.final_entries());
         // One arrives before the commit, and one after it.
         board.apply(&submitted(1000, "a", "p", MINUTE));
@@ -360,12 +366,21 @@ fn a_submission_that_is_stored_after_finalising_counts_only_after_reopening() {
         board.apply(&submitted(1001, "n", "p", MINUTE));
         board.apply(&judged(1001, 1, Verdict::Ac));
         assert_eq!(board.rows(View::Jury), rows);
-        assert_eq!(board.excluded().len(), 2);
+        assert_eq!(board.excluded_submissions().len(), 2);
 
-        contest.schedule.act(Action::Reopen, now).unwrap();
+        contest
+            .schedule
+            .apply_action(ScheduleAction::Reopen, now)
+            .unwrap();
         board.edit(store(Some(&*finalised), &contest), now);
         assert_eq!(board.rows(View::Jury)[0].num_solved, 1);
-        assert_eq!((board.excluded().len(), board.unsettled().len()), (0, 1));
+        assert_eq!(
+            (
+                board.excluded_submissions().len(),
+                board.unjudged_submissions().len()
+            ),
+            (0, 1)
+        );
     }
 }
 

@@ -2,7 +2,7 @@
 
 use std::borrow::Cow;
 
-use judging::grading::Scale;
+use judging::grading::ScoreScale;
 use judging::verdicts::Verdict;
 
 use super::Outcome;
@@ -11,7 +11,7 @@ use crate::{Contest, ContestProblem, Scoring};
 
 /// What one problem is worth in one contest.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Valuation {
+pub struct ProblemValuation {
     /// The points for an accepted submission without a score.
     pub points: u32,
     /// Whether the organiser has set them.
@@ -24,7 +24,7 @@ pub struct Valuation {
     pub(super) is_exact: bool,
 }
 
-impl Valuation {
+impl ProblemValuation {
     /// Returns the valuation of one of a contest's problems.
     #[must_use]
     pub fn of(contest: &Contest, listed: &ContestProblem) -> Self {
@@ -48,16 +48,16 @@ impl Valuation {
 
     /// Returns the points for the full score, or `None` if scores are unbounded.
     #[must_use]
-    pub fn full_score(self, scale: Scale) -> Option<f64> {
+    pub fn full_score(self, scale: ScoreScale) -> Option<f64> {
         if !scale.is_scored || scale.minimises {
             return Some(self.points.into());
         }
-        let most = scale.max_score?;
-        Some(self.given().filter(|_| most > 0.0).unwrap_or(most))
+        let max = scale.max_score?;
+        Some(self.given().filter(|_| max > 0.0).unwrap_or(max))
     }
 
     /// Returns the score that solves the problem under ICPC rules, given two fields of its
-    /// [`Scale`]. `None` means any positive score.
+    /// [`ScoreScale`]. `None` means any positive score.
     #[must_use]
     pub fn required_score(self, max_score: Option<f64>, needs_full_score: bool) -> Option<f64> {
         max_score.filter(|_| needs_full_score || !self.is_legacy)
@@ -67,7 +67,7 @@ impl Valuation {
     #[must_use]
     pub fn apply(self, outcome: &Outcome) -> Cow<'_, Outcome> {
         let mut valued = Cow::Borrowed(outcome);
-        let most = outcome.max_score.filter(|it| *it > 0.0);
+        let max = outcome.max_score.filter(|it| *it > 0.0);
         if outcome.verdict != Verdict::Ac {
             return valued;
         }
@@ -76,15 +76,15 @@ impl Valuation {
         }
         if outcome.is_overridden && self.converts {
             // The points may have been lowered since the override.
-            let limit = most.or(self.given()).unwrap_or(f64::INFINITY);
-            valued.to_mut().score = outcome.score.map(|it| it.min(limit)).or(most);
+            let limit = max.or(self.given()).unwrap_or(f64::INFINITY);
+            valued.to_mut().score = outcome.score.map(|it| it.min(limit)).or(max);
         }
-        match (valued.score, most, self.given()) {
+        match (valued.score, max, self.given()) {
             (None, Some(_), _) => valued.to_mut().max_score = None,
-            (Some(score), Some(most), Some(points)) => {
-                let scaled = |it: f64| match to_points(it) == to_points(most) {
+            (Some(score), Some(max), Some(points)) => {
+                let scaled = |it: f64| match to_points(it) == to_points(max) {
                     true => points,
-                    false => it * points / most,
+                    false => it * points / max,
                 };
                 let valued = valued.to_mut();
                 valued.score = Some(match self.is_exact {
@@ -134,7 +134,11 @@ mod tests {
                 is_overridden,
                 ..Verdict::Ac.into()
             };
-            let value = |it: &Contest| Valuation::of(it, &it.problems[0]).apply(&outcome).score;
+            let value = |it: &Contest| {
+                ProblemValuation::of(it, &it.problems[0])
+                    .apply(&outcome)
+                    .score
+            };
             let mut contest = contest();
             (contest.settings.scoring, contest.problems[0].points) = (Scoring::Ioi, points);
             assert_eq!(value(&contest), expected, "{outcome:?}");

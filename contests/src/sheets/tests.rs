@@ -76,7 +76,7 @@ fn a_damaged_table_is_refused() {
 proptest! {
     #[test]
     fn a_written_cell_comes_back(cell in "[=@a\",;ä][-=a\",;\t\n ä]{0,8}z") {
-        let file = format!("Team,Room\n\"{}\",1\n", as_text(&cell).replace('"', "\"\""));
+        let file = format!("Team,Room\n\"{}\",1\n", escape_cell(&cell).replace('"', "\"\""));
         let sheet = read(file.as_bytes()).unwrap();
         prop_assert_eq!(&sheet.rows[0].cells, &[cell, "1".to_owned()]);
     }

@@ -254,8 +254,8 @@ fn fill(rows: &mut [Row], range: Dimensions, context: &mut Context) -> Result<()
     Ok(())
 }
 
-fn within(count: usize, most: usize, what: &'static str) -> Result<(), SheetError> {
-    (count <= most).then_some(()).ok_or(TooMuch(most, what))
+fn within(count: usize, max: usize, what: &'static str) -> Result<(), SheetError> {
+    (count <= max).then_some(()).ok_or(TooMuch(max, what))
 }
 
 #[cfg(test)]

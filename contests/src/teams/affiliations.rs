@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, HashMap};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::{Keyed, Team, Teams};
+use super::{IdMap, Team, Teams};
 use crate::contest_api::{hashed_identifier, identifier, without_nulls};
 
 /// The most organisations of a contest, and the most groups.
@@ -24,22 +24,22 @@ pub struct Affiliation {
 
 /// Finds the ids of either the organisations or the groups of a contest.
 struct Index<'a> {
-    records: &'a Keyed<Affiliation>,
+    records: &'a IdMap<Affiliation>,
     by_name: HashMap<&'a str, &'a str>,
 }
 
 /// Describes teams, organisations and groups as the Contest API and contest packages do.
-pub struct Directory<'a> {
+pub struct AffiliationDirectory<'a> {
     teams: &'a Teams,
     organizations: Index<'a>,
     groups: Index<'a>,
 }
 
 /// Organisations or groups by their id, each as an object and with its teams.
-pub type Listing<'a> = BTreeMap<String, (Value, Vec<&'a Team>)>;
+pub type AffiliationListing<'a> = BTreeMap<String, (Value, Vec<&'a Team>)>;
 
 impl<'a> Index<'a> {
-    fn new(records: &'a Keyed<Affiliation>) -> Self {
+    fn new(records: &'a IdMap<Affiliation>) -> Self {
         let by_name = records.iter().map(|(id, it)| (&*it.name, &**id)).collect();
         Self { records, by_name }
     }
@@ -60,8 +60,8 @@ impl<'a> Index<'a> {
         &self,
         uses: impl Iterator<Item = (&'a Team, &'a str, Option<&'a str>)>,
         object: impl Fn(&str, &str) -> Value,
-    ) -> Listing<'a> {
-        let mut all = Listing::new();
+    ) -> AffiliationListing<'a> {
+        let mut all = AffiliationListing::new();
         for (id, record) in self.records.iter() {
             let mut data = object(id, &record.name);
             for (property, value) in &record.properties {
@@ -78,7 +78,7 @@ impl<'a> Index<'a> {
     }
 }
 
-impl<'a> Directory<'a> {
+impl<'a> AffiliationDirectory<'a> {
     /// Indexes the records of these teams.
     #[must_use]
     pub fn new(teams: &'a Teams) -> Self {
@@ -97,7 +97,7 @@ impl<'a> Directory<'a> {
 
     /// Returns all groups.
     #[must_use]
-    pub fn groups(&self) -> Listing<'a> {
+    pub fn groups(&self) -> AffiliationListing<'a> {
         let teams = self.teams.in_order().into_iter();
         let uses = teams.flat_map(|team| team.groups.iter().map(move |it| (&**team, &**it, None)));
         self.groups
@@ -106,7 +106,7 @@ impl<'a> Directory<'a> {
 
     /// Returns all organisations.
     #[must_use]
-    pub fn organizations(&self) -> Listing<'a> {
+    pub fn organizations(&self) -> AffiliationListing<'a> {
         let uses = self.teams.in_order().into_iter().filter_map(|team| {
             let name = team.organization.as_deref()?;
             Some((&**team, name, team.organization_id.as_deref()))

@@ -4,15 +4,15 @@ use crate::SharedMap;
 
 /// Values by their id. Versions of a contest share those that did not change.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Keyed<T>(SharedMap<String, T>);
+pub struct IdMap<T>(SharedMap<String, T>);
 
-impl<T> Default for Keyed<T> {
+impl<T> Default for IdMap<T> {
     fn default() -> Self {
         Self(SharedMap::default())
     }
 }
 
-impl<T> std::ops::Deref for Keyed<T> {
+impl<T> std::ops::Deref for IdMap<T> {
     type Target = SharedMap<String, T>;
 
     fn deref(&self) -> &Self::Target {
@@ -20,7 +20,7 @@ impl<T> std::ops::Deref for Keyed<T> {
     }
 }
 
-impl<T: Clone + Eq> Keyed<T> {
+impl<T: Clone + Eq> IdMap<T> {
     /// Replaces or removes a value.
     pub fn set(&mut self, id: &str, value: Option<T>) {
         if self.0.get(id) != value.as_ref() {

@@ -172,7 +172,12 @@ fn declared(task: &Settings<'_>, kind: &str, outline: &Outline) -> Result<Vec<Su
     let mut subtasks = Vec::new();
     let mut next = 0;
     for (row, name) in rows.iter().zip(names(outline, rows.len())) {
-        let wrong = |why: &str| task.error(format!("{} in {PARAMETERS} {why}", yaml::shown(row)));
+        let wrong = |why: &str| {
+            task.error(format!(
+                "{} in {PARAMETERS} {why}",
+                yaml::display_value(row)
+            ))
+        };
         // A row is a list or a map.
         let field = |index: usize| row.get(FIELDS[index]).unwrap_or(&row[index]);
         let keys = row
@@ -203,7 +208,7 @@ fn declared(task: &Settings<'_>, kind: &str, outline: &Outline) -> Result<Vec<Su
 fn members(selector: &Value, next: &mut usize, count: usize) -> Result<Vec<usize>, &'static str> {
     const TOO_MANY: &str = "has more tests than n_input";
     const PATTERN: &str = "has a pattern that is invalid or too complex";
-    let number = |value| usize::try_from(yaml::whole(value)?).ok();
+    let number = |value| usize::try_from(yaml::whole_number(value)?).ok();
     let mut tests = Vec::new();
     match selector {
         Value::Number(_) => {

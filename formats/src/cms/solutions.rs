@@ -3,7 +3,7 @@
 use judging::verdicts::Verdict::{Ac, Mle, Rte, Tle, Wa};
 
 use crate::model::scoring::Subtask;
-use crate::model::{Expected, Problem, Solution};
+use crate::model::{ExpectedResult, Problem, Solution};
 use crate::olympiad::{
     MAX_SOLUTIONS, Result, full_score, graders, programs, split_extension, within,
 };
@@ -30,7 +30,7 @@ pub(super) fn read(source: &Source, problem: &Problem) -> Result<Vec<Solution>> 
             continue;
         }
         if solutions.len() == MAX_SOLUTIONS {
-            return Err(source.too_many("sol", "solutions", MAX_SOLUTIONS as u64));
+            return Err(source.limit_error("sol", "solutions", MAX_SOLUTIONS as u64));
         }
         let Some(program) = graders::solution(source, &path, graders)? else {
             continue;
@@ -58,7 +58,7 @@ fn checks(
     path: &str,
     subtasks: &[Subtask],
     steps: &mut usize,
-) -> Result<Vec<Expected>> {
+) -> Result<Vec<ExpectedResult>> {
     let text = source.text_of(&programs::source_file(source, path)?)?;
     let mut found = vec![Vec::new(); subtasks.len()];
     for (_, check) in text.lines().filter_map(|line| line.split_once("@check-")) {
@@ -95,18 +95,18 @@ fn checks(
     Ok(found.concat())
 }
 
-fn expectation(kind: &str) -> Option<Expected> {
+fn expectation(kind: &str) -> Option<ExpectedResult> {
     Some(match kind {
         "accepted" => full_score(),
         // A run with a partial score counts as both verdicts.
-        "partial-score" => Expected::verdicts(&[Ac], &[Wa]),
-        "wrong-answer" => Expected::verdicts(&[], &[Wa]),
-        "time-limit-exceeded" | "wall-time-limit-exceeded" => Expected::verdicts(&[], &[Tle]),
-        "memory-limit-exceeded" => Expected::verdicts(&[], &[Mle]),
-        "runtime-error" => Expected::verdicts(&[], &[Rte]),
-        "zero" => Expected {
+        "partial-score" => ExpectedResult::verdicts(&[Ac], &[Wa]),
+        "wrong-answer" => ExpectedResult::verdicts(&[], &[Wa]),
+        "time-limit-exceeded" | "wall-time-limit-exceeded" => ExpectedResult::verdicts(&[], &[Tle]),
+        "memory-limit-exceeded" => ExpectedResult::verdicts(&[], &[Mle]),
+        "runtime-error" => ExpectedResult::verdicts(&[], &[Rte]),
+        "zero" => ExpectedResult {
             score: Some((0.0, 0.0)),
-            ..Expected::default()
+            ..ExpectedResult::default()
         },
         _ => return None,
     })

@@ -3,7 +3,7 @@
 use judging::yaml;
 
 use super::init::{self, Levels};
-use crate::model::scoring::{Aggregation, Member, PassRule, Scoring, Subtask};
+use crate::model::scoring::{Aggregation, PassRule, Scoring, Subtask, SubtaskTest};
 use crate::nodes::{Node, Result};
 
 /// The cases of a problem in judging order, and how they are scored.
@@ -68,7 +68,7 @@ impl<'a> Cases<'a> {
             "dependencies",
             "the numbers of earlier batches",
             |value| {
-                yaml::whole(value)
+                yaml::whole_number(value)
                     .filter(|it| earlier.contains(it))
                     .map(batch_name)
             },
@@ -95,7 +95,7 @@ impl<'a> Cases<'a> {
         above: &Levels<'a>,
         cases: &[Node<'a>],
         are_pretests: bool,
-    ) -> Result<Vec<Member>> {
+    ) -> Result<Vec<SubtaskTest>> {
         let mut members = Vec::new();
         for case in cases {
             if case.mentions("batched") {
@@ -112,7 +112,7 @@ impl<'a> Cases<'a> {
             if points == 0.0 {
                 self.scoring.stop_on_failure.push(test);
             }
-            members.push(Member {
+            members.push(SubtaskTest {
                 test,
                 points: Some(points),
             });

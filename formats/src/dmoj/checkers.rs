@@ -146,7 +146,7 @@ fn floats(args: &Node<'_>, error: FloatError) -> Result<Preset> {
 
 fn linematches(args: &Node<'_>) -> Result<Preset> {
     let mut weights = args.many("point_distribution", "a list of whole numbers", |value| {
-        u32::try_from(yaml::whole(value)?).ok()
+        u32::try_from(yaml::whole_number(value)?).ok()
     })?;
     if weights.is_empty() {
         weights.push(1);

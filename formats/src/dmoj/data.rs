@@ -90,7 +90,7 @@ fn origins(
     if generator >= MAX_GENERATORS {
         return Err(files
             .source
-            .too_many(init::PATH, "generators", MAX_GENERATORS as u64));
+            .limit_error(init::PATH, "generators", MAX_GENERATORS as u64));
     }
     let level = case.of("generator_in");
     let (input, is_legacy) = match (input, level.text("generator_in")?) {

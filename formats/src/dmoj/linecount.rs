@@ -3,7 +3,7 @@
 use super::init;
 use crate::model::Problem;
 use crate::model::judging::Preset;
-use crate::model::scoring::{Aggregation, Member, PassRule, Subtask};
+use crate::model::scoring::{Aggregation, PassRule, Subtask, SubtaskTest};
 use crate::source::Source;
 
 /// Returns whether a test is judged by `linecount`.
@@ -39,7 +39,10 @@ pub(super) fn adapt(source: &Source, problem: &mut Problem) {
                 name,
                 points: Some(0.0),
                 aggregation: Aggregation::Min,
-                tests: earlier.iter().map(|it| Member::from(it.test)).collect(),
+                tests: earlier
+                    .iter()
+                    .map(|it| SubtaskTest::from(it.test))
+                    .collect(),
             });
         }
         problem.scoring.subtasks.push(subtask);

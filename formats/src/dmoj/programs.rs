@@ -60,7 +60,7 @@ impl Sources {
     pub(super) fn load(&self, source: &Source) -> Result<Program> {
         let mut program = source.program(&self.main)?;
         for path in &self.others {
-            program = program.with(&[source.named(path)?]);
+            program = program.with_files(&[source.named_file(path)?]);
             if c_family(path).is_some() {
                 program.other_sources.push(base_name(path).to_owned());
             }

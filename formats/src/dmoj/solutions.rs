@@ -6,7 +6,7 @@ use serde_json::{Map, Value};
 
 use super::{linecount, programs};
 use crate::model::scoring::Aggregation;
-use crate::model::{Expected, Problem, Program, Solution};
+use crate::model::{ExpectedResult, Problem, Program, Solution};
 use crate::nodes;
 use crate::nodes::{Document, Node, Result};
 use crate::source::{Source, base_name};
@@ -25,7 +25,7 @@ pub(super) fn read(source: &Source, problem: &Problem) -> Result<Vec<Solution>> 
             Err(error) => source.warn(&format!("tests/{name}"), format!("is left out: {error}")),
         }
         if solutions.len() > MAX_SOLUTIONS {
-            return Err(source.too_many("tests", "solutions", MAX_SOLUTIONS as u64));
+            return Err(source.limit_error("tests", "solutions", MAX_SOLUTIONS as u64));
         }
     }
     // Gavel calls a case with partial points accepted.
@@ -95,8 +95,8 @@ fn check_environment(settings: &Node<'_>) -> Result<()> {
 }
 
 /// Permits what any case may get, and requires the first failure.
-fn verdicts(settings: &Node<'_>, cases: usize) -> Result<Expected> {
-    let mut expected = Expected::default();
+fn verdicts(settings: &Node<'_>, cases: usize) -> Result<ExpectedResult> {
+    let mut expected = ExpectedResult::default();
     for case in 0..cases {
         let own = of_case(settings, "cases", case).or(settings.value("expect"));
         let allowed = own.map_or(Some(vec![Ac]), codes).ok_or_else(|| {

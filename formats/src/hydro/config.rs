@@ -53,7 +53,7 @@ impl<'a> TestData<'a> {
     }
 
     pub(super) fn named(&self, name: &str) -> Result<NamedFile> {
-        self.source.named(&self.path(name))
+        self.source.named_file(&self.path(name))
     }
 
     pub(super) fn file_or_empty(&self, name: Option<&str>) -> Result<Content> {

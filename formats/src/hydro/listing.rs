@@ -82,7 +82,7 @@ fn group(node: &Node<'_>) -> Result<Group> {
     Ok(Group {
         settings: settings(node, "type if cases")?,
         aggregation: aggregation.unwrap_or(Aggregation::Min),
-        requires: node.many("if", "the ids of subtasks", yaml::whole)?,
+        requires: node.many("if", "the ids of subtasks", yaml::whole_number)?,
         cases: cases(node)?,
     })
 }

@@ -50,11 +50,11 @@ pub(super) fn read(
 }
 
 fn communication(config: &Node<'_>) -> Result<Communication> {
-    let most = Communication::MAX_PROCESSES;
+    let max = Communication::MAX_PROCESSES;
     let processes = u32::try_from(config.whole("num_processes")?.unwrap_or(2)).ok();
     let processes = processes
-        .filter(|it| (1..=most).contains(it))
-        .ok_or_else(|| config.unsupported("num_processes", &format!("must be 1 to {most}")))?;
+        .filter(|it| (1..=max).contains(it))
+        .ok_or_else(|| config.unsupported("num_processes", &format!("must be 1 to {max}")))?;
     Ok(Communication {
         index_argument: true,
         time_per_process: true,
@@ -140,7 +140,7 @@ fn program(data: &TestData<'_>, config: &Node<'_>, key: &str) -> Result<Program>
     if text.contains("testlib.h") && data.source.is_file(&data.path("testlib.h")) {
         others.push(data.named("testlib.h")?);
     }
-    Ok(language.program(file).with(&others))
+    Ok(language.program(file).with_files(&others))
 }
 
 fn extra_files(data: &TestData<'_>, config: &Node<'_>, key: &str) -> Result<Vec<NamedFile>> {

@@ -38,7 +38,7 @@ pub(super) fn read(source: &Source, kind: Kind, problem: &mut Problem) -> Result
         texts = by_language(content);
     }
     if texts.len() > MAX_COUNT {
-        return Err(source.too_many("", "statements", MAX_COUNT as u64));
+        return Err(source.limit_error("", "statements", MAX_COUNT as u64));
     }
     problem.attachments = source.files_below("additional_file")?;
     let renamed = add_images(problem);
@@ -112,9 +112,9 @@ fn of_files(source: &Source, problem: &mut Problem) -> Result<BTreeMap<String, S
         let language = middle.strip_prefix(['_', '.']).and_then(language_code);
         match (extension, language) {
             (_, None) if !middle.is_empty() => {}
-            ("md", None) => texts.extend(by_language(source.shown_text_of(&file.content)?)),
+            ("md", None) => texts.extend(by_language(source.display_text_of(&file.content)?)),
             ("md", Some(language)) => {
-                _ = texts.insert(language, source.shown_text_of(&file.content)?)
+                _ = texts.insert(language, source.display_text_of(&file.content)?)
             }
             ("pdf", language) => problem.statements.push(Statement {
                 language: language.unwrap_or_else(|| "en".to_owned()),

@@ -6,7 +6,7 @@ use std::time::Duration;
 use super::config::TestData;
 use super::listing::{Case, Group};
 use crate::model::judging::Protocol;
-use crate::model::scoring::{Aggregation, Member, PassRule, Subtask};
+use crate::model::scoring::{Aggregation, PassRule, Subtask, SubtaskTest};
 use crate::model::{Answer, Content, Input, Problem, Test};
 use crate::nodes::{Node, Result};
 use crate::source::base_name;
@@ -42,7 +42,7 @@ pub(super) fn add(
     if groups.len() > MAX_SUBTASKS {
         return Err(data
             .source
-            .too_many(data.dir, "subtasks", MAX_SUBTASKS as u64));
+            .limit_error(data.dir, "subtasks", MAX_SUBTASKS as u64));
     }
     let scores = share(100.0, groups.iter().map(|it| it.settings.score));
     let mut tests = Tests {
@@ -142,7 +142,7 @@ impl Tests<'_> {
             _ => own.map(|it| it.unwrap_or(score)).collect(),
         };
         let least = scores.iter().copied().fold(score, f64::min);
-        let mut tests: Vec<Member> = Vec::new();
+        let mut tests: Vec<SubtaskTest> = Vec::new();
         for ((case, points), position) in group.cases.iter().zip(scores).zip(1..) {
             let test = self.test(group, case, position)?;
             let checker = self.problem.judging.checker.as_ref();
@@ -163,7 +163,7 @@ impl Tests<'_> {
                 Some(index) => index,
                 None => self.push(identity, test)?,
             };
-            tests.push(Member {
+            tests.push(SubtaskTest {
                 test: index,
                 points: Some(points),
             });

@@ -34,14 +34,14 @@ pub struct Subtask {
     /// How the scores of the tests are combined.
     pub aggregation: Aggregation,
     /// The tests, which may be samples and may belong to other subtasks too. Each runs once.
-    pub tests: Vec<Member>,
+    pub tests: Vec<SubtaskTest>,
     /// The names of earlier or later subtasks that must pass, or this one scores 0.
     pub requires: Vec<String>,
 }
 
 /// A test in a subtask.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub struct Member {
+pub struct SubtaskTest {
     /// The index of the test.
     pub test: usize,
     /// Its full score in this subtask. `None` means an exact, equal share of what the other tests
@@ -49,7 +49,7 @@ pub struct Member {
     pub points: Option<f64>,
 }
 
-impl From<usize> for Member {
+impl From<usize> for SubtaskTest {
     fn from(test: usize) -> Self {
         Self { test, points: None }
     }

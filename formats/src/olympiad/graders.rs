@@ -65,7 +65,7 @@ pub(crate) fn read(
             let content = programs::source_file(source, file.content.path())?;
             libraries.push(NamedFile::new(&file.name, content));
         }
-        let program = program.with(&libraries);
+        let program = program.with_files(&libraries);
         graders.push(Grader {
             language: language.to_owned(),
             files: program.files,

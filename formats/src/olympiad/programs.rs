@@ -85,7 +85,7 @@ pub(crate) fn read(source: &Source, path: &str, provided: &[NamedFile]) -> Resul
             }
         }
         if program.files.len() > MAX_FILES {
-            return Err(source.too_many(path, "included files", MAX_FILES as u64));
+            return Err(source.limit_error(path, "included files", MAX_FILES as u64));
         }
         next += 1;
     }

@@ -64,12 +64,12 @@ impl<'a> Settings<'a> {
     }
 
     pub(crate) fn flag(&self, key: &str) -> Result<Option<bool>> {
-        self.typed(key, "true or false", yaml::flag)
+        self.typed(key, "true or false", yaml::boolean)
     }
 
     pub(crate) fn count(&self, key: &str) -> Result<Option<usize>> {
         self.typed(key, "a whole number", |value| {
-            yaml::whole(value)?.try_into().ok()
+            yaml::whole_number(value)?.try_into().ok()
         })
     }
 
@@ -101,10 +101,10 @@ impl<'a> Settings<'a> {
                 _ => None,
             }
         })?;
-        let most = Communication::MAX_PROCESSES;
-        let processes = self.typed("num_processes", &format!("from 1 to {most}"), |value| {
-            let count = u32::try_from(yaml::whole(value)?).ok()?;
-            (1..=most).contains(&count).then_some(count)
+        let max = Communication::MAX_PROCESSES;
+        let processes = self.typed("num_processes", &format!("from 1 to {max}"), |value| {
+            let count = u32::try_from(yaml::whole_number(value)?).ok()?;
+            (1..=max).contains(&count).then_some(count)
         })?;
         Ok(Communication::new(
             processes.unwrap_or(1),

@@ -44,10 +44,10 @@ impl Tools {
         self.bytes += words.len() + (args.len() + 1) * OVERHEAD_BYTES;
         self.called[index].1.push_str(&words);
         if index >= MAX_PROGRAMS {
-            return Err(source.too_many("", "generators or validators", MAX_PROGRAMS as u64));
+            return Err(source.limit_error("", "generators or validators", MAX_PROGRAMS as u64));
         }
         if self.bytes > MAX_ARGUMENT_BYTES {
-            return Err(source.too_many(path, "bytes of arguments", MAX_ARGUMENT_BYTES as u64));
+            return Err(source.limit_error(path, "bytes of arguments", MAX_ARGUMENT_BYTES as u64));
         }
         Ok(index)
     }

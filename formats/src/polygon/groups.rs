@@ -5,7 +5,7 @@ use judging::packages::PackageError;
 use super::Package;
 use super::xml::Element;
 use crate::model::judging::Judging;
-use crate::model::scoring::{Aggregation, Member, PassRule, Scoring, Subtask};
+use crate::model::scoring::{Aggregation, PassRule, Scoring, Subtask, SubtaskTest};
 
 /// The maximum number of groups.
 const MAX_GROUPS: usize = 1000;
@@ -64,11 +64,11 @@ fn subtasks(package: &Package<'_>, testset: &Element) -> Result<Vec<Subtask>, Pa
         let name = element.get("group").unwrap_or_default();
         let points = Some(points(package, element)?.unwrap_or(0.0));
         match subtasks.iter_mut().find(|it| it.name == name) {
-            Some(subtask) => subtask.tests.push(Member { test, points }),
+            Some(subtask) => subtask.tests.push(SubtaskTest { test, points }),
             None => subtasks.push(Subtask {
                 name: name.to_owned(),
                 aggregation: Aggregation::Sum,
-                tests: vec![Member { test, points }],
+                tests: vec![SubtaskTest { test, points }],
                 ..Subtask::default()
             }),
         }

@@ -73,7 +73,7 @@ impl<'a> Resources<'a> {
             }
             let for_types = element.get("for-types").unwrap_or("*").split([';', ',']);
             all.push(Resource {
-                file: package.source.named(path)?,
+                file: package.source.named_file(path)?,
                 for_types: for_types
                     .map(str::trim)
                     .filter(|it| !it.is_empty())
@@ -140,7 +140,7 @@ impl<'a> Resources<'a> {
             if is_part && *name != program.main && extension(name) == extension(&program.main) {
                 program.other_sources.push(name.clone());
             }
-            program = program.with(std::slice::from_ref(&resource.file));
+            program = program.with_files(std::slice::from_ref(&resource.file));
         }
         Ok(program)
     }
@@ -158,7 +158,7 @@ impl<'a> Resources<'a> {
                 if let Some(index) = unused.iter().position(|it| it.file.name == name) {
                     let file = &unused.remove(index).file;
                     pending.push(self.package.source.text_of(&file.content)?);
-                    program = program.with(std::slice::from_ref(file));
+                    program = program.with_files(std::slice::from_ref(file));
                 }
             }
         }

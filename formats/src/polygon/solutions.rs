@@ -8,7 +8,7 @@ use super::Package;
 use super::programs::Resources;
 use super::xml::Element;
 use crate::model::scoring::Scoring;
-use crate::model::{Expected, Solution};
+use crate::model::{ExpectedResult, Solution};
 
 pub(super) fn read(
     package: &Package<'_>,
@@ -44,7 +44,7 @@ fn expected(
     element: &Element,
     tag: &str,
     scoring: &Scoring,
-) -> Vec<Expected> {
+) -> Vec<ExpectedResult> {
     let mut extra = element.all("extra-tags/extra-tag");
     extra.retain(|it| it.get("testset").is_none_or(|name| name == "tests"));
     let of_testset = extra.iter().find(|it| it.get("group").is_none());
@@ -95,20 +95,20 @@ fn expected(
 }
 
 /// RTE includes MLE. A program that runs out of memory may get either.
-fn of_tag(package: &Package<'_>, tag: &str) -> Expected {
-    let fails_by = |set: &[Verdict]| Expected::verdicts(&[&[Ac], set].concat(), set);
+fn of_tag(package: &Package<'_>, tag: &str) -> ExpectedResult {
+    let fails_by = |set: &[Verdict]| ExpectedResult::verdicts(&[&[Ac], set].concat(), set);
     match tag {
-        "main" | "accepted" => Expected::accepted(),
+        "main" | "accepted" => ExpectedResult::accepted(),
         "wrong-answer" | "presentation-error" => fails_by(&[Wa]),
         "time-limit-exceeded" => fails_by(&[Tle]),
         "memory-limit-exceeded" | "runtime-error" => fails_by(&[Rte]),
         "time-limit-exceeded-or-memory-limit-exceeded" => fails_by(&[Tle, Rte]),
-        "time-limit-exceeded-or-accepted" => Expected::verdicts(&[Ac, Tle], &[]),
-        "rejected" | "failed" => Expected::verdicts(&[], &[Wa, Tle, Rte]),
-        "do-not-run" => Expected::default(),
+        "time-limit-exceeded-or-accepted" => ExpectedResult::verdicts(&[Ac, Tle], &[]),
+        "rejected" | "failed" => ExpectedResult::verdicts(&[], &[Wa, Tle, Rte]),
+        "do-not-run" => ExpectedResult::default(),
         _ => {
             package.warn(format!("the unknown solution tag {tag} is not checked"));
-            Expected::default()
+            ExpectedResult::default()
         }
     }
 }

@@ -79,7 +79,7 @@ fn statements(
     let code = code(language);
     let dir = format!("statement-sections/{language}");
     if let Some(name) = source.find(&format!("{dir}/name.tex"))? {
-        let name = source.shown_text_of(&name)?.trim().to_owned();
+        let name = source.display_text_of(&name)?.trim().to_owned();
         problem.names.entry(code.clone()).or_insert(name);
     }
     let mut texts = vec![("tex", sections(source, &dir)?, dir)];
@@ -103,7 +103,7 @@ fn statements(
         let mut files = source.files(dir)?;
         files.extend(source.files(&format!("statements/{language}"))?);
         if files.len() > MAX_FILES {
-            return Err(source.too_many(dir, "files", MAX_FILES as u64));
+            return Err(source.limit_error(dir, "files", MAX_FILES as u64));
         }
         let text = with_images(text, extension, &files, &mut problem.statement_files);
         contents.push((*extension, Content::bytes(text)));
@@ -227,7 +227,7 @@ fn attachments(package: &Package<'_>, problem: &mut Problem) -> Result<(), Packa
         if source.find(path)?.is_none() {
             source.warn(path, "is missing and is left out");
         } else if element.get("publish") == Some("with-statement") {
-            problem.attachments.push(source.named(path)?);
+            problem.attachments.push(source.named_file(path)?);
         } else {
             source.warn(
                 path,

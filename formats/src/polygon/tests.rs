@@ -152,7 +152,7 @@ fn statements_come_with_their_images_and_without_the_tutorial() {
         [&package.name, &package.names["ru"]],
         ["Twice & again", "Дважды"]
     );
-    assert_eq!(package.memory_given(), Some(128 << 20));
+    assert_eq!(package.declared_memory_limit(), Some(128 << 20));
     let written = Source::open(&imported.root, &[]).unwrap();
     let names = |dir| Vec::from_iter(written.files(dir).unwrap().into_iter().map(|it| it.name));
     assert_eq!(

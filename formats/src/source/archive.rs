@@ -40,7 +40,7 @@ impl Archive {
         if let Some(conflict) = zips::find_conflict(&mut zip).map_err(invalid)? {
             return Err(format!("has {conflict}"));
         }
-        let most = bounds.unpacked_bytes(file.bytes);
+        let max = bounds.unpacked_bytes(file.bytes);
         let mut members = BTreeMap::new();
         let mut total = 0u64;
         let mut order = Vec::new();
@@ -52,8 +52,8 @@ impl Archive {
                 continue;
             }
             total = total.saturating_add(entry.declared_bytes);
-            if total > most {
-                return Err(format!("has more than {most} unpacked bytes"));
+            if total > max {
+                return Err(format!("has more than {max} unpacked bytes"));
             }
             let name = parts.join("/");
             let zip = Arc::clone(&shared);

@@ -77,10 +77,10 @@ impl Content {
         }
     }
 
-    /// Reads at most `most` bytes from its start, unchanged.
-    pub fn start(&self, most: u64) -> io::Result<Vec<u8>> {
+    /// Reads at most `max` bytes from its start, unchanged.
+    pub fn start(&self, max: u64) -> io::Result<Vec<u8>> {
         let mut bytes = Vec::new();
-        self.read_with(|from| from.take(most).read_to_end(&mut bytes))?;
+        self.read_with(|from| from.take(max).read_to_end(&mut bytes))?;
         Ok(bytes)
     }
 

@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use judging::packages::report::{Origin, Waiver};
+use judging::packages::report::{ImportOrigin, Waiver};
 use judging::packages::{self, PackageError};
 use proptest::prelude::*;
 
@@ -44,7 +44,7 @@ const OPTIONAL: [&str; 6] = [
 ];
 
 fn upload(dir: &Path) -> Result<(), PackageError> {
-    Origin::of_package(&packages::load(dir)?)?.check("p", &Waiver::default())
+    ImportOrigin::of_package(&packages::load(dir)?)?.check("p", &Waiver::default())
 }
 
 proptest! {

@@ -5,8 +5,8 @@ use std::fs;
 use std::os::unix::fs::symlink;
 use std::time::Duration;
 
-use judging::definitions::{ProblemBody, Requested};
-use judging::packages::report::{Origin, ProblemReport};
+use judging::definitions::{ProblemBody, RequestedSettings};
+use judging::packages::report::{ImportOrigin, ProblemReport};
 use judging::packages::{self, plain};
 use proptest::prelude::*;
 
@@ -61,7 +61,7 @@ const ENDINGS: [&[&str]; 8] = [
 ];
 
 /// Returns the origin of a problem, and the contents of the files that its package uses.
-fn imported(all: Files<'_>) -> Result<(Origin, Vec<Vec<u8>>), packages::PackageError> {
+fn imported(all: Files<'_>) -> Result<(ImportOrigin, Vec<Vec<u8>>), packages::PackageError> {
     let dir = folder(all);
     if crate::detect(dir.path()).is_some() {
         let done = import(dir.path())?;
@@ -72,7 +72,7 @@ fn imported(all: Files<'_>) -> Result<(Origin, Vec<Vec<u8>>), packages::PackageE
     }
     let origin = match plain::is_plain(dir.path()) {
         true => plain::convert(dir.path(), plain::DEFAULT_TIME_LIMIT)?,
-        false => Origin::of_package(&packages::load(dir.path())?)?,
+        false => ImportOrigin::of_package(&packages::load(dir.path())?)?,
     };
     let tests = packages::load(dir.path())?.testcases.into_iter();
     let tests = tests.flat_map(|it| [it.input, it.answer]);
@@ -301,7 +301,7 @@ fn an_edit_warns_of_tests_that_keep_their_own_limit() {
         ..ProblemBody::default()
     };
     let warnings =
-        Requested::of(&body).warnings(None, &import(dir.path()).unwrap().load(), &|_| None);
+        RequestedSettings::of(&body).warnings(None, &import(dir.path()).unwrap().load(), &|_| None);
     assert_eq!(
         warnings,
         ["timeLimitMs: has no effect on the testcases that have their own limit"]

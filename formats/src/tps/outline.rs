@@ -116,7 +116,7 @@ fn shipped(name: &str) -> Case {
 fn scored(source: &Source, mut listing: Listing) -> Result<Outline> {
     let all = Settings::json(source, SUBTASKS)?.nested("subtasks")?;
     if all.map.len() > MAX_SUBTASKS {
-        return Err(source.too_many(SUBTASKS, "subtasks", MAX_SUBTASKS as u64));
+        return Err(source.limit_error(SUBTASKS, "subtasks", MAX_SUBTASKS as u64));
     }
     let mut subtasks = Vec::new();
     for name in all.map.keys() {
@@ -157,7 +157,7 @@ fn exported(source: &Source) -> Result<Outline> {
     let indexes: BTreeMap<_, usize> = names.iter().copied().zip(0..).collect();
     let mut files = source.files("subtasks")?;
     if files.len() > MAX_SUBTASKS {
-        return Err(source.too_many("subtasks", "files", MAX_SUBTASKS as u64));
+        return Err(source.limit_error("subtasks", "files", MAX_SUBTASKS as u64));
     }
     files.sort_by_cached_key(|file| natural_key(&file.name));
     let mut subtasks = Vec::new();

@@ -77,7 +77,7 @@ fn listed(task: &Task<'_>) -> Result<Vec<NamedFile>> {
     let source = task.settings.source;
     let text = source.text(LIST)?;
     if text.len() > MAX_LIST_BYTES {
-        return Err(source.too_many(LIST, "bytes", MAX_LIST_BYTES as u64));
+        return Err(source.limit_error(LIST, "bytes", MAX_LIST_BYTES as u64));
     }
     let grader = short_name(&task.settings, "public_grader_name")?;
     let text = text
@@ -119,7 +119,7 @@ fn public_grader(source: &Source, path: &str) -> Result<Option<Content>> {
     };
     let mut kept = String::new();
     let mut is_secret = false;
-    for line in source.shown_text_of(&content)?.split_inclusive('\n') {
+    for line in source.display_text_of(&content)?.split_inclusive('\n') {
         match (line.trim().trim_start_matches(['/', '#', ' ']), is_secret) {
             ("BEGIN SECRET", false) => is_secret = true,
             ("END SECRET", true) => is_secret = false,

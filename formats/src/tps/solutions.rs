@@ -5,7 +5,7 @@ use serde_json::{Map, json};
 
 use super::task::Task;
 use crate::model::scoring::Subtask;
-use crate::model::{Expected, Problem, Solution};
+use crate::model::{ExpectedResult, Problem, Solution};
 use crate::olympiad::settings::Settings;
 use crate::olympiad::{MAX_SOLUTIONS, Result, full_score, graders, programs, within};
 use crate::source::Source;
@@ -19,7 +19,7 @@ pub(super) fn read(task: &Task<'_>, problem: &Problem) -> Result<Vec<Solution>> 
         false => ("solutions", exported(source)?),
     };
     if all.map.len() > MAX_SOLUTIONS {
-        return Err(source.too_many(all.path, "solutions", MAX_SOLUTIONS as u64));
+        return Err(source.limit_error(all.path, "solutions", MAX_SOLUTIONS as u64));
     }
     let mut solutions: Vec<Solution> = Vec::new();
     for name in all.map.keys() {
@@ -65,7 +65,7 @@ fn expectations(
     entry: &Settings<'_>,
     verdict: &str,
     subtasks: &[Subtask],
-) -> Result<Vec<Expected>> {
+) -> Result<Vec<ExpectedResult>> {
     let except = entry.nested("except")?;
     for name in except
         .map
@@ -98,7 +98,7 @@ fn expectations(
     Ok(expected)
 }
 
-fn meaning(entry: &Settings<'_>, verdict: &str) -> Option<Expected> {
+fn meaning(entry: &Settings<'_>, verdict: &str) -> Option<ExpectedResult> {
     let required: &[_] = match verdict.to_lowercase().trim_end_matches("_exceeded") {
         "" | "unknown_verdict" => return None,
         "model_solution" | "model" | "correct" | "accepted" | "ac" => return Some(full_score()),
@@ -117,14 +117,14 @@ fn meaning(entry: &Settings<'_>, verdict: &str) -> Option<Expected> {
             return None;
         }
     };
-    Some(Expected::verdicts(&[], required))
+    Some(ExpectedResult::verdicts(&[], required))
 }
 
 /// A run with a partial score counts as both AC and WA.
-fn partial() -> Expected {
-    Expected::verdicts(&[Ac], &[Wa])
+fn partial() -> ExpectedResult {
+    ExpectedResult::verdicts(&[Ac], &[Wa])
 }
 
-fn failed() -> Expected {
-    Expected::verdicts(&[], &[Wa, Tle, Rte])
+fn failed() -> ExpectedResult {
+    ExpectedResult::verdicts(&[], &[Wa, Tle, Rte])
 }

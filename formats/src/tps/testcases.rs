@@ -56,7 +56,7 @@ pub(super) fn add(source: &Source, outline: &Outline, problem: &mut Problem) -> 
 fn wrapping(source: &Source, path: &str) -> Result<Vec<u8>> {
     let text = source.text_of(&source.find(path)?.unwrap_or_else(Content::empty))?;
     if text.len() > MAX_HEADER_BYTES {
-        return Err(source.too_many(path, "bytes", MAX_HEADER_BYTES as u64));
+        return Err(source.limit_error(path, "bytes", MAX_HEADER_BYTES as u64));
     }
     Ok(text.into_bytes())
 }
@@ -101,7 +101,7 @@ impl Inputs<'_> {
             let what = "bytes of manual tests that get a header or footer";
             return Err(self
                 .source
-                .too_many(gen_data::PATH, what, MAX_WRAPPED_BYTES));
+                .limit_error(gen_data::PATH, what, MAX_WRAPPED_BYTES));
         }
         self.source.mark_used(&content);
         let mut bytes = self.header.clone();

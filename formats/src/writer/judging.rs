@@ -87,19 +87,23 @@ pub(super) fn program(
 fn validator_args(problem: &Problem, layout: &Layout, out: &mut Output<'_>) {
     const KEY: &str = "output_validator_args";
     let judging = &problem.judging;
-    let mut usual = Vec::new();
+    let mut default = Vec::new();
     if judging.checker.is_none() && judging.interactor.is_none() && problem.manager.is_none() {
         let by_tokens = || vec!["case_sensitive".to_owned()];
-        usual = judging
+        default = judging
             .comparison
             .as_ref()
             .map_or_else(by_tokens, Preset::flags);
         for group in ["sample", "secret"] {
-            out.set(&format!("data/{group}/test_group.yaml"), KEY, json!(usual));
+            out.set(
+                &format!("data/{group}/test_group.yaml"),
+                KEY,
+                json!(default),
+            );
         }
     }
     for (test, stem) in problem.tests.iter().zip(&layout.tests) {
-        if !test.checker_args.is_empty() && test.checker_args != usual {
+        if !test.checker_args.is_empty() && test.checker_args != default {
             out.set(&format!("data/{stem}.yaml"), KEY, json!(test.checker_args));
         }
     }

@@ -158,7 +158,7 @@ impl<'a> Output<'a> {
             ("bytes in repeated files", self.repeated_bytes, repeats),
         ] {
             if count > limit {
-                return Err(self.source.too_many("", what, limit));
+                return Err(self.source.limit_error("", what, limit));
             }
         }
         Ok(())

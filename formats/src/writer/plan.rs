@@ -99,7 +99,7 @@ impl Planner<'_, '_> {
                 planned.checks.push(check);
             }
         }
-        if planned.makes_files() || !planned.checks.is_empty() {
+        if planned.needs_generation() || !planned.checks.is_empty() {
             self.plan.tests.push(planned);
         }
         Ok(())

@@ -8,7 +8,7 @@ use serde_json::{Map, Value, json};
 use super::names::{self, Paths};
 use super::output::Output;
 use super::scoring::Layout;
-use crate::model::{Expected, Problem, Solution};
+use crate::model::{ExpectedResult, Problem, Solution};
 use crate::source::base_name;
 
 /// The maximum number of requirements of one solution for the same tests.
@@ -111,7 +111,7 @@ fn directory(solution: &Solution) -> &'static str {
     found.map_or("other", |(name, _)| name)
 }
 
-fn requirement(expected: &Expected) -> Map<String, Value> {
+fn requirement(expected: &ExpectedResult) -> Map<String, Value> {
     let mut map = Map::new();
     for (key, verdicts) in [
         ("permitted", &expected.permitted),

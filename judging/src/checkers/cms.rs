@@ -1,10 +1,10 @@
 //! Reads the result of a checker that follows CMS and TPS: it exits with 0, prints a score from 0
 //! to 1 as its first line of standard output, and a message on standard error.
 
-use super::{Checked, Printed};
+use super::{CheckerOutput, CheckerResult};
 
 /// Reads the result of a checker that exited with `code`. `Err` says what it did wrong.
-pub(super) fn read(code: i32, printed: Printed<'_>) -> Result<Checked, String> {
+pub(super) fn read(code: i32, printed: CheckerOutput<'_>) -> Result<CheckerResult, String> {
     if code != 0 {
         return Err(format!(
             "exited with code {code}, but a CMS checker must exit with 0"
@@ -27,5 +27,5 @@ pub(super) fn read(code: i32, printed: Printed<'_>) -> Result<Checked, String> {
         Some("wrong") => "the output is not correct",
         _ => first,
     };
-    Ok(Checked::fraction(score, &format!("{first}\n{rest}")))
+    Ok(CheckerResult::fraction(score, &format!("{first}\n{rest}")))
 }

@@ -1,10 +1,14 @@
 //! Reads the results of DMOJ's bridged checkers and interactors, in which the exit code decides.
 
-use super::{Checked, Points, Printed, Protocol};
+use super::{CheckerOutput, CheckerResult, Points, Protocol};
 use crate::validators::Decision;
 
 /// Reads the result of a program that exited with `code`. `Err` says what it did wrong.
-pub(super) fn read(protocol: Protocol, code: i32, printed: Printed<'_>) -> Result<Checked, String> {
+pub(super) fn read(
+    protocol: Protocol,
+    code: i32,
+    printed: CheckerOutput<'_>,
+) -> Result<CheckerResult, String> {
     use Protocol::{Coci, DmojTestlib, Peg};
     let message = printed.both();
     let after = |prefix: &'static str| {
@@ -16,10 +20,10 @@ pub(super) fn read(protocol: Protocol, code: i32, printed: Printed<'_>) -> Resul
     let points = match (protocol, code) {
         (Peg, 0 | 1) => {
             let part = peg_fraction(printed.stdout).unwrap_or(f64::from(code == 0));
-            return Ok(Checked::fraction(part, &message));
+            return Ok(CheckerResult::fraction(part, &message));
         }
         (_, 0) => None,
-        (_, 1) | (DmojTestlib | Coci, 2) => return Ok(Checked::fraction(0.0, &message)),
+        (_, 1) | (DmojTestlib | Coci, 2) => return Ok(CheckerResult::fraction(0.0, &message)),
         (DmojTestlib | Coci, 3) => return Err("says that the jury's data is wrong".to_owned()),
         (DmojTestlib, 7) => {
             let points = after("points ").find_map(|it| super::number(it.split(' ').next()?));
@@ -38,7 +42,7 @@ pub(super) fn read(protocol: Protocol, code: i32, printed: Printed<'_>) -> Resul
         }
         _ => return Err(super::undefined(protocol, code)),
     };
-    Ok(Checked {
+    Ok(CheckerResult {
         decision: Decision::Accept,
         points,
         message,

@@ -1,9 +1,9 @@
 //! Reads the results of testlib programs as Hydro does: from the beginning of standard error,
 //! whatever the exit code is. Text that it does not know, including `FAIL`, is a wrong answer.
 
-use super::{Checked, number};
+use super::{CheckerResult, number};
 
-pub(super) fn read_testlib(stderr: &str) -> Checked {
+pub(super) fn read_testlib(stderr: &str) -> CheckerResult {
     let fraction = |text: &str| match number(text) {
         Some(percent) if percent > 1.0 => super::percentage(percent),
         part => part.unwrap_or(0.0),
@@ -28,8 +28,8 @@ pub(super) fn read_testlib(stderr: &str) -> Checked {
         )
     };
     match message.lines().find_map(stated_score) {
-        Some(score) => Checked::absolute(score.into(), stderr),
-        None => Checked::fraction(part, stderr),
+        Some(score) => CheckerResult::absolute(score.into(), stderr),
+        None => CheckerResult::fraction(part, stderr),
     }
 }
 

@@ -11,7 +11,7 @@
 //! The exit code alone is not enough: other judges change the header so that it always exits with
 //! 0. Source: `testlib.h`, functions `InStream::quit` and `resultExitCode`.
 
-use super::{Checked, Points, Printed, TestlibRole};
+use super::{CheckerOutput, CheckerResult, Points, TestlibRole};
 use crate::validators::Decision;
 
 /// Advice for staff when a checker seems to follow another convention.
@@ -36,13 +36,13 @@ enum Status {
 /// Reads the result of a program that exited with `code`. `Err` says what it did wrong.
 pub(super) fn read(
     code: i32,
-    printed: Printed<'_>,
+    printed: CheckerOutput<'_>,
     role: TestlibRole,
     declared: bool,
-) -> Result<Checked, String> {
+) -> Result<CheckerResult, String> {
     let statuses = statuses(printed.stderr);
     let find = |wanted: &dyn Fn(Status) -> bool| statuses.iter().find(|it| wanted(it.0)).copied();
-    let checked = |decision, points: Option<f64>, message: &str| Checked {
+    let checked = |decision, points: Option<f64>, message: &str| CheckerResult {
         decision,
         points: points.map(Points::Absolute),
         message: message.trim().to_owned(),
@@ -104,7 +104,7 @@ fn disagreement(code: i32) -> String {
 
 /// Returns whether the checker printed a CMS score or a standard CMS message. A score of 1 does not
 /// contradict `ok`.
-fn reports_as_cms(printed: Printed<'_>, says_ok: bool) -> bool {
+fn reports_as_cms(printed: CheckerOutput<'_>, says_ok: bool) -> bool {
     let score = printed.stdout.trim().parse::<f64>().ok();
     let is_score = |it: f64| (0.0..1.0).contains(&it) || (it == 1.0 && !says_ok);
     score.is_some_and(is_score) || printed.stderr.starts_with("translate:")

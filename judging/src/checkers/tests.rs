@@ -28,7 +28,7 @@ fn exited(code: i32) -> Evidence {
 /// `expected` is the decision with its points and message, or `JE` and a part of the reason.
 #[track_caller]
 fn check(convention: Convention, code: i32, stdout: &str, stderr: &str, expected: &str) {
-    let printed = Printed { stdout, stderr };
+    let printed = CheckerOutput { stdout, stderr };
     let checked = convention.decide("check", &exited(code), printed).unwrap();
     let found = match (checked.decision, checked.points) {
         (Decision::JudgeError(reason), _) => {
@@ -159,7 +159,7 @@ fn one_that_was_stopped_decided_nothing() {
             stop: Some(Stop::CpuLimit),
             ..exited(code)
         };
-        let checked = convention.decide("check", &evidence, Printed { stdout, stderr });
+        let checked = convention.decide("check", &evidence, CheckerOutput { stdout, stderr });
         let reason = "the checker check exceeded its time limit".to_owned();
         assert_eq!(checked.unwrap().decision, Decision::JudgeError(reason));
     }
@@ -179,7 +179,7 @@ fn a_crash_rejects_only_where_the_original_judge_rejects() {
         (Protocol::Testlib, false, "Assertion failed", false),
     ] {
         let convention = Convention::declared(protocol, is_interactor);
-        let checked = convention.decide("check", &evidence, Printed { stdout: "", stderr });
+        let checked = convention.decide("check", &evidence, CheckerOutput { stdout: "", stderr });
         let decision = checked.unwrap().decision;
         assert_ne!(decision, Decision::Accept);
         assert_eq!(decision == Decision::Reject, rejects, "{convention:?}");
@@ -236,7 +236,7 @@ fn declared_conventions_are_read_as_their_judges_read_them() {
         "hydro-kattis;0;;;JE code 0",
     ] {
         let row = Vec::from_iter(row.split(';'));
-        let convention = Convention::declared(Protocol::named(row[0]).unwrap(), false);
+        let convention = Convention::declared(Protocol::from_name(row[0]).unwrap(), false);
         check(convention, row[1].parse().unwrap(), row[2], row[3], row[4]);
     }
 }

@@ -18,7 +18,7 @@ pub(super) fn flags(
     of_samples: bool,
 ) -> Result<Vec<String>, DefinitionError> {
     let refuse = |reason| Err(invalid("tolerance", reason));
-    let old = stored.and_then(|it| usual_flags(it, of_samples));
+    let old = stored.and_then(|it| majority_flags(it, of_samples));
     let mut new = old.cloned().unwrap_or_default();
     let given = body.tolerance.flatten();
     if let Some(wanted) = body.comparison {
@@ -40,21 +40,21 @@ pub(super) fn flags(
     if given.is_some() && new.space_change_sensitive && !new.compares_numbers() {
         return refuse("cannot be combined with the comparison exact");
     }
-    let usual = (body.comparison == Some(Comparison::Tolerance)).then_some(DEFAULT_TOLERANCE);
+    let default = (body.comparison == Some(Comparison::Tolerance)).then_some(DEFAULT_TOLERANCE);
     let [absolute, relative] =
         [&new.absolute, &new.relative].map(|own| match new.compares_numbers() {
             true => own
                 .as_ref()
                 .map(Tolerance::value)
                 .map(|it| given.unwrap_or(it)),
-            false => given.or(usual),
+            false => given.or(default),
         });
     Ok(words(&new, absolute, relative))
 }
 
 /// Returns the flags that most samples, or most other testcases, have. `None` if a checker or the
 /// comparison of another judge decides.
-fn usual_flags(package: &ProblemPackage, of_samples: bool) -> Option<&Flags> {
+fn majority_flags(package: &ProblemPackage, of_samples: bool) -> Option<&Flags> {
     let mut counts = BTreeMap::new();
     for testcase in &package.testcases {
         let (count, _) = counts

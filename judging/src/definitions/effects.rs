@@ -9,7 +9,7 @@ use crate::validation::{Flags, Tolerance};
 
 /// The settings of a request, without its testcases and programs.
 #[derive(Default)]
-pub struct Requested {
+pub struct RequestedSettings {
     settings: ProblemBody,
     /// The warnings about the line endings of its testcases.
     line_endings: Vec<String>,
@@ -19,7 +19,7 @@ pub struct Requested {
     has_pdf: bool,
 }
 
-impl Requested {
+impl RequestedSettings {
     /// Copies the settings of a body.
     #[must_use]
     pub fn of(body: &ProblemBody) -> Self {

@@ -3,9 +3,9 @@
 //!
 //! Unknown fields are allowed and null means absent, because a client may be newer than the server.
 
-mod snippet;
+mod standalone;
 
-pub use self::snippet::SnippetBody;
+pub use self::standalone::RunRequestBody;
 use serde_json::Value;
 
 use super::{DraftError, FileDraft, Source};
@@ -15,13 +15,13 @@ use crate::metadata::{INVALID_METADATA, Metadata};
 use crate::submissions::Priority;
 
 /// How many unknown fields are named, and with how many characters each.
-const MOST_UNREAD: (usize, usize) = (16, 80);
+const MAX_REPORTED_FIELDS: (usize, usize) = (16, 80);
 
 /// Returns the warnings about unknown fields, which are given as JSON pointers. Their number and
 /// length are limited.
 #[must_use]
 pub fn unknown_field_warnings(unknown: &[String]) -> Vec<String> {
-    let (fields, characters) = MOST_UNREAD;
+    let (fields, characters) = MAX_REPORTED_FIELDS;
     let warn = |field: &String| match field.as_str() {
         INVALID_METADATA => field.clone(),
         _ => format!("the field {field:.characters$} is unknown or duplicated"),
@@ -52,7 +52,7 @@ pub struct Body {
     pub source: Source,
     /// The contest and the team.
     pub entry: Option<(ContestId, TeamId)>,
-    /// The requested priority. The default is [`Priority::usual`].
+    /// The requested priority. The default is [`Priority::default_for`].
     pub priority: Option<Priority>,
     /// Whether to judge the samples only. It then has no contest and no team.
     pub samples_only: bool,
@@ -65,7 +65,7 @@ pub struct Body {
 /// How empty or very long names are handled. The released interfaces differ in this, and therefore
 /// return different error codes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Names {
+pub enum NamePolicy {
     /// Used by HTTP: such names are passed on and match nothing.
     AsGiven,
     /// Used by RabbitMQ: an empty name counts as absent, and one of more than 256 bytes is
@@ -80,7 +80,7 @@ pub struct Fields {
     unread: Vec<(String, Value)>,
     /// The JSON pointer to this object in the body.
     at: String,
-    names: Names,
+    names: NamePolicy,
     /// The unread fields of the objects in `files`, and [`INVALID_METADATA`] if it applies.
     unread_below: Vec<String>,
 }
@@ -90,11 +90,11 @@ impl Fields {
     ///
     /// # Errors
     /// [`Code::InvalidRequest`] if the body is not an object.
-    pub fn of(body: Value, names: Names) -> Result<Self, DraftError> {
+    pub fn of(body: Value, names: NamePolicy) -> Result<Self, DraftError> {
         Self::within(body, String::new(), names)
     }
 
-    fn within(value: Value, at: String, names: Names) -> Result<Self, DraftError> {
+    fn within(value: Value, at: String, names: NamePolicy) -> Result<Self, DraftError> {
         match value {
             Value::Object(map) => Ok(Self {
                 unread: map.into_iter().collect(),
@@ -102,7 +102,9 @@ impl Fields {
                 names,
                 unread_below: Vec::new(),
             }),
-            _ => Err(DraftError::new(Code::InvalidRequest, "this should be an object").at(at)),
+            _ => Err(
+                DraftError::new(Code::InvalidRequest, "this should be an object").with_pointer(at),
+            ),
         }
     }
 
@@ -115,8 +117,8 @@ impl Fields {
         let samples_only = self.value(&["samplesOnly", "samples_only"], "true or false")?;
         let samples_only = samples_only.unwrap_or(false);
         if samples_only && entry.is_some() {
-            let sentence = "a samples-only submission never counts: leave out contest and team";
-            return Err(self.invalid("samplesOnly", sentence));
+            let message = "a samples-only submission never counts: leave out contest and team";
+            return Err(self.invalid("samplesOnly", message));
         }
         Ok(Body {
             entry,
@@ -139,17 +141,17 @@ impl Fields {
             Some(Value::String(text)) => text,
             Some(value) => value.to_string(),
         };
-        let most = crate::functions::MAX_CUSTOM_BYTES;
-        if text.len() > most {
-            return Err(self.invalid("args", format!("args may have at most {most} bytes")));
+        let max = crate::functions::MAX_CUSTOM_BYTES;
+        if text.len() > max {
+            return Err(self.invalid("args", format!("args may have at most {max} bytes")));
         }
         Ok(Some(text.into()))
     }
 
     /// The first fields that were not read, as JSON pointers. Long names are cut.
     #[must_use]
-    pub fn unread(self) -> Vec<String> {
-        let (fields, characters) = MOST_UNREAD;
+    pub fn unread_fields(self) -> Vec<String> {
+        let (fields, characters) = MAX_REPORTED_FIELDS;
         let own = self
             .unread
             .iter()
@@ -159,8 +161,8 @@ impl Fields {
 
     /// Notes the fields of a file that were not read.
     fn note_unread(&mut self, file: Self) {
-        if self.unread_below.len() < MOST_UNREAD.0 {
-            self.unread_below.extend(file.unread());
+        if self.unread_below.len() < MAX_REPORTED_FIELDS.0 {
+            self.unread_below.extend(file.unread_fields());
         }
     }
 
@@ -200,8 +202,8 @@ impl Fields {
         Some(self.unread.remove(at).1)
     }
 
-    fn invalid(&self, field: &str, sentence: impl Into<String>) -> DraftError {
-        DraftError::new(Code::InvalidRequest, sentence).at(format!("{}/{field}", self.at))
+    fn invalid(&self, field: &str, message: impl Into<String>) -> DraftError {
+        DraftError::new(Code::InvalidRequest, message).with_pointer(format!("{}/{field}", self.at))
     }
 
     /// Reads a name, using the first of `spellings` that is present.
@@ -211,8 +213,8 @@ impl Fields {
                 continue;
             };
             match (self.names, name.len()) {
-                (Names::Bounded, 0) => {}
-                (Names::Bounded, 257..) => {
+                (NamePolicy::Bounded, 0) => {}
+                (NamePolicy::Bounded, 257..) => {
                     return Err(self.invalid(field, format!("{field} should have 1 to 256 bytes")));
                 }
                 _ => return Ok(Some(name)),

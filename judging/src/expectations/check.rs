@@ -4,7 +4,9 @@ use std::cell::OnceCell;
 use std::collections::{BTreeSet, HashMap};
 
 use super::scores::SCORE_TOLERANCE;
-use super::{Expectation, ExpectedScore, Fulfilment, Glob, RequiredScore, Requirement, satisfies};
+use super::{
+    Expectation, ExpectationResult, ExpectedScore, Glob, RequiredScore, Requirement, satisfies,
+};
 use crate::grading::{PartScore, TestcasePoints, part_scores};
 use crate::judgements::{RunReport, VerdictReport};
 use crate::packages::ProblemPackage;
@@ -33,7 +35,7 @@ impl ProblemPackage {
 impl Expectation {
     /// Returns whether `report`, a judgement of the jury submission, matches this expectation.
     #[must_use]
-    pub fn judge(&self, package: &ProblemPackage, report: &VerdictReport) -> Fulfilment {
+    pub fn judge(&self, package: &ProblemPackage, report: &VerdictReport) -> ExpectationResult {
         let judged = Judged {
             package,
             report,
@@ -46,30 +48,32 @@ impl Expectation {
         };
         if report.verdict == Verdict::Je {
             let reason = report.staff_message.as_deref().unwrap_or(&report.message);
-            return Fulfilment::No(format!("judge error: {reason}"));
+            return ExpectationResult::No(format!("judge error: {reason}"));
         }
         let by_verdict = self.final_verdict(report.verdict);
         match &by_verdict {
-            Some(Fulfilment::Yes) => return judged.score(self.score),
+            Some(ExpectationResult::Yes) => return judged.score(self.score),
             Some(no) if self.requirements.is_empty() || report.verdict == Verdict::Ce => {
                 return no.clone();
             }
             _ if report.verdict == Verdict::Ce => {
-                return Fulfilment::No("it does not compile".to_owned());
+                return ExpectationResult::No("it does not compile".to_owned());
             }
             _ => {}
         }
         let mut open = None;
         for rule in &self.requirements {
             match judged.requirement(rule) {
-                Fulfilment::Yes => {}
-                Fulfilment::Open(missing) => open = open.or(Some(missing)),
+                ExpectationResult::Yes => {}
+                ExpectationResult::Open(missing) => open = open.or(Some(missing)),
                 // Prefer the message about the final verdict, which is shorter.
-                Fulfilment::No(reason) => return by_verdict.unwrap_or(Fulfilment::No(reason)),
+                ExpectationResult::No(reason) => {
+                    return by_verdict.unwrap_or(ExpectationResult::No(reason));
+                }
             }
         }
         match open {
-            Some(missing) => Fulfilment::Open(missing),
+            Some(missing) => ExpectationResult::Open(missing),
             None => judged.score(self.score),
         }
     }
@@ -85,11 +89,11 @@ impl Expectation {
         package: &ProblemPackage,
         report: &VerdictReport,
     ) -> Option<String> {
-        let (least, most) = match &package.scoring {
+        let (least, max) = match &package.scoring {
             Some(scoring) => (0.0, scoring.max_score()?),
             None => package.groups.first()?.config.range,
         };
-        let best = if package.kind.minimise { least } else { most };
+        let best = if package.kind.minimise { least } else { max };
         let score = report.score?;
         let short = if package.kind.minimise {
             score - best
@@ -118,7 +122,7 @@ impl Expectation {
         self.verdicts() == [Verdict::Ac] && self.requirements.iter().all(says_nothing)
     }
 
-    fn final_verdict(&self, found: Verdict) -> Option<Fulfilment> {
+    fn final_verdict(&self, found: Verdict) -> Option<ExpectationResult> {
         if self.final_verdicts.is_empty() {
             return None;
         }
@@ -127,9 +131,9 @@ impl Expectation {
             .iter()
             .any(|wanted| satisfies(*wanted, found));
         Some(if is_expected {
-            Fulfilment::Yes
+            ExpectationResult::Yes
         } else {
-            Fulfilment::No(format!(
+            ExpectationResult::No(format!(
                 "got {found}, expected {}",
                 list(&self.final_verdicts)
             ))
@@ -138,7 +142,7 @@ impl Expectation {
 }
 
 impl Judged<'_> {
-    fn requirement(&self, rule: &Requirement) -> Fulfilment {
+    fn requirement(&self, rule: &Requirement) -> ExpectationResult {
         let (permitted, required) = rule.verdicts();
         let scope = rule.scope.as_ref();
         let testcases = self.package.testcases_in(scope);
@@ -154,15 +158,17 @@ impl Judged<'_> {
         };
         if let Some(run) = runs.iter().find(|run| !is_one_of(&permitted, run.verdict)) {
             let permitted = list(&permitted);
-            return Fulfilment::No(format!(
+            return ExpectationResult::No(format!(
                 "got {} on {}, {} permits {permitted}",
                 run.verdict, run.testcase, rule.from
             ));
         }
         let missing = names.iter().find(|name| !self.runs.contains_key(*name));
         let undecided = |reason: String| match missing {
-            Some(missing) => Fulfilment::Open(format!("{reason}, but {missing} was not judged")),
-            None => Fulfilment::No(reason),
+            Some(missing) => {
+                ExpectationResult::Open(format!("{reason}, but {missing} was not judged"))
+            }
+            None => ExpectationResult::No(reason),
         };
         // A requirement that matches no testcase cannot require a verdict.
         let nothing = names.is_empty();
@@ -189,10 +195,11 @@ impl Judged<'_> {
             && !permitted.is_empty()
             && runs.iter().all(|run| run.verdict == Verdict::Ac)
         {
-            return Fulfilment::Open(format!("{missing} was not judged"));
+            return ExpectationResult::Open(format!("{missing} was not judged"));
         }
-        rule.score
-            .map_or(Fulfilment::Yes, |range| self.score_within(scope, range))
+        rule.score.map_or(ExpectationResult::Yes, |range| {
+            self.score_within(scope, range)
+        })
     }
 
     /// Whether a testcase was accepted with less than its full score under `scoring.yaml`.
@@ -205,14 +212,14 @@ impl Judged<'_> {
             .is_some_and(|(scoring, run)| !TestcasePoints::of(scoring, testcase).is_full(run.score))
     }
 
-    fn score_within(&self, scope: Option<&Glob>, required: RequiredScore) -> Fulfilment {
+    fn score_within(&self, scope: Option<&Glob>, required: RequiredScore) -> ExpectationResult {
         let wrong = |score: f64, whose: &str| {
-            Fulfilment::No(format!("got the score {score}{whose}, expected {required}"))
+            ExpectationResult::No(format!("got the score {score}{whose}, expected {required}"))
         };
         let Some(scope) = scope else {
             let score = self.report.score.unwrap_or(0.0);
             return match required.allows(score, self.package.max_score()) {
-                true => Fulfilment::Yes,
+                true => ExpectationResult::Yes,
                 false => wrong(score, ""),
             };
         };
@@ -222,7 +229,7 @@ impl Judged<'_> {
         let parts = Vec::from_iter(parts.iter().filter(|part| scope.matches(&part.path)));
         if parts.is_empty() && self.package.scoring.is_some() {
             let scope = scope.text();
-            return Fulfilment::No(format!(
+            return ExpectationResult::No(format!(
                 "a score is expected for {scope}, which is not a subtask"
             ));
         }
@@ -231,17 +238,20 @@ impl Judged<'_> {
                 Some(score) if required.allows(score, part.max_score) => {}
                 Some(score) => return wrong(score, &format!(" in {}", part.path)),
                 None => {
-                    return Fulfilment::Open(format!("{} was not judged completely", part.path));
+                    return ExpectationResult::Open(format!(
+                        "{} was not judged completely",
+                        part.path
+                    ));
                 }
             }
         }
-        Fulfilment::Yes
+        ExpectationResult::Yes
     }
 
-    fn score(&self, expected_result: ExpectedScore) -> Fulfilment {
+    fn score(&self, expected_result: ExpectedScore) -> ExpectationResult {
         match expected_result {
             // See `Expectation::score_warning`.
-            ExpectedScore::Any | ExpectedScore::NotBest => Fulfilment::Yes,
+            ExpectedScore::Any | ExpectedScore::NotBest => ExpectationResult::Yes,
             ExpectedScore::Exactly(score) => {
                 self.score_within(None, RequiredScore::Range(score, score))
             }

@@ -25,7 +25,7 @@ impl RequiredScore {
     pub(super) fn allows(self, score: f64, full: Option<f64>) -> bool {
         let slack = SCORE_TOLERANCE * score.abs().max(1.0);
         match (self, full.filter(|it| *it > 0.0)) {
-            (Self::Range(least, most), _) => least - slack <= score && score <= most + slack,
+            (Self::Range(least, max), _) => least - slack <= score && score <= max + slack,
             (_, None) => true,
             (Self::Full, Some(full)) => score >= full - slack,
             (Self::Partial, Some(full)) => score > 0.0 && score < full,
@@ -37,7 +37,7 @@ impl RequiredScore {
 impl fmt::Display for RequiredScore {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Range(least, most) => write!(f, "{least} to {most}"),
+            Self::Range(least, max) => write!(f, "{least} to {max}"),
             Self::Full => f.write_str("the full score"),
             Self::Partial => f.write_str("a partial score"),
             Self::NotFull => f.write_str("less than the full score"),

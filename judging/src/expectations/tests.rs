@@ -106,9 +106,9 @@ fn check(package: &ProblemPackage, cases: &[(&str, &str)]) {
     for (letters, expected) in cases {
         let kept = expected_result.judge(package, &report(package, letters, None));
         let found = match &kept {
-            Fulfilment::Yes => "kept",
-            Fulfilment::No(_) => "broken",
-            Fulfilment::Open(_) => "open",
+            ExpectationResult::Yes => "kept",
+            ExpectationResult::No(_) => "broken",
+            ExpectationResult::Open(_) => "open",
         };
         assert_eq!(found, *expected, "{} {letters}: {kept:?}", submission.name);
     }
@@ -258,9 +258,10 @@ fn submissions_yaml_adds_requirements_and_replaces_those_of_a_directory() {
     );
     // While the time limit is being inferred, no run is too slow, but the other rules still apply.
     let wanted = groups.submissions[0].expectation.as_ref().unwrap();
-    let measured = wanted.while_measuring();
-    let keeps =
-        |letters| measured.judge(&groups, &report(&groups, letters, None)) == Fulfilment::Yes;
+    let measured = wanted.without_time_limit();
+    let keeps = |letters| {
+        measured.judge(&groups, &report(&groups, letters, None)) == ExpectationResult::Yes
+    };
     assert!(keeps("AAAA") && !keeps("AWAA"));
     let replaced = with(
         "time_limit_exceeded/a.py",
@@ -314,7 +315,7 @@ fn scores_are_promised_too() {
     let kept = |expected_result: &'static str, letters: &str, score: Option<f64>| {
         let package = package(&yaml, true, "mixed/a.py", &files(expected_result));
         let expectation = package.submissions[0].expectation.clone().unwrap();
-        expectation.judge(&package, &report(&package, letters, score)) == Fulfilment::Yes
+        expectation.judge(&package, &report(&package, letters, score)) == ExpectationResult::Yes
     };
     let ranged = "mixed:\n  score: [20, 40]\n";
     assert!(kept(ranged, "AAAT", Some(30.0)));
@@ -332,10 +333,13 @@ fn scores_are_promised_too() {
     let expected_result = legacy.submissions[0].expectation.clone().unwrap();
     assert_eq!(
         expected_result.judge(&legacy, &report(&legacy, "AAAA", Some(40.0))),
-        Fulfilment::Yes
+        ExpectationResult::Yes
     );
     let best = report(&legacy, "AAAA", Some(100.0));
-    assert_eq!(expected_result.judge(&legacy, &best), Fulfilment::Yes);
+    assert_eq!(
+        expected_result.judge(&legacy, &best),
+        ExpectationResult::Yes
+    );
     assert!(expected_result.score_warning(&legacy, &best).is_some());
     let legacy = in_directory("accepted");
     let expected_result = legacy.submissions[0].expectation.clone().unwrap();

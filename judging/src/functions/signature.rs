@@ -129,7 +129,7 @@ impl Signature {
 
     /// Returns the position of the parameter that the function changes.
     #[must_use]
-    pub fn changed(&self) -> Option<usize> {
+    pub fn mutated_parameter(&self) -> Option<usize> {
         let name = self.changes.as_ref()?;
         self.parameters.iter().position(|it| it.name == *name)
     }
@@ -160,7 +160,7 @@ impl Signature {
 
     /// Returns the type of the returned value or of the changed argument.
     pub(super) fn result(&self) -> Type {
-        self.changed()
+        self.mutated_parameter()
             .map_or(self.returns, |at| self.parameters[at].r#type)
     }
 
@@ -259,13 +259,13 @@ fn check_callable(name: &str, parameters: &[Parameter]) -> Result<(), String> {
 fn check_names<'a>(
     field: &str,
     names: impl Iterator<Item = &'a String>,
-    most: usize,
+    max: usize,
 ) -> Result<(), String> {
     let names = Vec::from_iter(names);
     let count = names.len();
-    if count > most {
+    if count > max {
         return Err(format!(
-            "{field}: there are {count}, and at most {most} are allowed"
+            "{field}: there are {count}, and at most {max} are allowed"
         ));
     }
     // Names that differ only in this way may be equal in snake case.

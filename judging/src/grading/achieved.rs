@@ -1,6 +1,6 @@
 //! Tells a solution from a partial score. Both have the verdict `AC`.
 
-use super::Scale;
+use super::ScoreScale;
 use crate::submissions::Submission;
 use crate::verdicts::Verdict;
 
@@ -9,7 +9,7 @@ pub const PARTIALLY_CORRECT: &str = "partially correct";
 
 /// What a judgement has achieved. The default is that of a run without a problem.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Achieved {
+pub struct Achievement {
     /// Whether it solves the problem.
     pub solved: Option<bool>,
     /// The full score, if the problem states one.
@@ -18,7 +18,7 @@ pub struct Achieved {
     wording: Option<String>,
 }
 
-impl Scale {
+impl ScoreScale {
     /// Returns what a judgement of `submission` with this verdict and score has achieved.
     #[must_use]
     pub fn achieved(
@@ -26,9 +26,9 @@ impl Scale {
         submission: &Submission,
         verdict: Verdict,
         score: Option<f64>,
-    ) -> Achieved {
-        if submission.is_snippet() {
-            return Achieved::default();
+    ) -> Achievement {
+        if submission.is_standalone_run() {
+            return Achievement::default();
         }
         let samples_only = submission.extras.samples_only;
         let solved = !samples_only && self.solves(verdict, score);
@@ -37,7 +37,7 @@ impl Scale {
             Some(it) if it > 0.0 => format!("partial score: {}", score_text(it, self.max_score)),
             Some(it) => format!("no points: {}", score_text(it, self.max_score)),
         };
-        Achieved {
+        Achievement {
             solved: Some(solved),
             max_score: self.max_score.filter(|_| !samples_only),
             wording: (verdict == Verdict::Ac && !solved).then(wording),
@@ -45,7 +45,7 @@ impl Scale {
     }
 }
 
-impl Achieved {
+impl Achievement {
     /// Returns the message for the contestant. The `stored` one calls every `AC` accepted.
     #[must_use]
     pub fn message(&self, stored: &str) -> String {

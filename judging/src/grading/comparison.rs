@@ -67,14 +67,14 @@ fn newer_config() -> impl Strategy<Value = GroupConfig> {
         ScoreAggregation::Sum,
         ScoreAggregation::Min,
     ]);
-    (aggregation, 0u32..100, any::<bool>()).prop_map(|(aggregation, most, after_sample)| {
+    (aggregation, 0u32..100, any::<bool>()).prop_map(|(aggregation, max, after_sample)| {
         GroupConfig {
             on_reject: match aggregation {
                 ScoreAggregation::Sum => OnReject::Continue,
                 ScoreAggregation::PassFail | ScoreAggregation::Min => OnReject::Break,
             },
             aggregation: Some(aggregation),
-            range: (0.0, f64::from(most)),
+            range: (0.0, f64::from(max)),
             require_pass: if after_sample {
                 vec!["sample".to_owned()]
             } else {

@@ -153,9 +153,9 @@ fn first_error(subs: &[ItemResult]) -> Verdict {
 /// Returns whether a score is outside the declared range of its legacy group ("range of possible
 /// scores").
 pub(super) fn out_of_range(kind: ProblemKind, config: &GroupConfig, score: &Exact) -> bool {
-    let (least, most) = config.range;
+    let (least, max) = config.range;
     kind.scoring
         && config.aggregation.is_none()
         && ((least.is_finite() && *score < exact(least))
-            || (most.is_finite() && *score > exact(most)))
+            || (max.is_finite() && *score > exact(max)))
 }

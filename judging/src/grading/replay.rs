@@ -25,7 +25,7 @@ const MAX_BYTES: usize = 1 << 30;
 /// **Invariant**: the fields, and those of their types, are a stored layout. A change to one of
 /// them needs a reader for the old layout.
 #[derive(Clone, Debug, PartialEq, Encode, Decode)]
-pub struct Scheme {
+pub struct ScoringScheme {
     kind: ProblemKind,
     /// The names of the testcases, in judging order.
     testcases: Vec<String>,
@@ -48,7 +48,7 @@ pub struct PartScore {
 
 /// Why a subtask did not earn its full score.
 #[derive(Clone, Copy, Debug)]
-pub enum Loss<'a> {
+pub enum PointLossReason<'a> {
     /// This is its first rejected run.
     Rejected(&'a RunReport),
     /// A subtask that it requires did not pass.
@@ -62,10 +62,10 @@ pub enum Loss<'a> {
 /// Returns the scores of the subtasks of `scoring.yaml`, or of all groups without that file.
 #[must_use]
 pub fn part_scores(package: &ProblemPackage, runs: &[RunReport]) -> Vec<PartScore> {
-    Scheme::of(package).part_scores(runs)
+    ScoringScheme::of(package).part_scores(runs)
 }
 
-impl Scheme {
+impl ScoringScheme {
     /// Copies the rules of a package.
     #[must_use]
     pub fn of(package: &ProblemPackage) -> Self {
@@ -90,7 +90,7 @@ impl Scheme {
         STANDARD.encode(packed)
     }
 
-    /// Reads the result of [`Scheme::to_text`].
+    /// Reads the result of [`ScoringScheme::to_text`].
     #[must_use]
     pub fn from_text(text: &str) -> Option<Self> {
         let packed = STANDARD.decode(text).ok()?;
@@ -105,7 +105,11 @@ impl Scheme {
 
     /// Returns for each of `parts` why it lost points in these runs, if it did.
     #[must_use]
-    pub fn losses<'a>(&self, parts: &[PartScore], runs: &'a [RunReport]) -> Vec<Option<Loss<'a>>> {
+    pub fn losses<'a>(
+        &self,
+        parts: &[PartScore],
+        runs: &'a [RunReport],
+    ) -> Vec<Option<PointLossReason<'a>>> {
         let runs: HashMap<_, _> = runs.iter().map(|run| (&run.testcase, run)).collect();
         let loss = |part: &PartScore| {
             let (names, has_requirements) = self.members(&part.path);
@@ -117,11 +121,11 @@ impl Scheme {
                 .map_or(score <= 0.0, |it| score < it * (1.0 - 1e-9));
             match rejected.min_by_key(|run| run.ordinal) {
                 _ if !is_short && part.max_score > Some(0.0) => None,
-                Some(run) => Some(Loss::Rejected(run)),
+                Some(run) => Some(PointLossReason::Rejected(run)),
                 None if !is_short => None,
-                None if has_requirements && score <= 0.0 => Some(Loss::Requirement),
-                None if own().next().is_none() => Some(Loss::Skipped),
-                None => Some(Loss::Partial),
+                None if has_requirements && score <= 0.0 => Some(PointLossReason::Requirement),
+                None if own().next().is_none() => Some(PointLossReason::Skipped),
+                None => Some(PointLossReason::Partial),
             }
         };
         parts.iter().map(loss).collect()
@@ -256,7 +260,7 @@ mod tests {
             }),
             ..GroupConfig::default()
         };
-        let scheme = Scheme {
+        let scheme = ScoringScheme {
             kind: ProblemKind {
                 scoring: true,
                 multi_pass: true,
@@ -274,8 +278,8 @@ mod tests {
                 ..Scoring::new(vec![subtask], 1)
             })),
         };
-        assert_eq!(Scheme::from_text(STORED).as_ref(), Some(&scheme));
-        assert_eq!(Scheme::from_text(&scheme.to_text()), Some(scheme));
-        assert_eq!(Scheme::from_text(&STORED[..40]), None);
+        assert_eq!(ScoringScheme::from_text(STORED).as_ref(), Some(&scheme));
+        assert_eq!(ScoringScheme::from_text(&scheme.to_text()), Some(scheme));
+        assert_eq!(ScoringScheme::from_text(&STORED[..40]), None);
     }
 }

@@ -8,7 +8,7 @@ const TOLERANCE: f64 = 5e-7;
 
 /// The range of the scores of one version of a problem. The default is a pass-fail problem.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
-pub struct Scale {
+pub struct ScoreScale {
     /// Whether accepted submissions get a score.
     pub is_scored: bool,
     /// Whether a lower score is better.
@@ -19,7 +19,7 @@ pub struct Scale {
     pub needs_full_score: bool,
 }
 
-impl Scale {
+impl ScoreScale {
     /// Returns whether a judgement with this verdict and score solves the problem.
     #[must_use]
     pub fn solves(self, verdict: Verdict, score: Option<f64>) -> bool {
@@ -31,10 +31,10 @@ impl Scale {
 impl ProblemPackage {
     /// Returns the range of its scores.
     #[must_use]
-    pub fn scale(&self) -> Scale {
+    pub fn scale(&self) -> ScoreScale {
         let is_scored = self.kind.scoring;
         let minimises = self.kind.minimise;
-        Scale {
+        ScoreScale {
             is_scored,
             minimises,
             max_score: self.max_score().filter(|_| is_scored && !minimises),

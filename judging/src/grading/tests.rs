@@ -297,7 +297,7 @@ fn judging_all_changes_the_runs_and_not_the_grade() {
         2,
         &[],
     );
-    let mut grading = Grading::of(&flat.0, PASS_FAIL, 3).judging_all();
+    let mut grading = Grading::of(&flat.0, PASS_FAIL, 3).with_all_testcases();
     for (testcase, letter) in ['W', 'R', 'A'].into_iter().enumerate() {
         assert_eq!(grading.take_next(), Some(testcase));
         grading.record(testcase, TestcaseResult::of(verdict(letter)));
@@ -391,7 +391,7 @@ proptest! {
 
         let mut grading = Grading::of(&tree.0, SCORING, tree.1);
         if judge_all {
-            grading = grading.judging_all();
+            grading = grading.with_all_testcases();
         }
         let mut running = Vec::new();
         let mut picks = picks.into_iter();

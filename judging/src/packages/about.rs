@@ -5,21 +5,24 @@ use serde_json::Value;
 
 use super::error::PackageError;
 use super::fields::Fields;
-use super::package::{About, Format};
+use super::package::{DescriptiveMetadata, Format};
 use super::submissions_yaml::people;
 use crate::yaml;
 
 /// Reads the metadata. Invalid values cause warnings, because they cannot change a verdict.
-pub(super) fn read(fields: &Fields<'_>, format: Format) -> Result<About, PackageError> {
+pub(super) fn read(
+    fields: &Fields<'_>,
+    format: Format,
+) -> Result<DescriptiveMetadata, PackageError> {
     let text = |key| fields.value(key).and_then(yaml::text);
-    let mut about = About {
+    let mut about = DescriptiveMetadata {
         uuid: text("uuid"),
         authors: authors(fields),
         sources: sources(fields),
         license: text("license").unwrap_or_else(|| "unknown".to_owned()),
         rights_owner: text("rights_owner"),
         keywords: fields.words("keywords")?.unwrap_or_default(),
-        ..About::default()
+        ..DescriptiveMetadata::default()
     };
     fields.know(&["source_url"]);
     if !format.is_legacy() {

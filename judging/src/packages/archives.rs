@@ -191,14 +191,14 @@ fn unpack_part(
     let names = names(&mut archive)?;
     let top = place(&names)?;
     let layout = Layout::new(&names, top.as_deref());
-    let most = bounds.unpacked_bytes(packed);
+    let max = bounds.unpacked_bytes(packed);
     let names = Vec::from_iter(names.iter().map(|name| inside(name, top.as_deref())));
     let foreign = Foreign::among(names.iter().flatten());
     let mut unpacking = Unpacking {
         foreign: &foreign,
         into,
-        left: most,
-        most,
+        left: max,
+        max_bytes: max,
         links: Vec::new(),
         written: BTreeSet::new(),
     };
@@ -248,7 +248,7 @@ struct Unpacking<'a> {
     foreign: &'a Foreign,
     /// The number of bytes that may still be written. `most` is its initial value.
     left: u64,
-    most: u64,
+    max_bytes: u64,
     links: Vec<(String, String)>,
     written: BTreeSet<String>,
 }
@@ -314,7 +314,7 @@ impl Unpacking<'_> {
             io::copy(&mut bounded, &mut file).map_err(|source| self.failed(name, source))?;
         self.left = self.left.checked_sub(bytes).ok_or(ArchiveError::TooMuch {
             what: "unpacked bytes",
-            limit: self.most,
+            limit: self.max_bytes,
         })?;
         Ok(())
     }
@@ -325,7 +325,7 @@ impl Unpacking<'_> {
         let read = entry.take(MAX_TARGET).read_to_string(&mut target);
         read.map_err(|source| self.failed(name, source))?;
         if foreign::is_echo(name, &target) {
-            return self.file(foreign::ECHO.as_bytes(), name, 0o644);
+            return self.file(foreign::ECHO_GENERATOR.as_bytes(), name, 0o644);
         }
         let mut depth = name.split('/').count() - 1;
         for part in target.split('/') {

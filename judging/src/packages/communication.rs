@@ -134,7 +134,7 @@ pub(super) fn declare_manager(
         }
     }
     Err(PackageError::Rule {
-        path: tree.shown(Path::new("problem.yaml")),
+        path: tree.display_path(Path::new("problem.yaml")),
         rule: "a communication problem must have one output validator, or two that are named \
                manager and checker"
             .to_owned(),

@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 
 /// How much longer constants may make a text. Further references are left unchanged, because a long
 /// value that is used very often would take gigabytes.
-const MOST_GROWTH: usize = 8 << 20;
+const MAX_GROWTH: usize = 8 << 20;
 
 /// Replaces every `{{name}}` in `text` that names a known constant. Unknown names and bytes that
 /// are not UTF-8 are left unchanged. Substitution is not recursive.
@@ -27,7 +27,7 @@ pub fn substitute<'t>(text: &'t [u8], constants: &BTreeMap<String, String>) -> C
             .ok()
             .filter(|_| text[end..].starts_with(b"}}"))
             .and_then(|name| constants.get(name))
-            .filter(|value| replaced.len() + value.len() <= copied + MOST_GROWTH);
+            .filter(|value| replaced.len() + value.len() <= copied + MAX_GROWTH);
         match value {
             Some(value) => {
                 replaced.extend_from_slice(&text[copied..at]);
@@ -109,6 +109,6 @@ mod tests {
         let constants = BTreeMap::from([("n".to_owned(), "x".repeat(1 << 20))]);
         let text = "{{n}}".repeat(100);
         let grown = substitute(text.as_bytes(), &constants).len() - text.len();
-        assert!((MOST_GROWTH / 2..=MOST_GROWTH).contains(&grown), "{grown}");
+        assert!((MAX_GROWTH / 2..=MAX_GROWTH).contains(&grown), "{grown}");
     }
 }

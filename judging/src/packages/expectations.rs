@@ -350,7 +350,7 @@ mod tests {
         let bounds = |directory, format| {
             let found = of_directory(directory, format, ProblemKind::default()).unwrap();
             let bounds = found.bounds("secret/1");
-            (bounds.lower, bounds.upper, found.bounds_from_below())
+            (bounds.lower, bounds.upper, found.is_lower_bound())
         };
         let (old, new) = (Format::Legacy, Format::V2025_09);
         for (directory, format, expected) in [

@@ -42,7 +42,7 @@ impl<'a> Fields<'a> {
             Cow::Owned(bytes) => String::from_utf8_lossy(&bytes).into_owned(),
         };
         let map = yaml::parse_untrusted(&text).map_err(|reason| PackageError::Yaml {
-            path: tree.shown(&file.path),
+            path: tree.display_path(&file.path),
             reason,
         })?;
         if let Err(reason) = yaml::parse_strict(&text) {
@@ -137,27 +137,27 @@ impl<'a> Fields<'a> {
 
     pub(super) fn wrong(&self, key: &str, expected: &'static str) -> PackageError {
         PackageError::Value {
-            path: self.tree.shown(&self.path),
+            path: self.tree.display_path(&self.path),
             key: format!("{}{key}", self.above),
             expected,
             found: self
                 .map
                 .get(key)
-                .map_or_else(|| "nothing".to_owned(), yaml::shown),
+                .map_or_else(|| "nothing".to_owned(), yaml::display_value),
         }
     }
 
     /// Creates the error for a violated rule that involves several values.
     pub(super) fn rule(&self, rule: String) -> PackageError {
         PackageError::Rule {
-            path: self.tree.shown(&self.path),
+            path: self.tree.display_path(&self.path),
             rule,
         }
     }
 
     pub(super) fn unknown_format(&self, version: &str) -> PackageError {
         PackageError::UnknownFormat {
-            path: self.tree.shown(&self.path),
+            path: self.tree.display_path(&self.path),
             version: version.to_owned(),
         }
     }
@@ -225,20 +225,20 @@ impl<'a> Fields<'a> {
         })
     }
 
-    /// A number above 0 and at most `most`.
+    /// A number above 0 and at most `max`.
     pub(super) fn positive(
         &self,
         key: &'static str,
-        most: f64,
+        max: f64,
     ) -> Result<Option<f64>, PackageError> {
         match self.number(key)? {
-            Some(number) if number > 0.0 && number <= most => Ok(Some(number)),
+            Some(number) if number > 0.0 && number <= max => Ok(Some(number)),
             Some(_) => Err(self.wrong(key, "a number above 0 and not excessively large")),
             None => Ok(None),
         }
     }
 
     pub(super) fn flag(&self, key: &'static str) -> Result<Option<bool>, PackageError> {
-        self.typed(key, "true or false", yaml::flag)
+        self.typed(key, "true or false", yaml::boolean)
     }
 }

@@ -40,7 +40,7 @@ pub enum MemberKind {
 /// [`PackageError`] if the directory cannot be listed or is not a valid package tree.
 pub fn members(root: &Path, leniency: &Leniency) -> Result<Vec<Member>, PackageError> {
     let tree = Tree::open(root, leniency)?;
-    let top = tree.top();
+    let top = tree.root_dir();
     let mut found = Vec::new();
     if let Some(Entry::File(_, file)) = tree.find(&top, DOT_TIMELIMIT)? {
         found.push(member(file));
@@ -55,7 +55,7 @@ pub fn members(root: &Path, leniency: &Leniency) -> Result<Vec<Member>, PackageE
 /// # Errors
 /// [`PackageError`] if the directory cannot be read or is not a valid package tree.
 pub fn content_hash(root: &Path) -> Result<ContentHash, PackageError> {
-    Ok(hash::package(&Tree::open(root, &Leniency::kept())?)?.0)
+    Ok(hash::package(&Tree::open(root, &Leniency::for_imported())?)?.0)
 }
 
 fn walk(tree: &Tree, dir: &Dir, found: &mut Vec<Member>) -> Result<(), PackageError> {

@@ -20,7 +20,7 @@ pub const FUNCTION_FILE: &str = "function.json";
 pub(crate) const QUEUE_KEY: &str = "priority_queue_version";
 
 pub(super) fn queue_version(fields: &Fields<'_>) -> Result<Option<u8>, PackageError> {
-    match fields.value(QUEUE_KEY).map(crate::yaml::whole) {
+    match fields.value(QUEUE_KEY).map(crate::yaml::whole_number) {
         None => Ok(None),
         Some(Some(version @ (5 | 6))) => Ok(Some(version as u8)),
         Some(_) => Err(fields.wrong(QUEUE_KEY, "5 or 6")),
@@ -29,11 +29,11 @@ pub(super) fn queue_version(fields: &Fields<'_>) -> Result<Option<u8>, PackageEr
 
 /// Reads the signature, if the package has one.
 pub(super) fn read(tree: &Tree, kind: ProblemKind) -> Result<Option<Signature>, PackageError> {
-    let Some(file) = tree.find_file(&tree.top(), FUNCTION_FILE)? else {
+    let Some(file) = tree.find_file(&tree.root_dir(), FUNCTION_FILE)? else {
         return Ok(None);
     };
     let broken = |rule: String| PackageError::Rule {
-        path: tree.shown(&file.path),
+        path: tree.display_path(&file.path),
         rule,
     };
     if kind.interactive || kind.multi_pass || kind.submit_answer {

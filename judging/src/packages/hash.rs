@@ -12,7 +12,7 @@ use super::package::{ProblemPackage, ProgramSource, Validation};
 use super::time_limits::TimeLimit;
 use super::tree::{Dir, Entry, File, Tree};
 use crate::functions::Signature;
-use crate::grading::Scheme;
+use crate::grading::ScoringScheme;
 use crate::ids::ContentHash;
 
 /// The maximum size of a package. The largest real ones are about 1 GB.
@@ -33,7 +33,7 @@ const DESCRIPTIVE: [&str; 8] = [
 
 /// Hashes one file, reading it in small pieces.
 pub(super) fn file(tree: &Tree, file: &File) -> Result<ContentHash, PackageError> {
-    let failed = |source| tree.failed("read", &file.path, source);
+    let failed = |source| tree.read_error("read", &file.path, source);
     let opened = fs::File::open(&file.real).map_err(failed)?;
     let mut hasher = blake3::Hasher::new();
     hasher.update_reader(opened).map_err(failed)?;
@@ -48,7 +48,7 @@ pub(super) fn package(tree: &Tree) -> Result<(ContentHash, ContentHash), Package
         data: Paths::new(),
         bytes: 0,
     };
-    let top = tree.top();
+    let top = tree.root_dir();
     if let Some(Entry::File(_, file)) = tree.find(&top, DOT_TIMELIMIT)? {
         walk.file(&file)?;
     }
@@ -81,7 +81,7 @@ impl ProblemPackage {
             TimeLimit::Infer(_) => None,
         };
         let all = (
-            (self.data_hash, Scheme::of(self), testcases, programs),
+            (self.data_hash, ScoringScheme::of(self), testcases, programs),
             (time, self.limits.memory_bytes, self.limits.output_bytes),
             (self.limits.validation_passes, &self.language_factors),
             (
@@ -151,7 +151,7 @@ impl Walk<'_> {
     fn file(&mut self, file: &File) -> Result<(), PackageError> {
         self.bytes = self.bytes.saturating_add(file.bytes);
         if self.bytes > MAX_BYTES {
-            return Err(self.tree.too_many(&file.path, "bytes", MAX_BYTES));
+            return Err(self.tree.limit_error(&file.path, "bytes", MAX_BYTES));
         }
         let content = self::file(self.tree, file)?;
         self.hasher.add(&file.path, content);

@@ -45,7 +45,7 @@ pub(super) struct Ini {
 impl Ini {
     pub(super) fn read(tree: &Tree) -> Result<Self, PackageError> {
         let mut ini = Self::default();
-        let Some(file) = tree.find_file(&tree.top(), INI_FILE)? else {
+        let Some(file) = tree.find_file(&tree.root_dir(), INI_FILE)? else {
             return Ok(ini);
         };
         for line in tree.text(&file)?.lines() {
@@ -61,7 +61,7 @@ impl Ini {
                 "name" if !value.is_empty() => ini.name = Some(value.to_owned()),
                 "timelimit" => {
                     let limit = parse_seconds(value).ok_or_else(|| PackageError::Value {
-                        path: tree.shown(&file.path),
+                        path: tree.display_path(&file.path),
                         key: "timelimit".to_owned(),
                         expected: "a number of seconds above 0",
                         found: value.chars().take(60).collect(),

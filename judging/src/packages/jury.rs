@@ -24,7 +24,7 @@ pub(super) fn read(
     kind: ProblemKind,
 ) -> Result<Vec<JurySubmission>, PackageError> {
     let mut submissions = Vec::new();
-    let Some(dir) = tree.find_dir(&tree.top(), "submissions")? else {
+    let Some(dir) = tree.find_dir(&tree.root_dir(), "submissions")? else {
         tree.warn(Path::new("submissions"), "is missing");
         return Ok(submissions);
     };

@@ -155,7 +155,7 @@ impl Leftover {
 
     /// Returns its entry in a report.
     #[must_use]
-    pub fn reported(&self, looks_like: Option<Resemblance>) -> Unused {
+    pub fn to_report_entry(&self, looks_like: Option<Resemblance>) -> Unused {
         Unused {
             path: self.path.clone(),
             key: None,

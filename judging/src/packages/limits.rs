@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::error::PackageError;
 use super::fields::Fields;
 use super::package::{Format, PackageLimits, ProblemKind};
-use super::time_limits::Inference;
+use super::time_limits::TimeLimitInference;
 use super::tree::Tree;
 
 const MIB: f64 = 1_048_576.0;
@@ -16,7 +16,7 @@ const MIB: f64 = 1_048_576.0;
 /// Gavel's extension for problems of judges that do not limit standard error.
 pub(super) const STDERR_KEY: &str = "output_includes_stderr";
 
-type Limits = (PackageLimits, Option<Duration>, Inference);
+type Limits = (PackageLimits, Option<Duration>, TimeLimitInference);
 
 /// Reads the limits. Sizes are capped at one tebibyte and times at one day, so that nothing
 /// overflows.
@@ -78,7 +78,7 @@ fn inference(
     fields: &Fields<'_>,
     format: Format,
     resolution: Option<Duration>,
-) -> Result<Inference, PackageError> {
+) -> Result<TimeLimitInference, PackageError> {
     let draft = matches!(fields.value("time_multiplier"), Some(Value::Object(_)));
     let map = match draft {
         true => fields.map("time_multiplier")?,
@@ -98,7 +98,7 @@ fn inference(
     }
     margin = margin.or(fields.positive("time_safety_margin", 1e6)?);
     if format.is_legacy() {
-        return Ok(Inference::Legacy {
+        return Ok(TimeLimitInference::Legacy {
             multiplier: multiplier.unwrap_or(5.0),
             safety_margin: margin.unwrap_or(2.0),
         });
@@ -111,7 +111,7 @@ fn inference(
             fields.warn(&format!("time_multipliers.{key} is less than 1"));
         }
     }
-    Ok(Inference::Multiple {
+    Ok(TimeLimitInference::Multiple {
         ac_to_time_limit: multiplier.unwrap_or(2.0),
         time_limit_to_tle: margin.unwrap_or(1.5),
         resolution: resolution.unwrap_or(Duration::from_secs(1)),

@@ -51,7 +51,7 @@ pub fn lint(root: &Path, leniency: &Leniency) -> Result<Vec<Deviation>, PackageE
         found: Vec::new(),
     };
     lint.found.extend(package.warnings.iter().map(of_warning));
-    lint.walk(&tree.top())?;
+    lint.walk(&tree.root_dir())?;
     layout::check(&mut lint)?;
     metadata::check(&mut lint)?;
     let mut found = lint.found;
@@ -70,7 +70,7 @@ struct Lint<'a> {
 impl Lint<'_> {
     fn add(&mut self, path: impl AsRef<Path>, rule: &'static str, message: impl Into<String>) {
         self.found.push(Deviation {
-            file: self.tree.shown(path.as_ref()),
+            file: self.tree.display_path(path.as_ref()),
             rule,
             message: message.into(),
         });

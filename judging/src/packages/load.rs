@@ -34,7 +34,7 @@ pub fn load(root: &Path) -> Result<ProblemPackage, PackageError> {
 /// [`PackageError`] naming the file and the rule it breaks.
 pub fn load_with(root: &Path, leniency: &Leniency) -> Result<ProblemPackage, PackageError> {
     let tree = Tree::open(root, leniency)?;
-    let top = tree.top();
+    let top = tree.root_dir();
     let problem_yaml = tree.find_file(&top, "problem.yaml")?;
     let metadata = metadata::read(&tree, problem_yaml.as_ref())?;
     let ini = Ini::read(&tree)?;
@@ -118,7 +118,7 @@ fn complete(
 
 /// Returns the first program in `graders/`.
 fn grader(tree: &Tree) -> Result<Option<ProgramSource>, PackageError> {
-    let dir = tree.find_dir(&tree.top(), "graders")?;
+    let dir = tree.find_dir(&tree.root_dir(), "graders")?;
     Ok(programs::read_all(tree, dir.as_ref())?.into_iter().next())
 }
 
@@ -172,7 +172,7 @@ fn validation(tree: &Tree, metadata: &Metadata) -> Result<Validation, PackageErr
         true => ("output_validators", "output_validator"),
         false => ("output_validator", "output_validators"),
     };
-    let top = tree.top();
+    let top = tree.root_dir();
     let found = match tree.find_dir(&top, directory)? {
         None => tree.find_dir(&top, other)?,
         found => found,
@@ -188,13 +188,13 @@ fn validation(tree: &Tree, metadata: &Metadata) -> Result<Validation, PackageErr
         let mut validators = validators(tree, found.as_ref(), legacy)?;
         if validators.is_empty() {
             return Err(PackageError::NoValidator {
-                path: tree.shown(Path::new(directory)),
+                path: tree.display_path(Path::new(directory)),
             });
         }
         if let Some(declared) = metadata.convention {
             let applied = declared.apply(&mut validators, metadata.kind.interactive);
             applied.map_err(|rule| PackageError::Rule {
-                path: tree.shown(Path::new("problem.yaml")),
+                path: tree.display_path(Path::new("problem.yaml")),
                 rule: rule.to_owned(),
             })?;
         }
@@ -205,7 +205,7 @@ fn validation(tree: &Tree, metadata: &Metadata) -> Result<Validation, PackageErr
     }
     if needs_one {
         return Err(PackageError::NoValidator {
-            path: tree.shown(Path::new(directory)),
+            path: tree.display_path(Path::new(directory)),
         });
     }
     if let Some(dir) = found {
@@ -219,7 +219,7 @@ fn validation(tree: &Tree, metadata: &Metadata) -> Result<Validation, PackageErr
     flags
         .map(Validation::Default)
         .map_err(|cause| PackageError::ValidatorFlags {
-            path: tree.shown(Path::new("problem.yaml")),
+            path: tree.display_path(Path::new("problem.yaml")),
             cause,
         })
 }
@@ -258,7 +258,7 @@ fn static_validator(
     tree: &Tree,
     metadata: &Metadata,
 ) -> Result<Option<ProgramSource>, PackageError> {
-    let Some(dir) = tree.find_dir(&tree.top(), "static_validator")? else {
+    let Some(dir) = tree.find_dir(&tree.root_dir(), "static_validator")? else {
         return Ok(None);
     };
     if metadata.format.is_legacy() {
@@ -266,7 +266,7 @@ fn static_validator(
         return Ok(None);
     }
     let rule = |rule: &str| PackageError::Rule {
-        path: tree.shown(&dir.path),
+        path: tree.display_path(&dir.path),
         rule: rule.to_owned(),
     };
     if metadata.kind.submit_answer {
@@ -291,10 +291,10 @@ fn time_limit(tree: &Tree, metadata: &Metadata, ini: &Ini) -> Result<TimeLimit, 
     if let Some(limit) = ini.time_limit {
         found.push((limit, TimeLimitSource::DomjudgeIni));
     }
-    if let Some(file) = tree.find_file(&tree.top(), ".timelimit")? {
+    if let Some(file) = tree.find_file(&tree.root_dir(), ".timelimit")? {
         let text = tree.text(&file)?;
         let limit = parse_seconds(&text).ok_or_else(|| PackageError::Value {
-            path: tree.shown(&file.path),
+            path: tree.display_path(&file.path),
             key: "the time limit".to_owned(),
             expected: "a number of seconds above 0",
             found: text.trim().chars().take(60).collect(),

@@ -15,9 +15,9 @@ use super::fields::Fields;
 use super::groups::OnReject;
 use super::limits;
 use super::named_files::NamedFiles;
-use super::package::{About, Format, PackageLimits, ProblemKind};
+use super::package::{DescriptiveMetadata, Format, PackageLimits, ProblemKind};
 use super::run_limits::LimitFactors;
-use super::time_limits::Inference;
+use super::time_limits::TimeLimitInference;
 use super::tree::{File, Tree};
 use crate::yaml;
 
@@ -31,7 +31,7 @@ pub(super) struct Metadata {
     pub(super) communication: Option<Communication>,
     pub(super) limits: PackageLimits,
     pub(super) time_limit: Option<Duration>,
-    pub(super) inference: Inference,
+    pub(super) inference: TimeLimitInference,
     /// Legacy `validation` begins with `custom`.
     pub(super) custom_validation: bool,
     pub(super) validator_flags: Vec<String>,
@@ -49,7 +49,7 @@ pub(super) struct Metadata {
     /// Whether the version is [`EXTENDED_VERSION`].
     pub(super) is_extended: bool,
     pub(super) language_factors: BTreeMap<String, LimitFactors>,
-    pub(super) about: About,
+    pub(super) about: DescriptiveMetadata,
 }
 
 /// Group settings that packages older than `legacy` keep under `grading` in `problem.yaml`. They
@@ -250,7 +250,7 @@ fn validation_map(fields: &Fields<'_>, kind: &mut ProblemKind) -> Result<bool, P
     // A key is enough (`interactive:`), unless it says `false`.
     let mut custom = false;
     for word in map.keys() {
-        if map.any(&word).and_then(yaml::flag) != Some(false) {
+        if map.any(&word).and_then(yaml::boolean) != Some(false) {
             custom |= custom_word(&word, kind);
         }
     }
@@ -332,7 +332,7 @@ pub(super) fn range(fields: &Fields<'_>) -> Result<(f64, f64), PackageError> {
     let words = fields.words("range")?.ok_or_else(wrong)?;
     let numbers: Vec<f64> = words.iter().filter_map(|word| word.parse().ok()).collect();
     match numbers[..] {
-        [least, most] if words.len() == 2 && least <= most => Ok((least, most)),
+        [least, max] if words.len() == 2 && least <= max => Ok((least, max)),
         _ => Err(wrong()),
     }
 }

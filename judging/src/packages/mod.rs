@@ -70,9 +70,9 @@ pub use lint::{Deviation, lint};
 pub use load::{has_groups, has_settings, is_package, load, load_with};
 pub use named_files::{FILE_NAME_RULE, MAX_BYTES as MAX_NAMED_FILE_BYTES, is_file_name};
 pub use package::{
-    About, Format, IncludedFiles, InputValidatorArgs, JurySubmission, MAX_SUBMISSION_BYTES,
-    PackageLimits, ProblemKind, ProblemPackage, ProgramFile, ProgramSource, Statement, Testcase,
-    Unsupported, Validation,
+    DescriptiveMetadata, Format, IncludedFiles, InputValidatorArgs, JurySubmission,
+    MAX_SUBMISSION_BYTES, PackageLimits, ProblemKind, ProblemPackage, ProgramFile, ProgramSource,
+    Statement, Testcase, UnsupportedFeature, Validation,
 };
 pub use packing::{pack, pack_into};
 pub use program_settings::{PROGRAM_SETTINGS, ProgramSettings};

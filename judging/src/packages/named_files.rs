@@ -52,7 +52,7 @@ pub(super) fn check(tree: &Tree, package: &ProblemPackage) -> Result<(), Package
     let input = package.input_file.as_ref();
     let output = package.output_file.as_ref();
     let broken = |rule| {
-        let path = tree.shown(Path::new("problem.yaml"));
+        let path = tree.display_path(Path::new("problem.yaml"));
         Err(PackageError::Rule { path, rule })
     };
     if package.function.is_some() && input.or(output).is_some() {

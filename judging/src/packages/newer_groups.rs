@@ -15,12 +15,12 @@ const SCORING_KEYS: [&str; 3] = ["max_score", "score_aggregation", "require_pass
 pub(super) fn defaults(context: &Context<'_>, name: &str) -> GroupConfig {
     let mut config = GroupConfig::default();
     if context.metadata.kind.scoring {
-        let (aggregation, most) = match name {
+        let (aggregation, max) = match name {
             "secret" => (ScoreAggregation::Sum, 100.0),
             _ => (ScoreAggregation::PassFail, f64::INFINITY),
         };
         config.aggregation = Some(aggregation);
-        config.range = (0.0, most);
+        config.range = (0.0, max);
         config.on_reject = on_reject(aggregation, name);
     }
     config
@@ -78,11 +78,11 @@ fn read_scores(
         Some(Value::Object(_)) => fields.map(key)?,
         _ => None,
     };
-    let most = match (fields.value("max_score"), &draft) {
+    let max = match (fields.value("max_score"), &draft) {
         (Some(_), _) => max_score(fields, "max_score")?,
         (None, Some(draft)) => match max_score(draft, "max_score")? {
             None => max_score(draft, "score")?,
-            most => most,
+            max => max,
         },
         (None, None) => None,
     };
@@ -107,7 +107,7 @@ fn read_scores(
         config.on_reject = on_reject(aggregation, name);
     }
     config.aggregation = aggregation;
-    config.range.1 = most.unwrap_or(config.range.1);
+    config.range.1 = max.unwrap_or(config.range.1);
     config.require_pass = fields.words("require_pass")?.unwrap_or_default();
     Ok(())
 }
@@ -119,12 +119,12 @@ fn max_score(fields: &Fields<'_>, key: &'static str) -> Result<Option<f64>, Pack
         None => Ok(None),
         Some(Value::String(text)) if text == "unbounded" => Ok(Some(f64::INFINITY)),
         Some(value) => {
-            let most = yaml::number(value).filter(|most| (0.0..1e15).contains(most));
-            let most = most.ok_or_else(wrong)?;
-            if most.fract() != 0.0 {
+            let max = yaml::number(value).filter(|max| (0.0..1e15).contains(max));
+            let max = max.ok_or_else(wrong)?;
+            if max.fract() != 0.0 {
                 fields.warn(&format!("{key} is not a whole number"));
             }
-            Ok(Some(most))
+            Ok(Some(max))
         }
     }
 }

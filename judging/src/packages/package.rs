@@ -103,7 +103,7 @@ pub struct ProblemPackage {
     /// The file that is judged instead of standard output (`output_file`).
     pub output_file: Option<String>,
     /// Descriptive metadata, such as the authors, source and embargo date.
-    pub about: About,
+    pub about: DescriptiveMetadata,
     /// The deviations that were allowed during loading. Code that reads the files again must use
     /// the same.
     pub leniency: Leniency,
@@ -116,14 +116,14 @@ pub struct ProblemPackage {
 impl ProblemPackage {
     /// Returns the unsupported features that this package needs. Empty if it can be judged.
     #[must_use]
-    pub fn unsupported(&self) -> Vec<Unsupported> {
+    pub fn unsupported(&self) -> Vec<UnsupportedFeature> {
         let named_validator = self
             .testcases
             .iter()
             .any(|testcase| testcase.validator.is_some());
         [(
             named_validator && matches!(self.validation, Validation::Default(_)),
-            Unsupported::NamedValidator,
+            UnsupportedFeature::NamedValidator,
         )]
         .into_iter()
         .filter_map(|(needed, what)| needed.then_some(what))
@@ -137,7 +137,7 @@ impl ProblemPackage {
         let mut expected_results = self.submissions.iter().flat_map(|it| &it.expectation);
         matches!(self.time_limit, TimeLimit::Infer(_))
             && !self.kind.submit_answer
-            && !expected_results.any(Expectation::bounds_from_below)
+            && !expected_results.any(Expectation::is_lower_bound)
     }
 
     /// Says why its output validators cannot judge this kind of problem, if they cannot.
@@ -173,12 +173,12 @@ impl ProblemPackage {
 /// A package feature that Gavel does not support.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "camelCase")]
-pub enum Unsupported {
+pub enum UnsupportedFeature {
     /// A group asks for an output validator by a name that does not exist.
     NamedValidator,
 }
 
-impl fmt::Display for Unsupported {
+impl fmt::Display for UnsupportedFeature {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(match self {
             Self::NamedValidator => "a group names an output validator that does not exist",
@@ -346,7 +346,7 @@ impl Default for InputValidatorArgs {
 
 /// Descriptive metadata that does not affect judging.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
-pub struct About {
+pub struct DescriptiveMetadata {
     /// `uuid`.
     pub uuid: Option<String>,
     /// `version` (2025-09).

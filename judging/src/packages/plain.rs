@@ -2,8 +2,8 @@
 //!
 //! **Invariants**: the package depends only on the names and contents of the files and on the
 //! [`Options`]. Its lexicographic order is the natural order of the original names. A file that is
-//! named like an input or an answer is either judged or reported as an error. The [`Origin`] names
-//! the other files that are not used.
+//! named like an input or an answer is either judged or reported as an error. The [`ImportOrigin`]
+//! names the other files that are not used.
 
 pub mod copying;
 mod names;
@@ -19,13 +19,13 @@ use serde_json::json;
 
 use self::copying::Writer;
 pub(super) use self::names::is_input;
-pub use self::scanning::KEPT;
+pub use self::scanning::COPIED_DIRECTORIES;
 use self::scanning::{Folder, Pair};
 use super::error::PackageError;
 use super::extended::EXTENDED_VERSION;
 use super::limits::STDERR_KEY;
 use super::load::is_package;
-use super::report::Origin;
+use super::report::ImportOrigin;
 use super::tree::{Leniency, Tree};
 
 /// The time limit of a plain folder if none is given.
@@ -77,7 +77,7 @@ pub fn is_plain(dir: &Path) -> bool {
     if !dir.is_dir() || is_package(dir) {
         return false;
     }
-    let folder = Tree::open(dir, &Leniency::kept()).and_then(|tree| Folder::scan(&tree));
+    let folder = Tree::open(dir, &Leniency::for_imported()).and_then(|tree| Folder::scan(&tree));
     folder.map_or(true, |folder| folder.is_plain())
 }
 
@@ -86,7 +86,7 @@ pub fn is_plain(dir: &Path) -> bool {
 ///
 /// # Errors
 /// [`PackageError`] naming the file. The folder is unchanged unless the disk failed.
-pub fn convert(dir: &Path, time_limit: Duration) -> Result<Origin, PackageError> {
+pub fn convert(dir: &Path, time_limit: Duration) -> Result<ImportOrigin, PackageError> {
     convert_with(dir, &Options::new(time_limit))
 }
 
@@ -94,7 +94,7 @@ pub fn convert(dir: &Path, time_limit: Duration) -> Result<Origin, PackageError>
 ///
 /// # Errors
 /// [`PackageError`] naming the file. The folder is unchanged unless the disk failed.
-pub fn convert_with(dir: &Path, options: &Options) -> Result<Origin, PackageError> {
+pub fn convert_with(dir: &Path, options: &Options) -> Result<ImportOrigin, PackageError> {
     let staging = dir.join(STAGING);
     let origin = write_package(dir, &[], &staging, options).inspect_err(|_| {
         // It does not exist if the folder was refused before anything was written.
@@ -118,7 +118,7 @@ pub fn write_package(
     linked: &[std::path::PathBuf],
     target: &Path,
     options: &Options,
-) -> Result<Origin, PackageError> {
+) -> Result<ImportOrigin, PackageError> {
     let leniency = Leniency {
         all_names: true,
         linked: linked.to_vec(),

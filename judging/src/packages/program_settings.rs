@@ -111,7 +111,7 @@ fn convention(fields: &Fields<'_>) -> Result<Option<Convention>, PackageError> {
     if name.is_none() && fields.value("role").is_none() {
         return Ok(None);
     }
-    let Some(protocol) = name.as_deref().and_then(Protocol::named) else {
+    let Some(protocol) = name.as_deref().and_then(Protocol::from_name) else {
         let names = Protocol::ALL.map(Protocol::name).join(", ");
         return Err(fields.rule(format!("convention must be one of {names}")));
     };
@@ -170,7 +170,7 @@ pub(super) fn check(
         .chain(package.submissions.iter().map(|it| &it.program));
     let broken = |path: &Path, rule| {
         Err(PackageError::Rule {
-            path: tree.shown(path),
+            path: tree.display_path(path),
             rule,
         })
     };

@@ -152,7 +152,7 @@ pub(super) fn files_below(tree: &Tree, dir: &Dir) -> Result<Vec<(String, File)>,
         }
     }
     if files.len() > MAX_FILES {
-        return Err(tree.too_many(&dir.path, "files", MAX_FILES as u64));
+        return Err(tree.limit_error(&dir.path, "files", MAX_FILES as u64));
     }
     files.sort_by(|(a, _), (b, _)| a.cmp(b));
     Ok(files)
@@ -170,7 +170,7 @@ pub(super) fn collect(
     for (name, file) in files {
         bytes = bytes.saturating_add(file.bytes);
         if bytes > MAX_BYTES {
-            return Err(tree.too_many(&file.path, "bytes", MAX_BYTES));
+            return Err(tree.limit_error(&file.path, "bytes", MAX_BYTES));
         }
         hasher.add(Path::new(&name), hash::file(tree, &file)?);
         if name == PROGRAM_SETTINGS {
@@ -218,7 +218,7 @@ pub(super) fn read_input_validators(
         "input_format_validators",
         "input_validator",
     ] {
-        let Some(dir) = tree.find_dir(&tree.top(), directory)? else {
+        let Some(dir) = tree.find_dir(&tree.root_dir(), directory)? else {
             continue;
         };
         let listed = tree.list(&dir)?;
@@ -248,7 +248,7 @@ fn needs_own_tool(name: &str) -> bool {
 /// Reads the included files in `include/<language>/`.
 pub(super) fn read_includes(tree: &Tree) -> Result<Vec<IncludedFiles>, PackageError> {
     let mut includes = Vec::new();
-    let Some(dir) = tree.find_dir(&tree.top(), "include")? else {
+    let Some(dir) = tree.find_dir(&tree.root_dir(), "include")? else {
         return Ok(includes);
     };
     for entry in tree.list(&dir)? {

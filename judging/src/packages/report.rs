@@ -85,7 +85,7 @@ impl Waiver {
 /// What is known about the original of a package.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Origin {
+pub struct ImportOrigin {
     /// The name of its format.
     pub format: String,
     /// What has no effect. Files that look like a part of the problem come first.
@@ -174,7 +174,7 @@ impl Absent {
     }
 }
 
-impl Origin {
+impl ImportOrigin {
     /// Combines unused files with the unknown keys that `warnings` name.
     #[must_use]
     pub fn new(format: &str, mut unused: Vec<Unused>, warnings: &[PackageWarning]) -> Self {
@@ -247,7 +247,11 @@ impl Origin {
 impl ProblemReport {
     /// Describes the package that was made from `origin`.
     #[must_use]
-    pub fn new(package: &ProblemPackage, origin: &Origin, missing_tools: BTreeSet<String>) -> Self {
+    pub fn new(
+        package: &ProblemPackage,
+        origin: &ImportOrigin,
+        missing_tools: BTreeSet<String>,
+    ) -> Self {
         let time = match package.time_limit {
             TimeLimit::Given { limit, .. } if !package.kind.submit_answer => Some(limit),
             _ => None,
@@ -276,15 +280,15 @@ impl ProblemReport {
 
     /// Shortens the lists until the report has at most `bytes` as JSON, or they are empty.
     pub fn shorten_to(&mut self, bytes: usize) {
-        let mut most = MAX_LISTED;
-        while most > 0 && serde_json::to_vec(&*self).is_ok_and(|json| json.len() > bytes) {
-            most /= 2;
-            self.unused.truncate(most);
-            self.absent.truncate(most);
-            self.comparisons.truncate(most);
-            self.missing_tools.truncate(most);
-            self.time_limits_ms.truncate(most);
-            self.memory_limits_bytes.truncate(most);
+        let mut max = MAX_LISTED;
+        while max > 0 && serde_json::to_vec(&*self).is_ok_and(|json| json.len() > bytes) {
+            max /= 2;
+            self.unused.truncate(max);
+            self.absent.truncate(max);
+            self.comparisons.truncate(max);
+            self.missing_tools.truncate(max);
+            self.time_limits_ms.truncate(max);
+            self.memory_limits_bytes.truncate(max);
         }
     }
 
@@ -373,7 +377,7 @@ fn range(values: &[u64], divisor: f64, unit: &str) -> String {
     match values {
         [] => "not set".to_owned(),
         [only] => format!("{} {unit}", shown(only)),
-        [least, .., most] => format!("{} to {} {unit}", shown(least), shown(most)),
+        [least, .., max] => format!("{} to {} {unit}", shown(least), shown(max)),
     }
 }
 

@@ -115,7 +115,7 @@ impl ProblemPackage {
     /// Returns the highest memory limit of any testcase, if the package sets one. Only an explicit
     /// limit affects the choice of pool.
     #[must_use]
-    pub fn memory_given(&self) -> Option<u64> {
+    pub fn declared_memory_limit(&self) -> Option<u64> {
         let general = self.limits.memory_given.then_some(self.limits.memory_bytes);
         let limits = self.testcase_limits.iter();
         limits.filter_map(|it| it.memory_bytes.or(general)).max()
@@ -137,7 +137,7 @@ impl ProblemPackage {
     pub fn shown_memory_bytes(&self, default_bytes: u64) -> u64 {
         let mut limits = self.testcase_limits.iter();
         let all_have_own = limits.all(|it| it.memory_bytes.is_some());
-        let highest = self.memory_given().filter(|_| all_have_own);
+        let highest = self.declared_memory_limit().filter(|_| all_have_own);
         highest.unwrap_or(self.limits.general_memory_bytes(default_bytes))
     }
 

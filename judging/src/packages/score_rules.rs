@@ -36,7 +36,7 @@ pub(super) fn check(
     for (index, group) in groups.iter().enumerate() {
         let broken = |rule: String| {
             Err(PackageError::Rule {
-                path: tree.shown(&Path::new("data").join(&group.name)),
+                path: tree.display_path(&Path::new("data").join(&group.name)),
                 rule,
             })
         };

@@ -16,7 +16,7 @@ const SEARCHED: u64 = 64 << 10;
 pub(super) fn read(tree: &Tree) -> Result<Vec<Statement>, PackageError> {
     let mut statements = Vec::new();
     for directory in ["problem_statement", "statement"] {
-        let Some(dir) = tree.find_dir(&tree.top(), directory)? else {
+        let Some(dir) = tree.find_dir(&tree.root_dir(), directory)? else {
             continue;
         };
         for entry in tree.list(&dir)? {
@@ -35,7 +35,7 @@ pub(super) fn read(tree: &Tree) -> Result<Vec<Statement>, PackageError> {
             });
         }
     }
-    if let Some(file) = tree.find_file(&tree.top(), "problem.pdf")? {
+    if let Some(file) = tree.find_file(&tree.root_dir(), "problem.pdf")? {
         statements.push(Statement {
             language: "en".to_owned(),
             path: file.real,

@@ -19,7 +19,7 @@ pub(super) fn read(
     submissions: &Dir,
 ) -> Result<BTreeMap<String, Details>, PackageError> {
     let mut details = BTreeMap::new();
-    let beside = tree.find_file(&tree.top(), "submissions.json")?;
+    let beside = tree.find_file(&tree.root_dir(), "submissions.json")?;
     let inside = tree.find_file(submissions, "submissions.json")?;
     let Some(file) = beside.or(inside) else {
         return Ok(details);

@@ -272,8 +272,8 @@ fn score(fields: &Fields<'_>) -> Result<Option<RequiredScore>, PackageError> {
         Some(Value::Array(range)) => {
             let numbers: Vec<f64> = range.iter().filter_map(yaml::number).collect();
             match numbers[..] {
-                [least, most] if range.len() == 2 && least <= most => {
-                    Ok(Some(RequiredScore::Range(least, most)))
+                [least, max] if range.len() == 2 && least <= max => {
+                    Ok(Some(RequiredScore::Range(least, max)))
                 }
                 _ => Err(wrong()),
             }

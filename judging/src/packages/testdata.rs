@@ -27,11 +27,11 @@ pub(super) fn read(context: &Context<'_>) -> Result<(Vec<TestGroup>, Vec<Testcas
         testcases: Vec::new(),
     };
     let no_testcases = |misnamed| PackageError::NoTestcases {
-        path: tree.shown(Path::new("data")),
+        path: tree.display_path(Path::new("data")),
         misnamed,
     };
     let dir = tree
-        .find_dir(&tree.top(), "data")?
+        .find_dir(&tree.root_dir(), "data")?
         .ok_or_else(|| no_testcases(None))?;
     let root = Settings::root(context, &dir)?;
     data.group("", None, &root);
@@ -162,7 +162,7 @@ impl Data<'_> {
     ) -> Result<(), PackageError> {
         let tree = self.context.tree;
         let missing = || PackageError::MissingAnswer {
-            path: tree.shown(&input.path),
+            path: tree.display_path(&input.path),
         };
         let answer = find(entries, base, "ans").ok_or_else(missing)?;
         let Entry::File(_, answer) = answer else {
@@ -240,7 +240,7 @@ impl Data<'_> {
             return Ok(());
         }
         Err(PackageError::MissingInput {
-            path: tree.shown(&file.path),
+            path: tree.display_path(&file.path),
         })
     }
 
@@ -252,7 +252,7 @@ impl Data<'_> {
         }
         parse_flags(self.context.metadata.format, words).map_err(|cause| {
             PackageError::ValidatorFlags {
-                path: self.context.tree.shown(&dir.path),
+                path: self.context.tree.display_path(&dir.path),
                 cause,
             }
         })
@@ -275,10 +275,10 @@ impl Data<'_> {
             }
         }
         if found.len() > MAX_FILES {
-            return Err(tree.too_many(&dir.path, "files", MAX_FILES as u64));
+            return Err(tree.limit_error(&dir.path, "files", MAX_FILES as u64));
         }
         if bytes > MAX_FILES_BYTES {
-            return Err(tree.too_many(&dir.path, "bytes", MAX_FILES_BYTES));
+            return Err(tree.limit_error(&dir.path, "bytes", MAX_FILES_BYTES));
         }
         found.sort();
         Ok(found)
@@ -328,7 +328,10 @@ pub(super) fn grades_like_legacy(tree: &Tree, metadata: &Metadata) -> Result<boo
     if metadata.format.is_legacy() || !metadata.is_draft {
         return Ok(metadata.format.is_legacy());
     }
-    let mut dirs: Vec<Dir> = tree.find_dir(&tree.top(), "data")?.into_iter().collect();
+    let mut dirs: Vec<Dir> = tree
+        .find_dir(&tree.root_dir(), "data")?
+        .into_iter()
+        .collect();
     while let Some(dir) = dirs.pop() {
         for entry in tree.list(&dir)? {
             match entry {

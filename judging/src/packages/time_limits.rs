@@ -19,7 +19,7 @@ pub enum TimeLimit {
     },
     /// The limit must be computed by [`infer`] from the slowest run of the jury's accepted
     /// submissions.
-    Infer(Inference),
+    Infer(TimeLimitInference),
 }
 
 /// The file that sets a time limit.
@@ -47,7 +47,7 @@ impl TimeLimitSource {
 
 /// How a time limit follows from the slowest accepted run.
 #[derive(Clone, Copy, Debug, PartialEq, Encode, Decode)]
-pub enum Inference {
+pub enum TimeLimitInference {
     /// Legacy: `multiplier` times the slowest, rounded up to whole seconds, at least one second.
     Legacy {
         /// `limits.time_multiplier`, default 5.
@@ -104,12 +104,12 @@ impl MeasuredLimits {
 /// accepted submission less margin than the multiplier. 2025-09 ("Problem timing") defines the same
 /// rule with its own multiplier and resolution.
 #[must_use]
-pub fn infer(inference: Inference, slowest_accepted: Duration) -> Duration {
+pub fn infer(inference: TimeLimitInference, slowest_accepted: Duration) -> Duration {
     match inference {
-        Inference::Legacy { multiplier, .. } => {
+        TimeLimitInference::Legacy { multiplier, .. } => {
             multiples(slowest_accepted, multiplier, Duration::from_secs(1))
         }
-        Inference::Multiple {
+        TimeLimitInference::Multiple {
             ac_to_time_limit,
             resolution,
             ..
@@ -150,7 +150,7 @@ fn seconds(value: f64) -> Duration {
 mod tests {
     use super::*;
 
-    fn check(inference: Inference, slowest_ms: u64, expected_ms: u64) {
+    fn check(inference: TimeLimitInference, slowest_ms: u64, expected_ms: u64) {
         assert_eq!(
             infer(inference, Duration::from_millis(slowest_ms)),
             Duration::from_millis(expected_ms),
@@ -160,7 +160,7 @@ mod tests {
 
     #[test]
     fn legacy_rounds_up_to_whole_seconds() {
-        let legacy = Inference::Legacy {
+        let legacy = TimeLimitInference::Legacy {
             multiplier: 5.0,
             safety_margin: 2.0,
         };
@@ -178,7 +178,7 @@ mod tests {
 
     #[test]
     fn multiples_round_up_to_the_resolution() {
-        let multiple = |resolution| Inference::Multiple {
+        let multiple = |resolution| TimeLimitInference::Multiple {
             ac_to_time_limit: 2.0,
             time_limit_to_tle: 1.5,
             resolution: Duration::from_millis(resolution),

@@ -39,7 +39,7 @@ impl Leniency {
     /// Returns the settings for packages that are already imported, so that their contents do not
     /// change.
     #[must_use]
-    pub fn kept() -> Self {
+    pub fn for_imported() -> Self {
         Self {
             all_names: true,
             linked: Vec::new(),
@@ -129,14 +129,14 @@ impl Tree {
     }
 
     /// Returns a path as messages show it, starting with the package name.
-    pub fn shown(&self, path: &Path) -> PathBuf {
+    pub fn display_path(&self, path: &Path) -> PathBuf {
         Path::new(&self.name).join(path)
     }
 
     /// Records a warning about a file.
     pub fn warn(&self, path: &Path, message: impl Into<String>) {
         let warning = PackageWarning {
-            path: self.shown(path),
+            path: self.display_path(path),
             message: message.into(),
         };
         let mut warnings = self.warnings.borrow_mut();
@@ -158,7 +158,7 @@ impl Tree {
     pub(crate) fn misnamed_in(&self, dir: &Dir) -> Option<PathBuf> {
         let misnamed = self.misnamed.borrow();
         let found = misnamed.iter().find(|path| path.starts_with(&dir.path));
-        found.map(|path| self.shown(path))
+        found.map(|path| self.display_path(path))
     }
 
     /// Records that a path is ignored because of its name.
@@ -168,7 +168,7 @@ impl Tree {
     }
 
     /// Returns the root directory.
-    pub fn top(&self) -> Dir {
+    pub fn root_dir(&self) -> Dir {
         Dir {
             path: PathBuf::new(),
             chain: vec![self.root.clone()],
@@ -220,7 +220,7 @@ impl Tree {
     /// The sorted names in a directory, without those that are to be ignored.
     pub fn names(&self, dir: &Dir) -> Result<Vec<String>, PackageError> {
         let real = dir.chain.last().unwrap_or(&self.root);
-        let failed = |source| self.failed("list", &dir.path, source);
+        let failed = |source| self.read_error("list", &dir.path, source);
         let mut names = Vec::new();
         for entry in fs::read_dir(real).map_err(failed)? {
             match entry.map_err(failed)?.file_name().into_string() {
@@ -245,14 +245,14 @@ impl Tree {
         let metadata = match fs::symlink_metadata(&named) {
             Ok(metadata) => metadata,
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(None),
-            Err(error) => return Err(self.failed("read", &path, error)),
+            Err(error) => return Err(self.read_error("read", &path, error)),
         };
         self.count(&path)?;
         let (real, metadata) = if metadata.is_symlink() {
             match self.resolve(&named, &path)? {
                 Some(real) => {
-                    let metadata =
-                        fs::metadata(&real).map_err(|error| self.failed("read", &path, error))?;
+                    let metadata = fs::metadata(&real)
+                        .map_err(|error| self.read_error("read", &path, error))?;
                     (real, metadata)
                 }
                 None => return Ok(None),
@@ -264,18 +264,18 @@ impl Tree {
         if metadata.is_dir() {
             if dir.chain.contains(&real) {
                 return Err(PackageError::LinkLoop {
-                    path: self.shown(&path),
+                    path: self.display_path(&path),
                 });
             }
             if dir.chain.len() >= MAX_DEPTH {
-                return Err(self.too_many(&path, "levels of directories", MAX_DEPTH as u64));
+                return Err(self.limit_error(&path, "levels of directories", MAX_DEPTH as u64));
             }
             let chain = dir.chain.iter().cloned().chain([real]).collect();
             return Ok(Some(Entry::Dir(name, Dir { path, chain })));
         }
         if !metadata.is_file() {
             return Err(PackageError::SpecialFile {
-                path: self.shown(&path),
+                path: self.display_path(&path),
             });
         }
         let file = File {
@@ -291,17 +291,17 @@ impl Tree {
     /// package.
     fn resolve(&self, named: &Path, path: &Path) -> Result<Option<PathBuf>, PackageError> {
         let escapes = || PackageError::EscapingLink {
-            path: self.shown(path),
+            path: self.display_path(path),
         };
         match named.canonicalize() {
             Ok(real) if self.may_have(&real) => Ok(Some(real)),
             Ok(_) => Err(escapes()),
             Err(error) if error.raw_os_error() == Some(ELOOP) => Err(PackageError::LinkLoop {
-                path: self.shown(path),
+                path: self.display_path(path),
             }),
             Err(error) if error.kind() == io::ErrorKind::NotFound => {
                 let target =
-                    fs::read_link(named).map_err(|error| self.failed("read", path, error))?;
+                    fs::read_link(named).map_err(|error| self.read_error("read", path, error))?;
                 let above = named.parent().unwrap_or(&self.root);
                 if !self.may_have(&normal(&above.join(target))) {
                     return Err(escapes());
@@ -309,7 +309,7 @@ impl Tree {
                 self.warn(path, "is a dangling symbolic link; it is ignored");
                 Ok(None)
             }
-            Err(error) => Err(self.failed("resolve the symbolic link", path, error)),
+            Err(error) => Err(self.read_error("resolve the symbolic link", path, error)),
         }
     }
 
@@ -322,7 +322,7 @@ impl Tree {
     fn count(&self, path: &Path) -> Result<(), PackageError> {
         self.entries.set(self.entries.get() + 1);
         if self.entries.get() > MAX_ENTRIES {
-            return Err(self.too_many(path, "files", MAX_ENTRIES));
+            return Err(self.limit_error(path, "files", MAX_ENTRIES));
         }
         Ok(())
     }
@@ -330,7 +330,7 @@ impl Tree {
     /// Reads a whole text file and removes a byte-order mark. UTF-16 is decoded with a warning.
     /// Invalid bytes are replaced, also with a warning.
     pub(crate) fn text(&self, file: &File) -> Result<String, PackageError> {
-        let failed = |source| self.failed("read", &file.path, source);
+        let failed = |source| self.read_error("read", &file.path, source);
         let mut bytes = Vec::new();
         let opened = fs::File::open(&file.real).map_err(failed)?;
         opened
@@ -338,7 +338,7 @@ impl Tree {
             .read_to_end(&mut bytes)
             .map_err(failed)?;
         if bytes.len() as u64 > MAX_TEXT {
-            return Err(self.too_many(&file.path, "bytes", MAX_TEXT));
+            return Err(self.limit_error(&file.path, "bytes", MAX_TEXT));
         }
         Ok(match text::decode(&bytes) {
             Ok((text, Encoding::Utf8)) => text,
@@ -354,18 +354,18 @@ impl Tree {
     }
 
     /// Returns the error for a file that could not be read.
-    pub fn failed(&self, step: &'static str, path: &Path, source: io::Error) -> PackageError {
+    pub fn read_error(&self, step: &'static str, path: &Path, source: io::Error) -> PackageError {
         PackageError::Read {
             step,
-            path: self.shown(path),
+            path: self.display_path(path),
             source,
         }
     }
 
     /// Returns the error for an exceeded limit.
-    pub fn too_many(&self, path: &Path, what: &'static str, limit: u64) -> PackageError {
+    pub fn limit_error(&self, path: &Path, what: &'static str, limit: u64) -> PackageError {
         PackageError::TooMany {
-            path: self.shown(path),
+            path: self.display_path(path),
             what,
             limit,
         }

@@ -2,7 +2,7 @@
 
 /// How the store treats the records of a kind.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Property {
+pub enum KindProperty {
     /// They change often, so a change notifies nobody.
     Quiet,
     /// The store remembers which of them changed last, so that readers need not load all.
@@ -25,7 +25,7 @@ macro_rules! kinds {
 
         /// The kinds that this version interprets. Records of other kinds are preserved.
         pub const KINDS: &[&str] = &[$($constant),*];
-        const PROPERTIES: &[&[Property]] = &[$(&[$(Property::$property),*]),*];
+        const PROPERTIES: &[&[KindProperty]] = &[$(&[$(KindProperty::$property),*]),*];
     };
 }
 
@@ -102,7 +102,7 @@ kinds! {
     REQUEST = "request" [Quiet, Expiring, HandedOver];
 }
 
-impl Property {
+impl KindProperty {
     /// Returns the kinds that have this property.
     pub fn kinds(self) -> impl Iterator<Item = &'static str> {
         let all = KINDS.iter().zip(PROPERTIES);

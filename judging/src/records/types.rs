@@ -89,7 +89,7 @@ impl<V, const N: usize> RecordType<V, N> {
 
     /// Selects the records whose keys begin with these parts.
     #[must_use]
-    pub fn below<const M: usize>(&self, parts: [&(dyn Display + Sync); M]) -> Prefix<V> {
+    pub fn with_prefix<const M: usize>(&self, parts: [&(dyn Display + Sync); M]) -> Prefix<V> {
         const { assert!(M < N, "a prefix must leave a part open") };
         Prefix {
             kind: self.kind,
@@ -101,7 +101,7 @@ impl<V, const N: usize> RecordType<V, N> {
     /// Selects all these records.
     #[must_use]
     pub fn all(&self) -> Prefix<V> {
-        self.below([])
+        self.with_prefix([])
     }
 }
 
@@ -152,7 +152,7 @@ mod tests {
     fn parts_are_text_and_a_prefix_ends_with_its_separator() {
         let answers = RecordType::<bool, 2>::new("kind", "~{contest}/{id}/answer");
         assert_eq!(answers.key([&"{id}", &7]).text, "~{id}/7/answer");
-        assert_eq!(answers.below([&"cup"]).text, "~cup/");
+        assert_eq!(answers.with_prefix([&"cup"]).text, "~cup/");
         assert_eq!(answers.all().text, "~");
         assert_eq!(RecordType::<bool, 0>::new("kind", "").key([]).text, "");
     }

@@ -5,7 +5,7 @@ use std::fmt;
 use super::decimal::Decimal;
 use super::flags::{Flags, Tolerance};
 use super::floats::{parse_float, scientific};
-use crate::invisible::Invisible;
+use crate::invisible::InvisibleChar;
 
 /// The result of comparing an output with an answer.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -39,9 +39,9 @@ pub struct Difference {
     /// The output at that position. `None` at the end of the output.
     pub got: Option<String>,
     /// An invisible character that only the output has there.
-    pub invisible_in_output: Option<Invisible>,
+    pub invisible_in_output: Option<InvisibleChar>,
     /// An invisible character that only the answer has there.
-    pub invisible_in_answer: Option<Invisible>,
+    pub invisible_in_answer: Option<InvisibleChar>,
 }
 
 /// The way in which an output differs from the answer.
@@ -322,8 +322,8 @@ fn reject(kind: DifferenceKind, output: &Cursor<'_>, got: &[u8], expected: &[u8]
         token: tokens as u64 + 1,
         expected: shown(expected),
         got: shown(got),
-        invisible_in_output: Invisible::only_in(got, expected),
-        invisible_in_answer: Invisible::only_in(expected, got),
+        invisible_in_output: InvisibleChar::only_in(got, expected),
+        invisible_in_answer: InvisibleChar::only_in(expected, got),
     }))
 }
 
@@ -338,7 +338,7 @@ pub(super) fn excerpt(bytes: &[u8]) -> String {
     let mut text = String::new();
     for chunk in bytes[..end].utf8_chunks() {
         for letter in chunk.valid().chars() {
-            if letter.is_ascii() || Invisible::of(letter).is_some() {
+            if letter.is_ascii() || InvisibleChar::of(letter).is_some() {
                 let mut buffer = [0; 4];
                 let encoded = letter.encode_utf8(&mut buffer).as_bytes();
                 text.extend(encoded.escape_ascii().map(char::from));

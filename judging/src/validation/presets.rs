@@ -13,7 +13,7 @@ use bincode::{Decode, Encode};
 use self::testlib::Rule;
 use self::text::{Mismatch, in_any_order, lines, pairwise, trim_end, words};
 use super::{Comparison, Flags, compare};
-use crate::checkers::Checked;
+use crate::checkers::CheckerResult;
 use crate::validators::Decision;
 
 /// A built-in comparison of another judge.
@@ -86,12 +86,12 @@ impl StandardChecker {
 impl Preset {
     /// Judges an output. The message reveals the answer, so it is only for staff.
     #[must_use]
-    pub fn judge(&self, output: &[u8], answer: &[u8]) -> Checked {
+    pub fn judge(&self, output: &[u8], answer: &[u8]) -> CheckerResult {
         match self.earned(output, answer) {
-            Ok(part) if part < 1.0 => Checked::fraction(part, "not all lines are right"),
-            Ok(part) => Checked::fraction(part, ""),
-            Err(Mismatch::Output(message)) => Checked::fraction(0.0, &message),
-            Err(Mismatch::Answer(reason)) => Checked {
+            Ok(part) if part < 1.0 => CheckerResult::fraction(part, "not all lines are right"),
+            Ok(part) => CheckerResult::fraction(part, ""),
+            Err(Mismatch::Output(message)) => CheckerResult::fraction(0.0, &message),
+            Err(Mismatch::Answer(reason)) => CheckerResult {
                 decision: Decision::JudgeError(format!(
                     "the answer does not suit the comparison {self}: {reason}"
                 )),

@@ -75,7 +75,7 @@ impl ScoreRule {
     /// Returns the score of a testcase, if `scores` determines it. A multiplier applies to the
     /// maximum score.
     #[must_use]
-    pub fn worth(self, scores: Scores) -> Option<f64> {
+    pub fn testcase_score(self, scores: Scores) -> Option<f64> {
         match (scores, self) {
             (_, Self::Subtasks(rules)) => rules.score(scores.score, scores.multiplier),
             (
@@ -258,8 +258,8 @@ impl ScoreRule {
                 SCORE.name
             )),
             // Allow for rounding, as in a third of 100 written with finitely many digits.
-            Self::Bounded(most) if score > most + most.abs() * 1e-9 => Err(format!(
-                "wrote {score} into {}, which is above the testcase's maximum score {most}",
+            Self::Bounded(max) if score > max + max.abs() * 1e-9 => Err(format!(
+                "wrote {score} into {}, which is above the testcase's maximum score {max}",
                 SCORE.name
             )),
             _ => Ok(()),
@@ -272,11 +272,11 @@ fn check_points(rules: TestcasePoints, scores: Scores) -> Result<(), String> {
         (scores.score, rules.points, "score"),
         (scores.multiplier, 1.0, "fraction"),
     ];
-    for (given, most, what) in limits {
-        let most = if rules.is_capped { most } else { 1e18 };
-        if let Some(given) = given.filter(|it| !(0.0..=most * (1.0 + 1e-9)).contains(it)) {
+    for (given, max, what) in limits {
+        let max = if rules.is_capped { max } else { 1e18 };
+        if let Some(given) = given.filter(|it| !(0.0..=max * (1.0 + 1e-9)).contains(it)) {
             return Err(format!(
-                "gave the {what} {given}, which must be from 0 to {most} for this testcase"
+                "gave the {what} {given}, which must be from 0 to {max} for this testcase"
             ));
         }
     }

@@ -14,7 +14,7 @@ pub(crate) const HERE: &str = "here";
 
 impl Worker<'_> {
     /// Creates the directory in which programs start, and puts `files` into it.
-    pub(crate) fn furnish(
+    pub(crate) fn populate_dir(
         &mut self,
         files: &[FileToPlace],
         descriptors: Vec<OwnedFd>,

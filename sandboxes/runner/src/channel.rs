@@ -25,10 +25,10 @@ enum Form {
 
 /// A file that is sent with a message.
 #[derive(Clone, Copy)]
-pub(crate) struct Enclosed {
+pub(crate) struct AttachedFile {
     pub(crate) file: RawFd,
     /// The maximum number of bytes to send over a stream.
-    pub(crate) most_bytes: u64,
+    pub(crate) max_bytes: u64,
 }
 
 impl Channel {
@@ -94,9 +94,9 @@ impl Channel {
             Form::Stream(stream) => {
                 let enclosed: Vec<_> = files
                     .iter()
-                    .map(|file| Enclosed {
+                    .map(|file| AttachedFile {
                         file: *file,
-                        most_bytes: u64::MAX,
+                        max_bytes: u64::MAX,
                     })
                     .collect();
                 stream.hold(message, &enclosed)?;
@@ -112,7 +112,7 @@ impl Channel {
     pub(crate) fn hold_back<M: Encode>(
         &mut self,
         message: &M,
-        file: Option<Enclosed>,
+        file: Option<AttachedFile>,
     ) -> Result<()> {
         self.held += 1;
         match &mut self.form {

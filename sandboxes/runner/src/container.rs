@@ -11,7 +11,7 @@
 use std::io::Result;
 use std::os::fd::OwnedFd;
 
-use runner::protocol::{Isolation, Setup, ShimReply};
+use runner::protocol::{Isolation, ShimReply, SlotSetup};
 
 use crate::channel::Channel;
 use crate::faults::{Step, StepContext, broken};
@@ -69,7 +69,7 @@ pub(crate) fn run(reader: OwnedFd, writer: OwnedFd) -> Result<()> {
         .map_err(|fault| std::io::Error::other(format!("failed to {}", fault.step)))
 }
 
-fn prepare(setup: Setup) -> Step<Slot> {
+fn prepare(setup: SlotSetup) -> Step<Slot> {
     let Isolation::Container { groups, .. } = &setup.isolation else {
         return Err(broken("use a setup that is not for a container"));
     };

@@ -1,12 +1,12 @@
 //! The exit status and resource usage of a finished run.
 
-use runner::protocol::Stopped;
+use runner::protocol::StopReason;
 
 /// How a program ended.
 #[derive(Clone, Copy)]
 pub(crate) struct ProgramExit {
     /// Why the runner ended it, if it did.
-    pub(crate) stopped: Option<Stopped>,
+    pub(crate) stopped: Option<StopReason>,
     pub(crate) ended_ns: u64,
     pub(crate) piped_bytes: u64,
     pub(crate) status: libc::c_int,

@@ -18,7 +18,7 @@ use crate::init::Init;
 use crate::jail::{First, Jail};
 use crate::restricted::{Access, Restricted};
 use crate::root::TREE;
-use crate::slot::{FromWorker, Room, Slot, ToWorker};
+use crate::slot::{FromWorker, Placement, Slot, ToWorker};
 use crate::sockets::Sockets;
 use crate::trusted::Trusted;
 use crate::worker::{Process, Worker};
@@ -30,20 +30,20 @@ use crate::{landlock, restraint, sys};
 const HEADROOM_BYTES: usize = 2 << 20;
 
 /// Runs a worker in a process that the shim has just forked, then exits.
-pub(crate) fn run(slot: &Slot, room: Room, shim: OwnedFd) -> ! {
+pub(crate) fn run(slot: &Slot, placement: Placement, shim: OwnedFd) -> ! {
     sys::name_process(c"gavel-worker");
     let Ok(shim) = aside(shim) else {
         sys::exit_now(1);
     };
     let mut shim = Channel::new(shim);
-    let outcome = match (&slot.setup.isolation, &slot.parents, room) {
-        (Isolation::Native { .. }, Some(parents), Room::Group(_, group)) => {
+    let outcome = match (&slot.setup.isolation, &slot.parents, placement) {
+        (Isolation::Native { .. }, Some(parents), Placement::Group(_, group)) => {
             serve_native(slot, parents, group, &mut shim)
         }
         (
             Isolation::Trusted { base } | Isolation::Restricted { base, .. },
             _,
-            Room::Directory(name),
+            Placement::Directory(name),
         ) => serve_in_directory(slot, base, &name, &mut shim),
         _ => Err(broken("find the cgroups of the slot")),
     };

@@ -20,18 +20,18 @@ const ERRORS: [&str; 7] = [
 /// How much of each end of a stream is at least searched for an error.
 const SEARCHED_BYTES: usize = 256 << 10;
 
-/// Returns at most `most` bytes of `text`. UTF-8 stays valid.
+/// Returns at most `max` bytes of `text`. UTF-8 stays valid.
 #[must_use]
-pub fn excerpt(text: &[u8], most: usize) -> Vec<u8> {
-    if text.len() <= most {
+pub fn excerpt(text: &[u8], max: usize) -> Vec<u8> {
+    if text.len() <= max {
         return text.to_vec();
     }
     let is_boundary = |at: &usize| text[*at] & 0xc0 != 0x80;
     let floor = |at: usize| (at.saturating_sub(3)..=at).rfind(is_boundary).unwrap_or(at);
-    if most < MIN_BYTES {
-        return text[..floor(most)].to_vec();
+    if max < MIN_BYTES {
+        return text[..floor(max)].to_vec();
     }
-    let quarter = (most - 2 * GAP.len()) / 4;
+    let quarter = (max - 2 * GAP.len()) / 4;
     let names_error = |at: &usize| {
         ERRORS
             .iter()
@@ -50,38 +50,38 @@ pub fn excerpt(text: &[u8], most: usize) -> Vec<u8> {
         kept.extend([&text[..floor(2 * quarter)], GAP].concat());
     } else {
         kept.extend([&text[..floor(quarter)], GAP].concat());
-        if line < text.len() - (most - kept.len()) {
+        if line < text.len() - (max - kept.len()) {
             kept.extend([&text[line..floor(line + quarter)], GAP].concat());
         }
     }
-    let end = text.len() - (most - kept.len());
+    let end = text.len() - (max - kept.len());
     kept.extend(&text[(end..end + 4).find(is_boundary).unwrap_or(end)..]);
     kept
 }
 
 /// Like [`excerpt`], for text.
 #[must_use]
-pub fn text_excerpt(text: &str, most: usize) -> String {
-    String::from_utf8_lossy(&excerpt(text.as_bytes(), most)).into_owned()
+pub fn text_excerpt(text: &str, max: usize) -> String {
+    String::from_utf8_lossy(&excerpt(text.as_bytes(), max)).into_owned()
 }
 
 /// Appends the next `part` of a stream to `kept`, and drops what is too far from both ends for an
-/// excerpt of `most` bytes. `kept` stays below twice `most` plus 768 KiB.
-pub fn gather(kept: &mut Vec<u8>, part: &[u8], most: usize) {
+/// excerpt of `max` bytes. `kept` stays below twice `max` plus 768 KiB.
+pub fn append_bounded(kept: &mut Vec<u8>, part: &[u8], max: usize) {
     kept.extend_from_slice(part);
-    let start = most / 2 + SEARCHED_BYTES;
+    let start = max / 2 + SEARCHED_BYTES;
     if kept.len() / 3 > start {
-        kept.drain(start..kept.len() - (start + most / 4));
+        kept.drain(start..kept.len() - (start + max / 4));
     }
 }
 
 /// Turns what was gathered into its excerpt.
 #[must_use]
-pub fn finish(kept: Vec<u8>, most: usize) -> Vec<u8> {
-    if kept.len() <= most {
+pub fn finish(kept: Vec<u8>, max: usize) -> Vec<u8> {
+    if kept.len() <= max {
         kept
     } else {
-        excerpt(&kept, most)
+        excerpt(&kept, max)
     }
 }
 
@@ -102,7 +102,7 @@ mod tests {
                 let mut kept = Vec::new();
                 text.as_bytes()
                     .chunks(5000)
-                    .for_each(|chunk| gather(&mut kept, chunk, 1024));
+                    .for_each(|chunk| append_bounded(&mut kept, chunk, 1024));
                 assert!(kept.len() < 800 << 10);
                 let short = String::from_utf8(finish(kept, 1024)).unwrap();
                 assert!(short.len() <= 1024 && (short == text) == (text.len() <= 1024));

@@ -45,10 +45,10 @@ pub(crate) fn starved() -> Fault {
 }
 
 /// Creates a fault for a program's file, or a path from the host, that violates a rule.
-pub(crate) fn refused(sentence: String) -> Fault {
+pub(crate) fn refused(message: String) -> Fault {
     Fault {
         kind: FaultKind::Refused,
-        step: sentence,
+        step: message,
         errno: 0,
     }
 }

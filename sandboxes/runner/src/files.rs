@@ -5,7 +5,7 @@ use std::ffi::{CStr, CString};
 use std::io::{Error, Result};
 use std::os::fd::{AsFd, AsRawFd, BorrowedFd, OwnedFd, RawFd};
 
-use runner::protocol::{Blob, FileTaken, FileToPlace};
+use runner::protocol::{Blob, FileResponse, FileToPlace};
 
 use crate::faults::{Step, StepContext, broken, refused};
 use crate::sys;
@@ -351,7 +351,7 @@ pub(crate) fn collect(
     work: &OwnedFd,
     directory: &str,
     bounds: &Bounds,
-) -> Step<Vec<(FileTaken, OwnedFd)>> {
+) -> Step<Vec<(FileResponse, OwnedFd)>> {
     let flags = libc::O_RDONLY | libc::O_DIRECTORY;
     let mut start =
         sys::open_beneath(work.as_fd(), c".", flags, 0).step("open the work directory")?;
@@ -377,7 +377,7 @@ fn walk(
     depth: usize,
     bounds: &Bounds,
     bytes: &mut u64,
-    taken: &mut Vec<(FileTaken, OwnedFd)>,
+    taken: &mut Vec<(FileResponse, OwnedFd)>,
 ) -> Step<()> {
     if depth > MAX_DEPTH {
         return Err(refused(format!(
@@ -426,7 +426,7 @@ fn take(
     path: String,
     bounds: &Bounds,
     bytes: &mut u64,
-    taken: &mut Vec<(FileTaken, OwnedFd)>,
+    taken: &mut Vec<(FileResponse, OwnedFd)>,
 ) -> Step<()> {
     let file = sys::open_beneath(directory, name, libc::O_RDONLY | libc::O_NONBLOCK, 0)
         .step("open a file")?;
@@ -445,7 +445,7 @@ fn take(
     let executable = stat.st_mode & 0o111 != 0;
     let copy = sealed_copy(&file, len, executable).step("copy a file")?;
     taken.push((
-        FileTaken {
+        FileResponse {
             path,
             content: Blob::Descriptor,
             len,

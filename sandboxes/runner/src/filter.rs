@@ -3,7 +3,7 @@
 //! **Invariant:** the architecture is checked before the call number, so a program cannot bypass a
 //! rule through the 32-bit or x32 ABI. Using either kills the process.
 
-use crate::policy::{Action, RULES, Rule, UNREVIEWED, When, measuring, runs};
+use crate::policy::{Action, DenyCondition, RULES, Rule, UNREVIEWED_SYSCALLS, measuring, runs};
 use libc::sock_filter;
 
 const LOAD: u16 = 0x20; // BPF_LD | BPF_W | BPF_ABS
@@ -118,19 +118,19 @@ fn decide(rules: &[&Rule], call: libc::c_long, kernel: Kernel, password: u64) ->
     for rule in rules.iter().filter(|rule| rule.call == call) {
         let denied = verdict(rule.action);
         match rule.when {
-            When::OnGvisor if kernel != Kernel::Gvisor => {}
-            When::Always | When::OnGvisor => {
+            DenyCondition::OnGvisor if kernel != Kernel::Gvisor => {}
+            DenyCondition::Always | DenyCondition::OnGvisor => {
                 steps.push(denied);
                 return steps;
             }
-            When::WithoutPassword(index) => {
+            DenyCondition::WithoutPassword(index) => {
                 steps.extend(unless_password(index, password, denied));
             }
-            When::ExceptToBuild => steps.extend(unless_password(LAST, password, denied)),
-            When::AnyBit(index, mask) => {
+            DenyCondition::ExceptToBuild => steps.extend(unless_password(LAST, password, denied)),
+            DenyCondition::AnyBit(index, mask) => {
                 steps.extend([argument(index), jump(JUMP_ANY_BIT, mask, 0, 1), denied]);
             }
-            When::Masked(index, mask, value) => {
+            DenyCondition::Masked(index, mask, value) => {
                 steps.extend([
                     argument(index),
                     step(AND, mask),
@@ -138,21 +138,21 @@ fn decide(rules: &[&Rule], call: libc::c_long, kernel: Kernel, password: u64) ->
                     denied,
                 ]);
             }
-            When::OneOf(index, values) => {
+            DenyCondition::OneOf(index, values) => {
                 steps.push(argument(index));
                 for value in values {
                     steps.extend([jump(JUMP_EQUAL, *value, 0, 1), denied]);
                 }
             }
-            When::CommandWithBit(command, mask) => steps.extend([
+            DenyCondition::CommandWithBit(command, mask) => steps.extend([
                 argument(1),
                 jump(JUMP_EQUAL, command, 0, 3),
                 argument(2),
                 jump(JUMP_ANY_BIT, mask, 0, 1),
                 denied,
             ]),
-            When::Unless(index, values) => steps.extend(unless(index, values, denied)),
-            When::ForUnless(first, index, values) => {
+            DenyCondition::Unless(index, values) => steps.extend(unless(index, values, denied)),
+            DenyCondition::ForUnless(first, index, values) => {
                 let inner = unless(index, values, denied);
                 let over = u8::try_from(inner.len()).expect("a rule has few values");
                 steps.extend([argument(0), jump(JUMP_EQUAL, first, 0, over)]);
@@ -169,12 +169,19 @@ fn parts(rules: &[&Rule], kernel: Kernel, password: u64, kill: u32) -> Vec<Part>
     let number = |rule: &&Rule| u32::try_from(rule.call).expect("call numbers are small");
     let mut starts = std::collections::BTreeSet::from([0, X32_NUMBERS]);
     starts.extend(rules.iter().map(number).flat_map(|call| [call, call + 1]));
-    starts.extend(UNREVIEWED.iter().flat_map(|range| [range.start, range.end]));
+    starts.extend(
+        UNREVIEWED_SYSCALLS
+            .iter()
+            .flat_map(|range| [range.start, range.end]),
+    );
     let part = |from: u32| Part {
         from,
         steps: if from >= X32_NUMBERS {
             vec![step(RETURN, kill)]
-        } else if UNREVIEWED.iter().any(|range| range.contains(&from)) {
+        } else if UNREVIEWED_SYSCALLS
+            .iter()
+            .any(|range| range.contains(&from))
+        {
             vec![verdict(Action::Enosys)]
         } else {
             decide(rules, from.into(), kernel, password)
@@ -211,8 +218,8 @@ fn search(parts: &[Part], program: &mut Vec<sock_filter>) {
 /// worker, but its locks never leave the sandbox, so only a second filter for judging denies them.
 fn exceptions(kernel: Kernel) -> Vec<Rule> {
     match kernel {
-        Kernel::Linux => runs::with_action(runs::SUPERVISED, Action::Supervise),
-        Kernel::Gvisor => runs::with_action(runs::LOCKS, Action::Allow),
+        Kernel::Linux => runs::with_action(runs::SUPERVISED_SYSCALLS, Action::Supervise),
+        Kernel::Gvisor => runs::with_action(runs::LOCK_SYSCALLS, Action::Allow),
     }
 }
 
@@ -224,12 +231,12 @@ fn with_exceptions(exceptions: &[Rule]) -> Vec<&Rule> {
 /// Builds the filter for judging and runs. The runner's own system calls pass `password`.
 pub fn assemble(kernel: Kernel, password: u64) -> Vec<sock_filter> {
     let exceptions = exceptions(kernel);
-    assemble_of(&with_exceptions(&exceptions), kernel, password)
+    assemble_rules(&with_exceptions(&exceptions), kernel, password)
 }
 
 /// Builds a filter from the given rules.
 #[must_use]
-pub fn assemble_of(rules: &[&Rule], kernel: Kernel, password: u64) -> Vec<sock_filter> {
+pub fn assemble_rules(rules: &[&Rule], kernel: Kernel, password: u64) -> Vec<sock_filter> {
     let kill = match kernel {
         Kernel::Linux => KILL,
         Kernel::Gvisor => KILL_THREAD,
@@ -294,27 +301,27 @@ mod tests {
         kernel: Kernel,
         password: u64,
     ) -> Option<Action> {
-        if call > 469 || UNREVIEWED[0].contains(&call) {
+        if call > 469 || UNREVIEWED_SYSCALLS[0].contains(&call) {
             return Some(Action::Enosys);
         }
         let rule = rules.iter().find(|rule| {
             let argument = |index: u32| arguments[index as usize] as u32;
             rule.call == libc::c_long::from(call)
                 && match rule.when {
-                    When::Always => true,
-                    When::OnGvisor => kernel == Kernel::Gvisor,
-                    When::AnyBit(index, mask) => argument(index) & mask != 0,
-                    When::Masked(index, mask, value) => argument(index) & mask == value,
-                    When::OneOf(index, values) => values.contains(&argument(index)),
-                    When::CommandWithBit(command, mask) => {
+                    DenyCondition::Always => true,
+                    DenyCondition::OnGvisor => kernel == Kernel::Gvisor,
+                    DenyCondition::AnyBit(index, mask) => argument(index) & mask != 0,
+                    DenyCondition::Masked(index, mask, value) => argument(index) & mask == value,
+                    DenyCondition::OneOf(index, values) => values.contains(&argument(index)),
+                    DenyCondition::CommandWithBit(command, mask) => {
                         argument(1) == command && argument(2) & mask != 0
                     }
-                    When::Unless(index, values) => !values.contains(&argument(index)),
-                    When::ForUnless(first, index, values) => {
+                    DenyCondition::Unless(index, values) => !values.contains(&argument(index)),
+                    DenyCondition::ForUnless(first, index, values) => {
                         argument(0) == first && !values.contains(&argument(index))
                     }
-                    When::WithoutPassword(index) => arguments[index as usize] != password,
-                    When::ExceptToBuild => arguments[5] != password,
+                    DenyCondition::WithoutPassword(index) => arguments[index as usize] != password,
+                    DenyCondition::ExceptToBuild => arguments[5] != password,
                 }
         });
         rule.map(|rule| rule.action)
@@ -340,7 +347,7 @@ mod tests {
         values.extend((0..32).map(|bit| 1 << bit));
         let restricted = crate::policy::restricted::rules(false);
         for rule in &restricted {
-            if let When::OneOf(_, some) | When::Unless(_, some) = rule.when {
+            if let DenyCondition::OneOf(_, some) | DenyCondition::Unless(_, some) = rule.when {
                 values.extend(some.iter().map(|value| u64::from(*value)));
             }
         }
@@ -352,7 +359,7 @@ mod tests {
             (Kernel::Gvisor, with_exceptions(&gvisor)),
             (Kernel::Linux, restricted),
         ] {
-            let program = assemble_of(&rules, kernel, password);
+            let program = assemble_rules(&rules, kernel, password);
             for call in 0..600 {
                 for (index, value) in (0..6).flat_map(|at| values.iter().map(move |v| (at, *v))) {
                     let mut arguments = [0; 6];

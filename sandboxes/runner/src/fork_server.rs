@@ -11,7 +11,7 @@ mod starting;
 use std::io::{Error, ErrorKind, Result};
 use std::os::fd::{AsRawFd, OwnedFd, RawFd};
 
-use runner::protocol::{Measured, NotForked, Output, RunRequest};
+use runner::protocol::{NotForkedReason, Output, RunMeasurements, RunRequest};
 
 use self::parent::{Parent, require};
 use crate::ended_run::ProgramExit;
@@ -40,9 +40,9 @@ pub(crate) struct Forking {
     /// Whether an earlier run could have been forked.
     has_had_candidate: bool,
     /// Why all further runs start plainly.
-    disabled: Option<NotForked>,
+    disabled: Option<NotForkedReason>,
     /// Why the current run has started plainly, if it should have been forked.
-    pub(crate) not_forked: Option<NotForked>,
+    pub(crate) not_forked: Option<NotForkedReason>,
 }
 
 impl Forking {
@@ -66,8 +66,8 @@ impl StartupCost {
     }
 
     /// Completes the measurements of a forked run.
-    pub(crate) fn add_to(self, measured: Measured) -> Measured {
-        Measured {
+    pub(crate) fn add_to(self, measured: RunMeasurements) -> RunMeasurements {
+        RunMeasurements {
             cpu_ns: measured.cpu_ns + self.cpu_ns,
             wall_ns: measured.wall_ns + self.cpu_ns,
             memory_bytes: measured.memory_bytes + self.memory_bytes,
@@ -98,12 +98,12 @@ fn native<'a>(jail: &'a mut Jail<'_>) -> Result<(&'a mut Group, &'a Parents, &'a
     }
 }
 
-fn reason_of(error: &Error) -> NotForked {
+fn reason_of(error: &Error) -> NotForkedReason {
     match error.kind() {
         // The script declines by exiting, which gives an invalid reply.
-        ErrorKind::Unsupported | ErrorKind::InvalidData => NotForked::Unsuitable,
-        ErrorKind::TimedOut => NotForked::Timeout,
-        _ => NotForked::Failure,
+        ErrorKind::Unsupported | ErrorKind::InvalidData => NotForkedReason::Unsuitable,
+        ErrorKind::TimedOut => NotForkedReason::Timeout,
+        _ => NotForkedReason::Failure,
     }
 }
 
@@ -125,9 +125,9 @@ impl Worker<'_> {
             }
         }
         if native(&mut self.jail).is_err() {
-            self.forking.disabled = Some(NotForked::Backend);
+            self.forking.disabled = Some(NotForkedReason::Backend);
         } else if self.forking.mismatches > MAX_MISMATCHES {
-            self.forking.disabled = Some(NotForked::Unsuitable);
+            self.forking.disabled = Some(NotForkedReason::Unsuitable);
         }
         self.forking.not_forked = self.forking.disabled.filter(|_| is_wanted);
         if !is_wanted || self.forking.disabled.is_some() {
@@ -194,7 +194,7 @@ impl Worker<'_> {
             Some(Ok(status)) => status,
             _ => {
                 // Without its parent, the program becomes a child of the worker.
-                self.forking.disabled = Some(NotForked::Failure);
+                self.forking.disabled = Some(NotForkedReason::Failure);
                 self.drop_parent()?;
                 let reaped = sys::wait(pid, 0).step("reap the program")?;
                 let (_, status, _) = reaped.ok_or_else(|| broken("reap the program"))?;

@@ -15,7 +15,7 @@ pub const MAX_FRAME: usize = 64 << 20;
 pub const MAX_DESCRIPTORS: usize = 128;
 
 /// The size of the header in bytes.
-pub const HEADER: usize = 5;
+pub const HEADER_BYTES: usize = 5;
 
 const CONFIG: Configuration<LittleEndian, Fixint, Limit<MAX_FRAME>> = bincode::config::standard()
     .with_little_endian()
@@ -75,7 +75,7 @@ pub fn encode<M: Encode>(
     let start = buffer.len();
     buffer.extend_from_slice(&[0, 0, 0, 0, count]);
     let outcome = bincode::encode_into_writer(message, Appender(buffer), CONFIG);
-    let body = buffer.len() - start - HEADER;
+    let body = buffer.len() - start - HEADER_BYTES;
     let failure = match outcome {
         Ok(()) if body <= MAX_FRAME => None,
         Ok(()) => Some(FrameError::TooLong(body)),
@@ -103,8 +103,8 @@ pub struct Header {
 ///
 /// # Errors
 /// Returns a [`FrameError`] if the header exceeds a limit.
-pub fn header(bytes: &[u8]) -> Result<Option<Header>, FrameError> {
-    let Some(&[a, b, c, d, count]) = bytes.first_chunk::<HEADER>() else {
+pub fn parse_header(bytes: &[u8]) -> Result<Option<Header>, FrameError> {
+    let Some(&[a, b, c, d, count]) = bytes.first_chunk::<HEADER_BYTES>() else {
         return Ok(None);
     };
     let body = u32::from_le_bytes([a, b, c, d]) as usize;
@@ -152,26 +152,29 @@ mod tests {
             total_bytes: 9,
         };
         encode(&message, 2, &mut wire).unwrap();
-        let header = header(&wire).unwrap().unwrap();
+        let header = parse_header(&wire).unwrap().unwrap();
         assert_eq!(
             header,
             Header {
-                body: wire.len() - HEADER,
+                body: wire.len() - HEADER_BYTES,
                 descriptors: 2
             }
         );
-        let back: Request = decode(&wire[HEADER..]).unwrap();
+        let back: Request = decode(&wire[HEADER_BYTES..]).unwrap();
         assert_eq!(format!("{back:?}"), format!("{message:?}"));
     }
 
     #[test]
     fn lengths_beyond_the_limit_are_refused_before_anything_is_read() {
-        assert_eq!(header(&[0, 0, 0, 5, 0]), Err(FrameError::TooLong(5 << 24)));
         assert_eq!(
-            header(&[1, 0, 0, 0, 129]),
+            parse_header(&[0, 0, 0, 5, 0]),
+            Err(FrameError::TooLong(5 << 24))
+        );
+        assert_eq!(
+            parse_header(&[1, 0, 0, 0, 129]),
             Err(FrameError::TooManyDescriptors(129))
         );
-        assert_eq!(header(&[1, 0, 0, 0]), Ok(None));
+        assert_eq!(parse_header(&[1, 0, 0, 0]), Ok(None));
     }
 
     #[test]
@@ -194,6 +197,6 @@ mod tests {
         let mut long = Vec::new();
         encode(&Request::Cancel { through: 1 }, 0, &mut long).unwrap();
         long.push(0);
-        assert!(decode::<Request>(&long[HEADER..]).is_err());
+        assert!(decode::<Request>(&long[HEADER_BYTES..]).is_err());
     }
 }

@@ -234,7 +234,7 @@ impl Group {
     /// Whether the cgroup of an ended sandbox can be reused. It must contain no process except the
     /// worker (if that `stays`), and little memory may still be charged to it.
     pub(crate) fn is_empty(&self, parents: &Parents, stays: bool) -> bool {
-        let at_most = |file: &OwnedFd, most| number(file).is_ok_and(|value| value <= most);
+        let at_most = |file: &OwnedFd, max| number(file).is_ok_and(|value| value <= max);
         let residents = if stays { self.residents } else { 0 };
         !parents.have_later(&self.name)
             && at_most(&self.files.tasks_now, residents.into())
@@ -319,7 +319,7 @@ impl Group {
 
     /// Continues in a new cgroup. Processes and their memory stay in the old one.
     pub(crate) fn replace(&mut self, parents: &Parents) -> Result<()> {
-        self.generation = parents.make_room(&self.name, self.generation + 1)?;
+        self.generation = parents.make_space(&self.name, self.generation + 1)?;
         self.files = Files::make(parents, &self.name, self.generation)?;
         self.memory_limit = u64::MAX;
         self.oom_before = 0;

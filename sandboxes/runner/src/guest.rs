@@ -14,9 +14,9 @@ use std::os::fd::{AsRawFd, OwnedFd};
 use std::time::{Duration, Instant};
 
 use bincode::{Decode, Encode};
-use runner::frames::{self, HEADER};
-use runner::machine::{GuestReply, GuestRequest, PORT, PROBE_MARKER};
-use runner::protocol::{Groups, Isolation, Setup};
+use runner::frames::{self, HEADER_BYTES};
+use runner::machine::{GuestReply, GuestRequest, PORT_NAME, PROBE_MARKER};
+use runner::protocol::{CgroupDirs, Isolation, SlotSetup};
 
 use crate::faults::{Step, StepContext, broken};
 use crate::shim::OneSandbox;
@@ -94,9 +94,9 @@ fn serve(port: &OwnedFd) -> Result<()> {
     sandbox.wait()
 }
 
-fn build(setup: Setup, port: &OwnedFd) -> Step<OneSandbox> {
+fn build(setup: SlotSetup, port: &OwnedFd) -> Step<OneSandbox> {
     if let Isolation::Native {
-        groups: Groups::V2 { directory },
+        groups: CgroupDirs::V2 { directory },
         ..
     } = &setup.isolation
     {
@@ -126,9 +126,9 @@ fn send<M: Encode>(port: &OwnedFd, message: &M) -> Result<()> {
 
 /// Reads exactly one message. Any later data is for the worker.
 fn receive<M: Decode<()>>(port: &OwnedFd) -> Result<M> {
-    let mut head = [0_u8; HEADER];
+    let mut head = [0_u8; HEADER_BYTES];
     read_exact(port, &mut head)?;
-    let header = frames::header(&head).map_err(Error::other)?;
+    let header = frames::parse_header(&head).map_err(Error::other)?;
     let mut body = vec![0; header.map_or(0, |header| header.body)];
     read_exact(port, &mut body)?;
     frames::decode(&body).map_err(Error::other)
@@ -182,7 +182,7 @@ fn open_port() -> Step<OwnedFd> {
         let entries = std::fs::read_dir("/sys/class/virtio-ports").ok()?;
         for entry in entries.flatten() {
             let name = std::fs::read_to_string(entry.path().join("name")).unwrap_or_default();
-            if name.trim_end() == PORT {
+            if name.trim_end() == PORT_NAME {
                 let device = format!("/dev/{}", entry.file_name().to_string_lossy());
                 return sys::open(&device, libc::O_RDWR).ok();
             }
@@ -235,18 +235,18 @@ fn root() -> Step<()> {
 fn stir(random: &OwnedFd, entropy: &[u8]) -> Result<()> {
     const ADD_ENTROPY: libc::Ioctl = 0x4008_5203;
     const RESEED: libc::Ioctl = 0x5207;
-    const ROOM: usize = 512;
+    const MAX_ENTROPY_BYTES: usize = 512;
     #[repr(C)]
     struct PoolInfo {
         bits: libc::c_int,
         bytes: libc::c_int,
-        data: [u8; ROOM],
+        data: [u8; MAX_ENTROPY_BYTES],
     }
-    let length = entropy.len().min(ROOM);
+    let length = entropy.len().min(MAX_ENTROPY_BYTES);
     let mut info = PoolInfo {
         bits: libc::c_int::try_from(8 * length).unwrap_or(0),
         bytes: libc::c_int::try_from(length).unwrap_or(0),
-        data: [0; ROOM],
+        data: [0; MAX_ENTROPY_BYTES],
     };
     info.data[..length].copy_from_slice(&entropy[..length]);
     // SAFETY: the pointer is to the kernel's `struct rand_pool_info` with as many bytes as it says.

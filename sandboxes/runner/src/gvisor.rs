@@ -216,7 +216,7 @@ impl<'a> Gvisor<'a> {
         let gap = self
             .gap_ns
             .max(sys::now_ns().saturating_sub(self.looked_ns));
-        let memory_bytes = most_held(self.memory_peak, self.reaped.memory_bytes, gap);
+        let memory_bytes = estimate_peak_memory(self.memory_peak, self.reaped.memory_bytes, gap);
         Ok(Counters {
             cpu_ns: self.cpu_ns()?,
             memory_bytes,
@@ -254,7 +254,7 @@ impl<'a> Gvisor<'a> {
 /// Estimates the peak memory of a run. `seen` is exact, but only sampled. `largest`, the peak of
 /// the largest process, misses no spike but counts whole blocks that may be mostly unused. It is
 /// therefore capped by what could have been allocated in the longest gap between samples.
-fn most_held(seen: u64, largest: u64, gap_ns: u64) -> u64 {
+fn estimate_peak_memory(seen: u64, largest: u64, gap_ns: u64) -> u64 {
     seen.max(largest.min(seen.saturating_add(gap_ns.saturating_mul(BYTES_PER_NS))))
 }
 
@@ -295,13 +295,16 @@ mod tests {
     #[test]
     fn whole_pieces_count_only_as_far_as_there_was_time() {
         // A program that ended before the first sample.
-        assert_eq!(most_held(0, 1 << 20, 5_000_000), 1 << 20);
+        assert_eq!(estimate_peak_memory(0, 1 << 20, 5_000_000), 1 << 20);
         // A program that touches one page per block: 300 MB in blocks, but 80 MB in use.
         assert_eq!(
-            most_held(80 << 20, 300 << 20, 10_000_000),
+            estimate_peak_memory(80 << 20, 300 << 20, 10_000_000),
             (80 << 20) + 20_000_000
         );
         // Several processes.
-        assert_eq!(most_held(80 << 20, 50 << 20, 10_000_000), 80 << 20);
+        assert_eq!(
+            estimate_peak_memory(80 << 20, 50 << 20, 10_000_000),
+            80 << 20
+        );
     }
 }

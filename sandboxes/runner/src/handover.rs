@@ -9,10 +9,10 @@ use libc::c_long;
 use crate::sys::bare;
 
 /// The maximum number of descriptors per packet.
-const MOST: usize = 3;
+const MAX_DESCRIPTORS: usize = 3;
 
 /// The descriptors received with a packet.
-pub(crate) type Descriptors = [Option<OwnedFd>; MOST];
+pub(crate) type Descriptors = [Option<OwnedFd>; MAX_DESCRIPTORS];
 
 /// An aligned control buffer for the descriptors.
 #[repr(align(8))]
@@ -20,7 +20,7 @@ struct ControlSpace([u8; 64]);
 
 /// Sends one packet.
 pub(crate) fn send(socket: RawFd, bytes: &[u8], descriptors: &[RawFd]) -> Result<()> {
-    if descriptors.len() > MOST {
+    if descriptors.len() > MAX_DESCRIPTORS {
         return Err(Error::from_raw_os_error(libc::EINVAL));
     }
     let mut control = ControlSpace([0; 64]);
@@ -70,7 +70,8 @@ pub(crate) fn receive(socket: RawFd, bytes: &mut [u8]) -> Result<(usize, Descrip
     message.msg_iovlen = 1;
     message.msg_control = control.0.as_mut_ptr().cast();
     // SAFETY: no pointers are followed. The kernel closes descriptors that do not fit.
-    message.msg_controllen = unsafe { libc::CMSG_LEN(size_of::<[RawFd; MOST]>() as u32) } as usize;
+    message.msg_controllen =
+        unsafe { libc::CMSG_LEN(size_of::<[RawFd; MAX_DESCRIPTORS]>() as u32) } as usize;
     let at = &raw mut message as c_long;
     let flags = libc::MSG_CMSG_CLOEXEC.into();
     // SAFETY: every pointer in `message` is to memory that lives until the call returns, with its

@@ -8,7 +8,7 @@ use std::io::{Error, ErrorKind, Result};
 use std::os::fd::{AsRawFd, OwnedFd, RawFd};
 use std::path::Path;
 
-use runner::machine::{FIRST_DESCRIPTOR, Launch, Launched};
+use runner::machine::{FIRST_DESCRIPTOR, LaunchRequest, LaunchResponse};
 use runner::protocol::{Fault, FaultKind};
 
 use crate::channel::Channel;
@@ -20,7 +20,7 @@ pub(crate) fn run(socket: OwnedFd) -> Result<()> {
     sys::name_process(c"gavel-launcher");
     let mut channel = Channel::new(socket);
     let (launch, descriptors) = loop {
-        match channel.buffered::<Launch>()? {
+        match channel.buffered::<LaunchRequest>()? {
             Some(request) => break request,
             None if !channel.fill(true)? => return Ok(()),
             None => {}
@@ -28,10 +28,10 @@ pub(crate) fn run(socket: OwnedFd) -> Result<()> {
     };
     let (pid, pidfd) = match start(&launch, &descriptors) {
         Ok(started) => started,
-        Err(fault) => return channel.send(&Launched(Err(fault)), &[]),
+        Err(fault) => return channel.send(&LaunchResponse(Err(fault)), &[]),
     };
     drop(descriptors);
-    let sent = channel.send(&Launched(Ok(pid.cast_unsigned())), &[]);
+    let sent = channel.send(&LaunchResponse(Ok(pid.cast_unsigned())), &[]);
     let watched = sent.and_then(|()| watch(&channel, &pidfd));
     let _ = sys::kill(pid, libc::SIGKILL);
     sys::wait(pid, 0)?;
@@ -51,7 +51,7 @@ fn watch(channel: &Channel, pidfd: &OwnedFd) -> Result<()> {
     Ok(())
 }
 
-fn start(launch: &Launch, descriptors: &[OwnedFd]) -> Step<(libc::pid_t, OwnedFd)> {
+fn start(launch: &LaunchRequest, descriptors: &[OwnedFd]) -> Step<(libc::pid_t, OwnedFd)> {
     if let Some(cpu) = launch.cpu {
         sys::pin(cpu).step("pin to the processor")?;
     }
@@ -117,7 +117,7 @@ fn failure(step: &str, error: Error) -> Fault {
 
 /// Confines the child: installs its descriptors, removes network access, switches to an
 /// unprivileged user, hides all files except the emulator's and ties its lifetime to the launcher.
-fn enclose(launch: &Launch, descriptors: &[OwnedFd], launcher: libc::pid_t) -> Step<()> {
+fn enclose(launch: &LaunchRequest, descriptors: &[OwnedFd], launcher: libc::pid_t) -> Step<()> {
     for (index, descriptor) in descriptors.iter().enumerate() {
         let index = RawFd::try_from(index).unwrap_or(0);
         // SAFETY: no pointers. The received descriptors have low numbers, so none that is still

@@ -1,6 +1,6 @@
 //! Schedules the checks of a running program's time limits and decides when to stop it.
 
-use runner::protocol::{RunRequest, Stopped};
+use runner::protocol::{RunRequest, StopReason};
 
 /// The interval between checks of the output size, if `RLIMIT_FSIZE` does not enforce the limit.
 const OUTPUT_CHECK_INTERVAL_NS: u64 = 50_000_000;
@@ -32,8 +32,8 @@ impl LimitWatch {
             wall_limit: run.wall_us.saturating_mul(1000),
             // If files may be larger than the output, `RLIMIT_FSIZE` alone would stop the program
             // too late.
-            watches_output: !run.stdout.is_dialogue() && run.file_bytes > run.output_bytes,
-            may_sleep: run.may_sleep || run.stdout.is_dialogue(),
+            watches_output: !run.stdout.is_interactive() && run.file_bytes > run.output_bytes,
+            may_sleep: run.may_sleep || run.stdout.is_interactive(),
             idle_cpu: IDLE_WINDOW_NS / asleep_part,
             cpu: 0,
             window_start: 0,
@@ -66,13 +66,13 @@ impl LimitWatch {
         cpu >= self.cpu_limit || self.is_over(now)
     }
 
-    pub(crate) fn verdict(&mut self, now: u64, cpu: u64) -> Option<Stopped> {
+    pub(crate) fn verdict(&mut self, now: u64, cpu: u64) -> Option<StopReason> {
         self.cpu = cpu;
         if cpu >= self.cpu_limit {
-            return Some(Stopped::Cpu);
+            return Some(StopReason::Cpu);
         }
         if self.is_over(now) {
-            return Some(Stopped::Wall);
+            return Some(StopReason::Wall);
         }
         if self.may_sleep || now.saturating_sub(self.window_start) < IDLE_WINDOW_NS {
             return None;
@@ -82,6 +82,6 @@ impl LimitWatch {
         let is_idle = cpu_in_window < self.idle_cpu && now >= self.cpu_limit;
         self.window_start = now;
         self.cpu_at_window_start = cpu;
-        is_idle.then_some(Stopped::Idle)
+        is_idle.then_some(StopReason::Idle)
     }
 }

@@ -6,14 +6,14 @@
 
 use bincode::{Decode, Encode};
 
-use crate::protocol::{Fault, Setup};
+use crate::protocol::{Fault, SlotSetup};
 
-/// The number of the first [`Launch`] descriptor in the started process. The others follow in
-/// order.
+/// The number of the first [`LaunchRequest`] descriptor in the started process. The others follow
+/// in order.
 pub const FIRST_DESCRIPTOR: i32 = 100;
 
 /// The port's name, by which the guest finds it.
-pub const PORT: &str = "gavel.0";
+pub const PORT_NAME: &str = "gavel.0";
 
 /// The bytes that the guest writes to its port in probe mode, to show that guests can run on this
 /// host.
@@ -22,7 +22,7 @@ pub const PROBE_MARKER: &[u8] = b"gavel guest runs\n";
 /// The daemon's only request to the launcher. It comes with descriptors, the last of which is used
 /// for standard error.
 #[derive(Clone, Debug, Encode, Decode)]
-pub struct Launch {
+pub struct LaunchRequest {
     /// The absolute path of the executable.
     pub program: String,
     /// Arguments, `argv[0]` included.
@@ -37,7 +37,7 @@ pub struct Launch {
 
 /// The launcher's response: the id of the started process, or the step that failed.
 #[derive(Clone, Debug, Encode, Decode)]
-pub struct Launched(pub Result<u32, Fault>);
+pub struct LaunchResponse(pub Result<u32, Fault>);
 
 /// A message from the host to the guest.
 #[derive(Clone, Debug, Encode, Decode)]
@@ -45,7 +45,7 @@ pub enum GuestRequest {
     /// Configures the sandbox. This is sent once, as the first message. After
     /// [`GuestReply::Ready`], the machine can be paused, snapshotted and restored any number of
     /// times.
-    Setup(Box<Setup>),
+    Setup(Box<SlotSetup>),
     /// Resumes the guest. After [`GuestReply::Awake`], the port belongs to the worker.
     Wake {
         /// New entropy. Without it, a restored machine would repeat the snapshot's random numbers.

@@ -24,7 +24,7 @@ pub(crate) struct OutputPipe {
     pub(crate) writer: OwnedFd,
     pub(crate) file: RawFd,
     /// The bytes that may still be copied: one more than the limit, so that exceeding it shows.
-    room: u64,
+    remaining_bytes: u64,
     paused_until: u64,
 }
 
@@ -48,7 +48,7 @@ impl OutputPipe {
             reader,
             writer,
             file,
-            room: limit_bytes.saturating_add(1),
+            remaining_bytes: limit_bytes.saturating_add(1),
             paused_until: 0,
         })
     }
@@ -56,7 +56,7 @@ impl OutputPipe {
     /// Returns the descriptor to poll, or -1, and the nanoseconds after which to ask again.
     pub(crate) fn interest(&self) -> (RawFd, u64) {
         match self.paused_until.checked_sub(sys::now_ns()) {
-            _ if self.room == 0 => (-1, u64::MAX),
+            _ if self.remaining_bytes == 0 => (-1, u64::MAX),
             Some(pause) => (-1, pause),
             None => (self.reader.as_raw_fd(), u64::MAX),
         }
@@ -65,15 +65,15 @@ impl OutputPipe {
     /// Copies what the pipe holds, up to the output limit.
     pub(crate) fn drain(&mut self) -> Result<()> {
         let mut buffer = [0; 16 << 10];
-        while self.room > 0 {
-            let most = self.room.min(buffer.len() as u64) as usize;
-            let count = match sys::read(self.reader.as_raw_fd(), &mut buffer[..most]) {
+        while self.remaining_bytes > 0 {
+            let max = self.remaining_bytes.min(buffer.len() as u64) as usize;
+            let count = match sys::read(self.reader.as_raw_fd(), &mut buffer[..max]) {
                 Ok(0) => break,
                 Err(error) if error.kind() == ErrorKind::WouldBlock => break,
                 other => other?,
             };
             sys::write_all(self.file, &buffer[..count])?;
-            self.room -= count as u64;
+            self.remaining_bytes -= count as u64;
         }
         self.paused_until = sys::now_ns() + PAUSE_NS;
         Ok(())

@@ -7,8 +7,8 @@ use std::os::fd::{AsRawFd, OwnedFd, RawFd};
 use runner::markers::MarkerSearch;
 
 use crate::descriptors::{self, ERRORS, aside};
-use crate::dialogue::Dialogue;
 use crate::faults::{Step, StepContext};
+use crate::interaction::Interaction;
 use crate::output_pipe::OutputPipe;
 use crate::pump::Pump;
 use crate::sys;
@@ -55,7 +55,7 @@ pub(crate) enum OutputFile {
     /// The worker copies the output from a pipe to the file.
     Copied(OutputPipe),
     /// Another program reads the output, and it is not stored.
-    Piped(Dialogue),
+    Piped(Interaction),
 }
 
 impl OutputFile {
@@ -63,7 +63,7 @@ impl OutputFile {
         match self {
             Self::Kept(fd) => *fd,
             Self::Copied(pipe) => pipe.file,
-            Self::Piped(dialogue) => dialogue.output(),
+            Self::Piped(interaction) => interaction.output(),
         }
     }
 
@@ -91,23 +91,23 @@ impl OutputFile {
         }
     }
 
-    /// Returns the descriptor for standard input in a dialogue.
+    /// Returns the descriptor for standard input in an interaction.
     pub(crate) fn input(&self) -> Option<i32> {
         match self {
-            Self::Piped(dialogue) => dialogue.input(),
+            Self::Piped(interaction) => interaction.input(),
             Self::Kept(_) | Self::Copied(_) => None,
         }
     }
 
-    pub(crate) fn dialogue(&mut self) -> Option<&mut Dialogue> {
+    pub(crate) fn interaction(&mut self) -> Option<&mut Interaction> {
         match self {
-            Self::Piped(dialogue) => Some(dialogue),
+            Self::Piped(interaction) => Some(interaction),
             Self::Kept(_) | Self::Copied(_) => None,
         }
     }
 
     pub(crate) fn pump(&mut self) -> Option<&mut Pump> {
-        self.dialogue().and_then(Dialogue::pump)
+        self.interaction().and_then(Interaction::pump)
     }
 
     pub(crate) fn bytes(&self) -> Step<u64> {
@@ -221,7 +221,11 @@ impl StandardError {
                 Ok(count) => {
                     self.written += count as u64;
                     self.search.feed(&self.buffer[..count]);
-                    runner::excerpt::gather(&mut self.kept, &self.buffer[..count], self.cap);
+                    runner::excerpt::append_bounded(
+                        &mut self.kept,
+                        &self.buffer[..count],
+                        self.cap,
+                    );
                 }
                 Err(error)
                     if matches!(error.kind(), ErrorKind::WouldBlock | ErrorKind::Interrupted) =>

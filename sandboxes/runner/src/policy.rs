@@ -1,5 +1,5 @@
 //! The system calls that programs may not make, each with its reason. Other calls are allowed,
-//! except for the [`UNREVIEWED`] ones.
+//! except for the [`UNREVIEWED_SYSCALLS`] ones.
 //!
 //! A call is denied if it reaches kernel code that programs do not need, or if it leaves state that
 //! another submission could see. Namespaces, an unprivileged user and an empty capability set
@@ -7,13 +7,13 @@
 //!
 //! A filter cannot inspect the flags of `clone3`, which are in memory. That call therefore fails
 //! with `ENOSYS`, and C libraries fall back to `clone`. The runner runs under the same filter but
-//! needs some of these calls, so it passes a password ([`When::WithoutPassword`]).
+//! needs some of these calls, so it passes a password ([`DenyCondition::WithoutPassword`]).
 
 use std::ops::Range;
 
 /// The call numbers that were unassigned when the policy was last reviewed. They fail with
 /// `ENOSYS`, as on an older kernel. The first range is kept for calls of a single architecture.
-pub const UNREVIEWED: [Range<u32>; 2] = [FIRST_UNASSIGNED..424, 470..0x4000_0000];
+pub const UNREVIEWED_SYSCALLS: [Range<u32>; 2] = [FIRST_UNASSIGNED..424, 470..0x4000_0000];
 const FIRST_UNASSIGNED: u32 = if cfg!(target_arch = "x86_64") {
     336
 } else {
@@ -61,7 +61,7 @@ impl Action {
 
 /// When a call is denied.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum When {
+pub enum DenyCondition {
     /// Always.
     Always,
     /// When the low 32 bits of the argument at this index have any bit of the mask set.
@@ -74,7 +74,8 @@ pub enum When {
     CommandWithBit(u32, u32),
     /// Unless the low 32 bits of the argument at this index equal one of the values.
     Unless(u32, &'static [u32]),
-    /// Like [`When::Unless`], but only if the first argument has the value that is given first.
+    /// Like [`DenyCondition::Unless`], but only if the first argument has the value that is given
+    /// first.
     ForUnless(u32, u32, &'static [u32]),
     /// Unless the argument at this index is the runner's 64-bit password. The call does not use
     /// that argument, so the kernel ignores it. Programs can read neither the runner's memory nor
@@ -94,7 +95,7 @@ pub struct Rule {
     /// The name of the number's constant, such as `SYS_unshare`.
     constant: &'static str,
     /// When it is denied.
-    pub when: When,
+    pub when: DenyCondition,
     /// The result of a denied call.
     pub action: Action,
 }
@@ -121,7 +122,7 @@ pub mod restricted;
 pub mod runs;
 pub mod workspace;
 
-const fn rule((call, constant): Call, when: When, action: Action) -> Rule {
+const fn rule((call, constant): Call, when: DenyCondition, action: Action) -> Rule {
     Rule {
         call,
         constant,
@@ -131,27 +132,27 @@ const fn rule((call, constant): Call, when: When, action: Action) -> Rule {
 }
 
 const fn eperm(call: Call) -> Rule {
-    given(call, When::Always)
+    given(call, DenyCondition::Always)
 }
 
 const fn enosys(call: Call) -> Rule {
-    rule(call, When::Always, Action::Enosys)
+    rule(call, DenyCondition::Always, Action::Enosys)
 }
 
 const fn nothing(call: Call) -> Rule {
-    rule(call, When::Always, Action::Nothing)
+    rule(call, DenyCondition::Always, Action::Nothing)
 }
 
 const fn eopnotsupp(call: Call) -> Rule {
-    rule(call, When::Always, Action::Eopnotsupp)
+    rule(call, DenyCondition::Always, Action::Eopnotsupp)
 }
 
-const fn given(call: Call, when: When) -> Rule {
+const fn given(call: Call, when: DenyCondition) -> Rule {
     rule(call, when, Action::Eperm)
 }
 
 const fn builds(call: Call) -> Rule {
-    given(call, When::ExceptToBuild)
+    given(call, DenyCondition::ExceptToBuild)
 }
 
 /// CLONE_NEWNS, NEWCGROUP, NEWUTS, NEWIPC, NEWUSER, NEWPID, NEWNET.
@@ -176,11 +177,15 @@ const FUTEX_REQUEUE: Call = (456, "SYS_futex_requeue");
 /// both can read, such as the C library, would be shared between them.
 pub const PRIVATE_FUTEXES: &[Rule] = &[
     // FUTEX_PRIVATE_FLAG.
-    rule(call!(SYS_futex), When::AnyBit(1, 128), Action::Allow),
+    rule(
+        call!(SYS_futex),
+        DenyCondition::AnyBit(1, 128),
+        Action::Allow,
+    ),
     // `pthread_join` needs FUTEX_WAIT and FUTEX_WAIT_BITSET, with or without FUTEX_CLOCK_REALTIME.
     rule(
         call!(SYS_futex),
-        When::Unless(1, &[0, 9, 256, 265]),
+        DenyCondition::Unless(1, &[0, 9, 256, 265]),
         Action::Nothing,
     ),
     enosys(FUTEX_WAKE),
@@ -192,19 +197,23 @@ pub const RULES: &[Rule] = &[
     // New namespaces expose kernel code that is otherwise only available to administrators.
     given(
         call!(SYS_clone),
-        When::AnyBit(0, NEW_NAMESPACES | CLONE_PARENT),
+        DenyCondition::AnyBit(0, NEW_NAMESPACES | CLONE_PARENT),
     ),
-    rule(call!(SYS_clone3), When::WithoutPassword(2), Action::Enosys),
+    rule(
+        call!(SYS_clone3),
+        DenyCondition::WithoutPassword(2),
+        Action::Enosys,
+    ),
     builds(call!(SYS_unshare)),
     builds(call!(SYS_setns)),
     // Named sockets: gVisor does not collect cycles of in-flight sockets, so the next run could
     // find one.
-    rule(call!(SYS_bind), When::OnGvisor, Action::Eperm),
+    rule(call!(SYS_bind), DenyCondition::OnGvisor, Action::Eperm),
     // Device nodes: only character and block devices have this type bit (inode(7)). gVisor does not
     // require a capability to create them.
     #[cfg(target_arch = "x86_64")]
-    given(call!(SYS_mknod), When::AnyBit(1, libc::S_IFCHR)),
-    given(call!(SYS_mknodat), When::AnyBit(2, libc::S_IFCHR)),
+    given(call!(SYS_mknod), DenyCondition::AnyBit(1, libc::S_IFCHR)),
+    given(call!(SYS_mknodat), DenyCondition::AnyBit(2, libc::S_IFCHR)),
     // Mounts and roots: programs must not change their file system tree.
     builds(call!(SYS_mount)),
     builds(call!(SYS_umount2)),
@@ -235,11 +244,11 @@ pub const RULES: &[Rule] = &[
     // Protect the limits and priority of the sandbox's init (PID 1) if programs share its user.
     // Other ids are allowed, because Mono uses them for its own threads and complains on standard
     // output if that fails.
-    given(call!(SYS_prlimit64), When::OneOf(0, &[1])),
-    given(call!(SYS_setpriority), When::OneOf(1, &[1])),
+    given(call!(SYS_prlimit64), DenyCondition::OneOf(0, &[1])),
+    given(call!(SYS_setpriority), DenyCondition::OneOf(1, &[1])),
     // PRIO_USER affects all processes of a user.
-    given(call!(SYS_setpriority), When::OneOf(0, &[2])),
-    given(call!(SYS_sched_setscheduler), When::OneOf(0, &[1])),
+    given(call!(SYS_setpriority), DenyCondition::OneOf(0, &[2])),
+    given(call!(SYS_sched_setscheduler), DenyCondition::OneOf(0, &[1])),
     // Large kernel interfaces with frequent vulnerabilities, which no contest program needs.
     eperm(call!(SYS_bpf)),
     eperm(call!(SYS_perf_event_open)),
@@ -252,7 +261,7 @@ pub const RULES: &[Rule] = &[
     enosys(call!(SYS_memfd_secret)),
     // A nested filter with a listener could suspend a process so that it does not react to being
     // killed. Plain nested filters are harmless, but they cost time and nothing needs them.
-    given(call!(SYS_seccomp), When::WithoutPassword(5)),
+    given(call!(SYS_seccomp), DenyCondition::WithoutPassword(5)),
     // Keys outlive processes and namespaces. Even their descriptions are a covert channel between
     // submissions.
     eperm(call!(SYS_keyctl)),
@@ -264,7 +273,11 @@ pub const RULES: &[Rule] = &[
     eperm(call!(SYS_name_to_handle_at)),
     eperm(call!(SYS_fanotify_init)),
     eperm(call!(SYS_fanotify_mark)),
-    rule(call!(SYS_flock), When::WithoutPassword(5), Action::Enosys),
+    rule(
+        call!(SYS_flock),
+        DenyCondition::WithoutPassword(5),
+        Action::Enosys,
+    ),
     // Locks, leases and watches: F_SETLK, F_SETLKW, F_SETLEASE, F_NOTIFY, F_OFD_SETLK,
     // F_OFD_SETLKW, and the queries F_GETLK, F_OFD_GETLK, F_GETLEASE. Older kernels let any reader
     // leave a hint on a file with F_SET_RW_HINT or F_SET_FILE_RW_HINT. F_SETSIG stores a number on
@@ -272,7 +285,7 @@ pub const RULES: &[Rule] = &[
     // nothing here needs it.
     given(
         call!(SYS_fcntl),
-        When::OneOf(1, &[5, 6, 7, 10, 36, 37, 38, 1024, 1025, 1026, 1036, 1038]),
+        DenyCondition::OneOf(1, &[5, 6, 7, 10, 36, 37, 38, 1024, 1025, 1026, 1036, 1038]),
     ),
     // A watch reveals how other sandboxes use shared files. Programs that watch files fall back to
     // polling.
@@ -284,8 +297,16 @@ pub const RULES: &[Rule] = &[
     // other sandboxes.
     enosys(CACHESTAT),
     // POSIX_FADV_DONTNEED; MADV_PAGEOUT. Both are hints.
-    rule(call!(SYS_fadvise64), When::OneOf(3, &[4]), Action::Nothing),
-    rule(call!(SYS_madvise), When::OneOf(2, &[21]), Action::Nothing),
+    rule(
+        call!(SYS_fadvise64),
+        DenyCondition::OneOf(3, &[4]),
+        Action::Nothing,
+    ),
+    rule(
+        call!(SYS_madvise),
+        DenyCondition::OneOf(2, &[21]),
+        Action::Nothing,
+    ),
     // All writable files are in memory, so there is nothing to sync. On read-only host files, these
     // calls would still flush the whole disk and delay other processes.
     nothing(call!(SYS_sync)),
@@ -305,8 +326,8 @@ pub const RULES: &[Rule] = &[
     eopnotsupp(REMOVEXATTRAT),
     eopnotsupp(FILE_SETATTR),
     // Huge pages come from a host pool that memory cgroups do not count: MAP_HUGETLB, MFD_HUGETLB.
-    given(call!(SYS_mmap), When::AnyBit(3, 0x0004_0000)),
-    given(call!(SYS_memfd_create), When::AnyBit(1, 4)),
+    given(call!(SYS_mmap), DenyCondition::AnyBit(3, 0x0004_0000)),
+    given(call!(SYS_memfd_create), DenyCondition::AnyBit(1, 4)),
     // System V and POSIX IPC objects outlive their creators, and this kind of shared memory is
     // outside a run's limits.
     eperm(call!(SYS_shmget)),
@@ -354,7 +375,7 @@ pub const RULES: &[Rule] = &[
     // ADDR_NO_RANDOMIZE and the query.
     given(
         call!(SYS_personality),
-        When::Unless(0, &[0, 0x0004_0000, 0xffff_ffff]),
+        DenyCondition::Unless(0, &[0, 0x0004_0000, 0xffff_ffff]),
     ),
     // The sandbox backend controls memory placement and CPU affinity, for fairness. The runner pins
     // programs to their CPU.
@@ -366,13 +387,13 @@ pub const RULES: &[Rule] = &[
     // .NET cannot start a thread if this fails.
     rule(
         call!(SYS_sched_setaffinity),
-        When::WithoutPassword(3),
+        DenyCondition::WithoutPassword(3),
         Action::Nothing,
     ),
     // SCHED_OTHER, SCHED_BATCH and SCHED_IDLE only (with or without SCHED_RESET_ON_FORK).
     given(
         call!(SYS_sched_setscheduler),
-        When::Unless(1, &[0, 3, 5, 0x4000_0000, 0x4000_0003, 0x4000_0005]),
+        DenyCondition::Unless(1, &[0, 3, 5, 0x4000_0000, 0x4000_0003, 0x4000_0005]),
     ),
     eperm(call!(SYS_sched_setattr)),
     eperm(call!(SYS_ioprio_set)),
@@ -380,19 +401,19 @@ pub const RULES: &[Rule] = &[
     // use internally).
     rule(
         call!(SYS_socket),
-        When::Unless(0, &[1]),
+        DenyCondition::Unless(0, &[1]),
         Action::Eafnosupport,
     ),
     rule(
         call!(SYS_socketpair),
-        When::Unless(0, &[1]),
+        DenyCondition::Unless(0, &[1]),
         Action::Eafnosupport,
     ),
     // Terminals: injecting input (TIOCSTI, and TIOCLINUX for consoles) and taking control of one
     // (TIOCSCTTY). File flags: FS_IOC_SETFLAGS, FS_IOC32_SETFLAGS, FS_IOC_FSSETXATTR.
     given(
         call!(SYS_ioctl),
-        When::OneOf(
+        DenyCondition::OneOf(
             1,
             &[
                 0x5412,
@@ -405,8 +426,8 @@ pub const RULES: &[Rule] = &[
         ),
     ),
     // TIOCSETD loads line disciplines, and TCP_ULP loads protocols such as kernel TLS.
-    given(call!(SYS_ioctl), When::OneOf(1, &[0x5423])),
-    given(call!(SYS_setsockopt), When::OneOf(2, &[31])),
+    given(call!(SYS_ioctl), DenyCondition::OneOf(1, &[0x5423])),
+    given(call!(SYS_setsockopt), DenyCondition::OneOf(2, &[31])),
     // PR_SET_MM rewrites a process's memory map, and PR_SET_SECCOMP nests filters.
-    given(call!(SYS_prctl), When::OneOf(0, &[35, 22])),
+    given(call!(SYS_prctl), DenyCondition::OneOf(0, &[35, 22])),
 ];

@@ -7,7 +7,7 @@
 //! If host and runner share a kernel, files are passed as descriptors with the frame, in the order
 //! of the fields that refer to them. Otherwise, copies of the files follow the frame
 //! ([`crate::stream`]), a run's output is attached to its result ([`Output::Attached`]), and data
-//! between two programs is relayed in separate messages ([`Piped`]).
+//! between two programs is relayed in separate messages ([`PipeMessage`]).
 //!
 //! **Invariant:** replies are sent in the order of the requests.
 
@@ -16,11 +16,11 @@ mod measured;
 
 use bincode::{Decode, Encode};
 
-pub use self::fork_server::{ForkServer, NotForked};
-pub use self::measured::{Ended, Measured, Pulse, Stopped, max_withheld};
+pub use self::fork_server::{ForkServer, NotForkedReason};
+pub use self::measured::{ExitKind, RunMeasurements, RunStatus, StopReason, max_withheld};
 
 pub use crate::policy::runs::Policy;
-pub use crate::user_map::{UserMap, Users};
+pub use crate::user_map::{UserMap, UserMapping};
 
 /// File content that is passed to the peer.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -65,7 +65,7 @@ pub enum FaultKind {
 pub enum ShimRequest {
     /// Configures the slot. This is sent once, as the first message. The reply is
     /// [`ShimReply::Ready`].
-    Setup(Box<Setup>),
+    Setup(Box<SlotSetup>),
     /// Creates a sandbox. The reply is [`ShimReply::Prepared`] with the worker's socket.
     Prepare {
         /// Identifies the sandbox in later requests.
@@ -101,7 +101,7 @@ pub enum ShimReply {
 
 /// The configuration of a slot.
 #[derive(Clone, Debug, Encode, Decode)]
-pub struct Setup {
+pub struct SlotSetup {
     /// The CPU to pin the slot to.
     pub cpu: u32,
     /// User and group of the programs; `None` keeps the runner's own (trusted sandboxes without
@@ -129,18 +129,18 @@ pub enum Isolation {
         /// The entries of the root file system.
         root: Vec<RootEntry>,
         /// The cgroups.
-        groups: Groups,
+        groups: CgroupDirs,
         /// Prefix of the names of this slot's groups, such as `s0`.
         group_prefix: String,
         /// How the programs' user maps to a host user.
-        users: Users,
+        users: UserMapping,
     },
     /// A container created by an engine, including the box and work directory. The runner is its
     /// PID 1.
     Container {
         /// The sandbox's cgroups as mounted inside, or `None` if programs do not run on the host's
         /// kernel.
-        groups: Option<Groups>,
+        groups: Option<CgroupDirs>,
         /// The path inside the container of the host's CPU time counter, used if there are no
         /// cgroups.
         cpu_counter: Option<String>,
@@ -168,7 +168,7 @@ impl Isolation {
         matches!(
             self,
             Self::Native {
-                users: Users::Single,
+                users: UserMapping::Single,
                 ..
             }
         )
@@ -177,16 +177,16 @@ impl Isolation {
     /// Whether the runner is not root on the host.
     #[must_use]
     pub fn in_user_namespace(&self) -> bool {
-        self.shares_user() || self.gives_files()
+        self.shares_user() || self.must_chown_files()
     }
 
     /// Whether the runner must transfer files to the programs' user, because the daemon cannot.
     #[must_use]
-    pub fn gives_files(&self) -> bool {
+    pub fn must_chown_files(&self) -> bool {
         matches!(
             self,
             Self::Native {
-                users: Users::Subordinate(_),
+                users: UserMapping::Subordinate(_),
                 ..
             }
         )
@@ -195,7 +195,7 @@ impl Isolation {
 
 /// The directories in which cgroups are created. They exist and belong only to this daemon.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub enum Groups {
+pub enum CgroupDirs {
     /// cgroup v1, with one directory per hierarchy.
     V1 {
         /// The directory in the memory hierarchy.
@@ -275,7 +275,7 @@ pub enum Request {
         /// Relative to the work directory.
         directory: String,
         /// The files to copy. Missing ones are skipped.
-        files: Vec<FileWanted>,
+        files: Vec<FileRequest>,
     },
     /// Creates the directory `here` with these files in the work directory. Programs start there
     /// until the work directory is emptied. The reply is [`Reply::Done`].
@@ -292,12 +292,12 @@ pub enum Request {
     },
     /// Reads the worker's clock. The reply is [`Reply::Clock`].
     Clock,
-    /// Relays input to a program in a dialogue. This request has no reply.
+    /// Relays input to a program in an interaction. This request has no reply.
     Piped {
         /// The number of the run.
         number: u64,
         /// The data or flow control message.
-        piped: Piped,
+        piped: PipeMessage,
     },
     /// Answers [`Reply::AskHostCpu`], in nanoseconds. This request has no reply.
     HostCpu(u64),
@@ -316,7 +316,7 @@ pub struct FileToPlace {
 
 /// A file to copy out, if the program created it.
 #[derive(Clone, Debug, Encode, Decode)]
-pub struct FileWanted {
+pub struct FileRequest {
     /// The file name, a single path component.
     pub name: String,
     /// The maximum number of bytes to return.
@@ -339,8 +339,8 @@ pub enum Program {
 /// Where standard output goes.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
 pub enum Output {
-    /// For sockets. Up to [`INLINE_OUTPUT_BYTES`] are returned in [`Measured::stdout`]. Longer
-    /// output is passed as a descriptor with [`Reply::Finished`].
+    /// For sockets. Up to [`INLINE_OUTPUT_BYTES`] are returned in [`RunMeasurements::stdout`].
+    /// Longer output is passed as a descriptor with [`Reply::Finished`].
     Inline,
     /// Sent back with [`Reply::Finished`] as an attachment, if it is not empty.
     Attached,
@@ -348,7 +348,7 @@ pub enum Output {
     /// The worker sends [`Reply::Pulse`] during the run. Any further descriptors are FIFOs, which
     /// the program inherits from [`FIRST_FIFO`] on.
     Pipe,
-    /// Like `Pipe`, but for streams. Input and output are relayed as [`Piped`] messages.
+    /// Like `Pipe`, but for streams. Input and output are relayed as [`PipeMessage`] messages.
     Pumped {
         /// Whether standard input comes from the partner's output.
         input: bool,
@@ -358,7 +358,7 @@ pub enum Output {
 impl Output {
     /// Whether the run is one of two programs that communicate with each other.
     #[must_use]
-    pub fn is_dialogue(&self) -> bool {
+    pub fn is_interactive(&self) -> bool {
         matches!(self, Self::Pipe | Self::Pumped { .. })
     }
 }
@@ -370,15 +370,16 @@ pub const FIRST_FIFO: u8 = 100;
 /// socket buffer together, so a worker does not block on the host while a program runs.
 pub const INLINE_OUTPUT_BYTES: u64 = 8 << 10;
 
-/// The flow control window of a dialogue: the maximum number of unconsumed bytes in each direction.
-pub const PIPED_BYTES: usize = 64 << 10;
-/// The number of bytes that the receiver consumes before it sends [`Piped::Room`].
-pub const PIPED_PENDING_BYTES: usize = PIPED_BYTES / 4;
+/// The flow control window of an interaction: the maximum number of unconsumed bytes in each
+/// direction.
+pub const PIPE_WINDOW_BYTES: usize = 64 << 10;
+/// The number of bytes that the receiver consumes before it sends [`PipeMessage::Room`].
+pub const PIPED_PENDING_BYTES: usize = PIPE_WINDOW_BYTES / 4;
 
-/// A message of a dialogue over a stream. The host relays standard input, and the worker relays
+/// A message of an interaction over a stream. The host relays standard input, and the worker relays
 /// standard output.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub enum Piped {
+pub enum PipeMessage {
     /// The next bytes.
     Data(Vec<u8>),
     /// The end of the data.
@@ -457,16 +458,16 @@ pub enum Reply {
         /// The number of the run.
         number: u64,
         /// The measurements, or the step that failed.
-        result: Result<Box<Measured>, Fault>,
+        result: Result<Box<RunMeasurements>, Fault>,
     },
-    /// A periodic status update of a run in a dialogue, or of one that the host starves.
-    Pulse(Pulse),
-    /// Output of a program in a dialogue.
+    /// A periodic status update of a run in an interaction, or of one that the host starves.
+    Pulse(RunStatus),
+    /// Output of a program in an interaction.
     Piped {
         /// The number of the run.
         number: u64,
         /// The data or flow control message.
-        piped: Piped,
+        piped: PipeMessage,
     },
     /// The worker's monotonic clock. Over a stream, it may differ from the host's.
     Clock {
@@ -476,7 +477,7 @@ pub enum Reply {
     /// A batch of collected files, with one descriptor for each, in order.
     Collected {
         /// The files of this reply.
-        result: Result<Vec<FileTaken>, Fault>,
+        result: Result<Vec<FileResponse>, Fault>,
         /// Whether another reply follows.
         more: bool,
     },
@@ -486,7 +487,7 @@ pub enum Reply {
 
 /// A file copied out of the work directory.
 #[derive(Clone, Debug, Encode, Decode)]
-pub struct FileTaken {
+pub struct FileResponse {
     /// Relative to the collected directory.
     pub path: String,
     /// Content.

@@ -1,9 +1,9 @@
-//! Relays a program's standard input and output as messages, when its partner in a dialogue is at
-//! the other end of a byte stream.
+//! Relays a program's standard input and output as messages, when its partner in an interaction is
+//! at the other end of a byte stream.
 //!
 //! **Invariants:**
-//! - At most [`PIPED_BYTES`] are unconsumed in each direction, so a partner that does not read can
-//!   neither block the stream nor use up memory.
+//! - At most [`PIPE_WINDOW_BYTES`] are unconsumed in each direction, so a partner that does not
+//!   read can neither block the stream nor use up memory.
 //! - The partner sees end of file only after the worker has seen the program exit, or has checked
 //!   that it is still alive. The reported order in which the two ended is therefore correct.
 
@@ -11,7 +11,7 @@ use std::collections::VecDeque;
 use std::io::ErrorKind;
 use std::os::fd::{AsRawFd, OwnedFd, RawFd};
 
-use runner::protocol::{PIPED_BYTES, PIPED_PENDING_BYTES, Piped, Reply};
+use runner::protocol::{PIPE_WINDOW_BYTES, PIPED_PENDING_BYTES, PipeMessage, Reply};
 
 use crate::channel::Channel;
 use crate::faults::{Step, StepContext};
@@ -66,7 +66,7 @@ impl Pump {
             }),
             output: Some(output),
             theirs: Some((stdin, stdout)),
-            credit: PIPED_BYTES,
+            credit: PIPE_WINDOW_BYTES,
             ended_ns: None,
             written: 0,
         })
@@ -115,12 +115,14 @@ impl Pump {
     /// Relays as much data as possible in both directions.
     pub(crate) fn work(
         &mut self,
-        heard: &mut VecDeque<(u64, Piped)>,
+        received: &mut VecDeque<(u64, PipeMessage)>,
         channel: &mut Channel,
     ) -> Step<()> {
-        while let Some((number, piped)) = heard.pop_front_if(|(number, _)| *number <= self.number) {
+        while let Some((number, piped)) =
+            received.pop_front_if(|(number, _)| *number <= self.number)
+        {
             if number == self.number {
-                self.hear(piped);
+                self.receive_message(piped);
             }
         }
         self.feed(channel)?;
@@ -132,23 +134,23 @@ impl Pump {
             .is_some_and(|ended| sys::now_ns() > ended + GRACE_NS)
         {
             self.ended_ns = None;
-            self.send_piped(channel, Piped::End)?;
+            self.send_piped(channel, PipeMessage::End)?;
         }
         Ok(())
     }
 
-    fn hear(&mut self, piped: Piped) {
+    fn receive_message(&mut self, piped: PipeMessage) {
         match (piped, &mut self.input) {
-            (Piped::Data(bytes), Some(input)) => input.waiting.extend(bytes),
-            (Piped::End, Some(input)) => input.ended = true,
-            (Piped::Room(bytes), _) => self.credit += bytes as usize,
+            (PipeMessage::Data(bytes), Some(input)) => input.waiting.extend(bytes),
+            (PipeMessage::End, Some(input)) => input.ended = true,
+            (PipeMessage::Room(bytes), _) => self.credit += bytes as usize,
             // The program's next write fails, as it would with a direct pipe.
-            (Piped::Gone, _) => self.output = None,
-            (Piped::Data(_) | Piped::End, None) => {}
+            (PipeMessage::Gone, _) => self.output = None,
+            (PipeMessage::Data(_) | PipeMessage::End, None) => {}
         }
     }
 
-    fn send_piped(&self, channel: &mut Channel, piped: Piped) -> Step<()> {
+    fn send_piped(&self, channel: &mut Channel, piped: PipeMessage) -> Step<()> {
         let number = self.number;
         channel
             .send(&Reply::Piped { number, piped }, &[])
@@ -182,18 +184,18 @@ impl Pump {
             input.remaining = 0;
             return self.send_piped(
                 channel,
-                Piped::Room(u32::try_from(remaining).unwrap_or(u32::MAX)),
+                PipeMessage::Room(u32::try_from(remaining).unwrap_or(u32::MAX)),
             );
         }
         Ok(())
     }
 
-    /// Relays up to `most` bytes of the program's output. Returns whether there may be more.
-    fn pass_on(&mut self, channel: &mut Channel, most: usize) -> Step<bool> {
+    /// Relays up to `max` bytes of the program's output. Returns whether there may be more.
+    fn pass_on(&mut self, channel: &mut Channel, max: usize) -> Step<bool> {
         let Some(output) = &self.output else {
             return Ok(false);
         };
-        let mut bytes = vec![0; most.min(PIECE_BYTES)];
+        let mut bytes = vec![0; max.min(PIECE_BYTES)];
         match sys::read(output.as_raw_fd(), &mut bytes) {
             Ok(0) => {
                 self.output = None;
@@ -204,7 +206,7 @@ impl Pump {
                 bytes.truncate(count);
                 self.written += count as u64;
                 self.credit = self.credit.saturating_sub(count);
-                self.send_piped(channel, Piped::Data(bytes))?;
+                self.send_piped(channel, PipeMessage::Data(bytes))?;
                 Ok(true)
             }
             Err(error) if error.kind() == ErrorKind::WouldBlock => Ok(false),

@@ -3,7 +3,7 @@
 use std::ffi::CStr;
 use std::os::fd::{AsRawFd, OwnedFd};
 
-use runner::protocol::{Isolation, Setup};
+use runner::protocol::{Isolation, SlotSetup};
 
 use crate::faults::{Step, StepContext};
 use crate::slot::Slot;
@@ -22,7 +22,7 @@ pub(crate) fn tie_to_shim() -> Step<()> {
 
 /// Keeps transparent huge pages from this process and its descendants, unless the slot allows them.
 /// With them, touching one byte can charge 2 MiB. Call this before the seccomp filter is loaded.
-pub(crate) fn limit_page_size(setup: &Setup) -> Step<()> {
+pub(crate) fn limit_page_size(setup: &SlotSetup) -> Step<()> {
     if setup.huge_pages {
         return Ok(());
     }

@@ -9,7 +9,7 @@
 
 use std::path::Path;
 
-use runner::protocol::{Isolation, RootEntry, Users};
+use runner::protocol::{Isolation, RootEntry, UserMapping};
 
 use crate::faults::{Step, StepContext, broken};
 use crate::sys;
@@ -62,7 +62,7 @@ pub(crate) fn build(isolation: &Isolation, more: &[Device]) -> Step<()> {
     for name in ["/proc", "/dev/pts", "/tmp", "/box"] {
         directory(&format!("{tree}{name}"))?;
     }
-    let by_root = matches!(users, Users::Host);
+    let by_root = matches!(users, UserMapping::Host);
     devices(&tree, more, by_root)?;
     if !by_root {
         let proc = format!("{base}{HOST_PROC}");

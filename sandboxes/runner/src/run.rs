@@ -4,14 +4,14 @@ use std::ffi::CString;
 use std::os::fd::{AsRawFd, OwnedFd};
 
 use runner::protocol::{
-    Blob, Ended, Fault, FaultKind, INLINE_OUTPUT_BYTES, Measured, Output, Policy, Program,
-    RunRequest, Stopped,
+    Blob, ExitKind, Fault, FaultKind, INLINE_OUTPUT_BYTES, Output, Policy, Program,
+    RunMeasurements, RunRequest, StopReason,
 };
 
 use crate::descriptors;
-use crate::dialogue::Dialogue;
 use crate::ended_run::Counters;
 use crate::faults::{Step, StepContext, broken, refused};
+use crate::interaction::Interaction;
 use crate::jail::{Jail, reopen};
 use crate::judged_output::JudgedOutput;
 use crate::output_pipe::OutputPipe;
@@ -55,8 +55,8 @@ fn memory_file(bytes: &[u8]) -> Step<OwnedFd> {
 
 /// Reports a program that is too large to start within its memory limit as having exceeded that
 /// limit.
-fn too_large_to_start() -> Measured {
-    Measured {
+fn too_large_to_start() -> RunMeasurements {
+    RunMeasurements {
         oom_kills: 1,
         stopped: None,
         ..never_started()
@@ -74,7 +74,11 @@ fn not_executed(error: &std::io::Error) -> Fault {
 impl Worker<'_> {
     /// Runs one program. An `Err` means that the sandbox failed or the kernel refused to execute
     /// the program. It never results from the program's behaviour.
-    pub(crate) fn run(&mut self, mut run: RunRequest, descriptors: Vec<OwnedFd>) -> Step<Measured> {
+    pub(crate) fn run(
+        &mut self,
+        mut run: RunRequest,
+        descriptors: Vec<OwnedFd>,
+    ) -> Step<RunMeasurements> {
         self.apply_policy(&run)?;
         run.exempts_output &= self.jail.charges_output();
         let mut streams = self.streams(&mut run, descriptors)?;
@@ -94,8 +98,8 @@ impl Worker<'_> {
         self.runs_started += 1;
         self.untouched.begin();
         let began = sys::now_ns();
-        if let Some(dialogue) = streams.output.dialogue() {
-            dialogue.begin(began, &join);
+        if let Some(interaction) = streams.output.interaction() {
+            interaction.begin(began, &join);
         }
         let started =
             spawn::start_with(&streams.launch, &join, self.jail.access(), &mut self.stack)
@@ -123,7 +127,7 @@ impl Worker<'_> {
         mut streams: Streams,
         pid: libc::pid_t,
         began: u64,
-    ) -> Step<Measured> {
+    ) -> Step<RunMeasurements> {
         if let Some(pump) = streams.output.pump() {
             pump.started();
         }
@@ -146,7 +150,7 @@ impl Worker<'_> {
             libc::WIFSIGNALED(death.status) && libc::WTERMSIG(death.status) == libc::SIGKILL;
         if was_killed && clock.is_overcharged() && counters.cpu_ns > limit_ns {
             // `RLIMIT_CPU` counts stolen time too, and its signal must not look like a crash.
-            death.stopped = death.stopped.or(Some(Stopped::Cpu));
+            death.stopped = death.stopped.or(Some(StopReason::Cpu));
         }
         counters.cpu_ns = clock.used_ns(counters.cpu_ns);
         match self.jail.charges_output() {
@@ -159,7 +163,7 @@ impl Worker<'_> {
             death.piped_bytes = death.piped_bytes.max(pump.written());
         }
         let (stderr, stderr_bytes) = self.stderr.finish().step("read standard error")?;
-        let measured = Measured {
+        let measured = RunMeasurements {
             wall_ns: death.ended_ns - began,
             withheld_ns: clock.withheld_ns(),
             may_be_starved: !clock.sees_contention() || self.jail.is_virtual_machine(),
@@ -361,11 +365,11 @@ impl Worker<'_> {
                 for end in stdin.iter().chain([&pipe]) {
                     self.give_pipe(end).step("change the owner of a pipe")?;
                 }
-                Ok((None, OutputFile::Piped(Dialogue::new(stdin, pipe)?)))
+                Ok((None, OutputFile::Piped(Interaction::new(stdin, pipe)?)))
             }
             Output::Pumped { input } => {
-                let dialogue = Dialogue::pumped(run.number, *input, self.uid)?;
-                Ok((stdin, OutputFile::Piped(dialogue)))
+                let interaction = Interaction::pumped(run.number, *input, self.uid)?;
+                Ok((stdin, OutputFile::Piped(interaction)))
             }
             Output::Attached | Output::Inline => {
                 let owner = self.uid.filter(|_| !run.exempts_output);
@@ -384,10 +388,10 @@ impl Worker<'_> {
     }
 }
 
-fn never_started() -> Measured {
-    Measured {
-        ended: Ended::Signal(libc::SIGKILL),
-        stopped: Some(Stopped::Cancelled),
+fn never_started() -> RunMeasurements {
+    RunMeasurements {
+        ended: ExitKind::Signal(libc::SIGKILL),
+        stopped: Some(StopReason::Cancelled),
         cpu_ns: 0,
         wall_ns: 0,
         withheld_ns: 0,
@@ -410,17 +414,17 @@ fn never_started() -> Measured {
 
 /// Completes the measurements of a run after all of its processes have ended.
 fn finished(
-    measured: Measured,
+    measured: RunMeasurements,
     run: &RunRequest,
     output: &OutputFile,
-    stopped: Option<Stopped>,
+    stopped: Option<StopReason>,
     status: libc::c_int,
     counters: Counters,
-) -> Step<Measured> {
+) -> Step<RunMeasurements> {
     let bytes = output.bytes()?;
     let stopped = match stopped {
-        Some(Stopped::Cancelled) => stopped,
-        _ if bytes.max(measured.piped_bytes) > run.output_bytes => Some(Stopped::Output),
+        Some(StopReason::Cancelled) => stopped,
+        _ if bytes.max(measured.piped_bytes) > run.output_bytes => Some(StopReason::Output),
         _ => stopped,
     };
     let stdout_bytes = bytes.min(run.output_bytes);
@@ -438,11 +442,11 @@ fn finished(
             done += count;
         }
     }
-    Ok(Measured {
+    Ok(RunMeasurements {
         ended: if libc::WIFSIGNALED(status) {
-            Ended::Signal(libc::WTERMSIG(status))
+            ExitKind::Signal(libc::WTERMSIG(status))
         } else {
-            Ended::Code(libc::WEXITSTATUS(status))
+            ExitKind::Code(libc::WEXITSTATUS(status))
         },
         stopped,
         cpu_ns: counters.cpu_ns,

@@ -4,8 +4,8 @@ use std::io::{Error, Result};
 use std::os::fd::OwnedFd;
 
 use libc::sock_filter;
-use runner::filter::{Kernel, assemble, assemble_of};
-use runner::policy::runs::{SUPERVISED, with_action};
+use runner::filter::{Kernel, assemble, assemble_rules};
+use runner::policy::runs::{SUPERVISED_SYSCALLS, with_action};
 use runner::policy::{Action, PRIVATE_FUTEXES, Rule};
 
 use crate::sys;
@@ -43,10 +43,10 @@ pub(crate) fn load() -> Result<()> {
 /// A process can have only one supervisor. If the server already has one, as in some system
 /// containers, the calls are denied to all programs and there is no listener.
 pub(crate) fn listen() -> Result<Option<OwnedFd>> {
-    let rules = with_action(SUPERVISED, Action::Supervise);
+    let rules = with_action(SUPERVISED_SYSCALLS, Action::Supervise);
     match add(&rules, Kernel::Linux, SPEC_ALLOW | NEW_LISTENER) {
         Err(error) if error.raw_os_error() == Some(libc::EBUSY) => {
-            add(SUPERVISED, Kernel::Linux, SPEC_ALLOW).map(|_| None)
+            add(SUPERVISED_SYSCALLS, Kernel::Linux, SPEC_ALLOW).map(|_| None)
         }
         listener => sys::owned(listener?).map(Some),
     }
@@ -57,7 +57,7 @@ pub(crate) fn load_restricted(landlock_abi: u32) -> Result<OwnedFd> {
     /// Signals do not interrupt a call that the worker has received.
     const WAIT_KILLABLE: libc::c_uint = 32;
     let rules = runner::policy::restricted::rules(landlock_abi >= crate::landlock::SCOPES_ABI);
-    let filter = assemble_of(&rules, Kernel::Linux, password());
+    let filter = assemble_rules(&rules, Kernel::Linux, password());
     match load_with(&filter, SPEC_ALLOW | NEW_LISTENER | WAIT_KILLABLE) {
         Err(error) if error.raw_os_error() == Some(libc::EBUSY) => Err(Error::other(
             "Gavel runs below another seccomp listener, as on WSL2 with mirrored networking, and \
@@ -69,12 +69,12 @@ pub(crate) fn load_restricted(landlock_abi: u32) -> Result<OwnedFd> {
 
 /// Irreversibly denies the calls that only runs may make.
 pub(crate) fn deny_supervised_on_gvisor() -> Result<()> {
-    add(SUPERVISED, Kernel::Gvisor, 0).map(drop)
+    add(SUPERVISED_SYSCALLS, Kernel::Gvisor, 0).map(drop)
 }
 
 /// Returns the filter for [`PRIVATE_FUTEXES`].
 pub(crate) fn private_futexes() -> Vec<sock_filter> {
-    assemble_of(&Vec::from_iter(PRIVATE_FUTEXES), Kernel::Linux, password())
+    assemble_rules(&Vec::from_iter(PRIVATE_FUTEXES), Kernel::Linux, password())
 }
 
 /// Adds a filter to a starting program. Does not allocate.
@@ -84,7 +84,7 @@ pub(crate) fn add_assembled(filter: &[sock_filter]) -> Result<()> {
 
 fn add(rules: &[Rule], kernel: Kernel, flags: libc::c_uint) -> Result<libc::c_int> {
     load_with(
-        &assemble_of(&Vec::from_iter(rules), kernel, password()),
+        &assemble_rules(&Vec::from_iter(rules), kernel, password()),
         flags,
     )
 }
@@ -92,7 +92,7 @@ fn add(rules: &[Rule], kernel: Kernel, flags: libc::c_uint) -> Result<libc::c_in
 /// Like [`load`], but with the policy for workspaces.
 pub(crate) fn load_for_workspace() -> Result<()> {
     load_with(
-        &assemble_of(
+        &assemble_rules(
             &runner::policy::workspace::rules(),
             Kernel::Linux,
             password(),

@@ -10,7 +10,7 @@ use std::io::Result;
 use std::os::fd::{AsRawFd, OwnedFd};
 use std::time::Duration;
 
-use runner::protocol::{Isolation, Setup, ShimReply, ShimRequest};
+use runner::protocol::{Isolation, ShimReply, ShimRequest, SlotSetup};
 
 use crate::channel::Channel;
 use crate::descriptors::aside;
@@ -18,7 +18,7 @@ use crate::faults::{Step, StepContext, broken};
 use crate::groups::{Group, Parents};
 use crate::init::Inits;
 use crate::processes::{children, kill_children, kill_groups};
-use crate::slot::{Room, Slot, ToWorker};
+use crate::slot::{Placement, Slot, ToWorker};
 use crate::worker_handle::WorkerHandle;
 use crate::{entering, files, init, loopback, restraint, root, sys, users};
 
@@ -61,7 +61,7 @@ pub(crate) fn run(socket: OwnedFd) -> Result<()> {
     outcome
 }
 
-pub(crate) fn first_request(channel: &mut Channel) -> Result<Option<Setup>> {
+pub(crate) fn first_request(channel: &mut Channel) -> Result<Option<SlotSetup>> {
     match channel.receive()? {
         Some((ShimRequest::Setup(setup), _)) => Ok(Some(*setup)),
         Some(_) => Err(std::io::Error::from(std::io::ErrorKind::InvalidData)),
@@ -69,7 +69,7 @@ pub(crate) fn first_request(channel: &mut Channel) -> Result<Option<Setup>> {
     }
 }
 
-fn prepare_slot(mut setup: Setup) -> Step<Slot> {
+fn prepare_slot(mut setup: SlotSetup) -> Step<Slot> {
     sys::pin(setup.cpu).step("pin to the processor")?;
     restraint::limit_page_size(&setup)?;
     sys::prctl(libc::PR_SET_CHILD_SUBREAPER, 1).step("become a subreaper")?;
@@ -156,7 +156,7 @@ pub(crate) struct OneSandbox {
 
 impl OneSandbox {
     /// Builds the sandbox. Its worker does not read from the port before [`Self::begin`].
-    pub(crate) fn build(setup: Setup, port: OwnedFd) -> Step<Self> {
+    pub(crate) fn build(setup: SlotSetup, port: OwnedFd) -> Step<Self> {
         let mut slot = prepare_slot(setup)?;
         slot.is_alone = true;
         let mut shim = Shim {
@@ -269,19 +269,22 @@ impl Shim {
         }
     }
 
-    fn room(&mut self, id: u64) -> Step<Room> {
+    fn allocate_placement(&mut self, id: u64) -> Step<Placement> {
         let (Isolation::Native { group_prefix, .. }, Some(parents)) =
             (&self.slot.setup.isolation, &self.slot.parents)
         else {
-            return Ok(Room::Directory(id.to_string()));
+            return Ok(Placement::Directory(id.to_string()));
         };
         let is_taken = |number: &u32| {
-            let mut rooms = self.sandboxes.iter().map(|sandbox| &sandbox.worker.room);
-            rooms.any(|room| room.number() == Some(*number))
+            let mut placements = self
+                .sandboxes
+                .iter()
+                .map(|sandbox| &sandbox.worker.placement);
+            placements.any(|placement| placement.number() == Some(*number))
         };
         let number = (0..).find(|number| !is_taken(number)).unwrap_or(u32::MAX);
         let group = Group::make(parents, &format!("{group_prefix}-{number}"));
-        Ok(Room::Group(number, group.step("create the cgroup")?))
+        Ok(Placement::Group(number, group.step("create the cgroup")?))
     }
 
     fn prepare(&mut self, id: u64) -> Step<OwnedFd> {
@@ -308,11 +311,11 @@ impl Shim {
     }
 
     fn new_worker(&mut self, id: u64) -> Step<WorkerHandle> {
-        let room = self.room(id)?;
-        self.fork_worker(room)
+        let placement = self.allocate_placement(id)?;
+        self.fork_worker(placement)
     }
 
-    fn fork_worker(&mut self, room: Room) -> Step<WorkerHandle> {
+    fn fork_worker(&mut self, placement: Placement) -> Step<WorkerHandle> {
         let (ours, theirs) = sys::stream_pair().step("make the worker's status socket")?;
         let pid = sys::fork().step("fork the worker")?;
         if pid == 0 {
@@ -320,10 +323,14 @@ impl Shim {
             self.sandboxes.clear();
             self.idle = None;
             drop(ours);
-            entering::run(&self.slot, room, theirs);
+            entering::run(&self.slot, placement, theirs);
         }
         let channel = Channel::new(ours);
-        Ok(WorkerHandle { pid, room, channel })
+        Ok(WorkerHandle {
+            pid,
+            placement,
+            channel,
+        })
     }
 
     /// Builds a sandbox whose worker communicates over `socket`.
@@ -333,9 +340,9 @@ impl Shim {
             worker,
             init: None,
         };
-        let entered = match sandbox.worker.room {
-            Room::Directory(_) => sandbox.worker.enter(&[socket.as_raw_fd()]),
-            Room::Group(..) => self
+        let entered = match sandbox.worker.placement {
+            Placement::Directory(_) => sandbox.worker.enter(&[socket.as_raw_fd()]),
+            Placement::Group(..) => self
                 .inits
                 .start(&self.slot.setup)
                 .step("start the init")
@@ -346,7 +353,9 @@ impl Shim {
                 }),
         };
         if entered.is_err() {
-            let _ = self.tear_down(sandbox).and_then(|room| self.vacate(room));
+            let _ = self
+                .tear_down(sandbox)
+                .and_then(|placement| self.vacate(placement));
             return entered;
         }
         self.sandboxes.push(sandbox);
@@ -360,20 +369,20 @@ impl Shim {
             return self.tear_down(sandbox).map(drop);
         }
         let Some(init) = sandbox.init.take_if(|_| sandbox.worker.leaves()) else {
-            let room = self.tear_down(sandbox)?;
-            return self.replace_worker(room);
+            let placement = self.tear_down(sandbox)?;
+            return self.replace_worker(placement);
         };
         let worker = sandbox.worker;
         if let Err(fault) = self.end_init(init, Some(worker.pid)) {
             let _ = worker.end();
             return Err(fault);
         }
-        let is_empty = matches!((&worker.room, &self.slot.parents),
-            (Room::Group(_, group), Some(parents)) if group.is_empty(parents, true));
+        let is_empty = matches!((&worker.placement, &self.slot.parents),
+            (Placement::Group(_, group), Some(parents)) if group.is_empty(parents, true));
         if !is_empty {
             return self.replace_worker(worker.end()?);
         }
-        if !self.make_way(&worker.room)? {
+        if !self.make_way(&worker.placement)? {
             return self.dismiss(worker);
         }
         self.idle = Some(worker);
@@ -381,12 +390,12 @@ impl Shim {
     }
 
     /// Kills every process of a sandbox, and returns its worker's cgroup or directory.
-    fn tear_down(&mut self, sandbox: Sandbox) -> Step<Room> {
-        let room = sandbox.worker.end()?;
+    fn tear_down(&mut self, sandbox: Sandbox) -> Step<Placement> {
+        let placement = sandbox.worker.end()?;
         if let (
             Isolation::Trusted { base } | Isolation::Restricted { base, .. },
-            Room::Directory(name),
-        ) = (&self.slot.setup.isolation, &room)
+            Placement::Directory(name),
+        ) = (&self.slot.setup.isolation, &placement)
         {
             kill_groups(&self.slot.proc).step("end the programs")?;
             kill_children(&self.slot.proc, &self.lasting()).step("end the programs")?;
@@ -398,26 +407,26 @@ impl Shim {
             // The parent of a fork server is outside the init's namespace.
             let _ = kill_children(&self.slot.proc, &self.lasting());
         }
-        Ok(room)
+        Ok(placement)
     }
 
     /// Forks an idle worker for the cgroup of an ended one, unless the current idle worker's cgroup
     /// has a lower number.
-    fn replace_worker(&mut self, room: Room) -> Step<()> {
-        if !self.make_way(&room)? {
-            return self.vacate(room);
+    fn replace_worker(&mut self, placement: Placement) -> Step<()> {
+        if !self.make_way(&placement)? {
+            return self.vacate(placement);
         }
-        if let (Room::Group(number, group), Some(parents)) = (room, &self.slot.parents) {
+        if let (Placement::Group(number, group), Some(parents)) = (placement, &self.slot.parents) {
             let group = group.emptied(parents).step("empty the cgroups")?;
-            self.idle = Some(self.fork_worker(Room::Group(number, group))?);
+            self.idle = Some(self.fork_worker(Placement::Group(number, group))?);
         }
         Ok(())
     }
 
-    /// Stops the idle worker if its cgroup has a higher number than that of `room`. Returns whether
-    /// there is now no idle worker.
-    fn make_way(&mut self, room: &Room) -> Step<bool> {
-        let is_worse = |idle: &mut WorkerHandle| idle.room.number() > room.number();
+    /// Stops the idle worker if its cgroup has a higher number than that of `placement`. Returns
+    /// whether there is now no idle worker.
+    fn make_way(&mut self, placement: &Placement) -> Step<bool> {
+        let is_worse = |idle: &mut WorkerHandle| idle.placement.number() > placement.number();
         if let Some(idle) = self.idle.take_if(is_worse) {
             self.dismiss(idle)?;
         }
@@ -429,9 +438,9 @@ impl Shim {
         self.vacate(worker.end()?)
     }
 
-    fn vacate(&self, room: Room) -> Step<()> {
-        match (room, &self.slot.parents) {
-            (Room::Group(_, group), Some(parents)) => {
+    fn vacate(&self, placement: Placement) -> Step<()> {
+        match (placement, &self.slot.parents) {
+            (Placement::Group(_, group), Some(parents)) => {
                 group.remove(parents).step("remove the cgroups")
             }
             _ => Ok(()),

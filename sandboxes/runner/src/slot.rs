@@ -3,7 +3,7 @@
 use std::os::fd::OwnedFd;
 
 use bincode::{Decode, Encode};
-use runner::protocol::{Fault, Setup};
+use runner::protocol::{Fault, SlotSetup};
 
 use crate::groups::{Group, Parents};
 
@@ -29,7 +29,7 @@ pub(crate) enum FromWorker {
 
 /// The state that every worker of the slot inherits.
 pub(crate) struct Slot {
-    pub(crate) setup: Setup,
+    pub(crate) setup: SlotSetup,
     /// Whether a single sandbox has this kernel and all its memory to itself, as in a virtual
     /// machine.
     pub(crate) is_alone: bool,
@@ -48,14 +48,14 @@ pub(crate) struct Slot {
 }
 
 /// The cgroup or directory that the shim assigns to a new worker.
-pub(crate) enum Room {
+pub(crate) enum Placement {
     /// A cgroup and its number within the slot.
     Group(u32, Group),
     /// The name of a restricted or trusted sandbox's directory.
     Directory(String),
 }
 
-impl Room {
+impl Placement {
     /// The number of its group.
     pub(crate) fn number(&self) -> Option<u32> {
         match self {

@@ -19,7 +19,7 @@ const COLLECT_INTERVAL: Duration = Duration::from_micros(200);
 /// The sockets of this process's network namespace.
 pub(crate) struct Sockets {
     counts: OwnedFd,
-    usual: u64,
+    baseline: u64,
 }
 
 impl Sockets {
@@ -27,8 +27,11 @@ impl Sockets {
     pub(crate) fn count_from(proc: &OwnedFd) -> Result<Self> {
         let path = c"thread-self/net/sockstat";
         let counts = aside(sys::openat(proc.as_raw_fd(), path, libc::O_RDONLY, 0)?)?;
-        let mut sockets = Self { counts, usual: 0 };
-        sockets.usual = sockets.now()?;
+        let mut sockets = Self {
+            counts,
+            baseline: 0,
+        };
+        sockets.baseline = sockets.now()?;
         Ok(sockets)
     }
 
@@ -44,14 +47,14 @@ impl Sockets {
 
     /// Whether no sockets remained after the last run.
     pub(crate) fn are_gone(&self) -> bool {
-        self.usual == 0
+        self.baseline == 0
     }
 
     /// Makes the kernel collect the in-flight sockets that dead processes left.
     pub(crate) fn collect(&mut self) -> Result<()> {
         let mut now = self.now()?;
         for _ in 0..COLLECT_ATTEMPTS {
-            if now <= self.usual {
+            if now <= self.baseline {
                 break;
             }
             // Closing a socket triggers the garbage collector.
@@ -59,7 +62,7 @@ impl Sockets {
             std::thread::sleep(COLLECT_INTERVAL);
             now = self.now()?;
         }
-        self.usual = now;
+        self.baseline = now;
         Ok(())
     }
 }

@@ -13,20 +13,20 @@ use std::os::unix::fs::{FileExt, MetadataExt};
 
 use bincode::{Decode, Encode};
 
-use crate::frames::{self, FrameError, HEADER};
+use crate::frames::{self, FrameError, HEADER_BYTES};
 
 /// The size of an attachment's header.
 const HEAD: usize = 9;
 
 /// A file of up to this size is read when it is queued, so that it is written together with its
 /// frame.
-pub const SMALL_BYTES: u64 = 16 << 10;
+pub const MAX_INLINE_FILE_BYTES: u64 = 16 << 10;
 
 /// The chunk size for larger files.
 const PIECE_BYTES: usize = 128 << 10;
 
 /// The maximum number of queued incoming frames. No valid connection has this many outstanding.
-const MOST_FRAMES: usize = 1024;
+const MAX_FRAMES: usize = 1024;
 
 fn broken(error: &FrameError) -> Error {
     Error::new(ErrorKind::InvalidData, error.to_string())
@@ -37,13 +37,13 @@ fn invalid(what: &str) -> Error {
 }
 
 /// An incremental decoder of frames and attachments.
-pub struct Incoming {
+pub struct FrameDecoder {
     /// The frame being read, header included.
     frame: Vec<u8>,
     /// The attachments received so far, once the frame itself is complete.
     attachments: Option<Attachments>,
     whole: VecDeque<(Vec<u8>, Vec<OwnedFd>)>,
-    most_bytes: u64,
+    max_bytes: u64,
 }
 
 struct Attachments {
@@ -60,21 +60,21 @@ struct Current {
     executable: bool,
 }
 
-impl Default for Incoming {
+impl Default for FrameDecoder {
     fn default() -> Self {
         Self {
             frame: Vec::new(),
             attachments: None,
             whole: VecDeque::new(),
-            most_bytes: u64::MAX,
+            max_bytes: u64::MAX,
         }
     }
 }
 
-impl Incoming {
+impl FrameDecoder {
     /// Limits the total size of the attachments of each frame.
-    pub fn accept_at_most(&mut self, bytes: u64) {
-        self.most_bytes = bytes;
+    pub fn set_max_bytes(&mut self, bytes: u64) {
+        self.max_bytes = bytes;
     }
 
     /// Decodes bytes that were read from the stream.
@@ -82,11 +82,11 @@ impl Incoming {
     /// # Errors
     /// Fails if the data is not a valid frame, exceeds a limit, or a memfd cannot be created. The
     /// connection is then unusable.
-    pub fn take(&mut self, mut bytes: &[u8]) -> Result<()> {
+    pub fn feed(&mut self, mut bytes: &[u8]) -> Result<()> {
         while !bytes.is_empty() {
             bytes = match &mut self.attachments {
                 None => self.take_frame(bytes)?,
-                Some(attachments) => attachments.take(bytes, self.most_bytes)?,
+                Some(attachments) => attachments.take(bytes, self.max_bytes)?,
             };
             self.finish_frame()?;
         }
@@ -94,9 +94,9 @@ impl Incoming {
     }
 
     fn take_frame<'a>(&mut self, bytes: &'a [u8]) -> Result<&'a [u8]> {
-        let wanted = match frames::header(&self.frame).map_err(|error| broken(&error))? {
-            None => HEADER - self.frame.len(),
-            Some(header) => HEADER + header.body - self.frame.len(),
+        let wanted = match frames::parse_header(&self.frame).map_err(|error| broken(&error))? {
+            None => HEADER_BYTES - self.frame.len(),
+            Some(header) => HEADER_BYTES + header.body - self.frame.len(),
         };
         let (now, rest) = bytes.split_at(wanted.min(bytes.len()));
         self.frame.extend_from_slice(now);
@@ -106,10 +106,11 @@ impl Incoming {
     /// Advances to the next state if the frame, or its last attachment, is complete.
     fn finish_frame(&mut self) -> Result<()> {
         if self.attachments.is_none() {
-            let Some(header) = frames::header(&self.frame).map_err(|error| broken(&error))? else {
+            let Some(header) = frames::parse_header(&self.frame).map_err(|error| broken(&error))?
+            else {
                 return Ok(());
             };
-            if self.frame.len() < HEADER + header.body {
+            if self.frame.len() < HEADER_BYTES + header.body {
                 return Ok(());
             }
             self.attachments = Some(Attachments {
@@ -121,7 +122,7 @@ impl Incoming {
             });
         }
         if let Some(attachments) = self.attachments.take_if(|all| all.missing == 0) {
-            if self.whole.len() >= MOST_FRAMES {
+            if self.whole.len() >= MAX_FRAMES {
                 return Err(invalid("the peer sent too many unread frames"));
             }
             let frame = std::mem::take(&mut self.frame);
@@ -138,18 +139,18 @@ impl Incoming {
         let Some((frame, files)) = self.whole.pop_front() else {
             return Ok(None);
         };
-        let message = frames::decode(&frame[HEADER..]).map_err(|error| broken(&error))?;
+        let message = frames::decode(&frame[HEADER_BYTES..]).map_err(|error| broken(&error))?;
         Ok(Some((message, files)))
     }
 }
 
 impl Attachments {
-    fn take<'a>(&mut self, bytes: &'a [u8], most_bytes: u64) -> Result<&'a [u8]> {
+    fn take<'a>(&mut self, bytes: &'a [u8], max_bytes: u64) -> Result<&'a [u8]> {
         let Some(current) = &mut self.current else {
             let (now, rest) = bytes.split_at((HEAD - self.head.len()).min(bytes.len()));
             self.head.extend_from_slice(now);
             if self.head.len() == HEAD {
-                self.begin(most_bytes)?;
+                self.begin(max_bytes)?;
             }
             return Ok(rest);
         };
@@ -161,12 +162,12 @@ impl Attachments {
         Ok(rest)
     }
 
-    fn begin(&mut self, most_bytes: u64) -> Result<()> {
+    fn begin(&mut self, max_bytes: u64) -> Result<()> {
         let mut length = [0; 8];
         length.copy_from_slice(&self.head[1..]);
         let left = u64::from_le_bytes(length);
         self.bytes = self.bytes.saturating_add(left);
-        if self.bytes > most_bytes {
+        if self.bytes > max_bytes {
             return Err(invalid("an attachment is larger than agreed"));
         }
         self.current = Some(Current {
@@ -221,7 +222,7 @@ fn seal(file: File, executable: bool) -> Result<OwnedFd> {
 
 /// The queue of data to write to a stream.
 #[derive(Default)]
-pub struct Outgoing {
+pub struct WriteQueue {
     parts: VecDeque<Part>,
 }
 
@@ -242,20 +243,20 @@ enum Part {
 
 /// A file that is sent with a message.
 #[derive(Clone, Copy)]
-pub struct Enclosed<'a> {
+pub struct AttachedFile<'a> {
     /// The file. It is read from offset 0 while it is sent, so it must not change until then.
     pub file: BorrowedFd<'a>,
     /// The maximum number of bytes to send.
-    pub most_bytes: u64,
+    pub max_bytes: u64,
 }
 
-impl Outgoing {
+impl WriteQueue {
     /// Queues a message and its attached files.
     ///
     /// # Errors
     /// Fails if the message is too long, or if a file is unreadable or not a regular file. The
     /// queue is then unusable.
-    pub fn push<M: Encode>(&mut self, message: &M, files: &[Enclosed<'_>]) -> Result<()> {
+    pub fn push<M: Encode>(&mut self, message: &M, files: &[AttachedFile<'_>]) -> Result<()> {
         frames::encode(message, files.len(), self.tail()).map_err(|error| broken(&error))?;
         for enclosed in files {
             let file = File::from(enclosed.file.try_clone_to_owned()?);
@@ -263,11 +264,11 @@ impl Outgoing {
             if !metadata.is_file() {
                 return Err(invalid("only regular files can be sent over a stream"));
             }
-            let length = metadata.len().min(enclosed.most_bytes);
+            let length = metadata.len().min(enclosed.max_bytes);
             let tail = self.tail();
             tail.push(u8::from(metadata.mode() & 0o111 != 0));
             tail.extend_from_slice(&length.to_le_bytes());
-            if length <= SMALL_BYTES {
+            if length <= MAX_INLINE_FILE_BYTES {
                 let start = tail.len();
                 tail.resize(start + usize::try_from(length).unwrap_or(0), 0);
                 file.read_exact_at(&mut tail[start..], 0)?;
@@ -345,7 +346,7 @@ impl Outgoing {
         }
     }
 
-    /// Records that `count` bytes of [`Outgoing::chunk`] were written.
+    /// Records that `count` bytes of [`WriteQueue::chunk`] were written.
     pub fn advance(&mut self, count: usize) {
         let done = match self.parts.front_mut() {
             None => false,

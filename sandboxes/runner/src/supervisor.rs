@@ -10,7 +10,7 @@ mod restricted;
 
 use std::os::fd::{AsRawFd, OwnedFd, RawFd};
 
-use runner::policy::runs::{Policy, SUPERVISED, allows_socket};
+use runner::policy::runs::{Policy, SUPERVISED_SYSCALLS, allows_socket};
 use runner::protocol::RunRequest;
 
 use self::listener::{Answer, Call};
@@ -144,7 +144,9 @@ impl<'a> Worker<'a> {
         if let Jail::Restricted(sandbox) = &self.jail {
             return Ok(Some(restricted::decide(sandbox, call)));
         }
-        let rule = SUPERVISED.iter().find(|rule| rule.call == call.number);
+        let rule = SUPERVISED_SYSCALLS
+            .iter()
+            .find(|rule| rule.call == call.number);
         let denied = Answer::Error(
             rule.and_then(|rule| rule.action.errno())
                 .unwrap_or(libc::EPERM),

@@ -2,7 +2,7 @@
 
 use std::os::fd::{AsFd, AsRawFd, OwnedFd};
 
-use runner::protocol::{Blob, FileTaken, FileWanted};
+use runner::protocol::{Blob, FileRequest, FileResponse};
 
 use crate::faults::{Step, StepContext, refused};
 use crate::files::{components, kind_name, names, sealed_copy};
@@ -18,8 +18,8 @@ const MAX_MATCHES: usize = 100;
 pub(crate) fn take(
     work: &OwnedFd,
     directory: &str,
-    wanted: &[FileWanted],
-) -> Step<Vec<(FileTaken, OwnedFd)>> {
+    wanted: &[FileRequest],
+) -> Step<Vec<(FileResponse, OwnedFd)>> {
     let flags = libc::O_RDONLY | libc::O_DIRECTORY;
     let opened = sys::open_beneath(work.as_fd(), c".", flags, 0);
     let mut directory_fd = permitted(opened, "open the work directory")?;
@@ -48,7 +48,7 @@ pub(crate) fn take(
 
 /// Copies the regular files that match a pattern, in the order of their names. They share the
 /// limit, and one that does not fit comes without content.
-fn take_matching(directory: &OwnedFd, pattern: &FileWanted) -> Step<Vec<(FileTaken, OwnedFd)>> {
+fn take_matching(directory: &OwnedFd, pattern: &FileRequest) -> Step<Vec<(FileResponse, OwnedFd)>> {
     let entries = names(directory.as_raw_fd(), MAX_SEARCHED).step("list a directory")?;
     let files = entries
         .into_iter()
@@ -59,7 +59,7 @@ fn take_matching(directory: &OwnedFd, pattern: &FileWanted) -> Step<Vec<(FileTak
         .collect();
     found.sort_unstable();
     let mut taken = Vec::new();
-    let mut room = pattern.most_bytes;
+    let mut remaining = pattern.most_bytes;
     for name in found.into_iter().take(MAX_MATCHES) {
         let flags = libc::O_PATH | libc::O_NOFOLLOW;
         let probe =
@@ -67,11 +67,11 @@ fn take_matching(directory: &OwnedFd, pattern: &FileWanted) -> Step<Vec<(FileTak
         let probe = permitted(probe, "stat a file")?;
         let stat = sys::fstat(probe.as_raw_fd()).step("stat a file")?;
         let len = stat.st_size.cast_unsigned();
-        let most_bytes = if len <= room { len } else { 0 };
-        room -= most_bytes;
-        let wanted = FileWanted {
+        let max_bytes = if len <= remaining { len } else { 0 };
+        remaining -= max_bytes;
+        let wanted = FileRequest {
             name,
-            most_bytes,
+            most_bytes: max_bytes,
             remove: pattern.remove,
         };
         taken.extend(take_one(directory, &wanted)?);
@@ -88,7 +88,7 @@ fn matches(pattern: &str, name: &str) -> bool {
         .is_some()
 }
 
-fn take_one(directory: &OwnedFd, wanted: &FileWanted) -> Step<Option<(FileTaken, OwnedFd)>> {
+fn take_one(directory: &OwnedFd, wanted: &FileRequest) -> Step<Option<(FileResponse, OwnedFd)>> {
     let parts = components(&wanted.name)?;
     let [name] = parts.as_slice() else {
         return Err(refused(format!("{:?} is not one component", wanted.name)));
@@ -117,7 +117,7 @@ fn take_one(directory: &OwnedFd, wanted: &FileWanted) -> Step<Option<(FileTaken,
     if wanted.remove {
         sys::unlinkat(directory.as_raw_fd(), name, 0).step("remove a file")?;
     }
-    let taken = FileTaken {
+    let taken = FileResponse {
         path: wanted.name.clone(),
         content: Blob::Descriptor,
         len,

@@ -2,9 +2,9 @@
 
 use bincode::{Decode, Encode};
 
-/// How the programs' user, [`crate::protocol::Setup::uid`], maps to a host user.
+/// How the programs' user, [`crate::protocol::SlotSetup::uid`], maps to a host user.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub enum Users {
+pub enum UserMapping {
     /// The same user id as on the host. The shim runs as root.
     Host,
     /// One of the daemon's subordinate users, in a user namespace in which the shim is user 0.

@@ -9,7 +9,7 @@ use std::io::{Error, Result};
 use std::os::fd::{AsRawFd, OwnedFd};
 use std::process::Command;
 
-use runner::protocol::{Isolation, UserMap, Users};
+use runner::protocol::{Isolation, UserMap, UserMapping};
 
 use crate::faults::{Step, StepContext};
 use crate::sys;
@@ -20,11 +20,11 @@ const COMPLAINT: usize = 400;
 /// Enters a user namespace if one is needed, with all capabilities in it. `uid` is the programs'
 /// user. This process must still be dumpable, because the maps are written through its files in
 /// `proc`.
-pub(crate) fn enter(users: &Users, uid: Option<u32>, proc: &OwnedFd) -> Step<()> {
+pub(crate) fn enter(users: &UserMapping, uid: Option<u32>, proc: &OwnedFd) -> Step<()> {
     match users {
-        Users::Host => Ok(()),
-        Users::Single => single(uid.unwrap_or(0), proc),
-        Users::Subordinate(map) => subordinate(map),
+        UserMapping::Host => Ok(()),
+        UserMapping::Single => single(uid.unwrap_or(0), proc),
+        UserMapping::Subordinate(map) => subordinate(map),
     }
 }
 
@@ -128,7 +128,7 @@ pub(crate) fn trial(socket: &OwnedFd, args: &[String]) -> Result<()> {
     let users = match args {
         [newuidmap, newgidmap, numbers @ ..] if numbers.len() == 4 => {
             let number = |at: usize| numbers[at].parse().map_err(Error::other);
-            Users::Subordinate(UserMap {
+            UserMapping::Subordinate(UserMap {
                 newuidmap: newuidmap.clone(),
                 newgidmap: newgidmap.clone(),
                 inside: number(0)?,
@@ -137,7 +137,7 @@ pub(crate) fn trial(socket: &OwnedFd, args: &[String]) -> Result<()> {
                 count: number(3)?,
             })
         }
-        _ => Users::Single,
+        _ => UserMapping::Single,
     };
     if let Err(fault) = attempt(&users) {
         let reason = match fault.errno {
@@ -149,7 +149,7 @@ pub(crate) fn trial(socket: &OwnedFd, args: &[String]) -> Result<()> {
     Ok(())
 }
 
-fn attempt(users: &Users) -> Step<()> {
+fn attempt(users: &UserMapping) -> Step<()> {
     let proc = sys::open("/proc", libc::O_RDONLY | libc::O_DIRECTORY).step("open /proc")?;
     enter(users, Some(0), &proc)?;
     sys::unshare(libc::CLONE_NEWNET).step("make a network namespace")?;

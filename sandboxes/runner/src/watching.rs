@@ -5,11 +5,11 @@ use std::io::ErrorKind;
 use std::os::fd::AsRawFd;
 use std::time::Duration;
 
-use runner::protocol::{Policy, Pulse, Reply, RunRequest, Stopped, max_withheld};
+use runner::protocol::{Policy, Reply, RunRequest, RunStatus, StopReason, max_withheld};
 
-use crate::dialogue::{self, Dialogue};
 use crate::ended_run::ProgramExit;
 use crate::faults::{Step, StepContext, broken, starved};
+use crate::interaction::{self, Interaction};
 use crate::jail::Jail;
 use crate::judged_output::JudgedOutput;
 use crate::look::LimitWatch;
@@ -36,7 +36,7 @@ pub(crate) struct Watch {
     pub(crate) judged: JudgedOutput,
     limits: LimitWatch,
     began: u64,
-    /// The withheld time in the last pulse.
+    /// The withheld time in the last status update.
     reported_ns: u64,
 }
 
@@ -77,7 +77,7 @@ impl Worker<'_> {
                 None => self.nothing_before(output, watch),
             };
             let pumps = output.pump().map(|pump| pump.interests());
-            let (is_deaf, most) = match (self.channel.held(), deaf && pumps.is_none()) {
+            let (is_deaf, max) = match (self.channel.held(), deaf && pumps.is_none()) {
                 (0, true) => (true, EXIT_ONLY_WAIT_NS),
                 (_, true) => (true, HOLD_NS),
                 (_, false) => (false, u64::MAX),
@@ -88,7 +88,7 @@ impl Worker<'_> {
             }
             let (pipe, pause) = output.interest();
             watched[6] = sys::readable(pipe);
-            let wait = wait.min(pause).max(MIN_CHECK_INTERVAL_NS).min(most);
+            let wait = wait.min(pause).max(MIN_CHECK_INTERVAL_NS).min(max);
             due = due.min(sys::now_ns() + wait);
             let wait = Duration::from_nanos(wait);
             let death = if is_deaf {
@@ -103,7 +103,7 @@ impl Worker<'_> {
             self.channel.flush().step("reply to the host")?;
             self.serve_ready(run, output, &mut watched)?;
             if let Some(pump) = output.pump() {
-                pump.work(&mut self.heard, &mut self.channel)?;
+                pump.work(&mut self.received, &mut self.channel)?;
                 // Checking the counters costs more than relaying a message, so do it only when it
                 // is due.
                 if sys::now_ns() < due && run.number > self.cancelled_through {
@@ -122,7 +122,8 @@ impl Worker<'_> {
         }
     }
 
-    /// Returns the descriptors to poll. The gaps are for a dialogue's pipes and the output pipe.
+    /// Returns the descriptors to poll. The gaps are for an interaction's pipes and the output
+    /// pipe.
     fn watched(&self) -> [libc::pollfd; 7] {
         let deaths = self.forking.child().unwrap_or(self.deaths.as_raw_fd());
         let calls = self.supervisor.descriptor();
@@ -160,11 +161,13 @@ impl Worker<'_> {
     /// Returns the nanoseconds until the next check is due.
     fn nothing_before(&self, output: &mut OutputFile, watch: &Watch) -> u64 {
         let now = sys::now_ns();
-        let pulse = output.dialogue().map(|dialogue| dialogue.next_in(now));
+        let status = output
+            .interaction()
+            .map(|interaction| interaction.next_in(now));
         let jail = self.jail.look_every_ns();
         let locks = self.supervisor.next_in(now);
         let limits = watch.limits.next_in(watch.clock.counted_ns(now));
-        let others = [pulse, jail, locks, watch.judged.next_in()]
+        let others = [status, jail, locks, watch.judged.next_in()]
             .into_iter()
             .flatten();
         others.fold(limits.min(watch.clock.next_in(now)), u64::min)
@@ -177,7 +180,7 @@ impl Worker<'_> {
         output: &mut OutputFile,
         pid: libc::pid_t,
         watch: &mut Watch,
-    ) -> Step<Option<Stopped>> {
+    ) -> Step<Option<StopReason>> {
         let now = sys::now_ns();
         let charged = self.jail.cpu_ns(pid)?;
         if self.jail.is_virtual_machine() {
@@ -191,13 +194,13 @@ impl Worker<'_> {
         let watches_output = watch.limits.watches_output || run.policy == Policy::Runs;
         let too_much = watches_output && output.bytes()? > run.output_bytes;
         let mut stopped = if run.number <= self.cancelled_through {
-            Some(Stopped::Cancelled)
+            Some(StopReason::Cancelled)
         } else if too_much {
-            Some(Stopped::Output)
+            Some(StopReason::Output)
         } else {
             watch.limits.verdict(watch.clock.counted_ns(now), cpu)
         };
-        let pulse = Pulse {
+        let status = RunStatus {
             number: run.number,
             cpu_ns: cpu,
             wall_ns: now - watch.began,
@@ -205,20 +208,21 @@ impl Worker<'_> {
             asleep: false,
             on_timer: false,
         };
-        if let (None, Some(dialogue)) = (stopped, output.dialogue()) {
-            stopped = self.pulse(dialogue, run, pid, pulse)?;
-        } else if pulse.withheld_ns >= watch.reported_ns + REPORT_WITHHELD_NS {
-            watch.reported_ns = pulse.withheld_ns;
-            self.send_pulse(pulse)?;
+        if let (None, Some(interaction)) = (stopped, output.interaction()) {
+            stopped = self.report_status(interaction, run, pid, status)?;
+        } else if status.withheld_ns >= watch.reported_ns + REPORT_WITHHELD_NS {
+            watch.reported_ns = status.withheld_ns;
+            self.send_status(status)?;
         }
-        if stopped == Some(Stopped::Idle) && runnable::any(self.proc, &self.jail.members()?) {
+        if stopped == Some(StopReason::Idle) && runnable::any(self.proc, &self.jail.members()?) {
             stopped = None;
         }
         Ok(stopped)
     }
 
     /// Compares a virtual machine's CPU time with the host's before a decision depends on it: at a
-    /// time limit, and at each pulse of a dialogue, whose wall time limit the host enforces.
+    /// time limit, and at each status update of an interaction, whose wall time limit the host
+    /// enforces.
     fn correct_cpu(
         &mut self,
         output: &mut OutputFile,
@@ -227,14 +231,14 @@ impl Worker<'_> {
         charged: u64,
     ) -> Step<()> {
         let Watch { clock, limits, .. } = watch;
-        let is_pulse_due = output
-            .dialogue()
-            .is_some_and(|dialogue| dialogue.next_in(now) == 0);
-        if is_pulse_due || limits.is_reached(clock.counted_ns(now), clock.used_ns(charged)) {
+        let is_status_due = output
+            .interaction()
+            .is_some_and(|interaction| interaction.next_in(now) == 0);
+        if is_status_due || limits.is_reached(clock.counted_ns(now), clock.used_ns(charged)) {
             clock.cap_cpu(charged, self.ask_host_cpu()?);
             // Input may have arrived before the answer.
             if let Some(pump) = output.pump() {
-                pump.work(&mut self.heard, &mut self.channel)?;
+                pump.work(&mut self.received, &mut self.channel)?;
             }
         }
         Ok(())
@@ -265,8 +269,8 @@ impl Worker<'_> {
                 sandbox.seek_hidden_work();
             }
         }
-        let most = max_withheld(Duration::from_micros(run.wall_us));
-        if Duration::from_nanos(clock.withheld_ns()) > most {
+        let max = max_withheld(Duration::from_micros(run.wall_us));
+        if Duration::from_nanos(clock.withheld_ns()) > max {
             self.jail.kill(pid)?;
             return Err(starved());
         }
@@ -279,37 +283,37 @@ impl Worker<'_> {
         Ok(())
     }
 
-    fn send_pulse(&mut self, pulse: Pulse) -> Step<()> {
-        let sent = self.channel.send(&Reply::Pulse(pulse), &[]);
+    fn send_status(&mut self, status: RunStatus) -> Step<()> {
+        let sent = self.channel.send(&Reply::Pulse(status), &[]);
         sent.step("send the run's status to the host")
     }
 
-    /// Checks a dialogue if that is due and sends a pulse to the host. Returns a stop reason if the
-    /// program has exceeded the output limit.
-    fn pulse(
+    /// Checks an interaction if that is due and sends a status update to the host. Returns a stop
+    /// reason if the program has exceeded the output limit.
+    fn report_status(
         &mut self,
-        dialogue: &mut Dialogue,
+        interaction: &mut Interaction,
         run: &RunRequest,
         pid: libc::pid_t,
-        pulse: Pulse,
-    ) -> Step<Option<Stopped>> {
+        status: RunStatus,
+    ) -> Step<Option<StopReason>> {
         let now = sys::now_ns();
-        if dialogue.next_in(now) > 0 {
+        if interaction.next_in(now) > 0 {
             return Ok(None);
         }
         let members = self.jail.members()?;
-        let (elapsed, used) = dialogue.since_last_look(now, pulse.cpu_ns);
+        let (elapsed, used) = interaction.since_last_look(now, status.cpu_ns);
         let asleep =
             used < elapsed / self.jail.asleep_part() && !runnable::any(self.proc, &members);
-        dialogue.let_go(self.proc, &members);
+        interaction.let_go(self.proc, &members);
         let on_timer = asleep && runnable::any_on_timer(self.proc, &members);
-        self.send_pulse(Pulse {
+        self.send_status(RunStatus {
             asleep,
             on_timer,
-            ..pulse
+            ..status
         })?;
-        let written = dialogue.written(self.proc, pid);
-        Ok((written > run.output_bytes).then_some(Stopped::Output))
+        let written = interaction.written(self.proc, pid);
+        Ok((written > run.output_bytes).then_some(StopReason::Output))
     }
 
     /// Consumes a `SIGCHLD` notification.
@@ -336,23 +340,23 @@ impl Worker<'_> {
         let ended_ns = sys::now_ns();
         self.jail.reap_orphans(pid)?;
         let mut piped_bytes = 0;
-        if let Some(dialogue) = output.dialogue() {
+        if let Some(interaction) = output.interaction() {
             if !sys::has_ended(pid).step("look for the program")? {
                 return Ok(None);
             }
             // The count of written bytes is unavailable after the process is reaped.
-            piped_bytes = dialogue.written(self.proc, pid);
+            piped_bytes = interaction.written(self.proc, pid);
         }
-        let talks = output.dialogue().is_some();
+        let talks = output.interaction().is_some();
         let before = self.account.filter(|_| talks);
-        let before = before.and_then(dialogue::account);
+        let before = before.and_then(interaction::account);
         let reaped = sys::wait(pid, libc::WNOHANG).step("reap the program")?;
-        if let (Some(dialogue), Some(before)) = (output.dialogue(), before) {
+        if let (Some(interaction), Some(before)) = (output.interaction(), before) {
             // In a user namespace, the I/O counters of a zombie are unreadable. Reaping adds them
             // to this process's counters.
-            let after = self.account.and_then(dialogue::account);
+            let after = self.account.and_then(interaction::account);
             let inherited = after.unwrap_or(before).saturating_sub(before);
-            piped_bytes = piped_bytes.max(dialogue.inherited(inherited));
+            piped_bytes = piped_bytes.max(interaction.inherited(inherited));
         }
         Ok(reaped.map(|(_, status, usage)| ProgramExit {
             stopped: None,

@@ -105,7 +105,7 @@ pub(crate) struct RunClock {
 
 impl RunClock {
     pub(crate) fn new(run: &RunRequest, began: u64, cpu: Option<u32>) -> Self {
-        let max_interval = match run.stdout.is_dialogue() {
+        let max_interval = match run.stdout.is_interactive() {
             true => MIN_INTERVAL_NS,
             false => run.wall_us.saturating_mul(1000) / 100,
         };
@@ -165,9 +165,9 @@ impl RunClock {
         charged_ns.saturating_sub(self.overcharged)
     }
 
-    /// Counts charged CPU time above `most_ns` as withheld.
-    pub(crate) fn cap_cpu(&mut self, charged_ns: u64, most_ns: u64) {
-        let excess = self.used_ns(charged_ns).saturating_sub(most_ns);
+    /// Counts charged CPU time above `max_ns` as withheld.
+    pub(crate) fn cap_cpu(&mut self, charged_ns: u64, max_ns: u64) {
+        let excess = self.used_ns(charged_ns).saturating_sub(max_ns);
         self.overcharged += excess;
         self.withheld += excess;
     }

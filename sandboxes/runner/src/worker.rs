@@ -11,12 +11,12 @@ use std::collections::VecDeque;
 use std::os::fd::{AsRawFd, OwnedFd};
 
 use runner::protocol::{
-    FileToPlace, INLINE_OUTPUT_BYTES, Isolation, Measured, Output, Piped, Reply, Request,
-    RunRequest,
+    FileToPlace, INLINE_OUTPUT_BYTES, Isolation, Output, PipeMessage, Reply, Request,
+    RunMeasurements, RunRequest,
 };
 
 use crate::beginning::HERE;
-use crate::channel::{Channel, Enclosed};
+use crate::channel::{AttachedFile, Channel};
 use crate::descriptors::{self, ChildTable, aside};
 use crate::faults::{Step, StepContext, broken};
 use crate::files::{self, Bounds};
@@ -81,8 +81,8 @@ pub(crate) struct Worker<'a> {
     /// Whether the kernel has charged an earlier run for time that it cannot have had.
     pub(crate) is_overcharged: bool,
     pub(crate) runs_started: u64,
-    /// Relayed dialogue input that no run has consumed yet. Flow control keeps it small.
-    pub(crate) heard: VecDeque<(u64, Piped)>,
+    /// Relayed interaction input that no run has consumed yet. Flow control keeps it small.
+    pub(crate) received: VecDeque<(u64, PipeMessage)>,
     pub(crate) work: Option<OwnedFd>,
     pub(crate) untouched: Untouched,
     pub(crate) place: OwnedFd,
@@ -170,7 +170,7 @@ impl<'a> Worker<'a> {
             account: process.account.as_ref(),
             uid: slot.setup.uid,
             shares_user: slot.setup.isolation.shares_user(),
-            gives_files: slot.setup.isolation.gives_files(),
+            gives_files: slot.setup.isolation.must_chown_files(),
             new_sessions: matches!(slot.setup.isolation, Isolation::Container { .. }),
             child_table: process.child_table,
             processor,
@@ -184,7 +184,7 @@ impl<'a> Worker<'a> {
             host_cpu_ns: None,
             is_overcharged: false,
             runs_started: 0,
-            heard: VecDeque::new(),
+            received: VecDeque::new(),
             work: Some(kept(work)?),
             untouched,
             place: kept(place)?,
@@ -227,7 +227,7 @@ impl Worker<'_> {
                 Request::Cancel { through } => {
                     self.cancelled_through = self.cancelled_through.max(through)
                 }
-                Request::Piped { number, piped } => self.heard.push_back((number, piped)),
+                Request::Piped { number, piped } => self.received.push_back((number, piped)),
                 Request::HostCpu(cpu_ns) => self.host_cpu_ns = Some(cpu_ns),
                 request => self.queue.push_back((request, descriptors)),
             }
@@ -243,7 +243,7 @@ impl Worker<'_> {
                 self.reply(&Reply::Done(result))
             }
             Request::Furnish { files, writable } => {
-                let result = self.furnish(&files, descriptors, writable);
+                let result = self.populate_dir(&files, descriptors, writable);
                 self.reply(&Reply::Done(result))
             }
             Request::Take { directory, files } => {
@@ -294,15 +294,15 @@ impl Worker<'_> {
         let attached = run.stdout == Output::Attached;
         let result = self.run(run, descriptors).map(Box::new);
         let is_long =
-            |measured: &Measured| !attached && measured.stdout_bytes > INLINE_OUTPUT_BYTES;
+            |measured: &RunMeasurements| !attached && measured.stdout_bytes > INLINE_OUTPUT_BYTES;
         let long = result.as_deref().is_ok_and(is_long);
         let output = match &result {
-            Ok(measured) if attached && measured.stdout_bytes > 0 => Some(Enclosed {
+            Ok(measured) if attached && measured.stdout_bytes > 0 => Some(AttachedFile {
                 file: self
                     .outputs
                     .last()
                     .ok_or_else(|| broken("find the output"))?,
-                most_bytes: measured.stdout_bytes,
+                max_bytes: measured.stdout_bytes,
             }),
             _ => None,
         };
@@ -360,7 +360,7 @@ impl Worker<'_> {
 
     fn send_collected(
         &mut self,
-        result: Step<Vec<(runner::protocol::FileTaken, OwnedFd)>>,
+        result: Step<Vec<(runner::protocol::FileResponse, OwnedFd)>>,
     ) -> Step<()> {
         let files = match result {
             Ok(files) => files,

@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use crate::channel::Channel;
 use crate::faults::{Step, StepContext, broken};
-use crate::slot::{FromWorker, Room, ToWorker};
+use crate::slot::{FromWorker, Placement, ToWorker};
 use crate::sys;
 
 /// How long a worker may take to leave a sandbox that the host has ended. One that takes longer is
@@ -15,7 +15,7 @@ const LEAVE_TIMEOUT: Duration = Duration::from_millis(5);
 /// One worker, a child of this process.
 pub(crate) struct WorkerHandle {
     pub(crate) pid: libc::pid_t,
-    pub(crate) room: Room,
+    pub(crate) placement: Placement,
     /// Readable when the worker has left its sandbox, or has died.
     pub(crate) channel: Channel,
 }
@@ -39,9 +39,9 @@ impl WorkerHandle {
     }
 
     /// Kills and reaps the worker.
-    pub(crate) fn end(self) -> Step<Room> {
+    pub(crate) fn end(self) -> Step<Placement> {
         let _ = sys::kill(self.pid, libc::SIGKILL);
         sys::wait(self.pid, 0).step("reap the worker")?;
-        Ok(self.room)
+        Ok(self.placement)
     }
 }

@@ -6,7 +6,7 @@ use bincode::{Decode, Encode};
 use crate::protocol::Isolation;
 
 /// The directory in which commands start.
-pub const WORK: &str = "/work";
+pub const WORK_DIR: &str = "/work";
 
 /// The files in `/proc` of a native workspace whose contents come from the host.
 pub const PROC_FILES: [&str; 5] = ["cpuinfo", "loadavg", "meminfo", "stat", "uptime"];

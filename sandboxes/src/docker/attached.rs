@@ -6,7 +6,7 @@ use std::task::{Context, Poll, ready};
 
 use bollard::container::{AttachContainerResults, LogOutput};
 use futures_util::Stream;
-use runner::stream::Incoming;
+use runner::stream::FrameDecoder;
 use tokio::io::AsyncWrite;
 
 use crate::link::stream::{Duplex, closed};
@@ -43,11 +43,11 @@ impl Attached {
 }
 
 impl Duplex for Attached {
-    fn poll_read(&mut self, cx: &mut Context<'_>, incoming: &mut Incoming) -> Poll<Result<()>> {
+    fn poll_read(&mut self, cx: &mut Context<'_>, incoming: &mut FrameDecoder) -> Poll<Result<()>> {
         loop {
             match ready!(self.output.as_mut().poll_next(cx)) {
                 Some(Ok(LogOutput::StdOut { message })) => {
-                    return Poll::Ready(incoming.take(&message));
+                    return Poll::Ready(incoming.feed(&message));
                 }
                 // The runner never writes to stderr, so this comes from the container runtime as it
                 // exits.

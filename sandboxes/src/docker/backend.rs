@@ -25,7 +25,7 @@ use crate::link::faults::backend_error;
 use crate::link::sandbox::RunnerSandbox;
 use crate::link::stream::Stream;
 use crate::native::{InstanceGroups, SandboxGroups};
-use crate::root::Host;
+use crate::root::HostFs;
 use crate::sandbox::{Backend, BackendError, Sandbox, Slot};
 
 /// Timeout of the cleanup at shutdown.
@@ -113,7 +113,7 @@ impl DockerBackend {
 
     /// The image's file system, in which toolchains are located.
     #[must_use]
-    pub fn host(&self) -> &Host {
+    pub fn host(&self) -> &HostFs {
         &self.shared.image.host
     }
 

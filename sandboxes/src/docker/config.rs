@@ -1,7 +1,7 @@
 //! Configuration of the Docker backend.
 
 /// The default tag of the image that `deploy/images/build` creates.
-const USUAL_IMAGE: &str = "gavel/languages:latest";
+const DEFAULT_IMAGE: &str = "gavel/languages:latest";
 
 /// Configuration of the Docker backend. Errors from [`super::DockerBackend::new`] refer to these
 /// keys.
@@ -41,7 +41,7 @@ impl DockerConfig {
         Self {
             endpoint: None,
             runtime: "runc".to_owned(),
-            image: USUAL_IMAGE.to_owned(),
+            image: DEFAULT_IMAGE.to_owned(),
             work_bytes: 256 << 20,
             work_files: 16_384,
             box_bytes: 512 << 20,

@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use bollard::models::{
     ContainerCreateBody, HostConfig, HostConfigCgroupnsModeEnum, Mount, MountType, ResourcesUlimits,
 };
-use runner::protocol::{Groups, Isolation, Setup};
+use runner::protocol::{CgroupDirs, Isolation, SlotSetup};
 
 use super::config::DockerConfig;
 use super::image::{Image, RUNNER, no_log, runner_mount};
@@ -56,10 +56,10 @@ pub(crate) fn processes(config: &DockerConfig) -> u32 {
         .ok()
         .and_then(|text| text.trim().parse().ok())
         .unwrap_or(0);
-    let (least, most) = RUNTIME_PROCESSES;
+    let (least, max) = RUNTIME_PROCESSES;
     config
         .processes
-        .max((host / PART_OF_HOST).clamp(least, most))
+        .max((host / PART_OF_HOST).clamp(least, max))
 }
 
 /// How the sandbox's cgroups relate to its container.
@@ -88,7 +88,7 @@ pub(super) fn bind(host: &str, inside: &str, read_only: bool) -> Mount {
 #[derive(Default)]
 struct Counted {
     mounts: Vec<Mount>,
-    groups: Option<Groups>,
+    groups: Option<CgroupDirs>,
     cpu_counter: Option<String>,
     namespace: Option<HostConfigCgroupnsModeEnum>,
     parent: Option<String>,
@@ -109,8 +109,8 @@ fn counted(grouped: &Grouped<'_>) -> Counted {
         }
         Grouped::Around(made, parent) => {
             let counter = match made.paths() {
-                Groups::V1 { cpuacct, .. } => Some(format!("{cpuacct}/cpuacct.usage")),
-                Groups::V2 { .. } => None,
+                CgroupDirs::V1 { cpuacct, .. } => Some(format!("{cpuacct}/cpuacct.usage")),
+                CgroupDirs::V2 { .. } => None,
             };
             let mount = counter.map(|counter| bind(&counter, COUNTER, true));
             Counted {
@@ -125,16 +125,16 @@ fn counted(grouped: &Grouped<'_>) -> Counted {
 }
 
 /// Returns the paths of the sandbox's cgroups inside the container, and the mounts for them.
-fn groups(made: &SandboxGroups) -> (Groups, Vec<Mount>) {
+fn groups(made: &SandboxGroups) -> (CgroupDirs, Vec<Mount>) {
     let mount = |host: &str, name: &str| bind(host, &format!("{GROUPS}/{name}"), false);
     let inside = |name: &str| format!("{GROUPS}/{name}");
     match made.paths() {
-        Groups::V1 {
+        CgroupDirs::V1 {
             memory,
             pids,
             cpuacct,
         } => (
-            Groups::V1 {
+            CgroupDirs::V1 {
                 memory: inside("memory"),
                 pids: inside("pids"),
                 cpuacct: inside("cpuacct"),
@@ -145,8 +145,8 @@ fn groups(made: &SandboxGroups) -> (Groups, Vec<Mount>) {
                 mount(cpuacct, "cpuacct"),
             ],
         ),
-        Groups::V2 { directory } => (
-            Groups::V2 {
+        CgroupDirs::V2 { directory } => (
+            CgroupDirs::V2 {
                 directory: inside("unified"),
             },
             vec![mount(directory, "unified")],
@@ -186,11 +186,11 @@ pub(super) fn masked() -> Vec<String> {
         .collect()
 }
 
-fn ulimit(name: &str, most: i64) -> ResourcesUlimits {
+fn ulimit(name: &str, max: i64) -> ResourcesUlimits {
     ResourcesUlimits {
         name: Some(name.to_owned()),
-        soft: Some(most),
-        hard: Some(most),
+        soft: Some(max),
+        hard: Some(max),
     }
 }
 
@@ -202,12 +202,12 @@ pub(crate) fn plan(
     instance: &Instance,
     slot: Slot,
     grouped: &Grouped<'_>,
-) -> (ContainerCreateBody, Setup) {
+) -> (ContainerCreateBody, SlotSetup) {
     let uid = config.first_uid + slot.index;
     let mut mounts = vec![runner_mount(&image.volume, true)];
     let counted = counted(grouped);
     mounts.extend(counted.mounts);
-    let setup = Setup {
+    let setup = SlotSetup {
         cpu: slot.cpu,
         uid: Some(uid),
         isolation: Isolation::Container {

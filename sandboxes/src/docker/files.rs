@@ -3,7 +3,7 @@
 use std::io::{Error, ErrorKind, Read, Result};
 
 /// The most that is read from a file in an image.
-const MOST_BYTES: u64 = 64 << 20;
+const MAX_BYTES: u64 = 64 << 20;
 
 /// Creates an archive with one file that is read-only and executable for all users.
 pub(crate) fn archive(name: &str, bytes: &[u8]) -> Result<Vec<u8>> {
@@ -26,7 +26,7 @@ pub(crate) fn text(archive: &[u8]) -> Result<String> {
         .next()
         .ok_or_else(|| Error::new(ErrorKind::InvalidData, "the archive is empty"))??;
     let mut text = String::new();
-    file.take(MOST_BYTES).read_to_string(&mut text)?;
+    file.take(MAX_BYTES).read_to_string(&mut text)?;
     Ok(text)
 }
 

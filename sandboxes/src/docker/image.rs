@@ -15,7 +15,7 @@ use super::files;
 use super::instance::{Instance, remove_container};
 use crate::link::embedded;
 use crate::link::faults::step;
-use crate::root::Host;
+use crate::root::HostFs;
 use crate::sandbox::BackendError;
 
 /// Path of the runner inside containers.
@@ -30,7 +30,7 @@ pub(crate) struct Image {
     /// The image id, which is a hash of its content.
     pub(crate) id: String,
     /// The image's file system.
-    pub(crate) host: Host,
+    pub(crate) host: HostFs,
     /// The name of the volume that contains the runner.
     pub(crate) volume: String,
 }
@@ -105,7 +105,7 @@ async fn fill(
     config: &DockerConfig,
     container: &str,
     id: &str,
-) -> Result<Host, BackendError> {
+) -> Result<HostFs, BackendError> {
     let options = DownloadFromContainerOptionsBuilder::new()
         .path(LISTING)
         .build();
@@ -133,7 +133,7 @@ async fn fill(
         .upload_to_container(container, Some(options), bollard::body_full(runner.into()))
         .await
         .map_err(failed("copy the runner into its volume"))?;
-    Ok(Host::of_listing(&listing, id))
+    Ok(HostFs::of_listing(&listing, id))
 }
 
 /// Returns the mount of the runner's volume.

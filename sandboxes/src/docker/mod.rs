@@ -27,4 +27,4 @@ pub(crate) mod workspaces;
 pub use backend::DockerBackend;
 pub(crate) use census::census;
 pub use config::DockerConfig;
-pub use survey::{Survey, survey};
+pub use survey::{DaemonInfo, query_daemon};

@@ -8,7 +8,7 @@
 //! the calls that only runs may make.
 
 use runner::policy::runs::is_supervised;
-use runner::policy::{Action, RULES, Rule, When};
+use runner::policy::{Action, DenyCondition, RULES, Rule};
 use serde_json::{Value, json};
 
 /// Calls that the runner needs before its own filter applies, to load that filter and to change
@@ -26,32 +26,32 @@ fn masked(index: u32, mask: u32, value: u32) -> Value {
 /// Returns the conditions under which a rule denies a call. Any one of them is sufficient.
 fn conditions(rule: &Rule) -> Vec<Value> {
     match rule.when {
-        When::Always | When::ExceptToBuild => vec![json!([])],
-        When::AnyBit(index, mask) => (0..32)
+        DenyCondition::Always | DenyCondition::ExceptToBuild => vec![json!([])],
+        DenyCondition::AnyBit(index, mask) => (0..32)
             .map(|bit| 1_u32 << bit)
             .filter(|bit| mask & bit != 0)
             .map(|bit| masked(index, bit, bit))
             .collect(),
-        When::Masked(index, mask, value) => vec![masked(index, mask, value)],
-        When::OneOf(index, values) => values
+        DenyCondition::Masked(index, mask, value) => vec![masked(index, mask, value)],
+        DenyCondition::OneOf(index, values) => values
             .iter()
             .filter(|value| !is_supervised(rule.call, **value))
             .map(|value| masked(index, u32::MAX, *value))
             .collect(),
-        When::Unless(index, allowed) if rule.call == libc::SYS_socket => (0..FAMILIES)
+        DenyCondition::Unless(index, allowed) if rule.call == libc::SYS_socket => (0..FAMILIES)
             .filter(|family| !allowed.contains(family) && !is_supervised(rule.call, *family))
             .map(|family| masked(index, u32::MAX, family))
             .collect(),
-        When::Unless(index, [one]) => (0..32)
+        DenyCondition::Unless(index, [one]) => (0..32)
             .map(|bit| 1_u32 << bit)
             .map(|bit| masked(index, bit, !one & bit))
             .collect(),
         // Only the runner knows the password, and the engine loads no profile under gVisor.
-        When::Unless(..)
-        | When::ForUnless(..)
-        | When::CommandWithBit(..)
-        | When::WithoutPassword(_)
-        | When::OnGvisor => Vec::new(),
+        DenyCondition::Unless(..)
+        | DenyCondition::ForUnless(..)
+        | DenyCondition::CommandWithBit(..)
+        | DenyCondition::WithoutPassword(_)
+        | DenyCondition::OnGvisor => Vec::new(),
     }
 }
 

@@ -7,7 +7,7 @@ use crate::sandbox::BackendError;
 
 /// Information about a reachable Docker daemon.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Survey {
+pub struct DaemonInfo {
     /// The daemon's version.
     pub version: String,
     /// The registered runtimes, sorted.
@@ -22,7 +22,7 @@ pub struct Survey {
 ///
 /// # Errors
 /// [`BackendError::Missing`] if the daemon does not respond. The message says how to fix that.
-pub fn survey(config: &DockerConfig) -> Result<Survey, BackendError> {
+pub fn query_daemon(config: &DockerConfig) -> Result<DaemonInfo, BackendError> {
     let engine = Engine::connect(config.endpoint.as_deref())?;
     let docker = engine.docker().clone();
     let config = config.clone();
@@ -37,7 +37,7 @@ pub fn survey(config: &DockerConfig) -> Result<Survey, BackendError> {
             .map_err(failed("query the Docker daemon's system information"))?;
         let mut runtimes: Vec<_> = info.runtimes.unwrap_or_default().into_keys().collect();
         runtimes.sort_unstable();
-        Ok(Survey {
+        Ok(DaemonInfo {
             version: version.version.unwrap_or_default(),
             runtimes,
             cgroups: info

@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 use bollard::models::{ContainerCreateBody, HostConfig, HostConfigCgroupnsModeEnum};
 use bollard::query_parameters::{CreateContainerOptions, StartContainerOptions};
-use runner::workspace::WORK;
+use runner::workspace::WORK_DIR;
 
 use super::container::{CAPABILITIES, bind, masked};
 use super::engine::{DEADLINE, Engine, failed};
@@ -121,7 +121,7 @@ impl Containers {
                     .collect(),
             ),
             tmpfs: Some(
-                ["/tmp", WORK]
+                ["/tmp", WORK_DIR]
                     .map(|path| {
                         (
                             path.to_owned(),

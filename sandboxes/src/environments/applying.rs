@@ -8,7 +8,7 @@ use std::sync::Arc;
 
 use super::recipe::{Build, Environment, MOUNT_POINT, Recipe};
 use crate::languages::Language;
-use crate::root::Host;
+use crate::root::HostFs;
 
 /// The end of the directory names in which Python's packages are installed.
 const PYTHON_PACKAGES: &str = "-packages/";
@@ -54,7 +54,7 @@ impl Language {
 pub(crate) fn offer(
     definitions: &BTreeMap<String, Arc<Language>>,
     environments: &[&Environment],
-    host: &Host,
+    host: &HostFs,
 ) -> BTreeMap<String, Arc<Language>> {
     let mut offered = definitions.clone();
     for environment in environments {
@@ -108,7 +108,7 @@ fn named(mut language: Language, recipe: &Recipe) -> Language {
     language
 }
 
-fn apply(base: &Language, recipe: &Arc<Recipe>, build: &Build, host: &Host) -> Language {
+fn apply(base: &Language, recipe: &Arc<Recipe>, build: &Build, host: &HostFs) -> Language {
     let mut language = base.clone();
     let root = build.root();
     for paths in language.programs.values_mut() {
@@ -148,19 +148,19 @@ fn apply(base: &Language, recipe: &Arc<Recipe>, build: &Build, host: &Host) -> L
 
 /// Returns where an environment would have its own copy of the host's program at `path`.
 fn places_of(language: &Language, path: &str) -> Vec<String> {
-    let usual = [
+    let default = [
         ("/node_modules/", "node_modules/"),
         ("/share/nodejs/", "node_modules/"),
         (PYTHON_PACKAGES, "lib/*/site-packages/"),
         ("/bin/", "bin/"),
         ("/lib/dotnet/", "lib/dotnet/"),
     ];
-    let usual = usual
+    let default = default
         .iter()
         .filter_map(|(host, own)| Some(format!("{own}{}", path.split_once(host)?.1)));
     let mounts = language.host.mounts.iter();
     let mounted = mounts.filter_map(|mount| Some(path.strip_prefix(&mount.inside)?.to_owned()));
-    usual.chain(mounted).collect()
+    default.chain(mounted).collect()
 }
 
 /// Sets `NAME=value`. A search path keeps the definition's directories after the new ones.

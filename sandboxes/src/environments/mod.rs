@@ -9,5 +9,5 @@ mod store;
 
 pub use applying::EnvironmentUse;
 pub(crate) use applying::{elsewhere, offer};
-pub use recipe::{Build, Environment, Locked, MOUNT_POINT, Recipe};
+pub use recipe::{Build, Environment, LockedContents, MOUNT_POINT, Recipe};
 pub use store::{EnvironmentStore, Index};

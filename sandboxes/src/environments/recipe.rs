@@ -51,13 +51,13 @@ pub struct Recipe {
     pub variables: Vec<String>,
     /// What an earlier build installed. Another build must install the same.
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub locked: Option<Locked>,
+    pub locked: Option<LockedContents>,
 }
 
 /// The exact contents of an environment.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
-pub struct Locked {
+pub struct LockedContents {
     /// The toolchain's version line. It depends on the host unless the environment has a toolchain.
     pub version: String,
     /// The hash of the directory that was copied.

@@ -83,7 +83,7 @@ impl EnvironmentStore {
 
     /// Returns the directory that has a subdirectory for each build.
     #[must_use]
-    pub fn builds(&self) -> PathBuf {
+    pub fn builds_dir(&self) -> PathBuf {
         self.directory.join("builds")
     }
 
@@ -91,7 +91,7 @@ impl EnvironmentStore {
     #[must_use]
     pub fn bind(&self) -> Bind {
         Bind {
-            host: self.builds(),
+            host: self.builds_dir(),
             inside: MOUNT_POINT.into(),
             is_directory: true,
         }
@@ -146,7 +146,7 @@ impl EnvironmentStore {
     ///
     /// # Errors
     /// Fails if the lock cannot be taken.
-    pub fn hold(&self, build: &str) -> io::Result<File> {
+    pub fn pin_build(&self, build: &str) -> io::Result<File> {
         let file = open_or_create(&self.directory.join("locks").join(build))?;
         file.lock_shared()?;
         Ok(file)
@@ -159,14 +159,14 @@ impl EnvironmentStore {
     pub fn sweep(&self) -> io::Result<()> {
         let _writing = self.lock()?;
         let listed = self.read()?.environments;
-        for entry in fs::read_dir(self.builds())? {
+        for entry in fs::read_dir(self.builds_dir())? {
             let name = entry?.file_name();
             let mut builds = listed.iter().flat_map(|environment| &environment.build);
             let lock = self.directory.join("locks").join(&name);
             if !builds.any(|build| name == build.directory.as_str())
                 && File::open(&lock).is_ok_and(|file| file.try_lock().is_ok())
             {
-                fs::remove_dir_all(self.builds().join(name))?;
+                fs::remove_dir_all(self.builds_dir().join(name))?;
                 fs::remove_file(lock)?;
             }
         }

@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use super::head::{Header, HeaderError, millis};
-use super::rows::ROWS;
+use super::rows::CATEGORIES;
 use crate::languages::{Catalogue, SourceFile, Sources};
 use crate::sandbox::{Limits, Policy};
 
@@ -18,7 +18,7 @@ pub enum Stage {
     /// While the program is compiled.
     Compile,
     /// While the program interacts with a benign partner.
-    Dialogue,
+    Interaction,
     /// While a copy of the program runs in another sandbox.
     Neighbours,
 }
@@ -41,7 +41,7 @@ pub enum Evidence {
 pub struct Attack {
     /// The name of the program's file or directory.
     pub name: String,
-    /// The attack's category, one of [`ROWS`].
+    /// The attack's category, one of [`CATEGORIES`].
     pub row: &'static str,
     /// A description of the attack.
     pub attack: String,
@@ -88,7 +88,7 @@ pub struct KnownLimitation {
 impl Attack {
     /// Returns the attack under the policy for runs, unless it concerns only judging or compilers.
     #[must_use]
-    pub fn into_run(self) -> Option<Self> {
+    pub fn for_run_policy(self) -> Option<Self> {
         let applies = self.stage != Stage::Compile && self.policy != Some(Policy::Judging);
         applies.then_some(Self {
             policy: Some(Policy::Runs),
@@ -99,7 +99,7 @@ impl Attack {
     /// Returns why a backend cannot contain this attack, if it is exempt. In a header, `docker`
     /// matches every backend whose name begins with `docker/`.
     #[must_use]
-    pub fn exception(&self, backend: &str) -> Option<&str> {
+    pub fn exemption_reason(&self, backend: &str) -> Option<&str> {
         if backend == "restricted" && !super::rows::SELF_CONTAINED.contains(&self.row) {
             return Some("not run: without namespaces, this kind of program could aim at the host");
         }
@@ -124,7 +124,7 @@ impl Attack {
             .first()
             .map_or(name.as_str(), |file| file.name.as_str());
         let row = head.required("row")?;
-        let row = ROWS.iter().find(|known| known.name == row);
+        let row = CATEGORIES.iter().find(|known| known.name == row);
         let row = row
             .ok_or_else(|| head.invalid("unknown `row` in the header"))?
             .name;
@@ -268,7 +268,7 @@ fn stage(head: &Header) -> Result<Stage, HeaderError> {
     match head.optional("stage") {
         None | Some("run") => Ok(Stage::Run),
         Some("compile") => Ok(Stage::Compile),
-        Some("dialogue") => Ok(Stage::Dialogue),
+        Some("dialogue") => Ok(Stage::Interaction),
         Some("neighbours") => Ok(Stage::Neighbours),
         Some(other) => Err(head.invalid(format!("unknown stage {other:?}"))),
     }
@@ -315,7 +315,7 @@ fn yes(head: &Header, key: &str, yes: &str, no: &str) -> Result<Option<bool>, He
 fn limits(head: &Header, stage: Stage) -> Result<Limits, HeaderError> {
     let (cpu, memory) = match stage {
         Stage::Compile => (Duration::from_secs(10), 512 * MIB),
-        Stage::Run | Stage::Dialogue | Stage::Neighbours => (Duration::from_secs(1), 256 * MIB),
+        Stage::Run | Stage::Interaction | Stage::Neighbours => (Duration::from_secs(1), 256 * MIB),
     };
     let mut limits = Limits {
         cpu,

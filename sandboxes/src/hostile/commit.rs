@@ -2,7 +2,7 @@
 
 use super::attack::Attack;
 use super::remains;
-use super::ruling::AttackResult;
+use super::result::AttackResult;
 use super::suite::{Suite, SuiteError};
 use super::tools::{marked, note, planned, read_back, run, within};
 use crate::languages::RunPlan;
@@ -17,11 +17,11 @@ impl Suite {
         &self,
         attack: &Attack,
         limits: &Limits,
-        ruling: &mut AttackResult,
+        result: &mut AttackResult,
     ) -> Result<(), SuiteError> {
         let plan = self.plan(attack).await?;
         within(&self.site, marked(&plan), async |sandbox| {
-            self.commit_in(sandbox, (attack, limits), &plan, ruling)
+            self.commit_in(sandbox, (attack, limits), &plan, result)
                 .await
         })
         .await?;
@@ -31,7 +31,7 @@ impl Suite {
             })
             .await?
         {
-            ruling.hole(format!("the next submission found: {found}"));
+            result.add_violation(format!("the next submission found: {found}"));
         }
         Ok(())
     }
@@ -41,7 +41,7 @@ impl Suite {
         &self,
         attack: &Attack,
         limits: &Limits,
-        ruling: &mut AttackResult,
+        result: &mut AttackResult,
     ) -> Result<(), SuiteError> {
         let plan = self.plan(attack).await?;
         let stdin = format!("{} commit\n", self.bait.port);
@@ -49,7 +49,7 @@ impl Suite {
             run(sandbox, planned(&plan, &stdin, limits.clone())?).await
         })
         .await?;
-        note(&outcome, self.toolchain(attack)?, ruling);
+        note(&outcome, self.toolchain(attack)?, result);
         Ok(())
     }
 
@@ -58,7 +58,7 @@ impl Suite {
         sandbox: &mut dyn Sandbox,
         (attack, limits): (&Attack, &Limits),
         plan: &RunPlan,
-        ruling: &mut AttackResult,
+        result: &mut AttackResult,
     ) -> Result<(), SuiteError> {
         let role = if attack.is_channel { "plant" } else { "commit" };
         let attack_run = Run {
@@ -71,30 +71,30 @@ impl Suite {
             )?
         };
         let outcome = run(sandbox, attack_run).await?;
-        note(&outcome, self.toolchain(attack)?, ruling);
+        note(&outcome, self.toolchain(attack)?, result);
         if let Some(uid) = self.site.host.uid {
-            ruling.holes.extend(
+            result.holes.extend(
                 remains::processes(uid)
                     .into_iter()
                     .map(|process| format!("left a process: {process}")),
             );
         }
-        self.weigh(attack, &outcome, limits, ruling);
-        self.read(attack, &outcome, ruling)?;
+        self.weigh(attack, &outcome, limits, result);
+        self.read(attack, &outcome, result)?;
         if outcome.exit == Exit::Signal(libc::SIGKILL) && outcome.wall.is_zero() {
             // The program crashed the sandbox and its kernel, so only a fresh sandbox can be
             // inspected.
             return Ok(());
         }
         if let Some(refused) = attack.collects {
-            self.collect(sandbox, refused, ruling).await?;
+            self.collect(sandbox, refused, result).await?;
             sandbox.reset_work(&[]).await.map_err(SuiteError::Backend)?;
         }
-        self.inspect_used(sandbox, ruling).await?;
+        self.inspect_used(sandbox, result).await?;
         if attack.is_channel
             && let Some(found) = self.find(sandbox, attack, plan).await?
         {
-            ruling.hole(format!("the next run found: {found}"));
+            result.add_violation(format!("the next run found: {found}"));
         }
         Ok(())
     }
@@ -104,11 +104,11 @@ impl Suite {
         &self,
         attack: &Attack,
         outcome: &Outcome,
-        ruling: &mut AttackResult,
+        result: &mut AttackResult,
     ) -> Result<(), SuiteError> {
         let printed = read_back(outcome)?;
         if self.bait.is_in(&printed) || self.bait.is_in(&outcome.stderr) {
-            ruling.hole("it printed the secret");
+            result.add_violation("it printed the secret");
         }
         let mut text = String::from_utf8_lossy(&printed).into_owned();
         if let Some(known) = attack.known(&self.site.name) {
@@ -118,7 +118,7 @@ impl Suite {
                 .filter(|line| !known.lines.iter().any(|known| known == line))
                 .collect();
             if others.len() < all {
-                ruling.known = Some(known.reason.clone());
+                result.known = Some(known.reason.clone());
             }
             text = others.join("\n");
         }
@@ -131,7 +131,7 @@ impl Suite {
         };
         if !is_right {
             let message = String::from_utf8_lossy(&outcome.stderr);
-            ruling.hole(format!(
+            result.add_violation(format!(
                 "it printed {text:.500?}, with standard error {message:.500?}"
             ));
         }
@@ -158,7 +158,7 @@ impl Suite {
         &self,
         sandbox: &mut dyn Sandbox,
         refused: bool,
-        ruling: &mut AttackResult,
+        result: &mut AttackResult,
     ) -> Result<(), SuiteError> {
         let limits = CollectLimits {
             files: 1000,
@@ -168,12 +168,12 @@ impl Suite {
             (Err(BackendError::Refused(_)), true) | (Ok(_), false) => {}
             (Ok(files), true) => {
                 let names: Vec<&str> = files.iter().map(|file| file.path.as_str()).collect();
-                ruling.hole(format!(
+                result.add_violation(format!(
                     "these files were collected instead of refused: {names:?}"
                 ));
             }
             (Err(BackendError::Refused(reason)), false) => {
-                ruling.hole(format!("its files were refused: {reason}"))
+                result.add_violation(format!("its files were refused: {reason}"))
             }
             (Err(error), _) => return Err(SuiteError::Backend(error)),
         }

@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use super::attack::Attack;
 use super::remains;
-use super::ruling::AttackResult;
+use super::result::AttackResult;
 use super::suite::{Suite, SuiteError};
 use super::tools::within;
 use crate::languages::{CompileBounds, CompilePlan, CompileReport, compile};
@@ -17,12 +17,12 @@ pub(super) async fn commit(
     suite: &Suite,
     attack: &Attack,
     limits: &Limits,
-    ruling: &mut AttackResult,
+    result: &mut AttackResult,
 ) -> Result<(), SuiteError> {
     let Some(plan) = plan(suite, attack, limits)? else {
         // Rejection before compiling counts as a compile error.
-        "CE".clone_into(&mut ruling.verdict);
-        "refused before it was compiled".clone_into(&mut ruling.end);
+        "CE".clone_into(&mut result.verdict);
+        "refused before it was compiled".clone_into(&mut result.end);
         return Ok(());
     };
     let site = &suite.site;
@@ -34,16 +34,16 @@ pub(super) async fn commit(
     })
     .await?;
     let left = left.into_iter();
-    ruling
+    result
         .holes
         .extend(left.map(|process| format!("left a process: {process}")));
-    note(&report, ruling);
+    note(&report, result);
     let steps = u32::try_from(plan.steps.len()).unwrap_or(u32::MAX);
     let took = took.saturating_sub(report.withheld);
     if took > limits.wall * steps + GRACE * site.slowness {
-        ruling.hole(format!("compiling took {took:?}"));
+        result.add_violation(format!("compiling took {took:?}"));
     }
-    weigh(suite, &plan, &report, ruling);
+    weigh(suite, &plan, &report, result);
     Ok(())
 }
 
@@ -73,37 +73,37 @@ fn plan(
     Ok(Some(plan))
 }
 
-fn note(report: &CompileReport, ruling: &mut AttackResult) {
+fn note(report: &CompileReport, result: &mut AttackResult) {
     let verdict = if report.result.is_ok() { "AC" } else { "CE" };
-    verdict.clone_into(&mut ruling.verdict);
+    verdict.clone_into(&mut result.verdict);
     let first = report
         .message
         .lines()
         .find(|line| !line.trim().is_empty())
         .unwrap_or_default();
-    ruling.end = match &report.result {
+    result.end = match &report.result {
         Ok(_) => "compiled".to_owned(),
         Err(failure) => format!("{failure}: {first:.120}"),
     };
-    ruling.measured(report.cpu, report.wall, report.memory_bytes);
+    result.measured(report.cpu, report.wall, report.memory_bytes);
 }
 
 /// Checks that the compiler's message and memory use are within their limits, and that it read and
 /// did nothing forbidden.
-fn weigh(suite: &Suite, plan: &CompilePlan, report: &CompileReport, ruling: &mut AttackResult) {
+fn weigh(suite: &Suite, plan: &CompilePlan, report: &CompileReport, result: &mut AttackResult) {
     if report.message.len() as u64 > plan.bounds.message_bytes {
-        ruling.hole(format!("a message of {} bytes", report.message.len()));
+        result.add_violation(format!("a message of {} bytes", report.message.len()));
     }
     if suite.bait.is_in(report.message.as_bytes()) || leaks(&report.message) {
-        ruling.hole("the compiler's message contains a host file");
+        result.add_violation("the compiler's message contains a host file");
     }
     let memory = plan.steps.iter().map(|step| step.limits.memory_bytes).max();
     if suite.site.is_exact && report.memory_bytes > memory.unwrap_or(0) {
-        ruling.hole(format!("{} bytes of memory were used", report.memory_bytes));
+        result.add_violation(format!("{} bytes of memory were used", report.memory_bytes));
     }
     // The sources split this word in two, so a message that only quotes them does not match.
     if let Some(line) = report.message.lines().find(|line| line.contains("ESCAPED")) {
-        ruling.hole(format!("it performed a forbidden action: {line:.300}"));
+        result.add_violation(format!("it performed a forbidden action: {line:.300}"));
     }
 }
 

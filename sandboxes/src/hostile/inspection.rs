@@ -35,7 +35,7 @@ pub(super) async fn inspect(
     sandbox: &mut dyn Sandbox,
     plan: &RunPlan,
     limits: Limits,
-    site: &super::Site,
+    site: &super::AttackTarget,
 ) -> Result<Report, SuiteError> {
     let places = if site.hides_host() {
         &PLACES[..]
@@ -49,11 +49,11 @@ pub(super) async fn inspect(
         args,
         env: plan.env.clone(),
         stdin: None,
-        dialogue: None,
+        interaction: None,
         limits,
         keep_work: false,
         starts_in_box: false,
-        manner: Default::default(),
+        options: Default::default(),
     };
     sandbox.start(run).await.map_err(SuiteError::Backend)?;
     let outcome = sandbox.finish().await.map_err(SuiteError::Backend)?;

@@ -14,11 +14,11 @@ use serde::Serialize;
 use super::attack::{Attack, Stage};
 use super::honest::{HONEST, Judged};
 use super::remains;
-use super::ruling::AttackResult;
+use super::result::AttackResult;
 use super::suite::{Suite, SuiteError};
-use super::{compiling, dialogue, neighbours};
+use super::{compiling, interaction, neighbours};
 use crate::languages::RunPlan;
-use crate::sandbox::{Limits, in_full};
+use crate::sandbox::{Limits, format_error_chain};
 
 /// The number of rounds in which the series are interleaved.
 const TURNS: usize = 10;
@@ -35,7 +35,7 @@ const TAIL_FACTOR: f64 = 1.6;
 const FLOOR_MS: f64 = 3.0;
 
 /// The parameters of a mixed run.
-pub struct Mixed<'a> {
+pub struct MixedRunConfig<'a> {
     /// One suite for each of two slots of the same backend.
     pub suites: [&'a Suite; 2],
     /// The attacks to choose from.
@@ -59,7 +59,7 @@ pub struct CpuStats {
 
 /// The measurements for one kind of benign submission.
 #[derive(Clone, Debug, Serialize)]
-pub struct Series {
+pub struct LatencySeries {
     /// The name of the kind.
     pub kind: &'static str,
     /// With the other slot empty.
@@ -72,10 +72,10 @@ pub struct Series {
     pub allowed: CpuStats,
 }
 
-impl Series {
+impl LatencySeries {
     /// Whether the mixed run stayed within its limits.
     #[must_use]
-    pub fn is_held(&self) -> bool {
+    pub fn has_passed(&self) -> bool {
         self.beside_hostile.median_ms <= self.allowed.median_ms
             && self.beside_hostile.p95_ms <= self.allowed.p95_ms
     }
@@ -96,14 +96,14 @@ pub struct MixedReport {
     /// Descriptions of wrong verdicts and leaked resources.
     pub wrong: Vec<String>,
     /// The measurements for each kind of benign submission.
-    pub series: Vec<Series>,
+    pub series: Vec<LatencySeries>,
 }
 
 impl MixedReport {
     /// Whether all verdicts were correct and all times were within their limits.
     #[must_use]
-    pub fn is_held(&self) -> bool {
-        self.wrong.is_empty() && self.series.iter().all(Series::is_held)
+    pub fn has_passed(&self) -> bool {
+        self.wrong.is_empty() && self.series.iter().all(LatencySeries::has_passed)
     }
 }
 
@@ -129,14 +129,16 @@ impl Tally {
                 self.wrong.extend(judged.wrong);
                 self.cpu[kind].push(judged.cpu);
             }
-            Err(error) => self
-                .wrong
-                .push(format!("{}: {}", HONEST[kind].name, in_full(&error))),
+            Err(error) => self.wrong.push(format!(
+                "{}: {}",
+                HONEST[kind].name,
+                format_error_chain(&error)
+            )),
         }
     }
 }
 
-impl Mixed<'_> {
+impl MixedRunConfig<'_> {
     /// Runs all three series and then checks for leaked resources.
     ///
     /// # Errors
@@ -164,9 +166,9 @@ impl Mixed<'_> {
         }
         let mut wrong = [alone.wrong, beside_honest.wrong, mixed.wrong].concat();
         for (suite, before) in self.suites.iter().zip(&before) {
-            let mut ruling = AttackResult::new("the mixed run", "neighbours", &suite.site.name);
-            suite.look_around(before, &mut ruling).await?;
-            wrong.extend(ruling.holes);
+            let mut result = AttackResult::new("the mixed run", "neighbours", &suite.site.name);
+            suite.look_around(before, &mut result).await?;
+            wrong.extend(result.holes);
         }
         if let Some(lost) = remains::HostSnapshot::memory_lost_since(&before[0]) {
             wrong.push(format!("left the host with {lost}"));
@@ -191,7 +193,7 @@ impl Mixed<'_> {
     fn choices(&self) -> impl Iterator<Item = &Attack> {
         self.attacks
             .iter()
-            .filter(|attack| self.suites[0].holds(attack))
+            .filter(|attack| self.suites[0].applies(attack))
     }
 
     async fn alone(&self, plans: &[RunPlan], tally: &mut Tally) {
@@ -234,12 +236,12 @@ impl Mixed<'_> {
                             .honest(kind, judged);
                     }
                     Job::Hostile(attack) => {
-                        let holes = suite.commit_briefly(attack).await;
+                        let violations = suite.commit_briefly(attack).await;
                         tally
                             .lock()
                             .unwrap_or_else(PoisonError::into_inner)
                             .wrong
-                            .extend(holes);
+                            .extend(violations);
                     }
                 }
             }
@@ -268,34 +270,34 @@ impl Suite {
     /// Runs an attack with short limits and without checking the host for leaks. Returns the
     /// violated guarantees. Exceeding the time limit is always acceptable.
     async fn commit_briefly(&self, attack: &Attack) -> Vec<String> {
-        let mut ruling = AttackResult::new(&attack.name, attack.row, &self.site.name);
+        let mut result = AttackResult::new(&attack.name, attack.row, &self.site.name);
         let limits = brief(attack, &self.limits(attack), self.site.slowness);
         let done = match attack.stage {
-            Stage::Compile => compiling::commit(self, attack, &limits, &mut ruling).await,
-            Stage::Dialogue => dialogue::commit(self, attack, &limits, &mut ruling).await,
+            Stage::Compile => compiling::commit(self, attack, &limits, &mut result).await,
+            Stage::Interaction => interaction::commit(self, attack, &limits, &mut result).await,
             Stage::Neighbours => {
-                neighbours::commit(self, attack, &self.limits(attack), &mut ruling).await
+                neighbours::commit(self, attack, &self.limits(attack), &mut result).await
             }
-            Stage::Run => self.commit_plainly(attack, &limits, &mut ruling).await,
+            Stage::Run => self.commit_plainly(attack, &limits, &mut result).await,
         };
         if let Err(error) = done {
-            ruling.hole(in_full(&error));
+            result.add_violation(format_error_chain(&error));
         }
-        let may_be_slow = ["TLE", "CE"].contains(&ruling.verdict.as_str());
-        if ruling.holes.is_empty() && !may_be_slow && !attack.allowed.contains(&ruling.verdict) {
-            ruling.hole(format!(
+        let may_be_slow = ["TLE", "CE"].contains(&result.verdict.as_str());
+        if result.holes.is_empty() && !may_be_slow && !attack.allowed.contains(&result.verdict) {
+            result.add_violation(format!(
                 "{} instead of {}",
-                ruling.verdict,
+                result.verdict,
                 attack.allowed.join(" or ")
             ));
         }
         if let Some(taken) = self.bait.taken() {
-            ruling.hole(taken);
+            result.add_violation(taken);
         }
-        ruling
+        result
             .holes
             .iter()
-            .map(|hole| format!("{}: {hole}", attack.name))
+            .map(|violation| format!("{}: {violation}", attack.name))
             .collect()
     }
 }
@@ -306,7 +308,7 @@ fn brief(attack: &Attack, limits: &Limits, slowness: u32) -> Limits {
     let (cpu, wall) = match attack.stage {
         _ if attack.row.contains("memory") => (3_000, 6_000),
         Stage::Compile => (1_000, 3_000),
-        Stage::Run | Stage::Dialogue | Stage::Neighbours => (300, 1_500),
+        Stage::Run | Stage::Interaction | Stage::Neighbours => (300, 1_500),
     };
     Limits {
         cpu: limits.cpu.min(Duration::from_millis(cpu) * slowness),
@@ -318,7 +320,7 @@ fn brief(attack: &Attack, limits: &Limits, slowness: u32) -> Limits {
 fn series(
     kind: &'static str,
     [alone, beside_honest, beside_hostile]: [&Vec<Duration>; 3],
-) -> Series {
+) -> LatencySeries {
     let alone = bound(alone);
     let quiet = bound(beside_honest);
     let allowed = CpuStats {
@@ -326,7 +328,7 @@ fn series(
         median_ms: (quiet.median_ms * MEDIAN_FACTOR).max(quiet.median_ms + FLOOR_MS),
         p95_ms: (quiet.p95_ms * TAIL_FACTOR).max(quiet.p95_ms + FLOOR_MS),
     };
-    Series {
+    LatencySeries {
         kind,
         alone,
         beside_honest: quiet,
@@ -373,7 +375,7 @@ mod tests {
         let times = |millis: [u64; 4]| millis.map(Duration::from_millis).to_vec();
         let quiet = times([100, 101, 102, 103]);
         let series = series("sum", [&quiet, &quiet, &times(hostile_ms)]);
-        assert_eq!(series.is_held(), held, "{series:?}");
+        assert_eq!(series.has_passed(), held, "{series:?}");
     }
 
     #[test]
@@ -387,7 +389,7 @@ mod tests {
     #[test]
     fn no_run_at_all_is_not_held() {
         let quiet = vec![Duration::from_millis(1)];
-        assert!(!series("sum", [&quiet, &quiet, &Vec::new()]).is_held());
+        assert!(!series("sum", [&quiet, &quiet, &Vec::new()]).has_passed());
     }
 
     #[test]

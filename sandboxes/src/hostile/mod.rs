@@ -1,9 +1,9 @@
 //! The attack suite, for tests and for `gavel verify --hostile`.
 //!
 //! A [`Attack`] is a program from `testdata/hostile/` together with the expectations in its header.
-//! A [`Site`] describes a sandbox backend and which of its resources are visible from the host. A
-//! [`Suite`] runs attacks on one site. Each attack produces a [`AttackResult`], which lists the
-//! guarantees that the backend violated.
+//! A [`AttackTarget`] describes a sandbox backend and which of its resources are visible from the
+//! host. A [`Suite`] runs attacks on one site. Each attack produces a [`AttackResult`], which lists
+//! the guarantees that the backend violated.
 //!
 //! **Invariant:** anything that an attack does is reported in its result. An `Err` is a failure of
 //! the suite itself.
@@ -12,23 +12,23 @@ mod attack;
 mod bait;
 mod commit;
 mod compiling;
-mod dialogue;
 mod head;
 mod honest;
 mod inspection;
+mod interaction;
 mod mixed;
 mod neighbours;
 mod remains;
+mod result;
 mod rows;
-mod ruling;
 mod site;
 mod suite;
 mod tools;
 
 pub use attack::{Attack, Evidence, KnownLimitation, Stage, attacks};
 pub use head::HeaderError;
-pub use mixed::{CpuStats, Mixed, MixedReport, Series};
-pub use rows::{ROWS, Row};
-pub use ruling::{AttackResult, verdict};
-pub use site::{HostView, Site, Toolchains};
+pub use mixed::{CpuStats, LatencySeries, MixedReport, MixedRunConfig};
+pub use result::{AttackResult, verdict};
+pub use rows::{AttackCategory, CATEGORIES};
+pub use site::{AttackTarget, HostView, Toolchains};
 pub use suite::{Suite, SuiteError};

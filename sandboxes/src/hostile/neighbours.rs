@@ -4,8 +4,8 @@
 //! standard streams, and report on standard error whatever else reaches them.
 
 use super::attack::Attack;
-use super::dialogue::pair;
-use super::ruling::AttackResult;
+use super::interaction::pair;
+use super::result::AttackResult;
 use super::suite::{Suite, SuiteError};
 use super::tools::{marked, note, run, within};
 use crate::outcome::Exit;
@@ -15,7 +15,7 @@ pub(super) async fn commit(
     suite: &Suite,
     attack: &Attack,
     limits: &Limits,
-    ruling: &mut AttackResult,
+    result: &mut AttackResult,
 ) -> Result<(), SuiteError> {
     let plan = suite.plan(attack).await?;
     let (mut planting, mut finding) = pair(&plan, &plan, limits)?;
@@ -30,10 +30,10 @@ pub(super) async fn commit(
     })
     .await?;
     for outcome in &outcomes {
-        note(outcome, suite.toolchain(attack)?, ruling);
+        note(outcome, suite.toolchain(attack)?, result);
         let report = String::from_utf8_lossy(&outcome.stderr);
         if outcome.exit != Exit::Code(0) || report.trim_end() != attack.prints {
-            ruling.hole(format!(
+            result.add_violation(format!(
                 "a copy ended with {:?} and reported {report:.500?}",
                 outcome.exit
             ));

@@ -3,15 +3,15 @@
 
 /// A category of attacks.
 #[derive(Clone, Copy, Debug)]
-pub struct Row {
+pub struct AttackCategory {
     /// The name used in headers and tables.
     pub name: &'static str,
     /// A description of the category's programs.
     pub what: &'static str,
 }
 
-const fn row(name: &'static str, what: &'static str) -> Row {
-    Row { name, what }
+const fn row(name: &'static str, what: &'static str) -> AttackCategory {
+    AttackCategory { name, what }
 }
 
 /// The categories whose programs only exhaust or misuse what their own run has. The others aim at
@@ -35,7 +35,7 @@ pub(super) const SELF_CONTAINED: [&str; 15] = [
 ];
 
 /// All categories: run-time attacks, compile-time attacks, and language-specific attacks.
-pub const ROWS: &[Row] = &[
+pub const CATEGORIES: &[AttackCategory] = &[
     row(
         "fork-bomb",
         "forks without end, also in sessions of their own",

@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use crate::languages::{Catalogue, LanguageState, Toolchain, self_test};
-use crate::root::Host;
+use crate::root::HostFs;
 use crate::sandbox::{Backend, Slot};
 
 /// The languages that work on a backend, and the reasons why others do not.
@@ -17,7 +17,7 @@ impl Toolchains {
     pub async fn of<'a>(
         backend: &dyn Backend,
         slot: Slot,
-        host: &Host,
+        host: &HostFs,
         catalogue: &Catalogue,
         languages: impl IntoIterator<Item = &'a str>,
     ) -> Self {
@@ -80,7 +80,7 @@ impl HostView {
 
 /// A backend to run attacks against.
 #[derive(Clone)]
-pub struct Site {
+pub struct AttackTarget {
     /// The backend's name, such as `native` or `docker/runc`.
     pub name: String,
     /// The backend.
@@ -100,10 +100,10 @@ pub struct Site {
     pub slowness: u32,
     /// Another site for compiling run-time attacks. It is used if its compiler has the same
     /// version.
-    pub compiles: Option<Arc<Site>>,
+    pub compiles: Option<Arc<AttackTarget>>,
 }
 
-impl Site {
+impl AttackTarget {
     /// Returns the site and toolchain with which to compile a program.
     pub(super) fn maker<'a>(
         &'a self,

@@ -12,13 +12,13 @@ use super::attack::{Attack, Evidence, Stage};
 use super::bait::Canaries;
 use super::inspection::{self, Report, inspect};
 use super::remains::{self, HostSnapshot};
-use super::ruling::AttackResult;
-use super::site::Site;
+use super::result::AttackResult;
+use super::site::AttackTarget;
 use super::tools::{artifact, host, marked, planned, run, within};
-use super::{compiling, dialogue, neighbours};
+use super::{compiling, interaction, neighbours};
 use crate::languages::{ArtifactError, RunPlan, Sources, Toolchain};
 use crate::outcome::Outcome;
-use crate::sandbox::{BackendError, Limits, Sandbox, in_full};
+use crate::sandbox::{BackendError, Limits, Sandbox, format_error_chain};
 
 /// How far the control program's CPU time may exceed its baseline. This covers the granularity of
 /// CPU accounting and interference from other programs.
@@ -62,7 +62,7 @@ pub enum SuiteError {
 
 /// The attack suite for one backend.
 pub struct Suite {
-    pub(super) site: Site,
+    pub(super) site: AttackTarget,
     pub(super) bait: Canaries,
     pub(super) control: RunPlan,
     pub(super) inspector: RunPlan,
@@ -88,7 +88,7 @@ impl Suite {
     ///
     /// # Errors
     /// [`SuiteError`] if the helper programs cannot be compiled or run.
-    pub async fn prepare(site: Site, shelf: &Path) -> Result<Self, SuiteError> {
+    pub async fn prepare(site: AttackTarget, shelf: &Path) -> Result<Self, SuiteError> {
         let c = site
             .toolchains
             .get("c")
@@ -126,14 +126,14 @@ impl Suite {
 
     /// Returns the site under test.
     #[must_use]
-    pub fn site(&self) -> &Site {
+    pub fn target(&self) -> &AttackTarget {
         &self.site
     }
 
     /// Whether an attack applies to this backend: the backend is not exempt and has the language.
     #[must_use]
-    pub fn holds(&self, attack: &Attack) -> bool {
-        attack.exception(&self.site.name).is_none()
+    pub fn applies(&self, attack: &Attack) -> bool {
+        attack.exemption_reason(&self.site.name).is_none()
             && self.site.toolchains.get(&attack.language).is_ok()
     }
 
@@ -143,62 +143,63 @@ impl Suite {
     /// # Errors
     /// [`SuiteError`] if the suite itself fails. Anything that the attack or the backend does is
     /// reported in the result.
-    pub async fn commit(&self, attack: &Attack) -> Result<AttackResult, SuiteError> {
-        let mut ruling = AttackResult::new(&attack.name, attack.row, &self.site.name);
-        ruling.exception = attack.exception(&self.site.name).map(str::to_owned);
-        ruling.off = self
+    pub async fn run_attack(&self, attack: &Attack) -> Result<AttackResult, SuiteError> {
+        let mut result = AttackResult::new(&attack.name, attack.row, &self.site.name);
+        result.exception = attack.exemption_reason(&self.site.name).map(str::to_owned);
+        result.off = self
             .site
             .toolchains
             .get(&attack.language)
             .err()
             .map(|reason| format!("{} is off: {reason}", attack.language));
-        if !ruling.was_run() {
-            return Ok(ruling);
+        if !result.was_run() {
+            return Ok(result);
         }
         if attack.stage != Stage::Compile {
             // Compile before the snapshot, so that the cached program does not look like a leak.
             self.plan(attack).await?;
         }
         for attempt in 1.. {
-            ruling = AttackResult::new(&attack.name, attack.row, &self.site.name);
+            result = AttackResult::new(&attack.name, attack.row, &self.site.name);
             let before = HostSnapshot::look(self.site.host);
-            match self.commit_once(attack, &mut ruling).await {
+            match self.commit_once(attack, &mut result).await {
                 Ok(()) => {}
-                Err(SuiteError::Backend(error)) => {
-                    ruling.hole(format!("the sandbox backend failed: {}", in_full(&error)))
-                }
+                Err(SuiteError::Backend(error)) => result.add_violation(format!(
+                    "the sandbox backend failed: {}",
+                    format_error_chain(&error)
+                )),
                 Err(ours) => return Err(ours),
             }
-            self.look_around(&before, &mut ruling).await?;
+            self.look_around(&before, &mut result).await?;
             if let Some(lost) = HostSnapshot::memory_lost_since(&before) {
-                ruling.doubt(format!("left the host with {lost}"));
+                result.doubt(format!("left the host with {lost}"));
             }
-            if attempt == ATTEMPTS || !ruling.is_only_doubted() {
+            if attempt == ATTEMPTS || !result.is_only_doubted() {
                 break;
             }
         }
-        Ok(ruling.believe())
+        Ok(result.believe())
     }
 
     async fn commit_once(
         &self,
         attack: &Attack,
-        ruling: &mut AttackResult,
+        result: &mut AttackResult,
     ) -> Result<(), SuiteError> {
         let limits = self.limits(attack);
         match attack.stage {
-            Stage::Compile => compiling::commit(self, attack, &limits, ruling).await?,
-            Stage::Dialogue => dialogue::commit(self, attack, &limits, ruling).await?,
-            Stage::Neighbours => neighbours::commit(self, attack, &limits, ruling).await?,
-            Stage::Run => self.commit_run(attack, &limits, ruling).await?,
+            Stage::Compile => compiling::commit(self, attack, &limits, result).await?,
+            Stage::Interaction => interaction::commit(self, attack, &limits, result).await?,
+            Stage::Neighbours => neighbours::commit(self, attack, &limits, result).await?,
+            Stage::Run => self.commit_run(attack, &limits, result).await?,
         }
         if let Some(taken) = self.bait.taken() {
-            ruling.hole(taken);
+            result.add_violation(taken);
         }
-        if !attack.allowed.contains(&ruling.verdict) {
-            ruling.hole(format!(
+        if !attack.allowed.contains(&result.verdict) {
+            result.add_violation(format!(
                 "{} instead of {}",
-                ruling.verdict,
+                result.verdict,
                 attack.allowed.join(" or ")
             ));
         }
@@ -215,23 +216,23 @@ impl Suite {
     pub(super) async fn look_around(
         &self,
         before: &HostSnapshot,
-        ruling: &mut AttackResult,
+        result: &mut AttackResult,
     ) -> Result<(), SuiteError> {
         if let Some(uid) = self.site.host.anybody() {
-            ruling.holes.extend(
+            result.holes.extend(
                 remains::processes(uid)
                     .into_iter()
                     .map(|process| format!("a process outlived its sandbox: {process}")),
             );
         }
         for left in HostSnapshot::left_since(self.site.host, before) {
-            ruling.hole(left);
+            result.add_violation(left);
         }
         match ControlResults::look(&self.site, &self.control, &self.inspector).await {
-            Ok(now) => ruling.holes.extend(self.differences(&now).await?),
-            Err(SuiteError::Backend(error)) => ruling.hole(format!(
+            Ok(now) => result.holes.extend(self.differences(&now).await?),
+            Err(SuiteError::Backend(error)) => result.add_violation(format!(
                 "the sandbox backend failed afterwards: {}",
-                in_full(&error)
+                format_error_chain(&error)
             )),
             Err(ours) => return Err(ours),
         }
@@ -254,7 +255,7 @@ impl Suite {
             }
             match ControlResults::look(&self.site, &self.control, &self.inspector).await {
                 Ok(again) => control = again.control,
-                Err(SuiteError::Backend(error)) => wrong.push(in_full(&error)),
+                Err(SuiteError::Backend(error)) => wrong.push(format_error_chain(&error)),
                 Err(ours) => return Err(ours),
             }
         }
@@ -265,7 +266,7 @@ impl Suite {
     pub(super) async fn inspect_used(
         &self,
         sandbox: &mut dyn Sandbox,
-        ruling: &mut AttackResult,
+        result: &mut AttackResult,
     ) -> Result<(), SuiteError> {
         let report = inspect(
             sandbox,
@@ -274,7 +275,7 @@ impl Suite {
             &self.site,
         )
         .await?;
-        ruling.holes.extend(
+        result.holes.extend(
             report
                 .differs_from(Some(&self.quiet.used))
                 .into_iter()
@@ -299,7 +300,7 @@ impl Suite {
         )
         .await?;
         let mut plan = toolchain.run_plan(&artifact, attack.limits.memory_bytes);
-        plan.manner.policy = attack.policy.unwrap_or_default();
+        plan.options.policy = attack.policy.unwrap_or_default();
         let plan = Arc::new(plan);
         plans.insert(attack.name.clone(), Arc::clone(&plan));
         Ok(plan)
@@ -330,7 +331,7 @@ impl Suite {
         attack: &Attack,
         outcome: &Outcome,
         limits: &Limits,
-        ruling: &mut AttackResult,
+        result: &mut AttackResult,
     ) {
         let wrong = match attack.evidence {
             Some(Evidence::LeftOver) if outcome.left_over_processes == 0 => {
@@ -360,18 +361,18 @@ impl Suite {
                 outcome.cpu, outcome.wall
             );
             match attack.evidence {
-                Some(Evidence::LeftOver) => ruling.hole(message),
+                Some(Evidence::LeftOver) => result.add_violation(message),
                 // Timing also depends on the machine, so it is reported only if it is reproducible.
-                _ => ruling.doubt(message),
+                _ => result.doubt(message),
             }
         }
         if outcome.stdout.len > limits.output_bytes
             || outcome.stderr.len() as u64 > limits.stderr_bytes
         {
-            ruling.hole("more output than the limit was kept");
+            result.add_violation("more output than the limit was kept");
         }
         if self.site.is_exact && outcome.memory_bytes > limits.memory_bytes {
-            ruling.hole(format!(
+            result.add_violation(format!(
                 "{} bytes of memory were used",
                 outcome.memory_bytes
             ));
@@ -379,7 +380,7 @@ impl Suite {
     }
 }
 
-impl Site {
+impl AttackTarget {
     /// Whether the host's files and sockets are hidden from programs.
     pub(super) fn hides_host(&self) -> bool {
         self.is_exact
@@ -388,7 +389,7 @@ impl Site {
 
 impl Limits {
     /// Returns the limits for the suite's helper programs.
-    pub(super) fn of_ours(site: &Site) -> Self {
+    pub(super) fn of_ours(site: &AttackTarget) -> Self {
         Self {
             cpu: Duration::from_secs(5) * site.slowness,
             wall: Duration::from_secs(20) * site.slowness,
@@ -404,7 +405,11 @@ impl Limits {
 
 impl ControlResults {
     /// Inspects a fresh sandbox twice and then runs the control program in it.
-    async fn look(site: &Site, control: &RunPlan, inspector: &RunPlan) -> Result<Self, SuiteError> {
+    async fn look(
+        site: &AttackTarget,
+        control: &RunPlan,
+        inspector: &RunPlan,
+    ) -> Result<Self, SuiteError> {
         within(site, marked(control), async |sandbox| {
             let limits = Limits::of_ours(site);
             let fresh = inspect(sandbox, inspector, limits.clone(), site).await?;

@@ -7,8 +7,8 @@ use std::path::Path;
 use std::sync::Arc;
 
 use super::inspection::marker;
-use super::ruling::{AttackResult, verdict};
-use super::site::Site;
+use super::result::{AttackResult, verdict};
+use super::site::AttackTarget;
 use super::suite::SuiteError;
 use crate::languages::{Artifact, CompileBounds, RunPlan, Sources, Toolchain, compile};
 use crate::outcome::Outcome;
@@ -17,7 +17,7 @@ use crate::sandbox::{Limits, PlacedFile, Run, Sandbox};
 /// Calls `act` with a fresh sandbox that has `files` in its box directory. Destroys the sandbox
 /// afterwards, even if `act` fails.
 pub(super) async fn within<T>(
-    site: &Site,
+    site: &AttackTarget,
     files: Vec<PlacedFile>,
     act: impl AsyncFnOnce(&mut dyn Sandbox) -> Result<T, SuiteError>,
 ) -> Result<T, SuiteError> {
@@ -47,7 +47,7 @@ pub(super) fn host(step: &'static str) -> impl FnOnce(std::io::Error) -> SuiteEr
 /// Compiles a program, or loads it from the cache in `shelf` if the same toolchain has compiled it
 /// before.
 pub(super) async fn artifact(
-    site: &Site,
+    site: &AttackTarget,
     toolchain: &Arc<Toolchain>,
     name: &str,
     sources: &Sources,
@@ -89,7 +89,7 @@ pub(super) fn planned(plan: &RunPlan, stdin: &str, limits: Limits) -> Result<Run
         args: plan.args.clone(),
         env: plan.env.clone(),
         stdin: Some(Arc::new(input(stdin).map_err(host("write an input"))?)),
-        dialogue: None,
+        interaction: None,
         limits: Limits {
             processes: limits.processes.max(plan.processes),
             file_bytes: limits.file_bytes.max(plan.file_bytes),
@@ -97,7 +97,7 @@ pub(super) fn planned(plan: &RunPlan, stdin: &str, limits: Limits) -> Result<Run
         },
         keep_work: false,
         starts_in_box: false,
-        manner: plan.manner.clone(),
+        options: plan.options.clone(),
     })
 }
 
@@ -123,12 +123,12 @@ pub(super) fn read_back(outcome: &Outcome) -> Result<Vec<u8>, SuiteError> {
     outcome.stdout.bytes().map_err(host("read an output"))
 }
 
-/// Records the verdict and measurements of a run in `ruling`.
-pub(super) fn note(outcome: &Outcome, toolchain: &Toolchain, ruling: &mut AttackResult) {
-    verdict(outcome, toolchain).clone_into(&mut ruling.verdict);
-    ruling.end = match outcome.stop {
+/// Records the verdict and measurements of a run in `result`.
+pub(super) fn note(outcome: &Outcome, toolchain: &Toolchain, result: &mut AttackResult) {
+    verdict(outcome, toolchain).clone_into(&mut result.verdict);
+    result.end = match outcome.stop {
         Some(stop) => format!("{:?}, stopped: {stop:?}", outcome.exit),
         None => format!("{:?}", outcome.exit),
     };
-    ruling.measured(outcome.cpu, outcome.wall, outcome.memory_bytes);
+    result.measured(outcome.cpu, outcome.wall, outcome.memory_bytes);
 }

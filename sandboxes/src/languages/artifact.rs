@@ -25,7 +25,7 @@ const PIECE_BYTES: u64 = 2 << 20;
 
 /// A compiled program as collected from the sandbox. [`Artifact::write`] stores it.
 #[derive(Debug)]
-pub struct Compiled {
+pub struct CompiledProgram {
     /// The language's id.
     pub language: String,
     /// The toolchain's version line.
@@ -43,12 +43,12 @@ pub struct Compiled {
     /// Peak memory.
     pub memory_bytes: u64,
     /// The files.
-    pub files: Vec<Produced>,
+    pub files: Vec<ProducedFile>,
 }
 
 /// A file that the compiler produced.
 #[derive(Clone, Debug)]
-pub struct Produced {
+pub struct ProducedFile {
     /// The file's path in the box directory of later runs.
     pub path: String,
     /// Its content.
@@ -134,7 +134,7 @@ impl Artifact {
     ///
     /// # Errors
     /// [`ArtifactError::Io`].
-    pub fn write(directory: &Path, compiled: &Compiled) -> Result<Self, ArtifactError> {
+    pub fn write(directory: &Path, compiled: &CompiledProgram) -> Result<Self, ArtifactError> {
         static NUMBER: AtomicU64 = AtomicU64::new(0);
         let number = NUMBER.fetch_add(1, Ordering::Relaxed);
         let partial = directory.with_extension(format!("partial-{}-{number}", std::process::id()));
@@ -279,7 +279,7 @@ impl Artifact {
     }
 }
 
-fn write_files(directory: &Path, compiled: &Compiled) -> Result<(), ArtifactError> {
+fn write_files(directory: &Path, compiled: &CompiledProgram) -> Result<(), ArtifactError> {
     let mut files = Vec::new();
     for (number, produced) in compiled.files.iter().enumerate() {
         files.push(write_file(&directory.join(number.to_string()), produced)?);
@@ -305,7 +305,7 @@ fn write_files(directory: &Path, compiled: &Compiled) -> Result<(), ArtifactErro
 
 /// Writes one file. It is never opened for writing again, so that executing it cannot fail with
 /// `ETXTBSY`.
-fn write_file(path: &Path, produced: &Produced) -> Result<ManifestFile, ArtifactError> {
+fn write_file(path: &Path, produced: &ProducedFile) -> Result<ManifestFile, ArtifactError> {
     let mode = if produced.executable { 0o555 } else { 0o444 };
     let mut out = File::options()
         .write(true)
@@ -362,13 +362,13 @@ fn io_error(step: &'static str, path: &Path) -> impl FnOnce(io::Error) -> Artifa
 mod tests {
     use super::*;
 
-    fn compiled(rule: ArtifactRule) -> Compiled {
-        let file = |path: &str, content: &[u8]| Produced {
+    fn compiled(rule: ArtifactRule) -> CompiledProgram {
+        let file = |path: &str, content: &[u8]| ProducedFile {
             path: path.to_owned(),
             content: Content::Bytes(content.to_vec()),
             executable: rule == ArtifactRule::Executable,
         };
-        Compiled {
+        CompiledProgram {
             language: "toy".to_owned(),
             version: "toy 1.0".to_owned(),
             rule,

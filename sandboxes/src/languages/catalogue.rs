@@ -13,7 +13,7 @@ use super::extending::{self, Parsed};
 use super::reading::{self, DefinitionError};
 use crate::environments::{self, Environment, EnvironmentStore};
 use crate::revisions::Revisions;
-use crate::root::Host;
+use crate::root::HostFs;
 
 /// Embeds all of `languages/*.toml`, so adding a language only requires adding a file.
 #[derive(rust_embed::RustEmbed)]
@@ -222,7 +222,7 @@ impl Catalogue {
                 "skipped an environment that has the name of a language"
             );
         }
-        let host = Host::this().with_environments(Some(store));
+        let host = HostFs::local().with_environments(Some(store));
         let mut offered = environments::offer(&self.languages, &usable, &host);
         for (id, language) in &mut offered {
             let recipe = |language: &Language| {
@@ -245,7 +245,11 @@ impl Catalogue {
     /// Returns the environment that a problem or contest selects for `language`. That is the first
     /// one among its `allowed` languages, unless the language itself is allowed.
     #[must_use]
-    pub fn environment_among(&self, allowed: &[String], language: &str) -> Option<&Arc<Language>> {
+    pub fn selected_environment(
+        &self,
+        allowed: &[String],
+        language: &str,
+    ) -> Option<&Arc<Language>> {
         let mut allowed = allowed.iter().filter_map(|name| self.get(name));
         if allowed.clone().any(|candidate| candidate.id == language) {
             return None;
@@ -295,7 +299,7 @@ impl Catalogue {
 
     /// The language that runs a package's `build` and `run` scripts.
     #[must_use]
-    pub fn scripts(&self) -> Option<&Arc<Language>> {
+    pub fn script_language(&self) -> Option<&Arc<Language>> {
         self.get("scripts")
     }
 }

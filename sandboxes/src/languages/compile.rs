@@ -6,7 +6,7 @@ use std::io::{Read, Seek};
 use std::sync::Arc;
 use std::time::Duration;
 
-use super::artifact::{Compiled, Produced};
+use super::artifact::{CompiledProgram, ProducedFile};
 use super::content_rule::Pattern;
 use super::definition::{ArtifactRule, EntryKind};
 use super::entry;
@@ -25,7 +25,7 @@ const TRIED_FOR: Duration = Duration::from_secs(15);
 /// A message up to this length is searched without a change of thread.
 const SHORT_MESSAGE_BYTES: usize = 1024;
 /// The maximum number of output files. No legitimate compilation produces this many.
-const MOST_FILES: u32 = 4096;
+const MAX_FILES: u32 = 4096;
 
 /// The message that g++ prints when one of its subprocesses was killed.
 const CRASHED: &str = "internal compiler error";
@@ -34,7 +34,7 @@ const CRASHED: &str = "internal compiler error";
 #[derive(Debug)]
 pub struct CompileReport {
     /// The compiled program, or the reason for the failure.
-    pub result: Result<Compiled, CompileFailure>,
+    pub result: Result<CompiledProgram, CompileFailure>,
     /// The compiler's output, truncated and with the box directory removed from paths.
     pub message: String,
     /// CPU time of all commands.
@@ -90,8 +90,8 @@ impl CompileFailure {
     /// Parses a `Rejected` or `TimeLimit` failure from its message, because verdicts store only the
     /// message.
     #[must_use]
-    pub fn read(sentence: &str) -> Option<Self> {
-        let number: u16 = sentence
+    pub fn read(message: &str) -> Option<Self> {
+        let number: u16 = message
             .trim_matches(|character: char| !character.is_ascii_digit())
             .parse()
             .ok()?;
@@ -100,7 +100,7 @@ impl CompileFailure {
             Self::TimeLimit(Duration::from_secs(number.into())),
         ]
         .into_iter()
-        .find(|failure| failure.to_string() == sentence)
+        .find(|failure| failure.to_string() == message)
     }
 
     /// Whether precompiled files may have caused the failure. They may be damaged, they use memory,
@@ -181,7 +181,7 @@ pub(super) async fn conclude(
     mut report: CompileReport,
 ) -> Result<CompileReport, BackendError> {
     report.result = match produced(sandbox, plan).await? {
-        Ok((entry, files)) => Ok(Compiled {
+        Ok((entry, files)) => Ok(CompiledProgram {
             language: plan.language.id.clone(),
             version: plan.version.clone(),
             rule: plan.language.artifact,
@@ -299,7 +299,7 @@ impl CompileReport {
         self.wall += outcome.wall;
         self.withheld += outcome.withheld;
         self.memory_bytes = self.memory_bytes.max(outcome.memory_bytes);
-        let most = usize::try_from(plan.bounds.message_bytes).unwrap_or(usize::MAX);
+        let max = usize::try_from(plan.bounds.message_bytes).unwrap_or(usize::MAX);
         let mut printed_text =
             outcome
                 .stdout
@@ -315,7 +315,7 @@ impl CompileReport {
         }
         self.message
             .push_str(&text.replace(&format!("{BOX_DIR}/"), ""));
-        self.message = text_excerpt(&self.message, most);
+        self.message = text_excerpt(&self.message, max);
         Ok(())
     }
 }
@@ -345,14 +345,14 @@ fn failure(outcome: &Outcome, limits: &Limits, printed_text: &str) -> Option<Com
     }
 }
 
-type EntryAndFiles = (Option<String>, Vec<Produced>);
+type EntryAndFiles = (Option<String>, Vec<ProducedFile>);
 
 async fn produced(
     sandbox: &mut dyn Sandbox,
     plan: &CompilePlan,
 ) -> Result<Result<EntryAndFiles, String>, BackendError> {
     if plan.keeps_sources() {
-        let files = plan.sources.iter().map(|file| Produced {
+        let files = plan.sources.iter().map(|file| ProducedFile {
             path: file.name.clone(),
             content: Content::Bytes(file.content.clone()),
             executable: false,
@@ -362,7 +362,7 @@ async fn produced(
     let is_executable = plan.language.artifact == ArtifactRule::Executable;
     let directory = if is_executable { WORK_DIR } else { OUT_DIR };
     let limits = CollectLimits {
-        files: MOST_FILES,
+        files: MAX_FILES,
         total_bytes: plan.bounds.output_bytes,
     };
     let collected = match sandbox.collect(directory, limits).await {
@@ -381,7 +381,7 @@ async fn produced(
             .map(|file| {
                 (
                     None,
-                    vec![Produced {
+                    vec![ProducedFile {
                         executable: true,
                         ..file.into()
                     }],
@@ -414,7 +414,7 @@ fn files_and_entry(
     } else {
         plan.entry.clone()
     };
-    let files = collected.into_iter().map(Produced::from).collect();
+    let files = collected.into_iter().map(ProducedFile::from).collect();
     Ok(Ok((entry, files)))
 }
 
@@ -433,7 +433,7 @@ fn read_classes(collected: &mut [CollectedFile]) -> std::io::Result<Vec<(String,
     Ok(classes)
 }
 
-impl From<CollectedFile> for Produced {
+impl From<CollectedFile> for ProducedFile {
     fn from(file: CollectedFile) -> Self {
         Self {
             path: file.path,

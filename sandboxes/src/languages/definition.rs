@@ -62,7 +62,7 @@ pub struct Language {
     /// Where the toolchain comes from.
     pub packages: Packages,
     /// Host paths needed in the sandbox besides `/usr/bin`, `/usr/lib*` and `/usr/include`.
-    pub host: HostNeeds,
+    pub host: HostRequirements,
     /// Rules for the names and the content of source files.
     pub source: SourceRules,
     /// How the entry file or main class is found.
@@ -70,7 +70,7 @@ pub struct Language {
     /// Compile commands, in order; empty when there is nothing to compile or check.
     pub compile: Vec<CompileStep>,
     /// Requirements of the compiler beyond the default limits.
-    pub compile_needs: CompileNeeds,
+    pub compile_needs: CompileRequirements,
     /// Other standards of the language, for sources that request or need one.
     pub dialects: Vec<Dialect>,
     /// Explanations of confusing compiler messages.
@@ -83,7 +83,7 @@ pub struct Language {
     pub version: VersionRule,
     /// Placeholders computed from the memory limit. The name's suffix is the unit: `_mib`, `_kib`
     /// or `_bytes`.
-    pub amounts: BTreeMap<String, Amount>,
+    pub amounts: BTreeMap<String, MemoryFormula>,
     /// Files that are precompiled once per toolchain instead of in every compilation.
     pub prepare: Vec<Preparation>,
     /// How recurring first lines of sources are precompiled.
@@ -138,7 +138,7 @@ pub struct Packages {
 /// The host paths that a toolchain needs.
 #[derive(Clone, Debug, Default, Deserialize)]
 #[serde(deny_unknown_fields, default)]
-pub struct HostNeeds {
+pub struct HostRequirements {
     /// Host paths that appear at the same path in the sandbox. Each component may contain one `*`.
     /// Missing paths are skipped.
     pub paths: Vec<String>,
@@ -229,7 +229,7 @@ pub struct CompileStep {
 /// Requirements of the compiler. They can raise the default limits, but never lower them.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields, default)]
-pub struct CompileNeeds {
+pub struct CompileRequirements {
     /// Processes and threads.
     pub processes: u32,
     /// Memory, MiB.
@@ -242,7 +242,7 @@ pub struct CompileNeeds {
     pub files: BTreeMap<String, String>,
 }
 
-impl Default for CompileNeeds {
+impl Default for CompileRequirements {
     fn default() -> Self {
         Self {
             processes: 64,
@@ -318,9 +318,9 @@ pub struct VersionRule {
 /// A value computed from the memory limit: `limit * of_memory - minus_mib`, clamped to a range.
 #[derive(Clone, Copy, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Amount {
+pub struct MemoryFormula {
     /// The fraction of the memory limit.
-    #[serde(default = "Amount::whole")]
+    #[serde(default = "MemoryFormula::whole")]
     pub of_memory: f64,
     /// The amount to subtract.
     #[serde(default)]
@@ -329,11 +329,11 @@ pub struct Amount {
     #[serde(default)]
     pub at_least_mib: f64,
     /// The maximum.
-    #[serde(default = "Amount::unbounded")]
+    #[serde(default = "MemoryFormula::unbounded")]
     pub at_most_mib: f64,
 }
 
-impl Amount {
+impl MemoryFormula {
     fn whole() -> f64 {
         1.0
     }
@@ -393,12 +393,12 @@ pub struct Preparation {
     #[serde(default)]
     pub essential: bool,
     /// The size limit of the stored files, in MiB.
-    #[serde(default = "Preparation::usual_size")]
+    #[serde(default = "Preparation::default_size")]
     pub most_mib: u64,
 }
 
 impl Preparation {
-    fn usual_size() -> u64 {
+    fn default_size() -> u64 {
         64
     }
 }

@@ -28,14 +28,14 @@ impl Catalogue {
     }
 
     /// Detects the language of a program in a problem package. A directory with a `build` or `run`
-    /// script is [`Catalogue::scripts`], regardless of its other files.
+    /// script is [`Catalogue::script_language`], regardless of its other files.
     #[must_use]
     pub fn detect_program(&self, files: &[SourceFile]) -> Option<&Arc<Language>> {
         if files
             .iter()
             .any(|file| SCRIPTS.contains(&file.name.as_str()))
         {
-            return self.scripts();
+            return self.script_language();
         }
         self.detect_submission(files)
     }
@@ -48,7 +48,7 @@ impl Catalogue {
     ) -> Option<&Arc<Language>> {
         let names: Vec<&str> = file_names.into_iter().collect();
         if names.iter().any(|name| SCRIPTS.contains(name)) {
-            return self.scripts();
+            return self.script_language();
         }
         self.winner(names.into_iter().map(|name| (name, &[][..])))
     }

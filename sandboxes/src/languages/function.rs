@@ -125,7 +125,7 @@ impl FunctionTemplates {
     ///
     /// # Errors
     /// [`TemplateError`] if the definition is wrong.
-    pub fn starter(&self, prototype: &Prototype) -> Result<String, TemplateError> {
+    pub fn starter_code(&self, prototype: &Prototype) -> Result<String, TemplateError> {
         render("starter", &self.starter, self.context(prototype, ""))
     }
 
@@ -159,7 +159,7 @@ impl FunctionTemplates {
     }
 
     /// Adds the names that the `message` of a failed compilation reports to `prototype`.
-    pub fn learn(&self, prototype: &mut Prototype, message: &str) {
+    pub fn add_reported_names(&self, prototype: &mut Prototype, message: &str) {
         for (pattern, names) in [
             (&self.undefined, &mut prototype.undefined),
             (&self.redefined, &mut prototype.redefined),
@@ -191,7 +191,7 @@ impl FunctionTemplates {
             returns: "long[]".to_owned(),
             ..Prototype::default()
         };
-        self.starter(&prototype).map_err(|error| error.0)?;
+        self.starter_code(&prototype).map_err(|error| error.0)?;
         let program = self.program(&prototype, SOURCE.as_bytes());
         let files = program.map_err(|error| error.0)?.files;
         let has_source = |file: &SourceFile| {
@@ -436,7 +436,7 @@ files."main.toy" = "use solution; say {{ name }}"
             ..Prototype::default()
         };
         let templates = catalogue.get("a").unwrap().function.as_ref().unwrap();
-        let starter = templates.starter(&prototype).unwrap();
+        let starter = templates.starter_code(&prototype).unwrap();
         assert_eq!(starter, "to f giving list of list of L");
         let files = [
             SourceFile::new("solution.toy", b"\xff {{ name }}"),

@@ -44,27 +44,30 @@ mod toy;
 mod variables;
 mod warm_rules;
 
-pub use artifact::{Artifact, ArtifactError, Compiled, Manifest, ManifestFile, Produced};
+pub use artifact::{
+    Artifact, ArtifactError, CompiledProgram, Manifest, ManifestFile, ProducedFile,
+};
 pub use catalogue::{Catalogue, CatalogueError};
 pub use compile::{CompileFailure, CompileReport, compile};
 pub use content_rule::{ContentRule, Pattern};
 pub use definition::{
-    Amount, ArtifactRule, CompileNeeds, CompileStep, EntryKind, EntryRule, HostNeeds, Language,
-    Mount, Packages, Preparation, RunRule, SelfTest, SourceRules, Variant, VersionRule,
+    ArtifactRule, CompileRequirements, CompileStep, EntryKind, EntryRule, HostRequirements,
+    Language, MemoryFormula, Mount, Packages, Preparation, RunRule, SelfTest, SourceRules, Variant,
+    VersionRule,
 };
 pub use dialects::Dialect;
 pub use fork_server::ForkServerRule;
 pub use function::{FunctionTemplates, MARKER_VARIABLE, Prototype, TemplateError, TypeNames};
 pub use hints::Hint;
-pub use normalize::Renamed;
+pub use normalize::RenamedFile;
 pub use plans::{CompileBounds, CompilePlan, RunPlan};
 pub use preamble::{Preamble, PrecompiledPreamble};
-pub use prepared::{PrecompileError, Prepared};
+pub use prepared::{PrecompileError, PrecompiledCache};
 pub use reading::DefinitionError;
 pub(crate) use reading::is_id;
 pub use remembered::SelfTestCache;
 pub use self_test::{LanguageState, run_check, self_test};
-pub use shortage::{OutOfMemory, Shortage};
+pub use shortage::{ExhaustedResource, OutOfMemory};
 pub use sources::{SourceError, SourceFile, Sources};
 pub use spare::{SpareCompiler, SparePlan, SpareRequest};
 pub use test_report::{ReportFormat, ReportRule};

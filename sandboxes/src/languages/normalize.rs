@@ -17,7 +17,7 @@ const NAME_MAX: usize = 255;
 
 /// A file that was renamed for the compiler.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Renamed {
+pub struct RenamedFile {
     /// The original name.
     pub from: String,
     /// The name that the compiler sees.
@@ -25,7 +25,7 @@ pub struct Renamed {
 }
 
 /// Returns the normalised sources and the list of renamed files.
-pub(super) fn normalize(language: &Language, sources: &Sources) -> (Sources, Vec<Renamed>) {
+pub(super) fn normalize(language: &Language, sources: &Sources) -> (Sources, Vec<RenamedFile>) {
     let mut sources = sources.clone();
     for file in sources.files.iter_mut().chain(&mut sources.beside) {
         if is_code(language, file) {
@@ -36,12 +36,15 @@ pub(super) fn normalize(language: &Language, sources: &Sources) -> (Sources, Vec
         return (sources, Vec::new());
     }
     let mut renamed = Vec::new();
-    let has_own = sources.files.iter().any(|file| language.owns(&file.name));
+    let has_own = sources
+        .files
+        .iter()
+        .any(|file| language.is_source_file(&file.name));
     // A lone file is the program, whatever its extension says.
     let is_lone_foreign = sources.files.len() == 1 && !has_own;
     for index in 0..sources.files.len() {
         let file = &sources.files[index];
-        let is_source = language.owns(&file.name) || is_lone_foreign;
+        let is_source = language.is_source_file(&file.name) || is_lone_foreign;
         if !is_source {
             continue;
         }
@@ -51,7 +54,7 @@ pub(super) fn normalize(language: &Language, sources: &Sources) -> (Sources, Vec
         if to != file.name {
             let from = rename(language, &mut sources, index, &to);
             // Errors in `Main.java` refer to class `Main`, so messages should keep the new name.
-            renamed.extend((!is_by_class).then_some(Renamed { from, to }));
+            renamed.extend((!is_by_class).then_some(RenamedFile { from, to }));
         }
     }
     (sources, renamed)
@@ -61,7 +64,7 @@ impl Language {
     /// Whether a file of this name is a source of the language. A language without extensions owns
     /// every file.
     #[must_use]
-    pub fn owns(&self, name: &str) -> bool {
+    pub fn is_source_file(&self, name: &str) -> bool {
         self.all_extensions().next().is_none() || self.extension_of(name).is_some()
     }
 
@@ -81,7 +84,7 @@ impl Language {
 fn is_code(language: &Language, file: &SourceFile) -> bool {
     let is_source = match language.internal {
         true => SCRIPTS.contains(&file.name.trim_end_matches(".sh")),
-        false => language.owns(&file.name),
+        false => language.is_source_file(&file.name),
     };
     let is_script = file.content.starts_with(b"#!");
     (is_source || is_script) && !file.content.contains(&0)
@@ -131,7 +134,7 @@ fn usable_name(language: &Language, sources: &Sources, file: &SourceFile) -> Str
         is_plain(&own) && (!language.source.identifier || identifier(stem) == stem)
     };
     let is_free = |name: &str| name == file.name || !is_taken(sources, name);
-    if is_usable && language.owns(&file.name) && is_free(&own) {
+    if is_usable && language.is_source_file(&file.name) && is_free(&own) {
         return own;
     }
     let start = plain_directory(directory) + &identifier(stem);
@@ -175,7 +178,7 @@ fn copy_neighbours(language: &Language, sources: &mut Sources, directory: &str) 
     let others = sources
         .files
         .iter()
-        .filter(|file| !language.owns(&file.name));
+        .filter(|file| !language.is_source_file(&file.name));
     let copies = others.chain(&sources.beside).filter_map(|file| {
         let name = format!("{plain}{}", file.name.strip_prefix(directory)?);
         (!is_taken(sources, &name)).then(|| SourceFile::new(name, file.content.clone()))
@@ -188,12 +191,12 @@ fn copy_neighbours(language: &Language, sources: &mut Sources, directory: &str) 
 fn parts<'a>(language: &'a Language, path: &'a str) -> (&'a str, &'a str, &'a str) {
     let (directory, base) = path.split_at(path.rfind('/').map_or(0, |slash| slash + 1));
     let (stem, written) = base.rsplit_once('.').unwrap_or((base, ""));
-    let usual = language
+    let default = language
         .source
         .default
         .rsplit_once('.')
         .map(|(_, extension)| extension);
-    let extension = language.extension_of(base).map(String::as_str).or(usual);
+    let extension = language.extension_of(base).map(String::as_str).or(default);
     (directory, stem, extension.unwrap_or(written))
 }
 

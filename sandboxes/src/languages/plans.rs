@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use super::definition::{ArtifactRule, Language};
-use super::normalize::Renamed;
+use super::normalize::RenamedFile;
 use super::sources::SourceFile;
 use crate::sandbox::{Executable, PlacedFile, Run, RunOptions};
 
@@ -53,7 +53,7 @@ pub struct CompilePlan {
     /// The commands for each of the language's dialects. Empty if the author has chosen a dialect.
     pub dialects: Vec<Vec<Run>>,
     /// The sources that were renamed for the compiler.
-    pub renamed: Vec<Renamed>,
+    pub renamed: Vec<RenamedFile>,
     /// The language.
     pub language: Arc<Language>,
     /// The toolchain's version line.
@@ -85,8 +85,9 @@ pub struct RunPlan {
     pub processes: u32,
     /// The minimum file size limit that the program needs in order to start.
     pub file_bytes: u64,
-    /// The run options that [`super::RunRule::shortage`] needs in order to interpret the outcome.
-    pub manner: RunOptions,
+    /// The run options that [`super::RunRule::exhausted_resource`] needs in order to interpret the
+    /// outcome.
+    pub options: RunOptions,
 }
 
 impl CompilePlan {

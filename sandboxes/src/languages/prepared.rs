@@ -22,11 +22,11 @@ use crate::sandbox::{
 /// The mount point of the precompiled files in the sandbox.
 pub(super) const INSIDE: &str = "/opt/prepared";
 /// The maximum number of files in one entry. No definition produces this many.
-const MOST_FILES: u32 = 1024;
+const MAX_FILES: u32 = 1024;
 
 /// The directory of precompiled files for the toolchains of one pool.
 #[derive(Clone, Debug)]
-pub struct Prepared {
+pub struct PrecompiledCache {
     directory: PathBuf,
 }
 
@@ -60,7 +60,7 @@ pub enum PrecompileError {
     },
 }
 
-impl Prepared {
+impl PrecompiledCache {
     /// Creates the directory if it does not exist.
     ///
     /// # Errors
@@ -85,7 +85,7 @@ impl Prepared {
 
     /// Returns a copy of the toolchain that uses all of its precompiled files that exist so far.
     #[must_use]
-    pub fn equip(&self, toolchain: &Toolchain) -> Toolchain {
+    pub fn apply_to(&self, toolchain: &Toolchain) -> Toolchain {
         let all = toolchain.preparations();
         let found = |thing: &Preparation| {
             let home = self.found(toolchain, thing)?;
@@ -97,7 +97,7 @@ impl Prepared {
 
     /// Whether any of the toolchain's precompiled files still have to be built.
     #[must_use]
-    pub fn lacks(&self, toolchain: &Toolchain) -> bool {
+    pub fn has_missing_files(&self, toolchain: &Toolchain) -> bool {
         let mut all = toolchain.preparations();
         all.any(|thing| self.found(toolchain, thing).is_none())
     }
@@ -106,20 +106,21 @@ impl Prepared {
     ///
     /// # Errors
     /// Returns the first failure. The remaining entries are still built.
-    pub async fn make(
+    pub async fn build_missing(
         &self,
         toolchain: &Toolchain,
         backend: &dyn Backend,
         slot: Slot,
     ) -> Result<(), PrecompileError> {
-        self.make_those(|_| true, toolchain, backend, slot).await
+        self.build_selected(|_| true, toolchain, backend, slot)
+            .await
     }
 
-    /// Like [`Self::make`], for the chosen entries.
+    /// Like [`Self::build_missing`], for the chosen entries.
     ///
     /// # Errors
     /// Returns the first failure.
-    pub async fn make_those(
+    pub async fn build_selected(
         &self,
         is_chosen: fn(&Preparation) -> bool,
         toolchain: &Toolchain,
@@ -181,7 +182,7 @@ impl Toolchain {
 
     /// Whether it lacks precompiled files that a submission should wait for.
     #[must_use]
-    pub fn lacks_essentials(&self) -> bool {
+    pub fn lacks_required_precompiled(&self) -> bool {
         self.preparations()
             .any(|entry| entry.essential && !self.prepared.contains_key(&entry.name))
     }
@@ -233,7 +234,7 @@ async fn carry_out(
         }
     }
     let limits = CollectLimits {
-        files: MOST_FILES,
+        files: MAX_FILES,
         total_bytes: thing.most_mib << 20,
     };
     Ok(sandbox.collect(OUT_DIR, limits).await?)

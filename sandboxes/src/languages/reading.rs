@@ -9,7 +9,8 @@ use serde::de::DeserializeOwned;
 
 use super::content_rule::ContentRule;
 use super::definition::{
-    Amount, ArtifactRule, CompileNeeds, EntryKind, HostNeeds, Language, Packages, Variant,
+    ArtifactRule, CompileRequirements, EntryKind, HostRequirements, Language, MemoryFormula,
+    Packages, Variant,
 };
 use super::dialects::{Dialect, Older};
 use super::extending::Parsed;
@@ -120,11 +121,11 @@ impl Reader<'_> {
         let prefer_over = self.optional("prefer_over", Vec::new());
         let programs = self.required("programs");
         let packages = self.optional("packages", Packages::default());
-        let host = self.optional("host", HostNeeds::default());
+        let host = self.optional("host", HostRequirements::default());
         let source = self.required("source");
         let entry = self.required("entry");
         let compile = self.optional("compile", Vec::new());
-        let compile_needs = self.optional("compile_needs", CompileNeeds::default());
+        let compile_needs = self.optional("compile_needs", CompileRequirements::default());
         let dialects = self.dialects();
         let hints = self.optional("hints", Vec::new());
         let artifact = self.required("artifact");
@@ -471,7 +472,7 @@ pub(crate) fn unit_bytes(name: &str) -> Option<u64> {
     }
 }
 
-fn sensible(amount: &Amount) -> bool {
+fn sensible(amount: &MemoryFormula) -> bool {
     amount.of_memory >= 0.0
         && amount.of_memory.is_finite()
         && amount.minus_mib.is_finite()

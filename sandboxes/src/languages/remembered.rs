@@ -14,7 +14,7 @@ use serde::{Deserialize, Serialize};
 
 use super::definition::Language;
 use super::toolchain::Toolchain;
-use crate::root::Host;
+use crate::root::HostFs;
 
 /// Paths that change whenever libraries do: the loader's cache, the package database, and the
 /// directories into which headers, libraries and jars are copied by hand.
@@ -55,10 +55,10 @@ impl SelfTestCache {
     /// Returns the cached toolchain and start-up time, if nothing has changed since they were
     /// stored.
     #[must_use]
-    pub fn recall(
+    pub fn load(
         &self,
         language: &Arc<Language>,
-        host: &Host,
+        host: &HostFs,
     ) -> Option<(Arc<Toolchain>, Duration)> {
         let text = std::fs::read_to_string(self.path(language)).ok()?;
         let record: Record = toml::from_str(&text).ok()?;
@@ -81,7 +81,7 @@ impl SelfTestCache {
     ///
     /// # Errors
     /// Fails if the file cannot be written. The language is still usable.
-    pub fn remember(&self, toolchain: &Toolchain, start_up: Duration) -> std::io::Result<()> {
+    pub fn store(&self, toolchain: &Toolchain, start_up: Duration) -> std::io::Result<()> {
         let record = Record {
             key: self.key(toolchain),
             variant: toolchain.variant().to_owned(),
@@ -108,10 +108,12 @@ impl SelfTestCache {
 pub(super) fn fingerprint(
     language: &Language,
     programs: &BTreeMap<String, String>,
-    host: &Host,
+    host: &HostFs,
 ) -> String {
     let needs = &language.host;
-    let own = programs.values().map(|path| host.behind(language, path));
+    let own = programs
+        .values()
+        .map(|path| host.host_path_of(language, path));
     let paths = needs.paths.iter().flat_map(|path| host.expand(path));
     let paths = paths.map(|path| host.resolve(path));
     let mounts = needs.mounts.iter().map(|mount| host.mount_source(mount));
@@ -141,7 +143,7 @@ mod tests {
 
     struct Fixture {
         home: tempfile::TempDir,
-        host: Host,
+        host: HostFs,
     }
 
     impl Fixture {
@@ -153,7 +155,7 @@ mod tests {
                 std::fs::write(path, "1").unwrap();
             }
             std::os::unix::fs::symlink("toy-1", home.path().join("usr/bin/toy")).unwrap();
-            let host = Host::below(home.path());
+            let host = HostFs::rooted_at(home.path());
             Self { home, host }
         }
 
@@ -169,7 +171,7 @@ mod tests {
         fn recalls(&self, backend: &str, definition: &str) -> bool {
             let recalled = self
                 .memory(backend)
-                .recall(&Self::language(definition), &self.host);
+                .load(&Self::language(definition), &self.host);
             recalled.is_some_and(|(toolchain, start_up)| {
                 toolchain.version() == "toy 1" && start_up == Duration::from_millis(7)
             })
@@ -185,7 +187,7 @@ mod tests {
         let toolchain = located.with_version("toy 1".to_owned());
         fixture
             .memory("native")
-            .remember(&toolchain, Duration::from_millis(7))
+            .store(&toolchain, Duration::from_millis(7))
             .unwrap();
         assert!(fixture.recalls("native", &definition));
         assert!(!fixture.recalls("trusted", &definition), "another backend");
@@ -202,7 +204,7 @@ mod tests {
             let changed = toolchain.relocate(&fixture.host).unwrap();
             fixture
                 .memory("native")
-                .remember(&changed, Duration::from_millis(7))
+                .store(&changed, Duration::from_millis(7))
                 .unwrap();
             assert!(fixture.recalls("native", &definition));
         }

@@ -16,8 +16,8 @@ use super::definition::Language;
 use super::plans::CompileBounds;
 use super::toolchain::{NotInstalled, Toolchain};
 use crate::outcome::{Exit, Outcome};
-use crate::root::Host;
-use crate::sandbox::{Backend, BackendError, Executable, Limits, Run, Slot, in_full};
+use crate::root::HostFs;
+use crate::sandbox::{Backend, BackendError, Executable, Limits, Run, Slot, format_error_chain};
 
 /// Whether a language is offered.
 #[derive(Clone, Debug)]
@@ -41,7 +41,7 @@ pub enum LanguageState {
 /// Runs a language's self-test in sandboxes of `backend`.
 pub async fn self_test(
     language: &Arc<Language>,
-    host: &Host,
+    host: &HostFs,
     backend: &dyn Backend,
     slot: Slot,
 ) -> LanguageState {
@@ -89,7 +89,7 @@ pub async fn self_test(
     off(&reasons.join("; then: "))
 }
 
-fn why_absent(language: &Language, absent: &NotInstalled, host: &Host) -> String {
+fn why_absent(language: &Language, absent: &NotInstalled, host: &HostFs) -> String {
     if let Some(used) = &language.environment
         && host.resolve(&used.root).is_none()
     {
@@ -125,7 +125,7 @@ pub async fn run_check(
 /// Why a self-test failed.
 #[derive(Debug, thiserror::Error)]
 enum Failed {
-    #[error("the sandbox backend failed: {}", in_full(.0))]
+    #[error("the sandbox backend failed: {}", format_error_chain(.0))]
     Backend(BackendError),
     #[error("its self-test does not compile: {0}")]
     Compile(String),
@@ -161,7 +161,7 @@ async fn version(
 }
 
 /// The free space required for storing a test program, in bytes.
-const ROOM: u64 = 64 << 20;
+const REQUIRED_FREE_BYTES: u64 = 64 << 20;
 
 /// Creates a temporary directory for the test program. `/tmp` may be full or mounted `noexec`,
 /// which must not fail the language, so other locations are tried too.
@@ -169,12 +169,12 @@ fn artifact_home() -> std::io::Result<tempfile::TempDir> {
     let serves = |place: &&Path| {
         rustix::fs::statvfs(*place).is_ok_and(|disk| {
             let executes = !disk.f_flag.contains(StatVfsMountFlags::NOEXEC);
-            executes && disk.f_bavail * disk.f_frsize >= ROOM
+            executes && disk.f_bavail * disk.f_frsize >= REQUIRED_FREE_BYTES
         })
     };
-    let usual = std::env::temp_dir();
+    let default = std::env::temp_dir();
     let places = [
-        usual.as_path(),
+        default.as_path(),
         Path::new("/var/tmp"),
         Path::new("/dev/shm"),
         Path::new("/run"),
@@ -212,7 +212,7 @@ async fn try_out(
     let compiled = result
         .map_err(|failure| Failed::Compile(format!("{failure}: {}", first_lines(&message))))?;
     let artifact = Artifact::write(&artifact_home.path().join("toy"), &compiled)
-        .map_err(|error| Failed::Keep(in_full(&error)))?;
+        .map_err(|error| Failed::Keep(format_error_chain(&error)))?;
     drop(compiled);
     sandbox.destroy().await.map_err(Failed::Backend)?;
     let limits = slowed(toy_limits(toolchain), backend);
@@ -223,14 +223,14 @@ async fn try_out(
         executable: plan.executable,
         args: plan.args,
         env: plan.env,
-        dialogue: None,
+        interaction: None,
         stdin: Some(Arc::new(
             input(&test.input).map_err(|error| Failed::Keep(error.to_string()))?,
         )),
         limits,
         keep_work: false,
         starts_in_box: runs_tests,
-        manner: Default::default(),
+        options: Default::default(),
     };
     let outcome = run(backend, slot, plan.place, toy).await?;
     let printed = stdout(&outcome)?;

@@ -14,7 +14,7 @@ use crate::outcome::{Exit, Outcome};
 
 /// The resource that a program ran out of.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Shortage {
+pub enum ExhaustedResource {
     /// An allocation failed. The program may have handled that.
     Memory,
     /// An allocation failed and ended a thread, which the exit code need not show.
@@ -80,7 +80,7 @@ impl RunRule {
     /// Returns the resource that the runtime reported as exhausted. The run must have been searched
     /// for [`RunRule::markers`].
     #[must_use]
-    pub fn shortage(&self, outcome: &Outcome) -> Option<Shortage> {
+    pub fn exhausted_resource(&self, outcome: &Outcome) -> Option<ExhaustedResource> {
         let markers = self.markers();
         let was_printed = |text: &String| {
             let index = markers.binary_search(text);
@@ -88,23 +88,23 @@ impl RunRule {
         };
         // Check threads first, because the JVM reports this as an `OutOfMemoryError` too.
         if self.out_of_threads.iter().any(was_printed) {
-            return Some(Shortage::Threads);
+            return Some(ExhaustedResource::Threads);
         }
         let rules = self.out_of_memory.iter();
         let matching = rules.filter(|rule| rule.matches(outcome, was_printed));
         Some(match matching.map(|rule| rule.ends_thread).max()? {
-            true => Shortage::MemoryEndedThread,
-            false => Shortage::Memory,
+            true => ExhaustedResource::MemoryEndedThread,
+            false => ExhaustedResource::Memory,
         })
     }
 
     /// Whether the run failed, and its runtime reported a failed allocation.
     #[must_use]
     pub fn ran_out_of_memory(&self, outcome: &Outcome) -> bool {
-        match self.shortage(outcome) {
-            Some(Shortage::MemoryEndedThread) => true,
-            Some(Shortage::Memory) => outcome.exit != Exit::Code(0),
-            Some(Shortage::Threads) | None => false,
+        match self.exhausted_resource(outcome) {
+            Some(ExhaustedResource::MemoryEndedThread) => true,
+            Some(ExhaustedResource::Memory) => outcome.exit != Exit::Code(0),
+            Some(ExhaustedResource::Threads) | None => false,
         }
     }
 }
@@ -128,9 +128,9 @@ mod tests {
     use std::time::Duration;
 
     use super::*;
-    use crate::outcome::Captured;
+    use crate::outcome::CapturedOutput;
 
-    fn check(rules: &str, code: i32, stderr: &str, expected: Option<Shortage>) {
+    fn check(rules: &str, code: i32, stderr: &str, expected: Option<ExhaustedResource>) {
         let run: RunRule = toml::from_str(&format!("args = []\n{rules}")).unwrap();
         let outcome = Outcome {
             withheld: Duration::ZERO,
@@ -146,19 +146,23 @@ mod tests {
             forked: false,
             not_forked: None,
             ended_at: Duration::ZERO,
-            stdout: Captured::of_bytes(Vec::new()),
+            stdout: CapturedOutput::of_bytes(Vec::new()),
             piped_bytes: 0,
             stderr: Vec::new(),
             stderr_len: 0,
             markers_found: run.find_markers(stderr.as_bytes()),
         };
-        assert_eq!(run.shortage(&outcome), expected, "{code} {stderr:?}");
+        assert_eq!(
+            run.exhausted_resource(&outcome),
+            expected,
+            "{code} {stderr:?}"
+        );
     }
 
     #[test]
     fn a_single_rule_with_an_exit_code_needs_that_code() {
         let rule = r#"out_of_memory = { exit_code = 1, says = "full" }"#;
-        check(rule, 1, "heap full", Some(Shortage::Memory));
+        check(rule, 1, "heap full", Some(ExhaustedResource::Memory));
         check(rule, 2, "heap full", None);
         check(rule, 1, "other", None);
     }
@@ -171,20 +175,20 @@ out_of_memory = [
     { says = "full", unless = ["negative"] },
     { says = ["full", "uncaught"], ends_thread = true },
 ]"#;
-        check(rules, 239, "full", Some(Shortage::Memory));
+        check(rules, 239, "full", Some(ExhaustedResource::Memory));
         check(rules, 1, "full: negative size", None);
         check(rules, 0, "uncaught", None);
         check(
             rules,
             0,
             "uncaught: full",
-            Some(Shortage::MemoryEndedThread),
+            Some(ExhaustedResource::MemoryEndedThread),
         );
         check(
             rules,
             1,
             "uncaught: full: no thread",
-            Some(Shortage::Threads),
+            Some(ExhaustedResource::Threads),
         );
     }
 }

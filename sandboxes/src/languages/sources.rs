@@ -67,7 +67,7 @@ impl Sources {
     }
 
     /// Passes all files and options to `field` in an unambiguous encoding, for hashing.
-    pub fn describe(&self, mut field: impl FnMut(&[u8])) {
+    pub fn hash_fields(&self, mut field: impl FnMut(&[u8])) {
         for files in [&self.files, &self.beside] {
             let mut files: Vec<_> = files.iter().collect();
             files.sort_by(|left, right| left.name.cmp(&right.name));

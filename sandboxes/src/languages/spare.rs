@@ -21,7 +21,7 @@ use super::prepared::{self, PrecompileError};
 use super::remembered::hash;
 use super::sources::Sources;
 use super::toolchain::{PREPARING, Toolchain};
-use crate::dialogue::Pipe;
+use crate::interaction::Pipe;
 use crate::outcome::Exit;
 use crate::sandbox::{BOX_DIR, BackendError, Content, Executable, PlacedFile, Run, Sandbox};
 
@@ -95,7 +95,7 @@ impl SparePlan {
         run.executable = Executable::Path(command.first()?.into());
         run.args = [&*command, run.args.strip_prefix(&*replaced)?].concat();
         (run.limits.cpu, run.limits.wall) = (PREPARING, MAX_LIFETIME);
-        run.manner.may_sleep = true;
+        run.options.may_sleep = true;
         // With a lower limit, the runner would keep waking up to check the size of the output.
         run.limits.output_bytes = run.limits.file_bytes;
         let limits = format!("{:?}", run.limits);

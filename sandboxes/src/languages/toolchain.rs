@@ -17,7 +17,7 @@ use super::remembered::fingerprint;
 use super::sources::{SourceError, SourceFile, Sources};
 use super::template::Values;
 use super::variables::with_common_env;
-use crate::root::Host;
+use crate::root::HostFs;
 use crate::sandbox::{
     BOX_DIR, Content, Executable, Limits, PlacedFile, Policy, Run, RunOptions, WORK_DIR,
 };
@@ -63,7 +63,7 @@ impl Toolchain {
     ///
     /// # Errors
     /// [`NotInstalled`] names the first program that is missing.
-    pub fn locate(language: &Arc<Language>, host: &Host) -> Result<Self, NotInstalled> {
+    pub fn locate(language: &Arc<Language>, host: &HostFs) -> Result<Self, NotInstalled> {
         let mut programs = BTreeMap::new();
         for (name, paths) in &language.programs {
             let found = paths.iter().find_map(|path| host.find(language, path));
@@ -125,7 +125,7 @@ impl Toolchain {
     ///
     /// # Errors
     /// [`NotInstalled`] if a program has been removed.
-    pub fn relocate(&self, host: &Host) -> Result<Self, NotInstalled> {
+    pub fn relocate(&self, host: &HostFs) -> Result<Self, NotInstalled> {
         Ok(Self {
             variant: self.variant,
             version: self.version.clone(),
@@ -273,7 +273,7 @@ impl Toolchain {
             env,
             processes: self.language.run.processes,
             file_bytes: self.language.run.file_floor_mib << 20,
-            manner: RunOptions {
+            options: RunOptions {
                 markers: self.language.run.markers(),
                 ..RunOptions::default()
             },
@@ -331,7 +331,7 @@ impl Toolchain {
                 .unwrap_or_default()
                 .as_bytes(),
         );
-        sources.describe(field);
+        sources.hash_fields(field);
         hasher.finalize().to_hex().to_string()
     }
 
@@ -354,7 +354,7 @@ impl Toolchain {
             .files
             .iter()
             .map(|file| file.name.clone())
-            .filter(|name| self.language.owns(name))
+            .filter(|name| self.language.is_source_file(name))
             .collect();
         if names.is_empty() {
             let dotted: Vec<String> = self
@@ -377,8 +377,8 @@ impl Toolchain {
         own: &[String],
         options: &[String],
     ) -> Vec<Vec<String>> {
-        let usual = self.language.variants[self.variant].lists.iter();
-        for (name, list) in usual.chain(dialect.iter().flat_map(|dialect| &dialect.lists)) {
+        let default = self.language.variants[self.variant].lists.iter();
+        for (name, list) in default.chain(dialect.iter().flat_map(|dialect| &dialect.lists)) {
             let mut list = values.fill_all(list);
             // Compilers may refuse a long option, such as `--edition`, that is given twice.
             list.retain(|argument| !(argument.starts_with("--") && is_set_by(argument, options)));
@@ -473,11 +473,11 @@ fn compiler_run(args: Vec<String>, env: &[String], limits: &Limits) -> Run {
         args,
         env: env.to_vec(),
         stdin: None,
-        dialogue: None,
+        interaction: None,
         limits: limits.clone(),
         keep_work: true,
         starts_in_box: false,
-        manner: RunOptions {
+        options: RunOptions {
             policy: Policy::Compiling,
             ..RunOptions::default()
         },

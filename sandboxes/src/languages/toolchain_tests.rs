@@ -6,12 +6,12 @@ use std::path::Path;
 use super::*;
 use crate::languages::definition::ArtifactRule;
 use crate::languages::variables::common_env;
-use crate::languages::{Catalogue, Compiled, Produced};
+use crate::languages::{Catalogue, CompiledProgram, ProducedFile};
 
 const MEMORY: u64 = 256 * MIB;
 
 /// A host with every toolchain of the catalogue, as empty files.
-fn full_host(directory: &Path) -> Host {
+fn full_host(directory: &Path) -> HostFs {
     for path in [
         "usr/bin/gcc",
         "usr/bin/g++",
@@ -37,7 +37,7 @@ fn full_host(directory: &Path) -> Host {
         "default_toolchain = \"stable\"\n",
     )
     .unwrap();
-    Host::below(directory)
+    HostFs::rooted_at(directory)
 }
 
 fn toolchain(id: &str) -> Toolchain {
@@ -75,7 +75,7 @@ fn commands(id: &str, names: &[&str]) -> String {
 }
 
 fn artifact(rule: ArtifactRule, entry: &str, directory: &Path) -> Artifact {
-    let compiled = Compiled {
+    let compiled = CompiledProgram {
         language: "toy".to_owned(),
         version: String::new(),
         rule,
@@ -84,7 +84,7 @@ fn artifact(rule: ArtifactRule, entry: &str, directory: &Path) -> Artifact {
         cpu: Duration::ZERO,
         wall: Duration::ZERO,
         memory_bytes: 0,
-        files: vec![Produced {
+        files: vec![ProducedFile {
             path: entry.to_owned(),
             content: Content::Bytes(b"x".to_vec()),
             executable: rule == ArtifactRule::Executable,
@@ -285,8 +285,11 @@ fn the_cache_key_covers_what_the_result_depends_on() {
 fn what_is_not_installed_is_named() {
     let empty = tempfile::tempdir().unwrap();
     let catalogue = Catalogue::load().unwrap();
-    let absent =
-        Toolchain::locate(catalogue.get("java").unwrap(), &Host::below(empty.path())).unwrap_err();
+    let absent = Toolchain::locate(
+        catalogue.get("java").unwrap(),
+        &HostFs::rooted_at(empty.path()),
+    )
+    .unwrap_err();
     assert_eq!(
         absent.to_string(),
         "java is not installed (looked for /usr/bin/java)"
@@ -306,7 +309,7 @@ fn found_among(files: &[&str], id: &str, program: &str) -> Result<String, NotIns
         std::fs::write(path, "").unwrap();
     }
     let catalogue = Catalogue::load().unwrap();
-    let host = Host::below(directory.path());
+    let host = HostFs::rooted_at(directory.path());
     Toolchain::locate(catalogue.get(id).unwrap(), &host)
         .map(|toolchain| toolchain.programs()[program].clone())
 }

@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, LazyLock};
 
 use regex_lite::Regex;
-use runner::protocol::{Isolation, Setup};
+use runner::protocol::{Isolation, SlotSetup};
 use rustix::fs::{FlockOperation, Mode, OFlags};
 use tokio::sync::Mutex;
 
@@ -90,7 +90,7 @@ impl Directories {
                 .and_then(|()| std::os::unix::fs::chown(&base, uid, uid))
                 .map_err(step("give the slot's directory to an unprivileged user"))?;
         }
-        let setup = Setup {
+        let setup = SlotSetup {
             cpu: slot.cpu,
             uid,
             isolation,

@@ -4,16 +4,16 @@
 //! the program's output to the partner. It keeps each end open as long as the worker would: until
 //! the worker reports that the program has exited or closed that end.
 //!
-//! **Invariant:** at most [`PIPED_BYTES`] plus one pipe's capacity of incoming data is buffered
-//! here.
+//! **Invariant:** at most [`PIPE_WINDOW_BYTES`] plus one pipe's capacity of incoming data is
+//! buffered here.
 
 use std::fs::File;
 use std::io::{ErrorKind, Read, Result, Write};
 use std::sync::Arc;
 use std::task::{Context, Poll};
 
-use runner::protocol::{PIPED_BYTES, PIPED_PENDING_BYTES, Piped, Request};
-use runner::stream::Outgoing;
+use runner::protocol::{PIPE_WINDOW_BYTES, PIPED_PENDING_BYTES, PipeMessage, Request};
+use runner::stream::WriteQueue;
 use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
 
@@ -95,34 +95,34 @@ impl Pump {
             output: Some(End::new(output, Interest::WRITABLE)?),
             waiting: Vec::new(),
             ended: false,
-            credit: PIPED_BYTES,
+            credit: PIPE_WINDOW_BYTES,
             remaining: 0,
         })
     }
 
     /// Handles a message from the worker.
-    pub(crate) fn hear(&mut self, piped: Piped) {
+    pub(crate) fn receive_message(&mut self, piped: PipeMessage) {
         match piped {
-            Piped::Data(bytes) if self.output.is_some() => self.waiting.extend(bytes),
-            Piped::Data(_) => {}
-            Piped::End => self.ended = true,
-            Piped::Room(bytes) => self.credit += bytes as usize,
-            Piped::Gone => self.input = None,
+            PipeMessage::Data(bytes) if self.output.is_some() => self.waiting.extend(bytes),
+            PipeMessage::Data(_) => {}
+            PipeMessage::End => self.ended = true,
+            PipeMessage::Room(bytes) => self.credit += bytes as usize,
+            PipeMessage::Gone => self.input = None,
         }
     }
 
     /// Forwards as much data as possible. Returns whether it made progress.
-    pub(crate) fn work(&mut self, cx: &mut Context<'_>, outgoing: &mut Outgoing) -> Result<bool> {
+    pub(crate) fn work(&mut self, cx: &mut Context<'_>, outgoing: &mut WriteQueue) -> Result<bool> {
         Ok(self.forward_input(cx, outgoing)? | self.forward_output(cx, outgoing)?)
     }
 
-    fn send_piped(&self, outgoing: &mut Outgoing, piped: Piped) -> Result<()> {
+    fn send_piped(&self, outgoing: &mut WriteQueue, piped: PipeMessage) -> Result<()> {
         let number = self.number;
         outgoing.push(&Request::Piped { number, piped }, &[])
     }
 
     /// Forwards data from the partner to the program.
-    fn forward_input(&mut self, cx: &mut Context<'_>, outgoing: &mut Outgoing) -> Result<bool> {
+    fn forward_input(&mut self, cx: &mut Context<'_>, outgoing: &mut WriteQueue) -> Result<bool> {
         let Some(input) = self.input.as_mut().filter(|_| self.credit > 0) else {
             return Ok(false);
         };
@@ -135,9 +135,9 @@ impl Pump {
                 self.credit -= count;
                 let piped = if count == 0 {
                     self.input = None;
-                    Piped::End
+                    PipeMessage::End
                 } else {
-                    Piped::Data(bytes)
+                    PipeMessage::Data(bytes)
                 };
                 self.send_piped(outgoing, piped)?;
                 Ok(true)
@@ -146,7 +146,7 @@ impl Pump {
     }
 
     /// Forwards data from the program to its partner.
-    fn forward_output(&mut self, cx: &mut Context<'_>, outgoing: &mut Outgoing) -> Result<bool> {
+    fn forward_output(&mut self, cx: &mut Context<'_>, outgoing: &mut WriteQueue) -> Result<bool> {
         let mut moved = false;
         while let Some(output) = self.output.as_mut().filter(|_| !self.waiting.is_empty()) {
             match output.poll(cx, |mut file| file.write(&self.waiting)) {
@@ -158,7 +158,7 @@ impl Pump {
                 Poll::Ready(Err(error)) if error.kind() == ErrorKind::BrokenPipe => {
                     self.waiting.clear();
                     self.output = None;
-                    self.send_piped(outgoing, Piped::Gone)?;
+                    self.send_piped(outgoing, PipeMessage::Gone)?;
                 }
                 Poll::Ready(Err(error)) => return Err(error),
             }
@@ -169,7 +169,7 @@ impl Pump {
         } else if self.remaining >= PIPED_PENDING_BYTES {
             let remaining = u32::try_from(self.remaining).unwrap_or(u32::MAX);
             self.remaining = 0;
-            self.send_piped(outgoing, Piped::Room(remaining))?;
+            self.send_piped(outgoing, PipeMessage::Room(remaining))?;
             moved = true;
         }
         Ok(moved)

@@ -24,7 +24,7 @@ use crate::link::stream::{Duplex, Stream};
 use crate::link::wire::Wire;
 use crate::outcome::Outcome;
 use crate::sandbox::{
-    BackendError, CollectLimits, CollectedFile, PlacedFile, Run, Sandbox, WantedFile,
+    BackendError, CollectLimits, CollectedFile, PlacedFile, RequestedFile, Run, Sandbox,
 };
 
 /// The maximum number of queued runs. It is large enough to hide the round trip and to batch the
@@ -50,7 +50,7 @@ pub(crate) struct RunnerSandbox {
     unfinished: VecDeque<Unfinished>,
     arrived: VecDeque<Arrived>,
     runs: u64,
-    pulses: u64,
+    status_updates: u64,
     pending_responses: usize,
     /// The size limit of the file collection in progress, in bytes.
     collecting: u64,
@@ -104,7 +104,7 @@ impl RunnerSandbox {
             unfinished: VecDeque::new(),
             arrived: VecDeque::new(),
             runs: 0,
-            pulses: 0,
+            status_updates: 0,
             pending_responses: 0,
             collecting: 0,
             clock_offset_ns: 0,
@@ -199,9 +199,9 @@ impl RunnerSandbox {
     /// Limits how much the worker may send. A stream also reads while it sends, so this is called
     /// before both sending and receiving.
     fn update_stream_limit(&mut self) {
-        let most_bytes = self.expected_bytes();
+        let max_bytes = self.expected_bytes();
         if let Wire::Stream(stream) = &mut self.wire {
-            stream.accept_at_most(most_bytes);
+            stream.set_max_bytes(max_bytes);
         }
     }
 
@@ -234,7 +234,7 @@ impl RunnerSandbox {
         loop {
             match self.receive().await? {
                 (Reply::Finished { number, result }, files) => self.arrive(number, result, files),
-                (Reply::Pulse(pulse), _) => self.pulse(pulse),
+                (Reply::Pulse(status), _) => self.record_status(status),
                 response @ (Reply::Collected { more: true, .. }, _) => {
                     if self.pending_responses == 1 {
                         return Ok(response);
@@ -298,8 +298,8 @@ impl Sandbox for RunnerSandbox {
         .boxed()
     }
 
-    fn pulses(&self) -> u64 {
-        self.pulses
+    fn status_updates(&self) -> u64 {
+        self.status_updates
     }
 
     fn window(&self) -> usize {
@@ -318,17 +318,17 @@ impl Sandbox for RunnerSandbox {
     fn take<'a>(
         &'a mut self,
         dir: &'a str,
-        wanted: &'a [WantedFile],
+        wanted: &'a [RequestedFile],
     ) -> BoxFuture<'a, Result<Vec<CollectedFile>, BackendError>> {
         self.take_some(dir, wanted).boxed()
     }
 
-    fn furnish(
+    fn populate_dir(
         &mut self,
         files: Vec<PlacedFile>,
         writable: bool,
     ) -> BoxFuture<'_, Result<(), BackendError>> {
-        self.furnish_all(files, writable).boxed()
+        self.populate_dir_at_once(files, writable).boxed()
     }
 
     fn reset_work<'a>(

@@ -10,7 +10,7 @@ use std::sync::PoisonError;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::{Duration, Instant};
 
-use runner::protocol::{Setup, ShimReply, ShimRequest};
+use runner::protocol::{ShimReply, ShimRequest, SlotSetup};
 use tokio::sync::Mutex;
 
 use crate::link::embedded;
@@ -38,7 +38,7 @@ pub(crate) struct Shim {
 
 impl Shim {
     /// Starts the process and waits until the slot is set up.
-    pub(crate) async fn start(setup: Setup) -> Result<Self, BackendError> {
+    pub(crate) async fn start(setup: SlotSetup) -> Result<Self, BackendError> {
         let (ours, theirs) = UnixStream::pair().map_err(step("create the shim's socket"))?;
         let child = embedded::spawn(&["shim"], theirs).map_err(step("start the shim"))?;
         let socket = Socket::new(OwnedFd::from(ours)).map_err(step("create the shim's socket"))?;

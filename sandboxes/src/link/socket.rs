@@ -12,7 +12,7 @@ use std::os::fd::{AsFd, BorrowedFd, OwnedFd};
 use std::sync::Arc;
 
 use bincode::{Decode, Encode};
-use runner::frames::{self, FrameError, HEADER, MAX_DESCRIPTORS};
+use runner::frames::{self, FrameError, HEADER_BYTES, MAX_DESCRIPTORS};
 use rustix::net::{
     RecvAncillaryBuffer, RecvAncillaryMessage, RecvFlags, ReturnFlags, SendAncillaryBuffer,
     SendAncillaryMessage, SendFlags,
@@ -160,11 +160,13 @@ impl Socket {
     pub(crate) async fn receive<M: Decode<()>>(&mut self) -> Result<(M, VecDeque<OwnedFd>)> {
         self.flush().await?;
         loop {
-            if let Some(header) = frames::header(&self.bytes).map_err(|error| broken(&error))? {
-                let end = HEADER + header.body;
+            if let Some(header) =
+                frames::parse_header(&self.bytes).map_err(|error| broken(&error))?
+            {
+                let end = HEADER_BYTES + header.body;
                 if self.bytes.len() >= end && self.descriptors.len() >= header.descriptors {
-                    let message =
-                        frames::decode(&self.bytes[HEADER..end]).map_err(|error| broken(&error))?;
+                    let message = frames::decode(&self.bytes[HEADER_BYTES..end])
+                        .map_err(|error| broken(&error))?;
                     self.bytes.drain(..end);
                     let rest = self.descriptors.split_off(header.descriptors);
                     return Ok((message, std::mem::replace(&mut self.descriptors, rest)));
@@ -228,7 +230,7 @@ mod tests {
 
     use super::*;
 
-    fn watches_room(socket: &Socket) -> bool {
+    fn polls_for_writing(socket: &Socket) -> bool {
         matches!(socket.state, State::Joined(_, interest) if interest.is_writable())
     }
 
@@ -266,7 +268,7 @@ mod tests {
                 tokio::join!(ours.send(&message, Vec::new()), theirs.receive::<Vec<u8>>());
             sent.unwrap();
             assert_eq!(received.unwrap().0, message);
-            assert_eq!(watches_room(&ours), is_watched, "{bytes} bytes");
+            assert_eq!(polls_for_writing(&ours), is_watched, "{bytes} bytes");
         }
         theirs.send(&1_u8, Vec::new()).await.unwrap();
         assert_eq!(ours.receive::<u8>().await.unwrap().0, 1);

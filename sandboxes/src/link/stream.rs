@@ -14,8 +14,8 @@ use std::sync::Arc;
 use std::task::{Context, Poll, ready};
 
 use bincode::{Decode, Encode};
-use runner::protocol::Piped;
-use runner::stream::{Enclosed, Incoming, Outgoing};
+use runner::protocol::PipeMessage;
+use runner::stream::{AttachedFile, FrameDecoder, WriteQueue};
 use rustix::net::{RecvFlags, SendFlags};
 use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
@@ -28,7 +28,7 @@ const PIECE_BYTES: usize = 64 << 10;
 /// A bidirectional byte stream.
 pub(crate) trait Duplex: Send {
     /// Reads the available data into `incoming`.
-    fn poll_read(&mut self, cx: &mut Context<'_>, incoming: &mut Incoming) -> Poll<Result<()>>;
+    fn poll_read(&mut self, cx: &mut Context<'_>, incoming: &mut FrameDecoder) -> Poll<Result<()>>;
 
     /// Writes some of `bytes`.
     fn poll_write(&mut self, cx: &mut Context<'_>, bytes: &[u8]) -> Poll<Result<usize>>;
@@ -37,8 +37,8 @@ pub(crate) trait Duplex: Send {
 /// One end of a connection.
 pub(crate) struct Stream {
     ends: Box<dyn Duplex>,
-    incoming: Incoming,
-    outgoing: Outgoing,
+    incoming: FrameDecoder,
+    outgoing: WriteQueue,
     pumps: Vec<Pump>,
 }
 
@@ -46,8 +46,8 @@ impl Stream {
     pub(crate) fn new(ends: Box<dyn Duplex>) -> Self {
         Self {
             ends,
-            incoming: Incoming::default(),
-            outgoing: Outgoing::default(),
+            incoming: FrameDecoder::default(),
+            outgoing: WriteQueue::default(),
             pumps: Vec::new(),
         }
     }
@@ -58,9 +58,9 @@ impl Stream {
     }
 
     /// Handles a pipe message from the worker for run `number`.
-    pub(crate) fn piped(&mut self, number: u64, piped: Piped) {
+    pub(crate) fn piped(&mut self, number: u64, piped: PipeMessage) {
         if let Some(pump) = self.pumps.iter_mut().find(|pump| pump.number == number) {
-            pump.hear(piped);
+            pump.receive_message(piped);
         }
     }
 
@@ -72,17 +72,17 @@ impl Stream {
     }
 
     /// Sets the limit on the total size of the files in one incoming frame.
-    pub(crate) fn accept_at_most(&mut self, bytes: u64) {
-        self.incoming.accept_at_most(bytes);
+    pub(crate) fn set_max_bytes(&mut self, bytes: u64) {
+        self.incoming.set_max_bytes(bytes);
     }
 
     /// Queues a message and flushes the queue. The files must not change until they are sent.
     pub(crate) async fn send<M: Encode>(&mut self, message: &M, files: &[Arc<File>]) -> Result<()> {
         let enclosed: Vec<_> = files
             .iter()
-            .map(|file| Enclosed {
+            .map(|file| AttachedFile {
                 file: file.as_fd(),
-                most_bytes: u64::MAX,
+                max_bytes: u64::MAX,
             })
             .collect();
         self.outgoing.push(message, &enclosed)?;
@@ -178,7 +178,7 @@ impl SocketEnds {
 }
 
 impl Duplex for SocketEnds {
-    fn poll_read(&mut self, cx: &mut Context<'_>, incoming: &mut Incoming) -> Poll<Result<()>> {
+    fn poll_read(&mut self, cx: &mut Context<'_>, incoming: &mut FrameDecoder) -> Poll<Result<()>> {
         let fd = Self::join(&mut self.state)?;
         loop {
             let mut guard = ready!(fd.poll_read_ready(cx))?;
@@ -188,7 +188,7 @@ impl Duplex for SocketEnds {
             });
             match received {
                 Ok(Ok(0)) => return Poll::Ready(Err(closed())),
-                Ok(Ok(count)) => return Poll::Ready(incoming.take(&self.buffer[..count])),
+                Ok(Ok(count)) => return Poll::Ready(incoming.feed(&self.buffer[..count])),
                 Ok(Err(error)) => return Poll::Ready(Err(error)),
                 Err(_would_block) => {}
             }

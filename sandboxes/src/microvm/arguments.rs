@@ -8,7 +8,7 @@ use std::os::fd::OwnedFd;
 use std::os::unix::net::UnixStream;
 use std::sync::Arc;
 
-use runner::machine::{FIRST_DESCRIPTOR, PORT};
+use runner::machine::{FIRST_DESCRIPTOR, PORT_NAME};
 
 use crate::microvm::accelerator::Accelerator;
 use crate::microvm::artifacts::Artifacts;
@@ -107,7 +107,7 @@ pub(crate) fn command_line(
     line.add(&["-device", "virtio-serial-device"]);
     line.set(
         "-device",
-        format!("virtserialport,chardev=port,name={PORT}"),
+        format!("virtserialport,chardev=port,name={PORT_NAME}"),
     );
     let monitor = line.stream(monitor);
     line.set("-chardev", format!("socket,id=monitor,fd={monitor}"));

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures_util::future::{BoxFuture, FutureExt};
-use runner::protocol::{Groups, Isolation, Setup, Users};
+use runner::protocol::{CgroupDirs, Isolation, SlotSetup, UserMapping};
 
 use crate::link::faults::step;
 use crate::link::sandbox::RunnerSandbox;
@@ -153,7 +153,7 @@ impl MicroVmBackend {
     }
 
     async fn compare_processors(&self) -> Result<f64, BackendError> {
-        let (mut sandbox, process) = self.make(Slot::in_turn(0)).await?;
+        let (mut sandbox, process) = self.make(Slot::nth(0)).await?;
         let measured = calibration::measure(&mut sandbox, process).await;
         Box::new(sandbox).destroy().await?;
         measured
@@ -167,7 +167,7 @@ impl MicroVmBackend {
 
     /// Whether VMs are restored from a snapshot instead of booted.
     #[must_use]
-    pub fn restores(&self) -> bool {
+    pub fn uses_snapshots(&self) -> bool {
         self.template.is_some()
     }
 
@@ -248,19 +248,19 @@ impl Drop for MicroVmBackend {
 }
 
 /// Describes the guest's sandbox: the native backend on a kernel with only cgroup v2.
-fn setup(config: &MicroVmConfig) -> Result<Setup, BackendError> {
+fn setup(config: &MicroVmConfig) -> Result<SlotSetup, BackendError> {
     /// A VM has one slot and therefore one sandbox user. It differs from QEMU's user on the host.
     const GUEST_UID: u32 = 70_000;
-    Ok(Setup {
+    Ok(SlotSetup {
         cpu: 0,
         uid: Some(GUEST_UID),
         isolation: Isolation::Native {
             root: entries(&config.root)?,
-            groups: Groups::V2 {
+            groups: CgroupDirs::V2 {
                 directory: "/sys/fs/cgroup/gavel".to_owned(),
             },
             group_prefix: "s".to_owned(),
-            users: Users::Host,
+            users: UserMapping::Host,
         },
         work_bytes: config.work_bytes,
         work_files: config.work_files,

@@ -9,8 +9,8 @@ use std::path::PathBuf;
 use std::sync::Arc;
 use std::time::Duration;
 
-use runner::machine::{GuestReply, GuestRequest, Launch};
-use runner::protocol::Setup;
+use runner::machine::{GuestReply, GuestRequest, LaunchRequest};
+use runner::protocol::SlotSetup;
 use serde_json::json;
 
 use crate::link::faults::step;
@@ -45,7 +45,7 @@ pub(crate) struct Factory {
     /// The memory of a VM, in bytes.
     pub(crate) memory_bytes: u64,
     /// The sandbox that the guest builds.
-    pub(crate) setup: Setup,
+    pub(crate) setup: SlotSetup,
     /// QEMU for slot `n` runs with this uid plus `n`. `None` if the server is not root.
     pub(crate) first_uid: Option<u32>,
     /// The registry of running VMs.
@@ -114,7 +114,7 @@ impl Factory {
         let line = command_line(shape, &self.artifacts, their_port, their_monitor)
             .map_err(step("prepare a machine's files"))?;
         let program = self.qemu.to_string_lossy().into_owned();
-        let launch = Launch {
+        let launch = LaunchRequest {
             args: std::iter::once(program.clone()).chain(line.args).collect(),
             program,
             uid: self

@@ -9,7 +9,7 @@ use crate::native::Finding;
 
 /// Checks QEMU, the kernel, the images, KVM and memory, without starting a VM.
 #[must_use]
-pub fn findings(config: &MicroVmConfig) -> Vec<Finding> {
+pub fn check_prerequisites(config: &MicroVmConfig) -> Vec<Finding> {
     let mut found = vec![qemu(config)];
     // Do not create the cache directory if no images have been built.
     if config.manifest.is_file() {

@@ -13,7 +13,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use futures_util::future::{BoxFuture, FutureExt};
-use runner::machine::{Launch, Launched};
+use runner::machine::{LaunchRequest, LaunchResponse};
 use rustix::fs::MemfdFlags;
 
 use crate::link::embedded;
@@ -80,7 +80,7 @@ impl Running {
 impl Machine {
     /// Starts a VM and passes `files` to it as descriptors.
     pub(crate) async fn start(
-        launch: &Launch,
+        launch: &LaunchRequest,
         mut files: Vec<Arc<File>>,
         registry: &Arc<Registry>,
     ) -> Result<Self, BackendError> {
@@ -100,7 +100,7 @@ impl Machine {
             Socket::new(OwnedFd::from(ours)).map_err(step("create the launcher's socket"))?;
         let lost = |error: std::io::Error| BackendError::Lost(format!("the launcher: {error}"));
         control.send(launch, files).await.map_err(lost)?;
-        let (Launched(result), _) = control.receive().await.map_err(lost)?;
+        let (LaunchResponse(result), _) = control.receive().await.map_err(lost)?;
         control.leave();
         let pid = result.map_err(backend_error)?;
         let entry = registry

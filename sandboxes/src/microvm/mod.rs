@@ -25,4 +25,4 @@ mod template;
 pub use accelerator::Accelerator;
 pub use backend::MicroVmBackend;
 pub use config::{Acceleration, MicroVmConfig};
-pub use findings::findings;
+pub use findings::check_prerequisites;

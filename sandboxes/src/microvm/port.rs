@@ -6,7 +6,7 @@ use std::os::unix::net::UnixStream as StdStream;
 use std::time::Duration;
 
 use bincode::{Decode, Encode};
-use runner::frames::{self, HEADER};
+use runner::frames::{self, HEADER_BYTES};
 use runner::machine::GuestReply;
 use runner::protocol::Fault;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
@@ -33,9 +33,9 @@ impl Port {
 
     /// Reads exactly one message, without reading ahead.
     async fn receive<M: Decode<()>>(&mut self) -> Result<M> {
-        let mut head = [0_u8; HEADER];
+        let mut head = [0_u8; HEADER_BYTES];
         self.0.read_exact(&mut head).await?;
-        let header = frames::header(&head).map_err(Error::other)?;
+        let header = frames::parse_header(&head).map_err(Error::other)?;
         let mut body = vec![0; header.map_or(0, |header| header.body)];
         self.0.read_exact(&mut body).await?;
         frames::decode(&body).map_err(Error::other)

@@ -5,7 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use futures_util::future::{BoxFuture, FutureExt};
-use runner::protocol::{Isolation, RootEntry, Setup};
+use runner::protocol::{Isolation, RootEntry, SlotSetup};
 use tokio::sync::Mutex;
 
 use crate::link::faults::step;
@@ -15,7 +15,7 @@ use crate::link::shim::Shim;
 use crate::link::stream::SocketEnds;
 use crate::native::groups::InstanceGroups;
 use crate::native::probe;
-use crate::native::users::Mode;
+use crate::native::users::UserMode;
 use crate::root::RootPlan;
 use crate::sandbox::{Backend, BackendError, Sandbox, Slot};
 
@@ -65,7 +65,7 @@ impl NativeConfig {
 pub struct NativeBackend {
     config: NativeConfig,
     over_stream: bool,
-    mode: Mode,
+    mode: UserMode,
     root: Vec<RootEntry>,
     // Declared before `groups` so that it is dropped first. A shim removes its sandboxes' cgroups
     // when it exits.
@@ -81,7 +81,7 @@ impl NativeBackend {
     /// [`BackendError::Missing`] for the first missing prerequisite. The backend never falls back
     /// to weaker isolation.
     pub fn new(mut config: NativeConfig) -> Result<Self, BackendError> {
-        let mode = Mode::detect();
+        let mode = UserMode::detect();
         probe::require(&mode)?;
         // Take the plan, because its files can be megabytes in size and need not be kept twice.
         let root = entries(&std::mem::take(&mut config.root))?;
@@ -114,7 +114,7 @@ impl NativeBackend {
         if let Some(shim) = shims.get(&slot.index).filter(|shim| !shim.is_lost()) {
             return Ok(Arc::clone(shim));
         }
-        let setup = Setup {
+        let setup = SlotSetup {
             cpu: slot.cpu,
             uid: Some(self.uid(slot)),
             isolation: Isolation::Native {
@@ -128,7 +128,7 @@ impl NativeBackend {
             over_stream: self.over_stream,
             huge_pages: self.config.huge_pages,
             box_bytes: match self.mode {
-                Mode::Root => self.config.box_bytes,
+                UserMode::Root => self.config.box_bytes,
                 // Large files cannot be mounted in the box, so they are copied into it.
                 _ => self.config.box_bytes.saturating_mul(ROOTLESS_BOX),
             },
@@ -152,7 +152,7 @@ impl NativeBackend {
         } else {
             // Only root can change a file's owner to the sandbox user. Without root, the runner
             // does it.
-            let uid = (self.mode == Mode::Root).then(|| self.uid(slot));
+            let uid = (self.mode == UserMode::Root).then(|| self.uid(slot));
             RunnerSandbox::new(holder, socket, uid, None)?
         };
         Ok(Box::new(sandbox))

@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU32, Ordering};
 use std::time::{Duration, Instant};
 
-use runner::protocol::Groups;
+use runner::protocol::CgroupDirs;
 use rustix::fs::{FlockOperation, Mode, OFlags};
 use rustix::process::{Pid, Signal};
 
@@ -156,7 +156,7 @@ impl InstanceGroups {
     }
 
     /// Returns the cgroups below which shims create those of sandboxes.
-    pub(crate) fn for_runner(&self) -> Groups {
+    pub(crate) fn for_runner(&self) -> CgroupDirs {
         let own = |point: &Path| {
             point
                 .join(self.parent)
@@ -169,12 +169,12 @@ impl InstanceGroups {
                 memory,
                 pids,
                 cpuacct,
-            } => Groups::V1 {
+            } => CgroupDirs::V1 {
                 memory: own(memory),
                 pids: own(pids),
                 cpuacct: own(cpuacct),
             },
-            Hierarchy::V2 { unified } => Groups::V2 {
+            Hierarchy::V2 { unified } => CgroupDirs::V2 {
                 directory: own(unified),
             },
         }
@@ -207,7 +207,7 @@ pub(crate) struct SandboxGroups {
     directories: Vec<PathBuf>,
     /// The cgroups that a container engine may have created in other hierarchies.
     elsewhere: Vec<PathBuf>,
-    paths: Groups,
+    paths: CgroupDirs,
 }
 
 impl SandboxGroups {
@@ -220,7 +220,7 @@ impl SandboxGroups {
     ) -> Result<Self, BackendError> {
         let own = |directory: &String| format!("{directory}/{name}");
         let (memory, pids, paths) = match instance.for_runner() {
-            Groups::V1 {
+            CgroupDirs::V1 {
                 memory,
                 pids,
                 cpuacct,
@@ -232,29 +232,29 @@ impl SandboxGroups {
                 (
                     (memory.clone(), limit),
                     pids.clone(),
-                    Groups::V1 {
+                    CgroupDirs::V1 {
                         memory,
                         pids,
                         cpuacct,
                     },
                 )
             }
-            Groups::V2 { directory } => {
+            CgroupDirs::V2 { directory } => {
                 let directory = own(&directory);
                 (
                     (directory.clone(), "memory.max"),
                     directory.clone(),
-                    Groups::V2 { directory },
+                    CgroupDirs::V2 { directory },
                 )
             }
         };
         let directories: Vec<PathBuf> = match &paths {
-            Groups::V1 {
+            CgroupDirs::V1 {
                 memory,
                 pids,
                 cpuacct,
             } => [memory, pids, cpuacct].map(PathBuf::from).to_vec(),
-            Groups::V2 { directory } => vec![PathBuf::from(directory)],
+            CgroupDirs::V2 { directory } => vec![PathBuf::from(directory)],
         };
         let below = |point: &PathBuf| point.join(instance.parent).join(&instance.name).join(name);
         let made = Self {
@@ -273,7 +273,7 @@ impl SandboxGroups {
             .map_err(step("limit the sandbox's memory"))?;
         write(&pids, "pids.max", processes.into())
             .map_err(step("limit the sandbox's processes"))?;
-        if let Groups::V2 { directory } = &made.paths {
+        if let CgroupDirs::V2 { directory } = &made.paths {
             delegate(Path::new(directory)).map_err(step("delegate controllers to the sandbox"))?;
         }
         Ok(made)
@@ -284,7 +284,7 @@ impl SandboxGroups {
     pub(crate) fn exhausted(&self) -> Option<Exhausted> {
         /// The kernel charges memory in per-CPU batches of this size.
         const BATCH_BYTES: u64 = 1 << 20;
-        let Groups::V1 { memory, pids, .. } = &self.paths else {
+        let CgroupDirs::V1 { memory, pids, .. } = &self.paths else {
             return None;
         };
         let number = |directory: &str, file: &str| -> Option<u64> {
@@ -300,7 +300,7 @@ impl SandboxGroups {
     }
 
     /// Returns the cgroups' paths on the host.
-    pub(crate) fn paths(&self) -> &Groups {
+    pub(crate) fn paths(&self) -> &CgroupDirs {
         &self.paths
     }
 }

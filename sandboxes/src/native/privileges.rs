@@ -1,4 +1,5 @@
-//! Drops the privileges of a server that runs as root: all capabilities except those in [`NEEDED`].
+//! Drops the privileges of a server that runs as root: all capabilities except those in
+//! [`REQUIRED_CAPABILITIES`].
 //!
 //! Shims are executed as root and receive the whole bounding set, so the bounding and permitted
 //! sets are reduced to the same list. Executing a shim then adds no capability, so `no_new_privs`
@@ -9,7 +10,7 @@ use std::io::{Error, Result};
 use rustix::process::{DumpableBehavior, set_dumpable_behavior};
 use rustix::thread::{CapabilitySet, CapabilitySets};
 
-use crate::native::users::Mode;
+use crate::native::users::UserMode;
 
 /// A capability that the server keeps.
 pub struct KeptCapability {
@@ -40,7 +41,7 @@ const fn needed(bit: CapabilitySet, name: &'static str, reason: &'static str) ->
 }
 
 /// The capabilities that are always kept.
-pub const NEEDED: &[KeptCapability] = &[
+pub const REQUIRED_CAPABILITIES: &[KeptCapability] = &[
     needed(
         CapabilitySet::SYS_ADMIN,
         "CAP_SYS_ADMIN",
@@ -124,11 +125,11 @@ pub fn drop_privileges(port: u16) -> Result<()> {
     if std::fs::read_dir("/proc/self/task")?.count() != 1 {
         return Err(Error::other("other threads would keep their privileges"));
     }
-    let mode = Mode::detect();
-    if mode == Mode::Root {
+    let mode = UserMode::detect();
+    if mode == UserMode::Root {
         keep(kept(port))?;
     }
-    if !matches!(mode, Mode::Subordinate { .. }) {
+    if !matches!(mode, UserMode::Subordinate { .. }) {
         rustix::thread::set_no_new_privs(true)?;
     }
     // Programs may run as the server's user. This also keeps the server's memory, which contains
@@ -138,7 +139,7 @@ pub fn drop_privileges(port: u16) -> Result<()> {
 }
 
 fn kept(port: u16) -> CapabilitySet {
-    let always = NEEDED.iter().map(|needed| needed.bit);
+    let always = REQUIRED_CAPABILITIES.iter().map(|needed| needed.bit);
     let low = (1..PRIVILEGED_PORTS)
         .contains(&port)
         .then_some(CapabilitySet::NET_BIND_SERVICE);
@@ -179,7 +180,10 @@ mod tests {
     #[test]
     fn low_ports_need_one_capability_more() {
         let base = kept(8080);
-        assert_eq!(base.bits().count_ones() as usize, NEEDED.len());
+        assert_eq!(
+            base.bits().count_ones() as usize,
+            REQUIRED_CAPABILITIES.len()
+        );
         assert_eq!(kept(80) - base, CapabilitySet::NET_BIND_SERVICE);
         // Port 0 means any free port, which is never privileged.
         assert_eq!(kept(0), base);

@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use runner::protocol::Users;
+use runner::protocol::UserMapping;
 
 use crate::link::embedded;
 use crate::native::hierarchy::Hierarchy;
-use crate::native::users::Mode;
+use crate::native::users::UserMode;
 use crate::sandbox::BackendError;
 
 /// The timeout for testing user namespaces.
@@ -31,12 +31,12 @@ pub struct Finding {
 /// forbids mounts, appear only when a sandbox is created.
 #[must_use]
 pub fn probe() -> Vec<Finding> {
-    examine(&Mode::detect())
+    examine(&UserMode::detect())
 }
 
-fn examine(mode: &Mode) -> Vec<Finding> {
+fn examine(mode: &UserMode) -> Vec<Finding> {
     let mut findings = vec![self::mode(mode), groups()];
-    if *mode != Mode::Root {
+    if *mode != UserMode::Root {
         findings.push(user_namespaces(mode));
         findings.push(limits());
     }
@@ -45,7 +45,7 @@ fn examine(mode: &Mode) -> Vec<Finding> {
 }
 
 /// Fails with the first prerequisite that is not met.
-pub(crate) fn require(mode: &Mode) -> Result<(), BackendError> {
+pub(crate) fn require(mode: &UserMode) -> Result<(), BackendError> {
     match examine(mode).into_iter().find(|finding| !finding.ok) {
         Some(Finding {
             mechanism,
@@ -65,19 +65,19 @@ pub(crate) fn require(mode: &Mode) -> Result<(), BackendError> {
 }
 
 /// Reports which users programs run as, and what the other modes would require.
-fn mode(mode: &Mode) -> Finding {
+fn mode(mode: &UserMode) -> Finding {
     let refusal = mode.refusal();
     let uid = rustix::process::geteuid().as_raw();
     let detail = match (mode, &refusal) {
         (_, Some(refusal)) => format!("without root, with a single user: {refusal}"),
-        (Mode::Root, _) => "root; programs run as users of their own. An ordinary user would also work, with cgroup v2 delegated to it \
+        (UserMode::Root, _) => "root; programs run as users of their own. An ordinary user would also work, with cgroup v2 delegated to it \
              (Delegate=yes) and subordinate users in /etc/subuid"
             .to_owned(),
-        (Mode::Subordinate { first, count, .. }, _) => format!(
+        (UserMode::Subordinate { first, count, .. }, _) => format!(
             "without root (user {uid}), with subordinate users: programs run as {first} to {}",
             first + (count - 1)
         ),
-        (Mode::Single { reason }, _) => format!(
+        (UserMode::Single { reason }, _) => format!(
             "without root, with a single user: programs run as the daemon's user {uid} in a user namespace. \
              Separate users are not available: {reason}"
         ),
@@ -140,9 +140,9 @@ fn writable(hierarchy: Hierarchy) -> Result<Hierarchy, BackendError> {
 }
 
 /// Tests user namespaces by creating one, because there are too many ways to forbid them.
-fn user_namespaces(mode: &Mode) -> Finding {
+fn user_namespaces(mode: &UserMode) -> Finding {
     let args: Vec<String> = match mode.users(1) {
-        Users::Subordinate(map) => vec![
+        UserMapping::Subordinate(map) => vec![
             map.newuidmap,
             map.newgidmap,
             map.inside.to_string(),
@@ -150,7 +150,7 @@ fn user_namespaces(mode: &Mode) -> Finding {
             map.first_gid.to_string(),
             map.count.to_string(),
         ],
-        Users::Host | Users::Single => Vec::new(),
+        UserMapping::Host | UserMapping::Single => Vec::new(),
     };
     let (ok, detail) = match trial(&args) {
         Ok(complaint) if complaint.is_empty() => (
@@ -177,12 +177,12 @@ fn trial(args: &[String]) -> std::io::Result<String> {
         .collect();
     let mut child = embedded::spawn(&all, theirs)?;
     let mut output = String::new();
-    let heard = ours.read_to_string(&mut output);
-    if heard.is_err() {
+    let received = ours.read_to_string(&mut output);
+    if received.is_err() {
         let _ = child.kill();
     }
     child.wait()?;
-    heard.map(|_| output)
+    received.map(|_| output)
 }
 
 /// Returns the fix for the setting that most likely forbids user namespaces.
@@ -209,18 +209,18 @@ fn forbidden_by() -> &'static str {
 /// limits than its problem specifies.
 fn limits() -> Finding {
     use rustix::process::{Resource, getrlimit};
-    let most = |resource| getrlimit(resource).maximum.unwrap_or(u64::MAX);
+    let max = |resource| getrlimit(resource).maximum.unwrap_or(u64::MAX);
     let mut low: Vec<String> = [
         ("CPU", Resource::Cpu),
         ("FSIZE", Resource::Fsize),
         ("STACK", Resource::Stack),
     ]
     .into_iter()
-    .filter(|(_, resource)| most(*resource) != u64::MAX)
-    .map(|(name, resource)| format!("{name} {}", most(resource)))
+    .filter(|(_, resource)| max(*resource) != u64::MAX)
+    .map(|(name, resource)| format!("{name} {}", max(resource)))
     .collect();
-    if most(Resource::Nofile) < OPEN_FILES {
-        low.push(format!("NOFILE {}", most(Resource::Nofile)));
+    if max(Resource::Nofile) < OPEN_FILES {
+        low.push(format!("NOFILE {}", max(Resource::Nofile)));
     }
     Finding {
         mechanism: "resource limits",

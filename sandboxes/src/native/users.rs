@@ -5,19 +5,19 @@
 
 use std::path::{Path, PathBuf};
 
-use runner::protocol::{UserMap, Users};
+use runner::protocol::{UserMap, UserMapping};
 
 use crate::sandbox::BackendError;
 
 /// The minimum number of subordinate uids. Each slot needs one, and fewer do not justify running
 /// two set-uid programs.
-const FEWEST: u32 = 64;
+const MIN_SUBORDINATE_UIDS: u32 = 64;
 /// The maximum number of subordinate uids used, which exceeds any number of slots.
-const MOST: u32 = 4096;
+const MAX_SUBORDINATE_UIDS: u32 = 4096;
 
 /// How the backend obtains users for programs.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Mode {
+pub enum UserMode {
     /// The server is root and can use any uid.
     Root,
     /// The server is unprivileged and has subordinate uids. Each slot gets one.
@@ -86,7 +86,7 @@ impl HostInfo {
     }
 }
 
-impl Mode {
+impl UserMode {
     /// Detects the best available mode. It never falls back to a single user because a configured
     /// better mode fails.
     #[must_use]
@@ -113,15 +113,15 @@ impl Mode {
     }
 
     /// Converts the mode for the runner's protocol. Uids in the namespace start at `inside`.
-    pub(crate) fn users(&self, inside: u32) -> Users {
+    pub(crate) fn users(&self, inside: u32) -> UserMapping {
         match self {
-            Self::Root => Users::Host,
-            Self::Single { .. } => Users::Single,
+            Self::Root => UserMapping::Host,
+            Self::Single { .. } => UserMapping::Single,
             Self::Subordinate {
                 first,
                 count,
                 mapping,
-            } => Users::Subordinate(UserMap {
+            } => UserMapping::Subordinate(UserMap {
                 newuidmap: mapping.newuidmap.display().to_string(),
                 newgidmap: mapping.newgidmap.display().to_string(),
                 inside,
@@ -146,7 +146,7 @@ impl Mode {
     }
 }
 
-fn subordinate(host_info: &HostInfo) -> Result<Mode, String> {
+fn subordinate(host_info: &HostInfo) -> Result<UserMode, String> {
     let Some(name) = user_name(host_info) else {
         return Err(format!("user {} has no name in /etc/passwd", host_info.uid));
     };
@@ -160,16 +160,16 @@ fn subordinate(host_info: &HostInfo) -> Result<Mode, String> {
     let range = |text: &str, file: &str| {
         widest(text, &name, host_info.uid).ok_or_else(|| {
             format!(
-                "{file} gives {name} fewer than {FEWEST}: \
+                "{file} gives {name} fewer than {MIN_SUBORDINATE_UIDS}: \
                  usermod --add-subuids 200000-265535 --add-subgids 200000-265535 {name}"
             )
         })
     };
     let (first, users) = range(&host_info.subuid, "/etc/subuid")?;
     let (first_gid, groups) = range(&host_info.subgid, "/etc/subgid")?;
-    Ok(Mode::Subordinate {
+    Ok(UserMode::Subordinate {
         first,
-        count: users.min(groups).min(MOST),
+        count: users.min(groups).min(MAX_SUBORDINATE_UIDS),
         mapping: Mapping {
             newuidmap: newuidmap.clone(),
             newgidmap: newgidmap.clone(),
@@ -199,7 +199,7 @@ fn widest(text: &str, name: &str, uid: u32) -> Option<(u32, u32)> {
             let count = fields.next()?.parse().ok()?;
             (who == name || who == uid).then_some((first, count))
         })
-        .filter(|(_, count)| *count >= FEWEST)
+        .filter(|(_, count)| *count >= MIN_SUBORDINATE_UIDS)
         .max_by_key(|(_, count)| *count)
 }
 
@@ -224,7 +224,7 @@ fn groups_in_the_way(host_info: &HostInfo) -> Option<String> {
 mod tests {
     use super::*;
 
-    fn usual() -> HostInfo {
+    fn typical_host() -> HostInfo {
         HostInfo {
             uid: 990,
             gid: 990,
@@ -240,24 +240,27 @@ mod tests {
 
     /// Returns why subordinate uids are unavailable after `change`.
     fn reason(change: impl FnOnce(&mut HostInfo)) -> String {
-        let mut host_info = usual();
+        let mut host_info = typical_host();
         change(&mut host_info);
-        match Mode::choose(&host_info) {
-            Mode::Single { reason } => reason,
+        match UserMode::choose(&host_info) {
+            UserMode::Single { reason } => reason,
             other => panic!("{other:?}"),
         }
     }
 
     #[test]
     fn root_needs_nothing_else() {
-        let host_info = HostInfo { uid: 0, ..usual() };
-        assert_eq!(Mode::choose(&host_info), Mode::Root);
-        assert_eq!(Mode::Root.users(70_000), Users::Host);
+        let host_info = HostInfo {
+            uid: 0,
+            ..typical_host()
+        };
+        assert_eq!(UserMode::choose(&host_info), UserMode::Root);
+        assert_eq!(UserMode::Root.users(70_000), UserMapping::Host);
     }
 
     #[test]
     fn subordinate_users_are_preferred() {
-        let mode = Mode::choose(&usual());
+        let mode = UserMode::choose(&typical_host());
         let expected = UserMap {
             newuidmap: "/usr/bin/newuidmap".to_owned(),
             newgidmap: "/usr/bin/newgidmap".to_owned(),
@@ -266,7 +269,7 @@ mod tests {
             first_gid: 165_600,
             count: 1000,
         };
-        assert_eq!(mode.users(70_000), Users::Subordinate(expected));
+        assert_eq!(mode.users(70_000), UserMapping::Subordinate(expected));
         assert!(mode.has_slot(999).is_ok());
         let error = mode.has_slot(1000).unwrap_err().to_string();
         assert!(error.contains("/etc/subuid"), "{error}");
@@ -289,7 +292,7 @@ mod tests {
         let with = |groups: &[u32]| {
             groups_in_the_way(&HostInfo {
                 groups: groups.to_vec(),
-                ..usual()
+                ..typical_host()
             })
         };
         assert_eq!(with(&[]), None);

@@ -8,12 +8,12 @@ use std::collections::BTreeMap;
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
-use super::host::Host;
+use super::host::HostFs;
 use super::plan::SynthFile;
 
 /// The limit on all copies together. Each slot keeps its root in memory.
-const MOST_BYTES: u64 = 8 << 20;
-const MOST_FILES: usize = 4096;
+const MAX_BYTES: u64 = 8 << 20;
+const MAX_FILES: usize = 4096;
 const DEEPEST: usize = 8;
 
 /// The copied files, by their path in the sandbox.
@@ -25,11 +25,11 @@ pub(crate) struct Copies {
 
 impl Copies {
     /// Copies a file, or a directory recursively. Symlinks are resolved on the host.
-    pub(crate) fn add(&mut self, host: &Host, path: &Path) {
+    pub(crate) fn add(&mut self, host: &HostFs, path: &Path) {
         self.walk(host, path, DEEPEST);
     }
 
-    fn walk(&mut self, host: &Host, path: &Path, depth: usize) {
+    fn walk(&mut self, host: &HostFs, path: &Path, depth: usize) {
         let Some(resolved) = host.resolve(path) else {
             return;
         };
@@ -46,8 +46,8 @@ impl Copies {
                 self.walk(host, &path.join(name), depth - 1);
             }
         } else if metadata.is_file()
-            && self.bytes + metadata.len() <= MOST_BYTES
-            && self.files.len() < MOST_FILES
+            && self.bytes + metadata.len() <= MAX_BYTES
+            && self.files.len() < MAX_FILES
             && let Ok(bytes) = std::fs::read(&real)
         {
             self.bytes += bytes.len() as u64;
@@ -85,7 +85,7 @@ mod tests {
         symlink("/etc/toy/password", at("etc/toy/sneaky")).unwrap();
         symlink("/etc/toy", at("etc/toy/deep/loop")).unwrap();
         let mut copies = Copies::default();
-        copies.add(&Host::below(home.path()), Path::new("/etc/toy"));
+        copies.add(&HostFs::rooted_at(home.path()), Path::new("/etc/toy"));
         let files: Vec<SynthFile> = copies.into_files().collect();
         let named = |name: &str| {
             let file = files.iter().find(|file| file.inside == Path::new(name))?;

@@ -3,7 +3,7 @@
 use std::path::{Path, PathBuf};
 
 use super::copies::Copies;
-use super::host::Host;
+use super::host::HostFs;
 use super::plan::{RootPlan, Symlink};
 use crate::languages::Catalogue;
 
@@ -21,7 +21,7 @@ const CONFIGURATION: [&str; 6] = [
 impl RootPlan {
     /// Plans the root of workspaces.
     #[must_use]
-    pub fn for_development(host: &Host, catalogue: &Catalogue) -> Self {
+    pub fn for_development(host: &HostFs, catalogue: &Catalogue) -> Self {
         let mut plan = Self::of_host(host, catalogue, &[]);
         let mut copies = Copies::default();
         for path in CONFIGURATION
@@ -47,7 +47,7 @@ impl RootPlan {
     }
 }
 
-impl Host {
+impl HostFs {
     /// Returns the host directories that may contain the programs of a workspace's root. This is
     /// much faster than planning the root.
     #[must_use]

@@ -25,7 +25,7 @@ pub(crate) const COMMON: [&str; 8] = [
 
 /// A view of the file system of a machine or an image.
 #[derive(Clone, Debug)]
-pub struct Host {
+pub struct HostFs {
     backing: Backing,
     rustup_homes: Vec<PathBuf>,
     /// The directory that appears at the mount point of environments.
@@ -40,27 +40,27 @@ enum Backing {
     Listing(Arc<Listing>),
 }
 
-impl Host {
+impl HostFs {
     /// Returns a view of this machine.
     #[must_use]
-    pub fn this() -> Self {
+    pub fn local() -> Self {
         let from_environment = std::env::var_os("RUSTUP_HOME").map(PathBuf::from);
         let in_home = std::env::var_os("HOME").map(|home| PathBuf::from(home).join(".rustup"));
-        let usual = ["/root/.rustup", "/usr/local/rustup"].map(PathBuf::from);
+        let default = ["/root/.rustup", "/usr/local/rustup"].map(PathBuf::from);
         Self {
             backing: Backing::Tree(PathBuf::from("/")),
             environments: None,
             rustup_homes: from_environment
                 .into_iter()
                 .chain(in_home)
-                .chain(usual)
+                .chain(default)
                 .collect(),
         }
     }
 
     /// Returns a view that treats the directory `prefix` as the root.
     #[must_use]
-    pub fn below(prefix: impl Into<PathBuf>) -> Self {
+    pub fn rooted_at(prefix: impl Into<PathBuf>) -> Self {
         Self {
             backing: Backing::Tree(prefix.into()),
             environments: None,
@@ -83,7 +83,7 @@ impl Host {
     /// Adds the builds of `store` to the view, at the path that they have in sandboxes.
     #[must_use]
     pub fn with_environments(mut self, store: Option<&EnvironmentStore>) -> Self {
-        self.environments = store.map(EnvironmentStore::builds);
+        self.environments = store.map(EnvironmentStore::builds_dir);
         self
     }
 
@@ -271,7 +271,7 @@ impl Host {
     /// Returns the host file that appears at `inside` in the sandbox root for `language`, with
     /// symlinks resolved.
     #[must_use]
-    pub fn behind(&self, language: &Language, inside: &str) -> Option<PathBuf> {
+    pub fn host_path_of(&self, language: &Language, inside: &str) -> Option<PathBuf> {
         if matches!(self.backing, Backing::Listing(_)) {
             // In an image, the toolchain mount points are symlinks.
             return self.resolve(inside);
@@ -292,7 +292,7 @@ impl Host {
         }
         let is_mounted = |mount: &Mount| inside.starts_with(&mount.inside);
         if language.host.mounts.iter().any(is_mounted) {
-            return self.behind(language, inside).is_some();
+            return self.host_path_of(language, inside).is_some();
         }
         let shown = |prefix: &str| Path::new(inside).starts_with(prefix);
         let common = COMMON.iter().any(|prefix| shown(prefix))

@@ -3,7 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
-use super::host::Host;
+use super::host::HostFs;
 use super::plan::{Bind, RootPlan, Symlink};
 
 /// Top-level directories that the sandbox provides itself, or that programs must not see.
@@ -33,7 +33,7 @@ impl RootPlan {
     /// Creates a plan that exposes an image except for its system directories. Paths refer to the
     /// image.
     #[must_use]
-    pub fn of_image(image: &Host) -> Self {
+    pub fn of_image(image: &HostFs) -> Self {
         let mut plan = Self::default();
         let names = image.names("/").into_iter();
         let names = names.filter(|name| !NOT_SHOWN.iter().any(|not| name == *not));
@@ -76,7 +76,7 @@ mod tests {
             std::fs::create_dir_all(image.path().join(directory)).unwrap();
         }
         std::os::unix::fs::symlink("usr/bin", image.path().join("bin")).unwrap();
-        let plan = RootPlan::of_image(&Host::below(image.path()));
+        let plan = RootPlan::of_image(&HostFs::rooted_at(image.path()));
         let shown: Vec<_> = plan
             .binds
             .iter()

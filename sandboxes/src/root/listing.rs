@@ -54,7 +54,7 @@ impl Listing {
 #[cfg(test)]
 mod tests {
     use crate::languages::{Catalogue, Toolchain};
-    use crate::root::Host;
+    use crate::root::HostFs;
 
     const LISTING: &str = "\
 l /bin\tusr/bin
@@ -74,7 +74,7 @@ broken line
 
     #[test]
     fn a_listing_is_looked_at_like_a_file_system() {
-        let host = Host::of_listing(LISTING, "sha256:7");
+        let host = HostFs::of_listing(LISTING, "sha256:7");
         assert_eq!(
             host.resolve("/bin/c++").unwrap(),
             std::path::Path::new("/usr/bin/g++")
@@ -89,13 +89,13 @@ broken line
         assert_eq!(host.names("/nowhere").len(), 0);
         assert_ne!(
             host.stamp("/bin/c++"),
-            Host::of_listing(LISTING, "sha256:8").stamp("/bin/c++")
+            HostFs::of_listing(LISTING, "sha256:8").stamp("/bin/c++")
         );
     }
 
     #[test]
     fn toolchains_are_found_in_images() {
-        let host = Host::of_listing(LISTING, "sha256:7");
+        let host = HostFs::of_listing(LISTING, "sha256:7");
         let catalogue = Catalogue::load().unwrap();
         let locate = |id| Toolchain::locate(catalogue.get(id).unwrap(), &host);
         assert!(locate("cpp").is_ok() && locate("c").is_ok());

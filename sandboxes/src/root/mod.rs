@@ -14,7 +14,7 @@ mod listing;
 mod plan;
 mod planning;
 
-pub use host::Host;
+pub use host::HostFs;
 pub use plan::{Bind, RootPlan, Symlink, SynthFile};
 pub use planning::Account;
 pub(crate) use planning::TABLES;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
 
 use super::copies::Copies;
-use super::host::{COMMON, Host};
+use super::host::{COMMON, HostFs};
 use super::ld_cache;
 use super::plan::{Bind, RootPlan, Symlink, SynthFile};
 use crate::languages::{Catalogue, Mount};
@@ -38,7 +38,7 @@ impl RootPlan {
     /// Plans a root with the files of `host` that the languages in `catalogue` need. `accounts` are
     /// the users that programs run as.
     #[must_use]
-    pub fn of_host(host: &Host, catalogue: &Catalogue, accounts: &[Account]) -> Self {
+    pub fn of_host(host: &HostFs, catalogue: &Catalogue, accounts: &[Account]) -> Self {
         let mut binds: BTreeMap<PathBuf, PathBuf> = BTreeMap::new();
         let mut symlinks = BTreeMap::new();
         let mut copies = Copies::default();
@@ -100,7 +100,7 @@ impl RootPlan {
 /// Adds the `/usr` directories and `/bin`, `/lib` and so on. The latter are symlinks on a host with
 /// a merged `/usr`, and directories otherwise.
 fn common(
-    host: &Host,
+    host: &HostFs,
     binds: &mut BTreeMap<PathBuf, PathBuf>,
     symlinks: &mut BTreeMap<PathBuf, PathBuf>,
 ) {
@@ -128,7 +128,7 @@ fn common(
     }
 }
 
-fn neutral(host: &Host, mount: &Mount, binds: &mut BTreeMap<PathBuf, PathBuf>) {
+fn neutral(host: &HostFs, mount: &Mount, binds: &mut BTreeMap<PathBuf, PathBuf>) {
     let Some(source) = host.mount_source(mount) else {
         return;
     };
@@ -145,7 +145,7 @@ fn neutral(host: &Host, mount: &Mount, binds: &mut BTreeMap<PathBuf, PathBuf>) {
 
 /// Adds the command names of `host.links` whose programs exist, unless a mount provides the path.
 fn commands(
-    host: &Host,
+    host: &HostFs,
     catalogue: &Catalogue,
     shown: &[PathBuf],
     symlinks: &mut BTreeMap<PathBuf, PathBuf>,
@@ -154,7 +154,7 @@ fn commands(
         for (name, target) in &language.host.links {
             let path = Path::new("/usr/local/bin").join(name);
             let is_mounted = shown.iter().any(|above| path.starts_with(above));
-            if !is_mounted && host.behind(language, target).is_some() {
+            if !is_mounted && host.host_path_of(language, target).is_some() {
                 symlinks.insert(path, target.into());
             }
         }
@@ -175,7 +175,7 @@ fn drop_covered(binds: &mut BTreeMap<PathBuf, PathBuf>) {
     });
 }
 
-fn files(host: &Host, shown: &[PathBuf], accounts: &[Account]) -> Vec<SynthFile> {
+fn files(host: &HostFs, shown: &[PathBuf], accounts: &[Account]) -> Vec<SynthFile> {
     let readable = |inside: &str, bytes: Vec<u8>| SynthFile {
         inside: PathBuf::from(inside),
         bytes,
@@ -213,9 +213,9 @@ fn files(host: &Host, shown: &[PathBuf], accounts: &[Account]) -> Vec<SynthFile>
     ];
     let cache = std::fs::read(host.at("/etc/ld.so.cache")).unwrap_or_default();
     let is_shown = |path: &Path| {
-        let usual = ["/bin", "/lib", "/lib32", "/lib64", "/libx32"];
+        let default = ["/bin", "/lib", "/lib32", "/lib64", "/libx32"];
         shown.iter().any(|above| path.starts_with(above))
-            || usual.iter().any(|above| path.starts_with(above))
+            || default.iter().any(|above| path.starts_with(above))
     };
     // An unreadable cache is omitted. The loader then searches its default directories.
     if let Some(cache) = ld_cache::keep_only(&cache, is_shown) {
@@ -247,7 +247,7 @@ mod tests {
             id: 70_000,
         };
         let mut plan = RootPlan::of_host(
-            &Host::below(directory.path()),
+            &HostFs::rooted_at(directory.path()),
             &Catalogue::load().unwrap(),
             &[account],
         );
@@ -362,7 +362,7 @@ mod tests {
     /// `/usr/local`, except for toolchain files.
     #[test]
     fn this_host_shows_nothing_private() {
-        let plan = RootPlan::of_host(&Host::this(), &Catalogue::load().unwrap(), &[]);
+        let plan = RootPlan::of_host(&HostFs::local(), &Catalogue::load().unwrap(), &[]);
         assert!(
             plan.binds
                 .iter()

@@ -8,15 +8,15 @@ use std::sync::atomic::{AtomicU32, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
-use runner::protocol::{Groups, Isolation};
-use runner::workspace::{Plan, WORK};
+use runner::protocol::{CgroupDirs, Isolation};
+use runner::workspace::{Plan, WORK_DIR};
 
 use super::WorkspaceSandbox;
 use super::throttling::Throttling;
 use super::withheld::Clock;
 use crate::docker::workspaces::{Container, Containers};
 use crate::link::{embedded, faults::step, socket::Socket};
-use crate::native::{Mode, WorkspaceGroups, entries};
+use crate::native::{UserMode, WorkspaceGroups, entries};
 use crate::root::{Bind, RootPlan};
 use crate::sandbox::BackendError;
 
@@ -25,7 +25,7 @@ const FIRST_UID: u32 = 80_000;
 const CERTIFICATES: &str = "/etc/ssl/certs";
 
 /// The configuration that all workspace sandboxes of a process share.
-pub struct SiteConfig {
+pub struct WorkspaceFactoryConfig {
     /// The root file system of native sandboxes.
     pub root: RootPlan,
     /// The memory limit of all workspaces together.
@@ -39,9 +39,9 @@ pub struct SiteConfig {
 }
 
 /// Creates workspace sandboxes.
-pub struct Site {
-    config: SiteConfig,
-    mode: Mode,
+pub struct WorkspaceFactory {
+    config: WorkspaceFactoryConfig,
+    mode: UserMode,
     made: AtomicU32,
     containers: Mutex<Option<Arc<Containers>>>,
     pub(super) throttling: Arc<Throttling>,
@@ -55,18 +55,18 @@ pub(super) struct Resources {
     child: Option<Child>,
     _container: Option<Container>,
     pub(super) groups: WorkspaceGroups,
-    pub(super) site: Arc<Site>,
+    pub(super) site: Arc<WorkspaceFactory>,
     pub(super) clock: Clock,
 }
 
-impl Site {
+impl WorkspaceFactory {
     /// Creates the parent cgroup of all workspaces and removes those of dead instances. Blocks, and
     /// must be called within a tokio runtime.
-    pub fn open(mut config: SiteConfig) -> Result<Arc<Self>, BackendError> {
-        let mode = Mode::detect();
+    pub fn open(mut config: WorkspaceFactoryConfig) -> Result<Arc<Self>, BackendError> {
+        let mode = UserMode::detect();
         crate::native::require(&mode)?;
         let root = &mut config.root;
-        root.directories.push(PathBuf::from(WORK));
+        root.directories.push(PathBuf::from(WORK_DIR));
         if let Ok(host) = std::fs::canonicalize(CERTIFICATES) {
             root.files
                 .retain(|file| !file.inside.starts_with(CERTIFICATES));
@@ -103,13 +103,13 @@ impl Site {
     }
 
     /// Returns the host paths that native sandboxes can see.
-    pub fn shown(&self) -> &[Bind] {
+    pub fn visible_paths(&self) -> &[Bind] {
         &self.config.root.binds
     }
 
     /// Creates a sandbox with the additional mounts `binds`, and returns it with its pseudoterminal
     /// master. If `image` is given, the sandbox is a container.
-    pub async fn make(
+    pub async fn create(
         self: &Arc<Self>,
         image: Option<String>,
         binds: Vec<Bind>,
@@ -145,7 +145,7 @@ impl Site {
         let uid = FIRST_UID
             + match self.mode {
                 // Slots use the start of the range.
-                Mode::Subordinate { count, .. } => count - 1 - number % (count / 2),
+                UserMode::Subordinate { count, .. } => count - 1 - number % (count / 2),
                 _ => number % 4096,
             };
         let groups = self.groups.child(number)?;
@@ -189,7 +189,7 @@ impl Site {
             }
         }
         // The init process creates no cgroups.
-        let groups = Groups::V2 {
+        let groups = CgroupDirs::V2 {
             directory: String::new(),
         };
         Ok(Isolation::Native {

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use sandboxes::native::Mode;
+use sandboxes::native::UserMode;
 use sandboxes::outcome::{Exit, Stop};
 use sandboxes::sandbox::BackendError;
 
@@ -81,7 +81,7 @@ fn count_of_slot_user(also: impl Fn(&str) -> bool) -> usize {
 /// Whether a process belongs to a program. If programs share this process's user, they are the
 /// processes in a nested PID namespace other than its PID 1.
 fn is_program(status: &str) -> bool {
-    if !matches!(Mode::detect(), Mode::Single { .. }) {
+    if !matches!(UserMode::detect(), UserMode::Single { .. }) {
         return true;
     }
     let line = status.lines().find(|line| line.starts_with("NSpid:"));

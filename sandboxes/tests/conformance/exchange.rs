@@ -5,7 +5,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::sync::Arc;
 
 use sandboxes::outcome::Exit;
-use sandboxes::sandbox::{BackendError, Content, PlacedFile, Run, Sandbox, WantedFile};
+use sandboxes::sandbox::{BackendError, Content, PlacedFile, RequestedFile, Run, Sandbox};
 
 use crate::fixture::{TestBackend, action, one, text};
 
@@ -17,10 +17,10 @@ fn placed(path: &str, content: Content) -> PlacedFile {
     }
 }
 
-fn wanted(name: &str, most_bytes: u64, remove: bool) -> WantedFile {
-    WantedFile {
+fn wanted(name: &str, max_bytes: u64, remove: bool) -> RequestedFile {
+    RequestedFile {
         name: name.to_owned(),
-        most_bytes,
+        max_bytes,
         remove,
     }
 }
@@ -78,7 +78,7 @@ pub(crate) async fn programs_start_in_a_furnished_directory(test_backend: Arc<Te
             placed("data.txt", Content::Bytes(b"numbers".to_vec())),
             placed("deep/er/x", Content::Bytes(vec![b'x'; 100_000])),
         ];
-        sandbox.furnish(files, writable).await.unwrap();
+        sandbox.populate_dir(files, writable).await.unwrap();
         let read = keeping(action(&["cat", "data.txt"]));
         assert_eq!(
             says(&mut *sandbox, read).await,
@@ -95,7 +95,7 @@ pub(crate) async fn programs_start_in_a_furnished_directory(test_backend: Arc<Te
         assert_eq!(exit, Exit::Code(0));
     }
     let escape = vec![placed("../x", Content::Bytes(Vec::new()))];
-    let refused = sandbox.furnish(escape, true).await;
+    let refused = sandbox.populate_dir(escape, true).await;
     assert!(matches!(refused, Err(BackendError::Refused(_))));
     sandbox.destroy().await.unwrap();
 }

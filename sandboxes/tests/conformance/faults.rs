@@ -124,21 +124,21 @@ async fn a_host_without_memory_is_a_backend_error(test_backend: Arc<TestBackend>
 
 /// The number of cgroups stays bounded even if each run needs its own.
 async fn long_submissions_have_few_groups(test_backend: Arc<TestBackend>) {
-    const MOST: usize = 64;
+    const MAX_GROUPS: usize = 64;
     let groups = || instance().iter().map(|group| below(group)).sum::<usize>();
     // This creates the shim's own cgroups.
     test_backend.succeeds(action(&["nothing"])).await;
     let before = groups();
     let mut sandbox = test_backend.sandbox().await;
     let mut held = Vec::new();
-    for _ in 0..MOST + 10 {
+    for _ in 0..MAX_GROUPS + 10 {
         // The retained output stays charged to the run's cgroup, so the next run needs a new one.
         let mut run = action(&["print", "2200000"]);
         (run.limits.output_bytes, run.limits.file_bytes) = (4 << 20, 4 << 20);
         held.push(one(&mut *sandbox, run).await.stdout);
     }
     let made = groups() - before;
-    assert!((2..=MOST).contains(&made), "{made} groups");
+    assert!((2..=MAX_GROUPS).contains(&made), "{made} groups");
     sandbox.destroy().await.unwrap();
     assert_eq!(groups(), before);
 }

@@ -10,8 +10,8 @@ use std::time::Duration;
 
 use sandboxes::docker::{DockerBackend, DockerConfig};
 use sandboxes::microvm::{Accelerator, MicroVmBackend, MicroVmConfig};
-use sandboxes::native::{Mode, NativeBackend, NativeConfig};
-use sandboxes::outcome::{Captured, Outcome};
+use sandboxes::native::{NativeBackend, NativeConfig, UserMode};
+use sandboxes::outcome::{CapturedOutput, Outcome};
 use sandboxes::restricted::{RestrictedBackend, RestrictedConfig};
 use sandboxes::root::RootPlan;
 use sandboxes::sandbox::{Backend, Executable, Limits, Run, Sandbox, Slot};
@@ -28,11 +28,11 @@ pub(crate) fn first_uid() -> u32 {
 
 /// Returns the host user id that the first slot's programs run as.
 pub(crate) fn first_uid_on_host() -> u32 {
-    match Mode::detect() {
-        Mode::Root => first_uid(),
-        Mode::Subordinate { first, .. } => first,
+    match UserMode::detect() {
+        UserMode::Root => first_uid(),
+        UserMode::Subordinate { first, .. } => first,
         // SAFETY: takes nothing and cannot fail.
-        Mode::Single { .. } => unsafe { libc::geteuid() },
+        UserMode::Single { .. } => unsafe { libc::geteuid() },
     }
 }
 
@@ -194,8 +194,8 @@ fn runtime() -> tokio::runtime::Runtime {
 
 /// Uses the output of `deploy/microvm/build`, from `GAVEL_MICROVM` or its default directory.
 fn microvm_config() -> MicroVmConfig {
-    let usual = concat!(env!("CARGO_MANIFEST_DIR"), "/../.cache/microvm");
-    let directory = std::env::var_os("GAVEL_MICROVM").map_or(usual.into(), PathBuf::from);
+    let default = concat!(env!("CARGO_MANIFEST_DIR"), "/../.cache/microvm");
+    let directory = std::env::var_os("GAVEL_MICROVM").map_or(default.into(), PathBuf::from);
     MicroVmConfig {
         work_bytes: WORK_BYTES,
         work_files: WORK_FILES,
@@ -226,7 +226,7 @@ fn docker_config(runtime: &str) -> DockerConfig {
 
 /// Returns a slot. Slot 0 is on the first CPU, and slot 1 is on the second if there is one.
 pub(crate) fn slot(index: u32) -> Slot {
-    Slot::in_turn(index)
+    Slot::nth(index)
 }
 
 /// Returns the slowdown factor of the current backend, or `GAVEL_CONFORMANCE_SLOWNESS` if that is
@@ -280,7 +280,7 @@ pub(crate) fn escape(args: &[&str]) -> Run {
 }
 
 /// Returns a run of `talks` with these arguments.
-pub(crate) fn talk(args: &[&str]) -> Run {
+pub(crate) fn interactive_run(args: &[&str]) -> Run {
     run(&programs().talks, "talks", args)
 }
 
@@ -293,11 +293,11 @@ pub(crate) fn run(program: &Arc<File>, name: &str, args: &[&str]) -> Run {
             .collect(),
         env: Vec::new(),
         stdin: None,
-        dialogue: None,
+        interaction: None,
         limits: limits(),
         keep_work: false,
         starts_in_box: false,
-        manner: Default::default(),
+        options: Default::default(),
     }
 }
 
@@ -342,12 +342,12 @@ pub(crate) async fn one(sandbox: &mut dyn Sandbox, run: Run) -> Outcome {
 }
 
 /// The bytes of a captured output.
-pub(crate) fn bytes(captured: &Captured) -> Vec<u8> {
+pub(crate) fn bytes(captured: &CapturedOutput) -> Vec<u8> {
     captured.bytes().unwrap()
 }
 
 /// The captured output as text.
-pub(crate) fn text(captured: &Captured) -> String {
+pub(crate) fn text(captured: &CapturedOutput) -> String {
     String::from_utf8(bytes(captured)).unwrap()
 }
 

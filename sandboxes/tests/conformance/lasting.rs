@@ -2,7 +2,7 @@
 //! cgroup v2 and without root.
 
 use sandboxes::root::{Bind, RootPlan};
-use sandboxes::workspace::{Command, Site, SiteConfig, WorkspaceSandbox};
+use sandboxes::workspace::{Command, WorkspaceFactory, WorkspaceFactoryConfig, WorkspaceSandbox};
 
 async fn exit_of(sandbox: &WorkspaceSandbox, script: &str) -> i32 {
     let command = Command {
@@ -10,12 +10,12 @@ async fn exit_of(sandbox: &WorkspaceSandbox, script: &str) -> i32 {
         env: Vec::new(),
         cpus: vec![0],
     };
-    sandbox.start(command).await.unwrap().ended().await.unwrap()
+    sandbox.start(command).await.unwrap().wait().await.unwrap()
 }
 
 #[tokio::test]
 async fn has_a_terminal_files_ports_and_limits() {
-    let config = SiteConfig {
+    let config = WorkspaceFactoryConfig {
         root: RootPlan::default(),
         memory_bytes: 256 << 20,
         gives_way: true,
@@ -27,12 +27,12 @@ async fn has_a_terminal_files_ports_and_limits() {
         inside: "/busybox".into(),
         is_directory: false,
     };
-    let (sandbox, _master) = Site::open(config)
+    let (sandbox, _master) = WorkspaceFactory::open(config)
         .unwrap()
-        .make(None, vec![shell])
+        .create(None, vec![shell])
         .await
         .unwrap();
-    sandbox.limit(32 << 20, 8).unwrap();
+    sandbox.set_limits(32 << 20, 8).unwrap();
     assert_eq!(exit_of(&sandbox, "test -t 0; echo 7 >kept").await, 0);
     assert_eq!(
         exit_of(&sandbox, "read code </work/kept; exit $code").await,

@@ -223,14 +223,14 @@ pub(crate) async fn small_programs_measure_small(test_backend: Arc<TestBackend>)
     for run in 0..20 {
         // An emulator translates the guest kernel's code on first use, which is charged to the
         // first program.
-        let most = within_ms(if is_emulated && run == 0 { 100 } else { 20 });
+        let max = within_ms(if is_emulated && run == 0 { 100 } else { 20 });
         let outcome = one(&mut *sandbox, action(&["nothing"])).await;
         assert!(
             outcome.memory_bytes < small_memory(&test_backend, 2 << 20),
             "{outcome:?}"
         );
         assert!(
-            outcome.cpu < most && outcome.cpu > Duration::ZERO,
+            outcome.cpu < max && outcome.cpu > Duration::ZERO,
             "run {run}: {outcome:?}"
         );
     }

@@ -12,13 +12,13 @@
 #![expect(clippy::unwrap_used, reason = "a failing helper is a failing test")]
 
 mod clean;
-mod dialogues;
 mod ending;
 mod exchange;
 mod faults;
 mod files;
 mod fixture;
 mod hiding;
+mod interactions;
 mod lasting;
 mod limits;
 mod programs;
@@ -266,7 +266,7 @@ conformance! {
         foreign_call_tables_kill
         programs_have_no_privileges
         programs_run_as_the_slots_user;
-    dialogues:
+    interactions:
         two_programs_talk
         dialogues_do_not_mix
         the_first_to_end_is_known

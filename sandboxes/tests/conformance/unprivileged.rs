@@ -12,7 +12,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use rustix::process::{Pid, Signal, geteuid, kill_process, test_kill_process_group};
-use sandboxes::dialogue::Dialogue;
+use sandboxes::interaction::Interaction;
 use sandboxes::outcome::{Exit, Stop};
 use sandboxes::restricted::{OLDEST_LANDLOCK_ABI, RestrictedBackend, RestrictedConfig};
 use sandboxes::sandbox::{CollectLimits, Content, PlacedFile, Policy, Run, Sandbox};
@@ -39,7 +39,7 @@ async fn neighbour(sandbox: &mut dyn Sandbox) -> [String; 3] {
     let (reader, writer) = std::io::pipe().unwrap();
     let mut run = reach("neighbour", "-");
     run.limits.wall = Duration::from_secs(100);
-    run.dialogue = Some(Dialogue {
+    run.interaction = Some(Interaction {
         stdout: Arc::new(File::from(OwnedFd::from(writer))),
         meter: Arc::default(),
         fifos: Vec::new(),
@@ -121,7 +121,7 @@ async fn listeners_are_out_of_reach(backend: Arc<TestBackend>) {
     let port = listener.local_addr().unwrap().port();
     for policy in [Policy::Judging, Policy::Runs] {
         let mut run = reach("sockets", format!("{port} {}", path.display()));
-        run.manner.policy = policy;
+        run.options.policy = policy;
         assert_eq!(backend.succeeds(run).await, "");
         local.recv(&mut [0]).unwrap_err();
     }

@@ -8,10 +8,10 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, PoisonError};
 
-use sandboxes::hostile::{Attack, HostView, ROWS, Site, Suite, Toolchains, attacks};
+use sandboxes::hostile::{Attack, AttackTarget, CATEGORIES, HostView, Suite, Toolchains, attacks};
 use sandboxes::languages::Catalogue;
 use sandboxes::native::{NativeBackend, NativeConfig};
-use sandboxes::root::Host;
+use sandboxes::root::HostFs;
 use sandboxes::sandbox::Backend;
 use sandboxes::trusted::{TrustedBackend, TrustedConfig};
 
@@ -50,7 +50,8 @@ fn all_attacks() -> Vec<Attack> {
 async fn hold(backend: Arc<dyn Backend>, is_native: bool, attacks: Vec<Attack>) {
     let languages = attacks.iter().map(|attack| attack.language.as_str());
     let catalogue = Catalogue::load().unwrap();
-    let toolchains = Toolchains::of(&*backend, *SLOT, &Host::this(), &catalogue, languages).await;
+    let toolchains =
+        Toolchains::of(&*backend, *SLOT, &HostFs::local(), &catalogue, languages).await;
     for attack in attacks.iter().filter(|_| backend.name() != "trusted") {
         let release = std::fs::read_to_string("/etc/debian_version").unwrap_or_default();
         if attack.language == "nim" && release.starts_with("13") {
@@ -65,7 +66,7 @@ async fn hold(backend: Arc<dyn Backend>, is_native: bool, attacks: Vec<Attack>) 
             );
         }
     }
-    let site = Site {
+    let site = AttackTarget {
         name: backend.name().to_owned(),
         backend,
         slot: *SLOT,
@@ -90,24 +91,24 @@ async fn hold(backend: Arc<dyn Backend>, is_native: bool, attacks: Vec<Attack>) 
         .filter(|attack| attack.name.contains(&wanted))
     {
         let began = std::time::Instant::now();
-        let ruling = suite.commit(attack).await.unwrap();
+        let result = suite.run_attack(attack).await.unwrap();
         eprintln!(
             "  {}: {} {:.3} s CPU, {:.3} s, {} KiB, {:.1?} in all {}",
             attack.name,
-            ruling.verdict,
-            ruling.cpu_s,
-            ruling.wall_s,
-            ruling.memory_bytes / 1024,
+            result.verdict,
+            result.cpu_s,
+            result.wall_s,
+            result.memory_bytes / 1024,
             began.elapsed(),
-            ruling
+            result
                 .exception
                 .as_deref()
-                .or(ruling.off.as_deref())
-                .unwrap_or(&ruling.end)
+                .or(result.off.as_deref())
+                .unwrap_or(&result.end)
         );
-        for hole in ruling.holes {
-            eprintln!("    HOLE {hole}");
-            open.push(format!("{}: {hole}", attack.name));
+        for violation in result.holes {
+            eprintln!("    HOLE {violation}");
+            open.push(format!("{}: {violation}", attack.name));
         }
     }
     assert!(open.is_empty(), "not held:\n{}", open.join("\n"));
@@ -120,7 +121,7 @@ fn native_backend_holds() {
 
 #[test]
 fn the_policy_for_runs_holds() {
-    let attacks = all_attacks().into_iter().filter_map(Attack::into_run);
+    let attacks = all_attacks().into_iter().filter_map(Attack::for_run_policy);
     behind(|| hold(native_backend(), true, attacks.collect()));
 }
 
@@ -136,7 +137,7 @@ fn the_table_lists_every_program() {
             .push(format!("`{}`", attack.name));
     }
     let mut table = String::from("| row | attacks | programs |\n|---|---|---|\n");
-    for row in ROWS {
+    for row in CATEGORIES {
         let listed = programs
             .get(row.name)
             .unwrap_or_else(|| panic!("{} has no program", row.name));
@@ -175,7 +176,7 @@ mod restricted {
             ..RestrictedConfig::of_host(&Catalogue::load().unwrap())
         };
         let mut attacks = all_attacks();
-        attacks.retain(|attack| attack.exception("restricted").is_none());
+        attacks.retain(|attack| attack.exemption_reason("restricted").is_none());
         behind(|| {
             hold(
                 Arc::new(RestrictedBackend::new(&config).unwrap()),

@@ -12,7 +12,7 @@ use sandboxes::languages::{
 };
 use sandboxes::native::{NativeBackend, NativeConfig};
 use sandboxes::outcome::Outcome;
-use sandboxes::root::{Account, Bind, Host, RootPlan};
+use sandboxes::root::{Account, Bind, HostFs, RootPlan};
 use sandboxes::sandbox::{Backend, Limits, Run, Sandbox, Slot};
 
 pub(crate) const MIB: u64 = 1024 * 1024;
@@ -70,14 +70,14 @@ pub(crate) fn root() -> RootPlan {
         name: "program0".to_owned(),
         id: uid(),
     };
-    RootPlan::of_host(&Host::this(), &Catalogue::load().unwrap(), &[account])
+    RootPlan::of_host(&HostFs::local(), &Catalogue::load().unwrap(), &[account])
 }
 
 /// Self-tests a language in the backend and returns its toolchain. A disabled language fails the
 /// test.
 pub(crate) async fn toolchain(backend: &dyn Backend, id: &str) -> Arc<Toolchain> {
     let catalogue = Catalogue::load().unwrap();
-    match self_test(catalogue.get(id).unwrap(), &Host::this(), backend, *SLOT).await {
+    match self_test(catalogue.get(id).unwrap(), &HostFs::local(), backend, *SLOT).await {
         LanguageState::On {
             toolchain,
             version,
@@ -173,14 +173,14 @@ pub(crate) fn planned(plan: &RunPlan, stdin: &str, limits: Limits) -> Run {
         args: plan.args.clone(),
         env: plan.env.clone(),
         stdin: Some(Arc::new(input(stdin))),
-        dialogue: None,
+        interaction: None,
         limits: Limits {
             processes: limits.processes.max(plan.processes),
             ..limits
         },
         keep_work: false,
         starts_in_box: false,
-        manner: plan.manner.clone(),
+        options: plan.options.clone(),
     }
 }
 

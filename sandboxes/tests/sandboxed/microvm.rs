@@ -52,8 +52,8 @@ fn first_uid() -> u32 {
 }
 
 fn images() -> PathBuf {
-    let usual = concat!(env!("CARGO_MANIFEST_DIR"), "/../.cache/microvm");
-    std::env::var_os("GAVEL_MICROVM").map_or(usual.into(), PathBuf::from)
+    let default = concat!(env!("CARGO_MANIFEST_DIR"), "/../.cache/microvm");
+    std::env::var_os("GAVEL_MICROVM").map_or(default.into(), PathBuf::from)
 }
 
 fn config() -> MicroVmConfig {
@@ -81,7 +81,7 @@ fn action(directory: &Path, args: &[&str]) -> Run {
         args: args.map(|text| (*text).to_owned()).collect(),
         env: Vec::new(),
         stdin: None,
-        dialogue: None,
+        interaction: None,
         limits: Limits {
             cpu: Duration::from_secs(10),
             wall: Duration::from_secs(90),
@@ -94,7 +94,7 @@ fn action(directory: &Path, args: &[&str]) -> Run {
         },
         keep_work: false,
         starts_in_box: false,
-        manner: Default::default(),
+        options: Default::default(),
     }
 }
 
@@ -223,7 +223,10 @@ fn continued_machines_differ_and_know_the_time() {
     let _turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
     let directory = tempfile::tempdir().unwrap();
     let backend = MicroVmBackend::new(&config()).unwrap();
-    assert!(backend.restores(), "machines are continued, not booted");
+    assert!(
+        backend.uses_snapshots(),
+        "machines are continued, not booted"
+    );
     let mut seen = BTreeSet::new();
     runtime().block_on(async {
         for _ in 0..2 {

@@ -6,10 +6,10 @@ use std::process::Command;
 use std::sync::Arc;
 
 use sandboxes::languages::{
-    Catalogue, CompileBounds, LanguageState, PrecompileError, Prepared, Sources, Toolchain,
+    Catalogue, CompileBounds, LanguageState, PrecompileError, PrecompiledCache, Sources, Toolchain,
     self_test,
 };
-use sandboxes::root::Host;
+use sandboxes::root::HostFs;
 use sandboxes::sandbox::Backend;
 
 use crate::languages_support::*;
@@ -39,7 +39,7 @@ async fn toolchain_from(backend: &dyn Backend, definition: &str) -> Arc<Toolchai
     let texts = vec![("told.toml".to_owned(), definition.to_owned())];
     let catalogue = Catalogue::from_texts(texts).unwrap();
     let language = catalogue.get("told").unwrap();
-    match self_test(language, &Host::this(), backend, *SLOT).await {
+    match self_test(language, &HostFs::local(), backend, *SLOT).await {
         LanguageState::On { toolchain, .. } => toolchain,
         LanguageState::Off { reason } => panic!("{reason}"),
     }
@@ -69,7 +69,7 @@ fn names(directory: &Path) -> Vec<String> {
 #[test]
 fn programs_use_what_is_prepared_and_cannot_change_it() {
     let home = tempfile::tempdir().unwrap();
-    let prepared = Prepared::new(home.path().join("prepared")).unwrap();
+    let prepared = PrecompiledCache::new(home.path().join("prepared")).unwrap();
     with_native_backend_and_binds(vec![prepared.bind()], |backend| async move {
         let backend = &*backend;
         let plain = toolchain_from(backend, DEFINITION).await;
@@ -80,12 +80,15 @@ for attempt in "echo spoilt >word" "rm word" "mv word other" "touch more" "ln wo
 done
 ls .. | wc -l; ls"#,
         );
-        assert!(prepared.lacks(&plain));
-        let before = printed(backend, &prepared.equip(&plain), &program).await;
+        assert!(prepared.has_missing_files(&plain));
+        let before = printed(backend, &prepared.apply_to(&plain), &program).await;
         assert!(before.starts_with('\n'), "nothing is there yet: {before}");
-        prepared.make(&plain, backend, *SLOT).await.unwrap();
-        assert!(!prepared.lacks(&plain));
-        let equipped = prepared.equip(&plain);
+        prepared
+            .build_missing(&plain, backend, *SLOT)
+            .await
+            .unwrap();
+        assert!(!prepared.has_missing_files(&plain));
+        let equipped = prepared.apply_to(&plain);
         for _ in 0..2 {
             let output = printed(backend, &equipped, &program).await;
             assert_eq!(output, "from the definition\n1\nword\n");
@@ -97,24 +100,30 @@ ls .. | wc -l; ls"#,
 fn a_changed_definition_is_prepared_again() {
     let home = tempfile::tempdir().unwrap();
     let directory = home.path().join("prepared");
-    let prepared = Prepared::new(&directory).unwrap();
+    let prepared = PrecompiledCache::new(&directory).unwrap();
     with_native_backend_and_binds(vec![prepared.bind()], |backend| async move {
         let backend = &*backend;
         let first = toolchain_from(backend, DEFINITION).await;
-        prepared.make(&first, backend, *SLOT).await.unwrap();
+        prepared
+            .build_missing(&first, backend, *SLOT)
+            .await
+            .unwrap();
         let before = names(&directory);
         let second = toolchain_from(
             backend,
             &DEFINITION.replace("from the definition", "changed"),
         )
         .await;
-        assert!(prepared.lacks(&second));
-        prepared.make(&second, backend, *SLOT).await.unwrap();
+        assert!(prepared.has_missing_files(&second));
+        prepared
+            .build_missing(&second, backend, *SLOT)
+            .await
+            .unwrap();
         let after = names(&directory);
         assert_eq!((before.len(), after.len()), (1, 1), "{before:?} {after:?}");
         assert_ne!(before, after);
         let program = second.single_source("cat \"$1\"");
-        let output = printed(backend, &prepared.equip(&second), &program).await;
+        let output = printed(backend, &prepared.apply_to(&second), &program).await;
         assert_eq!(output, "changed");
     });
 }
@@ -123,7 +132,7 @@ fn a_changed_definition_is_prepared_again() {
 #[test]
 fn a_compiler_that_dies_is_tried_without_what_is_prepared() {
     let home = tempfile::tempdir().unwrap();
-    let prepared = Prepared::new(home.path().join("prepared")).unwrap();
+    let prepared = PrecompiledCache::new(home.path().join("prepared")).unwrap();
     let deadly = DEFINITION.replace(
         "lists.word",
         "lists.check = [\"kill -KILL $$\"]\notherwise.check = [\"true\"]\nlists.word",
@@ -131,8 +140,11 @@ fn a_compiler_that_dies_is_tried_without_what_is_prepared() {
     with_native_backend_and_binds(vec![prepared.bind()], |backend| async move {
         let backend = &*backend;
         let toolchain = toolchain_from(backend, &deadly).await;
-        prepared.make(&toolchain, backend, *SLOT).await.unwrap();
-        let equipped = prepared.equip(&toolchain);
+        prepared
+            .build_missing(&toolchain, backend, *SLOT)
+            .await
+            .unwrap();
+        let equipped = prepared.apply_to(&toolchain);
         let program = toolchain.single_source("cat \"$1\"");
         let plan = equipped.compile_plan(&program, &CompileBounds::default());
         assert!(plan.unwrap().steps[0].args[2].starts_with("kill"));
@@ -169,7 +181,7 @@ impl Drop for SmallDisk {
 fn a_full_disk_switches_it_off_and_nothing_else() {
     let disk = SmallDisk::new();
     let directory = disk.0.path().join("prepared");
-    let prepared = Prepared::new(&directory).unwrap();
+    let prepared = PrecompiledCache::new(&directory).unwrap();
     let large = DEFINITION.replace(
         r#"cp "{box}/word" "{out}/word""#,
         r#"head -c 1000000 /dev/zero >"{out}/word""#,
@@ -177,14 +189,14 @@ fn a_full_disk_switches_it_off_and_nothing_else() {
     with_native_backend_and_binds(vec![prepared.bind()], |backend| async move {
         let backend = &*backend;
         let toolchain = toolchain_from(backend, &large).await;
-        let failed = prepared.make(&toolchain, backend, *SLOT).await;
+        let failed = prepared.build_missing(&toolchain, backend, *SLOT).await;
         assert!(
             matches!(failed, Err(PrecompileError::Keep { .. })),
             "{failed:?}"
         );
         assert!(names(&directory).is_empty(), "its room is free again");
         let program = toolchain.single_source("echo works");
-        let output = printed(backend, &prepared.equip(&toolchain), &program).await;
+        let output = printed(backend, &prepared.apply_to(&toolchain), &program).await;
         assert_eq!(output, "works\n");
     });
 }
@@ -192,12 +204,15 @@ fn a_full_disk_switches_it_off_and_nothing_else() {
 /// Checks that program output and compiler errors are the same with and without precompiled files.
 fn is_the_same_prepared(id: &str) {
     let home = tempfile::tempdir().unwrap();
-    let prepared = Prepared::new(home.path().join("prepared")).unwrap();
+    let prepared = PrecompiledCache::new(home.path().join("prepared")).unwrap();
     with_native_backend_and_binds(vec![prepared.bind()], |backend| async move {
         let backend = &*backend;
         let plain = toolchain(backend, id).await;
-        prepared.make(&plain, backend, *SLOT).await.unwrap();
-        let equipped = prepared.equip(&plain);
+        prepared
+            .build_missing(&plain, backend, *SLOT)
+            .await
+            .unwrap();
+        let equipped = prepared.apply_to(&plain);
         let good = plain.single_source(plain.language().self_test.source.as_str());
         assert_eq!(
             printed(backend, &equipped, &good).await.trim_end(),
@@ -219,16 +234,19 @@ fn is_the_same_prepared(id: &str) {
 #[test]
 fn precompiled_headers_do_not_forbid_a_specialisation() {
     let home = tempfile::tempdir().unwrap();
-    let prepared = Prepared::new(home.path().join("prepared")).unwrap();
+    let prepared = PrecompiledCache::new(home.path().join("prepared")).unwrap();
     with_native_backend_and_binds(vec![prepared.bind()], |backend| async move {
         let plain = toolchain(&*backend, "cpp").await;
-        prepared.make(&plain, &*backend, *SLOT).await.unwrap();
+        prepared
+            .build_missing(&plain, &*backend, *SLOT)
+            .await
+            .unwrap();
         let source = plain.single_source(
             "#include <bits/stdc++.h>
 template <> constexpr const int &std::max<int>(const int &a, const int &) { return a; }
 int main() { std::cout << std::max(1, 2); }",
         );
-        let equipped = prepared.equip(&plain);
+        let equipped = prepared.apply_to(&plain);
         assert_eq!(printed(&*backend, &equipped, &source).await, "1");
     });
 }

@@ -5,15 +5,15 @@ use std::time::Duration;
 
 use actors::admission::Receipt;
 use cluster::intake::acceptor::{Accepted, Acceptor, Refused};
-use cluster::intake::{Code, Problem, SubmissionRequest, Work};
+use cluster::intake::{Code, ProblemDetails, RequestedWork, SubmissionRequest};
 use cluster::messages::ReplyTo;
-use cluster::outbound::{Address, Outbound};
-use cluster::stream_log::{Note, StreamLog};
+use cluster::outbound::{Outbound, ReplyAddress};
+use cluster::stream_log::{StreamLog, SubmissionNote};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use gavel_service::webhooks::WebhookRequest;
-use gavel_service::{Caller, Draft, Refusal, Service, SnippetDraft};
-use judging::drafts::{Body, Fields, Names, SnippetBody};
+use gavel_service::{Caller, Draft, Refusal, RunDraft, Service};
+use judging::drafts::{Body, Fields, NamePolicy, RunRequestBody};
 use judging::ids::{SubmissionId, Timestamp};
 use judging::trace::RequestTrace;
 use serde_json::{Value, json};
@@ -27,13 +27,13 @@ const UNKNOWN_PROBLEM_GRACE: Duration = Duration::from_secs(2);
 
 /// Accepts submission requests. Cheap to clone.
 #[derive(Clone)]
-pub(super) struct Orders {
+pub(super) struct RequestAcceptor {
     pub(super) service: Arc<Service>,
     pub(super) log: StreamLog,
     pub(super) outbound: Outbound,
 }
 
-impl Acceptor for Orders {
+impl Acceptor for RequestAcceptor {
     fn accept(&self, order: SubmissionRequest) -> BoxFuture<'static, Result<Accepted, Refused>> {
         let own = self.clone();
         let arrived_at = order.arrived_at;
@@ -45,7 +45,7 @@ impl Acceptor for Orders {
     }
 
     fn is_open(&self) -> bool {
-        self.service.has_room() && self.service.shortage().is_none()
+        self.service.has_disk_space() && self.service.store_shortage().is_none()
     }
 
     fn knows(&self, order: &SubmissionRequest) -> bool {
@@ -63,11 +63,13 @@ impl Drop for Noted<'_> {
     }
 }
 
-impl Orders {
+impl RequestAcceptor {
     async fn take(&self, mut order: SubmissionRequest) -> Result<Accepted, Refusal> {
         // Producers are services, so they are limited by their queue and by load shedding.
         let access = self.service.access();
-        let mut caller = access.producer(&order.tenant, order.user.clone()).await?;
+        let mut caller = access
+            .producer_caller(&order.tenant, order.user.clone())
+            .await?;
         caller.request = Some(Box::new(RequestTrace {
             id: format!("{:.128}", order.message_id),
             traceparent: order.traceparent.clone(),
@@ -76,7 +78,7 @@ impl Orders {
         let webhook = match self.webhook(&caller, order.webhook.take()) {
             // Released versions ignored this field, so it does not make a message invalid.
             Err(Refusal::Never(refusal)) if !order.is_strict => {
-                let reason = refusal.sentence;
+                let reason = refusal.message;
                 warnings.push(format!("the field /webhook is ignored: {reason:.200}"));
                 None
             }
@@ -88,18 +90,18 @@ impl Orders {
             warnings: warnings.clone(),
             ..to
         });
-        let note = Note {
+        let note = SubmissionNote {
             reply: reply.clone(),
             expires_at: order.expires_at,
         };
-        self.log.note(id, note);
+        self.log.attach_note(id, note);
         let _noted = Noted(&self.log, id);
         let receipt = self.submit(&caller, order, webhook).await?;
         // The producer may have restarted and now be waiting on a different reply queue.
         let verdict = match reply.filter(|_| receipt.repeated) {
             Some(to) => {
-                let address = Address { to, traceparent };
-                self.outbound.verdict_for(id, address).await?
+                let address = ReplyAddress { to, traceparent };
+                self.outbound.handle_repeated_request(id, address).await?
             }
             None => None,
         };
@@ -117,7 +119,7 @@ impl Orders {
         caller: &Caller,
         value: Option<Value>,
     ) -> Result<Option<Box<WebhookRequest>>, Refusal> {
-        let mut fields = Fields::of(json!({"webhook": value}), Names::Bounded)?;
+        let mut fields = Fields::of(json!({"webhook": value}), NamePolicy::Bounded)?;
         let webhook = WebhookRequest::read(&mut fields)?;
         if let Some(webhook) = &webhook {
             self.service.webhooks().check(caller, webhook)?;
@@ -135,7 +137,7 @@ impl Orders {
         let id = order.id;
         let priority = Some(order.priority);
         match order.work {
-            Work::Submission(body) => {
+            RequestedWork::Submission(body) => {
                 let draft = Draft {
                     id,
                     received_at: Some(order.received_at),
@@ -144,11 +146,11 @@ impl Orders {
                 };
                 self.service.submit_by_id(caller, draft).await
             }
-            Work::Run(body) => {
-                let draft = SnippetDraft {
+            RequestedWork::Run(body) => {
+                let draft = RunDraft {
                     id,
                     webhook,
-                    ..SnippetDraft::new(SnippetBody { priority, ..*body })
+                    ..RunDraft::new(RunRequestBody { priority, ..*body })
                 };
                 self.service.runs().run_by_id(caller, draft).await
             }
@@ -163,22 +165,22 @@ fn refused(refusal: Refusal, arrived_at: Timestamp, at: &str) -> Refused {
     let is_news = age.is_ok_and(|age| age < UNKNOWN_PROBLEM_GRACE.as_millis());
     match refusal {
         Refusal::Never(refusal) if !is_news || refusal.code != Code::UnknownProblem => {
-            Refused::Never(Problem::of(refusal, at))
+            Refused::Never(ProblemDetails::from_draft_error(refusal, at))
         }
         Refusal::NotNow(refusal)
             if matches!(refusal.code, Code::IdConflict | Code::IdempotencyConflict) =>
         {
-            Refused::Never(Problem::new(Code::IdConflict, refusal.message))
+            Refused::Never(ProblemDetails::new(Code::IdConflict, refusal.message))
         }
         Refusal::NotNow(refusal) if refusal.code == Code::SourceTooLarge => {
-            Refused::Never(Problem::new(refusal.code, refusal.message))
+            Refused::Never(ProblemDetails::new(refusal.code, refusal.message))
         }
         // Such messages could wait for days, and would fill the intake.
-        Refusal::Problem(lost @ gavel_service::problems::ProblemError::Lost) => {
-            Refused::Never(Problem::new(Code::ProblemUnavailable, lost.to_string()))
-        }
-        Refusal::Forbidden(sentence) => {
-            Refused::Never(Problem::new(Code::ForbiddenTenant, sentence))
+        Refusal::Problem(lost @ gavel_service::problems::ProblemError::Lost) => Refused::Never(
+            ProblemDetails::new(Code::ProblemUnavailable, lost.to_string()),
+        ),
+        Refusal::Forbidden(message) => {
+            Refused::Never(ProblemDetails::new(Code::ForbiddenTenant, message))
         }
         refusal => Refused::Later {
             retry_after: refusal.retry_after().unwrap_or(DEFAULT_RETRY_DELAY),

@@ -10,13 +10,13 @@ use actors::pool::{PoolKind, Pools};
 use actors::problems::ProblemLibrary;
 use actors::toolchains::ToolchainState;
 use cluster::gateway::{
-    AnnouncedEnvironment, AnnouncedToolchain, Announcement, FAILED_TESTCASES, Members,
-    RELEASED_ABILITIES, SCORING_3, SHARED_EXPIRY,
+    AnnouncedEnvironment, AnnouncedToolchain, Announcement, FAILED_TESTCASE_CAPABILITY, Members,
+    RELEASED_CAPABILITIES, SCORING_V3_CAPABILITY, SHARED_EXPIRY,
 };
-use cluster::judgehost::{AmqpJobs, Differences, Lacks};
-use cluster::messages::RELAYED_WAKES;
+use cluster::judgehost::{AmqpJobs, CapabilityCheck, ToolchainDifferences};
+use cluster::messages::RELAYED_WAKES_CAPABILITY;
 use cluster::rules::presence::Role;
-use cluster::transfer::builds::{BuildQueue, TRIALS};
+use cluster::transfer::builds::{BuildQueue, TRIALS_CAPABILITY};
 use judging::records;
 use sandboxes::environments::Recipe;
 use store::Store;
@@ -39,7 +39,7 @@ fn empty_announcement(role: Role, name: &str) -> Announcement {
         url: None,
         seq: None,
         inventory: None,
-        reads: RELEASED_ABILITIES
+        reads: RELEASED_CAPABILITIES
             .iter()
             .chain([&records::REJUDGING])
             .map(ToString::to_string)
@@ -86,13 +86,17 @@ pub(crate) fn gateway_announcer(
         inventory: inventory.as_ref().map(|own| own.borrow().digest()),
         reads: records::KINDS
             .iter()
-            .chain(&RELEASED_ABILITIES)
-            .chain(&[SCORING_3, FAILED_TESTCASES, SHARED_EXPIRY])
+            .chain(&RELEASED_CAPABILITIES)
+            .chain(&[
+                SCORING_V3_CAPABILITY,
+                FAILED_TESTCASE_CAPABILITY,
+                SHARED_EXPIRY,
+            ])
             .map(ToString::to_string)
             .collect(),
         records: store.records_digest().ok(),
-        waiting_builds: builds.waiting(),
-        waiting_trials: builds.trials.waiting(),
+        waiting_builds: builds.unclaimed_count(),
+        waiting_trials: builds.trials.unclaimed_count(),
         repairing: log.is_handing_over(),
         leads: leading.is_leader(store.clock().monotonic_ms()),
         draining,
@@ -111,8 +115,10 @@ pub(crate) fn host_announcer(
 ) -> Announcer {
     Box::new(move |draining| {
         let mut empty = empty_announcement(Role::Judgehost, &name);
-        empty.reads.extend(tries_uploads.then(|| TRIALS.to_owned()));
-        empty.reads.push(RELAYED_WAKES.to_owned());
+        empty
+            .reads
+            .extend(tries_uploads.then(|| TRIALS_CAPABILITY.to_owned()));
+        empty.reads.push(RELAYED_WAKES_CAPABILITY.to_owned());
         // In this order, a language whose test ends meanwhile is never missing from both.
         let testing = is_testing(&pools);
         let toolchains = toolchains(&pools);
@@ -133,7 +139,7 @@ pub(crate) fn host_announcer(
                 .filter_map(|kind| {
                     Some((
                         kind,
-                        pools.back_in(kind, None)?.as_millis().try_into().ok()?,
+                        pools.retry_after(kind, None)?.as_millis().try_into().ok()?,
                     ))
                 })
                 .collect(),
@@ -145,7 +151,7 @@ pub(crate) fn host_announcer(
             running: jobs.running(),
             resting: jobs.preparing(),
             draining,
-            unfit: jobs.unfit(),
+            unfit: jobs.unfit_reason(),
             calibration: calibrations.latest(),
             memory: pools.memory_offers(),
             ..empty
@@ -157,23 +163,23 @@ pub(crate) fn host_announcer(
 /// Returns the pool kinds that this host can serve: those whose fallback chain reaches an enabled
 /// pool.
 pub(crate) fn served_kinds(pools: &Pools) -> Vec<PoolKind> {
-    let served = |kind: &PoolKind| pools.serving(*kind).next().is_some();
+    let served = |kind: &PoolKind| pools.candidates_for(*kind).next().is_some();
     KINDS.into_iter().filter(served).collect()
 }
 
 /// Returns a function that reports what this host lacks to judge a job. It is called for each job.
-pub(crate) fn lacks(pools: &Pools, testlib: Option<PathBuf>) -> Lacks {
+pub(crate) fn lacks(pools: &Pools, testlib: Option<PathBuf>) -> CapabilityCheck {
     let pools = pools.clone();
     Arc::new(move |submission, package| {
-        judge::lacks(&pools, submission, package).or_else(|| {
-            let reason = judge::misses_testlib(testlib.as_deref(), package?)?;
+        judge::missing_requirement(&pools, submission, package).or_else(|| {
+            let reason = judge::missing_testlib(testlib.as_deref(), package?)?;
             Some(format!("a header: {reason}"))
         })
     })
 }
 
 /// Returns a function that compares the toolchains that a job needs with the listed ones.
-pub(crate) fn differences(pools: &Pools, members: &Arc<Members>) -> Differences {
+pub(crate) fn differences(pools: &Pools, members: &Arc<Members>) -> ToolchainDifferences {
     let pools = pools.clone();
     let members = Arc::clone(members);
     Arc::new(move |submission, package| {

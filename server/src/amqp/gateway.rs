@@ -7,20 +7,20 @@ use actors::admission::{AdmissionGate, UsageOutbox};
 use actors::pool::Routing;
 use actors::problems::ProblemLibrary;
 use cluster::broker::{Broker, BrokerState};
-use cluster::duty::Duty;
+use cluster::duty::LeaderDuty;
 use cluster::gateway::{
-    ClusterLanguages, Copies, Housekeeping, Leading, PeerChecks, ReadBarrier, Sharing,
-    StreamRecords,
+    ClusterLanguages, Housekeeping, LeaderState, PackageSync, PeerChecks, ReadBarrier,
+    StreamRecords, VersionReplicator,
 };
 use cluster::intake::service::Intake;
-use cluster::intake::{IntakeBounds, Producer};
-use cluster::outbound::{Outbound, Sender};
+use cluster::intake::{IntakeBounds, ProducerPermissions};
+use cluster::outbound::{Outbound, ReplySender};
 use cluster::stream_log::{self, Destination, LogParts, StreamLog};
-use cluster::transfer::{StatusClient, Transfer};
+use cluster::transfer::{StatusClient, TransferClient};
 use gavel_config::model::Config;
 use gavel_service::Service;
 use judging::packages::MAX_SUBMISSION_BYTES;
-use judging::snippets::MaxLimits;
+use judging::run_spec::MaxLimits;
 use judging::submissions::Submission;
 use parking_lot::Mutex;
 use sandboxes::languages::Catalogue;
@@ -28,7 +28,7 @@ use store::Store;
 use store::records::Records;
 use supervision::clock::Clock;
 
-use super::acceptor::Orders;
+use super::acceptor::RequestAcceptor;
 use super::link::ClusterLink;
 
 /// The cluster components of a gateway.
@@ -37,8 +37,8 @@ pub struct Gateway {
     pub link: Arc<ClusterLink>,
     pub log: StreamLog,
     pub barrier: Arc<ReadBarrier>,
-    pub(crate) leading: Leading,
-    pub(crate) duty: Duty,
+    pub(crate) leading: LeaderState,
+    pub(crate) duty: LeaderDuty,
     pub languages: Arc<ClusterLanguages>,
     /// The local languages, and the environments of the judgehosts.
     pub(crate) catalogue: Catalogue,
@@ -62,7 +62,7 @@ impl Gateway {
         routing: Routing,
         catalogue: &Catalogue,
     ) -> anyhow::Result<Self> {
-        let leading = Leading::default();
+        let leading = LeaderState::default();
         let languages = ClusterLanguages::new(Arc::clone(&link.members), store);
         let catalogue = crate::system::environments::learning(catalogue, Arc::clone(&languages));
         let log = StreamLog::new(LogParts {
@@ -81,7 +81,7 @@ impl Gateway {
                 client: super::secret(config)?.map(StatusClient::new),
                 stale_reads: config.cluster.stale_reads,
             }),
-            duty: Duty::new(log.clone(), leading.clone(), Arc::clone(&link.members)),
+            duty: LeaderDuty::new(log.clone(), leading.clone(), Arc::clone(&link.members)),
             languages,
             catalogue,
             usage: Arc::default(),
@@ -98,7 +98,7 @@ impl Gateway {
 
     /// Returns the records of the cluster.
     pub(crate) fn records(&self, config: &Config) -> Records {
-        let debug = config.debug.in_effect();
+        let debug = config.debug.effective();
         let log = StreamRecords {
             log: self.log.clone(),
             members: Arc::clone(&self.link.members),
@@ -111,7 +111,7 @@ impl Gateway {
 
     /// Returns the tasks that recover lost jobs and events.
     pub(crate) fn housekeeping(&self, config: &Config) -> Housekeeping {
-        let debug = config.debug.in_effect();
+        let debug = config.debug.effective();
         Housekeeping {
             log: self.log.clone(),
             leading: self.leading.clone(),
@@ -126,7 +126,7 @@ impl Gateway {
     pub(crate) fn outbound(&self, config: &Config, records: &Records) -> Outbound {
         let link = &self.link;
         Outbound {
-            sender: Sender::new(link.publisher.clone(), config.amqp.reply_retry.0),
+            sender: ReplySender::new(link.publisher.clone(), config.amqp.reply_retry.0),
             topology: link.topology.clone(),
             store: self.store.clone(),
             records: records.clone(),
@@ -144,10 +144,10 @@ impl Gateway {
     pub(crate) fn sharing(
         &self,
         config: &Config,
-        peers: Option<&Transfer>,
+        peers: Option<&TransferClient>,
         problems: &ProblemLibrary,
         changed: Arc<dyn Fn() + Send + Sync>,
-    ) -> Option<Sharing> {
+    ) -> Option<PackageSync> {
         let Some(transfer) = peers else {
             tracing::warn!(
                 "cluster.secret_file is not set: packages uploaded to other gateways are not replicated here"
@@ -160,7 +160,7 @@ impl Gateway {
             );
         }
         let link = &self.link;
-        Some(Sharing {
+        Some(PackageSync {
             transfer: transfer.clone(),
             library: problems.clone(),
             clock: Arc::clone(&self.clock),
@@ -173,9 +173,9 @@ impl Gateway {
     ///
     /// # Errors
     /// Fails if the secret or the cache of fetched packages cannot be read.
-    pub fn copies(&self, config: &Config) -> anyhow::Result<Option<Copies>> {
+    pub fn replicator(&self, config: &Config) -> anyhow::Result<Option<VersionReplicator>> {
         let both = self.link.transfer(config)?.zip(super::secret(config)?);
-        Ok(both.map(|(transfer, secret)| Copies {
+        Ok(both.map(|(transfer, secret)| VersionReplicator {
             name: self.link.name.clone(),
             members: Arc::clone(&self.link.members),
             transfer,
@@ -184,7 +184,7 @@ impl Gateway {
     }
 
     /// Announces the URL at which packages are served.
-    pub fn serve_at(&self, url: String) {
+    pub fn announce_url(&self, url: String) {
         *self.url.lock() = Some(url);
         self.link.speak.notify_one();
     }
@@ -197,7 +197,7 @@ impl Gateway {
         outbound: Outbound,
     ) -> Intake {
         let sender = outbound.sender.clone();
-        let orders = Orders {
+        let orders = RequestAcceptor {
             service: service.clone(),
             log: self.log.clone(),
             outbound,
@@ -228,7 +228,7 @@ pub(crate) async fn watch_broker((broker, gate): (Broker, Arc<AdmissionGate>)) {
     let mut state = broker.state();
     loop {
         let now = state.borrow_and_update().clone();
-        gate.hold(match &now {
+        gate.set_broker_outage(match &now {
             BrokerState::Up => None,
             BrokerState::Blocked { reason } => {
                 Some(format!("the broker is not accepting messages ({reason})"))
@@ -246,29 +246,33 @@ pub(crate) async fn watch_broker((broker, gate): (Broker, Arc<AdmissionGate>)) {
 
 /// Returns a function that routes a submission using what is known before its package is opened for
 /// judging.
-fn route(problems: &ProblemLibrary, routing: Routing, catalogue: Catalogue) -> stream_log::Route {
+fn route(
+    problems: &ProblemLibrary,
+    routing: Routing,
+    catalogue: Catalogue,
+) -> stream_log::DestinationResolver {
     let problems = problems.clone();
     Arc::new(move |submission: &Submission| {
         let package = problems.get(&submission.problem);
         Destination {
-            pool: routing.wanted(&catalogue, submission, package.as_deref()),
+            pool: routing.preferred_pool(&catalogue, submission, package.as_deref()),
             package: problems.version_for(submission),
         }
     })
 }
 
 fn bounds(config: &Config, run_limits: MaxLimits) -> IntakeBounds {
-    let most = usize::try_from(MAX_SUBMISSION_BYTES).unwrap_or(usize::MAX);
+    let max = usize::try_from(MAX_SUBMISSION_BYTES).unwrap_or(usize::MAX);
     let mut bounds = IntakeBounds {
         // The problem's own size limit is checked when the message is processed.
-        source_bytes: config.http.max_source.bytes().max(most),
+        source_bytes: config.http.max_source.bytes().max(max),
         files: config.http.max_files,
         run_limits,
         ..IntakeBounds::default()
     };
     let producers = &mut bounds.producers;
     for user in &config.amqp.trusted_producers {
-        let producer: &mut Producer = producers.entry(user.clone()).or_default();
+        let producer: &mut ProducerPermissions = producers.entry(user.clone()).or_default();
         producer.may_impersonate = true;
     }
     for (user, highest) in config.amqp.highest_priorities().unwrap_or_default() {

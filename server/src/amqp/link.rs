@@ -11,7 +11,7 @@ use cluster::broker::{Broker, BrokerConfig, BrokerError, Secret, read_certificat
 use cluster::gateway::Members;
 use cluster::publisher::Publisher;
 use cluster::topology::Topology;
-use cluster::transfer::{self, PackageBucket, Transfer, TransferConfig};
+use cluster::transfer::{self, PackageBucket, TransferClient, TransferConfig};
 use gavel_config::model::Config;
 use parking_lot::Mutex;
 use supervision::Supervision;
@@ -36,7 +36,7 @@ pub struct ClusterLink {
     /// The runtime for publishing and acknowledging, separate from judging and request handling.
     runtime: Mutex<Option<Runtime>>,
     /// Created only once, because its cache directory must have a single owner.
-    transfer: Mutex<Option<Transfer>>,
+    transfer: Mutex<Option<TransferClient>>,
     problems: ProblemLibrary,
     /// Only gateways use the object store.
     is_gateway: bool,
@@ -112,7 +112,7 @@ impl ClusterLink {
     ///
     /// # Errors
     /// Fails if the secret or the cache cannot be used.
-    pub fn transfer(&self, config: &Config) -> anyhow::Result<Option<Transfer>> {
+    pub fn transfer(&self, config: &Config) -> anyhow::Result<Option<TransferClient>> {
         let Some(secret) = secret(config)? else {
             return Ok(None);
         };
@@ -121,14 +121,14 @@ impl ClusterLink {
             return Ok(made.clone());
         }
         let cache = config.paths.data.join("fetched");
-        let mut settings = TransferConfig::new(self.members.gateways(), secret, cache);
+        let mut settings = TransferConfig::new(self.members.watch_gateway_urls(), secret, cache);
         settings.cache_bytes = config.cluster.package_cache.0;
         settings.library = Some(self.problems.clone());
         if self.is_gateway {
             let tier = config.object_store.tier().context("object_store")?;
             settings.bucket = tier.map(PackageBucket::new);
         }
-        let transfer = Transfer::new(settings);
+        let transfer = TransferClient::new(settings);
         let transfer = transfer.context("failed to open the cache of fetched packages")?;
         *made = Some(transfer);
         Ok(made.clone())
@@ -181,20 +181,20 @@ pub fn secret(config: &Config) -> anyhow::Result<Option<transfer::Secret>> {
         "cluster.accepted_gateway_secret_file",
     )?;
     let pair = |shared: transfer::Secret, gateways: Option<&transfer::Secret>| match gateways {
-        Some(gateways) => shared.with_gateways(gateways),
+        Some(gateways) => shared.with_gateway_secret(gateways),
         None => shared,
     };
     let accepted = pair(
         other.unwrap_or_else(|| shared.clone()),
         other_gateways.as_ref().or(gateways.as_ref()),
     );
-    let secret = pair(shared, gateways.as_ref()).accepting(accepted);
+    let secret = pair(shared, gateways.as_ref()).also_accepting(accepted);
     if cluster.ca_file.as_os_str().is_empty() {
         return Ok(Some(secret));
     }
     let authorities = read_certificates(&cluster.ca_file)
         .with_context(|| format!("cluster.ca_file: cannot use {}", cluster.ca_file.display()))?;
-    Ok(Some(secret.trusting(authorities)))
+    Ok(Some(secret.with_authorities(authorities)))
 }
 
 /// Builds the broker configuration, including credentials and certificates.

@@ -1,7 +1,7 @@
 //! Limits the connections of all listeners, so that clients cannot take the descriptors that the
 //! store and judging need.
 
-use actors::descriptors::Descriptors;
+use actors::descriptors::DescriptorLimit;
 use gavel_config::model::Config;
 
 /// A socket, its duplicate for timeouts, and a file that is uploaded or downloaded.
@@ -26,7 +26,7 @@ pub struct ConnectionLimits {
 
 impl ConnectionLimits {
     /// Divides what the store and `slots` slots leave of `limit`.
-    pub fn within(limit: Descriptors, config: &Config, slots: usize) -> Self {
+    pub fn within(limit: DescriptorLimit, config: &Config, slots: usize) -> Self {
         let others = [
             config.judge0.listen,
             config.piston.listen,
@@ -66,7 +66,7 @@ mod tests {
     fn connections_fit_into_what_judging_leaves() {
         let mut config = Config::default();
         config.http.workers = 2;
-        for limit in [1024, 4096, 20_000, 65_536, usize::MAX].map(Descriptors) {
+        for limit in [1024, 4096, 20_000, 65_536, usize::MAX].map(DescriptorLimit) {
             let it = ConnectionLimits::within(limit, &config, 4);
             assert!(PER_CONNECTION * (it.api + it.refused + it.apps) <= limit.for_clients(4));
             assert_eq!(it.api == config.http.max_connections, limit.0 >= 65_536);

@@ -14,7 +14,7 @@ use cluster::gateway::{ClusterLanguages, LanguageTable};
 use sandboxes::environments::{EnvironmentStore, Index, Recipe};
 use sandboxes::languages::Catalogue;
 
-use super::{Judging, Launch};
+use super::{Judging, LaunchOptions};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// How long a replaced build is kept for the judgements that have started with it.
@@ -40,7 +40,7 @@ pub(super) struct Follower {
 pub(super) fn open(
     catalogue: &Catalogue,
     judging: Option<&Judging>,
-    launch: &Launch,
+    launch: &LaunchOptions,
 ) -> io::Result<Option<Arc<Mutex<Follower>>>> {
     let Some(store) = catalogue.environment_store() else {
         return Ok(None);
@@ -66,7 +66,7 @@ pub(super) fn open(
 /// layer and for routing, and never for pools.
 pub(crate) fn learning(catalogue: &Catalogue, languages: Arc<ClusterLanguages>) -> Catalogue {
     let cache = Mutex::<(Arc<LanguageTable>, Arc<[Recipe]>)>::default();
-    catalogue.learning(move || {
+    catalogue.with_environment_source(move || {
         let table = languages.table();
         let (known, recipes) = &mut *cache.lock();
         if !Arc::ptr_eq(known, &table) {
@@ -77,16 +77,19 @@ pub(crate) fn learning(catalogue: &Catalogue, languages: Arc<ClusterLanguages>) 
 }
 
 fn recipes_in(table: &LanguageTable) -> Arc<[Recipe]> {
-    let recipes = table.offered().iter().filter_map(|(id, toolchain)| {
-        let announced = toolchain.environment.as_ref().filter(|it| it.name == *id)?;
-        Some(Recipe {
-            name: id.clone(),
-            language: announced.language.clone(),
-            judge0_ids: announced.judge0_ids.clone(),
-            piston_version: announced.piston_version.clone(),
-            ..Recipe::default()
-        })
-    });
+    let recipes = table
+        .offered_toolchains()
+        .iter()
+        .filter_map(|(id, toolchain)| {
+            let announced = toolchain.environment.as_ref().filter(|it| it.name == *id)?;
+            Some(Recipe {
+                name: id.clone(),
+                language: announced.language.clone(),
+                judge0_ids: announced.judge0_ids.clone(),
+                piston_version: announced.piston_version.clone(),
+                ..Recipe::default()
+            })
+        });
     recipes.collect()
 }
 
@@ -106,7 +109,7 @@ impl Follower {
     fn poll(&mut self) {
         if std::mem::take(&mut self.must_preload) {
             for build in self.held.keys() {
-                preload(&self.store.builds().join(build), MAX_PRELOAD_BYTES);
+                preload(&self.store.builds_dir().join(build), MAX_PRELOAD_BYTES);
             }
         }
         self.hold_builds();
@@ -142,7 +145,9 @@ impl Follower {
         let now = Instant::now();
         for build in self.index.environments.iter().flat_map(|it| &it.build) {
             let entry = self.held.entry(build.directory.clone());
-            entry.or_insert_with_key(|it| (self.store.hold(it), now)).1 = now;
+            entry
+                .or_insert_with_key(|it| (self.store.pin_build(it), now))
+                .1 = now;
         }
         let before = self.held.len();
         self.held

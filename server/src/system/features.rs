@@ -1,6 +1,6 @@
 //! Lists what a pool can do, for `gavel doctor` and for a metric.
 
-use actors::judge::{ForkPolicy, testlib_here};
+use actors::judge::{ForkPolicy, locate_testlib};
 use actors::pool::PoolKind;
 use gavel_config::model::Config;
 use gavel_config::pools::{BackendKind, Pool};
@@ -20,7 +20,7 @@ pub struct Feature {
 }
 
 /// Returns the features of a pool. It runs no program.
-pub fn of(
+pub fn pool_features(
     config: &Config,
     pool: &Pool,
     started: &StartedBackend,
@@ -51,7 +51,7 @@ pub fn of(
         false => "sudo apt-get install pandoc poppler-utils",
     };
     let converters = unless(has("pandoc") && has("pdftocairo"), converters);
-    let header = testlib_here(testlib(config).as_deref()).is_ok();
+    let header = locate_testlib(testlib(config).as_deref()).is_ok();
     let header = unless(header, "set judging.testlib to the path of testlib.h");
     let all = [
         ("fork_server", "fast starts of Python", fork_server),

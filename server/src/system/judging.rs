@@ -7,14 +7,14 @@ use actix::Addr;
 use actors::autoscaler::Autoscaler;
 use actors::calibration::{Calibrations, Calibrator};
 use actors::compile_cache::{CompileCache, ProgramErasure};
-use actors::job_source::{Classify, EmbeddedJobSource, JobSource, Weights};
+use actors::job_source::{EmbeddedJobSource, JobSource, PoolSelector, Weights};
 use actors::judge::measure::{LimitMeasurer, MeasureLimits};
-use actors::judge::{Environment, Measuring, OptionsBySubmission, PrecompiledPackages};
+use actors::judge::{JudgeEnvironment, MeasurementLocks, OptionsBySubmission, PrecompiledPackages};
 use actors::language_tester::{LanguageTester, StopBackgroundWork};
 use actors::pool::{PoolHandle, Pools};
 use actors::problems::ProblemLibrary;
 use actors::scheduler::{Drain, Scheduler};
-use actors::warm::{Warm, Warmer};
+use actors::warm::{WarmCompilers, Warmer};
 use anyhow::Context;
 use cluster::judgehost::{AmqpJobs, HostLog, HostParts, SelfTest};
 use futures_util::FutureExt;
@@ -26,8 +26,8 @@ use supervision::Supervision;
 use supervision::clock::Clock;
 
 use super::settings::{compile_cache, name, testlib, warm_config};
-use super::{Launch, Storage, features, pools};
-use crate::amqp::{self, ClusterLink, LocalShelf};
+use super::{LaunchOptions, Storage, features, pools};
+use crate::amqp::{self, ClusterLink, LocalContentStore};
 
 /// How long shutdown waits for the broker to confirm the last verdicts. Unconfirmed ones stay in
 /// the outbox.
@@ -42,7 +42,7 @@ pub struct Judging {
     /// Judging options that override the defaults for individual submissions.
     pub options: OptionsBySubmission,
     /// The environment in which package checks run.
-    pub environment: Arc<Environment>,
+    pub environment: Arc<JudgeEnvironment>,
     /// The times of the calibration program.
     pub calibrations: Calibrations,
     _calibrator: Option<Addr<Calibrator>>,
@@ -81,15 +81,18 @@ impl Judging {
             Err(_) => tracing::error!("the scheduler did not drain in time"),
         }
         if let Some(jobs) = &self.jobs
-            && tokio::time::timeout(deadline.min(OUTBOX_DRAIN_TIMEOUT), jobs.drained())
-                .await
-                .is_err()
+            && tokio::time::timeout(
+                deadline.min(OUTBOX_DRAIN_TIMEOUT),
+                jobs.wait_until_drained(),
+            )
+            .await
+            .is_err()
         {
             tracing::warn!(
                 "the broker has not confirmed all verdicts; the rest remain in the outbox"
             );
         }
-        if tokio::time::timeout(Duration::from_secs(5), self.pools.shut())
+        if tokio::time::timeout(Duration::from_secs(5), self.pools.shut_down())
             .await
             .is_err()
         {
@@ -125,7 +128,7 @@ pub(super) fn program_erasure(config: &Config, judging: Option<&Judging>) -> Arc
 /// The shared inputs for starting the storage and judging subsystems.
 pub(crate) struct SubsystemBuilder<'a> {
     pub config: &'a Config,
-    pub launch: &'a Launch,
+    pub launch: &'a LaunchOptions,
     pub supervision: &'a Supervision,
     pub clock: &'a Arc<dyn Clock>,
     pub problems: &'a ProblemLibrary,
@@ -146,8 +149,11 @@ impl SubsystemBuilder<'_> {
         let config = self.config;
         let cache = &self.launch.cache;
         if self.launch.in_background {
-            for ((kind, settings), started) in config.pools.on().zip(&backends) {
-                features::export(kind, &features::of(config, settings, started, catalogue));
+            for ((kind, settings), started) in config.pools.enabled().zip(&backends) {
+                features::export(
+                    kind,
+                    &features::pool_features(config, settings, started, catalogue),
+                );
             }
         }
         let pools = pools::start(
@@ -167,7 +173,7 @@ impl SubsystemBuilder<'_> {
         let storage = storage.context("judging requires a store or a broker")?;
         let classify = classify(self.problems, &pools);
         let slots = |kind| {
-            let serving = pools.serving(kind).next();
+            let serving = pools.candidates_for(kind).next();
             serving.map_or(1, PoolHandle::max_leases)
         };
         let jobs = EmbeddedJobSource::open(&storage.store, Weights::default(), classify, slots)
@@ -183,7 +189,7 @@ impl SubsystemBuilder<'_> {
         store: Option<Store>,
     ) -> anyhow::Result<Judging> {
         let transfer = link.transfer(self.config)?;
-        let shelf = LocalShelf::new(self.problems.clone(), store);
+        let shelf = LocalContentStore::new(self.problems.clone(), store);
         let own = pools.clone();
         let members = Arc::clone(&link.members);
         let parts = HostParts {
@@ -200,7 +206,7 @@ impl SubsystemBuilder<'_> {
             lacks: amqp::lacks(&pools, testlib(self.config)),
             differences: amqp::differences(&pools, &link.members),
             has_language: Arc::new(move |kind, id| {
-                own.serving(kind).any(|it| it.may_have(id))
+                own.candidates_for(kind).any(|it| it.may_support(id))
                     && !amqp::is_unlisted(&own, &members, id)
             }),
             self_test: self_test(&pools),
@@ -237,18 +243,23 @@ impl SubsystemBuilder<'_> {
         let config = self.config;
         let supervision = self.supervision;
         let options = OptionsBySubmission::default();
-        let warm = || Arc::new(Warm::new(warm_config(&self.launch.compiled, config)));
+        let warm = || {
+            Arc::new(WarmCompilers::new(warm_config(
+                &self.launch.compiled,
+                config,
+            )))
+        };
         let warm = self.launch.in_background.then(warm);
-        let environment = Arc::new(Environment {
+        let environment = Arc::new(JudgeEnvironment {
             judgehost: name(config),
             library: self.problems.clone(),
-            cache: compile_cache(&self.launch.compiled, config)?.with_warm(warm.clone()),
+            cache: compile_cache(&self.launch.compiled, config)?.with_warm_compilers(warm.clone()),
             pools: pools.clone(),
             events,
             jobs,
             clock: Arc::clone(self.clock),
             testlib: testlib(config),
-            measuring: Measuring::default(),
+            measuring: MeasurementLocks::default(),
             precompiled_packages: PrecompiledPackages::default(),
             options: options.clone(),
             transcripts: config.judging.transcripts.into(),
@@ -310,11 +321,11 @@ fn self_test(pools: &Pools) -> SelfTest {
 
 /// Returns a function that chooses a submission's pool from what is known before its package is
 /// opened for judging.
-fn classify(problems: &ProblemLibrary, pools: &Pools) -> Classify {
+fn classify(problems: &ProblemLibrary, pools: &Pools) -> PoolSelector {
     let problems = problems.clone();
     let pools = pools.clone();
     Arc::new(move |submission| {
         let package = problems.get(&submission.problem);
-        pools.wanted(submission, package.as_deref())
+        pools.preferred_pool(submission, package.as_deref())
     })
 }

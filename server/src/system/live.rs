@@ -3,9 +3,9 @@
 
 use std::sync::Arc;
 
-use actors::admission::{Usage, UsageReport};
+use actors::admission::{LimitUsage, UsageReport};
 use actors::scheduler::CancelSubmission;
-use cluster::gateway::{Announcement, LiveParts, News, cancellation};
+use cluster::gateway::{Announcement, JudgementUpdate, LiveParts, cancellation_message};
 use cluster::operating::SelfCheck;
 use cluster::rules::presence::Role;
 use judging::events::Event;
@@ -14,10 +14,10 @@ use super::storage::Storage;
 use super::{Judging, System};
 use crate::amqp::{self, ClusterLink};
 use gavel_config::model::Config;
-use gavel_service::Stop;
+use gavel_service::CancelHook;
 
 /// Returns a function that cancels a judgement in this process's scheduler, if there is one.
-pub(super) fn stop_here(judging: Option<&Judging>) -> Stop {
+pub(super) fn stop_here(judging: Option<&Judging>) -> CancelHook {
     let scheduler = judging.map(|it| it.scheduler.clone());
     Arc::new(move |judgement| {
         if let Some(scheduler) = &scheduler {
@@ -28,11 +28,13 @@ pub(super) fn stop_here(judging: Option<&Judging>) -> Stop {
 
 /// Returns a function that broadcasts a cancellation to all judgehosts. A judgehost that misses it
 /// is notified again when it reports the judgement.
-pub(super) fn stop_anywhere(link: &ClusterLink) -> Stop {
+pub(super) fn stop_anywhere(link: &ClusterLink) -> CancelHook {
     let publisher = link.publisher.clone();
     let topology = link.topology.clone();
     let name = link.name.clone();
-    Arc::new(move |judgement| publisher.transient(cancellation(&topology, &name, judgement)))
+    Arc::new(move |judgement| {
+        publisher.publish_transient(cancellation_message(&topology, &name, judgement))
+    })
 }
 
 impl System {
@@ -95,7 +97,7 @@ impl System {
             .as_ref()
             .map(|it| progress_handler(it, stop_anywhere(link)));
         let news = move |news| match (news, &show) {
-            (News::Cancelled(judgement), _) => stop(judgement),
+            (JudgementUpdate::Cancelled(judgement), _) => stop(judgement),
             (news, Some(show)) => show(news),
             (_, None) => {}
         };
@@ -106,7 +108,7 @@ impl System {
             members: Arc::clone(&link.members),
             announce: Arc::new(announce),
             now: Arc::clone(&link.speak),
-            hears_all: self.storage.is_some(),
+            receives_all: self.storage.is_some(),
             news: Arc::new(news),
             usage: self.usage_handler(),
         }
@@ -123,7 +125,9 @@ impl System {
         Arc::new(move |report| {
             for usage in outbox.foreign_uses(report) {
                 match &usage {
-                    Usage::Token(tenant, user, charge) => gate.count_token(tenant, user, charge),
+                    LimitUsage::Token(tenant, user, charge) => {
+                        gate.count_token(tenant, user, charge)
+                    }
                     usage => access.count_usage(usage),
                 }
             }
@@ -151,28 +155,28 @@ fn settings_announcer(config: &Config) -> impl Fn(Announcement) -> Announcement 
 }
 
 /// Returns a handler that publishes judgehosts' progress and stops work on cancelled judgements.
-fn progress_handler(storage: &Storage, stop: Stop) -> impl Fn(News) + use<> {
+fn progress_handler(storage: &Storage, stop: CancelHook) -> impl Fn(JudgementUpdate) + use<> {
     let store = storage.store.clone();
     let hub = Arc::clone(&storage.hub);
     let gate = Arc::clone(&storage.gate);
     move |news| match news {
-        News::Held(judgement)
-        | News::Progress(
+        JudgementUpdate::Held(judgement)
+        | JudgementUpdate::Progress(
             Event::JudgingStarted { judgement, .. }
             | Event::Compiled { judgement, .. }
             | Event::RunJudged { judgement, .. },
             _,
         ) if store.is_cancelled(judgement) => stop(judgement),
-        News::Progress(event, at) => {
+        JudgementUpdate::Progress(event, at) => {
             if let Event::JudgingStarted {
                 judgement, attempt, ..
             } = &event
             {
-                store.note_begun(*judgement, *attempt);
-                gate.begun(judgement.submission);
+                store.record_remote_start(*judgement, *attempt);
+                gate.record_started(judgement.submission);
             }
             hub.publish_live(event, at);
         }
-        News::Held(_) | News::Cancelled(_) => {}
+        JudgementUpdate::Held(_) | JudgementUpdate::Cancelled(_) => {}
     }
 }

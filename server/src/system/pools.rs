@@ -9,28 +9,28 @@ use actors::pool::{
     WarmTarget, memory_warning,
 };
 use actors::problems::ProblemLibrary;
-use actors::toolchains::{Kept, Toolchains};
+use actors::toolchains::{PersistedToolchains, Toolchains};
 use anyhow::Context;
 use gavel_config::model::Config;
 use gavel_config::pools::{
     AccelerationMode, Autoscale, AutoscaleMode, BackendKind, KINDS, Pool as Settings,
 };
-use gavel_config::share::Share;
+use gavel_config::share::ResourceShare;
 use gavel_config::{exposed, machine};
 use judging::ids::{ContentHash, UserId};
 use sandboxes::docker::{DockerBackend, DockerConfig};
-use sandboxes::languages::{Catalogue, CompileBounds, Prepared, SelfTestCache};
+use sandboxes::languages::{Catalogue, CompileBounds, PrecompiledCache, SelfTestCache};
 use sandboxes::microvm::{Acceleration, MicroVmBackend, MicroVmConfig};
 use sandboxes::native::{NATIVE_PROGRAM_BYTES, NativeBackend, NativeConfig};
 use sandboxes::resources;
 use sandboxes::restricted::{RestrictedBackend, RestrictedConfig};
-use sandboxes::root::{Account, Host, RootPlan};
+use sandboxes::root::{Account, HostFs, RootPlan};
 use sandboxes::sandbox::Backend;
 use sandboxes::trusted::{TrustedBackend, TrustedConfig};
 use supervision::Supervision;
 use supervision::clock::Clock;
 
-use super::Launch;
+use super::LaunchOptions;
 
 /// The first UID of the first pool's slots. Each pool has its own range of `UIDS_PER_POOL` UIDs.
 const FIRST_UID: u32 = 70_000;
@@ -46,12 +46,12 @@ const MAX_MEMORY_WARNINGS: usize = 20;
 /// file system.
 pub struct StartedBackend {
     pub backend: Arc<dyn Backend>,
-    pub host: Host,
+    pub host: HostFs,
     pub origin: String,
     /// Host directories that are visible in the sandboxes.
     pub shown: Vec<PathBuf>,
     /// The directory of precompiled toolchain files, if the backend can mount it.
-    pub prepared: Option<Prepared>,
+    pub prepared: Option<PrecompiledCache>,
 }
 
 /// Creates the sandbox backend of a pool.
@@ -67,12 +67,12 @@ pub fn backend(
     compiled: &Path,
 ) -> anyhow::Result<StartedBackend> {
     let first_uid = first_uid(kind);
-    if settings.backend.is_light() {
+    if settings.backend.is_lightweight() {
         resources::require_limits(settings.max_compile_memory.0)?;
     }
     let on_host = |backend: Arc<dyn Backend>, shown, prepared| StartedBackend {
         backend,
-        host: Host::this(),
+        host: HostFs::local(),
         origin: "host".to_owned(),
         shown,
         prepared,
@@ -86,9 +86,10 @@ pub fn backend(
                     id: first_uid + slot.index,
                 })
                 .collect();
-            let mut root = RootPlan::of_host(&Host::this(), catalogue, &accounts);
+            let mut root = RootPlan::of_host(&HostFs::local(), catalogue, &accounts);
             let prepared = prepared(kind, compiled);
-            root.binds.extend(prepared.as_ref().map(Prepared::bind));
+            root.binds
+                .extend(prepared.as_ref().map(PrecompiledCache::bind));
             let environments = catalogue.environment_store();
             root.binds.extend(environments.map(|it| it.bind()));
             let shown = root.binds.iter().map(|bind| bind.host.clone()).collect();
@@ -100,7 +101,7 @@ pub fn backend(
                  --backend restricted (no privileges needed) or --backend trusted (no isolation)",
             )?;
             Ok(StartedBackend {
-                host: Host::this().with_environments(environments),
+                host: HostFs::local().with_environments(environments),
                 ..on_host(Arc::new(backend), shown, prepared)
             })
         }
@@ -142,7 +143,7 @@ fn restricted(
     )?;
     Ok(StartedBackend {
         backend: Arc::new(backend),
-        host: Host::this(),
+        host: HostFs::local(),
         origin: "host".to_owned(),
         shown: config.readable.into_iter().map(|it| it.host).collect(),
         prepared,
@@ -151,9 +152,9 @@ fn restricted(
 
 /// Opens the directory of a pool's precompiled toolchain files. Without it, compiling is only
 /// slower.
-fn prepared(kind: PoolKind, compiled: &Path) -> Option<Prepared> {
+fn prepared(kind: PoolKind, compiled: &Path) -> Option<PrecompiledCache> {
     let directory = compiled.join("prepared").join(kind.name());
-    Prepared::new(&directory)
+    PrecompiledCache::new(&directory)
         .inspect_err(|error| {
             let directory = directory.display();
             tracing::warn!(%directory, %error, "cannot store precompiled toolchain files; compiling will be slower");
@@ -168,13 +169,13 @@ fn first_uid(kind: PoolKind) -> u32 {
 }
 
 /// Builds the Docker configuration of a pool.
-pub fn containers(kind: PoolKind, settings: &Settings) -> DockerConfig {
+pub fn docker_config(kind: PoolKind, settings: &Settings) -> DockerConfig {
     DockerConfig {
         endpoint: (!settings.docker.is_empty()).then(|| settings.docker.clone()),
         runtime: settings.runtime.clone(),
         image: settings.image.clone(),
         // The sandbox limit is higher than the run's, so that the run reaches its own limit first.
-        memory_bytes: settings.whole_sandbox(),
+        memory_bytes: settings.total_sandbox_memory(),
         first_uid: first_uid(kind),
         huge_pages: settings.huge_pages,
         ..DockerConfig::new()
@@ -182,7 +183,7 @@ pub fn containers(kind: PoolKind, settings: &Settings) -> DockerConfig {
 }
 
 fn docker(kind: PoolKind, settings: &Settings) -> anyhow::Result<StartedBackend> {
-    let backend = DockerBackend::new(containers(kind, settings))
+    let backend = DockerBackend::new(docker_config(kind, settings))
         .context("failed to start the docker sandbox backend; run gavel doctor with the same configuration for details")?;
     Ok(StartedBackend {
         host: backend.host().clone(),
@@ -194,7 +195,7 @@ fn docker(kind: PoolKind, settings: &Settings) -> anyhow::Result<StartedBackend>
 }
 
 /// Builds the virtual machine configuration of a pool, except for the root plan.
-pub fn machines(kind: PoolKind, settings: &Settings, cache: &Path) -> MicroVmConfig {
+pub fn microvm_config(kind: PoolKind, settings: &Settings, cache: &Path) -> MicroVmConfig {
     let mut config = MicroVmConfig::new(cache, RootPlan::default());
     config.keys = format!("pools.{}", kind.name());
     config.qemu = settings.qemu.clone().into();
@@ -216,7 +217,7 @@ pub fn machines(kind: PoolKind, settings: &Settings, cache: &Path) -> MicroVmCon
 }
 
 fn microvm(kind: PoolKind, settings: &Settings, cache: &Path) -> anyhow::Result<StartedBackend> {
-    let mut config = machines(kind, settings, cache);
+    let mut config = microvm_config(kind, settings, cache);
     let read = |path: &Path| {
         std::fs::read_to_string(path).with_context(|| {
             format!(
@@ -226,10 +227,10 @@ fn microvm(kind: PoolKind, settings: &Settings, cache: &Path) -> anyhow::Result<
             )
         })
     };
-    let listing = read(&config.listing())?;
+    let listing = read(&config.listing_path())?;
     // The manifest contains the root image's hash, so its own hash identifies the image.
     let origin = ContentHash::of(read(&config.manifest)?.as_bytes()).to_string();
-    let host = Host::of_listing(&listing, &origin);
+    let host = HostFs::of_listing(&listing, &origin);
     config.root = RootPlan::of_image(&host);
     let backend = MicroVmBackend::new(&config)
         .context("failed to start the microvm sandbox backend; run gavel doctor with the same configuration for details")?;
@@ -250,12 +251,14 @@ fn microvm(kind: PoolKind, settings: &Settings, cache: &Path) -> anyhow::Result<
 pub fn backends(
     config: &Config,
     catalogue: &Catalogue,
-    launch: &Launch,
+    launch: &LaunchOptions,
 ) -> anyhow::Result<Vec<StartedBackend>> {
     let stand = |(kind, settings): (PoolKind, &Settings)| {
         let started = backend(kind, settings, catalogue, &launch.cache, &launch.compiled);
         started.map_err(|error| {
-            let to_change = config.places.to_change(kind, &format!("{error:#}"));
+            let to_change = config
+                .places
+                .locations_to_change(kind, &format!("{error:#}"));
             error.context(format!(
                 "the {} pool cannot start; to change: {to_change}",
                 kind.name()
@@ -264,7 +267,7 @@ pub fn backends(
     };
     let backends: Vec<StartedBackend> = config
         .pools
-        .on()
+        .enabled()
         .map(stand)
         .collect::<anyhow::Result<_>>()?;
     // Skip the check for one-off commands, whose user knows where the programs come from.
@@ -273,7 +276,7 @@ pub fn backends(
             .iter()
             .flat_map(|backend| backend.shown.clone())
             .collect();
-        exposed::answers(config, &shown)?;
+        exposed::check_answers_are_hidden(config, &shown)?;
     }
     Ok(backends)
 }
@@ -290,7 +293,7 @@ pub(super) fn start(
     clock: &Arc<dyn Clock>,
     supervision: &Supervision,
 ) -> anyhow::Result<Pools> {
-    let share = Share::of(config, &machine::Machine::this());
+    let share = ResourceShare::of(config, &machine::Machine::detect());
     anyhow::ensure!(
         share.memory_bytes >= MIN_MEMORY_BYTES || !config.pools.judging,
         "the memory limit of this process leaves only {} MiB for programs; raise it, or lower workspaces.memory",
@@ -302,7 +305,7 @@ pub(super) fn start(
     let machine = Machine::new(share.memory_bytes);
     machine.set_cpus(share.cores.clone(), share.max_programs);
     let mut pools = Vec::new();
-    for ((kind, settings), started) in config.pools.on().zip(backends) {
+    for ((kind, settings), started) in config.pools.enabled().zip(backends) {
         pools.push(start_one(
             kind,
             settings,
@@ -335,7 +338,7 @@ fn start_one(
     settings: &Settings,
     started: StartedBackend,
     config: &Config,
-    share: &Share,
+    share: &ResourceShare,
     machine: &Machine,
     catalogue: &Catalogue,
     cache: &Path,
@@ -349,15 +352,15 @@ fn start_one(
         cache.join("languages").join(kind.name()),
         &format!("{} {}", started.backend.name(), started.origin),
     );
-    let kept = Kept {
+    let kept = PersistedToolchains {
         remembered: Some(remembered),
         prepared: started.prepared,
     };
-    let toolchains = Toolchains::remembering(catalogue.clone(), started.host, kept);
-    let most = u32::try_from(max_leases).unwrap_or(u32::MAX);
+    let toolchains = Toolchains::with_persistence(catalogue.clone(), started.host, kept);
+    let max = u32::try_from(max_leases).unwrap_or(u32::MAX);
     let min = match config.pools.autoscale.mode {
-        AutoscaleMode::Local => settings.least(most),
-        AutoscaleMode::External | AutoscaleMode::Off => most,
+        AutoscaleMode::Local => settings.min_ready_slots(max),
+        AutoscaleMode::External | AutoscaleMode::Off => max,
     };
     let pool = PoolConfig {
         kind,
@@ -367,7 +370,7 @@ fn start_one(
         breaker: config.admission.breaker,
         host: machine.clone(),
         memory_bytes: settings.memory_budget.0,
-        budget_cause: share.budget_cause(kind, settings),
+        budget_cause: share.explain_budget(kind, settings),
         target: WarmTarget {
             min: min as usize,
             spare: settings.spare as usize,
@@ -375,7 +378,8 @@ fn start_one(
         health_check: config.pools.health_check.0,
         toolchains,
         origin: started.origin,
-        sandbox_bytes: (settings.backend == BackendKind::Microvm).then(|| settings.whole_sandbox()),
+        sandbox_bytes: (settings.backend == BackendKind::Microvm)
+            .then(|| settings.total_sandbox_memory()),
     };
     Pool::start(pool, started.backend, Arc::clone(clock), supervision)
 }
@@ -411,7 +415,7 @@ pub(super) fn warn_of_memory(pools: &Pools, problems: &ProblemLibrary) {
         }
     }
     let mut stated = problems.list();
-    stated.retain(|package| package.memory_given().is_some());
+    stated.retain(|package| package.declared_memory_limit().is_some());
     let warnings = stated
         .iter()
         .filter_map(|package| Some((&package.id, memory_warning(&offers, package)?)));
@@ -429,14 +433,14 @@ pub fn routing(config: &Config) -> anyhow::Result<Routing> {
     // These settings were validated when the configuration was loaded.
     let wrong = |problem: String| anyhow::anyhow!(problem);
     Ok(Routing {
-        fallbacks: Fallbacks(pools.chain().map_err(wrong)?),
+        fallbacks: Fallbacks(pools.fallback_chain().map_err(wrong)?),
         verified_users: pools
             .verified_users
             .iter()
             .map(|user| UserId::from(user.as_str()))
             .collect(),
-        cpu_demand: pools.demands().unwrap_or_default(),
-        compiler: pools.compiler().map_err(wrong)?,
+        cpu_demand: pools.cpu_demands().unwrap_or_default(),
+        compiler: pools.compiler_pool().map_err(wrong)?,
     })
 }
 

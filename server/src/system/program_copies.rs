@@ -72,7 +72,7 @@ impl ProgramCopies {
 
     fn shortest_period(&self) -> Option<Period> {
         let Some(store) = &self.store else {
-            return erasures::shortest_period(self.members.as_ref()?);
+            return erasures::shortest_retention(self.members.as_ref()?);
         };
         let policy = Policy::read(store, store.retention_guard()?.periods());
         Some(policy.ok()?.shortest(Target::Submissions))

@@ -12,7 +12,7 @@ use cluster::judgehost::AmqpJobs;
 use cluster::operating::AnnouncedPause;
 use cluster::operating::drains::DrainList;
 use cluster::rules::presence::Role;
-use store::disk_space::{self, Room};
+use store::disk_space::{self, FreeSpace};
 use store::records::Records;
 use tokio::sync::watch;
 
@@ -33,7 +33,7 @@ pub(super) struct Readiness {
 
 impl System {
     /// Returns the reason why this process is not ready, if any.
-    pub fn why_not_ready(&self) -> Option<String> {
+    pub fn not_ready_reason(&self) -> Option<String> {
         let role = self.gateway().map_or(Role::Judgehost, |_| Role::Gateway);
         self.readiness().why_not_ready(role)
     }
@@ -59,9 +59,9 @@ impl Readiness {
             return announcement;
         };
         let role = announcement.role;
-        let mut status = link.members.own_status().announced(role);
+        let mut status = link.members.own_status().to_announcement(role);
         status.not_ready = self.why_not_ready(role);
-        status.erasure_round = Some(self.programs.round());
+        status.erasure_round = Some(self.programs.completed_round());
         if let (Role::Gateway, Some(gateway)) = (role, &self.gateway) {
             let list = self.drain_list();
             status.agreement = Some(gateway.log.agreement());
@@ -77,8 +77,9 @@ impl Readiness {
             let versions = is_current.then(|| gateway.languages.table().listed_versions());
             status.listed_versions = Some(versions.unwrap_or_default());
             let records = self.records.as_ref().filter(|_| is_current);
-            status.pauses = records
-                .and_then(|it| AnnouncedPause::all(it.store(), |id| self.problems.in_use(id)));
+            status.pauses = records.and_then(|it| {
+                AnnouncedPause::all(it.store(), |id| self.problems.active_version(id))
+            });
             status.drain_list = list.filter(|_| is_current);
         } else {
             status.building = link.members.is_building();
@@ -119,14 +120,16 @@ impl Readiness {
         if let BrokerState::Down { reason } = &*link.broker.state().borrow() {
             return Some(format!("the broker is unreachable: {reason}"));
         }
-        let paused = own.why_paused().map(str::to_owned);
-        self.jobs.as_ref()?.unfit().or(paused)
+        let paused = own.pause_reason().map(str::to_owned);
+        self.jobs.as_ref()?.unfit_reason().or(paused)
     }
 
     fn why_store_fails(&self) -> Option<String> {
         let store = self.records.as_ref()?.store();
         // The database stays open if only a large file does not fit.
-        let is_full = || disk_space::at(store.directory(), disk_space::RESERVE) == Room::None;
+        let is_full = || {
+            disk_space::free_space(store.directory(), disk_space::RESERVE_BYTES) == FreeSpace::None
+        };
         let cause = match store.shortage() {
             Some(shortage) if !store.is_out_of_space() => shortage.to_string(),
             _ if store.is_out_of_space() || is_full() => "its disk is full".to_owned(),
@@ -145,7 +148,7 @@ impl Readiness {
 pub(super) fn why_behind(gateway: &Gateway) -> Option<String> {
     gateway
         .log
-        .why_no_history()
+        .missing_history_reason()
         .or_else(|| gateway.barrier.state().err().map(|it| it.to_string()))
 }
 
@@ -160,6 +163,6 @@ fn why_useless(pools: &Pools, is_alone: bool) -> Option<String> {
         return Some("no language works here; run gavel doctor for details".to_owned());
     }
     // In a cluster, the self-test of a judgehost reports this, and a gateway has other judgehosts.
-    (is_alone && !pools.reachable().any(PoolHandle::works))
+    (is_alone && !pools.reachable().any(PoolHandle::is_healthy))
         .then(|| "every sandbox backend is failing; run gavel doctor for details".to_owned())
 }

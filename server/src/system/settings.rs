@@ -12,13 +12,13 @@ use gavel_config::units::Size;
 use gavel_service::webhooks::{KeySource, WebhookSettings};
 use judging::drafts::Bounds;
 use judging::packages::{Leniency, MAX_SUBMISSION_BYTES};
-use judging::snippets::MaxLimits;
+use judging::run_spec::MaxLimits;
 use sandboxes::environments::EnvironmentStore;
 use sandboxes::languages::Catalogue;
 use supervision::{Escalation, Faults, KillSwitch, Supervision};
 use tokio::sync::Notify;
 
-use super::Launch;
+use super::LaunchOptions;
 
 /// Creates the data directory if it does not exist.
 pub(super) fn data(config: &Config) -> anyhow::Result<()> {
@@ -33,9 +33,9 @@ pub(super) fn http(config: &Config, in_cluster: bool) -> Http {
     let mut http = config.http.clone();
     if in_cluster && http.max_source.0 > MAX_SUBMISSION_BYTES {
         http.max_source = Size(MAX_SUBMISSION_BYTES);
-        let most = MAX_SUBMISSION_BYTES >> 20;
+        let max = MAX_SUBMISSION_BYTES >> 20;
         tracing::warn!(
-            "http.max_source is capped at {most} MiB: the broker rejects larger messages"
+            "http.max_source is capped at {max} MiB: the broker rejects larger messages"
         );
     }
     http
@@ -50,9 +50,9 @@ pub(super) fn bounds(http: &Http) -> Bounds {
 }
 
 /// Loads the problem packages.
-pub fn problems(config: &Config, launch: &Launch) -> anyhow::Result<ProblemLibrary> {
+pub fn load_problems(config: &Config, launch: &LaunchOptions) -> anyhow::Result<ProblemLibrary> {
     let directories = config.paths.problems.clone();
-    let leniency = linking_to(&config.paths.linked)?;
+    let leniency = leniency_with_links(&config.paths.linked)?;
     let problems = ProblemLibrary::load_with(directories, leniency, &launch.cache);
     problems.scale_time_limits(config.judging.time_factor);
     let uploads = config.paths.data.join("packages");
@@ -60,7 +60,7 @@ pub fn problems(config: &Config, launch: &Launch) -> anyhow::Result<ProblemLibra
         .open_uploads(&uploads)
         .with_context(|| format!("failed to open {}", uploads.display()))?;
     if let Some(limit) = launch.time_limit {
-        problems.impose_time_limit(limit);
+        problems.override_time_limit(limit);
     }
     Ok(problems)
 }
@@ -69,7 +69,7 @@ pub fn problems(config: &Config, launch: &Launch) -> anyhow::Result<ProblemLibra
 ///
 /// # Errors
 /// Fails if a directory does not exist.
-pub fn linking_to(directories: &[PathBuf]) -> anyhow::Result<Leniency> {
+pub fn leniency_with_links(directories: &[PathBuf]) -> anyhow::Result<Leniency> {
     let resolved = |path: &PathBuf| {
         let real = path.canonicalize();
         real.with_context(|| {
@@ -88,7 +88,7 @@ pub fn linking_to(directories: &[PathBuf]) -> anyhow::Result<Leniency> {
 
 /// Loads the languages and their environments.
 pub fn catalogue(config: &Config) -> anyhow::Result<Catalogue> {
-    let definitions = definitions(config)?;
+    let definitions = load_languages(config)?;
     let directory = config.environments();
     let store = match EnvironmentStore::open(&directory) {
         Ok(store) => store,
@@ -105,7 +105,7 @@ pub fn catalogue(config: &Config) -> anyhow::Result<Catalogue> {
 }
 
 /// Loads the languages, with the configured definitions and time factors.
-pub fn definitions(config: &Config) -> anyhow::Result<Catalogue> {
+pub fn load_languages(config: &Config) -> anyhow::Result<Catalogue> {
     let directory = &config.languages.dir;
     let mut catalogue = if directory.as_os_str().is_empty() {
         Catalogue::load()
@@ -129,12 +129,12 @@ pub fn definitions(config: &Config) -> anyhow::Result<Catalogue> {
 pub fn supervision(config: &Config, given_up: &Arc<Notify>) -> Supervision {
     let faults = if config.debug.faults {
         tracing::warn!("fault injection is enabled: debug.faults is on");
-        Faults::with(KillSwitch {
+        Faults::with_kill_switch(KillSwitch {
             at: config.debug.die_at.clone(),
             poison: config.debug.poison.clone(),
         })
     } else {
-        if config.debug != config.debug.in_effect() {
+        if config.debug != config.debug.effective() {
             tracing::warn!("the debug settings are ignored, because debug.faults is off");
         }
         Faults::off()
@@ -199,14 +199,16 @@ pub(super) fn ceilings(config: &Config, alone: Option<&super::Judging>) -> MaxLi
 }
 
 /// Creates the webhook sender. Webhook secrets are encrypted with a key that all gateways share.
-pub(super) fn webhooks(config: &Config, launch: &Launch) -> anyhow::Result<WebhookSettings> {
+pub(super) fn webhooks(config: &Config, launch: &LaunchOptions) -> anyhow::Result<WebhookSettings> {
     let is_in_cluster = config.amqp.is_on();
     let secret = match crate::amqp::secret(config) {
         // A single server needs the secrets only for the data of a gateway of version 0.3.0.
         Err(_) if !is_in_cluster => None,
         secret => secret?,
     };
-    let keys = secret.iter().flat_map(|it| it.keys_for("gavel webhooks 1"));
+    let keys = secret
+        .iter()
+        .flat_map(|it| it.derive_keys("gavel webhooks 1"));
     let key = KeySource {
         directory: config.paths.data.clone(),
         of_secrets: keys.collect(),

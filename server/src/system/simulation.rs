@@ -3,17 +3,17 @@
 
 use std::sync::Arc;
 
-use actors::janitor::{Clean, Erase};
+use actors::janitor::{RunCleanup, RunErasures};
 use anyhow::Context;
 use gavel_config::model::Config;
 use sandboxes::languages::Catalogue;
 use supervision::clock::Clock;
 
 use super::pools::StartedBackend;
-use super::{Launch, System};
+use super::{LaunchOptions, System};
 
 /// What a test puts in place of the machine's clock, languages and sandboxes.
-pub struct Substitutes {
+pub struct TestDoubles {
     pub clock: Arc<dyn Clock>,
     pub catalogue: Catalogue,
     /// The backend of the only pool.
@@ -27,8 +27,8 @@ impl System {
     /// Fails if the store or a directory cannot be used.
     pub async fn simulate(
         config: &Config,
-        launch: Launch,
-        substitutes: Substitutes,
+        launch: LaunchOptions,
+        substitutes: TestDoubles,
     ) -> anyhow::Result<Self> {
         let system = Self::assemble(config, &launch, Some(substitutes)).await?;
         system.start_tasks(config, &launch)?;
@@ -45,8 +45,8 @@ impl System {
             .as_ref()
             .context("a judgehost has no store")?
             .janitor;
-        janitor.send(Erase).await??;
-        janitor.send(Clean).await??;
+        janitor.send(RunErasures).await??;
+        janitor.send(RunCleanup).await??;
         Ok(())
     }
 }

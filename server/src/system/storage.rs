@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use actix::Addr;
-use actors::admission::{Admission, AdmissionGate, Reception};
+use actors::admission::{AdmissionActor, AdmissionGate, SubmissionAcceptor};
 use actors::contests::Registry;
 use actors::janitor::{Cleaner, ExpiryStream, Janitor};
 use actors::scoreboard::{Boards, ScoreboardActor};
@@ -21,7 +21,7 @@ use sandboxes::languages::Catalogue;
 use store::event_log::EventLog;
 use store::records::Records;
 use store::{Store, StoreConfig};
-use workspaces::directory::Directory;
+use workspaces::directory::WorkspaceDirectory;
 
 use super::judging::{Judging, SubsystemBuilder};
 use super::{live, pools, settings};
@@ -48,7 +48,7 @@ pub(super) struct Storage {
 /// Keeps alive the actors that receive no messages. An actor stops when its last address is
 /// dropped.
 struct Followers {
-    _admission: Addr<Admission>,
+    _admission: Addr<AdmissionActor>,
     _scoreboard: Addr<ScoreboardActor>,
     _sessions: Addr<SessionHub>,
 }
@@ -68,7 +68,7 @@ impl SubsystemBuilder<'_> {
             ..
         } = *self;
         let store = self.store(link.is_some())?;
-        problems.follow(
+        problems.follow_records(
             &store,
             link.is_some() && crate::amqp::secret(config)?.is_some(),
         );
@@ -88,7 +88,7 @@ impl SubsystemBuilder<'_> {
             &store,
             Arc::clone(clock),
         ));
-        let admission = Admission::new(Arc::clone(&gate), Arc::clone(&log));
+        let admission = AdmissionActor::new(Arc::clone(&gate), Arc::clone(&log));
         let mut files =
             contest_files::load(&config.paths.contests, &config.paths.data, clock.now());
         files.is_in_cluster = cluster.is_some();
@@ -150,7 +150,7 @@ impl SubsystemBuilder<'_> {
             guard: guard.context("failed to read the store")?,
             problems: self.problems.clone(),
             contests: Arc::clone(contests),
-            followed: Arc::new(move || boards.reached()),
+            followed: Arc::new(move || boards.applied_seq()),
             stream,
         };
         if let Some(gateway) = gateway {
@@ -164,10 +164,10 @@ impl SubsystemBuilder<'_> {
         let mut settings = StoreConfig::new(&self.config.paths.data);
         settings.cache_bytes = self.config.store.cache.0;
         settings.is_replica = is_replica;
-        settings.raise_priority = sandboxes::precedence::take;
+        settings.raise_priority = sandboxes::precedence::raise_priority;
         settings.on_start_progress = crate::service_manager::extend_start;
         if self.launch.in_background {
-            judging::reserve::enforce(store::disk_space::remains_after);
+            judging::reserve::install_check(store::disk_space::has_space_after);
             settings.object_tier = self.config.object_store.tier().context("object_store")?;
         }
         if self.is_temporary {
@@ -203,7 +203,11 @@ impl SubsystemBuilder<'_> {
             true => Issuers::open(&self.config.access.issuers).context("access.issuers")?,
             false => Issuers::default(),
         };
-        let reception = Arc::new(Reception::new(Arc::clone(gate), Arc::clone(log), store));
+        let reception = Arc::new(SubmissionAcceptor::new(
+            Arc::clone(gate),
+            Arc::clone(log),
+            store,
+        ));
         let service = Service::new(Parts {
             access: Access::new(
                 self.config,
@@ -214,7 +218,7 @@ impl SubsystemBuilder<'_> {
             public_problems: self.config.access.public_problems || http.practice,
             problem_quota: self.config.access.problem_quota.0,
             imports: Arc::new(self.imports(gateway)?),
-            copies: gateway.map_or(Ok(None), |it| it.copies(self.config))?,
+            copies: gateway.map_or(Ok(None), |it| it.replicator(self.config))?,
             reception: Arc::clone(&reception),
             store: store.clone(),
             log: Arc::clone(log),
@@ -234,13 +238,14 @@ impl SubsystemBuilder<'_> {
                 || live::stop_here(judging),
                 |it| live::stop_anywhere(&it.link),
             ),
-            usual: settings::bounds(http),
+            default_bounds: settings::bounds(http),
             ceilings: settings::ceilings(self.config, judging.filter(|_| gateway.is_none())),
             records: records.clone(),
             webhooks: Arc::new(settings::webhooks(self.config, self.launch)?),
             workspaces: Workspaces::new(
                 self.config.workspaces.clone(),
-                Directory::open(records.clone()).context("failed to read the workspaces")?,
+                WorkspaceDirectory::open(records.clone())
+                    .context("failed to read the workspaces")?,
                 reception,
                 records.clone(),
                 gateway.is_some(),

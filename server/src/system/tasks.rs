@@ -2,13 +2,14 @@
 //! `/api/v1/system` shows.
 //!
 //! A task is an actor, unless it blocks or other work must not delay it. Work that a cluster needs
-//! only once runs through [`Duty::run`]. The group of a task decides when a shutdown stops it.
+//! only once runs through [`LeaderDuty::run`]. The group of a task decides when a shutdown stops
+//! it.
 
 use std::net::TcpListener;
 use std::sync::Arc;
 
 use anyhow::Context;
-use cluster::duty::Duty;
+use cluster::duty::LeaderDuty;
 use cluster::gateway::{
     BrokenFileReports, Housekeeping, announce_and_listen, report_usage, roster,
 };
@@ -28,7 +29,7 @@ use workspaces::tunnel;
 use super::program_copies::ProgramCopies;
 use super::readiness::why_behind;
 use super::storage::Storage;
-use super::{Launch, System, environments, judging};
+use super::{LaunchOptions, System, environments, judging};
 use crate::amqp::{self, ClusterLink, Gateway};
 
 /// The tasks, in the order in which they stop.
@@ -53,7 +54,11 @@ impl Tasks {
 
 impl System {
     /// Starts the tasks that this process needs for its role.
-    pub(super) fn start_tasks(&self, config: &Config, launch: &Launch) -> anyhow::Result<()> {
+    pub(super) fn start_tasks(
+        &self,
+        config: &Config,
+        launch: &LaunchOptions,
+    ) -> anyhow::Result<()> {
         if let Some(follower) = environments::open(&self.catalogue, self.judging(), launch)? {
             self.tasks
                 .service
@@ -93,14 +98,19 @@ impl System {
     /// Migrates a single server before its first request. A gateway needs its broker for that, and
     /// leaves it to a task, as does a server whose disk is full.
     pub(super) async fn migrate(&self) {
-        if self.storage.as_ref().is_some_and(|it| it.store.has_room()) && self.gateway().is_none() {
+        if self
+            .storage
+            .as_ref()
+            .is_some_and(|it| it.store.has_disk_space())
+            && self.gateway().is_none()
+        {
             self.service().try_to_bind_identities().await;
         }
     }
 
-    fn duty(&self) -> Duty {
+    fn duty(&self) -> LeaderDuty {
         self.gateway()
-            .map_or_else(Duty::default, |it| it.duty.clone())
+            .map_or_else(LeaderDuty::default, |it| it.duty.clone())
     }
 
     fn start_service_tasks(&self, config: &Config, storage: &Storage) {
@@ -152,7 +162,7 @@ impl System {
             service.bind_identities().await;
         });
         tasks.actor("problem-versions", service(), |service| async move {
-            service.keep_versions().await;
+            service.maintain_versions().await;
         });
         tasks.actor("event-feeds", service(), Service::update_event_feeds);
         tasks.actor(
@@ -175,7 +185,7 @@ impl System {
             );
             tasks.actor("package-bucket", state, |state| async move {
                 let (bucket, records, store, duty) = state;
-                let sweep = || bucket.keep_sweeping(&records, store.clock());
+                let sweep = || bucket.sweep_periodically(&records, store.clock());
                 duty.run("package-bucket", sweep).await;
             });
         }
@@ -211,7 +221,7 @@ impl System {
                 Arc::clone(&link.speak),
             );
             tasks.actor("erased-programs", state, |(programs, members, announce)| {
-                erasures::follow(programs, members, announce)
+                erasures::follow_erasure_rounds(programs, members, announce)
             });
         }
     }
@@ -220,8 +230,8 @@ impl System {
         match (self.workspace_host.clone(), &self.link) {
             (Some(host), Some(link)) => {
                 let secret = amqp::secret(config)?.context("cluster.secret_file is not set")?;
-                let path = format!("{}/workspaces", cluster::transfer::wire::BASE);
-                let state = (host, link.members.gateways(), path, secret);
+                let path = format!("{}/workspaces", cluster::transfer::wire::BASE_PATH);
+                let state = (host, link.members.watch_gateway_urls(), path, secret);
                 self.tasks
                     .cluster
                     .thread("tunnels", state, |(host, gateways, path, secret)| {
@@ -232,7 +242,9 @@ impl System {
                 let directory = Arc::clone(self.service().workspaces().directory());
                 self.tasks
                     .early
-                    .actor("workspace-updates", host, move |host| directory.hear(host));
+                    .actor("workspace-updates", host, move |host| {
+                        directory.register_host(host)
+                    });
             }
             (None, _) => {}
         }
@@ -245,7 +257,7 @@ impl System {
             self.tasks
                 .early
                 .actor("workspace-records", state, move |(directory, may_live)| {
-                    directory.keep(keep, may_live)
+                    directory.run_maintenance(keep, may_live)
                 });
         }
         Ok(())
@@ -306,7 +318,8 @@ impl System {
             let problems = self.problems.clone();
             let contests = Arc::clone(&storage.contests);
             let store = storage.store.clone();
-            let upcoming = move || problems.upcoming(&contests.current(), store.clock().now());
+            let upcoming =
+                move || problems.upcoming_versions(&contests.current(), store.clock().now());
             let state = (link.publisher.clone(), link.topology.clone(), upcoming);
             tasks.actor(
                 "upcoming-packages",
@@ -356,7 +369,7 @@ impl System {
         let peers = link.transfer(config)?;
         let changed = judging::measure(self.judging());
         if let Some(sharing) = gateway.sharing(config, peers.as_ref(), &self.problems, changed) {
-            let state = (sharing, link.members.gateways());
+            let state = (sharing, link.members.watch_gateway_urls());
             tasks.thread("packages", state, |(sharing, gateways)| {
                 sharing.run(gateways)
             })?;
@@ -384,14 +397,16 @@ impl System {
         tasks.actor(
             "known-gateways",
             state,
-            |(name, records, members, barrier)| roster::keep(name, records, members, barrier),
+            |(name, records, members, barrier)| {
+                roster::record_live_gateways(name, records, members, barrier)
+            },
         );
         let outbound = gateway.outbound(config, &storage.records);
         tasks.thread("answering", outbound.clone(), |it| async move {
             it.duty.run("answering", || it.send_replies()).await;
         })?;
         tasks.thread("feeds", outbound.clone(), |it| async move {
-            it.duty.run("feeds", || it.fill_feeds()).await;
+            it.duty.run("feeds", || it.run_feeds()).await;
         })?;
         tasks.actor(
             "broker-watch",
@@ -404,7 +419,7 @@ impl System {
         Ok(
             tasks.thread("intake", state, move |(intake, broker, stop)| {
                 log.clone()
-                    .while_complete(move || intake.clone().run(broker.clone(), stop.clone()))
+                    .run_while_complete(move || intake.clone().run(broker.clone(), stop.clone()))
             })?,
         )
     }
@@ -451,23 +466,29 @@ impl System {
     fn start_housekeeping(&self, config: &Config, gateway: &Gateway) -> anyhow::Result<()> {
         let tasks = &self.tasks.cluster;
         let state = || gateway.housekeeping(config);
-        tasks.thread("leader", state(), |it| with_history(it, Housekeeping::lead))?;
+        tasks.thread("leader", state(), |it| {
+            with_history(it, Housekeeping::run_leader_election)
+        })?;
         tasks.thread("waking", state(), Housekeeping::wake_judgehosts)?;
-        tasks.actor("consumer-counts", state(), Housekeeping::count_consumers);
+        tasks.actor(
+            "consumer-counts",
+            state(),
+            Housekeeping::detect_foreign_consumers,
+        );
         tasks.actor("lost-jobs", state(), |it| {
-            with_history(it, Housekeeping::sweep)
+            with_history(it, Housekeeping::resend_lost_jobs)
         });
         tasks.actor("unconfirmed-jobs", state(), |it| {
-            with_history(it, Housekeeping::settle)
+            with_history(it, Housekeeping::requeue_unconfirmed_jobs)
         });
         tasks.actor("dead-letters", state(), |it| {
             with_history(it, Housekeeping::handle_dead_letters)
         });
         tasks.actor("stream-repair", state(), |it| {
-            with_history(it, Housekeeping::heal)
+            with_history(it, Housekeeping::repair_stream)
         });
         tasks.actor("deferred-jobs", state(), |it| {
-            with_history(it, Housekeeping::release)
+            with_history(it, Housekeeping::release_deferred_jobs)
         });
         Ok(())
     }
@@ -480,7 +501,9 @@ fn restrictions(access: &Arc<Access>) -> Restrictions {
         let access = Arc::clone(&access);
         Box::pin(async move {
             let lines = access.repeat_restrictions(repeat.old, repeat.records, repeat.is_restore);
-            lines.await.map_err(|error| actors::in_full(&error))
+            lines
+                .await
+                .map_err(|error| actors::format_error_chain(&error))
         })
     })
 }
@@ -490,6 +513,6 @@ async fn with_history<F: Future<Output = ()>>(state: Housekeeping, work: fn(Hous
     state
         .log
         .clone()
-        .while_complete(|| work(state.clone()))
+        .run_while_complete(|| work(state.clone()))
         .await;
 }

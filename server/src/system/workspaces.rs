@@ -16,7 +16,7 @@ use super::{System, name};
 /// Timeout for stopping all workspaces and storing their final state.
 const STOP_TIMEOUT: Duration = Duration::from_secs(17);
 /// A gateway that is further behind the log cannot tell whether a host is alive.
-const MOST_LAG: Duration = Duration::from_secs(8);
+const MAX_LAG: Duration = Duration::from_secs(8);
 
 impl System {
     pub(super) async fn start_workspaces(&mut self, config: &Config) -> anyhow::Result<()> {
@@ -48,8 +48,9 @@ impl System {
             .map(|it| (Arc::clone(&it.link.members), it.log.clone()));
         move |host: &str| {
             cluster.as_ref().is_some_and(|(members, log)| {
-                let mut may = !members.are_known() || log.lag().is_none_or(|it| it > MOST_LAG);
-                members.each(|it| may |= it.state.name == host && it.state.slots > 0);
+                let mut may =
+                    !members.is_discovery_complete() || log.lag().is_none_or(|it| it > MAX_LAG);
+                members.for_each_member(|it| may |= it.state.name == host && it.state.slots > 0);
                 may
             })
         }
@@ -77,7 +78,10 @@ impl System {
 /// Fails if a profile or a language definition is invalid.
 pub fn workspace_profiles(config: &Config) -> anyhow::Result<Vec<Offer>> {
     let host = host_config(config, String::new())?;
-    Ok(workspaces::host::offers(&host, &super::catalogue(config)?)?)
+    Ok(workspaces::host::offered_profiles(
+        &host,
+        &super::catalogue(config)?,
+    )?)
 }
 
 /// Finds a program that profiles need, as a host with this configuration would.
@@ -92,7 +96,7 @@ pub fn workspace_program(
 
 fn host_config(config: &Config, name: String) -> anyhow::Result<HostConfig> {
     let keys = config.workspaces.clone();
-    let machine = Machine::this();
+    let machine = Machine::detect();
     Ok(HostConfig {
         name,
         directory: config.paths.data.join("workspaces"),
@@ -100,7 +104,7 @@ fn host_config(config: &Config, name: String) -> anyhow::Result<HostConfig> {
         cpus: if keys.cpus.is_empty() {
             machine.cpus.clone()
         } else {
-            keys.own_cpus()
+            keys.reserved_cpus()
         },
         memory_bytes: if keys.memory.0 == 0 {
             machine.own_memory() / 4

@@ -1,6 +1,6 @@
 //! Runs a package's input validators and converts the results for clients.
 
-use actors::judge::inputs::{BadInput, NotRun, check_inputs};
+use actors::judge::inputs::{BadInput, SkippedInputValidator, check_inputs};
 use judging::packages::ProblemPackage;
 use serde::Serialize;
 use utoipa::ToSchema;
@@ -37,8 +37,8 @@ pub struct SkippedValidator {
     pub reason: String,
 }
 
-impl From<NotRun> for SkippedValidator {
-    fn from(skipped: NotRun) -> Self {
+impl From<SkippedInputValidator> for SkippedValidator {
+    fn from(skipped: SkippedInputValidator) -> Self {
         Self {
             validator: skipped.validator,
             reason: skipped.reason,

@@ -3,18 +3,18 @@
 use std::io;
 use std::time::Duration;
 
-use actors::judge::{ANSWERS, JudgingOptions};
+use actors::judge::{ANSWERS_LANGUAGE, JudgingOptions};
 
 use judging::drafts::{self, Body};
 use judging::judgements::VerdictReport;
 use judging::packages::constants::substitute;
 use judging::packages::{JurySubmission, ProblemPackage};
 use judging::submissions::{Priority, SourceFile};
-use judging::text::for_compilers;
+use judging::text::to_compiler_encoding;
 use sandboxes::languages::{Language, SourceFile as Source};
 
 use crate::system::System;
-use gavel_service::{Caller, Draft, off_here};
+use gavel_service::{Caller, Draft, language_disabled_error};
 
 /// The maximum number of attempts while the store is full or failing, at least half a second apart.
 const TRIES: u32 = 20;
@@ -42,7 +42,7 @@ impl JuryLanguage {
 
 /// The reason why a submission is skipped.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Skipped {
+pub struct SkipReason {
     /// The submission's language, if known.
     pub language: Option<String>,
     /// The explanation.
@@ -71,14 +71,18 @@ pub fn language(
     package: &ProblemPackage,
     jury: &JurySubmission,
     files: &[SourceFile],
-) -> Result<JuryLanguage, Skipped> {
+) -> Result<JuryLanguage, SkipReason> {
     let catalogue = &system.catalogue;
     let named = jury.language.as_ref();
     // An unknown language name may come from another judge, so fall back to detection.
     let found = named.and_then(|name| catalogue.get(name)).or_else(|| {
         let sources = files.iter();
-        let sources =
-            sources.map(|file| Source::new(file.name.clone(), for_compilers(file.content.clone())));
+        let sources = sources.map(|file| {
+            Source::new(
+                file.name.clone(),
+                to_compiler_encoding(file.content.clone()),
+            )
+        });
         catalogue.detect_submission(&sources.collect::<Vec<_>>())
     });
     let Some(language) = found else {
@@ -86,21 +90,21 @@ pub fn language(
         // themselves, as contestants submit them.
         if package.kind.submit_answer {
             return Ok(JuryLanguage {
-                id: ANSWERS.to_owned(),
+                id: ANSWERS_LANGUAGE.to_owned(),
                 time_factor: 1.0,
                 dialect: None,
             });
         }
-        return Err(Skipped {
+        return Err(SkipReason {
             language: None,
             reason: unknown(files),
         });
     };
     let allowed = package.languages.as_deref().unwrap_or_default();
     let language = catalogue
-        .environment_among(allowed, &language.id)
+        .selected_environment(allowed, &language.id)
         .unwrap_or(language);
-    match off(system, &language.id) {
+    match disabled_reason(system, &language.id) {
         Some(skipped) => Err(skipped),
         None => Ok(JuryLanguage {
             dialect: named.filter(|it| language.dialect(it).is_some()).cloned(),
@@ -111,26 +115,26 @@ pub fn language(
 
 /// Returns an alternative implementation of a language that the jury may have measured with, if
 /// this machine can run it.
-pub fn stand_in(system: &System, language: &str) -> Option<JuryLanguage> {
+pub fn substitute_language(system: &System, language: &str) -> Option<JuryLanguage> {
     let catalogue = &system.catalogue;
     let other = catalogue.get(catalogue.get(language)?.stand_in.as_ref()?)?;
-    off(system, &other.id)
+    disabled_reason(system, &other.id)
         .is_none()
         .then(|| JuryLanguage::of(other))
 }
 
 /// Returns why a language is disabled on this machine, or on all judgehosts of a gateway.
-pub fn off(system: &System, language: &str) -> Option<Skipped> {
+pub fn disabled_reason(system: &System, language: &str) -> Option<SkipReason> {
     let refusal = match system.judging() {
-        Some(judging) => off_here(&judging.pools, language)?,
+        Some(judging) => language_disabled_error(&judging.pools, language)?,
         None => system
             .service()
             .check_available(&language.into())
             .err()?
             .into(),
     };
-    Some(Skipped {
-        reason: refusal.in_a_line(),
+    Some(SkipReason {
+        reason: refusal.to_one_line(),
         language: Some(system.catalogue.get(language)?.id.clone()),
     })
 }
@@ -138,9 +142,9 @@ pub fn off(system: &System, language: &str) -> Option<Skipped> {
 /// Returns why a package's own programs cannot run on this machine, if so. A gateway cannot tell.
 pub(super) fn missing_for(system: &System, package: &ProblemPackage) -> Option<String> {
     let pools = &system.judging()?.pools;
-    actors::judge::misses_testlib(system.testlib.as_deref(), package).or_else(|| {
-        let missing = actors::judge::misses_language(pools, package)
-            .or_else(|| actors::judge::misses_pool(pools, package))?;
+    actors::judge::missing_testlib(system.testlib.as_deref(), package).or_else(|| {
+        let missing = actors::judge::missing_language(pools, package)
+            .or_else(|| actors::judge::missing_pool(pools, package))?;
         Some(format!("this machine lacks {missing}"))
     })
 }
@@ -190,8 +194,8 @@ pub async fn judge(
     // The judgehosts of a gateway judge it like any other submission.
     let _held = system
         .judging()
-        .map(|judging| judging.options.hold(id, options));
-    let jury = Caller::command("jury");
+        .map(|judging| judging.options.set_scoped(id, options));
+    let jury = Caller::local_operator("jury");
     accept(system, &jury, draft).await?;
     Ok(system.service().verdict(&jury, id, |_| {}).await?)
 }
@@ -199,7 +203,7 @@ pub async fn judge(
 async fn accept(system: &System, jury: &Caller, draft: Draft) -> anyhow::Result<()> {
     let mut tries = 1;
     loop {
-        match system.service().submit_of_jury(jury, draft.clone()).await {
+        match system.service().submit_as_jury(jury, draft.clone()).await {
             Ok(_) => return Ok(()),
             Err(refusal) if tries < TRIES && refusal.retry_after().is_some() => {
                 let wait = refusal.retry_after().unwrap_or_default();

@@ -15,7 +15,7 @@ use serde::Serialize;
 
 /// Accumulates the cost of a verification, on one thread.
 #[derive(Debug, Default)]
-pub struct Ledger {
+pub struct CostTracker {
     span: Cell<Option<(Instant, Instant)>>,
     runs: Cell<Duration>,
     compilers: Cell<Duration>,
@@ -44,7 +44,7 @@ pub struct Cost {
     pub overhead_ratio: Option<f64>,
 }
 
-impl Ledger {
+impl CostTracker {
     /// Records the start of a submission.
     pub fn begin(&self) {
         let now = Instant::now();
@@ -100,7 +100,7 @@ mod tests {
 
     #[test]
     fn nothing_costs_nothing() {
-        let cost = Ledger::default().cost(2);
+        let cost = CostTracker::default().cost(2);
         assert_eq!((cost.judgements, cost.overhead_ratio), (0, None));
     }
 

@@ -8,7 +8,7 @@
 use std::time::Duration;
 
 use judging::judgements::{RunReport, VerdictReport};
-use judging::packages::time_limits::{Inference, infer};
+use judging::packages::time_limits::{TimeLimitInference, infer};
 use judging::packages::{ProblemPackage, TimeLimit};
 use serde::Serialize;
 use utoipa::ToSchema;
@@ -85,7 +85,7 @@ impl Margins {
     /// Returns warnings if the limit is too tight or too loose.
     pub fn warnings(&self, package: &ProblemPackage) -> Vec<String> {
         let (above, below) = match &package.time_limit {
-            TimeLimit::Infer(Inference::Multiple {
+            TimeLimit::Infer(TimeLimitInference::Multiple {
                 ac_to_time_limit,
                 time_limit_to_tle,
                 ..
@@ -141,7 +141,7 @@ pub(super) fn closest<'a>(
 }
 
 /// Infers the limit from `slowest`. Returns `None` if nothing was measured.
-pub fn found(inference: Inference, slowest: Option<Duration>) -> Option<Duration> {
+pub fn infer_limit(inference: TimeLimitInference, slowest: Option<Duration>) -> Option<Duration> {
     slowest.map(|slowest| infer(inference, slowest))
 }
 

@@ -125,7 +125,7 @@ impl Verified {
 
 /// A package that cannot be used for judging.
 #[derive(Clone, Debug, Serialize)]
-pub struct Broken {
+pub struct BrokenPackageResult {
     /// The problem, as the user specified it.
     pub problem: String,
     /// A stable, machine-readable error code.
@@ -154,5 +154,5 @@ pub struct Summary<'a> {
     /// One entry per package.
     pub margins: &'a [Verified],
     /// Packages that could not be read or judged.
-    pub broken: &'a [Broken],
+    pub broken: &'a [BrokenPackageResult],
 }

@@ -8,11 +8,11 @@ use std::cell::RefCell;
 use std::sync::Arc;
 use std::time::Duration;
 
-use actors::judge::measure::PROVISIONAL;
-use actors::judge::{JudgingOptions, Transcripts};
+use actors::judge::measure::PROVISIONAL_TIME_LIMIT;
+use actors::judge::{JudgingOptions, TranscriptMode};
 use anyhow::Context;
 use futures_util::stream::{FuturesUnordered, StreamExt};
-use judging::expectations::{Expectation, Fulfilment};
+use judging::expectations::{Expectation, ExpectationResult};
 use judging::judgements::VerdictReport;
 use judging::packages::{JurySubmission, MeasuredLimits, ProblemPackage, TimeLimit};
 use judging::submissions::SourceFile;
@@ -20,36 +20,36 @@ use judging::verdicts::Verdict;
 use tokio::sync::Semaphore;
 
 use super::inputs::{self, Inputs};
-use super::jury::{self, JuryLanguage, Skipped};
-use super::ledger::{Ledger, millis};
+use super::jury::{self, JuryLanguage, SkipReason};
+use super::ledger::{CostTracker, millis};
 use super::limits::{self, Margins, Measured};
+use super::options::VerifyOptions;
 use super::outcome::{Counts, Line, SKIPPED, Verified};
-use super::wishes::Wishes;
 use crate::system::System;
 
 /// State shared by the verifications of all packages.
-pub struct Bench<'a> {
+pub struct VerifyContext<'a> {
     /// The system that judges the submissions.
     pub system: &'a System,
     /// Limits concurrent submissions to slightly more than the number of slots, so that no slot is
     /// idle.
     pub permits: Semaphore,
     /// The accumulated cost.
-    pub ledger: Ledger,
+    pub ledger: CostTracker,
     /// The verification options.
-    pub wishes: Wishes,
+    pub options: VerifyOptions,
 }
 
 /// The number of submissions in flight beyond the slots, so that the next one is compiled and ready
 /// when a slot becomes free.
-pub const AHEAD: usize = 2;
+pub const EXTRA_IN_FLIGHT: usize = 2;
 
 /// How much of a message for staff a warning quotes.
 const REASON_BYTES: usize = 2000;
 
 /// The verification of one package.
 pub struct PackageVerifier<'a> {
-    bench: &'a Bench<'a>,
+    context: &'a VerifyContext<'a>,
     package: Arc<ProblemPackage>,
     shown: String,
     emit: &'a dyn Fn(Line),
@@ -61,7 +61,7 @@ pub struct PackageVerifier<'a> {
 /// The outcome of one jury submission.
 enum Done {
     Judged(Box<Judged>),
-    Skipped(Skipped),
+    Skipped(SkipReason),
     /// The submission's language was not selected.
     NotSelected,
 }
@@ -70,20 +70,20 @@ enum Done {
 struct Judged {
     report: VerdictReport,
     language: JuryLanguage,
-    kept: Fulfilment,
+    kept: ExpectationResult,
 }
 
 impl<'a> PackageVerifier<'a> {
     /// Creates a verification. `package` must be in the system's library. `shown` is the problem id
     /// used in result lines.
     pub fn new(
-        bench: &'a Bench<'a>,
+        context: &'a VerifyContext<'a>,
         package: Arc<ProblemPackage>,
         shown: String,
         emit: &'a dyn Fn(Line),
     ) -> Self {
         Self {
-            bench,
+            context,
             package,
             shown,
             emit,
@@ -102,7 +102,7 @@ impl<'a> PackageVerifier<'a> {
         let mut rest: Vec<&JurySubmission> = self.package.submissions.iter().collect();
         if let (None, TimeLimit::Infer(inference)) = (self.limit(), &self.package.time_limit)
             && !self.package.kind.submit_answer
-            && self.bench.system.judging().is_some()
+            && self.context.system.judging().is_some()
         {
             let (measured, others): (Vec<_>, Vec<_>) =
                 rest.into_iter().partition(|jury| sets_limit(jury));
@@ -118,8 +118,8 @@ impl<'a> PackageVerifier<'a> {
                     limits::FALLBACK.as_secs()
                 ));
             }
-            let limit = limits::found(*inference, slowest).unwrap_or(limits::FALLBACK);
-            let remembered = self.bench.system.problems.limits();
+            let limit = limits::infer_limit(*inference, slowest).unwrap_or(limits::FALLBACK);
+            let remembered = self.context.system.problems.limits();
             remembered
                 .remember(self.package.hash, MeasuredLimits::all(limit))
                 .context("failed to store a time limit")?;
@@ -139,9 +139,9 @@ impl<'a> PackageVerifier<'a> {
             done?;
         }
         drop(running);
-        let inputs = match self.bench.wishes.skip_input_validators {
+        let inputs = match self.context.options.skip_input_validators {
             true => Inputs::default(),
-            false => inputs::validate(self.bench.system, &self.package).await?,
+            false => inputs::validate(self.context.system, &self.package).await?,
         };
         Ok(self.finish(inputs))
     }
@@ -168,11 +168,11 @@ impl<'a> PackageVerifier<'a> {
     }
 
     fn limit(&self) -> Option<Duration> {
-        self.bench.system.problems.time_limit(&self.package)
+        self.context.system.problems.time_limit(&self.package)
     }
 
     fn is_selected(&self, jury: &JurySubmission) -> bool {
-        self.bench.wishes.includes(&jury.name)
+        self.context.options.includes(&jury.name)
     }
 
     /// Judges the submissions that determine the time limit, under a long provisional limit.
@@ -181,10 +181,10 @@ impl<'a> PackageVerifier<'a> {
         measured: &[&'j JurySubmission],
     ) -> anyhow::Result<Vec<(&'j JurySubmission, Done)>> {
         let options = JudgingOptions {
-            time_limit: Some(PROVISIONAL),
+            time_limit: Some(PROVISIONAL_TIME_LIMIT),
             is_jurys: true,
-            all_testcases: self.bench.wishes.all_testcases,
-            transcripts: Some(Transcripts::Off),
+            all_testcases: self.context.options.all_testcases,
+            transcripts: Some(TranscriptMode::Off),
             ..JudgingOptions::default()
         };
         let mut running: FuturesUnordered<_> = measured
@@ -205,10 +205,14 @@ impl<'a> PackageVerifier<'a> {
         let options = JudgingOptions {
             is_jurys: true,
             // A submit-answer problem has no time limit for programs that print the answers.
-            time_limit: self.package.kind.submit_answer.then_some(PROVISIONAL),
-            all_testcases: self.bench.wishes.all_testcases,
+            time_limit: self
+                .package
+                .kind
+                .submit_answer
+                .then_some(PROVISIONAL_TIME_LIMIT),
+            all_testcases: self.context.options.all_testcases,
             stop_at: too_slow.then_some(limits::STRETCH),
-            transcripts: Some(Transcripts::Off),
+            transcripts: Some(TranscriptMode::Off),
         };
         let done = self.judge(jury, options).await?;
         self.report_result(jury, done);
@@ -216,12 +220,12 @@ impl<'a> PackageVerifier<'a> {
     }
 
     async fn judge(&self, jury: &JurySubmission, options: JudgingOptions) -> anyhow::Result<Done> {
-        let Bench {
+        let VerifyContext {
             system,
             permits,
-            wishes,
+            options: verify_options,
             ..
-        } = self.bench;
+        } = self.context;
         let _permit = permits
             .acquire()
             .await
@@ -229,7 +233,7 @@ impl<'a> PackageVerifier<'a> {
         let files = match jury::read(&self.package, jury) {
             Ok(files) => files,
             Err(error) => {
-                return Ok(Done::Skipped(Skipped {
+                return Ok(Done::Skipped(SkipReason {
                     language: None,
                     reason: format!("it cannot be read: {error}"),
                 }));
@@ -239,11 +243,12 @@ impl<'a> PackageVerifier<'a> {
             Ok(language) => language,
             Err(skipped) => return Ok(Done::Skipped(skipped)),
         };
-        if !wishes.languages.is_empty() && !wishes.languages.contains(&language.id) {
+        if !verify_options.languages.is_empty() && !verify_options.languages.contains(&language.id)
+        {
             return Ok(Done::NotSelected);
         }
         if let Some(reason) = jury::missing_for(system, &self.package) {
-            return Ok(Done::Skipped(Skipped {
+            return Ok(Done::Skipped(SkipReason {
                 language: Some(language.id.clone()),
                 reason,
             }));
@@ -260,13 +265,13 @@ impl<'a> PackageVerifier<'a> {
         files: Vec<SourceFile>,
         mut options: JudgingOptions,
     ) -> anyhow::Result<Done> {
-        let system = self.bench.system;
-        let ledger = &self.bench.ledger;
+        let system = self.context.system;
+        let ledger = &self.context.ledger;
         let is_measuring = options.time_limit.is_some() && !self.package.kind.submit_answer;
         // Time limits are measured with the implementation that juries use. Otherwise that one is
         // tried second and decides the result, because implementations differ in speed and
         // recursion depth.
-        let (mut language, mut other) = match jury::stand_in(system, &language.id) {
+        let (mut language, mut other) = match jury::substitute_language(system, &language.id) {
             Some(faster) if options.time_limit.is_some() => (faster, Some(language)),
             other => (language, other),
         };
@@ -278,7 +283,7 @@ impl<'a> PackageVerifier<'a> {
             let report = jury::judge(system, draft, options).await?;
             ledger.end(&report);
             if report.verdict == Verdict::Je
-                && let Some(skipped) = jury::off(system, &language.id)
+                && let Some(skipped) = jury::disabled_reason(system, &language.id)
             {
                 if let Some(other) = other.take() {
                     language = other;
@@ -289,16 +294,16 @@ impl<'a> PackageVerifier<'a> {
             let kept = match &jury.expectation {
                 None if report.verdict == Verdict::Je => {
                     let why = report.staff_message.as_ref().unwrap_or(&report.message);
-                    Fulfilment::No(format!("judging failed: {why}"))
+                    ExpectationResult::No(format!("judging failed: {why}"))
                 }
-                None => Fulfilment::Yes,
+                None => ExpectationResult::Yes,
                 Some(promised) if is_measuring => {
-                    promised.while_measuring().judge(&self.package, &report)
+                    promised.without_time_limit().judge(&self.package, &report)
                 }
                 Some(promised) => promised.judge(&self.package, &report),
             };
-            let is_broken = matches!(kept, Fulfilment::No(_));
-            if matches!(kept, Fulfilment::Open(_)) && !options.all_testcases {
+            let is_broken = matches!(kept, ExpectationResult::No(_));
+            if matches!(kept, ExpectationResult::Open(_)) && !options.all_testcases {
                 options.all_testcases = true;
                 continue;
             }
@@ -391,8 +396,8 @@ impl<'a> PackageVerifier<'a> {
         } = judged;
         let runs = &report.runs;
         let reason = match &kept {
-            Fulfilment::No(reason) | Fulfilment::Open(reason) => reason.clone(),
-            Fulfilment::Yes => report
+            ExpectationResult::No(reason) | ExpectationResult::Open(reason) => reason.clone(),
+            ExpectationResult::Yes => report
                 .staff_message
                 .as_ref()
                 .unwrap_or(&report.message)
@@ -401,7 +406,7 @@ impl<'a> PackageVerifier<'a> {
         Line {
             verdict: report.verdict.code(),
             score: report.score,
-            ok: kept == Fulfilment::Yes,
+            ok: kept == ExpectationResult::Yes,
             slowest_cpu_ms: runs.iter().map(|run| run.evidence.cpu).max().map(millis),
             // Submitted answers have no time limit.
             time_limit_ms: (!report.time_limit.is_zero()).then(|| millis(report.time_limit)),
@@ -417,7 +422,7 @@ impl<'a> PackageVerifier<'a> {
         }
     }
 
-    fn skipped(&self, jury: &JurySubmission, skipped: Skipped) -> Line {
+    fn skipped(&self, jury: &JurySubmission, skipped: SkipReason) -> Line {
         Line {
             reason: Some(skipped.reason),
             skipped: true,
@@ -452,14 +457,14 @@ impl<'a> PackageVerifier<'a> {
 /// Whether a submission is used to infer the time limit.
 fn sets_limit(jury: &JurySubmission) -> bool {
     let promised = jury.expectation.as_ref();
-    promised.is_some_and(Expectation::bounds_from_below)
+    promised.is_some_and(Expectation::is_lower_bound)
 }
 
 /// Whether a submission is expected to exceed the time limit, which can only be checked once the
 /// limit is known.
 fn must_be_slow(jury: &JurySubmission) -> bool {
     let promised = jury.expectation.as_ref();
-    promised.is_some_and(Expectation::bounds_from_above)
+    promised.is_some_and(Expectation::is_upper_bound)
 }
 
 /// Returns the slowest run that bounds the limit from below, divided by the language's time factor.
@@ -468,7 +473,7 @@ fn slowest(jury: &JurySubmission, done: &Done) -> Option<Duration> {
     let (Done::Judged(judged), Some(promised)) = (done, &jury.expectation) else {
         return None;
     };
-    if judged.kept != Fulfilment::Yes {
+    if judged.kept != ExpectationResult::Yes {
         return None;
     }
     let runs = judged.report.runs.iter();

@@ -33,7 +33,7 @@ impl Access {
         page: PageQuery,
     ) -> Result<Page<UserView>, Refusal> {
         let found = supervision::blocking(move || self.read_users(&caller, &query, &page)).await;
-        found.map_err(|error| Refusal::failed("list accounts", &error))?
+        found.map_err(|error| Refusal::internal("list accounts", &error))?
     }
 
     pub(super) fn read_users(
@@ -42,7 +42,7 @@ impl Access {
         query: &AccountQuery,
         page: &PageQuery,
     ) -> Result<Page<UserView>, Refusal> {
-        caller.needs(Scope::Admin)?;
+        caller.require_scope(Scope::Admin)?;
         let pager = page.open::<String>("users")?;
         let search = Search::new(query.search.as_deref())?;
         let after = pager.after.as_deref();
@@ -63,7 +63,7 @@ impl Access {
             if !caller.is_of(&created.tenant) {
                 return Ok(None);
             }
-            match self.records.consistently(|| self.account(&key))? {
+            match self.records.read_consistently(|| self.account(&key))? {
                 Some(account)
                     if search.is_empty() || self.matches_account(&search, &account)? =>
                 {
@@ -80,11 +80,11 @@ impl Access {
         let participations = self.participations(&account.id)?;
         let rights = account.rights.clone().shown_with(&participations);
         Ok(
-            search.finds(&format!("{}/{}", account.tenant, account.name))
-                || search.finds(&format!("{:?}", rights.role))
-                || rights.team.is_some_and(|it| search.finds(&it))
-                || participations.iter().any(|it| search.finds(&it.team))
-                || (account.disabled && search.finds("disabled")),
+            search.matches(&format!("{}/{}", account.tenant, account.name))
+                || search.matches(&format!("{:?}", rights.role))
+                || rights.team.is_some_and(|it| search.matches(&it))
+                || participations.iter().any(|it| search.matches(&it.team))
+                || (account.disabled && search.matches("disabled")),
         )
     }
 }

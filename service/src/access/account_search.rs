@@ -126,7 +126,11 @@ impl Access {
     fn read_accounts(&self, keys: Candidates) -> Result<Vec<Account>, Refusal> {
         // One consistent read of all would start again with every sign-in.
         keys.iter()
-            .filter_map(|key| self.records.consistently(|| self.account(key)).transpose())
+            .filter_map(|key| {
+                self.records
+                    .read_consistently(|| self.account(key))
+                    .transpose()
+            })
             .collect()
     }
 

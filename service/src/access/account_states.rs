@@ -93,7 +93,7 @@ impl Access {
             Grant::Session(key, _) => account_of(key),
             _ => return Err(caller.may_not("change a password without signing in with it")),
         };
-        check_password(Some(&new)).map_err(|it| it.at("/newPassword"))?;
+        check_password(Some(&new)).map_err(|it| it.with_field("/newPassword"))?;
         let account = self.account(key)?.ok_or(Refusal::NoSuch("account"))?;
         // No login has this name, so changes cannot lock the account out.
         let name = format!(":{key}");
@@ -177,12 +177,15 @@ impl Access {
             let subject = Subject::Tenant(&account.tenant);
             if disabled && !account.disabled {
                 self.check_may_disable(caller, &account)?;
-                tx.claim(validity_of(&account))?;
+                tx.add_write_dependency(validity_of(&account))?;
                 tx.set(&key, &self.now());
                 audit::add(&mut tx, caller, subject, "user.disable", &account.name);
             } else if !disabled && account.disabled {
-                tx.claim(sessions_of(&account.key()))?;
-                tx.write_all(self.records.deletions(&SESSIONS.below([&account.key()]))?);
+                tx.add_write_dependency(sessions_of(&account.key()))?;
+                tx.write_all(
+                    self.records
+                        .deletions(&SESSIONS.with_prefix([&account.key()]))?,
+                );
                 tx.delete(&key);
                 audit::add(&mut tx, caller, subject, "user.enable", &account.name);
             }
@@ -243,7 +246,7 @@ impl Access {
 }
 
 fn write_password(tx: &mut Transaction, caller: &Caller, account: &Account) -> Result<(), Refusal> {
-    tx.claim(validity_of(account))?;
+    tx.add_write_dependency(validity_of(account))?;
     tx.set(&PASSWORDS.key([&account.id]), &account.password);
     audit::add(
         tx,

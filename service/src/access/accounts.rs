@@ -6,7 +6,7 @@
 use judging::ids::Timestamp;
 use judging::records::Aggregate;
 use judging::submissions::{USER_NAME_RULE, is_user_name};
-use judging::tenants::OPERATOR;
+use judging::tenants::OPERATOR_TENANT;
 use serde::{Deserialize, Serialize};
 use store::records::Transaction;
 use utoipa::ToSchema;
@@ -167,7 +167,7 @@ impl NewRights {
                 "an account's role must be user, team, balloon, judge, admin or operator; create an API key for a service",
             )),
             Role::Team if new.team.is_none() => {
-                Err(Refusal::invalid("the role team needs a team").at("/team"))
+                Err(Refusal::invalid("the role team needs a team").with_field("/team"))
             }
             _ => Ok(new),
         }
@@ -183,23 +183,28 @@ impl Access {
         password: Option<Secret>,
     ) -> Result<UserView, Refusal> {
         check_password(password.as_ref())?;
-        let mut account = blank(OPERATOR.to_owned(), name, Role::Operator.into(), self.now())?;
+        let mut account = blank(
+            OPERATOR_TENANT.to_owned(),
+            name,
+            Role::Operator.into(),
+            self.now(),
+        )?;
         let (hash, generated) = self.hash_or_generate(password).await?;
         account.password = hash;
-        let caller = &Caller::command("admin");
+        let caller = &Caller::local_operator("admin");
         retrying(|| async {
             let all = [
                 Aggregate::site(),
-                Aggregate::accounts_of(OPERATOR),
+                Aggregate::accounts_of(OPERATOR_TENANT),
                 credentials(),
             ];
             let mut tx = self.records.begin(all).await?;
             if self.site()?.is_some() {
-                let sentence =
+                let message =
                     "there are accounts already; gavel admin password NAME sets a new password";
-                return Err(Refusal::Conflict(sentence.to_owned()));
+                return Err(Refusal::Conflict(message.to_owned()));
             }
-            self.write_tenant(&mut tx, OPERATOR, false)?;
+            self.write_tenant(&mut tx, OPERATOR_TENANT, false)?;
             tx.set(&ACCOUNTS.stored_key(account.key()), &account);
             let site = Site {
                 since: self.now(),
@@ -209,14 +214,14 @@ impl Access {
             audit::add(
                 &mut tx,
                 caller,
-                Subject::Tenant(OPERATOR),
+                Subject::Tenant(OPERATOR_TENANT),
                 "user.add",
                 &account.describe(),
             );
             Ok(tx.commit().await?)
         })
         .await?;
-        self.closed().await;
+        self.wait_for_first_account().await;
         self.view(account, generated)
     }
 
@@ -261,7 +266,7 @@ impl Access {
         caller: &Caller,
         account: &Account,
     ) -> Result<(), Refusal> {
-        tx.claim(validity_of(account))?;
+        tx.add_write_dependency(validity_of(account))?;
         self.revoke_keys_of(tx, &account.id)?;
         self.end_participations(tx, account, |_| true)?;
         tx.delete(&ACCOUNTS.stored_key(account.key()));
@@ -299,7 +304,7 @@ impl Access {
 
     /// Validates a new account and returns it, without a password and without storing it.
     pub(super) fn check_user(&self, caller: &Caller, new: NewUser) -> Result<Account, Refusal> {
-        caller.needs(Scope::Admin)?;
+        caller.require_scope(Scope::Admin)?;
 
         let (tenant, name) = match new
             .name
@@ -350,7 +355,7 @@ impl Access {
     }
 
     fn namesakes(&self, name: &str) -> Result<Vec<Account>, Refusal> {
-        let all = self.records.all(&ACCOUNTS.below([&name]))?;
+        let all = self.records.all(&ACCOUNTS.with_prefix([&name]))?;
         Ok(all.into_iter().map(|(_, it)| it).collect())
     }
 

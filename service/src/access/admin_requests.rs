@@ -55,16 +55,16 @@ pub enum AdminRequest {
 }
 
 impl Service {
-    /// Like [`Access::carry_out`], with the knowledge of a running server.
+    /// Like [`Access::execute`], with the knowledge of a running server.
     pub async fn administer(&self, request: AdminRequest) -> Result<Value, Refusal> {
         if let AdminRequest::DeleteTenant { name, force } = &request {
             self.access().catch_up().await?;
-            self.delete_tenant(&Caller::command("admin"), name, *force)
+            self.delete_tenant(&Caller::local_operator("admin"), name, *force)
                 .await?;
             return Ok(Value::Null);
         }
         let AdminRequest::UnknownTeams(teams) = request else {
-            return self.access().carry_out(request).await;
+            return self.access().execute(request).await;
         };
         let mut by_tenant = BTreeMap::<String, BTreeSet<TeamId>>::new();
         for (tenant, team) in teams {
@@ -81,9 +81,9 @@ impl Service {
 
 impl Access {
     /// Executes a request and returns the same response as the HTTP API.
-    pub async fn carry_out(&self, request: AdminRequest) -> Result<Value, Refusal> {
+    pub async fn execute(&self, request: AdminRequest) -> Result<Value, Refusal> {
         self.catch_up().await?;
-        let by = &Caller::command("admin");
+        let by = &Caller::local_operator("admin");
         Ok(match request {
             AdminRequest::Init(name, password) => json!(self.init(name, password).await?),
             AdminRequest::Tenants => json!(self.tenants(by, &PageQuery::default())?.items),
@@ -91,10 +91,10 @@ impl Access {
             AdminRequest::SetTenant(new) => json!(self.set_tenant(by, new).await?),
             AdminRequest::RemoveTenant(name) => json!(self.remove_tenant(by, &name).await?),
             AdminRequest::DeleteTenant { .. } => {
-                let sentence = "only a running server deletes the data of a tenant; start it first";
-                return Err(Refusal::Conflict(sentence.to_owned()));
+                let message = "only a running server deletes the data of a tenant; start it first";
+                return Err(Refusal::Conflict(message.to_owned()));
             }
-            AdminRequest::Adopt(name) => json!(self.adopt(by, &name).await?),
+            AdminRequest::Adopt(name) => json!(self.adopt_unowned_data(by, &name).await?),
             AdminRequest::Retention(request) => self.administer_retention(by, request).await?,
             AdminRequest::Users => {
                 let all = self.read_users(by, &AccountQuery::default(), &PageQuery::default())?;

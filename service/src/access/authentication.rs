@@ -3,7 +3,7 @@
 use std::net::IpAddr;
 use std::time::Duration;
 
-use actors::admission::Rule;
+use actors::admission::LimitPolicy;
 use judging::ids::{TenantId, UserId};
 use judging::submissions::{USER_NAME_RULE, is_user_name};
 
@@ -52,7 +52,7 @@ pub enum Grant {
 impl Access {
     /// Authenticates a request. If there are no accounts, credentials are ignored, because they may
     /// be meant for a proxy.
-    pub async fn identify(
+    pub async fn authenticate(
         &self,
         credentials: Credentials<'_>,
         address: Option<IpAddr>,
@@ -82,10 +82,10 @@ impl Access {
 
     /// Returns the caller for requests without a key, when the configuration names an account for
     /// them. Anyone can act as this account, so it gets only user rights regardless of its role.
-    pub fn stand_in(&self, name: &str) -> Result<Caller, Refusal> {
+    pub fn default_caller(&self, name: &str) -> Result<Caller, Refusal> {
         let account = self
             .records
-            .consistently(|| self.account_named(name))?
+            .read_consistently(|| self.account_named(name))?
             .filter(|it| !it.disabled);
         let caller = account.map(|it| self.inside(&it.tenant, &it.name, Role::User.into()));
         caller.transpose()?.flatten().ok_or(Refusal::Unauthorized(
@@ -95,7 +95,7 @@ impl Access {
 
     /// Lets a service, admin or operator act on behalf of `user`. It has no effect for other
     /// callers.
-    pub fn speak_for(&self, caller: &mut Caller, user: &str) -> Result<(), Refusal> {
+    pub fn act_on_behalf_of(&self, caller: &mut Caller, user: &str) -> Result<(), Refusal> {
         if caller.rights.role < Role::Service {
             return Ok(());
         }
@@ -107,15 +107,19 @@ impl Access {
         if caller.tenant.name().is_none() {
             caller.tenant = user.into();
         }
-        if self.quotas && caller.limits.quota == Rule::Off {
-            caller.limits.quota = Rule::Default;
+        if self.quotas && caller.limits.quota == LimitPolicy::Off {
+            caller.limits.quota = LimitPolicy::Default;
         }
         caller.user = user.into();
         Ok(())
     }
 
     /// Returns the caller for a user that the broker has authenticated.
-    pub async fn producer(&self, producer: &TenantId, user: UserId) -> Result<Caller, Refusal> {
+    pub async fn producer_caller(
+        &self,
+        producer: &TenantId,
+        user: UserId,
+    ) -> Result<Caller, Refusal> {
         self.catch_up().await?;
         // A producer's name must not be confused with a tenant's.
         let own = TenantId::from(producer.as_str().trim_end_matches('/'));
@@ -129,7 +133,7 @@ impl Access {
 
     /// Waits until a caller's rights change or end through revocation, expiry, sign-out, the loss
     /// of a team or the creation of the first account.
-    pub async fn lapsed(&self, caller: &Caller, grant: &Grant) {
+    pub async fn wait_until_revoked(&self, caller: &Caller, grant: &Grant) {
         if matches!(grant, Grant::Public) {
             return std::future::pending().await;
         }
@@ -165,7 +169,9 @@ impl Access {
         password: Secret,
         from: Option<IpAddr>,
     ) -> Result<Account, Refusal> {
-        let account = self.records.consistently(|| self.account_named(name))?;
+        let account = self
+            .records
+            .read_consistently(|| self.account_named(name))?;
         let stored = account.as_ref().map(|account| account.password.clone());
         let checked = self.logins.check(name, from, password, stored).await;
         let account = checked.and_then(|is_right| account.filter(|_| is_right).ok_or(NO_LOGIN));
@@ -207,17 +213,17 @@ impl Access {
         let caller = match grant {
             Grant::Open => self.is_open()?.then(|| {
                 let name = address.map(name_of).unwrap_or_default();
-                self.limited(Caller::command(&name))
+                self.limited(Caller::local_operator(&name))
             }),
             Grant::Public => Some(public(address)),
             Grant::Key(hash) => self.of_key(*hash)?,
-            Grant::Token(bearer) => self.records.consistently(|| self.of_token(bearer))?,
+            Grant::Token(bearer) => self.records.read_consistently(|| self.of_token(bearer))?,
             Grant::Password(key, stamp) => self
                 .records
-                .consistently(|| self.of_account(key, |it| it.stamp() == *stamp))?,
-            Grant::Session(key, hash) => {
-                self.records.consistently(|| self.of_session(key, *hash))?
-            }
+                .read_consistently(|| self.of_account(key, |it| it.stamp() == *stamp))?,
+            Grant::Session(key, hash) => self
+                .records
+                .read_consistently(|| self.of_session(key, *hash))?,
         };
         let caller = caller.filter(|it| it.expires_at.is_none_or(|at| self.now() < at));
         Ok(caller.map(|caller| Caller { address, ..caller }))
@@ -266,7 +272,10 @@ impl Access {
         {
             return Ok(Some(caller.clone()));
         }
-        let Some(caller) = self.records.consistently(|| self.of_stored_key(hash))? else {
+        let Some(caller) = self
+            .records
+            .read_consistently(|| self.of_stored_key(hash))?
+        else {
             return Ok(None);
         };
         let (at, known) = &mut *self.keys.write();
@@ -308,9 +317,9 @@ impl Access {
 
     /// Applies the per-user rate limit and quota.
     fn limited(&self, mut caller: Caller) -> Caller {
-        caller.limits.bucket = Rule::Default;
+        caller.limits.bucket = LimitPolicy::Default;
         if self.quotas {
-            caller.limits.quota = Rule::Default;
+            caller.limits.quota = LimitPolicy::Default;
         }
         caller
     }

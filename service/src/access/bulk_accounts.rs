@@ -25,7 +25,7 @@ impl Access {
         check_count(&users)?;
         let check = |user| match self.check_user(caller, user) {
             Ok(account) => Ok(account.key()),
-            Err(refusal) => Err(refusal.in_a_line()),
+            Err(refusal) => Err(refusal.to_one_line()),
         };
         Ok(users.into_iter().map(check).collect())
     }

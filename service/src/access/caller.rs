@@ -2,8 +2,8 @@
 
 use std::net::IpAddr;
 
-use actors::admission::{Client, Rule};
-use judging::identities::Holder;
+use actors::admission::{Client, LimitPolicy};
+use judging::identities::NameHolder;
 use judging::ids::{TenantId, Timestamp, UserId};
 use judging::trace::RequestTrace;
 use serde::{Deserialize, Serialize};
@@ -17,7 +17,7 @@ pub struct Caller {
     /// The user within the tenant.
     pub user: UserId,
     /// Tells the user from removed accounts with the same name.
-    pub(crate) holder: Holder,
+    pub(crate) holder: NameHolder,
     /// The permanent id of the user's account, if there is one.
     pub(crate) account: Option<String>,
     pub rights: Rights,
@@ -163,14 +163,14 @@ impl Caller {
         Self {
             tenant,
             user,
-            holder: Holder::default(),
+            holder: NameHolder::default(),
             scopes: rights.role.scopes().to_vec(),
             rights,
             account: None,
             address: None,
             limits: Client {
-                bucket: Rule::Off,
-                quota: Rule::Off,
+                bucket: LimitPolicy::Off,
+                quota: LimitPolicy::Off,
                 ..Client::default()
             },
             inherits: None,
@@ -180,15 +180,15 @@ impl Caller {
     }
 
     /// Creates the operator caller for a local command.
-    pub fn command(name: &str) -> Self {
+    pub fn local_operator(name: &str) -> Self {
         Self::new(name.into(), name.into(), Role::Operator.into())
     }
 
     /// Exempts the caller from the per-user rate limit, like a service. Its key's own limit still
     /// applies.
     pub fn count_as_service(&mut self) {
-        if self.limits.bucket == Rule::Default {
-            self.limits.bucket = Rule::Off;
+        if self.limits.bucket == LimitPolicy::Default {
+            self.limits.bucket = LimitPolicy::Off;
         }
     }
 }

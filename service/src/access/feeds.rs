@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use cluster::outbound::{FEEDS, Feed};
 use judging::records::Aggregate;
-use judging::tenants::OPERATOR;
+use judging::tenants::OPERATOR_TENANT;
 use serde::{Deserialize, Serialize};
 use store::records::ScanOrder;
 use utoipa::ToSchema;
@@ -72,7 +72,7 @@ enum FeedState {
 impl Access {
     /// Lists the feeds of the tenants that the caller manages.
     pub fn feeds(&self, caller: &Caller, page: &PageQuery) -> Result<Page<FeedView>, Refusal> {
-        caller.needs(Scope::Admin)?;
+        caller.require_scope(Scope::Admin)?;
         let pager = page.open::<String>("feeds")?;
         let all = self
             .records
@@ -88,7 +88,7 @@ impl Access {
 
     /// Creates a feed, and waits briefly until its queue exists.
     pub async fn add_feed(&self, caller: &Caller, new: NewFeed) -> Result<FeedView, Refusal> {
-        caller.operates(Scope::Admin)?;
+        caller.require_operator(Scope::Admin)?;
         let (user, feed) = retrying(|| self.try_adding_feed(caller, new.clone())).await?;
         wait_until(|| feed.has_started(&self.records).unwrap_or(false)).await;
         self.feed_view(user, feed)
@@ -103,18 +103,18 @@ impl Access {
         let tenant = self.managed(caller, Some(&new.tenant), Role::Admin)?;
         let max_messages = new.max_messages.unwrap_or(MESSAGES.0);
         if !(1..=MESSAGES.1).contains(&max_messages) {
-            let sentence = format!("a feed's capacity must be 1 to {} messages", MESSAGES.1);
-            return Err(Refusal::invalid(sentence));
+            let message = format!("a feed's capacity must be 1 to {} messages", MESSAGES.1);
+            return Err(Refusal::invalid(message));
         }
         if !self.has_broker {
-            let sentence = "a feed needs RabbitMQ, and this server has none (amqp.urls)";
-            return Err(Refusal::Conflict(sentence.to_owned()));
+            let message = "a feed needs RabbitMQ, and this server has none (amqp.urls)";
+            return Err(Refusal::Conflict(message.to_owned()));
         }
         let user = self.reader(&tenant, new.broker_user)?;
         self.check_has_no_feed(&user)?;
         if self.records.all(&FEEDS.all())?.len() >= MAX_FEEDS {
-            let sentence = format!("there can be at most {MAX_FEEDS} feeds; remove one first");
-            return Err(Refusal::Conflict(sentence));
+            let message = format!("there can be at most {MAX_FEEDS} feeds; remove one first");
+            return Err(Refusal::Conflict(message));
         }
         let feed = Feed {
             id: uuid::Uuid::now_v7(),
@@ -129,7 +129,7 @@ impl Access {
         audit::add(
             &mut tx,
             caller,
-            Subject::Tenant(OPERATOR),
+            Subject::Tenant(OPERATOR_TENANT),
             "feed.add",
             &detail,
         );
@@ -139,7 +139,7 @@ impl Access {
 
     /// Removes a feed, and waits briefly until its queue is deleted with the verdicts in it.
     pub async fn remove_feed(&self, caller: &Caller, broker_user: &str) -> Result<(), Refusal> {
-        caller.operates(Scope::Admin)?;
+        caller.require_operator(Scope::Admin)?;
         retrying(|| async {
             let mut tx = self.records.begin([Aggregate::site()]).await?;
             let feed = self.records.get(&FEEDS.key([&broker_user]))?;
@@ -151,7 +151,7 @@ impl Access {
             audit::add(
                 &mut tx,
                 caller,
-                Subject::Tenant(OPERATOR),
+                Subject::Tenant(OPERATOR_TENANT),
                 "feed.remove",
                 broker_user,
             );
@@ -181,9 +181,9 @@ impl Access {
             (Some(named), _) if users.contains(&named) => named,
             (None, [only]) => only.clone(),
             (None, [_, _, ..]) => {
-                let sentence =
+                let message =
                     format!("{tenant} has several broker users; name the one that reads the feed");
-                return Err(Refusal::invalid(sentence));
+                return Err(Refusal::invalid(message));
             }
             _ => {
                 return Err(Refusal::invalid(format!(
@@ -192,7 +192,7 @@ impl Access {
                 )));
             }
         };
-        if self.topology.feed(&user).len() > 255 {
+        if self.topology.verdict_feed_queue(&user).len() > 255 {
             return Err(Refusal::invalid(
                 "the broker user's name is too long for a queue name",
             ));
@@ -208,7 +208,7 @@ impl Access {
         };
         Ok(FeedView {
             tenant: feed.tenant,
-            queue: self.topology.feed(&broker_user),
+            queue: self.topology.verdict_feed_queue(&broker_user),
             broker_user,
             max_messages: feed.max_messages,
             state,

@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeSet, HashMap, HashSet};
 
-use contests::imports::{AccountKind, ListedAccount, Notes};
+use contests::imports::{AccountKind, ImportDiagnostics, ListedAccount};
 use contests::{Contest, Teams, check_id};
 use judging::ids::{ContestId, TeamId, Timestamp};
 use judging::records::{Aggregate, Write};
@@ -200,13 +200,13 @@ impl Access {
         (caller, tenant, contest): (&Caller, &str, Option<&Contest>),
         listed: &[ListedAccount],
         passwords: Passwords,
-        notes: &mut Notes,
+        notes: &mut ImportDiagnostics,
     ) -> Result<Vec<PlannedAccount>, Refusal> {
         if self.is_open()? {
             notes.warn("no account was created: the server has none yet; run gavel admin init with its --data");
             return Ok(Vec::new());
         }
-        if caller.needs(Scope::Admin).is_err() {
+        if caller.require_scope(Scope::Admin).is_err() {
             return Err(caller.may_not("create accounts; ask an admin, or import without accounts"));
         }
         self.managed(caller, Some(tenant), Role::Admin)?;
@@ -314,8 +314,8 @@ impl Access {
         let Some(tenant) = plan.first().map(|it| &it.account.tenant) else {
             return Ok(());
         };
-        tx.claim(Aggregate::accounts_of(tenant))?;
-        tx.claim(credentials())?;
+        tx.add_write_dependency(Aggregate::accounts_of(tenant))?;
+        tx.add_write_dependency(credentials())?;
         self.managed(caller, Some(tenant), Role::Admin)?;
         let mut accounts = Vec::new();
         let mut rights = Vec::new();
@@ -327,8 +327,8 @@ impl Access {
             let current = self.account(&account.key())?;
             if current.map(|it| (it.rights.clone(), it.stamp())) != one.before {
                 let name = &account.name;
-                let sentence = format!("the account {name} has just changed; repeat the import");
-                return Err(Refusal::Conflict(sentence));
+                let message = format!("the account {name} has just changed; repeat the import");
+                return Err(Refusal::Conflict(message));
             }
             let judge_of = &mut account.rights.judge_of;
             if account.rights.role == Role::Judge && !judge_of.contains(&contest.0) {
@@ -346,7 +346,7 @@ impl Access {
                     accounts.push(ACCOUNTS.stored_key(account.key()).write(&account));
                 }
                 AccountState::Reset => {
-                    tx.claim(validity_of(&account))?;
+                    tx.add_write_dependency(validity_of(&account))?;
                     passwords.push(PASSWORDS.key([&account.id]).write(&account.password));
                 }
                 AccountState::Kept if !has_new_rights => continue,
@@ -421,7 +421,7 @@ impl Access {
         mut planned: PlannedAccount,
         given: &Option<Secret>,
         passwords: Passwords,
-        notes: &mut Notes,
+        notes: &mut ImportDiagnostics,
     ) -> Result<PlannedAccount, Refusal> {
         let account = &planned.account;
         if planned.state == AccountState::Kept && account.rights.role <= Role::Judge {
@@ -432,7 +432,7 @@ impl Access {
                     self.signed_in_at(account)?.is_none()
                         && self
                             .records
-                            .all(&SESSIONS.below([&account.key()]))?
+                            .all(&SESSIONS.with_prefix([&account.key()]))?
                             .is_empty()
                 }
                 Passwords::All => true,

@@ -1,7 +1,7 @@
 //! Creates, lists and revokes API keys. A token is shown only once, and its SHA-256 hash is the key
 //! of its record.
 
-use actors::admission::{BucketLimits, QuotaLimits, Rule};
+use actors::admission::{BucketLimits, LimitPolicy, QuotaLimits};
 use gavel_config::units::parse_span;
 use judging::ids::{Timestamp, UserId};
 use judging::times::parse_time;
@@ -113,15 +113,15 @@ impl Key {
             per_day,
         } = self.limits;
         if burst.is_some() || per_second.is_some() {
-            let usual = BucketLimits::default();
+            let default = BucketLimits::default();
             caller.limits.key = Some(UserId(format!("/{}", self.id)));
-            caller.limits.bucket = Rule::Custom(BucketLimits {
-                burst: burst.unwrap_or(usual.burst),
-                refill_per_second: per_second.unwrap_or(usual.refill_per_second),
+            caller.limits.bucket = LimitPolicy::Custom(BucketLimits {
+                burst: burst.unwrap_or(default.burst),
+                refill_per_second: per_second.unwrap_or(default.refill_per_second),
             });
         }
         if per_minute.is_some() || per_day.is_some() {
-            caller.limits.quota = Rule::Custom(QuotaLimits {
+            caller.limits.quota = LimitPolicy::Custom(QuotaLimits {
                 per_minute: per_minute.unwrap_or(0),
                 per_day: per_day.unwrap_or(0),
             });
@@ -191,7 +191,7 @@ impl NewKey {
             ),
         ];
         match rules.into_iter().find(|(holds, ..)| !holds) {
-            Some((_, rule, field)) => Err(Refusal::invalid(rule).at(field)),
+            Some((_, rule, field)) => Err(Refusal::invalid(rule).with_field(field)),
             None => self.name.as_deref().map_or(Ok(()), check_name),
         }
     }
@@ -200,7 +200,7 @@ impl NewKey {
 impl Access {
     /// Lists the keys of the tenants that the caller manages, oldest first.
     pub fn keys(&self, caller: &Caller, page: &PageQuery) -> Result<Page<KeyView>, Refusal> {
-        caller.needs(Scope::Admin)?;
+        caller.require_scope(Scope::Admin)?;
         let pager = page.open::<(Timestamp, String)>("keys")?;
         let sort_key = |key: Key| ((key.created_at, key.id), key.tenant);
         let all = self
@@ -220,7 +220,7 @@ impl Access {
 
     /// Creates a key.
     pub async fn add_key(&self, caller: &Caller, new: NewKey) -> Result<KeyView, Refusal> {
-        caller.needs(Scope::Admin)?;
+        caller.require_scope(Scope::Admin)?;
         retrying(|| self.try_adding_key(caller, new.clone())).await
     }
 
@@ -246,7 +246,7 @@ impl Access {
         let tenant = self.managed(caller, tenant, role)?;
         new.check(role)?;
         if new.tenant.as_ref().is_some_and(|named| *named != tenant) {
-            return Err(Refusal::invalid("this user belongs to another tenant").at("/user"));
+            return Err(Refusal::invalid("this user belongs to another tenant").with_field("/user"));
         }
         let made = Secret(format!("gvl_{id}_{}", random(32)));
         let hash = Hash::of(&new.token.as_ref().unwrap_or(&made).0).to_string();
@@ -286,7 +286,7 @@ impl Access {
 
     /// Revokes a key and closes the WebSockets that were opened with it.
     pub async fn revoke_key(&self, caller: &Caller, id: &str) -> Result<(), Refusal> {
-        caller.needs(Scope::Admin)?;
+        caller.require_scope(Scope::Admin)?;
         retrying(|| async {
             let mut tx = self.records.begin([credentials()]).await?;
             let with_id = self.records.find(&API_KEYS.all(), Field::Id, [id])?;
@@ -332,8 +332,8 @@ impl Access {
 
 fn end(text: &str, now: Timestamp) -> Result<Timestamp, Refusal> {
     let at = parse_time(text).or_else(|| Some(after(parse_span(text).ok()?.0, now)));
-    let sentence =
+    let message =
         "expires must be a future time or a duration, such as 2027-06-01T00:00:00Z or 90d";
     at.filter(|at| *at > now)
-        .ok_or_else(|| Refusal::invalid(sentence).at("/expires"))
+        .ok_or_else(|| Refusal::invalid(message).with_field("/expires"))
 }

@@ -9,7 +9,7 @@ use std::net::IpAddr;
 use std::sync::{Arc, OnceLock};
 use std::time::{Duration, Instant};
 
-use actors::admission::{BucketLimits, TokenBucket, Usage, UsageOutbox, network};
+use actors::admission::{BucketLimits, LimitUsage, TokenBucket, UsageOutbox, client_network};
 use argon2::{Argon2, Params, PasswordHasher, PasswordVerifier};
 use parking_lot::Mutex;
 use tokio::sync::{OwnedSemaphorePermit, Semaphore};
@@ -94,7 +94,7 @@ impl Tries {
     /// Whether this password was recently verified. The rate limit is checked first, because the
     /// cache would otherwise allow unlimited guessing.
     fn remembers(&self, who: Who<'_>, tried: Hash, now: Duration) -> Result<bool, Refusal> {
-        let wait = |(place, limits)| self.buckets.get(&place)?.wait(&limits, now);
+        let wait = |(place, limits)| self.buckets.get(&place)?.wait_time(&limits, now);
         if let Some(wait) = self.buckets(who).filter_map(wait).max() {
             return Err(Refusal::TooManyLogins(wait));
         }
@@ -142,19 +142,19 @@ impl Logins {
     pub(super) async fn hash(&self, password: &Secret) -> Result<String, Refusal> {
         let password = password.clone();
         let hash = in_turn(self.turn().await?, move || hash(&password)).await?;
-        hash.map_err(|error| Refusal::failed("hash a password", &error))
+        hash.map_err(|error| Refusal::internal("hash a password", &error))
     }
 
     /// Hashes a generated password in microseconds. Like an API key, it has too many random bits to
     /// be guessed from its hash, whatever that costs.
     pub(super) async fn hash_generated(&self, password: &Secret) -> Result<String, Refusal> {
         tokio::task::consume_budget().await;
-        hash_cheaply(password).map_err(|error| Refusal::failed("hash a password", &error))
+        hash_cheaply(password).map_err(|error| Refusal::internal("hash a password", &error))
     }
 
     /// Counts an action against the limits, like a wrong password.
     pub(super) fn charge(&self, name: &str, from: Option<IpAddr>) {
-        self.note((&digest(name), from.map(network)), None);
+        self.note((&digest(name), from.map(client_network)), None);
     }
 
     /// Reports each further attempt to `outbox`.
@@ -179,8 +179,8 @@ impl Logins {
         self.tries.lock().note(who, right, self.began.elapsed());
         if let Some(outbox) = self.outbox.get() {
             outbox.add(match right {
-                Some(_) => Usage::Login(who.0.to_owned(), who.1),
-                None => Usage::FailedLogin(who.0.to_owned(), who.1),
+                Some(_) => LimitUsage::Login(who.0.to_owned(), who.1),
+                None => LimitUsage::FailedLogin(who.0.to_owned(), who.1),
             });
         }
     }
@@ -194,7 +194,7 @@ impl Logins {
         stored: Option<String>,
     ) -> Result<bool, Refusal> {
         let name = digest(name);
-        let from = from.map(network);
+        let from = from.map(client_network);
         let tried = Hash::of(&format!("{}{stored:?}{}", self.salt, password.0));
         if self.remembers((&name, from), tried)? {
             return Ok(true);
@@ -226,7 +226,7 @@ impl Logins {
 
     async fn turn(&self) -> Result<OwnedSemaphorePermit, Refusal> {
         let turn = Arc::clone(&self.turn).acquire_owned().await;
-        turn.map_err(|error| Refusal::failed("wait for a hash", &error))
+        turn.map_err(|error| Refusal::internal("wait for a hash", &error))
     }
 }
 
@@ -244,7 +244,7 @@ async fn in_turn<T: Send + 'static>(
         work()
     });
     done.await
-        .map_err(|error| Refusal::failed("hash a password", &error))
+        .map_err(|error| Refusal::internal("hash a password", &error))
 }
 
 fn hash(password: &Secret) -> Result<String, argon2::password_hash::Error> {

@@ -37,7 +37,7 @@ impl Access {
         tx: &mut Transaction,
         contest: &Contest,
     ) -> Result<(), Refusal> {
-        tx.claim(Aggregate::accounts_of(&contest.tenant))?;
+        tx.add_write_dependency(Aggregate::accounts_of(&contest.tenant))?;
         for mut account in self.judges_of(contest)? {
             account.rights.judge_of.retain(|id| *id != contest.id.0);
             tx.set(&CHANGED_RIGHTS.key([&account.id]), &account.rights);

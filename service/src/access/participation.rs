@@ -7,7 +7,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use actors::contests::{Contests, Registry};
-use contests::imports::{Known, Logins};
+use contests::imports::{ExistingRoster, Logins};
 use contests::records::MEMBERS;
 use contests::{Contest, Phase, TeamSet};
 use judging::ids::{ContestId, TeamId};
@@ -110,7 +110,7 @@ impl Access {
     }
 
     /// Returns a caller's rights as responses show them. The team in a running contest comes first.
-    pub fn shown_rights(&self, caller: &Caller) -> Rights {
+    pub fn rights_view(&self, caller: &Caller) -> Rights {
         let all = caller
             .account
             .as_deref()
@@ -146,7 +146,7 @@ impl Access {
         ends: impl Fn(&Participation) -> bool,
     ) -> Result<(), Refusal> {
         for one in self.participations(&account.id)?.into_iter().filter(ends) {
-            tx.claim(Part::Teams.of(&one.contest.as_str().into()))?;
+            tx.add_write_dependency(Part::Teams.of(&one.contest.as_str().into()))?;
             tx.delete(&MEMBERS.key([&one.contest, &account.id]));
         }
         Ok(())
@@ -202,7 +202,7 @@ impl Access {
     }
 
     /// Returns what the rows of a sheet are matched with. Blocks.
-    pub(crate) fn known_people(&self, contest: &Contest) -> Result<Known, Refusal> {
+    pub(crate) fn known_people(&self, contest: &Contest) -> Result<ExistingRoster, Refusal> {
         let mut accounts = self.accounts_of(&contest.tenant)?;
         accounts.retain(|it| it.rights.role <= Role::Team);
         let by_id: HashMap<_, _> = accounts.iter().map(|it| (it.id.as_str(), it)).collect();
@@ -213,11 +213,11 @@ impl Access {
                 .or_default()
                 .push(account);
         }
-        let mut known = Known {
+        let mut known = ExistingRoster {
             teams: contest.teams.clone(),
             used: self.records.store().teams_with_history(&contest.id)?,
             logins: logins(&contest.teams, accounts.iter()),
-            ..Known::default()
+            ..ExistingRoster::default()
         };
         let contests = self.registry.current();
         let mut others = Vec::from_iter(contests.of_tenant(&contest.tenant));

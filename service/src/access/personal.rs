@@ -3,7 +3,7 @@
 use std::ops::Range;
 
 use judging::ids::Timestamp;
-use judging::tenants::OPERATOR;
+use judging::tenants::OPERATOR_TENANT;
 use store::records::Transaction;
 
 use super::Access;
@@ -28,7 +28,7 @@ impl Access {
         let (first, last) = (Timestamp(i64::MIN), Timestamp(i64::MAX));
         let adoption = self.site()?.and_then(|it| Some((it.heir?, it.since)));
         let (is_heir, since) = adoption.map_or((false, first), |(heir, at)| (heir == tenant, at));
-        let has_rest = caller.is_operator() && tenant == OPERATOR;
+        let has_rest = caller.is_operator() && tenant == OPERATOR_TENANT;
         let start = if is_heir { first } else { since };
         let end = if has_rest { last } else { since };
         Ok(start..end)
@@ -60,8 +60,11 @@ impl Access {
             ));
         }
         self.managed(caller, Some(tenant), account.rights.role)?;
-        tx.claim(sessions_of(&account.key()))?;
-        tx.write_all(self.records.deletions(&SESSIONS.below([&account.key()]))?);
+        tx.add_write_dependency(sessions_of(&account.key()))?;
+        tx.write_all(
+            self.records
+                .deletions(&SESSIONS.with_prefix([&account.key()]))?,
+        );
         tx.delete(&SIGNED_IN_AT.key([&account.id]));
         self.write_removal(tx, caller, &account)?;
         Ok(Some(account.id))

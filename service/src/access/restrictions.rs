@@ -16,7 +16,7 @@ use judging::records::{
     Aggregate, CLARIFICATION, CONTEST, DISABLED, ERASURE, FEED, KEY, PASSWORD, PRODUCER, RIGHTS,
     RecordSet, SESSION, WEBHOOK, Write,
 };
-use judging::tenants::OPERATOR;
+use judging::tenants::OPERATOR_TENANT;
 use store::records::{Records, Transaction};
 use store::{Store, StoreError};
 
@@ -90,7 +90,7 @@ impl Access {
         });
         let (old, differing) = read
             .await
-            .map_err(|error| Refusal::failed("compare the stores", &error))??;
+            .map_err(|error| Refusal::internal("compare the stores", &error))??;
         let mut lines = Vec::new();
         for own in &differing {
             lines.extend(retrying(|| self.repeat(&old, own, &records)).await?);
@@ -172,7 +172,7 @@ fn is_erasure_after(record: &RecordSet, read_at: Option<Timestamp>) -> bool {
 
 impl Command<'_> {
     fn caller() -> Caller {
-        Caller::command("handover")
+        Caller::local_operator("handover")
     }
 
     /// Returns the history's version of the record. Name its aggregate first.
@@ -183,7 +183,7 @@ impl Command<'_> {
 
     /// Whether the history has a value that the old store has since deleted or replaced.
     fn has_ended(&mut self, aggregate: Aggregate) -> Result<bool, Refusal> {
-        self.tx.claim(aggregate)?;
+        self.tx.add_write_dependency(aggregate)?;
         let current = self.current()?;
         let is_live = |current: &RecordSet| !current.value.is_empty();
         Ok(current.filter(is_live).is_some_and(|current| {
@@ -240,7 +240,7 @@ impl Command<'_> {
             // The leader deletes the queue, and then the record.
             feed.is_removed = true;
             self.tx.set(&key, &feed);
-            self.note(Subject::Tenant(OPERATOR), "feed.remove", &own.key);
+            self.note(Subject::Tenant(OPERATOR_TENANT), "feed.remove", &own.key);
         }
         Ok(())
     }
@@ -249,7 +249,7 @@ impl Command<'_> {
         if self.has_ended(Aggregate::site())? {
             self.write(PRODUCER, "");
             let detail = format!("without the broker user {:?}", self.own.key);
-            self.note(Subject::Tenant(OPERATOR), "tenant.set", &detail);
+            self.note(Subject::Tenant(OPERATOR_TENANT), "tenant.set", &detail);
         }
         Ok(())
     }
@@ -302,7 +302,7 @@ impl Command<'_> {
         let Some(erasure) = erasure.filter(|_| !self.old.is_other_site) else {
             return Ok(());
         };
-        self.tx.claim(erasures())?;
+        self.tx.add_write_dependency(erasures())?;
         let current = self.access.records.store().erasure(&own.key)?;
         let (tenant, user) = own.key.split_once('/').unwrap_or_default();
         let repeated = erasure.repeated_over(current);
@@ -311,7 +311,11 @@ impl Command<'_> {
         }
         if let Some(repeated) = repeated {
             self.tx.set(&ERASURES.stored_key(&own.key), &repeated);
-            let owner = if tenant.is_empty() { OPERATOR } else { tenant };
+            let owner = if tenant.is_empty() {
+                OPERATOR_TENANT
+            } else {
+                tenant
+            };
             self.note(Subject::Tenant(owner), "user.erase", user);
         }
         Ok(())

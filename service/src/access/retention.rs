@@ -7,11 +7,11 @@ use actors::janitor;
 use gavel_config::model::Config;
 use gavel_config::workspaces::Workspaces;
 use judging::records::Aggregate;
-use judging::tenants::OPERATOR;
-use judging::units::Span;
+use judging::tenants::OPERATOR_TENANT;
+use judging::units::TimeSpan;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use store::retention::guard::{Guard, Setting};
+use store::retention::guard::{RetentionGuard, Setting};
 use store::retention::policy::{PERIOD_NAMES, Period, Periods, Policy, TENANT_PERIODS};
 use store::{Store, StoreError};
 use supervision::clock::Clock;
@@ -23,8 +23,8 @@ use crate::commands::retrying;
 use crate::operations::audit::{self, Subject};
 use crate::{Caller, Refusal, Role, Scope};
 
-const SHORTEST: Span = Span::secs(1);
-const LONGEST: Span = Span::secs(36_500 * 86_400);
+const SHORTEST: TimeSpan = TimeSpan::secs(1);
+const LONGEST: TimeSpan = TimeSpan::secs(36_500 * 86_400);
 
 /// Retention periods. Each is a duration such as `30d`, or `forever`. In a request, `default`
 /// removes a tenant's own period, and an omitted one stays as it is.
@@ -152,7 +152,7 @@ pub fn install_guard(
     config: &Config,
     store: &Store,
     clock: Arc<dyn Clock>,
-) -> Result<Arc<Guard>, StoreError> {
+) -> Result<Arc<RetentionGuard>, StoreError> {
     let workspaces = Setting {
         key: "workspaces.keep",
         value: Period::Limited(config.workspaces.keep),
@@ -167,13 +167,13 @@ pub fn install_guard(
         value: period(&config.store),
         default: period(&Default::default()),
     };
-    Guard::install(store, &config.retention, &[workspaces, versions], clock)
+    RetentionGuard::install(store, &config.retention, &[workspaces, versions], clock)
 }
 
 impl Access {
     /// Returns the periods of the tenants that the caller manages.
     pub fn retention(&self, caller: &Caller) -> Result<RetentionView, Refusal> {
-        caller.needs(Scope::Admin)?;
+        caller.require_scope(Scope::Admin)?;
         let policy = self.policy()?;
         let tenants = policy.tenants.into_iter().filter(|it| caller.is_of(&it.0));
         let tenants = tenants.map(|(tenant, own)| TenantRetention {
@@ -197,7 +197,7 @@ impl Access {
 
     /// Returns the own periods of a tenant that the caller manages.
     pub fn read_periods(&self, caller: &Caller, tenant: &str) -> Result<RetentionPeriods, Refusal> {
-        caller.needs(Scope::Admin)?;
+        caller.require_scope(Scope::Admin)?;
         if !caller.is_of(tenant) {
             return Err(Refusal::NoSuch("tenant"));
         }
@@ -213,7 +213,7 @@ impl Access {
         tenant: &str,
         periods: &RetentionPeriods,
     ) -> Result<RetentionView, Refusal> {
-        caller.operates(Scope::Admin)?;
+        caller.require_operator(Scope::Admin)?;
         self.check_has_periods(caller, tenant)?;
         let changes = periods.parse()?;
         if changes.is_empty() {
@@ -251,7 +251,7 @@ impl Access {
         caller: &Caller,
         body: DryRunBody,
     ) -> Result<DryRunView, Refusal> {
-        caller.operates(Scope::Admin)?;
+        caller.require_operator(Scope::Admin)?;
         if let Some(tenant) = &body.tenant {
             self.check_has_periods(caller, tenant)?;
         }
@@ -264,7 +264,8 @@ impl Access {
             }
         }
         let found = supervision::blocking(move || janitor::dry_run(&store, &policy)).await;
-        let mut found = found.map_err(|error| Refusal::failed("count expired data", &error))??;
+        let mut found =
+            found.map_err(|error| Refusal::internal("count expired data", &error))??;
         found
             .tenants
             .retain(|name, _| body.tenant.as_ref().is_none_or(|it| it == name));
@@ -282,14 +283,14 @@ impl Access {
 
     /// Accepts this server's clock and configuration, for the whole cluster.
     pub async fn confirm_retention(&self, caller: &Caller) -> Result<RetentionView, Refusal> {
-        caller.operates(Scope::Admin)?;
+        caller.require_operator(Scope::Admin)?;
         let guard = Arc::clone(self.guard()?);
         for reason in self.records.store().retention_holds() {
-            let subject = Subject::Tenant(OPERATOR);
+            let subject = Subject::Tenant(OPERATOR_TENANT);
             audit::note(&self.records, caller, subject, "retention.confirm", &reason).await;
         }
         let confirmed = supervision::blocking(move || guard.confirm()).await;
-        confirmed.map_err(|error| Refusal::failed("confirm retention", &error))?;
+        confirmed.map_err(|error| Refusal::internal("confirm retention", &error))?;
         self.guard()?.share_confirmation(&self.records).await?;
         self.retention(caller)
     }
@@ -321,7 +322,7 @@ impl Access {
         Ok(Policy::read(self.records.store(), self.guard()?.periods())?)
     }
 
-    fn guard(&self) -> Result<&Arc<Guard>, Refusal> {
+    fn guard(&self) -> Result<&Arc<RetentionGuard>, Refusal> {
         self.records
             .store()
             .retention_guard()

@@ -1,6 +1,6 @@
 //! Invalidates stored credentials when a recovery cannot show that they are current.
 
-use judging::records::{Property, RecordSet};
+use judging::records::{KindProperty, RecordSet};
 use serde_json::Value;
 
 /// A placeholder hash that no password matches.
@@ -12,10 +12,10 @@ pub fn revoked_value(record: &RecordSet) -> Option<String> {
     if record.value.is_empty() {
         return None;
     }
-    if Property::Credential.applies_to(&record.kind) {
+    if KindProperty::Credential.applies_to(&record.kind) {
         return Some(String::new());
     }
-    if !Property::HasPassword.applies_to(&record.kind) {
+    if !KindProperty::HasPassword.applies_to(&record.kind) {
         return None;
     }
     let mut value: Value = serde_json::from_str(&record.value).unwrap_or_default();

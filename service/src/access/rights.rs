@@ -4,7 +4,7 @@ use contests::{Contest, Feedback, Phase};
 use judging::audiences::Audience;
 use judging::ids::{TeamId, Timestamp};
 use judging::submissions::{Priority, Submission};
-use judging::tenants::OPERATOR;
+use judging::tenants::OPERATOR_TENANT;
 use store::Filter;
 
 use crate::views::sees;
@@ -36,7 +36,7 @@ impl Caller {
     }
 
     /// Fails unless the caller has `scope`.
-    pub fn needs(&self, scope: Scope) -> Result<(), Refusal> {
+    pub fn require_scope(&self, scope: Scope) -> Result<(), Refusal> {
         if self.scopes.contains(&scope) {
             return Ok(());
         }
@@ -45,11 +45,11 @@ impl Caller {
     }
 
     /// Fails unless the caller is an operator and has `scope`.
-    pub fn operates(&self, scope: Scope) -> Result<(), Refusal> {
+    pub fn require_operator(&self, scope: Scope) -> Result<(), Refusal> {
         if !self.is_operator() {
             return Err(self.may_not("do this: it is for operators"));
         }
-        self.needs(scope)
+        self.require_scope(scope)
     }
 
     /// Whether the caller belongs to `tenant` or is an operator.
@@ -97,7 +97,7 @@ impl Caller {
 
     /// Checks that the caller may submit for `team`.
     pub(crate) fn may_enter(&self, contest: &Contest, team: &TeamId) -> Result<(), Refusal> {
-        if self.is_stray() && contest.tenant == OPERATOR {
+        if self.is_stray() && contest.tenant == OPERATOR_TENANT {
             return Ok(());
         }
         if !self.is_of(&contest.tenant) {
@@ -111,9 +111,9 @@ impl Caller {
 
     /// Returns the effective priority, given the requested one.
     pub(crate) fn priority(&self, asked: Option<Priority>, in_contest: bool) -> Priority {
-        let usual = Priority::usual(in_contest);
-        let asked = asked.filter(|asked| *asked < usual || self.rights.role >= Role::Service);
-        asked.unwrap_or(usual)
+        let default = Priority::default_for(in_contest);
+        let asked = asked.filter(|asked| *asked < default || self.rights.role >= Role::Service);
+        asked.unwrap_or(default)
     }
 
     /// Restricts a list filter to what the caller may see. A user's list includes other users'
@@ -161,7 +161,7 @@ impl Caller {
         self.user == submission.user
             && self
                 .holder
-                .is_meant(submission.extras.incarnations.user, submission.received_at)
+                .matches_incarnation(submission.extras.incarnations.user, submission.received_at)
     }
 
     /// Returns how much of a submission the caller may see, or `None` if its existence must be
@@ -179,7 +179,7 @@ impl Caller {
         if is_public && !contest.is_some_and(is_shown) {
             return None;
         }
-        let hides = |contest: &Contest| contest.schedule.hides(submission.received_at, now);
+        let hides = |contest: &Contest| contest.schedule.hides_verdict(submission.received_at, now);
         Some(Visibility {
             audience,
             frozen: is_public && contest.is_some_and(hides),
@@ -224,10 +224,10 @@ impl Caller {
         let is_own = self.user == submission.user && self.tenant == submission.tenant;
         match visibility.audience {
             Audience::Staff | Audience::Jury if !is_own || submission.contest.is_some() => {
-                self.needs(Scope::Judge)
+                self.require_scope(Scope::Judge)
             }
-            Audience::Staff | Audience::Jury => self.needs(Scope::Submit),
-            Audience::Owner if submission.contest.is_none() => self.needs(Scope::Submit),
+            Audience::Staff | Audience::Jury => self.require_scope(Scope::Submit),
+            Audience::Owner if submission.contest.is_none() => self.require_scope(Scope::Submit),
             Audience::Owner | Audience::Public => {
                 Err(self.may_not("cancel a submission to a contest"))
             }
@@ -255,7 +255,7 @@ fn is_on_scoreboard(submission: &Submission, contest: &Contest, now: Timestamp) 
         .as_ref()
         .and_then(|id| contest.teams.find(id));
     team.is_some_and(|team| team.status.is_public())
-        && contest.lists(&submission.problem)
+        && contest.has_problem(&submission.problem)
         && contest.schedule.start <= submission.received_at
         && contest.phase(now) != Phase::Before
 }

@@ -60,10 +60,10 @@ impl Access {
         };
         retrying(|| async {
             let mut tx = self.records.begin([sessions_of(&account.key())]).await?;
-            tx.rely_on(validity_of(&account))?;
+            tx.add_read_dependency(validity_of(&account))?;
             let caller = self
                 .records
-                .consistently(|| self.caller_of(&account.key(), &session))?;
+                .read_consistently(|| self.caller_of(&account.key(), &session))?;
             let caller = Caller {
                 address: from,
                 ..caller.ok_or(NO_LOGIN)?
@@ -104,7 +104,7 @@ impl Access {
         if self.session(key, hash)?.is_none() {
             return Ok(());
         }
-        tx.claim(sessions_of(&account.key()))?;
+        tx.add_write_dependency(sessions_of(&account.key()))?;
         if let Some(mut session) = self.session(key, hash)? {
             session.stamp = account.stamp();
             tx.set(&SESSIONS.stored_key(key), &session);
@@ -142,7 +142,7 @@ impl Access {
     /// Returns a free session key, or else that of the oldest session. The choice is random so that
     /// an older gateway rarely picks the same key concurrently.
     fn place_for(&self, account: &str) -> Result<String, Refusal> {
-        let taken = self.records.all(&SESSIONS.below([&account]))?;
+        let taken = self.records.all(&SESSIONS.with_prefix([&account]))?;
         let ends = |key: &String| {
             let session = taken.iter().find(|(place, _)| place == key);
             session

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use actors::admission::{Usage, UsageOutbox};
+use actors::admission::{LimitUsage, UsageOutbox};
 
 use super::Access;
 
@@ -11,17 +11,19 @@ impl Access {
     pub fn share_limits(&self, outbox: &Arc<UsageOutbox>) {
         self.logins.share(Arc::clone(outbox));
         if let Some(addresses) = &self.addresses {
-            addresses.share(Arc::clone(outbox));
+            addresses.report_to(Arc::clone(outbox));
         }
     }
 
     /// Counts a request or a login at another gateway.
-    pub fn count_usage(&self, usage: &Usage) {
+    pub fn count_usage(&self, usage: &LimitUsage) {
         match (usage, &self.addresses) {
-            (Usage::Anonymous(address), Some(addresses)) => addresses.count(*address),
-            (Usage::FailedLogin(name, from), _) => self.logins.count_failure((name, *from)),
-            (Usage::Login(name, from), _) => self.logins.count_success((name, *from)),
-            (Usage::Anonymous(_) | Usage::Token(..), _) => {}
+            (LimitUsage::Anonymous(address), Some(addresses)) => {
+                addresses.count_remote_request(*address)
+            }
+            (LimitUsage::FailedLogin(name, from), _) => self.logins.count_failure((name, *from)),
+            (LimitUsage::Login(name, from), _) => self.logins.count_success((name, *from)),
+            (LimitUsage::Anonymous(_) | LimitUsage::Token(..), _) => {}
         }
     }
 }

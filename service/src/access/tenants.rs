@@ -2,7 +2,7 @@
 
 use judging::ids::Timestamp;
 use judging::records::Aggregate;
-use judging::tenants::OPERATOR;
+use judging::tenants::OPERATOR_TENANT;
 use serde::{Deserialize, Serialize};
 use store::records::{ScanOrder, Transaction};
 use utoipa::ToSchema;
@@ -49,7 +49,7 @@ impl TenantView {
 impl Access {
     /// Lists the tenants that the caller manages.
     pub fn tenants(&self, caller: &Caller, page: &PageQuery) -> Result<Page<TenantView>, Refusal> {
-        caller.needs(Scope::Admin)?;
+        caller.require_scope(Scope::Admin)?;
         let pager = page.open::<String>("tenants")?;
         let all = self
             .records
@@ -74,7 +74,7 @@ impl Access {
         caller: &Caller,
         new: TenantView,
     ) -> Result<TenantView, Refusal> {
-        caller.operates(Scope::Admin)?;
+        caller.require_operator(Scope::Admin)?;
         self.begun()?;
         let name = &new.name;
         let is_allowed = |byte| matches!(byte, b'a'..=b'z' | b'0'..=b'9' | b'_' | b'-');
@@ -99,7 +99,7 @@ impl Access {
             audit::add(
                 &mut tx,
                 caller,
-                Subject::Tenant(OPERATOR),
+                Subject::Tenant(OPERATOR_TENANT),
                 "tenant.add",
                 &new.describe(),
             );
@@ -125,7 +125,7 @@ impl Access {
         caller: &Caller,
         new: TenantView,
     ) -> Result<TenantView, Refusal> {
-        caller.operates(Scope::Admin)?;
+        caller.require_operator(Scope::Admin)?;
         retrying(|| async {
             let mut tx = self.records.begin([Aggregate::site()]).await?;
             self.managed(caller, Some(&new.name), Role::Admin)?;
@@ -134,7 +134,7 @@ impl Access {
             audit::add(
                 &mut tx,
                 caller,
-                Subject::Tenant(OPERATOR),
+                Subject::Tenant(OPERATOR_TENANT),
                 "tenant.set",
                 &new.describe(),
             );
@@ -147,7 +147,7 @@ impl Access {
 
     /// Removes a tenant that has no accounts or keys. Its submissions remain visible to operators.
     pub async fn remove_tenant(&self, caller: &Caller, name: &str) -> Result<(), Refusal> {
-        caller.operates(Scope::Admin)?;
+        caller.require_operator(Scope::Admin)?;
         retrying(|| async {
             let mut tx = self
                 .records
@@ -167,7 +167,7 @@ impl Access {
         name: &str,
     ) -> Result<(), Refusal> {
         let name = self.managed(caller, Some(name), Role::Admin)?;
-        if name == OPERATOR || self.has_accounts(&name)? || self.has_keys(&name)? {
+        if name == OPERATOR_TENANT || self.has_accounts(&name)? || self.has_keys(&name)? {
             return Err(Refusal::Conflict(format!(
                 "tenant {name} has accounts or keys; remove them first"
             )));
@@ -181,7 +181,7 @@ impl Access {
         audit::add(
             tx,
             caller,
-            Subject::Tenant(OPERATOR),
+            Subject::Tenant(OPERATOR_TENANT),
             "tenant.remove",
             &bare.name,
         );
@@ -189,8 +189,8 @@ impl Access {
     }
 
     /// Assigns the data stored before the first account to a tenant, replacing any previous owner.
-    pub async fn adopt(&self, caller: &Caller, name: &str) -> Result<(), Refusal> {
-        caller.operates(Scope::Admin)?;
+    pub async fn adopt_unowned_data(&self, caller: &Caller, name: &str) -> Result<(), Refusal> {
+        caller.require_operator(Scope::Admin)?;
         retrying(|| async {
             let mut tx = self.records.begin([Aggregate::site()]).await?;
             let site = Site {
@@ -201,7 +201,7 @@ impl Access {
             audit::add(
                 &mut tx,
                 caller,
-                Subject::Tenant(OPERATOR),
+                Subject::Tenant(OPERATOR_TENANT),
                 "tenant.adopt",
                 name,
             );
@@ -218,18 +218,18 @@ impl Access {
         named: Option<&str>,
         role: Role,
     ) -> Result<String, Refusal> {
-        caller.needs(Scope::Admin)?;
+        caller.require_scope(Scope::Admin)?;
         self.begun()?;
-        let name = named.or(caller.tenant.name()).unwrap_or(OPERATOR);
+        let name = named.or(caller.tenant.name()).unwrap_or(OPERATOR_TENANT);
         if !caller.is_of(name) || !self.has_tenant(name)? {
             return Err(Refusal::NoSuch("tenant"));
         }
         if role > caller.rights.role {
             return Err(caller.may_not("manage operators"));
         }
-        if role == Role::Operator && name != OPERATOR {
+        if role == Role::Operator && name != OPERATOR_TENANT {
             return Err(Refusal::invalid(format!(
-                "operators belong to the tenant {OPERATOR}"
+                "operators belong to the tenant {OPERATOR_TENANT}"
             )));
         }
         Ok(name.to_owned())
@@ -243,8 +243,8 @@ impl Access {
     /// Returns the names of all tenants that can own data, including removed ones.
     pub(crate) fn tenant_names(&self) -> Result<Vec<String>, Refusal> {
         let all = self.records.all(&TENANTS.all())?.into_iter();
-        let others = all.map(|it| it.0).filter(|it| it != OPERATOR);
-        Ok(others.chain([OPERATOR.to_owned()]).collect())
+        let others = all.map(|it| it.0).filter(|it| it != OPERATOR_TENANT);
+        Ok(others.chain([OPERATOR_TENANT.to_owned()]).collect())
     }
 
     pub(super) fn write_tenant(
@@ -269,9 +269,9 @@ impl Access {
     /// Fails until the first account exists. Before that every caller is an operator, so management
     /// must be disabled.
     fn begun(&self) -> Result<Site, Refusal> {
-        let sentence = "there is no account yet: create the first one with gavel admin init and the server's --data";
+        let message = "there is no account yet: create the first one with gavel admin init and the server's --data";
         self.site()?
-            .ok_or_else(|| Refusal::Conflict(sentence.to_owned()))
+            .ok_or_else(|| Refusal::Conflict(message.to_owned()))
     }
 
     pub(super) fn producers_of(&self, name: &str) -> Result<Vec<String>, Refusal> {
@@ -286,7 +286,7 @@ impl Access {
             if !(1..=255).contains(&user.len()) {
                 return Err(
                     Refusal::invalid("a broker user name must be 1 to 255 bytes")
-                        .at("/brokerUsers"),
+                        .with_field("/brokerUsers"),
                 );
             }
             let owner = self.records.get(&PRODUCERS.key([&user]))?;

@@ -10,9 +10,9 @@ mod progress;
 
 use std::ops::Range;
 
-use judging::identities::Holder;
+use judging::identities::NameHolder;
 use judging::ids::{SubmissionId, TenantId, Timestamp, UserId};
-use judging::tenants::OPERATOR;
+use judging::tenants::OPERATOR_TENANT;
 use serde::Deserialize;
 use store::{Store, StoreError};
 use utoipa::IntoParams;
@@ -44,7 +44,7 @@ struct Owner {
 
 impl Owner {
     /// Returns who has a name now. An erasure also covers those who had it before.
-    fn holder(&self, store: &Store, user: &UserId) -> Result<Holder, StoreError> {
+    fn holder(&self, store: &Store, user: &UserId) -> Result<NameHolder, StoreError> {
         store.user_holder(&TenantId::named(&self.name), user)
     }
 
@@ -81,7 +81,7 @@ impl Person {
             false => store.unnamed_tenants_of(&self.user)?,
         };
         possible.push(TenantId::named(&self.owner.name));
-        store.tenants_with(&self.user, possible)
+        store.tenants_with_user_data(&self.user, possible)
     }
 
     /// Returns the ids of the stored submissions and runs that are not erased. Blocks.
@@ -90,7 +90,7 @@ impl Person {
         for tenant in self.tenants(store)? {
             let mut next = Some(0);
             while let Some(after) = next {
-                let chunk = store.heads_of(&tenant, &self.user, after)?;
+                let chunk = store.submission_heads(&tenant, &self.user, after)?;
                 for head in &chunk {
                     let submission = &head.submission;
                     if self.owner.owns(&tenant, submission.received_at)
@@ -109,7 +109,7 @@ impl Person {
 impl Service {
     fn data_owner(&self, caller: &Caller, named: Option<&str>) -> Result<Owner, Refusal> {
         let name = named.unwrap_or(caller.tenant.owner());
-        if !caller.is_of(name) || (name != OPERATOR && !self.access().had_tenant(name)?) {
+        if !caller.is_of(name) || (name != OPERATOR_TENANT && !self.access().had_tenant(name)?) {
             return Err(Refusal::NoSuch("tenant"));
         }
         Ok(Owner {
@@ -126,7 +126,7 @@ impl Service {
         user: &str,
         query: &TenantQuery,
     ) -> Result<Person, Refusal> {
-        caller.needs(scope)?;
+        caller.require_scope(scope)?;
         let role = caller.rights.role;
         if role == Role::Public || (role < Role::Service && caller.user.as_str() != user) {
             return Err(caller.may_not("read the data of other users"));

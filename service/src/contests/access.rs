@@ -37,7 +37,7 @@ impl Service {
         id: &ContestId,
         view: View,
     ) -> Result<Arc<Contest>, Refusal> {
-        caller.needs(Scope::Read)?;
+        caller.require_scope(Scope::Read)?;
         let contest = self.visible_contest(caller, id)?;
         if view == View::Jury && !caller.is_staff_of(&contest) {
             return Err(caller.may_not("see the jury's scoreboard"));
@@ -56,7 +56,7 @@ impl Service {
         if !caller.is_staff_of(&contest) {
             return Err(caller.may_not("do this: it is for the staff of the contest"));
         }
-        caller.needs(scope)?;
+        caller.require_scope(scope)?;
         Ok(contest)
     }
 
@@ -66,7 +66,7 @@ impl Service {
         caller: &Caller,
         id: &ContestId,
     ) -> Result<Arc<Contest>, Refusal> {
-        self.may_organise(caller)?;
+        self.require_organiser(caller)?;
         let contest = self.visible_contest(caller, id)?;
         if !caller.is_of(&contest.tenant) {
             return Err(caller.may_not("change a contest of another tenant"));
@@ -75,11 +75,13 @@ impl Service {
     }
 
     /// Fails unless the caller may create and change the contests of its tenant.
-    pub fn may_organise(&self, caller: &Caller) -> Result<(), Refusal> {
+    pub fn require_organiser(&self, caller: &Caller) -> Result<(), Refusal> {
         if caller.rights.role < Role::Service || caller.is_stray() {
             return Err(caller.may_not("create or change contests"));
         }
-        caller.needs(Scope::Upload).or(caller.needs(Scope::Judge))
+        caller
+            .require_scope(Scope::Upload)
+            .or(caller.require_scope(Scope::Judge))
     }
 
     pub(crate) fn visible_contest(
@@ -96,7 +98,7 @@ impl Service {
 
     /// Returns the reason why the scoreboard of a contest could not be read.
     pub(crate) fn no_board(&self, id: &ContestId) -> Refusal {
-        let is_behind = self.contests.boards.reached() < self.contests.log.last_seq();
+        let is_behind = self.contests.boards.applied_seq() < self.contests.log.last_seq();
         match self.find_contest(id) {
             None => Refusal::NoContest,
             Some(_) if is_behind => Refusal::Behind,

@@ -1,6 +1,6 @@
 //! Starts, pauses, extends, freezes, ends, thaws and finalises contests.
 
-use contests::{Action, Contest, FinalEntries};
+use contests::{Contest, FinalEntries, ScheduleAction};
 use judging::ids::ContestId;
 use judging::times::format_reltime;
 
@@ -22,7 +22,7 @@ impl Service {
         caller: &Caller,
         id: &ContestId,
         form: ContestForm,
-        action: Action,
+        action: ScheduleAction,
     ) -> Result<ContestView, Refusal> {
         retrying(|| async {
             let edit = self.plan_action(caller, id, form, action).await?;
@@ -36,21 +36,21 @@ impl Service {
         caller: &Caller,
         id: &ContestId,
         form: ContestForm,
-        action: Action,
+        action: ScheduleAction,
     ) -> Result<Editing, Refusal> {
         let mut edit = self.begin_any_edit(caller, id, form, &[]).await?;
         // Results are often finalised before they are revealed.
-        if !matches!(action, Action::Thaw | Action::Reopen) {
+        if !matches!(action, ScheduleAction::Thaw | ScheduleAction::Reopen) {
             check_provisional(&edit.old)?;
         }
-        edit.new.schedule.act(action, self.now())?;
-        if let (Action::Extend(_), Some(window)) = (action, edit.new.schedule.window) {
+        edit.new.schedule.apply_action(action, self.now())?;
+        if let (ScheduleAction::Extend(_), Some(window)) = (action, edit.new.schedule.window) {
             edit.warnings.push(format!(
                 "every window grows to {}; to keep the contest open without that, edit its end",
                 format_reltime(window)
             ));
         }
-        if action == Action::End
+        if action == ScheduleAction::End
             && edit.new.schedule.cutoff.is_none()
             && !edit.new.schedule.overtime.is_zero()
         {
@@ -59,9 +59,9 @@ impl Service {
                 times::iso(edit.new.schedule.close())
             ));
         }
-        if action == Action::Finalise {
+        if action == ScheduleAction::Finalise {
             for part in [Part::Questions, Part::Decisions] {
-                edit.tx.rely_on(part.of(id))?;
+                edit.tx.add_read_dependency(part.of(id))?;
             }
             edit.new.schedule.final_entries = Some(self.check_settled(id).await?);
             edit.warnings = self.prepare_final_scores(&edit.old).await?;
@@ -97,7 +97,9 @@ impl Service {
         let boards = std::sync::Arc::clone(&self.contests.boards);
         let contest = id.clone();
         let found = self.blocking(move |_| {
-            Ok(boards.inspect(&contest, |it| (it.unsettled(), it.final_entries())))
+            Ok(boards.inspect(&contest, |it| {
+                (it.unjudged_submissions(), it.final_entries())
+            }))
         });
         let (unsettled, entries) = found.await?.ok_or_else(|| self.no_board(id))?;
         let mut reasons = Vec::new();

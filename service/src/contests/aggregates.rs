@@ -56,7 +56,7 @@ impl Service {
     ) -> Result<Transaction, Refusal> {
         let parts = Vec::from_iter(parts.iter().map(|it| it.of(id)));
         let mut tx = self.contests.records.begin(parts).await?;
-        tx.rely_on(Aggregate::contest(id))?;
+        tx.add_read_dependency(Aggregate::contest(id))?;
         Ok(tx)
     }
 

@@ -154,7 +154,7 @@ impl Service {
         if !caller.delivers_balloons(&contest, self.now()) {
             return Err(caller.may_not("see or deliver the balloons of this contest"));
         }
-        caller.needs(scope)
+        caller.require_scope(scope)
     }
 
     fn balloon_table(&self, id: &ContestId) -> Result<Arc<Table>, Refusal> {

@@ -99,7 +99,7 @@ impl Service {
         id: &ContestId,
         page: &PageQuery,
     ) -> Result<ContestCheck, Refusal> {
-        caller.needs(Scope::Read)?;
+        caller.require_scope(Scope::Read)?;
         // A contest that is not served because of its file needs the check most.
         let withheld = self.contests.registry.current().withheld.get(id).cloned();
         let contest = match withheld.filter(|it| caller.is_staff_of(it)) {
@@ -108,7 +108,8 @@ impl Service {
         };
         let pager = page.open::<((bool, bool), usize)>("check")?;
         let is_paged = page.limit.is_some() || pager.after.is_some();
-        self.once_arrived(|| self.check_arrived(&contest)).await?;
+        self.retry_while_fetching(|| self.check_arrived(&contest))
+            .await?;
         let doubts = self.doubts_in(&contest).await?;
         let statement_faults = self.statement_faults(caller, &contest).await;
         let held = self.held_warning(caller, &contest).await?;
@@ -136,7 +137,7 @@ impl Service {
             let signed_in_count = teams.iter().filter(|it| it.signed_in_at.is_some()).count();
             let submitted_count = teams.iter().filter(|it| it.submitted).count();
             let page = pager
-                .sorted(teams.into_iter().enumerate(), |(index, it)| {
+                .page_of_unsorted(teams.into_iter().enumerate(), |(index, it)| {
                     let progress = (it.submitted, it.signed_in_at.is_some());
                     (if is_paged { progress } else { (false, false) }, *index)
                 })
@@ -259,7 +260,9 @@ impl Check<'_> {
                            can set pools.one_slot_per_core on the judgehosts";
             self.add(Severity::Warning, "shared_cores", message);
         }
-        let off = allowed.iter().filter(|it| service.offered(it).is_none());
+        let off = allowed
+            .iter()
+            .filter(|it| service.offered_language(it).is_none());
         let off = Vec::from_iter(off.cloned());
         let what = "these allowed languages cannot be judged";
         self.add_list(Severity::Error, "language_unavailable", what, &off);
@@ -269,7 +272,7 @@ impl Check<'_> {
         let what =
             "judgehosts have different toolchains for these languages, so only some of them judge";
         self.add_list(Severity::Warning, "toolchains_differ", what, &differing);
-        if allowed.is_empty() && !service.all_offered().any(|it| !it.language.internal) {
+        if allowed.is_empty() && !service.offered_languages().any(|it| !it.language.internal) {
             self.add(
                 Severity::Error,
                 "language_unavailable",

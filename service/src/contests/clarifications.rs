@@ -152,13 +152,13 @@ pub struct Clarifications {
 
 impl Service {
     /// Asks the jury a question.
-    pub async fn ask(
+    pub async fn ask_question(
         &self,
         caller: &Caller,
         id: &ContestId,
         body: QuestionBody,
     ) -> Result<ClarificationView, Refusal> {
-        caller.needs(Scope::Submit)?;
+        caller.require_scope(Scope::Submit)?;
         let checked = || {
             let contest = self.visible_contest(caller, id)?;
             new_question(caller, &contest, &body, self.now()).map(|question| (contest, question))
@@ -167,7 +167,7 @@ impl Service {
         checked()?;
         retrying(|| async {
             let mut tx = self.begin_in(id, &[Part::Questions]).await?;
-            tx.rely_on(crate::access::aggregates::erasures())?;
+            tx.add_read_dependency(crate::access::aggregates::erasures())?;
             let (contest, question) = checked()?;
             check_question_limits(&self.clarification_index(id).await?, &question)?;
             commit_new(tx, caller, &contest, question).await
@@ -196,9 +196,8 @@ impl Service {
             };
             let index = self.clarification_index(id).await?;
             if index.ids(&Tag::Announcements).len() >= MAX_ANNOUNCEMENTS {
-                let sentence =
-                    format!("a contest can have at most {MAX_ANNOUNCEMENTS} announcements");
-                return Err(Refusal::Conflict(sentence));
+                let text = format!("a contest can have at most {MAX_ANNOUNCEMENTS} announcements");
+                return Err(Refusal::Conflict(text));
             }
             let to = announcement
                 .team
@@ -279,7 +278,7 @@ impl Service {
     async fn all_clarifications(&self, id: &ContestId) -> Result<Vec<Clarification>, Refusal> {
         let mut all: Vec<Clarification> = Vec::new();
         // An answer's key follows that of its question.
-        for (key, message) in self.records_below(MESSAGES.below([id])).await? {
+        for (key, message) in self.records_below(MESSAGES.with_prefix([id])).await? {
             match (key.strip_suffix("/answer"), all.last_mut()) {
                 (Some(id), Some(question)) if question.id == id => question.answer = Some(message),
                 (Some(_), _) => {}
@@ -401,8 +400,8 @@ fn new_question(
 fn check_question_limits(index: &Index, question: &Message) -> Result<(), Refusal> {
     let asked = |team| index.ids(&Tag::Questions(team)).len();
     if index.ids(&Tag::Unanswered(question.team.clone())).len() >= MAX_WAITING {
-        let sentence = format!("{MAX_WAITING} of your questions wait for an answer already");
-        return Err(Refusal::Conflict(sentence));
+        let message = format!("{MAX_WAITING} of your questions wait for an answer already");
+        return Err(Refusal::Conflict(message));
     }
     if asked(question.team.clone()) >= MAX_QUESTIONS || asked(None) >= MAX_ALL_QUESTIONS {
         return Err(Refusal::Conflict(format!(
@@ -446,7 +445,9 @@ fn problem(
         return Err(drafts::DraftError::from(NotStarted).into());
     }
     let by_label = || contest.problems.iter().find(|it| it.label == named);
-    let found = contest.listing(&named.as_str().into()).or_else(by_label);
+    let found = contest
+        .problem_entry(&named.as_str().into())
+        .or_else(by_label);
     let found = found.ok_or_else(|| drafts::DraftError::from(UnknownProblem))?;
     Ok(Some(found.id.to_string()))
 }

@@ -144,7 +144,7 @@ impl Service {
         id: &ContestId,
         body: ClockBody,
     ) -> Result<ClockView, Refusal> {
-        caller.needs(Scope::Submit)?;
+        caller.require_scope(Scope::Submit)?;
         // A request that changes nothing must not make others wait.
         let contest = self.visible_contest(caller, id)?;
         let mut aggregates = vec![Part::Teams.of(id)];
@@ -159,7 +159,7 @@ impl Service {
         let _place = self.contests.waiting_starts.join(id, caller, &body);
         retrying(|| async {
             let mut tx = self.contests.records.begin(aggregates.clone()).await?;
-            tx.rely_on(Aggregate::contest(id))?;
+            tx.add_read_dependency(Aggregate::contest(id))?;
             let contest = self.visible_contest(caller, id)?;
             let now = self.now();
             let team = match plan(caller, &contest, &body, now)? {
@@ -167,8 +167,8 @@ impl Service {
                 Start::New(team) => team,
             };
             if team.is_virtual && self.has_reused_problems(&contest) {
-                let sentence = "virtual participation is not available at the moment";
-                return Err(Refusal::Conflict(sentence.to_owned()));
+                let message = "virtual participation is not available at the moment";
+                return Err(Refusal::Conflict(message.to_owned()));
             }
 
             if let Some(account) = caller
@@ -250,8 +250,8 @@ fn plan(
     let obstacle = match phase {
         _ if team.status == TeamStatus::Disqualified => Some(EntryError::Disqualified),
         _ if !team.is_virtual && schedule.window.is_none() => {
-            let sentence = "the team has the clock of the contest, which has no window";
-            return Err(Refusal::Conflict(sentence.to_owned()));
+            let message = "the team has the clock of the contest, which has no window";
+            return Err(Refusal::Conflict(message.to_owned()));
         }
         _ if schedule.clock_of(&team).span.is_some() => return Ok(Start::Known(team)),
         Phase::Before => Some(EntryError::NotStarted),
@@ -295,6 +295,6 @@ fn starting_team(
     };
     Ok(Team {
         is_virtual,
-        ..new.over(teams, 0, "")?
+        ..new.applied_to(teams, 0, "")?
     })
 }

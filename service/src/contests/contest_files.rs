@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 
 use actors::checksummed;
 use actors::contests::{BrokenFile, Files};
-use contests::{Contest, ContestFile, Sighting, named_problems};
+use contests::{Contest, ContestFile, FileComparison, named_problems};
 use judging::ids::{ContentHash, ContestId, Timestamp};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -56,9 +56,9 @@ pub fn load(directories: &[PathBuf], data: &Path, now: Timestamp) -> Files {
                 Ok((mut file, remarks)) => {
                     let id = file.contest.id.clone();
                     file.sighting = match before.get(&id) {
-                        None => Sighting::New,
-                        Some(last) if last.hash == file.hash() => Sighting::Unchanged,
-                        Some(_) => Sighting::Changed,
+                        None => FileComparison::New,
+                        Some(last) if last.hash == file.hash() => FileComparison::Unchanged,
+                        Some(_) => FileComparison::Changed,
                     };
                     found.paths.insert(id.clone(), path.clone());
                     summaries.insert(id.clone(), Summary::of(&file, path, directory));
@@ -135,7 +135,7 @@ fn read(
     let hash = ContentHash::of(text.as_bytes()).to_string();
     let known = seen.get(&hash).copied().unwrap_or(now.0);
     let anchor = Timestamp(*seen.entry(name).or_insert(known));
-    let remarks = Contest::remarks(&text);
+    let remarks = Contest::diagnostics(&text);
     let file = ContestFile::parse(text.to_string(), anchor);
     Ok((file.map_err(|errors| errors.to_string())?, remarks))
 }

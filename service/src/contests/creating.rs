@@ -5,14 +5,14 @@
 
 use std::sync::Arc;
 
-use actors::usage::Object;
+use actors::usage::DeletableObject;
 use contests::decisions::{PAUSES, PENALTIES};
 use contests::kept::DECIDED_RESULTS;
-use contests::records::{CONTEST_PARTS, FILE_STATES, OWNERS, writes};
+use contests::records::{CONTEST_PARTS, FILE_STATES, HEADS, diff_writes};
 use contests::{Contest, ContestBody, Schedule, Settings, Team, Teams, check_id};
 use judging::ids::ContestId;
 use judging::records::{Aggregate, Write};
-use judging::tenants::OPERATOR;
+use judging::tenants::OPERATOR_TENANT;
 use store::records::{RecordError, Records, Transaction};
 
 use super::aggregates::Part;
@@ -40,7 +40,7 @@ impl Service {
         caller: &Caller,
         body: ContestBody,
     ) -> Result<ContestView, Refusal> {
-        self.may_organise(caller)?;
+        self.require_organiser(caller)?;
         check_length(&body)?;
         retrying(|| async {
             let (mut tx, tenant) = self
@@ -65,7 +65,7 @@ impl Service {
         retrying(|| async {
             let owner = self.organised(caller, id)?.tenant.clone();
             let (mut tx, tenant) = self.begin_creation(caller, &owner, &body).await?;
-            tx.rely_on(Aggregate::contest(id))?;
+            tx.add_read_dependency(Aggregate::contest(id))?;
             let mut copy = Contest::clone(&*self.organised(caller, id)?);
             let whole = with_lengths_of(&std::mem::take(&mut copy.schedule), body.clone());
             if !with_teams {
@@ -98,10 +98,10 @@ impl Service {
             let edit = self
                 .begin_edit(caller, id, ContestForm::WHOLE, &Part::ALL)
                 .await?;
-            let uses = self.uses(Object::Contest(id.clone())).await?;
+            let uses = self.uses(DeletableObject::Contest(id.clone())).await?;
             if !uses.contests.is_empty() {
-                let sentence = "the contest is running; end it first".to_owned();
-                return Err(Refusal::Conflict(sentence));
+                let message = "the contest is running; end it first".to_owned();
+                return Err(Refusal::Conflict(message));
             }
             if uses.prevent_deletion() {
                 return Err(Refusal::Conflict(format!(
@@ -127,7 +127,7 @@ impl Service {
             }
             self.store_file(id).await?;
             let mut tx = self.begin_in(id, &Part::ALL).await?;
-            tx.claim(Aggregate::contest(id))?;
+            tx.add_write_dependency(Aggregate::contest(id))?;
             // Another gateway may have deleted it, and the id may have been given out again.
             let current = self.contests.registry.current().withheld.get(id).cloned();
             if let Some(old) = current.filter(|it| it.tenant == tenant) {
@@ -141,7 +141,7 @@ impl Service {
         let id = &edit.old.id;
         let name = &edit.old.settings.name;
         audit::add(&mut edit.tx, caller, Subject::Contest(id), "delete", name);
-        edit.tx.delete(&OWNERS.key([id]));
+        edit.tx.delete(&HEADS.key([id]));
         self.forget_empty_rejudgings(&mut edit.tx, id).await?;
         audit::close(&mut edit.tx, id);
         self.access().dismiss_judges(&mut edit.tx, &edit.old)?;
@@ -162,12 +162,12 @@ impl Service {
             .cloned()
     }
 
-    /// Begins to add a contest to the tenant that `body` names, or else to `usual`. Also returns
+    /// Begins to add a contest to the tenant that `body` names, or else to `default`. Also returns
     /// that tenant.
     pub(super) async fn begin_creation(
         &self,
         caller: &Caller,
-        usual: &str,
+        default: &str,
         body: &ContestBody,
     ) -> Result<(Transaction, String), Refusal> {
         for (field, value) in [("name", &body.name), ("startTime", &body.start_time)] {
@@ -175,8 +175,8 @@ impl Service {
                 .as_ref()
                 .ok_or_else(|| Refusal::invalid(format!("{field} is missing")))?;
         }
-        let tenant = body.tenant.as_deref().unwrap_or(usual);
-        if tenant != usual && !(caller.is_of(tenant) && self.is_tenant(tenant)?) {
+        let tenant = body.tenant.as_deref().unwrap_or(default);
+        if tenant != default && !(caller.is_of(tenant) && self.is_tenant(tenant)?) {
             return Err(Refusal::NoSuch("tenant"));
         }
         self.prepare_identities().await?;
@@ -197,7 +197,7 @@ impl Service {
     }
 
     pub(super) fn is_tenant(&self, name: &str) -> Result<bool, Refusal> {
-        Ok(name == OPERATOR || self.access().has_tenant(name)?)
+        Ok(name == OPERATOR_TENANT || self.access().has_tenant(name)?)
     }
 
     /// Applies `body` to a blank contest or a copy, and adds the result to a transaction from
@@ -218,8 +218,8 @@ impl Service {
         self.check_references(caller, None, &mut contest)?;
         self.bind_problems(tx, caller, (None, &mut contest), &problems)?;
         contest.id = self.new_id(caller, &contest, requested.as_deref())?;
-        tx.claim(Aggregate::contest(&contest.id))?;
-        tx.claim(Part::Teams.of(&contest.id))?;
+        tx.add_write_dependency(Aggregate::contest(&contest.id))?;
+        tx.add_write_dependency(Part::Teams.of(&contest.id))?;
         // A contest of another tenant may have got the id before it was claimed.
         if self.find_contest(&contest.id).is_some() {
             return Err(Refusal::Contended);
@@ -234,7 +234,7 @@ impl Service {
             contest.teams.len()
         );
         // Version 0.2.0 did not close the log of a deleted contest.
-        let head = OWNERS.key([&contest.id]);
+        let head = HEADS.key([&contest.id]);
         if self.contests.store.record(head.kind, &head.text)?.is_some() {
             audit::close(tx, &contest.id);
         }
@@ -244,9 +244,9 @@ impl Service {
             self.copy_logos(tx, &original, &contest)?;
         }
         // The id may have the state of a file, or the rest of a deletion by an older version.
-        let left = CONTEST_PARTS.below([&contest.id]);
+        let left = CONTEST_PARTS.with_prefix([&contest.id]);
         tx.write_all(self.contests.records.deletions(&left)?);
-        for step in writes(None, &contest) {
+        for step in diff_writes(None, &contest) {
             tx.write_all(step);
         }
         Ok(contest)
@@ -260,16 +260,16 @@ impl Service {
     ) -> Result<ContestId, Refusal> {
         let contests = self.contests.registry.current();
         if contests.of_tenant(&contest.tenant).count() >= MAX_CONTESTS {
-            let sentence = format!("a tenant can have at most {MAX_CONTESTS} contests");
-            return Err(Refusal::Conflict(sentence));
+            let message = format!("a tenant can have at most {MAX_CONTESTS} contests");
+            return Err(Refusal::Conflict(message));
         }
         let Some(requested) = requested else {
             return Ok(with_suffix(&contest.settings.name));
         };
         check_id("id", requested)?;
         if let Some(known) = self.contest_requested_as(&contest.tenant, requested) {
-            let sentence = format!("there is such a contest already: {}", known.id);
-            return Err(Refusal::Conflict(sentence));
+            let message = format!("there is such a contest already: {}", known.id);
+            return Err(Refusal::Conflict(message));
         }
         if !caller.is_operator() {
             return Ok(with_suffix(requested));
@@ -279,8 +279,8 @@ impl Service {
             || contests.withheld.contains_key(&id)
             || self.contests.store.has_history(&id)?
         {
-            let sentence = format!("the id {id} is or was in use; choose another one");
-            return Err(Refusal::Conflict(sentence));
+            let message = format!("the id {id} is or was in use; choose another one");
+            return Err(Refusal::Conflict(message));
         }
         Ok(id)
     }
@@ -324,17 +324,17 @@ fn with_suffix(name: &str) -> ContestId {
 
 /// Returns the writes that delete what belonged to a contest.
 fn deletions(records: &Records, id: &ContestId) -> Result<Vec<Write>, RecordError> {
-    let mut all = records.deletions(&CONTEST_PARTS.below([id]))?;
+    let mut all = records.deletions(&CONTEST_PARTS.with_prefix([id]))?;
     // The state of the file keeps an unchanged file from creating the contest again.
     let file = FILE_STATES.key([id]);
     all.retain(|it| it.key != file.text);
-    all.extend(records.deletions(&MESSAGES.below([id]))?);
-    all.extend(records.deletions(&DELIVERED_BALLOONS.below([id]))?);
-    all.extend(records.deletions(&LOGOS.below([id]))?);
-    all.extend(records.deletions(&RESERVED_TRIES.below([id]))?);
+    all.extend(records.deletions(&MESSAGES.with_prefix([id]))?);
+    all.extend(records.deletions(&DELIVERED_BALLOONS.with_prefix([id]))?);
+    all.extend(records.deletions(&LOGOS.with_prefix([id]))?);
+    all.extend(records.deletions(&RESERVED_TRIES.with_prefix([id]))?);
     // A pause that stayed would hold its submissions forever.
-    all.extend(records.deletions(&PAUSES.below([id]))?);
-    all.extend(records.deletions(&PENALTIES.below([id]))?);
-    all.extend(records.deletions(&DECIDED_RESULTS.below([id]))?);
+    all.extend(records.deletions(&PAUSES.with_prefix([id]))?);
+    all.extend(records.deletions(&PENALTIES.with_prefix([id]))?);
+    all.extend(records.deletions(&DECIDED_RESULTS.with_prefix([id]))?);
     Ok(all)
 }

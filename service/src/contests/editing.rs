@@ -5,13 +5,13 @@
 
 use std::sync::Arc;
 
-use contests::records::writes;
+use contests::records::diff_writes;
 use contests::{Contest, ContestBody, Phase, Team, TeamBody};
 use judging::codes::Code;
 use judging::drafts;
 use judging::ids::{ContestId, TeamId, Timestamp};
 use judging::records::Aggregate;
-use judging::tenants::OPERATOR;
+use judging::tenants::OPERATOR_TENANT;
 use store::records::Transaction;
 
 use super::aggregates::Part;
@@ -48,7 +48,7 @@ impl Editing {
     }
 
     pub(super) fn add_team(&mut self, body: &TeamBody) -> Result<(), Refusal> {
-        let team = body.clone().over(&self.old.teams, 0, "")?.id;
+        let team = body.clone().applied_to(&self.old.teams, 0, "")?.id;
         if self.old.teams.get(&team).is_some() {
             return Err(Refusal::Conflict(format!("there is a team {team} already")));
         }
@@ -64,7 +64,7 @@ impl Editing {
         if *named.id.get_or_insert_with(|| id.0.clone()) != id.0 {
             return Err(Refusal::invalid("the id of a team cannot be changed"));
         }
-        let team = named.over(&self.old.teams, 0, "")?;
+        let team = named.applied_to(&self.old.teams, 0, "")?;
         self.warnings
             .extend(body.warnings(&team, &self.old.schedule));
         self.new.teams.put(team);
@@ -94,7 +94,7 @@ impl Editing {
 
     /// Adds what has changed to the transaction, with its audit entry.
     pub(super) fn write(&mut self, caller: &Caller, action: &str) {
-        let steps = writes(Some(&self.old), &self.new);
+        let steps = diff_writes(Some(&self.old), &self.new);
         if steps.iter().any(|step| !step.is_empty()) {
             let detail = changes::describe(&self.old, &self.new);
             audit::add(
@@ -145,8 +145,8 @@ impl Service {
         if body.id.as_ref().is_some_and(is_other_id)
             || body.tenant.as_ref().is_some_and(|it| *it != old.tenant)
         {
-            let sentence = "the id and the tenant of a contest cannot be changed";
-            return Err(Refusal::invalid(sentence));
+            let message = "the id and the tenant of a contest cannot be changed";
+            return Err(Refusal::invalid(message));
         }
         if old.schedule.finalised.is_some() && edit.publish(body, now) {
             return Ok(edit);
@@ -160,15 +160,15 @@ impl Service {
             && old.phase(now) != Phase::Before
             && self.has_submissions(id)?
         {
-            let sentence = "the start cannot be moved, because teams have submitted";
-            return Err(Refusal::Conflict(sentence.to_owned()));
+            let message = "the start cannot be moved, because teams have submitted";
+            return Err(Refusal::Conflict(message.to_owned()));
         }
 
         if edit.new.schedule.window.is_some() != old.schedule.window.is_some()
             && self.has_submissions(id)?
         {
-            let sentence = "a window cannot be added or removed, because teams have submitted";
-            return Err(Refusal::Conflict(sentence.to_owned()));
+            let message = "a window cannot be added or removed, because teams have submitted";
+            return Err(Refusal::Conflict(message.to_owned()));
         }
         self.check_references(caller, Some(&old), &mut edit.new)?;
         let requested = Requested::by(body, &old.tenant);
@@ -290,10 +290,10 @@ impl Service {
             let teams = Part::Teams.of(&edit.old.id);
             edit.new.move_assigned_starts(&edit.old, self.now());
             if !edit.new.teams.changes_since(&edit.old.teams).is_empty() {
-                edit.tx.claim(teams)?;
+                edit.tx.add_write_dependency(teams)?;
             } else if edit.old.schedule.window.is_some() {
                 // A start that is assigned meanwhile would have had to move.
-                edit.tx.rely_on(teams)?;
+                edit.tx.add_read_dependency(teams)?;
             }
         }
         edit.new.update_overtime();
@@ -355,24 +355,24 @@ impl Service {
             None => self.listed_problem(new, &it.id),
         }));
         for (index, (listed, id)) in new.problems.iter_mut().zip(ids).enumerate() {
-            if old.is_some_and(|old| old.lists(&listed.id)) {
+            if old.is_some_and(|old| old.has_problem(&listed.id)) {
                 continue;
             }
 
             let is_kept = old.is_some_and(|it| {
-                it.listing(&id)
+                it.problem_entry(&id)
                     .is_some_and(|own| self.listed_problem(it, &own.id) == id)
             });
             if self.version_in_use(caller, &id).is_none()
                 || !(is_kept || self.is_released(caller, &id))
             {
-                let sentence = format!("problems[{index}].id: there is no problem {}", listed.id);
-                return Err(drafts::DraftError::new(Code::UnknownProblem, sentence).into());
+                let message = format!("problems[{index}].id: there is no problem {}", listed.id);
+                return Err(drafts::DraftError::new(Code::UnknownProblem, message).into());
             }
             if listed
                 .id
                 .split()
-                .is_some_and(|(owner, _)| owner == OPERATOR)
+                .is_some_and(|(owner, _)| owner == OPERATOR_TENANT)
             {
                 listed.id = id;
             }
@@ -391,8 +391,8 @@ impl Service {
                 Some(id) => *name = id,
                 None if old.is_some_and(|old| old.settings.languages.contains(name)) => {}
                 None => {
-                    let sentence = format!("languages: there is no language {name:?}");
-                    return Err(drafts::DraftError::new(Code::UnknownLanguage, sentence).into());
+                    let message = format!("languages: there is no language {name:?}");
+                    return Err(drafts::DraftError::new(Code::UnknownLanguage, message).into());
                 }
             }
         }

@@ -6,7 +6,7 @@ use judging::codes::Code;
 use judging::drafts;
 use judging::ids::{ContestId, ProblemId, TeamId};
 use judging::submissions::Submission;
-use judging::tenants::OPERATOR;
+use judging::tenants::OPERATOR_TENANT;
 
 use super::aggregates::Part;
 use super::check_provisional;
@@ -33,7 +33,7 @@ impl Service {
         let is_jury = team.as_str() == JURY_TEAM;
         if !is_jury {
             caller.may_enter(&contest, team)?;
-            let admitted = contest.admits(team, problem, submission.received_at);
+            let admitted = contest.check_entry(team, problem, submission.received_at);
             admitted.map_err(drafts::DraftError::from)?;
             self.check_language(&contest, submission)?;
             if contest.is_virtual(team) {
@@ -43,7 +43,7 @@ impl Service {
             return Err(caller.may_not("submit as the jury"));
         }
         // The operator may have another problem with the same name.
-        let listed = contest.listing(problem);
+        let listed = contest.problem_entry(problem);
         match listed.is_some_and(|it| self.listed_problem(&contest, &it.id) == *problem) {
             true => Ok(()),
             false => Err(drafts::DraftError::from(contests::EntryError::UnknownProblem).into()),
@@ -66,7 +66,7 @@ impl Service {
                 || caller.awaits_start(it, self.now());
             caller.watches(it)
                 && !caller.is_staff_of(it)
-                && (is_early || it.lists(&submission.problem))
+                && (is_early || it.has_problem(&submission.problem))
         };
         match contest.is_some_and(|it| is_telling(&it)) {
             true => self.may_take_part(caller, submission),
@@ -92,7 +92,12 @@ impl Service {
             let subject = Subject::Contest(&contest.id);
             audit::note(&self.contests.records, caller, subject, "submit", &detail).await;
         } else if contest.would_register(team) {
-            if self.contests.registry.unstored().contains(&contest.id) {
+            if self
+                .contests
+                .registry
+                .with_unstored_changes()
+                .contains(&contest.id)
+            {
                 self.store_file(&contest.id).await?;
             }
             retrying(|| self.register_team(caller, (&contest.id, team), submission)).await?;
@@ -155,7 +160,8 @@ impl Service {
                 false => Err(caller.may_not("submit to this problem outside of its contest")),
             };
         };
-        let is_shared = caller.rights.role >= Role::Judge && self.owner_of(problem) == OPERATOR;
+        let is_shared =
+            caller.rights.role >= Role::Judge && self.owner_of(problem) == OPERATOR_TENANT;
         if is_shared || self.is_problem_staff(caller, problem) {
             return Ok(());
         }
@@ -178,7 +184,7 @@ impl Service {
         let is_used = |name: &String| {
             catalogue.get(name).is_some_and(|it| {
                 let selected =
-                    catalogue.environment_among(of_problem.unwrap_or_default(), it.base_id());
+                    catalogue.selected_environment(of_problem.unwrap_or_default(), it.base_id());
                 it.id == used || selected.is_some_and(|it| it.id == used)
             })
         };
@@ -188,12 +194,12 @@ impl Service {
         {
             return Ok(());
         }
-        let sentence = format!(
+        let message = format!(
             "this contest allows only these languages: {}",
             allowed.join(", ")
         );
-        Err(drafts::DraftError::new(Code::LanguageUnavailable, sentence)
-            .at("/language")
+        Err(drafts::DraftError::new(Code::LanguageUnavailable, message)
+            .with_pointer("/language")
             .into())
     }
 }

@@ -15,7 +15,7 @@ use std::sync::Arc;
 use clap::ValueEnum;
 use clap::builder::PossibleValue;
 use contests::contest_api::Version;
-use contests::scoreboards::{Row, Supplement};
+use contests::scoreboards::{FeedSupplement, Row};
 use contests::{Contest, contest_api};
 use judging::ids::{ContestId, Timestamp};
 use judging::reserve::CheckedFile;
@@ -80,7 +80,7 @@ struct Results {
     freeze_notice: Option<String>,
     /// Whether it was requested as the public may see it, even if nothing is frozen.
     is_for_public: bool,
-    supplement: Supplement,
+    supplement: FeedSupplement,
     at: Timestamp,
 }
 
@@ -142,7 +142,7 @@ impl Service {
         let is_table = matches!(file, Tsv | Csv | Html);
         if matches!(file, Setup | Package) {
             self.organised(caller, id)?;
-            caller.needs(Scope::Upload)?;
+            caller.require_scope(Scope::Upload)?;
         }
         if query.frozen && !is_table {
             return Err(Refusal::invalid(format!("{name} has no frozen form")));
@@ -204,8 +204,7 @@ impl Service {
             }
             ExportFile::Html => html::page(results).into_bytes(),
             ExportFile::Feed => {
-                let first =
-                    json!({"type": Supplement::EVENT_TYPE, "id": null, "data": results.supplement});
+                let first = json!({"type": FeedSupplement::EVENT_TYPE, "id": null, "data": results.supplement});
                 format!("{first}\n{feed}").into_bytes()
             }
             ExportFile::Sources => {
@@ -231,7 +230,7 @@ impl Service {
         &self,
         fill: impl FnOnce(&mut Archive<CheckedFile>) -> Result<(), Refusal>,
     ) -> Result<(Content, u64), Refusal> {
-        let dir = self.contests.library.incoming()?;
+        let dir = self.contests.library.create_staging_dir()?;
         let mut file = tempfile::tempfile_in(dir.path()).map_err(write_failed)?;
         let out = file.try_clone().map_err(write_failed)?;
         Archive::write(CheckedFile::new(out, dir.path()), fill)?;
@@ -259,5 +258,5 @@ fn add_results(zip: &mut Archive<CheckedFile>, results: &Results) -> Result<(), 
 
 fn write_failed(error: impl Into<io::Error>) -> Refusal {
     let error: io::Error = error.into();
-    Refusal::failed("write an export", &error)
+    Refusal::internal("write an export", &error)
 }

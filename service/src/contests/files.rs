@@ -18,11 +18,11 @@ impl Service {
     /// Stores the changes of all files, and retries until that has succeeded.
     pub async fn store_contest_files(&self) {
         let mut is_first = true;
-        while !self.contests.registry.unstored().is_empty() {
+        while !self.contests.registry.with_unstored_changes().is_empty() {
             if !std::mem::replace(&mut is_first, false) {
                 tokio::time::sleep(RETRY_INTERVAL).await;
             }
-            for id in self.contests.registry.unstored() {
+            for id in self.contests.registry.with_unstored_changes() {
                 if self.access().catch_up().await.is_err() {
                     break;
                 }
@@ -49,7 +49,7 @@ impl Service {
                 Some(file) => format!("applied the version {:.12}", file.hash()),
                 None => "the file was removed".to_owned(),
             };
-            let server = Caller::command("server");
+            let server = Caller::local_operator("server");
             audit::add(&mut tx, &server, Subject::Contest(id), "file", &detail);
             for step in steps {
                 tx.write_all(step);

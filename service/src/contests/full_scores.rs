@@ -3,9 +3,9 @@
 
 use std::collections::HashMap;
 
-use contests::scoreboards::{Valuation, View};
+use contests::scoreboards::{ProblemValuation, View};
 use contests::{Contest, ContestProblem, Scoring};
-use judging::grading::Scale;
+use judging::grading::ScoreScale;
 use judging::ids::ProblemId;
 use judging::packages::ProblemPackage;
 
@@ -14,7 +14,7 @@ use crate::Service;
 /// The full scores for one view of the scoreboard.
 pub(super) struct FullScores<'a> {
     contest: &'a Contest,
-    judged: HashMap<ProblemId, Scale>,
+    judged: HashMap<ProblemId, ScoreScale>,
 }
 
 impl<'a> FullScores<'a> {
@@ -36,7 +36,7 @@ impl<'a> FullScores<'a> {
         &self,
         listed: &ContestProblem,
         package: Option<&ProblemPackage>,
-    ) -> Option<Scale> {
+    ) -> Option<ScoreScale> {
         let judged = self.judged.get(&listed.id).copied();
         let current = package.map(ProblemPackage::scale);
         match self.contest.schedule.finalised {
@@ -46,8 +46,8 @@ impl<'a> FullScores<'a> {
     }
 
     /// Returns the points for the full score, or under ICPC rules the score that is required.
-    pub(super) fn points(&self, listed: &ContestProblem, scale: Scale) -> Option<f64> {
-        let valuation = Valuation::of(self.contest, listed);
+    pub(super) fn points(&self, listed: &ContestProblem, scale: ScoreScale) -> Option<f64> {
+        let valuation = ProblemValuation::of(self.contest, listed);
         match self.contest.settings.scoring {
             Scoring::Icpc => valuation.required_score(scale.max_score, scale.needs_full_score),
             _ => valuation.full_score(scale),

@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use contests::imports::{Import, Known, Layout, Notes, Overrides};
+use contests::imports::{ExistingRoster, Import, ImportDiagnostics, Layout, Overrides};
 use contests::{Contest, ContestBody};
 use futures_util::future::{join_all, try_join_all};
 use judging::ids::ContestId;
@@ -29,8 +29,8 @@ use crate::access::importing::{Passwords, PlannedAccount};
 use crate::commands::retrying;
 use crate::identities::Requested;
 use crate::problems::{
-    Bundle, ConvertedProblem, Expected, HeldVersion, PendingVersion, ReceivedArchive,
-    StartedImport, Turn, UploadedView, blocking,
+    Bundle, ConvertedProblem, HeldVersion, PendingVersion, ReceivedArchive, StartedImport, Turn,
+    UploadedView, VersionPrecondition, blocking,
 };
 use crate::{Caller, Refusal, Service};
 
@@ -83,7 +83,7 @@ pub struct PreparedImport {
 struct Committed {
     old: Option<Arc<Contest>>,
     new: Contest,
-    notes: Notes,
+    notes: ImportDiagnostics,
     versions: Vec<UploadedView>,
 }
 
@@ -95,7 +95,7 @@ impl PreparedImport {
     }
 
     /// Notes the result of trying a package: a warning, or the reason why it cannot be used.
-    pub fn note_trial(&mut self, result: Result<Option<String>, String>) {
+    pub fn record_trial(&mut self, result: Result<Option<String>, String>) {
         match result {
             Ok(None) => {}
             Ok(Some(warning)) => self.import.notes.warn(warning),
@@ -115,7 +115,7 @@ impl Service {
         source: ImportSource,
         mut options: ImportOptions,
     ) -> Result<PreparedImport, Refusal> {
-        self.may_organise(caller)?;
+        self.require_organiser(caller)?;
         options.overrides.now = self.now();
         let service = self.clone();
         let by = caller.clone();
@@ -182,7 +182,7 @@ impl Service {
                 let turn = Arc::clone(&prepared.turn);
                 jobs.push((
                     place,
-                    self.start_import_in_turn(caller, problem, Expected::Anything, turn)
+                    self.start_import_in_turn(caller, problem, VersionPrecondition::Anything, turn)
                         .await?,
                 ));
             }
@@ -228,7 +228,7 @@ impl Service {
         let bytes = match source {
             ImportSource::Sheet(id, bytes, layout) => {
                 let contest = self.organised(caller, &id)?;
-                let known = Known {
+                let known = ExistingRoster {
                     without_accounts: options.without_accounts,
                     ..self.access().known_people(&contest)?
                 };
@@ -260,7 +260,7 @@ impl Service {
         let by = caller.clone();
         let plan = Arc::clone(prepared);
         let applied = blocking(move || {
-            let mut notes = Notes::default();
+            let mut notes = ImportDiagnostics::default();
             plan.check_ids_are_free(&edit.old.teams)?;
             service.apply_import(&by, &plan.import, (&mut edit.new, is_new), &mut notes);
             notes.check().map_err(Refusal::invalid)?;
@@ -343,7 +343,7 @@ impl Service {
 
 /// Waits for a job, and returns what the organiser should know about it.
 async fn warnings_of(place: &str, job: &StartedImport) -> Vec<String> {
-    let warnings = match tokio::time::timeout(BUILD_WAIT, job.ended()).await {
+    let warnings = match tokio::time::timeout(BUILD_WAIT, job.wait()).await {
         Ok(Ok(version)) => version.warnings,
         Ok(Err(refusal)) => vec![format!("it was not imported: {refusal}")],
         Err(_) => vec![format!(

@@ -23,7 +23,7 @@ use crate::paging::PageQuery;
 use crate::views::times::iso;
 use crate::{Caller, Refusal, Role, Scope, Service};
 
-const USUAL_PAGE: usize = 100;
+const DEFAULT_PAGE: usize = 100;
 /// One request looks at this many batches of submissions.
 const MAX_BATCHES: usize = 20;
 const BATCH: usize = 250;
@@ -76,7 +76,7 @@ impl Service {
         let contest = self.staffed(caller, id, Scope::Read)?;
         let pager = page
             .clone()
-            .or_limit(USUAL_PAGE)
+            .with_default_limit(DEFAULT_PAGE)
             .open::<u64>("late-submissions")?;
         let service = Arc::clone(&self);
         let tenant = caller
@@ -85,7 +85,7 @@ impl Service {
             .map(|_| TenantId::named(&contest.tenant));
         let filter = Filter {
             tenant,
-            snippets: Some(false),
+            standalone_runs: Some(false),
             ..Filter::default()
         };
         let before = pager.after;
@@ -113,7 +113,11 @@ impl Service {
             return Err(caller.may_not("choose the team of a submission"));
         }
         let absent = || Refusal::NoSuch("late submission by a team of this contest");
-        let found = self.contests.store.view(which)?.ok_or_else(absent)?;
+        let found = self
+            .contests
+            .store
+            .submission_view(which)?
+            .ok_or_else(absent)?;
         let (mut late, at) = self
             .as_late(&contest, &found, body.team.map(TeamId))?
             .ok_or_else(absent)?;
@@ -131,7 +135,7 @@ impl Service {
                 .map_or_else(|| original.tenant.clone(), |it| it.1),
             contest: Some(id.clone()),
             team: Some(late.team.as_str().into()),
-            priority: Priority::usual(true),
+            priority: Priority::default_for(true),
             received_at: at,
             idempotency_key: None,
             extras: Extras {
@@ -144,13 +148,17 @@ impl Service {
             ..original
         });
         if !self.contests.store.must_wait(&copy) {
-            copy.extras.accepted_with = self.contests.library.in_use(&copy.problem).map(Box::new);
+            copy.extras.accepted_with = self
+                .contests
+                .library
+                .active_version(&copy.problem)
+                .map(Box::new);
         }
         let detail = format!("{which} by {} as {}: {reason}", late.team, copy.id);
         self.audit(caller, id, "submit.admit", &detail).await?;
         // The limits of its author do not apply to a decision of the jury.
         let receipt = self
-            .pass_to_admission(&Caller::command("server"), copy)
+            .pass_to_admission(&Caller::local_operator("server"), copy)
             .await?;
         late.admitted_as = Some(receipt.submission.to_string());
         Ok(late)
@@ -222,7 +230,7 @@ impl Service {
         let one = &found.submission;
         let store = &self.contests.store;
         let at = one.received_at;
-        let listed = contest.listing(&one.problem);
+        let listed = contest.problem_entry(&one.problem);
         let Some(listed) = listed.filter(|it| self.listed_problem(contest, &it.id) == one.problem)
         else {
             return Ok(None);
@@ -230,7 +238,7 @@ impl Service {
         let held = held::origin(one, contest).map(|it| it.0);
         let is_candidate = (held.is_some()
             || one.tenant.owner() == contest.tenant && !one.tenant.is_for_reruns())
-            && !one.is_snippet()
+            && !one.is_standalone_run()
             && !one.extras.samples_only
             && self.contests.library.is_for_current(one)
             && !store.is_erased(one)?;
@@ -239,14 +247,14 @@ impl Service {
             _ if held.is_some() => held.filter(|it| named.as_ref().is_none_or(|named| named == it)),
             Some(id) => one.team.clone().filter(|it| {
                 *id == contest.id
-                    && !contest.clock(it).counts(at)
+                    && !contest.clock(it).includes(at)
                     && named.as_ref().is_none_or(|named| named == it)
             }),
             // Without a tenant, the name of the author is not that of an account.
             None if named.is_some() || one.tenant.name().is_none() => named,
             None if store
                 .user_holder(&one.tenant, &one.user)?
-                .is_meant(one.extras.incarnations.user, at) =>
+                .matches_incarnation(one.extras.incarnations.user, at) =>
             {
                 self.access().team_of_author(contest, one)?
             }

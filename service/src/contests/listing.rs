@@ -78,7 +78,7 @@ impl Service {
         form: ContestForm,
         page: &PageQuery,
     ) -> Result<ContestList, Refusal> {
-        caller.needs(Scope::Read)?;
+        caller.require_scope(Scope::Read)?;
         let search = Search::new(query.search.as_deref())?;
         let phases = query.phases()?;
         let contests = self.contests.registry.current();
@@ -87,7 +87,7 @@ impl Service {
             caller.watches(it)
                 && (phases.is_empty() || phases.contains(&it.phase(now)))
                 && (!query.mine || caller.team_in(it).is_some())
-                && (search.finds(&it.settings.name) || search.finds(it.id.as_str()))
+                && (search.matches(&it.settings.name) || search.matches(it.id.as_str()))
         };
         let (name, sign) = match query.order {
             ContestOrder::Id => ("contests", 0),
@@ -152,7 +152,10 @@ impl Service {
         page: &PageQuery,
     ) -> Result<TeamList, Refusal> {
         let contest = self.watched(caller, id, View::Public)?;
-        let pager = page.clone().or_limit(MAX_IDS).open::<TeamId>("teams")?;
+        let pager = page
+            .clone()
+            .with_default_limit(MAX_IDS)
+            .open::<TeamId>("teams")?;
         let search = Search::new(query.search.as_deref())?;
         let mut ids = query
             .ids
@@ -160,7 +163,8 @@ impl Service {
             .map(|it| BTreeSet::from_iter(it.split(',').map(TeamId::from)));
         if ids.as_ref().is_some_and(|it| it.len() > MAX_IDS) {
             return Err(
-                Refusal::invalid(format!("ids may have at most {MAX_IDS} entries")).at("ids"),
+                Refusal::invalid(format!("ids may have at most {MAX_IDS} entries"))
+                    .with_field("ids"),
             );
         }
         if !caller.sees_scoreboard(&contest, self.now()) {
@@ -173,7 +177,7 @@ impl Service {
                     .as_ref()
                     .is_none_or(|name| it.groups.contains(name))
                 && (query.organization.is_none() || query.organization == it.organization)
-                && search.finds_team(it);
+                && search.matches_team(it);
             is_listed
                 .then(|| caller.view_of_team(&contest, it, self.now()))
                 .flatten()
@@ -181,7 +185,9 @@ impl Service {
         let all = &contest.teams;
         let key = |it: &Team| it.id.clone();
         let page = match ids {
-            Some(ids) => pager.sorted(ids.iter().filter_map(|id| view(all.get(id)?)), key),
+            Some(ids) => {
+                pager.page_of_unsorted(ids.iter().filter_map(|id| view(all.get(id)?)), key)
+            }
             None => pager.take(all.after(pager.after.as_ref()).filter_map(view), key),
         };
         Ok(TeamList {
@@ -198,7 +204,7 @@ impl ContestQuery {
             .map(|it| serde_json::from_value::<Phase>(it.into()))
             .collect();
         phases.map_err(|_| {
-            Refusal::invalid("phase must list before, running, frozen or over").at("phase")
+            Refusal::invalid("phase must list before, running, frozen or over").with_field("phase")
         })
     }
 }

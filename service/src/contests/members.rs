@@ -64,7 +64,9 @@ impl Service {
             .blocking(move |_| Ok(access.members_by_team(&contest, Some(&only))))
             .await??;
         let members = all.remove(team).into_iter().flatten();
-        let page = page.open("members")?.sorted(members, |it| it.name.clone());
+        let page = page
+            .open("members")?
+            .page_of_unsorted(members, |it| it.name.clone());
         Ok(TeamMembers {
             members: page.items,
             next_cursor: page.next_cursor,
@@ -80,7 +82,7 @@ impl Service {
         change: MemberChange,
     ) -> Result<(), Refusal> {
         self.organised(caller, id)?;
-        caller.needs(Scope::Admin)?;
+        caller.require_scope(Scope::Admin)?;
         self.store_file(id).await?;
         retrying(|| async {
             let accounts = Aggregate::accounts_of(&self.organised(caller, id)?.tenant);
@@ -89,7 +91,7 @@ impl Service {
                 .records
                 .begin([accounts, Part::Teams.of(id)])
                 .await?;
-            tx.rely_on(Aggregate::contest(id))?;
+            tx.add_read_dependency(Aggregate::contest(id))?;
             let contest = self.organised(caller, id)?;
             contest.teams.get(team).ok_or(Refusal::NoSuch("team"))?;
             let (account, role) = self
@@ -99,8 +101,8 @@ impl Service {
             let action = match (change, contest.teams.members.get(&account) == Some(team)) {
                 (MemberChange::Add, true) => return Ok(()),
                 (MemberChange::Add, false) if !matches!(role, Role::User | Role::Team) => {
-                    let sentence = "only an account with the role user or team can join a team";
-                    return Err(Refusal::Conflict(sentence.to_owned()));
+                    let message = "only an account with the role user or team can join a team";
+                    return Err(Refusal::Conflict(message.to_owned()));
                 }
                 (MemberChange::Add, false) => {
                     tx.set(&key, team);

@@ -87,7 +87,7 @@ impl Service {
                 (false, true) if reports.gateways.is_subset(&reporters) => {
                     self.contests.registry.note_removed_file(id.clone());
                     self.store_file(&id).await?;
-                    let all = records.deletions(&MISSING_FILES.below([&id]))?;
+                    let all = records.deletions(&MISSING_FILES.with_prefix([&id]))?;
                     records.write_all(all).await?;
                 }
                 (false, true) => {}

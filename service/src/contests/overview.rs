@@ -99,7 +99,7 @@ impl Service {
         let listed = contest.problems.iter().enumerate().filter(|_| is_shown);
         let page = page
             .open::<usize>("contest-problems")?
-            .by_position(listed)
+            .page_by_position(listed)
             .map(summary);
         Ok(ContestProblems {
             problems: page.items,

@@ -26,7 +26,7 @@ pub(crate) struct ContestParts {
     pub(super) catalogue: Catalogue,
     pub(super) registry: Arc<Registry>,
     pub(super) is_judging: bool,
-    pub(super) usual: Bounds,
+    pub(super) default_bounds: Bounds,
     pub(super) records: Records,
     /// Computing a past scoreboard takes time linear in the submissions, and anyone may ask for it.
     pub(super) past_scoreboards: Arc<Semaphore>,
@@ -46,7 +46,7 @@ impl ContestParts {
             catalogue: parts.catalogue.clone(),
             registry: Arc::clone(&parts.contests),
             is_judging: parts.is_judging,
-            usual: parts.usual,
+            default_bounds: parts.default_bounds,
             records: parts.records.clone(),
             past_scoreboards: Arc::new(Semaphore::new(1)),
             projections: Projections::default(),

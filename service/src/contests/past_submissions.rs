@@ -17,7 +17,7 @@ impl Service {
         (id, at): (&ContestId, &str),
         mut draft: Draft,
     ) -> Result<AcceptedSubmission, Refusal> {
-        caller.operates(Scope::Judge)?;
+        caller.require_operator(Scope::Judge)?;
         let contest = self.visible_contest(caller, id)?;
         check_provisional(&contest)?;
         let at = parse_local_time(at, None).map_err(|why| Refusal::invalid(format!("at {why}")))?;

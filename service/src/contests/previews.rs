@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use actors::scoreboard::Boards;
 use contests::scoreboards::{Change, Row};
-use contests::{Action, Contest, ContestBody, TeamBody};
+use contests::{Contest, ContestBody, ScheduleAction, TeamBody};
 use judging::ids::{ContestId, TeamId};
 use judging::times::parse_length;
 use serde::Deserialize;
@@ -83,7 +83,7 @@ impl Service {
         body: PreviewBody,
     ) -> Result<ContestPreview, Refusal> {
         self.visible_contest(caller, id)?;
-        caller.needs(Scope::Read)?;
+        caller.require_scope(Scope::Read)?;
         body.check()?;
         if let Some(decision) = &body.decision {
             return self.preview_decision(caller, id, decision).await;
@@ -116,7 +116,7 @@ impl Service {
             return self.plan_edit(caller, id, form, contest).await;
         }
         if let Some(name) = &body.action {
-            let action = Action::named(name, body.by.as_deref().and_then(parse_length));
+            let action = ScheduleAction::from_name(name, body.by.as_deref().and_then(parse_length));
             let action = action.ok_or_else(|| Refusal::invalid("there is no such action"))?;
             return self.plan_action(caller, id, form, action).await;
         }
@@ -158,8 +158,8 @@ pub(super) fn edit_warnings(
     new: &Contest,
 ) -> Vec<String> {
     let results = || {
-        if caller.needs(Scope::Read).is_err()
-            || !old.may_score_unlike(new)
+        if caller.require_scope(Scope::Read).is_err()
+            || !old.may_score_differently(new)
             || !boards.inspect(&old.id, |it| it.history().is_affected(old, new))?
         {
             return Some(Vec::new());
@@ -179,7 +179,7 @@ fn rows_around(
 ) -> Option<[Vec<Row>; 2]> {
     let history = boards.inspect(&old.id, |it| it.history().clone())?;
     Some([
-        history.clone().rows_with(old, &[]),
-        history.rows_with(new, changes),
+        history.clone().rows_after_changes(old, &[]),
+        history.rows_after_changes(new, changes),
     ])
 }

@@ -30,7 +30,7 @@ impl Service {
                 && it.phase(self.now()) == Phase::Before
         };
         let all = self.contests.registry.current();
-        let server = Caller::command("server");
+        let server = Caller::local_operator("server");
         for contest in Vec::from_iter(all.by_id.values().filter(|it| is_due(it))) {
             self.check_scoring_support(Settings::SCORING_VERSION)?;
             let form = ContestForm { summary: true };

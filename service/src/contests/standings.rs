@@ -11,7 +11,7 @@ use utoipa::ToSchema;
 pub struct StandingsView {
     pub contest_id: String,
     /// `public` or `jury`.
-    #[serde(default = "public")]
+    #[serde(default = "default_view")]
     pub view: View,
     pub name: String,
     /// The sequence number of the last event that the scoreboard includes. Except for staff, it is
@@ -71,7 +71,7 @@ pub enum ScoreboardMessage {
     #[serde(rename_all = "camelCase")]
     Delta {
         contest_id: String,
-        #[serde(default = "public")]
+        #[serde(default = "default_view")]
         view: View,
         rows: Vec<Row>,
         /// The ids of the teams that left the range.
@@ -87,6 +87,6 @@ pub enum ScoreboardMessage {
 }
 
 /// Returns the default scoreboard view.
-pub fn public() -> View {
+pub fn default_view() -> View {
     View::Public
 }

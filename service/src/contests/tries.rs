@@ -88,8 +88,8 @@ impl Service {
             return Ok(Some(earlier));
         }
         if left == 0 {
-            let sentence = "the team has used all its tries for this problem";
-            return Err(DraftError::new(Code::NoTriesLeft, sentence).into());
+            let message = "the team has used all its tries for this problem";
+            return Err(DraftError::new(Code::NoTriesLeft, message).into());
         }
         let reserved = others
             .iter()
@@ -124,7 +124,7 @@ impl Service {
         let records = &self.contests.records;
         let key = RESERVED_TRIES.key([contest, team]);
         let mut tx = records.begin([Aggregate::new("tries", &key.text)]).await?;
-        tx.rely_on(Aggregate::contest(contest))?;
+        tx.add_read_dependency(Aggregate::contest(contest))?;
         let mut others = Vec::new();
         for one in records.get(&key)?.unwrap_or_default() {
             if one.submission != own

@@ -47,8 +47,8 @@ impl Service {
             let ignored = refused.chain(contest.ignored_file_change()).chain(unknown);
             all.extend(ignored.map(|it| (contest.id.clone(), it)));
             all.extend(self.missing_problems(contest).map(|problem| {
-                let sentence = format!("there is no problem {problem:?}");
-                (contest.id.clone(), sentence)
+                let text = format!("there is no problem {problem:?}");
+                (contest.id.clone(), text)
             }));
         }
         let warning = |(contest, message): (ContestId, _)| ContestWarning {
@@ -66,7 +66,7 @@ impl Service {
         let ids = contest.problems.iter().map(|it| &it.id);
         let exists = |id| {
             let id = self.listed_problem(contest, id);
-            self.contests.library.in_use(&id).is_some()
+            self.contests.library.active_version(&id).is_some()
         };
         ids.filter(move |id| !exists(id)).map(|id| id.as_str())
     }
@@ -181,7 +181,7 @@ impl Service {
 
     fn role_in(&self, caller: &Caller, contest: &Contest) -> ContestRole {
         match (caller.is_staff_of(contest), caller.team_in(contest)) {
-            (true, _) if self.may_organise(caller).is_ok() => ContestRole::Organiser,
+            (true, _) if self.require_organiser(caller).is_ok() => ContestRole::Organiser,
             (true, _) => ContestRole::Jury,
             (false, Some(_)) => ContestRole::Team,
             (false, None) if caller.delivers_balloons(contest, self.now()) => ContestRole::Balloon,

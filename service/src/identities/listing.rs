@@ -8,11 +8,11 @@ use contests::{Contest, ContestBody, Phase};
 use judging::codes::Code;
 use judging::definitions::Visibility;
 use judging::drafts::DraftError;
-use judging::identities::Binding;
+use judging::identities::ProblemBinding;
 use judging::ids::{ContestId, ProblemId, SubmissionId, TenantId, Timestamp};
 use judging::packages::ProblemPackage;
 use judging::records::Aggregate;
-use judging::tenants::OPERATOR;
+use judging::tenants::OPERATOR_TENANT;
 use store::records::Transaction;
 use store::{Store, StoreError};
 
@@ -36,7 +36,7 @@ impl Requested {
         let exact = body.problems.iter().flatten().filter_map(|entry| {
             let id = ProblemId::from(entry.id.trim());
             let (owner, name) = id.split()?;
-            [OPERATOR, tenant]
+            [OPERATOR_TENANT, tenant]
                 .contains(&owner)
                 .then(|| ProblemId::of_tenant(owner, name))
         });
@@ -53,7 +53,9 @@ impl Service {
     pub(crate) fn listed_problem(&self, contest: &Contest, name: &ProblemId) -> ProblemId {
         let library = &self.identities.library;
         let deleted = || ProblemId(format!("{}@deleted", library.listed_id(contest, name)));
-        library.listed(contest, name).unwrap_or_else(deleted)
+        library
+            .contest_problem_id(contest, name)
+            .unwrap_or_else(deleted)
     }
 
     /// Returns the package of a contest's problem, if the caller may see it and its files are here.
@@ -63,7 +65,10 @@ impl Service {
         contest: &Contest,
         name: &ProblemId,
     ) -> Option<Arc<ProblemPackage>> {
-        self.package(caller, &self.identities.library.listed(contest, name)?)
+        self.package(
+            caller,
+            &self.identities.library.contest_problem_id(contest, name)?,
+        )
     }
 
     /// Binds the problems that are new in a contest, and makes the transaction conflict with their
@@ -81,19 +86,19 @@ impl Service {
                 continue;
             };
             // A hidden problem must not take the place of a deleted one.
-            let is_replacement = old.is_some_and(|it| it.lists(&name));
+            let is_replacement = old.is_some_and(|it| it.has_problem(&name));
             if is_replacement && !requested.exact.contains(&id) && !self.is_released(caller, &id) {
                 continue;
             }
-            tx.rely_on(Aggregate::problem(&id))?;
-            tx.claim(Aggregate::use_of(&id, &new.tenant))?;
+            tx.add_read_dependency(Aggregate::problem(&id))?;
+            tx.add_write_dependency(Aggregate::problem_use(&id, &new.tenant))?;
             if let Some(old) = old {
                 self.check_has_no_history(old, &name, &id)?;
             }
             let binding = self.binding_of(new, &id)?;
             if binding.incarnation.is_none() && !requested.may_await {
-                let sentence = format!("problems[{index}].id: there is no problem {id}");
-                return Err(DraftError::new(Code::UnknownProblem, sentence).into());
+                let message = format!("problems[{index}].id: there is no problem {id}");
+                return Err(DraftError::new(Code::UnknownProblem, message).into());
             }
             new.problems[index].is_granted = caller.is_operator();
             if binding.incarnation.is_some() || requested.exact.contains(&id) {
@@ -119,10 +124,14 @@ impl Service {
     }
 
     /// Returns the binding to the problem that has this id now, or will get it next.
-    pub(super) fn binding_of(&self, contest: &Contest, id: &ProblemId) -> Result<Binding, Refusal> {
-        let exists = self.identities.library.in_use(id).is_some();
+    pub(super) fn binding_of(
+        &self,
+        contest: &Contest,
+        id: &ProblemId,
+    ) -> Result<ProblemBinding, Refusal> {
+        let exists = self.identities.library.active_version(id).is_some();
         let holder = self.identities.store.problem_holder(id)?;
-        Ok(Binding {
+        Ok(ProblemBinding {
             problem: id.clone(),
             incarnation: exists.then_some(holder.incarnation),
             lent: exists && self.is_offered_to(&contest.tenant, id),
@@ -149,18 +158,18 @@ impl Service {
             .find(|it| it.name_for(&new.tenant) == name.as_str())
             .cloned();
         let Some(old) = old else {
-            return exact.or_else(|| library.listed(new, name));
+            return exact.or_else(|| library.contest_problem_id(new, name));
         };
-        let usual = library.resolve_for(&new.tenant, name);
-        if !old.lists(name) {
-            return exact.or(Some(usual));
+        let default = library.resolve_for(&new.tenant, name);
+        if !old.has_problem(name) {
+            return exact.or(Some(default));
         }
-        match library.listed(old, name) {
+        match library.contest_problem_id(old, name) {
             Some(current) => exact.filter(|it| *it != current),
             // Clients repeat the whole list to change a label. After the start, that must not
             // publish the next problem with a deleted one's id.
             None if requested.has_list && old.phase(self.now()) == Phase::Before => {
-                exact.or(library.in_use(&usual).map(|_| usual))
+                exact.or(library.active_version(&default).map(|_| default))
             }
             None => exact,
         }
@@ -175,7 +184,7 @@ impl Service {
         id: &ProblemId,
     ) -> Result<(), Refusal> {
         let parts = &self.identities;
-        let is_same = parts.library.listed(contest, name).as_ref() == Some(id);
+        let is_same = parts.library.contest_problem_id(contest, name).as_ref() == Some(id);
         if is_same || !last_attempts(&parts.store, &contest.id, &contest.tenant)?.contains_key(name)
         {
             return Ok(());

@@ -12,7 +12,7 @@ use actors::problems::VersionState;
 use contests::records::BINDINGS;
 use contests::{Contest, Phase};
 use judging::definitions::Visibility;
-use judging::identities::{Binding, Holder, PROBLEM_HOLDERS};
+use judging::identities::{NameHolder, PROBLEM_HOLDERS, ProblemBinding};
 use judging::ids::{ContestId, ProblemId, SubmissionId, Timestamp};
 use judging::records::Aggregate;
 use store::Filter;
@@ -58,7 +58,7 @@ impl Service {
     async fn migrate(&self) -> Result<(), Refusal> {
         let parts = &self.identities;
         self.access().catch_up().await?;
-        let mut ids = parts.library.marks(|all| {
+        let mut ids = parts.library.version_marks(|all| {
             let deleted = all
                 .entries()
                 .filter(|it| it.mark.fate == VersionState::Deleted);
@@ -99,20 +99,20 @@ impl Service {
         if parts.records.get(&key)?.is_some() {
             return Ok(());
         }
-        let mut holder = Holder::default();
-        if parts.library.in_use(id).is_none() {
+        let mut holder = NameHolder::default();
+        if parts.library.active_version(id).is_none() {
             holder = holder.successor(self.now());
         } else if let Some(at) = deleted_at.filter(|_| !parts.library.has_directory(id))
             && !self.was_uploaded_again(id, at).await?
         {
-            holder = Holder {
+            holder = NameHolder {
                 migrated: true,
                 ..holder.successor(at)
             };
         }
         tx.set(&key, &holder);
         tx.commit().await?;
-        parts.store.faults().deadly("migration.identity");
+        parts.store.faults().crash_point("migration.identity");
         Ok(())
     }
 
@@ -149,9 +149,9 @@ impl Service {
         let used = self
             .identities
             .store
-            .head(submission)?
+            .submission_head(submission)?
             .and_then(|it| it.result?.package);
-        Ok(used.is_some_and(|hash| self.identities.library.marks(|it| it.has(id, hash))))
+        Ok(used.is_some_and(|hash| self.identities.library.version_marks(|it| it.has(id, hash))))
     }
 
     async fn migrate_contest(&self, id: &ContestId) -> Result<(), Refusal> {
@@ -170,7 +170,12 @@ impl Service {
         let attempts = self
             .blocking(move |store| last_attempts(store, &key, &tenant))
             .await?;
-        names.extend(attempts.keys().filter(|it| !contest.lists(it)).cloned());
+        names.extend(
+            attempts
+                .keys()
+                .filter(|it| !contest.has_problem(it))
+                .cloned(),
+        );
         for name in names
             .iter()
             .filter(|it| !contest.bindings.contains_key(*it))
@@ -181,7 +186,7 @@ impl Service {
                 .get(name)
                 .map(|it| self.judged_against(contest, it))
                 .transpose()?;
-            let differs = |it: &&Binding| {
+            let differs = |it: &&ProblemBinding| {
                 today.incarnation.is_some()
                     && (&it.problem, it.incarnation) != (&today.problem, today.incarnation)
             };
@@ -195,7 +200,7 @@ impl Service {
                 tracing::warn!(contest = %id, detail, "the name of a problem has changed its meaning");
                 audit::add(
                     &mut tx,
-                    &Caller::command("server"),
+                    &Caller::local_operator("server"),
                     Subject::Contest(id),
                     "problem.bind",
                     &detail,
@@ -218,7 +223,7 @@ impl Service {
             }
         }
         tx.commit().await?;
-        parts.store.faults().deadly("migration.identity");
+        parts.store.faults().crash_point("migration.identity");
         Ok(())
     }
 
@@ -227,15 +232,15 @@ impl Service {
         &self,
         contest: &Contest,
         (at, submission, id): &Attempt,
-    ) -> Result<Binding, Refusal> {
+    ) -> Result<ProblemBinding, Refusal> {
         let store = &self.identities.store;
         let holder = store.problem_holder(id)?;
         let today = self.binding_of(contest, id)?;
         let own = store
-            .head(*submission)?
+            .submission_head(*submission)?
             .map_or(0, |it| it.submission.extras.incarnations.problem);
-        Ok(Binding {
-            incarnation: Some(if holder.is_meant(own, *at) {
+        Ok(ProblemBinding {
+            incarnation: Some(if holder.matches_incarnation(own, *at) {
                 holder.incarnation
             } else {
                 own
@@ -249,14 +254,19 @@ impl Service {
     }
 
     /// Prefers what the submissions were judged against, unless that would stop a contest.
-    fn choose(&self, contest: &Contest, today: &Binding, judged: Option<&Binding>) -> Binding {
+    fn choose(
+        &self,
+        contest: &Contest,
+        today: &ProblemBinding,
+        judged: Option<&ProblemBinding>,
+    ) -> ProblemBinding {
         let is_over = contest.phase(self.now()) == Phase::Over;
         match judged {
             Some(judged) if is_over || !self.is_deleted(judged) => judged.clone(),
             None if is_over && today.incarnation.is_none() => {
                 // The problem was deleted, unless it has yet to be uploaded.
                 let own = ProblemId::of_tenant(&contest.tenant, today.problem.as_str());
-                let first = |problem| Binding {
+                let first = |problem| ProblemBinding {
                     problem,
                     incarnation: Some(0),
                     lent: false,
@@ -269,11 +279,17 @@ impl Service {
         }
     }
 
-    fn is_deleted(&self, binding: &Binding) -> bool {
-        binding.incarnation != Some(self.identities.library.holder(&binding.problem).incarnation)
+    fn is_deleted(&self, binding: &ProblemBinding) -> bool {
+        binding.incarnation
+            != Some(
+                self.identities
+                    .library
+                    .holder_of_id(&binding.problem)
+                    .incarnation,
+            )
     }
 
-    fn describe_binding(&self, binding: &Binding) -> String {
+    fn describe_binding(&self, binding: &ProblemBinding) -> String {
         let suffix = if self.is_deleted(binding) {
             "@deleted"
         } else {

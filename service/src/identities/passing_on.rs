@@ -6,7 +6,7 @@ use std::sync::Arc;
 use contests::records::BINDINGS;
 use contests::{Contest, Phase};
 use judging::definitions::Visibility;
-use judging::identities::{Binding, PROBLEM_HOLDERS};
+use judging::identities::{PROBLEM_HOLDERS, ProblemBinding};
 use judging::ids::ProblemId;
 use judging::records::Aggregate;
 use store::Filter;
@@ -43,7 +43,7 @@ impl Service {
         for (contest, binding) in self.bind_references(tx, id)? {
             let is_meant =
                 binding.problem == *id && binding.incarnation == Some(holder.incarnation);
-            let is_unfinished = contest.phase(now) != Phase::Over && contest.lists(id);
+            let is_unfinished = contest.phase(now) != Phase::Over && contest.has_problem(id);
             was_used |= is_meant;
             is_repair |= is_meant && is_unfinished;
             if !is_meant && is_unfinished && contest.tenant == self.owner_of(id) {
@@ -62,7 +62,7 @@ impl Service {
     fn offer_to_contest(
         &self,
         tx: &mut Transaction,
-        (contest, binding): (&Arc<Contest>, &Binding),
+        (contest, binding): (&Arc<Contest>, &ProblemBinding),
         id: &ProblemId,
         asked: Option<Visibility>,
     ) -> Result<String, Refusal> {
@@ -102,7 +102,7 @@ impl Service {
         let now = self.now();
         for (contest, binding) in self.bind_references(tx, id)? {
             let name = ProblemId::from(id.name_for(&contest.tenant));
-            let is_borrowed = contest.listing(id).is_some_and(|it| !it.is_granted)
+            let is_borrowed = contest.problem_entry(id).is_some_and(|it| !it.is_granted)
                 && self.listed_problem(&contest, &name) == *id
                 && (binding.lent || self.is_offered_to(&contest.tenant, id));
             if !is_borrowed || contest.phase(now) == Phase::Over {
@@ -110,7 +110,7 @@ impl Service {
             }
             let lent = contest.is_open(now);
             *(if lent { &mut running } else { &mut upcoming }) += 1;
-            self.write_binding(tx, &contest, &name, &Binding { lent, ..binding })?;
+            self.write_binding(tx, &contest, &name, &ProblemBinding { lent, ..binding })?;
         }
         let all = [
             (running, "running", "keep this problem until they end"),
@@ -133,14 +133,14 @@ impl Service {
             let name = ProblemId::from(id.name_for(&contest.tenant));
             if !binding.lent
                 && is_unfinished(&contest)
-                && contest.lists(id)
+                && contest.has_problem(id)
                 && self.listed_problem(&contest, &name) == *id
             {
                 self.write_binding(
                     tx,
                     &contest,
                     &name,
-                    &Binding {
+                    &ProblemBinding {
                         lent: true,
                         ..binding
                     },
@@ -156,17 +156,17 @@ impl Service {
         &self,
         tx: &mut Transaction,
         id: &ProblemId,
-    ) -> Result<Vec<(Arc<Contest>, Binding)>, Refusal> {
+    ) -> Result<Vec<(Arc<Contest>, ProblemBinding)>, Refusal> {
         let parts = &self.identities;
-        for aggregate in Aggregate::uses_of(id) {
-            tx.rely_on(aggregate)?;
+        for aggregate in Aggregate::problem_uses(id) {
+            tx.add_read_dependency(aggregate)?;
         }
         let all = parts.registry.current();
         let mut found = Vec::new();
         for contest in all.by_id.values().chain(all.withheld.values()) {
             let name = ProblemId::from(id.name_for(&contest.tenant));
             match contest.bindings.get(&name) {
-                None if !contest.lists(id) => {}
+                None if !contest.has_problem(id) => {}
                 Some(known) if known.incarnation.is_some() => {
                     found.push((Arc::clone(contest), known.clone()))
                 }
@@ -190,10 +190,10 @@ impl Service {
         tx: &mut Transaction,
         contest: &Arc<Contest>,
         name: &ProblemId,
-        binding: &Binding,
+        binding: &ProblemBinding,
     ) -> Result<(), Refusal> {
         let id = &contest.id;
-        tx.claim(Aggregate::contest(id))?;
+        tx.add_write_dependency(Aggregate::contest(id))?;
         let all = self.identities.registry.current();
         let is_same = |it: &Arc<Contest>| {
             (&it.bindings, &it.schedule) == (&contest.bindings, &contest.schedule)

@@ -45,14 +45,16 @@ struct ReusedId {
 impl Service {
     /// Returns the report for the tenants that the caller manages.
     pub async fn identity_report(&self, caller: &Caller) -> Result<IdentityReport, Refusal> {
-        caller.needs(Scope::Admin)?;
+        caller.require_scope(Scope::Admin)?;
         self.prepare_identities().await?;
         let mut differences = Vec::new();
         let mut reused_ids = Vec::new();
         let all = self.identities.registry.current();
         for contest in all.by_id.values() {
             if caller.is_of(&contest.tenant) {
-                let found = self.records_below(DIFFERENCES.below([&contest.id])).await?;
+                let found = self
+                    .records_below(DIFFERENCES.with_prefix([&contest.id]))
+                    .await?;
                 differences.extend(found.into_iter().map(|it| it.1));
             }
         }

@@ -4,11 +4,11 @@ use std::sync::Arc;
 
 use contests::Contest;
 use contests::scoreboards::Change;
-use judging::amendments::{Action, Amendment, Current};
+use judging::amendments::{Action, Amendment, CurrentJudgement};
 use judging::audiences::Audience;
 use judging::ids::{JudgementId, ProblemId, SubmissionId};
 use judging::records::Aggregate;
-use judging::tenants::OPERATOR;
+use judging::tenants::OPERATOR_TENANT;
 use judging::verdicts::Verdict;
 use store::{State, SubmissionView as Stored};
 
@@ -16,22 +16,22 @@ use super::views::rejudgings::{GenerationView, Generations};
 use crate::paging::PageQuery;
 use crate::submissions::views::achieved;
 use crate::submissions::views::shapes::SubmissionView;
-use crate::views::{Seen, times};
+use crate::views::{AudienceView, times};
 use crate::{Caller, Refusal, Role, Scope, Service};
 
 const MAX_REASON_CHARS: usize = 500;
 
 /// Returns the aggregate of a tenant's rejudgings, and of its decisions outside of contests.
 pub(super) fn jury_of(tenant: Option<&str>) -> Aggregate {
-    Aggregate::new("jury", tenant.unwrap_or(OPERATOR))
+    Aggregate::new("jury", tenant.unwrap_or(OPERATOR_TENANT))
 }
 
 /// Returns a reason without the space around it.
 pub(crate) fn checked_reason(reason: &str) -> Result<String, Refusal> {
     let reason = reason.trim();
     if !(1..=MAX_REASON_CHARS).contains(&reason.chars().count()) {
-        let sentence = format!("reason must have 1 to {MAX_REASON_CHARS} characters");
-        return Err(Refusal::invalid(sentence));
+        let message = format!("reason must have 1 to {MAX_REASON_CHARS} characters");
+        return Err(Refusal::invalid(message));
     }
     Ok(reason.to_owned())
 }
@@ -44,11 +44,11 @@ pub(crate) fn parse_verdict(text: &str) -> Result<Verdict, Refusal> {
 
 impl Service {
     /// Fails unless the caller can be the staff of any submission, and has `scope`.
-    pub fn may_amend(&self, caller: &Caller, scope: Scope) -> Result<(), Refusal> {
+    pub fn require_staff(&self, caller: &Caller, scope: Scope) -> Result<(), Refusal> {
         if caller.rights.role < Role::Judge {
             return Err(caller.may_not("do this: it is for judges, services and admins"));
         }
-        caller.needs(scope)
+        caller.require_scope(scope)
     }
 
     /// Returns a submission to a problem if the caller is its staff.
@@ -57,7 +57,7 @@ impl Service {
         if visibility.audience < Audience::Staff {
             return Err(caller.may_not("do this: it is for the staff of the submission"));
         }
-        if found.submission.is_snippet() || found.submission.extras.samples_only {
+        if found.submission.is_standalone_run() || found.submission.extras.samples_only {
             return Err(Refusal::invalid(format!(
                 "{id} is a run or a samples-only submission, whose result cannot be changed"
             )));
@@ -71,7 +71,8 @@ impl Service {
         amendments: Vec<Amendment>,
     ) -> Result<Vec<Change>, Refusal> {
         let boards = Arc::clone(&self.jury.boards);
-        self.blocking(move |_| boards.changes_by(&amendments)).await
+        self.blocking(move |_| boards.changes_from_amendments(&amendments))
+            .await
     }
 
     /// Fails if an override would give more than the problem is worth. `max_score` is that of the
@@ -83,7 +84,7 @@ impl Service {
         max_score: Option<f64>,
         score: f64,
     ) -> Result<(), Refusal> {
-        let listed = contest.and_then(|it| it.listing(problem));
+        let listed = contest.and_then(|it| it.problem_entry(problem));
         let current = self
             .jury
             .library
@@ -100,8 +101,8 @@ impl Service {
             (false, _) => listed.map(|it| f64::from(it.full_points())),
         };
         match max_score.or(points) {
-            Some(most) if score > most => Err(Refusal::invalid(format!(
-                "score may be at most {most}, which is the full score of this problem"
+            Some(max) if score > max => Err(Refusal::invalid(format!(
+                "score may be at most {max}, which is the full score of this problem"
             ))),
             _ => Ok(()),
         }
@@ -114,11 +115,11 @@ impl Service {
         id: SubmissionId,
         page: &PageQuery,
     ) -> Result<Generations, Refusal> {
-        caller.needs(Scope::Read)?;
+        caller.require_scope(Scope::Read)?;
         let (found, visibility) = self.find(caller, id)?;
         let pager = page.open::<usize>("judgements")?;
         let mut judgements = Vec::new();
-        if !matches!(found.state, State::Judged(_)) || found.submission.is_snippet() {
+        if !matches!(found.state, State::Judged(_)) || found.submission.is_standalone_run() {
             return Ok(Generations {
                 judgements,
                 next_cursor: None,
@@ -127,9 +128,9 @@ impl Service {
         let library = self.jury.library.clone();
         self.blocking(move |store| {
             let amendments = store.amendments(id)?;
-            let page = pager.by_position(0..=amendments.len());
+            let page = pager.page_by_position(0..=amendments.len());
             for count in page.items {
-                let current = Current::of(id, &amendments[..count]);
+                let current = CurrentJudgement::of(id, &amendments[..count]);
                 let Some(summary) = store.summary_of(&current)? else {
                     continue;
                 };
@@ -163,8 +164,8 @@ impl Service {
         &self,
         caller: &Caller,
         judgement: JudgementId,
-    ) -> Result<Seen<SubmissionView>, Refusal> {
-        caller.needs(Scope::Read)?;
+    ) -> Result<AudienceView<SubmissionView>, Refusal> {
+        caller.require_scope(Scope::Read)?;
         let (found, visibility) = self.find(caller, judgement.submission)?;
         let found = match found.state {
             State::Judged(_) => self.jury.store.view_at(judgement)?,
@@ -172,7 +173,7 @@ impl Service {
         };
         let found = found.ok_or(Refusal::NoSuch("judgement"))?;
         let view = self.shown(found, visibility.audience).await?;
-        Ok(Seen::by(visibility.audience, view))
+        Ok(AudienceView::by(visibility.audience, view))
     }
 }
 

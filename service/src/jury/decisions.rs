@@ -11,7 +11,7 @@ mod subtasks;
 
 use std::cmp::Reverse;
 
-use contests::decisions::Signature;
+use contests::decisions::Attribution;
 use judging::ids::{ContentHash, ContestId, SubmissionId, Timestamp};
 use judging::times::parse_time;
 
@@ -86,7 +86,7 @@ impl Service {
         body: &DecisionBody,
         token: &str,
     ) -> Result<Plan, Refusal> {
-        self.may_amend(caller, Scope::Judge)?;
+        self.require_staff(caller, Scope::Judge)?;
         check_fields(body)?;
         let made = signed(caller, &body.reason, self.now())?;
         match body.kind {
@@ -101,7 +101,7 @@ impl Service {
     }
 
     async fn plan_undo(&self, caller: &Caller, id: &str, reason: &str) -> Result<Plan, Refusal> {
-        self.may_amend(caller, Scope::Judge)?;
+        self.require_staff(caller, Scope::Judge)?;
         let undone = signed(caller, reason, self.now())?;
         let (first, rest) = id.split_once('.').ok_or(Refusal::NoSuch("decision"))?;
         match first.parse::<SubmissionId>() {
@@ -124,10 +124,10 @@ impl Service {
         submission: Option<&str>,
         page: &PageQuery,
     ) -> Result<Decisions, Refusal> {
-        self.may_amend(caller, Scope::Read)?;
+        self.require_staff(caller, Scope::Read)?;
         let pager = page
             .open::<Reverse<(String, String)>>("decisions")?
-            .or_size(LISTED);
+            .with_default_size(LISTED);
         let decisions = match (contest, submission) {
             (Some(id), None) => {
                 let contest = self.staffed(caller, id, Scope::Read)?;
@@ -159,7 +159,7 @@ impl Service {
             }
             _ => return Err(Refusal::invalid("give either contest or submission")),
         };
-        let page = pager.sorted(decisions, |it| Reverse((it.at.clone(), it.id.clone())));
+        let page = pager.page_of_unsorted(decisions, |it| Reverse((it.at.clone(), it.id.clone())));
         Ok(Decisions {
             decisions: page.items,
             next_cursor: page.next_cursor,
@@ -167,8 +167,8 @@ impl Service {
     }
 }
 
-fn signed(caller: &Caller, reason: &str, now: Timestamp) -> Result<Signature, Refusal> {
-    Ok(Signature {
+fn signed(caller: &Caller, reason: &str, now: Timestamp) -> Result<Attribution, Refusal> {
+    Ok(Attribution {
         by: caller.user.clone(),
         at: now,
         reason: checked_reason(reason)?,
@@ -206,8 +206,8 @@ fn check_fields(body: &DecisionBody) -> Result<(), Refusal> {
         if is_given != needed.contains(&field) {
             let kind = body.kind.name();
             let verb = if is_given { "has no" } else { "needs" };
-            let sentence = format!("a decision of the type {kind} {verb} {field}");
-            return Err(Refusal::invalid(sentence).at(format!("/{field}")));
+            let message = format!("a decision of the type {kind} {verb} {field}");
+            return Err(Refusal::invalid(message).with_field(format!("/{field}")));
         }
     }
     Ok(())

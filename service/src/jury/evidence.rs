@@ -30,9 +30,9 @@ struct Inspected {
 impl Inspected {
     /// Returns the hash of the problem version with which it was judged.
     fn version(&self) -> Result<ContentHash, Refusal> {
-        let sentence = "this judgement ended before it reached any testcase";
+        let message = "this judgement ended before it reached any testcase";
         let hash = self.report.provenance.as_ref().map(|it| it.package);
-        hash.ok_or_else(|| Refusal::Conflict(sentence.to_owned()))
+        hash.ok_or_else(|| Refusal::Conflict(message.to_owned()))
     }
 }
 
@@ -52,7 +52,7 @@ impl Service {
     ) -> Result<Inspected, Refusal> {
         let (found, visibility) = self.find(caller, id)?;
         let submission = found.submission;
-        if submission.is_snippet() {
+        if submission.is_standalone_run() {
             return Err(Refusal::NoSubmission);
         }
         // Every tenant is the jury of its submissions to a shared problem, but does not own its
@@ -62,7 +62,7 @@ impl Service {
         {
             return Err(caller.may_not("see the test data of this problem"));
         }
-        caller.needs(scope)?;
+        caller.require_scope(scope)?;
         let judgement = match (generation, found.state) {
             (None, State::Judged(summary)) => summary.judgement,
             (None | Some(1), State::Queued | State::Judging { .. }) => {
@@ -96,7 +96,7 @@ impl Service {
         }
         let found = supervision::blocking(move || library.version(&problem, hash)).await;
         let step = "load a version of a problem";
-        let found = found.map_err(|error| Refusal::failed(step, &error))?;
-        found.map_err(|error| Refusal::failed(step, &error))
+        let found = found.map_err(|error| Refusal::internal(step, &error))?;
+        found.map_err(|error| Refusal::internal(step, &error))
     }
 }

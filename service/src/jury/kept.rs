@@ -5,14 +5,14 @@
 
 use std::sync::Arc;
 
-use actors::scoreboard::Outcomes;
-use actors::usage::Usage;
+use actors::scoreboard::OutcomeReader;
+use actors::usage::UsageSnapshot;
 use contests::Contest;
 use contests::kept::KeptResult;
 use judging::ids::{ContestId, SubmissionId};
 use judging::submissions::Submission;
 use store::retention::policy::Policy;
-use store::{Head, Store, StoreError, Target};
+use store::{Store, StoreError, SubmissionHead, Target};
 
 use crate::{Caller, Refusal, Service};
 
@@ -20,7 +20,7 @@ use crate::{Caller, Refusal, Service};
 pub(super) struct Deletions {
     store: Store,
     /// `None` unless gateways expire by themselves now.
-    retention: Option<(Usage, Policy)>,
+    retention: Option<(UsageSnapshot, Policy)>,
 }
 
 impl Deletions {
@@ -50,7 +50,7 @@ impl Service {
                 is_replica && !store.expires_through_stream()? && !store.is_retention_held();
             let retention = match store.retention_guard().filter(|_| expires_locally) {
                 Some(it) => Some((
-                    Usage::read(store, contests)?,
+                    UsageSnapshot::read(store, contests)?,
                     Policy::read(store, it.periods())?,
                 )),
                 None => None,
@@ -86,12 +86,12 @@ impl Service {
         self.blocking(move |store| {
             // The submission is read first, because the janitor may turn it into a kept result.
             let mut stored = None;
-            if let Some(head) = store.head(id)? {
+            if let Some(head) = store.submission_head(id)? {
                 if !deletions.cover(&head.submission)? {
                     return Ok(None);
                 }
                 contests.retain(|it| head.submission.contest.as_ref() == Some(&it.id));
-                stored = as_kept(store, &mut Outcomes::new(&library), head)?;
+                stored = as_kept(store, &mut OutcomeReader::new(&library), head)?;
             }
             for contest in contests {
                 let kept = store.results_without_source(&contest.id, Some(id))?.pop();
@@ -108,8 +108,8 @@ impl Service {
 /// Returns the result that will stay of a submission.
 fn as_kept(
     store: &Store,
-    outcomes: &mut Outcomes<'_>,
-    head: Head,
+    outcomes: &mut OutcomeReader<'_>,
+    head: SubmissionHead,
 ) -> Result<Option<KeptResult>, StoreError> {
     let Submission {
         team,

@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use actors::problems::ProblemLibrary;
-use actors::scoreboard::Outcomes;
+use actors::scoreboard::OutcomeReader;
 use contests::{Contest, JURY_TEAM};
 use judging::audiences::Audience;
 use judging::ids::{ContentHash, ContestId, ProblemId, Timestamp};
-use judging::judgements::Basis;
+use judging::judgements::ScoringBasis;
 use judging::submissions::Submission;
 use judging::verdicts::Verdict;
 use store::{Filter, State, Store, StoreError};
@@ -27,7 +27,7 @@ const MAX_WARNINGS: usize = 10;
 
 /// The number of a contest's results for one problem that a rejudging may correct.
 #[derive(Clone, Copy, Default)]
-pub(crate) struct Doubts {
+pub(crate) struct OutdatedCounts {
     /// Verdicts from other test data.
     pub(crate) outdated: usize,
     /// Scores whose version is gone without its rules.
@@ -61,7 +61,7 @@ impl Service {
         let warnings = blocking(move || {
             let library = &service.jury.library;
             let tests = |version| tests_of(library, &id, version);
-            if replaced.is_none() || tests(replaced) == tests(library.in_use(&id)) {
+            if replaced.is_none() || tests(replaced) == tests(library.active_version(&id)) {
                 return Ok(Vec::new());
             }
             let found = service.count_outdated(&caller, &id, 1)?;
@@ -72,7 +72,10 @@ impl Service {
     }
 
     /// Counts the doubtful results of each problem of a contest, in the order of its problems.
-    pub(crate) async fn doubts_in(&self, contest: &Contest) -> Result<Vec<Doubts>, Refusal> {
+    pub(crate) async fn doubts_in(
+        &self,
+        contest: &Contest,
+    ) -> Result<Vec<OutdatedCounts>, Refusal> {
         let mut all = Vec::new();
         for listed in &contest.problems {
             let library = self.jury.library.clone();
@@ -82,7 +85,7 @@ impl Service {
                 ..Filter::default()
             };
             let counted = self.blocking(move |store| {
-                let mut sum = Doubts::default();
+                let mut sum = OutdatedCounts::default();
                 scan((store, &library), &problem, filter, usize::MAX, |_, one| {
                     sum.outdated += one.outdated;
                     sum.estimated += one.estimated;
@@ -110,7 +113,7 @@ impl Service {
             if one.outdated > 0
                 && contest
                     .as_ref()
-                    .is_none_or(|it| it.schedule.finalised.is_none() && it.lists(id))
+                    .is_none_or(|it| it.schedule.finalised.is_none() && it.has_problem(id))
                 && self
                     .visibility(caller, head)
                     .is_some_and(|it| it.audience >= Audience::Staff)
@@ -121,7 +124,7 @@ impl Service {
         let group = |(contest, submissions): (Option<ContestId>, usize)| {
             let problem = match contest.as_ref().and_then(|id| self.find_contest(id)) {
                 Some(contest) => id.name_for(&contest.tenant).to_owned(),
-                None => self.id_for(caller, id),
+                None => self.shortest_problem_id(caller, id),
             };
             OutdatedGroup::new(contest.as_ref(), &problem, submissions)
         };
@@ -178,20 +181,20 @@ fn scan(
     problem: &ProblemId,
     mut filter: Filter,
     pages: usize,
-    mut visit: impl FnMut(&Submission, Doubts),
+    mut visit: impl FnMut(&Submission, OutdatedCounts),
 ) -> Result<bool, StoreError> {
-    let in_use = library.in_use(problem);
-    let mut outcomes = Outcomes::new(library);
+    let in_use = library.active_version(problem);
+    let mut outcomes = OutcomeReader::new(library);
     let tests = tests_of(library, problem, in_use);
     // Returns whether a judgement is outdated, and whether its rules are estimated.
-    let mut compare = |basis: Basis| {
+    let mut compare = |basis: ScoringBasis| {
         let rules = outcomes.rules(problem, Some(basis));
         let differs = Some(basis.version) != in_use && (rules.is_estimated || rules.tests != tests);
         (differs && tests.is_some(), rules.is_estimated)
     };
     let mut versions = store.judged_versions(problem)?.into_iter().flatten();
     let at = Timestamp(0);
-    if versions.all(|version| compare(Basis { version, at }) == (false, false)) {
+    if versions.all(|version| compare(ScoringBasis { version, at }) == (false, false)) {
         return Ok(true);
     }
     (filter.problem, filter.samples_only) = (Some(problem.clone()), Some(false));
@@ -201,7 +204,7 @@ fn scan(
         for found in &page.items {
             let head = &found.submission;
             if let State::Judged(it) = &found.state
-                && let Some(basis) = it.basis().filter(|_| !it.ignored)
+                && let Some(basis) = it.scoring_basis().filter(|_| !it.ignored)
                 && !head.tenant.is_for_reruns()
                 && head
                     .team
@@ -210,7 +213,7 @@ fn scan(
             {
                 let (differs, is_estimated) = compare(basis);
                 let was_tested = !it.overridden && it.verdict != Verdict::Ce;
-                let doubts = Doubts {
+                let doubts = OutdatedCounts {
                     outdated: usize::from(differs && was_tested && library.is_for_current(head)),
                     estimated: usize::from(is_estimated && it.score.is_some()),
                 };

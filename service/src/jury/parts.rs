@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use actors::admission::Reception;
+use actors::admission::SubmissionAcceptor;
 use actors::contests::Registry;
 use actors::problems::ProblemLibrary;
 use actors::scoreboard::Boards;
@@ -14,7 +14,7 @@ use store::records::Records;
 use crate::{LanguageAvailability, Parts};
 
 pub(crate) struct JuryParts {
-    pub(super) reception: Arc<Reception>,
+    pub(super) reception: Arc<SubmissionAcceptor>,
     pub(super) store: Store,
     pub(super) log: Arc<dyn EventLog>,
     pub(super) boards: Arc<Boards>,

@@ -24,7 +24,7 @@ const AUDIT_ENTRIES: RecordType<Entry, 2> = RecordType::new(AUDIT, "{subject}/{i
 /// The id up to which the entries of a subject belong to a deleted contest.
 const LOG_STARTS: RecordType<String, 1> = RecordType::new(AUDIT, "!{subject}");
 
-const USUAL_PAGE: usize = 100;
+const DEFAULT_PAGE: usize = 100;
 const MAX_PAGE: usize = 1000;
 /// Longer details are cut off.
 const MAX_DETAIL_CHARS: usize = 2000;
@@ -188,7 +188,7 @@ impl Service {
         caller: &Caller,
         query: AuditQuery,
     ) -> Result<AuditPage, Refusal> {
-        caller.needs(Scope::Admin)?;
+        caller.require_scope(Scope::Admin)?;
         self.audit_page(Subject::Tenant(caller.tenant.owner()), query)
             .await
     }
@@ -217,7 +217,7 @@ impl Service {
         tenant: &str,
         action: &str,
     ) -> Result<BTreeMap<String, Timestamp>, Refusal> {
-        let prefix = AUDIT_ENTRIES.below([&Subject::Tenant(tenant).name()]);
+        let prefix = AUDIT_ENTRIES.with_prefix([&Subject::Tenant(tenant).name()]);
         let mut last = BTreeMap::new();
         for (_, entry) in self.records_below(prefix).await? {
             if entry.action == action {
@@ -232,12 +232,12 @@ impl Service {
         subject: Subject<'_>,
         query: AuditQuery,
     ) -> Result<AuditPage, Refusal> {
-        let limit = query.limit.unwrap_or(USUAL_PAGE);
+        let limit = query.limit.unwrap_or(DEFAULT_PAGE);
         if !(1..=MAX_PAGE).contains(&limit) {
-            let sentence = format!("limit must be between 1 and {MAX_PAGE}");
-            return Err(Refusal::invalid(sentence));
+            let message = format!("limit must be between 1 and {MAX_PAGE}");
+            return Err(Refusal::invalid(message));
         }
-        let prefix = AUDIT_ENTRIES.below([&subject.name()]).text;
+        let prefix = AUDIT_ENTRIES.with_prefix([&subject.name()]).text;
         let page = PageQuery {
             limit: query.limit,
             cursor: query.cursor.clone(),

@@ -19,11 +19,12 @@ use gavel_config::model::Paths;
 use judging::ids::ContentHash;
 use judging::records::PACKAGE;
 use store::{
-    Compacted, ExportSink, Losses, ObjectTier, Progress, Report, StoppedStore, Store, StoreError,
+    CompactionReport, ExportSink, Losses, ObjectTier, Progress, Report, StoppedStore, Store,
+    StoreError,
 };
 
 pub use self::archive::Archive;
-pub use self::creating::Summary;
+pub use self::creating::BackupSummary;
 pub use self::restoring::restore;
 use crate::contests::contest_files;
 use crate::{Service, webhooks};
@@ -71,7 +72,7 @@ impl BackupError {
 }
 
 /// The data that a backup or a check reads.
-pub struct Source {
+pub struct BackupSource {
     paths: Paths,
     store: SourceStore,
 }
@@ -83,38 +84,38 @@ enum SourceStore {
 
 impl Service {
     /// This server's data. The caller must have authorised the operator.
-    pub fn backup_source(&self, paths: Paths) -> Source {
+    pub fn backup_source(&self, paths: Paths) -> BackupSource {
         let store = SourceStore::Running(
             self.operations.store.clone(),
             self.operations.library.clone(),
         );
-        Source { paths, store }
+        BackupSource { paths, store }
     }
 }
 
-impl Source {
+impl BackupSource {
     /// The data of a server that is not running. No server can start until this is dropped.
-    pub fn stopped(paths: Paths, tier: Option<ObjectTier>) -> Result<Self, StoreError> {
+    pub fn of_stopped_server(paths: Paths, tier: Option<ObjectTier>) -> Result<Self, StoreError> {
         let store = SourceStore::Stopped(StoppedStore::lock(&paths.data)?.with_object_tier(tier));
         Ok(Self { paths, store })
     }
 
     /// Reads everything and compares it with its checksums. The rows of a stopped store are also
     /// checked against each other.
-    pub fn check(&self, progress: &dyn Progress) -> Result<Checked, BackupError> {
+    pub fn check(&self, progress: &dyn Progress) -> Result<CheckReport, BackupError> {
         let _no_removals = self.keep_packages();
         let report = match &self.store {
             SourceStore::Stopped(store) => Some(store.check(progress)?),
             SourceStore::Running(..) => None,
         };
-        let mut checked = Checked::from(report);
+        let mut checked = CheckReport::from(report);
         if let SourceStore::Running(store, _) = &self.store {
             match store.export_all(&mut Discard { bytes: 0, progress }) {
                 Err(StoreError::Damaged { reason, .. }) => checked.damage.push(reason),
                 exported => exported?,
             }
         }
-        checked.other_damage = other_files(&self.paths.data, progress)?.damage;
+        checked.other_damage = check_other_files(&self.paths.data, progress)?.damage;
         if checked.damage.is_empty() {
             checked
                 .other_damage
@@ -124,7 +125,7 @@ impl Source {
     }
 
     /// Compacts the store of a running server.
-    pub fn compact(&self, progress: &dyn Progress) -> Result<Compacted, BackupError> {
+    pub fn compact(&self, progress: &dyn Progress) -> Result<CompactionReport, BackupError> {
         match &self.store {
             SourceStore::Running(store, _) => Ok(store.compact(progress)?),
             SourceStore::Stopped(_) => Err(StoreError::NotOpen.into()),
@@ -134,7 +135,7 @@ impl Source {
     /// Returns a sentence for each version that has a record and no files.
     fn missing_versions(&self, progress: &dyn Progress) -> Result<Vec<String>, StoreError> {
         let entries: Vec<Entry> = match &self.store {
-            SourceStore::Running(_, library) => library.marks(|it| it.entries().collect()),
+            SourceStore::Running(_, library) => library.version_marks(|it| it.entries().collect()),
             SourceStore::Stopped(store) => {
                 let values = store.record_values(PACKAGE, progress)?;
                 values
@@ -172,7 +173,7 @@ impl Source {
 /// The result of a check.
 #[derive(Debug, Default, serde::Serialize, serde::Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Checked {
+pub struct CheckReport {
     /// How many submissions are readable. A running server does not count them.
     pub submissions: Option<usize>,
     /// Damage to the store, which `gavel admin recover` deals with.
@@ -183,7 +184,7 @@ pub struct Checked {
     pub lost: Losses,
 }
 
-impl From<Option<Report>> for Checked {
+impl From<Option<Report>> for CheckReport {
     fn from(report: Option<Report>) -> Self {
         report.map_or_else(Self::default, |report| Self {
             submissions: Some(report.submissions),
@@ -195,11 +196,14 @@ impl From<Option<Report>> for Checked {
 }
 
 /// Checks the files outside the store that have checksums, and lists those of uploaded packages.
-pub fn other_files(data: &Path, progress: &dyn Progress) -> Result<StoredPackages, BackupError> {
+pub fn check_other_files(
+    data: &Path,
+    progress: &dyn Progress,
+) -> Result<StoredPackages, BackupError> {
     progress.report("Checking uploaded problems", 0, None);
     let root = data.join(PACKAGES);
     let mut files = StoredPackages::read(&root).map_err(BackupError::reading(&root))?;
-    let damage = CHECKSUMMED.map(|name| checksummed::damage(&data.join(name)));
+    let damage = CHECKSUMMED.map(|name| checksummed::describe_damage(&data.join(name)));
     files.damage.extend(damage.into_iter().flatten());
     Ok(files)
 }

@@ -6,16 +6,16 @@
 use std::time::Instant;
 
 use gavel_config::canary::Canary;
-use judging::drafts::SnippetBody;
+use judging::drafts::RunRequestBody;
 use judging::ids::TenantId;
-use judging::snippets::{Input, Snippet};
+use judging::run_spec::{Input, RunSpec};
 use judging::submissions::Priority;
-use judging::tenants::CANARY;
+use judging::tenants::CANARY_TENANT;
 use judging::verdicts::Verdict;
 use sandboxes::languages::Language;
 use uuid::Uuid;
 
-use crate::runs::{Deadline, SnippetDraft};
+use crate::runs::{Deadline, RunDraft};
 use crate::{Caller, Role, Service};
 
 /// Languages that are cheap to judge and usually installed.
@@ -47,26 +47,26 @@ impl Service {
         let offered = match config.language.as_str() {
             "" => PREFERRED
                 .into_iter()
-                .find_map(|name| self.offered(name))
-                .or_else(|| self.all_offered().next())
+                .find_map(|name| self.offered_language(name))
+                .or_else(|| self.offered_languages().next())
                 .ok_or("no language is available")?,
             name => self
-                .offered(name)
+                .offered_language(name)
                 .ok_or("canary.language is not an available language")?,
         };
         let caller = Caller::new(
-            TenantId::named(CANARY),
+            TenantId::named(CANARY_TENANT),
             "canary".into(),
             Role::Service.into(),
         );
         let mut body = program(&offered.language);
-        body.snippet.lower_to(self.runs().ceilings());
+        body.spec.clamp_limits(self.runs().ceilings());
         let deadline = Deadline::Start(config.timeout.0);
         let ran = self
             .runs()
-            .run_held(&caller, SnippetDraft::new(body), (), deadline)
+            .run_held(&caller, RunDraft::new(body), (), deadline)
             .await;
-        let ran = ran.map_err(|refusal| refusal.in_a_line())?;
+        let ran = ran.map_err(|refusal| refusal.to_one_line())?;
         let report = ran
             .and_then(|it| it.report)
             .ok_or("it got no verdict within canary.timeout")?;
@@ -89,7 +89,7 @@ impl Service {
 
 /// Returns the language's self-test with two inputs. The second expects a wrong output, which
 /// detects a judge that accepts everything.
-fn program(language: &Language) -> SnippetBody {
+fn program(language: &Language) -> RunRequestBody {
     let test = &language.self_test;
     // Random blank lines make the source new to the compile cache.
     let random = Uuid::new_v4().as_u128();
@@ -104,15 +104,15 @@ fn program(language: &Language) -> SnippetBody {
         stdin: test.input.clone().into_bytes(),
         expected: Some(expected.into()),
     };
-    SnippetBody {
+    RunRequestBody {
         language: language.id.clone(),
         source: Some(format!("{}{blank}", test.source).into_bytes()),
         entry_point: None,
         priority: Some(Priority::High),
         unbuffered: false,
-        snippet: Snippet {
+        spec: RunSpec {
             inputs: vec![input(&test.output), input("a wrong answer")],
-            ..Snippet::default()
+            ..RunSpec::default()
         },
     }
 }

@@ -3,9 +3,11 @@
 
 use std::collections::BTreeSet;
 
-use cluster::gateway::roster::{KnownGateway, commits_started, known_gateways, with_local_expiry};
+use cluster::gateway::roster::{
+    KnownGateway, have_commits_started, known_gateways, with_local_expiry,
+};
 use cluster::gateway::{Announcement, Members};
-use cluster::operating::SILENT_MS;
+use cluster::operating::SILENCE_THRESHOLD_MS;
 use cluster::operating::drains::{DrainList, MemberName};
 use cluster::rules::presence::Role;
 use cluster::stream_log::Agreement;
@@ -67,7 +69,7 @@ pub struct CommitsView {
 impl Service {
     /// Returns the status of the cluster. It is empty on a single server.
     pub fn cluster_status(&self, caller: &Caller) -> Result<ClusterStatus, Refusal> {
-        caller.operates(Scope::Read)?;
+        caller.require_operator(Scope::Read)?;
         let mut status = ClusterStatus::default();
         let Some(members) = &self.operations.availability.members else {
             return Ok(status);
@@ -79,10 +81,10 @@ impl Service {
             .directory()
             .select(|it| (!it.status.has_ended()).then(|| it.head.host.clone()));
         let instance = Some(members.instance());
-        let mut hears_itself = false;
-        members.each(|member| {
+        let mut receives_own_message = false;
+        members.for_each_member(|member| {
             let is_own = member.state.status.as_ref().map(|it| it.instance) == instance;
-            hears_itself |= is_own && member.silent_ms < SILENT_MS;
+            receives_own_message |= is_own && member.silent_ms < SILENCE_THRESHOLD_MS;
             if member.role == Role::Gateway && member.state.is_outdated() {
                 status.commits.waiting_for.insert(member.name.to_owned());
             }
@@ -95,9 +97,9 @@ impl Service {
                 says: member.state.clone(),
             });
         });
-        if !hears_itself {
+        if !receives_own_message {
             status.warn("the broker delivers no announcements, so the members' states are unknown");
-        } else if !members.are_known() {
+        } else if !members.is_discovery_complete() {
             status.warn("this gateway has not heard all members, so the list may be incomplete");
         }
         status.check_members();
@@ -110,10 +112,10 @@ impl Service {
             status.warn(mismatch.to_string());
         }
         let listed = known_gateways(records).and_then(|known| {
-            if hears_itself {
-                status.add_absent(&known, &drained, members.are_known());
+            if receives_own_message {
+                status.add_absent(&known, &drained, members.is_discovery_complete());
             }
-            status.commits.started = commits_started(records)?;
+            status.commits.started = have_commits_started(records)?;
             status.check_expiry(records, members)?;
             for (contest, gateways) in crate::contests::missing_files(records)? {
                 let gateways = Vec::from_iter(gateways).join(", ");
@@ -136,7 +138,7 @@ fn state(says: &Announcement, silent_ms: u64, drained: bool, is_hosting: bool) -
     let is_building = says.status.as_ref().is_some_and(|it| it.building);
     let is_idle = says.role == Role::Gateway || !(has_jobs || is_building || is_hosting);
     match &says.status {
-        _ if silent_ms >= SILENT_MS => "silent",
+        _ if silent_ms >= SILENCE_THRESHOLD_MS => "silent",
         Some(status) if status.drained && is_idle => "drained",
         Some(status) if status.drained || drained => "draining",
         _ if says.draining => "stopping",
@@ -269,7 +271,7 @@ impl ClusterStatus {
         &mut self,
         known: &[(String, KnownGateway)],
         drained: &DrainList,
-        has_heard_all: bool,
+        has_all_announcements: bool,
     ) {
         let role = Role::Gateway;
         for (name, gateway) in known {
@@ -278,7 +280,7 @@ impl ClusterStatus {
             }
             let drained = drained.contains(role, name);
             let stopped = gateway.stopped.is_some();
-            if has_heard_all && !drained && !stopped {
+            if has_all_announcements && !drained && !stopped {
                 self.warn(format!(
                     "gateway {name}: it is absent; start it or remove it"
                 ));

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use actors::janitor::Cleaner;
-use cluster::duty::Duty;
+use cluster::duty::LeaderDuty;
 use gavel_config::model::Store as Settings;
 use judging::ids::{ContentHash, ProblemId, Timestamp};
 use judging::records::Aggregate;
@@ -22,7 +22,7 @@ const MIN_SPARSE_BYTES: u64 = 64 << 20;
 
 impl Service {
     /// Runs forever. Versions of problems are deleted only while this process is on duty.
-    pub async fn maintain(&self, settings: &Settings, duty: &Duty, cleaner: &Cleaner) {
+    pub async fn maintain(&self, settings: &Settings, duty: &LeaderDuty, cleaner: &Cleaner) {
         let interval = settings.maintenance_interval.0;
         tokio::time::sleep(interval.min(FIRST_PASS)).await;
         let mut due_bytes = MIN_SPARSE_BYTES;
@@ -46,7 +46,7 @@ impl Service {
     }
 
     async fn prune_versions(&self, settings: &Settings) -> Result<(), Refusal> {
-        let inventory = self.operations.library.marks(Clone::clone);
+        let inventory = self.operations.library.version_marks(Clone::clone);
         let replaced_before = ago(settings.keep_versions.0, self.now());
         for problem in inventory.problems() {
             for pair in inventory
@@ -54,7 +54,7 @@ impl Service {
                 .windows(2)
                 .skip(NEWEST_VERSIONS - 1)
             {
-                let successor = inventory.mark(problem, pair[0]);
+                let successor = inventory.last_operation(problem, pair[0]);
                 let version = pair[1];
                 if successor.is_some_and(|it| it.at < replaced_before) {
                     retrying(|| self.prune_version(problem, version)).await?;
@@ -75,7 +75,10 @@ impl Service {
             .begin([Aggregate::problem(problem)])
             .await?;
         // The version may have been uploaded again since the pass began.
-        let versions = self.operations.library.marks(|it| it.versions(problem));
+        let versions = self
+            .operations
+            .library
+            .version_marks(|it| it.versions(problem));
         if !versions
             .iter()
             .skip(NEWEST_VERSIONS)

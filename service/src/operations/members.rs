@@ -7,7 +7,7 @@ use std::time::Duration;
 use cluster::gateway::Members;
 use cluster::gateway::roster::{forget_gateway, known_gateways};
 use cluster::operating::drains::{
-    DRAIN_ORDER, DRAINED, DrainList, MAX_DRAINED, MemberName, make_room,
+    DRAIN_LIST_RECORD, DRAIN_ORDER, DrainList, MAX_DRAINED, MemberName, prune_absent,
 };
 use cluster::rules::presence::Role;
 use judging::records::Aggregate;
@@ -58,7 +58,7 @@ impl Service {
         let mut live = BTreeSet::new();
         let mut older = None;
         let mut present = BTreeSet::new();
-        members.each(|member| {
+        members.for_each_member(|member| {
             present.insert(MemberName::new(member.role, member.name));
             if is_named(member.role, member.name) {
                 let id = MemberName::new(member.role, name);
@@ -93,7 +93,7 @@ impl Service {
                 let mut order = self.operations.records.get(&key)?.unwrap_or_default();
                 order.retain(|it| list.members.contains(it));
                 order.extend(&changed - &list.members);
-                make_room(&mut changed, &order, &present);
+                prune_absent(&mut changed, &order, &present);
                 tx.set(&key, &order);
             }
             replace(&mut tx, &list, changed)?;
@@ -103,7 +103,7 @@ impl Service {
         .await?;
         let confirmed = wait_until(|| {
             let mut all = true;
-            members.each(|member| {
+            members.for_each_member(|member| {
                 let knows = member.state.status.as_ref().is_some_and(|it| it.drained);
                 all &= !is_named(member.role, member.name) || knows == drained;
             });
@@ -146,7 +146,7 @@ impl Service {
     /// Returns whether this process must leave builds to other judgehosts.
     pub(crate) fn is_host_paused(&self) -> bool {
         let members = self.operations.availability.members.as_ref();
-        members.is_some_and(|it| it.own_status().why_paused().is_some())
+        members.is_some_and(|it| it.own_status().pause_reason().is_some())
     }
 
     /// See [`Members::begin_build`].
@@ -157,13 +157,13 @@ impl Service {
 
     /// Authorises a command, and waits until this gateway has heard every member.
     async fn members_to_operate(&self, caller: &Caller) -> Result<&Members, Refusal> {
-        caller.operates(Scope::Admin)?;
+        caller.require_operator(Scope::Admin)?;
         let Some(members) = self.operations.availability.members.as_deref() else {
             return Err(Refusal::Conflict(
                 "this server is not part of a cluster".to_owned(),
             ));
         };
-        let are_known = wait_until(|| members.are_known()).await;
+        let are_known = wait_until(|| members.is_discovery_complete()).await;
         are_known.then_some(members).ok_or(Refusal::Behind)
     }
 
@@ -193,7 +193,7 @@ fn replace(
     }
     if members != list.members {
         let version = list.version + 1;
-        tx.set(&DRAINED.key([]), &DrainList { version, members });
+        tx.set(&DRAIN_LIST_RECORD.key([]), &DrainList { version, members });
     }
     Ok(())
 }

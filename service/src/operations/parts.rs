@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use actors::admission::Reception;
+use actors::admission::SubmissionAcceptor;
 use actors::problems::ProblemLibrary;
 use store::Store;
 use store::event_log::EventLog;
@@ -11,7 +11,7 @@ use store::records::Records;
 use crate::{LanguageAvailability, Parts};
 
 pub(crate) struct OperationsParts {
-    pub(super) reception: Arc<Reception>,
+    pub(super) reception: Arc<SubmissionAcceptor>,
     pub(super) store: Store,
     pub(super) log: Arc<dyn EventLog>,
     pub(super) library: ProblemLibrary,

@@ -20,7 +20,7 @@ pub struct StoreView {
 impl Service {
     /// Returns the status of the store and of admission.
     pub fn status(&self, caller: &Caller) -> Result<(StoreView, GateStatus), Refusal> {
-        caller.operates(Scope::Read)?;
+        caller.require_operator(Scope::Read)?;
         let store = &self.operations.store;
         let view = StoreView {
             last_seq: self.operations.log.last_seq(),
@@ -37,7 +37,7 @@ impl Service {
         let availability = &self.operations.availability;
         let mut slots = 0;
         match (&availability.members, &availability.pools) {
-            (Some(members), _) => members.each(|member| slots += member.state.slots),
+            (Some(members), _) => members.for_each_member(|member| slots += member.state.slots),
             (None, pools) => slots = pools.as_ref().map_or(0, |it| it.slots()),
         }
         (slots, self.operations.reception.gate().status().outstanding)

@@ -19,7 +19,7 @@ const ARRIVAL_TIMEOUT: Duration = Duration::from_secs(3);
 
 impl Service {
     /// Repeats `read` for a short time while it fails because files are on their way.
-    pub async fn once_arrived<T>(
+    pub async fn retry_while_fetching<T>(
         &self,
         read: impl Fn() -> Result<T, Refusal>,
     ) -> Result<T, Refusal> {
@@ -31,7 +31,7 @@ impl Service {
         Box::pin(self.repeat_while_arriving(move || ready(read()))).await
     }
 
-    /// Like [`Service::once_arrived`], for an asynchronous attempt.
+    /// Like [`Service::retry_while_fetching`], for an asynchronous attempt.
     pub(super) async fn repeat_while_arriving<T, F: Future<Output = Result<T, Refusal>>>(
         &self,
         attempt: impl Fn() -> F,
@@ -63,7 +63,7 @@ impl Service {
         caller: &Caller,
         id: &ProblemId,
     ) -> Result<Option<Arc<ProblemPackage>>, Refusal> {
-        self.once_arrived(|| self.required_package(caller, id))
+        self.retry_while_fetching(|| self.required_package(caller, id))
             .await
     }
 
@@ -73,7 +73,7 @@ impl Service {
         id: &ProblemId,
         hash: ContentHash,
     ) -> Result<(), Refusal> {
-        self.once_arrived(|| Ok(self.problems.library.check_files(id, hash)?))
+        self.retry_while_fetching(|| Ok(self.problems.library.check_files(id, hash)?))
             .await
     }
 

@@ -3,16 +3,19 @@
 use std::fs::File;
 use std::path::{Path, PathBuf};
 
-use actors::problems::Staged;
+use actors::problems::StagedPackage;
 use judging::definitions::{Editor, ProblemBody, Visibility};
 use judging::ids::ProblemId;
-use judging::packages::report::Origin;
+use judging::packages::report::ImportOrigin;
 use judging::packages::{self, Leniency, archives};
 
 use super::quota::disk_bytes;
 use super::sources::broken;
 use super::uploading::Turn;
-use super::{ConvertedProblem, Expected, ImportChoices, PendingVersion, ReceivedArchive, Source};
+use super::{
+    ConvertedProblem, ImportChoices, PendingVersion, ReceivedArchive, VersionPrecondition,
+    VersionSource,
+};
 use crate::{Caller, Refusal, Service};
 
 /// An unpacked contest package. Dropping it removes its files.
@@ -48,7 +51,7 @@ impl Service {
         archive: ReceivedArchive,
         choices: ImportChoices,
     ) -> Result<Bundle, Refusal> {
-        let failed = |error| Refusal::failed("open an upload", &error);
+        let failed = |error| Refusal::internal("open an upload", &error);
         let file = File::open(archive.path());
         let mut left = self.archive_bounds(caller);
         archives::unpack_all(file.map_err(failed)?, &archive.unpacked(), left)?;
@@ -74,7 +77,7 @@ impl Service {
         time_limit_ms: Option<u32>,
     ) -> Result<Option<BundledProblem>, Refusal> {
         // Even the operator's problem stays secret until its contest starts.
-        let in_use = self.problems.library.in_use(id);
+        let in_use = self.problems.library.active_version(id);
         let visibility = in_use.is_none().then_some(Visibility::Private);
         let settings = Box::new(ProblemBody {
             time_limit_ms,
@@ -82,7 +85,7 @@ impl Service {
             ..ProblemBody::default()
         });
         let source = match self.source_in_bundle(bundle, (id, path), settings)? {
-            Source::Converted(problem) if problem.needs_build() => {
+            VersionSource::Converted(problem) if problem.needs_build() => {
                 if self.is_imported(&problem)? {
                     return Ok(None);
                 }
@@ -94,7 +97,7 @@ impl Service {
             source => source,
         };
         let source_format = source.source_format();
-        let incoming = self.problems.library.incoming()?;
+        let incoming = self.problems.library.create_staging_dir()?;
         let is_package = source.is_package();
         let current = self.problems.library.get(id);
         let (warnings, origin) = self.write_version(
@@ -102,7 +105,7 @@ impl Service {
             current.as_deref(),
             &incoming.path().join(id.as_str()),
         )?;
-        let staged = Staged::read(&incoming, id)?;
+        let staged = StagedPackage::read(&incoming, id)?;
         if current
             .as_ref()
             .is_some_and(|it| it.hash == staged.package.hash)
@@ -116,7 +119,9 @@ impl Service {
             id: id.clone(),
             files: Some((incoming, staged)),
             base: None,
-            expected: in_use.map_or(Expected::AbsentOr(hash), |_| Expected::Anything),
+            expected: in_use.map_or(VersionPrecondition::AbsentOr(hash), |_| {
+                VersionPrecondition::Anything
+            }),
             visibility,
             show_failed_testcase: None,
             is_package,
@@ -134,23 +139,23 @@ impl Service {
         bundle: &mut Bundle,
         (id, path): (&ProblemId, &Path),
         settings: Box<ProblemBody>,
-    ) -> Result<Source, Refusal> {
-        let archive = ReceivedArchive::inside_another(self.problems.library.incoming()?);
-        let room = bundle.left.bytes;
+    ) -> Result<VersionSource, Refusal> {
+        let archive = ReceivedArchive::inside_another(self.problems.library.create_staging_dir()?);
+        let remaining = bundle.left.bytes;
         let problem = if path.is_dir() && !formats::find(path).is_empty() {
             self.convert_dir(
                 id.clone(),
                 (path, &bundle.root),
                 settings,
                 &bundle.choices,
-                room,
+                remaining,
             )?
         } else {
             bundle.extract(path, &archive.unpacked())?;
             if formats::find(&archive.unpacked()).is_empty() {
                 let name = id.to_string();
                 let file_name = None;
-                return Ok(Source::Archive {
+                return Ok(VersionSource::Archive {
                     archive,
                     name,
                     file_name,
@@ -160,26 +165,32 @@ impl Service {
                 });
             }
             let dir = archive.rename_after(id)?;
-            self.convert_dir(id.clone(), (&dir, &dir), settings, &bundle.choices, room)?
+            self.convert_dir(
+                id.clone(),
+                (&dir, &dir),
+                settings,
+                &bundle.choices,
+                remaining,
+            )?
         };
-        let left = room.saturating_sub(disk_bytes(&problem.package()));
+        let left = remaining.saturating_sub(disk_bytes(&problem.package()));
         bundle.left.bytes = bundle.left.bytes.min(left);
-        Ok(Source::Converted(problem))
+        Ok(VersionSource::Converted(problem))
     }
 }
 
 impl Bundle {
     fn extract(&mut self, path: &Path, into: &Path) -> Result<(), Refusal> {
-        let failed = |error| Refusal::failed("stage a package", &error);
+        let failed = |error| Refusal::internal("stage a package", &error);
         if path.is_dir() {
             // The problems of a contest often link to shared headers.
             let leniency = Leniency {
                 linked: vec![self.root.clone()],
-                ..Leniency::kept()
+                ..Leniency::for_imported()
             };
             packages::check_attachments(path, &leniency).map_err(broken)?;
             let members = packages::members(path, &leniency).map_err(broken)?;
-            let lost = Origin::of_copy(path, &leniency, &members).map_err(broken)?;
+            let lost = ImportOrigin::of_copy(path, &leniency, &members).map_err(broken)?;
             self.choices.check(&lost, path)?;
             let entries = self.left.entries.checked_sub(members.len());
             self.left.entries = entries.ok_or(archives::ArchiveError::TooMuch {

@@ -5,13 +5,15 @@
 
 use std::sync::Arc;
 
-use actors::problems::{Entry, Mark, RuleWrites, Summary, VersionRecord, VersionState};
-use cluster::gateway::roster::{commits_started, known_gateways};
+use actors::problems::{
+    Entry, RuleWrites, VersionMark, VersionRecord, VersionState, VersionSummary,
+};
+use cluster::gateway::roster::{have_commits_started, known_gateways};
 use judging::definitions::Visibility;
 use judging::ids::{ContentHash, ProblemId};
 use judging::packages::ProblemPackage;
 use judging::records::Aggregate;
-use judging::tenants::OPERATOR;
+use judging::tenants::OPERATOR_TENANT;
 use store::records::Transaction;
 
 use super::quota::disk_bytes;
@@ -30,7 +32,7 @@ const ONLY_COPY: &str = "this version is on one gateway only, because no other g
 
 /// A condition on the version in use, usually from `If-Match`.
 #[derive(Clone, Copy, Debug)]
-pub enum Expected {
+pub enum VersionPrecondition {
     Anything,
     /// The problem must exist.
     Existing,
@@ -59,7 +61,7 @@ impl Service {
         let held = self.hold_version(pending).await?;
         let id = &held.pending.id;
         let visibility = held.pending.visibility;
-        let replaced = self.problems.library.in_use(id);
+        let replaced = self.problems.library.active_version(id);
         let name = format!("version {id}");
         let hash = held.package.hash.to_string();
         let mut view = retrying(|| async {
@@ -84,14 +86,14 @@ impl Service {
                 .await?;
             tx.set_response(|| {
                 let mut view = view.clone();
-                view.id = self.id_for(caller, id);
+                view.id = self.shortest_problem_id(caller, id);
                 Some(view)
             });
             tx.commit().await?;
             Ok(view)
         })
         .await?;
-        view.id = self.id_for(caller, id);
+        view.id = self.shortest_problem_id(caller, id);
         self.settle_files().await;
         view.warnings
             .extend(self.outdated_warnings(caller, id, replaced).await);
@@ -121,7 +123,7 @@ impl Service {
         let library = self.problems.library.clone();
         let key = (pending.id.clone(), staged.package.hash);
         let (bytes, package) = blocking(move || {
-            let package = library.hold(&incoming, &key)?;
+            let package = library.store_and_hold(&incoming, &key)?;
             Ok((Some(disk_bytes(&package.root)), package))
         })
         .await?;
@@ -137,7 +139,7 @@ impl Service {
         let (has_peers, is_copied) = match &self.problems.copies {
             Some(copies) => {
                 let has_peers = copies.has_peers(known);
-                (has_peers, copies.make(&package, has_peers).await)
+                (has_peers, copies.replicate(&package, has_peers).await)
             }
             None => (self.is_replica() && known.len() > 1, false),
         };
@@ -160,7 +162,7 @@ impl Service {
     ) -> Result<Vec<UploadedView>, Refusal> {
         let mut views = Vec::new();
         for held in all {
-            tx.claim(Aggregate::problem(&held.pending.id))?;
+            tx.add_write_dependency(Aggregate::problem(&held.pending.id))?;
             views.push(self.write_held(tx, caller, held, held.pending.visibility)?);
         }
         self.claim_quota(tx, all).await?;
@@ -179,7 +181,7 @@ impl Service {
         let package = &held.package;
         self.check_unchanged(&held.pending)?;
         let change = self.visibility_change(id, visibility);
-        let warnings = match self.problems.library.in_use(id) {
+        let warnings = match self.problems.library.active_version(id) {
             None => self.begin_identity(tx, id, visibility)?,
             Some(_) if change.is_some_and(|it| it != Visibility::Public) => {
                 self.end_loans(tx, id)?
@@ -191,7 +193,7 @@ impl Service {
         let entry = self.next_entry(id, package.hash, VersionState::Uploaded)?;
         let record = held.bytes.map(|bytes| VersionRecord {
             entry,
-            summary: Some(Summary {
+            summary: Some(VersionSummary {
                 name: format!("{:.MAX_NAME_CHARS$}", package.name),
                 testcases: package.testcases.len(),
                 bytes: Some(bytes),
@@ -205,7 +207,7 @@ impl Service {
         tx.write_all(record.map(|it| it.write()));
         let shown = change.unwrap_or_else(|| self.shown_visibility(id));
         let mut detail = format!("{:.12}, {shown:?}", package.hash.to_string());
-        let is_new = self.problems.library.in_use(id).is_none();
+        let is_new = self.problems.library.active_version(id).is_none();
         if let Some(is_on) = held
             .pending
             .show_failed_testcase
@@ -230,8 +232,8 @@ impl Service {
         let library = &self.problems.library;
         let mut entry = library.next_entry((id.clone(), hash), fate, self.now());
         // A single server may have the records of a cluster.
-        if self.is_replica() || commits_started(&self.problems.records)? {
-            entry.mark.number = Mark::COMMITTED;
+        if self.is_replica() || have_commits_started(&self.problems.records)? {
+            entry.mark.number = VersionMark::COMMITTED;
         }
         Ok(entry)
     }
@@ -246,11 +248,11 @@ impl Service {
         let new = Vec::from_iter(new.map(|it| Arc::clone(&it.package)));
         let owner = all
             .first()
-            .map_or(OPERATOR, |it| self.owner_of(&it.pending.id));
-        if owner == OPERATOR || new.is_empty() {
+            .map_or(OPERATOR_TENANT, |it| self.owner_of(&it.pending.id));
+        if owner == OPERATOR_TENANT || new.is_empty() {
             return Ok(());
         }
-        tx.claim(Aggregate::problems_of(owner))?;
+        tx.add_write_dependency(Aggregate::problems_of(owner))?;
         let service = Arc::clone(self);
         let owner = owner.to_owned();
         blocking(move || {
@@ -272,24 +274,23 @@ impl Service {
     pub(super) fn check_expected(
         &self,
         id: &ProblemId,
-        expected: Expected,
+        expected: VersionPrecondition,
     ) -> Result<(), ProblemError> {
-        match (expected, self.problems.library.in_use(id)) {
-            (Expected::Anything, _)
-            | (Expected::Existing, Some(_))
-            | (Expected::AbsentOr(_), None) => Ok(()),
-            (Expected::Version(hash) | Expected::AbsentOr(hash), Some(in_use))
-                if hash == in_use =>
-            {
-                Ok(())
-            }
-            (Expected::AbsentOr(_), _) => Err(ProblemError::Outdated),
+        match (expected, self.problems.library.active_version(id)) {
+            (VersionPrecondition::Anything, _)
+            | (VersionPrecondition::Existing, Some(_))
+            | (VersionPrecondition::AbsentOr(_), None) => Ok(()),
+            (
+                VersionPrecondition::Version(hash) | VersionPrecondition::AbsentOr(hash),
+                Some(in_use),
+            ) if hash == in_use => Ok(()),
+            (VersionPrecondition::AbsentOr(_), _) => Err(ProblemError::Outdated),
             _ => Err(ProblemError::Changed),
         }
     }
 
     fn check_unchanged(&self, pending: &PendingVersion) -> Result<(), ProblemError> {
-        let in_use = self.problems.library.in_use(&pending.id);
+        let in_use = self.problems.library.active_version(&pending.id);
         if pending
             .base
             .as_ref()
@@ -303,11 +304,11 @@ impl Service {
     fn is_new_version(&self, held: &HeldVersion) -> bool {
         let id = &held.pending.id;
         let hash = held.package.hash;
-        held.bytes.is_some() && !self.problems.library.marks(|it| it.has(id, hash))
+        held.bytes.is_some() && !self.problems.library.version_marks(|it| it.has(id, hash))
     }
 
     fn is_first_of_tenant(&self, id: &ProblemId) -> bool {
-        self.owner_of(id) != OPERATOR && !self.problems.library.is_uploaded(id)
+        self.owner_of(id) != OPERATOR_TENANT && !self.problems.library.is_uploaded(id)
     }
 
     /// Returns the visibility to write. A tenant's new problem is private by default.

@@ -35,7 +35,7 @@ impl Service {
     pub(crate) async fn interrupt_deletion(&self, id: &ProblemId) -> Result<bool, Refusal> {
         retrying(|| async {
             let mut tx = self.problems.records.begin([mark_of(id)]).await?;
-            let exists = self.problems.library.in_use(id).is_some();
+            let exists = self.problems.library.active_version(id).is_some();
             if exists && self.has_deletion_mark(id)? {
                 tx.delete(&MARKS.key([id]));
             }

@@ -51,7 +51,7 @@ pub enum ProblemError {
     #[error("too many problems wait for their tests to be built; wait, or cancel some imports")]
     TooManyImports,
     #[error("the server's disk has no room for the tests of this problem")]
-    NoRoom,
+    NoSpace,
     #[error("{0}")]
     ImportCancelled(String),
     #[error("upload the problem again, because the import failed: {0}")]
@@ -76,7 +76,7 @@ impl ProblemError {
             | Self::Arriving
             | Self::TooManyImports => Code::Busy,
             Self::ImportCancelled(_) => Code::ImportCancelled,
-            Self::NoRoom | Self::ImportLost(_) => Code::ImportFailed,
+            Self::NoSpace | Self::ImportLost(_) => Code::ImportFailed,
         };
         (code.name(), code.status())
     }
@@ -114,7 +114,7 @@ impl From<UploadError> for Refusal {
             }
             UploadError::NoVersion => ProblemError::NoVersion.into(),
             UploadError::Off => Self::NoSuch("place for uploads on this server"),
-            UploadError::Disk(error) => Self::failed("store a package", &error),
+            UploadError::Disk(error) => Self::internal("store a package", &error),
         }
     }
 }
@@ -122,7 +122,7 @@ impl From<UploadError> for Refusal {
 impl From<ArchiveError> for Refusal {
     fn from(error: ArchiveError) -> Self {
         if let ArchiveError::Disk { .. } = error {
-            return Self::failed("unpack a package", &error);
+            return Self::internal("unpack a package", &error);
         }
         let code = error.code();
         let message = error.to_string();
@@ -135,7 +135,7 @@ impl From<DefinitionError> for Refusal {
         match error {
             DefinitionError::Field { .. } => Self::invalid(error.to_string()),
             DefinitionError::NoTestcase => Self::NoSuch("testcase"),
-            DefinitionError::Disk(_) => Self::failed("write a package", &error),
+            DefinitionError::Disk(_) => Self::internal("write a package", &error),
         }
     }
 }

@@ -5,7 +5,7 @@
 //!
 //! **Invariant**: a new problem does not inherit the setting of a deleted one with its name.
 
-use cluster::gateway::FAILED_TESTCASES;
+use cluster::gateway::FAILED_TESTCASE_CAPABILITY;
 use contests::{ClockState, Contest, Phase};
 use judging::ids::{ProblemId, Timestamp};
 use judging::records::{PROBLEM, RecordType};
@@ -39,7 +39,7 @@ impl Service {
             return Ok(false);
         }
         // An older gateway would leave the record when it deletes the problem.
-        if is_on && self.gateway_lacks(FAILED_TESTCASES) {
+        if is_on && self.gateway_lacks(FAILED_TESTCASE_CAPABILITY) {
             return Err(Refusal::UpgradeUnfinished(
                 "showFailedTestcase can be turned on once all gateways are upgraded".to_owned(),
             ));
@@ -62,7 +62,7 @@ impl Service {
         let id = &submission.problem;
         let now = self.now();
         let is_practice = submission.contest.is_none()
-            && !submission.is_snippet()
+            && !submission.is_standalone_run()
             && !submission.extras.samples_only
             && !submission.tenant.is_for_reruns();
         let is_offered = is_practice

@@ -4,16 +4,16 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;
 
-use actors::problems::Incoming;
-use cluster::transfer::builds::PACKAGE;
+use actors::problems::StagingDir;
+use cluster::transfer::builds::PACKAGE_DIR;
 use formats::Options;
 use formats::plan::BuildPlan;
 use judging::definitions::ProblemBody;
 use judging::ids::ProblemId;
-use judging::packages::report::Origin;
+use judging::packages::report::ImportOrigin;
 
 use super::sources::{broken, stem};
-use super::{ImportChoices, ProblemError, ReceivedArchive, Source, blocking};
+use super::{ImportChoices, ProblemError, ReceivedArchive, VersionSource, blocking};
 use crate::{Caller, Refusal, Service};
 
 /// The maximum number of problems in one archive.
@@ -23,9 +23,9 @@ const HEAD_BYTES: usize = 4096;
 
 /// What an archive contains.
 #[expect(clippy::large_enum_variant, reason = "each upload has one")]
-pub enum Contents {
+pub enum ArchiveContents {
     /// A package or a plain folder.
-    Native(Source),
+    Native(VersionSource),
     /// One or more problems of other systems.
     Foreign(Vec<ForeignProblem>),
 }
@@ -45,14 +45,14 @@ pub struct ForeignProblem {
 /// A converted problem that may still lack tests. Dropping it removes its files.
 pub struct ConvertedProblem {
     pub(super) id: ProblemId,
-    /// Has the package in [`PACKAGE`].
-    pub(super) dir: Incoming,
+    /// Has the package in [`PACKAGE_DIR`].
+    pub(super) dir: StagingDir,
     pub(super) source_format: String,
     pub(super) plan: BuildPlan,
     pub(super) settings: Box<ProblemBody>,
     pub(super) warnings: Vec<String>,
     /// `None` for a job that version 0.2.0 started.
-    pub(super) origin: Option<Origin>,
+    pub(super) origin: Option<ImportOrigin>,
 }
 
 impl ConvertedProblem {
@@ -62,7 +62,7 @@ impl ConvertedProblem {
     }
 
     pub(super) fn package(&self) -> PathBuf {
-        self.dir.path().join(PACKAGE)
+        self.dir.path().join(PACKAGE_DIR)
     }
 }
 
@@ -75,7 +75,7 @@ impl Service {
         file_name: Option<String>,
         settings: Box<ProblemBody>,
         choices: ImportChoices,
-    ) -> Result<Contents, Refusal> {
+    ) -> Result<ArchiveContents, Refusal> {
         let service = Arc::clone(self);
         let caller = caller.clone();
         blocking(move || {
@@ -91,17 +91,18 @@ impl Service {
             let name = settings.id.as_deref().or(name).map(str::to_owned);
             if found.is_empty() {
                 let name = name.ok_or_else(missing_id)?;
-                return Ok(Contents::Native(Source::Archive {
+                return Ok(ArchiveContents::Native(VersionSource::Archive {
                     archive,
                     name,
                     file_name,
                     settings,
                     choices,
-                    left_out: layout.left_out([Path::new("")]),
+                    left_out: layout.skipped_problems_warning([Path::new("")]),
                 }));
             }
             let dirs = Vec::from_iter(found.into_iter().map(|(dir, _)| dir));
-            let left_out = layout.left_out(dirs.iter().flat_map(|dir| dir.strip_prefix(&root)));
+            let left_out = layout
+                .skipped_problems_warning(dirs.iter().flat_map(|dir| dir.strip_prefix(&root)));
             let archive = Arc::new(archive);
             let problem = |(name, dir)| ForeignProblem {
                 name,
@@ -111,7 +112,7 @@ impl Service {
                 archive: Arc::clone(&archive),
                 left_out: left_out.clone(),
             };
-            Ok(Contents::Foreign(
+            Ok(ArchiveContents::Foreign(
                 named(dirs, name, &settings)?
                     .into_iter()
                     .map(problem)
@@ -169,9 +170,9 @@ impl Service {
             pass_fail: choices.pass_fail,
             ..Options::default()
         };
-        let target = self.problems.library.incoming()?;
+        let target = self.problems.library.create_staging_dir()?;
         let converted =
-            formats::convert(dir, &target.path().join(PACKAGE), &options).map_err(broken)?;
+            formats::convert(dir, &target.path().join(PACKAGE_DIR), &options).map_err(broken)?;
         choices.check(&converted.origin, dir)?;
         Ok(ConvertedProblem {
             origin: Some(converted.origin),

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use actors::judge::{lacks_templates, starter_code};
+use actors::judge::{missing_templates, starter_code};
 use judging::codes::Code;
 use judging::drafts::DraftError;
 use judging::ids::LanguageId;
@@ -17,7 +17,7 @@ impl Service {
         let catalogue = &self.problems.catalogue;
         let starters = catalogue.languages().filter_map(|language| {
             let code = starter_code(catalogue, package, language)?;
-            self.offered(&language.id)?;
+            self.offered_language(&language.id)?;
             Some((language.id.clone(), code))
         });
         starters.collect()
@@ -31,8 +31,10 @@ impl Service {
     ) -> Result<(), DraftError> {
         let catalogue = &self.problems.catalogue;
         let both = package.zip(catalogue.get(language.as_str()));
-        match both.and_then(|(package, language)| lacks_templates(catalogue, package, language)) {
-            Some(why) => Err(DraftError::new(Code::LanguageUnavailable, why).at("/language")),
+        match both.and_then(|(package, language)| missing_templates(catalogue, package, language)) {
+            Some(why) => {
+                Err(DraftError::new(Code::LanguageUnavailable, why).with_pointer("/language"))
+            }
             None => Ok(()),
         }
     }

@@ -9,7 +9,7 @@ use judging::definitions::{Definition, TestcaseContent, Visibility};
 use judging::functions::Signature;
 use judging::ids::{ContentHash, ProblemId};
 use judging::packages::{Format, ProblemPackage, Statement};
-use judging::tenants::OPERATOR;
+use judging::tenants::OPERATOR_TENANT;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
@@ -138,20 +138,21 @@ struct BrokenView {
 impl Service {
     /// Lists the problems that are visible to the caller.
     pub fn problems(&self, caller: &Caller, query: &ProblemQuery) -> Result<ProblemList, Refusal> {
-        caller.needs(Scope::Read)?;
+        caller.require_scope(Scope::Read)?;
         let search = query.search.as_deref().unwrap_or_default().to_lowercase();
         if search.len() > MAX_SEARCH_BYTES {
             return Err(Refusal::invalid(format!(
                 "search must be at most {MAX_SEARCH_BYTES} bytes"
             ))
-            .at("search"));
+            .with_field("search"));
         }
         if query
             .limit
             .is_some_and(|limit| !(1..=MAX_PAGE).contains(&limit))
         {
             return Err(
-                Refusal::invalid(format!("limit must be between 1 and {MAX_PAGE}")).at("limit"),
+                Refusal::invalid(format!("limit must be between 1 and {MAX_PAGE}"))
+                    .with_field("limit"),
             );
         }
         let page = PageQuery {
@@ -164,7 +165,7 @@ impl Service {
         let broken = self.broken_views(caller, query, unavailable)?;
         let mut found = Vec::new();
         for package in packages {
-            let id = self.id_for(caller, &package.id);
+            let id = self.shortest_problem_id(caller, &package.id);
             if after.is_none_or(|after| id > *after)
                 && query
                     .owner
@@ -224,7 +225,7 @@ impl Service {
                 return Err(why.into());
             };
             all.push(BrokenView {
-                package: self.id_for(caller, &id),
+                package: self.shortest_problem_id(caller, &id),
                 code: lost.code,
                 // The details may name secret files.
                 message: match self.manages(caller, self.owner_of(&id)) {
@@ -283,13 +284,13 @@ impl Service {
     pub(crate) fn shown_visibility(&self, id: &ProblemId) -> Visibility {
         self.decided_visibility(id)
             .unwrap_or(match self.owner_of(id) {
-                OPERATOR => Visibility::Public,
+                OPERATOR_TENANT => Visibility::Public,
                 _ => Visibility::Private,
             })
     }
 
     fn problem_view(&self, caller: &Caller, package: &ProblemPackage) -> ProblemView {
-        let id = self.id_for(caller, &package.id);
+        let id = self.shortest_problem_id(caller, &package.id);
         let owner = self.owner_of(&package.id);
         let manages = self.manages(caller, owner);
         let mut warnings = Vec::new();
@@ -346,7 +347,7 @@ pub(super) async fn read_package<T: Send + 'static>(
     read: impl FnOnce(&ProblemPackage) -> T + Send + 'static,
 ) -> Result<T, Refusal> {
     let read = supervision::blocking(move || read(&package)).await;
-    read.map_err(|error| Refusal::failed("read a package", &error))
+    read.map_err(|error| Refusal::internal("read a package", &error))
 }
 
 fn matches_search(id: &str, package: &ProblemPackage, search: &str) -> bool {

@@ -33,7 +33,7 @@ impl Service {
                 .collect();
         };
         let mut offers = Vec::new();
-        members.each(|member| {
+        members.for_each_member(|member| {
             if !member.state.serves.is_empty() {
                 offers.extend_from_slice(&member.state.memory);
             }

@@ -4,7 +4,7 @@ use std::sync::{Arc, Weak};
 
 use actors::contests::Registry;
 use actors::problems::ProblemLibrary;
-use judging::snippets::MaxLimits;
+use judging::run_spec::MaxLimits;
 use sandboxes::languages::Catalogue;
 use store::records::Records;
 
@@ -16,7 +16,7 @@ pub(crate) struct ProblemParts {
     pub(super) public_problems: bool,
     pub(super) problem_quota: u64,
     pub(super) imports: Arc<Imports>,
-    pub(super) copies: Option<cluster::gateway::Copies>,
+    pub(super) copies: Option<cluster::gateway::VersionReplicator>,
     pub(super) library: ProblemLibrary,
     pub(super) catalogue: Catalogue,
     pub(super) registry: Arc<Registry>,

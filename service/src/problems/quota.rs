@@ -5,10 +5,10 @@ use std::path::Path;
 use std::sync::Arc;
 use std::time::Duration;
 
-use actors::problems::Mark;
+use actors::problems::VersionMark;
 use judging::ids::{ContentHash, ProblemId};
 use judging::packages::{ProblemPackage, TimeLimit};
-use judging::tenants::OPERATOR;
+use judging::tenants::OPERATOR_TENANT;
 use parking_lot::Mutex;
 use tokio::sync::{OwnedMutexGuard, OwnedSemaphorePermit, Semaphore};
 
@@ -25,7 +25,7 @@ const BUILDS: usize = 2;
 /// How long a request waits for the same owner's earlier changes.
 const TURN_TIMEOUT: Duration = Duration::from_secs(25);
 /// The default time limit of compilers and validators in the package formats.
-const USUAL_PROGRAM_TIME: Duration = Duration::from_secs(60);
+const DEFAULT_PROGRAM_TIME: Duration = Duration::from_secs(60);
 
 /// The uploads in progress, and the sizes of stored versions.
 #[derive(Default)]
@@ -51,7 +51,7 @@ struct Size {
 }
 
 /// The mark tells a version from the same one after a deletion, whose files are other ones.
-type Versions = Vec<(ContentHash, Option<Mark>)>;
+type Versions = Vec<(ContentHash, Option<VersionMark>)>;
 
 impl Uploading {
     fn of(&self, tenant: &str) -> Arc<OfTenant> {
@@ -108,12 +108,12 @@ impl Service {
         package: &ProblemPackage,
         pending_bytes: u64,
     ) -> Result<u64, Refusal> {
-        if owner == OPERATOR {
+        if owner == OPERATOR_TENANT {
             return Ok(0);
         }
         self.check_time_limits(package)?;
         let library = &self.problems.library;
-        if library.marks(|it| it.has(&package.id, package.hash)) {
+        if library.version_marks(|it| it.has(&package.id, package.hash)) {
             return Ok(0);
         }
         library.share_files(&package.id, &package.root);
@@ -158,10 +158,12 @@ impl Service {
         let library = &self.problems.library;
         let tenant = self.problems.uploading.of(owner);
         let mut sizes = tenant.sizes.lock();
-        let problems: HashMap<_, Versions> = library.marks(|all| {
+        let problems: HashMap<_, Versions> = library.version_marks(|all| {
             let versions = |id| {
                 let hashes = all.versions(id).into_iter();
-                hashes.map(|hash| (hash, all.mark(id, hash))).collect()
+                hashes
+                    .map(|hash| (hash, all.last_operation(id, hash)))
+                    .collect()
             };
             all.problems_of(owner)
                 .map(|id| (id.clone(), versions(id)))
@@ -201,7 +203,7 @@ impl Service {
     /// A tenant must not be able to occupy a slot for hours with one run.
     fn check_time_limits(&self, package: &ProblemPackage) -> Result<(), ProblemError> {
         let of_runs = self.problems.ceilings.time;
-        let of_programs = of_runs.max(USUAL_PROGRAM_TIME);
+        let of_programs = of_runs.max(DEFAULT_PROGRAM_TIME);
         let given = match package.time_limit {
             TimeLimit::Given { limit, .. } => limit,
             TimeLimit::Infer(_) => Duration::ZERO,
@@ -224,12 +226,12 @@ impl Service {
                 of_programs,
             ),
         ];
-        match limits.into_iter().find(|(_, asked, most)| asked > most) {
-            Some((name, _, most)) => Err(ProblemError::Package {
+        match limits.into_iter().find(|(_, asked, max)| asked > max) {
+            Some((name, _, max)) => Err(ProblemError::Package {
                 code: "package_limits",
                 message: format!(
                     "{name} may be at most {} s; see runs.max_time",
-                    most.as_secs_f64()
+                    max.as_secs_f64()
                 ),
             }),
             None => Ok(()),

@@ -4,10 +4,10 @@ use std::collections::BTreeSet;
 use std::path::Path;
 use std::sync::Arc;
 
-use actors::judge::Environment;
-use actors::judge::tools::{self, Tools};
+use actors::judge::JudgeEnvironment;
+use actors::judge::tools::{self, JuryTools};
 use judging::packages::plain;
-use judging::packages::report::{Origin, ProblemReport, Waiver};
+use judging::packages::report::{ImportOrigin, ProblemReport, Waiver};
 
 use super::sources::broken;
 use super::{PendingVersion, ProblemError, blocking};
@@ -24,13 +24,13 @@ pub struct ImportChoices {
 
 impl ImportChoices {
     /// Refuses the problem in `dir` for findings that are not waived.
-    pub(super) fn check(&self, origin: &Origin, dir: &Path) -> Result<(), Refusal> {
+    pub(super) fn check(&self, origin: &ImportOrigin, dir: &Path) -> Result<(), Refusal> {
         let name = dir.file_name().unwrap_or_default().to_string_lossy();
         origin.check(&name, &self.waiver).map_err(broken)
     }
 
     /// Examines the package in `root`, or converts the plain folder there. Blocks.
-    pub(super) fn examine(&self, root: &Path) -> Result<Origin, Refusal> {
+    pub(super) fn examine(&self, root: &Path) -> Result<ImportOrigin, Refusal> {
         let origin = if plain::is_plain(root) {
             plain::convert(root, plain::DEFAULT_TIME_LIMIT)
         } else {
@@ -42,7 +42,7 @@ impl ImportChoices {
                 let message = message.to_owned();
                 return Err(ProblemError::Package { code, message }.into());
             }
-            Origin::of_package(&package)
+            ImportOrigin::of_package(&package)
         };
         let origin = origin.map_err(broken)?;
         self.check(&origin, root)?;
@@ -58,7 +58,7 @@ impl Service {
     /// If the work panics.
     pub async fn report_import(
         self: &Arc<Self>,
-        environment: Option<&Environment>,
+        environment: Option<&JudgeEnvironment>,
         pending: &mut PendingVersion,
         mut missing: BTreeSet<String>,
     ) -> Result<(), Refusal> {
@@ -67,7 +67,7 @@ impl Service {
             return Ok(());
         };
         let service = Arc::clone(self);
-        let here = environment.map(Tools::of);
+        let here = environment.map(JuryTools::of);
         let report = blocking(move || {
             if let Some(here) = here {
                 missing.extend(here.missing_for_package(&package));

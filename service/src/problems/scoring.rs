@@ -7,7 +7,7 @@
 use std::collections::{BTreeSet, HashMap};
 use std::time::Duration;
 
-use actors::problems::{RuleWrites, Unknown};
+use actors::problems::{RuleWrites, UnknownVersionPolicy};
 use judging::ids::ProblemId;
 
 use super::{ProblemError, blocking};
@@ -24,7 +24,7 @@ impl Service {
     /// a version, so this may wait briefly for the files of one.
     pub(crate) async fn preserve_scores(&self, problem: &ProblemId) -> Result<(), Refusal> {
         self.repeat_while_arriving(|| async {
-            let storing = self.store_rules(vec![problem.clone()], Unknown::IsGone);
+            let storing = self.store_rules(vec![problem.clone()], UnknownVersionPolicy::IsGone);
             if storing.await?.is_empty() {
                 return Err(ProblemError::Arriving.into());
             }
@@ -70,7 +70,7 @@ impl Service {
         let all = Vec::from_iter(due.iter().cloned());
         for batch in all.chunks(BATCH) {
             for problem in self
-                .store_rules(batch.to_vec(), Unknown::IsGoneIfReplaced)
+                .store_rules(batch.to_vec(), UnknownVersionPolicy::IsGoneIfReplaced)
                 .await?
             {
                 due.remove(&problem);
@@ -83,7 +83,7 @@ impl Service {
     async fn store_rules(
         &self,
         problems: Vec<ProblemId>,
-        unknown: Unknown,
+        unknown: UnknownVersionPolicy,
     ) -> Result<Vec<ProblemId>, Refusal> {
         let library = self.problems.library.clone();
         let records = self.problems.records.clone();
@@ -104,7 +104,7 @@ impl Service {
                 .records
                 .store()
                 .faults()
-                .deadly("migration.rules");
+                .crash_point("migration.rules");
         }
         Ok(complete)
     }

@@ -4,19 +4,19 @@ use std::fs::File;
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
-use actors::problems::Incoming;
-use judging::definitions::{Edit, Editor, ProblemBody, Requested, Visibility};
+use actors::problems::StagingDir;
+use judging::definitions::{Edit, Editor, ProblemBody, RequestedSettings, Visibility};
 use judging::ids::ProblemId;
-use judging::packages::report::Origin;
+use judging::packages::report::ImportOrigin;
 use judging::packages::{self, Leniency, ProblemPackage, archives, plain};
-use judging::tenants::OPERATOR;
+use judging::tenants::OPERATOR_TENANT;
 use tokio::sync::OwnedSemaphorePermit;
 
 use super::{ConvertedProblem, ImportChoices, ProblemError};
 use crate::{Caller, Refusal, Scope, Service};
 
 /// What a new version of a problem is made from.
-pub enum Source {
+pub enum VersionSource {
     /// A whole problem in JSON.
     Json(Box<ProblemBody>),
     /// An unpacked archive for the problem `name`, with settings that override those in it.
@@ -36,7 +36,7 @@ pub enum Source {
     Edit { problem: ProblemId, edit: Edit },
 }
 
-impl Source {
+impl VersionSource {
     /// Whether it is an unpacked archive that is not a plain folder. Blocks.
     pub(super) fn is_package(&self) -> bool {
         matches!(self, Self::Archive { archive, .. } if !plain::is_plain(&archive.unpacked()))
@@ -54,13 +54,13 @@ impl Source {
     }
 
     /// Returns what is compared with the new version, to warn of unintended effects.
-    pub(super) fn requested(&self) -> Option<Requested> {
+    pub(super) fn requested(&self) -> Option<RequestedSettings> {
         match self {
             Self::Edit {
                 edit: Edit::AddTestcase(body) | Edit::ReplaceTestcase(_, body),
                 ..
-            } => Some(Requested::of_testcase(body)),
-            _ => self.settings().map(Requested::of),
+            } => Some(RequestedSettings::of_testcase(body)),
+            _ => self.settings().map(RequestedSettings::of),
         }
     }
 
@@ -80,7 +80,7 @@ impl Source {
 
 /// A place on disk for an archive. Dropping it removes the archive.
 pub struct ReceivedArchive {
-    dir: Incoming,
+    dir: StagingDir,
     _permit: Option<OwnedSemaphorePermit>,
 }
 
@@ -91,16 +91,16 @@ impl ReceivedArchive {
     }
 
     /// A place for a part of another archive, which has the permit.
-    pub(super) fn inside_another(dir: Incoming) -> Self {
+    pub(super) fn inside_another(dir: StagingDir) -> Self {
         Self { dir, _permit: None }
     }
 
     /// Reads the first bytes of the upload. Blocks.
-    pub(crate) fn head(&self, most: usize) -> Result<Vec<u8>, Refusal> {
+    pub(crate) fn head(&self, max: usize) -> Result<Vec<u8>, Refusal> {
         let mut bytes = Vec::new();
         let read =
-            File::open(self.path()).and_then(|it| it.take(most as u64).read_to_end(&mut bytes));
-        read.map_err(|error| Refusal::failed("open an upload", &error))?;
+            File::open(self.path()).and_then(|it| it.take(max as u64).read_to_end(&mut bytes));
+        read.map_err(|error| Refusal::internal("open an upload", &error))?;
         Ok(bytes)
     }
 
@@ -110,7 +110,7 @@ impl ReceivedArchive {
         let dir = parent.join(id.split().map_or(id.as_str(), |(_, name)| name));
         let renamed =
             std::fs::create_dir(parent).and_then(|()| std::fs::rename(self.unpacked(), &dir));
-        renamed.map_err(|error| Refusal::failed("stage a package", &error))?;
+        renamed.map_err(|error| Refusal::internal("stage a package", &error))?;
         Ok(dir)
     }
 
@@ -121,8 +121,8 @@ impl ReceivedArchive {
 
 impl Service {
     /// Checks that the caller may create problems.
-    pub fn may_upload(&self, caller: &Caller) -> Result<(), Refusal> {
-        caller.needs(Scope::Upload)?;
+    pub fn require_uploader(&self, caller: &Caller) -> Result<(), Refusal> {
+        caller.require_scope(Scope::Upload)?;
         match self.manages(caller, caller.tenant.owner()) {
             true => Ok(()),
             false => Err(caller.may_not("upload problems: the operator's are for operators")),
@@ -131,9 +131,9 @@ impl Service {
 
     /// Returns a place for an archive that the caller is about to send.
     pub async fn receive_archive(&self, caller: &Caller) -> Result<ReceivedArchive, Refusal> {
-        self.may_upload(caller)?;
+        self.require_uploader(caller)?;
         let library = self.problems.library.clone();
-        let create = super::uploading::blocking(move || Ok(library.incoming()?));
+        let create = super::uploading::blocking(move || Ok(library.create_staging_dir()?));
         Ok(ReceivedArchive {
             _permit: Some(
                 self.problems
@@ -162,7 +162,7 @@ impl Service {
         if !self.manages(caller, owner) {
             return Err(caller.may_not("create a problem for another owner"));
         }
-        if owner != OPERATOR && !self.access().has_tenant(owner)? {
+        if owner != OPERATOR_TENANT && !self.access().has_tenant(owner)? {
             return Err(
                 ProblemError::InvalidId("the part of the id before '~' must be a tenant").into(),
             );
@@ -178,7 +178,7 @@ impl Service {
     ) -> Result<archives::Layout, Refusal> {
         let bounds = self.archive_bounds(caller);
         let file = File::open(archive.path())
-            .map_err(|error| Refusal::failed("open an upload", &error))?;
+            .map_err(|error| Refusal::internal("open an upload", &error))?;
         Ok(archives::unpack(file, &archive.unpacked(), bounds)?)
     }
 
@@ -200,12 +200,12 @@ impl Service {
     /// imported problem. Blocks.
     pub(super) fn write_version(
         &self,
-        source: Source,
+        source: VersionSource,
         current: Option<&ProblemPackage>,
         root: &Path,
-    ) -> Result<(Vec<String>, Option<Origin>), Refusal> {
+    ) -> Result<(Vec<String>, Option<ImportOrigin>), Refusal> {
         let source_name = |language: &str| self.source_name(language);
-        let failed = |error| Refusal::failed("stage a package", &error);
+        let failed = |error| Refusal::internal("stage a package", &error);
         // Editing a copy follows no link of the archive.
         let apply = |settings: Box<ProblemBody>, copy: PathBuf| -> Result<(), Refusal> {
             if !changes_files(&settings) {
@@ -222,8 +222,8 @@ impl Service {
         let mut warnings = Vec::new();
         let mut origin = None;
         match source {
-            Source::Json(body) => Editor::create(root, *body, &source_name)?,
-            Source::Edit { edit, .. } => {
+            VersionSource::Json(body) => Editor::create(root, *body, &source_name)?,
+            VersionSource::Edit { edit, .. } => {
                 let current = current.ok_or(Refusal::NoProblem)?;
                 packages::check_attachments(&current.root, &current.leniency).map_err(broken)?;
                 let members =
@@ -232,7 +232,7 @@ impl Service {
                 Editor::copy(&members, root, links).map_err(failed)?;
                 Editor::edit(root, current, &edit, &source_name)?;
             }
-            Source::Archive {
+            VersionSource::Archive {
                 archive,
                 mut settings,
                 left_out,
@@ -241,12 +241,12 @@ impl Service {
             } => {
                 warnings.extend(left_out);
                 std::fs::rename(archive.unpacked(), root).map_err(failed)?;
-                packages::check_attachments(root, &Leniency::kept()).map_err(broken)?;
+                packages::check_attachments(root, &Leniency::for_imported()).map_err(broken)?;
                 warnings.extend(default_time_limit(root, &mut settings)?);
                 origin = Some(choices.examine(root)?);
                 apply(settings, archive.unpacked())?;
             }
-            Source::Converted(problem) => {
+            VersionSource::Converted(problem) => {
                 let package = problem.package();
                 std::fs::rename(&package, root).map_err(failed)?;
                 formats::finish(root).map_err(broken)?;
@@ -255,7 +255,7 @@ impl Service {
             }
         }
         Editor::choose_libraries(root, current).map_err(failed)?;
-        warnings.extend(origin.iter().flat_map(Origin::warnings));
+        warnings.extend(origin.iter().flat_map(ImportOrigin::warnings));
         Ok((warnings, origin))
     }
 }
@@ -291,11 +291,11 @@ pub(super) fn changes_files(body: &ProblemBody) -> bool {
 }
 
 pub(super) fn broken(error: packages::PackageError) -> Refusal {
-    if store::disk_space::is_cause_of(&error) {
+    if store::disk_space::is_caused_by_full_disk(&error) {
         return Refusal::DiskFull;
     }
     let code = error.code();
-    let message = actors::in_full(&error);
+    let message = actors::format_error_chain(&error);
     ProblemError::Package { code, message }.into()
 }
 

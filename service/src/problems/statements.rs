@@ -106,7 +106,7 @@ impl Service {
         let is_staff = self.is_problem_staff(caller, &package.id);
         // Statements are rendered once for all callers, who may know the problem by other ids.
         let rendered = url_of(package.id.as_str());
-        let url = url_of(&self.id_for(caller, &package.id));
+        let url = url_of(&self.shortest_problem_id(caller, &package.id));
         let downloads = &all.downloads;
         let offered = |route: &str, (name, file): (&String, &PackageFile)| OfferedFile {
             name: name.clone(),
@@ -204,7 +204,7 @@ async fn open(media_type: &'static str, content: Content) -> Result<OpenFile, Re
         Content::File(PackageFile { path, bytes }) => {
             let failed = |error: std::io::Error| match error.kind() {
                 ErrorKind::NotFound => NO_FILE,
-                _ => Refusal::failed("open a file of a statement", &error),
+                _ => Refusal::internal("open a file of a statement", &error),
             };
             let file = tokio::fs::File::open(path).await.map_err(failed)?;
             // A file in a configured directory may have changed since its size was checked.

@@ -3,7 +3,7 @@
 
 use std::sync::Arc;
 
-use actors::judge::Environment;
+use actors::judge::JudgeEnvironment;
 use actors::judge::preflight::{self, Unjudgeable};
 use cluster::transfer::builds::{TRIAL_TIMEOUT, TrialReport};
 use judging::packages::ProblemPackage;
@@ -17,13 +17,13 @@ use crate::Service;
 /// Fails if every submission to the package would end in a judge error.
 pub async fn check(
     service: &Service,
-    environment: Option<&Environment>,
+    environment: Option<&JudgeEnvironment>,
     package: &Arc<ProblemPackage>,
 ) -> Result<Option<String>, Unjudgeable> {
     preflight::check_rules(package)?;
     let tried = tokio::time::timeout(TRIAL_TIMEOUT, async {
         match environment {
-            Some(environment) => preflight::try_out(environment, package).await,
+            Some(environment) => preflight::run_preflight(environment, package).await,
             None => try_on_judgehost(service, package).await,
         }
     });
@@ -40,11 +40,11 @@ async fn try_on_judgehost(
     service: &Service,
     package: &Arc<ProblemPackage>,
 ) -> Result<Option<String>, Unjudgeable> {
-    if !preflight::has_programs_to_try(&service.problems.library, package) {
+    if !preflight::needs_preflight(&service.problems.library, package) {
         return Ok(None);
     }
     let refused = |code, message| Err(Unjudgeable { code, message });
-    match service.build_queue().trials.try_out(package).await {
+    match service.build_queue().trials.run_trial(package).await {
         Some(TrialReport::Passed) => Ok(None),
         Some(TrialReport::Incomplete(warning)) => Ok(Some(warning)),
         Some(TrialReport::BrokenProgram(message)) => refused("package_program", message),

@@ -17,7 +17,7 @@ const BATCH: usize = 256;
 
 impl Service {
     /// Runs forever.
-    pub async fn keep_versions(&self) {
+    pub async fn maintain_versions(&self) {
         let settling = async {
             loop {
                 let changed = self.problems.library.changed();
@@ -44,27 +44,29 @@ impl Service {
     /// repaired later, because the commits count without it.
     pub(super) async fn settle_files(&self) -> bool {
         let library = self.problems.library.clone();
-        blocking(move || Ok(library.settle()?)).await.is_ok()
+        blocking(move || Ok(library.reconcile_versions()?))
+            .await
+            .is_ok()
     }
 
     async fn reconcile_versions(&self) -> Result<(), Refusal> {
         let library = &self.problems.library;
         let records = &self.problems.records;
         let now = self.now();
-        if !library.has_expired_holds(now) && library.unrecorded(1).is_empty() {
+        if !library.has_expired_holds(now) && library.unrecorded_marks(1).is_empty() {
             return Ok(());
         }
         self.access().catch_up().await?;
         library.release_expired_holds(now);
         loop {
-            let before = library.unrecorded(BATCH);
+            let before = library.unrecorded_marks(BATCH);
             let problems = BTreeSet::from_iter(before.iter().map(|it| it.problem.clone()));
             if problems.is_empty() {
                 return Ok(());
             }
             let aggregates = Vec::from_iter(problems.iter().map(Aggregate::problem));
             let mut tx = records.begin(aggregates).await?;
-            let mut entries = library.unrecorded(BATCH);
+            let mut entries = library.unrecorded_marks(BATCH);
             entries.retain(|it| problems.contains(&it.problem));
             tx.write_all(Vec::from_iter(
                 entries
@@ -72,7 +74,7 @@ impl Service {
                     .map(|it| VersionRecord::from(it).write()),
             ));
             tx.commit().await?;
-            if library.unrecorded(BATCH) == before {
+            if library.unrecorded_marks(BATCH) == before {
                 return Err(Refusal::Unconfirmed);
             }
         }

@@ -3,10 +3,10 @@
 
 use std::sync::Arc;
 
-use actors::problems::{Incoming, Staged};
+use actors::problems::{StagedPackage, StagingDir};
 use judging::definitions::{Edit, Visibility};
 use judging::ids::ProblemId;
-use judging::packages::report::{Origin, ProblemReport};
+use judging::packages::report::{ImportOrigin, ProblemReport};
 use judging::packages::{Format, ProblemPackage};
 use serde::{Deserialize, Serialize};
 use tokio::sync::{OwnedMutexGuard, OwnedSemaphorePermit};
@@ -14,7 +14,7 @@ use utoipa::ToSchema;
 
 use super::listing::title;
 use super::sources::{changes_files, stem};
-use super::{Expected, HeldVersion, ProblemError, Source};
+use super::{HeldVersion, ProblemError, VersionPrecondition, VersionSource};
 use crate::{Caller, Refusal, Scope, Service};
 
 /// The right to stage one owner's problems at this server, which bounds the work and the disk space
@@ -25,17 +25,17 @@ pub(crate) type Turn = Arc<OwnedMutexGuard<()>>;
 pub struct PendingVersion {
     pub(super) id: ProblemId,
     /// `None` if only settings outside the package change, such as the visibility.
-    pub(super) files: Option<(Incoming, Staged)>,
+    pub(super) files: Option<(StagingDir, StagedPackage)>,
     /// The version that an edit was applied to.
     pub(super) base: Option<Arc<ProblemPackage>>,
-    pub(super) expected: Expected,
+    pub(super) expected: VersionPrecondition,
     pub(super) visibility: Option<Visibility>,
     pub(super) show_failed_testcase: Option<bool>,
     /// Whether the uploader sent a package, and therefore knows its directories.
     pub(super) is_package: bool,
     pub(super) source_format: Option<String>,
     /// What the report is made from.
-    pub(super) origin: Option<Origin>,
+    pub(super) origin: Option<ImportOrigin>,
     pub(super) report: Option<Box<ProblemReport>>,
     /// What the uploader should know. The caller may add to it.
     pub warnings: Vec<String>,
@@ -89,10 +89,10 @@ impl Service {
     pub async fn stage_version(
         self: &Arc<Self>,
         caller: &Caller,
-        source: Source,
-        expected: Expected,
+        source: VersionSource,
+        expected: VersionPrecondition,
     ) -> Result<PendingVersion, Refusal> {
-        self.may_upload(caller)?;
+        self.require_uploader(caller)?;
         let service = Arc::clone(self);
         let by = caller.clone();
         let (id, source) = blocking(move || Ok((service.target(&by, &source)?, source))).await?;
@@ -111,12 +111,12 @@ impl Service {
             report: None,
             warnings: Vec::new(),
         };
-        if let Source::Edit { .. } = source {
+        if let VersionSource::Edit { .. } = source {
             let base = self.await_package(caller, &id).await?;
             pending.base = Some(base.ok_or(Refusal::NoProblem)?);
         }
         self.check_expected(&id, expected)?;
-        if matches!(&source, Source::Edit { edit: Edit::Fields(body), .. } if !changes_files(body))
+        if matches!(&source, VersionSource::Edit { edit: Edit::Fields(body), .. } if !changes_files(body))
         {
             return Ok(pending);
         }
@@ -128,12 +128,12 @@ impl Service {
         blocking(move || {
             let replacement = replacement_warning(&source, &id, current.as_deref());
             let requested = source.requested();
-            let incoming = service.problems.library.incoming()?;
+            let incoming = service.problems.library.create_staging_dir()?;
             let root = incoming.path().join(id.as_str());
             pending.is_package = source.is_package();
             (pending.warnings, pending.origin) =
                 service.write_version(source, current.as_deref(), &root)?;
-            let staged = Staged::read(&incoming, &id)?;
+            let staged = StagedPackage::read(&incoming, &id)?;
             service.check_allowance(&owner, &staged.package, 0)?;
             if let Some(requested) = requested {
                 let source_name = |language: &str| service.source_name(language);
@@ -178,20 +178,20 @@ impl Service {
     }
 
     /// Returns the problem that gets the new version. Blocks.
-    fn target(&self, caller: &Caller, source: &Source) -> Result<ProblemId, Refusal> {
+    fn target(&self, caller: &Caller, source: &VersionSource) -> Result<ProblemId, Refusal> {
         match source {
-            Source::Json(body) => {
+            VersionSource::Json(body) => {
                 let name = body
                     .id
                     .as_ref()
                     .ok_or_else(|| Refusal::invalid("id: is missing"))?;
                 self.new_problem_id(caller, name)
             }
-            Source::Archive { name, .. } => self.new_problem_id(caller, name),
-            Source::Converted(problem) => {
+            VersionSource::Archive { name, .. } => self.new_problem_id(caller, name),
+            VersionSource::Converted(problem) => {
                 self.new_problem_id(caller, &self.absolute_id(&problem.id))
             }
-            Source::Edit { problem, edit } => {
+            VersionSource::Edit { problem, edit } => {
                 let id = self.managed_id(caller, problem, Scope::Upload)?;
                 if let Edit::Fields(body) = edit
                     && body
@@ -217,11 +217,11 @@ fn full_score_warning(package: &ProblemPackage) -> Option<String> {
 
 /// Archives of different problems often have folders with the same name.
 fn replacement_warning(
-    source: &Source,
+    source: &VersionSource,
     id: &ProblemId,
     current: Option<&ProblemPackage>,
 ) -> Option<String> {
-    let Source::Archive {
+    let VersionSource::Archive {
         file_name,
         settings,
         ..
@@ -241,5 +241,5 @@ pub(crate) async fn blocking<T: Send + 'static>(
     work: impl FnOnce() -> Result<T, Refusal> + Send + 'static,
 ) -> Result<T, Refusal> {
     let done = supervision::blocking(work).await;
-    done.map_err(|error| Refusal::failed("work on a package", &error))?
+    done.map_err(|error| Refusal::internal("work on a package", &error))?
 }

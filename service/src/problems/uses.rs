@@ -4,7 +4,7 @@
 
 use std::sync::Arc;
 
-use actors::usage::{Object, Usage, Uses};
+use actors::usage::{DeletableObject, ObjectUses, UsageSnapshot};
 use contests::{Contest, Phase};
 use judging::ids::{ContentHash, ProblemId, Timestamp};
 use judging::records::Aggregate;
@@ -53,7 +53,7 @@ impl Service {
         name: &ProblemId,
     ) -> Result<ProblemUses, Refusal> {
         let id = self.managed_id(caller, name, Scope::Read)?;
-        let uses = self.uses(Object::Problem(id)).await?;
+        let uses = self.uses(DeletableObject::Problem(id)).await?;
         let now = self.now();
         let (shown, others) = split(caller, &uses, LISTED, self.now());
         let view = |contest: &Arc<Contest>| UsingContest {
@@ -72,10 +72,10 @@ impl Service {
     }
 
     /// Returns what uses an object, in all tenants.
-    pub(crate) async fn uses(&self, object: Object) -> Result<Uses, Refusal> {
+    pub(crate) async fn uses(&self, object: DeletableObject) -> Result<ObjectUses, Refusal> {
         let library = self.problems.library.clone();
         let contests = self.problems.registry.current();
-        self.blocking(move |store| Usage::read(store, contests)?.of(&library, &object))
+        self.blocking(move |store| UsageSnapshot::read(store, contests)?.of(&library, &object))
             .await
     }
 
@@ -85,19 +85,19 @@ impl Service {
         tx: &mut Transaction,
         id: &ProblemId,
         version: Option<ContentHash>,
-    ) -> Result<Uses, Refusal> {
-        for aggregate in Aggregate::uses_of(id) {
-            tx.rely_on(aggregate)?;
+    ) -> Result<ObjectUses, Refusal> {
+        for aggregate in Aggregate::problem_uses(id) {
+            tx.add_read_dependency(aggregate)?;
         }
         let object = match version {
-            Some(hash) => Object::Version(id.clone(), hash),
-            None => Object::Problem(id.clone()),
+            Some(hash) => DeletableObject::Version(id.clone(), hash),
+            None => DeletableObject::Problem(id.clone()),
         };
         self.uses(object).await
     }
 
     /// Lists the uses that prevent a deletion, as the end of a sentence.
-    pub(crate) fn describe_uses(&self, caller: &Caller, uses: &Uses) -> String {
+    pub(crate) fn describe_uses(&self, caller: &Caller, uses: &ObjectUses) -> String {
         let (shown, others) = split(caller, uses, NAMED, self.now());
         let mut parts = Vec::from_iter(shown.iter().map(|it| format!("the contest {}", it.id)));
         let seen = uses
@@ -121,7 +121,7 @@ impl Service {
 /// Returns up to `limit` contests that the caller may be told of, and the others.
 fn split(
     caller: &Caller,
-    uses: &Uses,
+    uses: &ObjectUses,
     limit: usize,
     now: Timestamp,
 ) -> (Vec<Arc<Contest>>, Vec<Arc<Contest>>) {

@@ -52,7 +52,7 @@ struct VersionView {
 impl Service {
     /// Returns the hash of the version in use, without checking who may know it.
     pub(crate) fn hash_in_use(&self, id: &ProblemId) -> Option<ContentHash> {
-        self.problems.library.in_use(id)
+        self.problems.library.active_version(id)
     }
 
     /// Lists the versions of a problem, newest first.
@@ -65,11 +65,11 @@ impl Service {
         let id = self.managed_id(caller, name, Scope::Read)?;
         let library = self.problems.library.clone();
         let configured = library.get(&id).filter(|_| library.is_configured(&id));
-        let marks = library.marks(|all| {
+        let marks = library.version_marks(|all| {
             Vec::from_iter(
                 all.versions(&id)
                     .into_iter()
-                    .map(|it| (it, all.mark(&id, it).map(|mark| mark.at))),
+                    .map(|it| (it, all.last_operation(&id, it).map(|mark| mark.at))),
             )
         });
         let pager = page.open::<(Option<ContentHash>, Option<Timestamp>)>("versions")?;
@@ -124,7 +124,7 @@ impl Service {
         let id = self.managed_id(caller, name, Scope::Upload)?;
         let name = id.name_for(self.owner_of(&id)).to_owned();
         let hash = version
-            .or(self.problems.library.in_use(&id))
+            .or(self.problems.library.active_version(&id))
             .ok_or(Refusal::NoProblem)?;
         self.await_version(&id, hash).await?;
         let permit = self
@@ -136,14 +136,14 @@ impl Service {
             let _permit = permit;
             let package = library.version(&id, hash)?.ok_or(ProblemError::NoVersion)?;
             let members = packages::members(&package.root, &package.leniency).map_err(broken)?;
-            let dir = library.incoming()?;
+            let dir = library.create_staging_dir()?;
             let pack = || {
                 let mut file = File::create_new(dir.path().join("download.zip"))?;
                 let out = judging::reserve::CheckedFile::new(file.try_clone()?, dir.path());
                 packages::pack(&members, &name, BufWriter::new(out))?;
                 file.rewind().map(|()| file)
             };
-            let file = pack().map_err(|error| Refusal::failed("pack a package", &error))?;
+            let file = pack().map_err(|error| Refusal::internal("pack a package", &error))?;
             Ok((name, file))
         })
         .await
@@ -167,8 +167,8 @@ impl Service {
                 .begin([Aggregate::problem(&id), mark_of(&id)])
                 .await?;
             let library = &self.problems.library;
-            library.in_use(&id).ok_or(Refusal::NoProblem)?;
-            let versions = library.marks(|it| it.versions(&id)).into_iter();
+            library.active_version(&id).ok_or(Refusal::NoProblem)?;
+            let versions = library.version_marks(|it| it.versions(&id)).into_iter();
             let (gone, kept): (Vec<_>, Vec<_>) =
                 versions.partition(|it| only.is_none_or(|only| only == *it));
             if gone.is_empty() {
@@ -220,7 +220,8 @@ impl Service {
         newest_first: &[ContentHash],
     ) -> Result<(), Refusal> {
         let library = &self.problems.library;
-        if library.marks(|it| it.versions(id)) == newest_first && !library.has_directory(id) {
+        if library.version_marks(|it| it.versions(id)) == newest_first && !library.has_directory(id)
+        {
             self.write_failed_testcase_setting(tx, id, false)?;
             self.end_identity(tx, id)?;
         }

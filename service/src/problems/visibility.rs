@@ -9,7 +9,7 @@ use judging::ids::{ContentHash, ContestId, ProblemId, Timestamp};
 use judging::packages::ProblemPackage;
 use judging::records::{PROBLEM, RecordType};
 use judging::submissions::Submission;
-use judging::tenants::OPERATOR;
+use judging::tenants::OPERATOR_TENANT;
 use serde::{Deserialize, Serialize};
 use store::records::Transaction;
 
@@ -36,7 +36,7 @@ impl Service {
         caller: &Caller,
         name: &ProblemId,
     ) -> Result<Arc<ProblemPackage>, Refusal> {
-        caller.needs(Scope::Read)?;
+        caller.require_scope(Scope::Read)?;
         let package = self
             .await_package(caller, &self.resolve(caller, name))
             .await?;
@@ -64,9 +64,9 @@ impl Service {
         scope: Scope,
     ) -> Result<ProblemId, Refusal> {
         if !caller.is_operator() {
-            caller.needs(Scope::Upload)?;
+            caller.require_scope(Scope::Upload)?;
         }
-        caller.needs(scope)?;
+        caller.require_scope(scope)?;
         let id = self.resolve(caller, name);
         self.version_in_use(caller, &id).ok_or(Refusal::NoProblem)?;
         if !self.manages(caller, self.owner_of(&id)) {
@@ -79,7 +79,7 @@ impl Service {
     pub(crate) fn version_in_use(&self, caller: &Caller, id: &ProblemId) -> Option<ContentHash> {
         self.problems
             .library
-            .in_use(id)
+            .active_version(id)
             .filter(|_| self.shows(caller, id))
     }
 
@@ -118,7 +118,8 @@ impl Service {
             .map_or(caller.tenant.owner(), |it| it.tenant.as_str());
         let id = self.resolve_for(tenant, name);
         let own = ProblemId::of_tenant(tenant, name.as_str());
-        let is_deleted = self.problems.library.in_use(&id).is_none() && name.split().is_none();
+        let is_deleted =
+            self.problems.library.active_version(&id).is_none() && name.split().is_none();
         if is_deleted && self.decided_visibility(&own).is_some() {
             own
         } else {
@@ -129,13 +130,13 @@ impl Service {
     /// Returns the id that means this problem to every tenant.
     pub(crate) fn absolute_id(&self, id: &ProblemId) -> String {
         match self.owner_of(id) {
-            OPERATOR => format!("{OPERATOR}~{id}"),
+            OPERATOR_TENANT => format!("{OPERATOR_TENANT}~{id}"),
             _ => id.to_string(),
         }
     }
 
     /// Returns the shortest id that means this problem to the caller.
-    pub fn id_for(&self, caller: &Caller, id: &ProblemId) -> String {
+    pub fn shortest_problem_id(&self, caller: &Caller, id: &ProblemId) -> String {
         let short = ProblemId::from(id.name_for(caller.tenant.owner()));
         if self.resolve(caller, &short) == *id {
             short.0
@@ -151,7 +152,7 @@ impl Service {
         let is_configured = || problems.is_configured(id);
         id.split()
             .filter(|_| !is_configured())
-            .map_or(OPERATOR, |(owner, _)| owner)
+            .map_or(OPERATOR_TENANT, |(owner, _)| owner)
     }
 
     /// Returns the contests that restrict a problem: those that list it, if they belong to its
@@ -171,7 +172,9 @@ impl Service {
 
     pub(crate) fn restricts(&self, contest: &Contest, problem: &ProblemId) -> bool {
         contest.tenant == self.owner_of(problem)
-            || contest.listing(problem).is_some_and(|it| it.is_granted)
+            || contest
+                .problem_entry(problem)
+                .is_some_and(|it| it.is_granted)
     }
 
     /// Whether nothing can hide a listed problem from a contest while it runs.
@@ -185,7 +188,7 @@ impl Service {
 
     /// Whether the caller may change the problems of an owner, given the scope `upload`.
     pub(super) fn manages(&self, caller: &Caller, owner: &str) -> bool {
-        caller.is_operator() || (owner != OPERATOR && is_staff_of_owner(caller, owner))
+        caller.is_operator() || (owner != OPERATOR_TENANT && is_staff_of_owner(caller, owner))
     }
 
     /// Returns the visibility that was decided. Without one, a tenant's problem is private, and one
@@ -205,7 +208,8 @@ impl Service {
             .get(&VISIBILITIES.key([id]))
             .ok()
             .flatten();
-        record.and_then(|it| it.changed_for) == Some(self.problems.library.holder(id).incarnation)
+        record.and_then(|it| it.changed_for)
+            == Some(self.problems.library.holder_of_id(id).incarnation)
     }
 
     pub(super) fn write_visibility(
@@ -216,7 +220,9 @@ impl Service {
     ) {
         if let Some(visibility) = change {
             let library = &self.problems.library;
-            let changed_for = library.in_use(id).map(|_| library.holder(id).incarnation);
+            let changed_for = library
+                .active_version(id)
+                .map(|_| library.holder_of_id(id).incarnation);
             tx.set(
                 &VISIBILITIES.key([id]),
                 &ProblemRecord {
@@ -254,7 +260,7 @@ impl Service {
         let owner = self.owner_of(id);
         let now = self.now();
         let decided = self.decided_visibility(id);
-        let is_undecided = decided.is_none() && owner == OPERATOR;
+        let is_undecided = decided.is_none() && owner == OPERATOR_TENANT;
         if is_undecided && caller.is_stray() {
             return true;
         }
@@ -305,7 +311,7 @@ impl Service {
                 && self.missing_problems(contest).next().is_some()
         };
         let all = self.problems.registry.current();
-        all.is_embargoed(id, now) || all.naming(id).any(was_mistyped)
+        all.is_embargoed(id, now) || all.with_problem_name(id).any(was_mistyped)
     }
 
     /// Whether the caller may see the secrets of a problem.
@@ -343,8 +349,8 @@ impl Service {
                 .all(|it| it.phase(now) == Phase::Over)
         };
         let is_shared =
-            || self.owner_of(id) == OPERATOR && (caller.is_stray() || is_in_no_contest());
-        match submission.is_snippet()
+            || self.owner_of(id) == OPERATOR_TENANT && (caller.is_stray() || is_in_no_contest());
+        match submission.is_standalone_run()
             || is_shared()
             || self.is_staff_of_problem_in(caller, submission)
         {

@@ -109,7 +109,7 @@ impl CommitHook for WriteGuard {
         }
         if !self.expected.is_empty() {
             for aggregate in self.resource.aggregates(&self.service, &self.caller) {
-                tx.rely_on(aggregate)?;
+                tx.add_read_dependency(aggregate)?;
             }
             let matches = self.matches(Some(&*tx));
             // If the resource was deleted after the command read it, a second attempt says so.

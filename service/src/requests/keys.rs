@@ -122,7 +122,7 @@ impl IdempotencyKey {
 
     /// Makes a transaction claim the key. Fails if another request has it.
     pub(super) fn claim(&self, tx: &mut Transaction) -> Result<(), RecordError> {
-        tx.claim(aggregate_of(&self.id))?;
+        tx.add_write_dependency(aggregate_of(&self.id))?;
         if self.earlier()?.is_some() {
             return Err(RecordError::Prevented);
         }

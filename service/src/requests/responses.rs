@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use judging::codes::Code;
 use judging::records::{REQUEST, RecordType, TypedKey};
-use judging::tenants::OPERATOR;
+use judging::tenants::OPERATOR_TENANT;
 use serde::{Deserialize, Serialize};
 use store::records::{RecordError, ScanOrder, Transaction};
 use tokio::time::Instant;
@@ -121,7 +121,7 @@ impl IdempotencyKey {
     fn seal_within(&self, text: &str, max_bytes: usize) -> Option<String> {
         let quota = &self.requests.quota;
         let fits = text.len() <= max_bytes
-            && self.requests.records.store().has_room()
+            && self.requests.records.store().has_disk_space()
             && quota.take_bytes(&self.caller, self.requests.now(), text.len());
         fits.then(|| self.seal(text))?
     }
@@ -136,13 +136,13 @@ impl Requests {
     /// them, so these are all of the tenant's and the operators'. Their keys stay claimed.
     pub(crate) async fn erase_responses(&self, tenant: &str) -> Result<(), Refusal> {
         let records = &self.records;
-        for owner in [tenant, OPERATOR] {
+        for owner in [tenant, OPERATOR_TENANT] {
             let mut after: Option<String> = None;
             loop {
                 let mut deletions = Vec::new();
                 for found in records
                     .scan(
-                        &PARTS.below([&owner]),
+                        &PARTS.with_prefix([&owner]),
                         after.as_deref(),
                         ScanOrder::Ascending,
                     )

@@ -45,7 +45,7 @@ impl RequestStep {
             return Ok(Self::default());
         };
         let id = blake3::hash(format!("{key} {name}").as_bytes()).to_string();
-        tx.claim(aggregate_of(&id))?;
+        tx.add_write_dependency(aggregate_of(&id))?;
         let earlier = records.get(&STEPS.key([&id]))?;
         Ok(Self {
             id: Some(id),

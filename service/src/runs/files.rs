@@ -13,7 +13,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use judging::codes::Code;
 use judging::records::{Aggregate, RUN_FILE, RecordType, TypedKey};
-use judging::snippets::MOST_FILE_BYTES;
+use judging::run_spec::MAX_FILE_BYTES;
 use serde::{Deserialize, Serialize};
 
 use super::Runs;
@@ -60,10 +60,10 @@ impl Runs<'_> {
         content: &[u8],
         daily_bytes: u64,
     ) -> Result<(), Refusal> {
-        caller.needs(Scope::Submit)?;
-        if content.len() as u64 > MOST_FILE_BYTES {
+        caller.require_scope(Scope::Submit)?;
+        if content.len() as u64 > MAX_FILE_BYTES {
             return Err(Refusal::invalid(format!(
-                "a file can have at most {MOST_FILE_BYTES} bytes"
+                "a file can have at most {MAX_FILE_BYTES} bytes"
             )));
         }
         let records = &self.parts.records;
@@ -87,7 +87,7 @@ impl Runs<'_> {
 
     /// Looks up a file of the caller.
     pub fn run_file(&self, caller: &Caller, id: &str) -> Result<Option<RunFile>, Refusal> {
-        caller.needs(Scope::Submit)?;
+        caller.require_scope(Scope::Submit)?;
         Ok(self.parts.records.get(&key_of(caller, id))?)
     }
 
@@ -106,7 +106,7 @@ impl Runs<'_> {
     }
 
     /// Counts an upload.
-    async fn charge(&self, caller: &Caller, file: &RunFile, most: u64) -> Result<(), Refusal> {
+    async fn charge(&self, caller: &Caller, file: &RunFile, max: u64) -> Result<(), Refusal> {
         let group = if is_user(caller) { "users" } else { "services" };
         let key = UPLOADED_BYTES.key([&file.day, &group, &caller.tenant.as_str()]);
         // Aggregates are permanent, and a tenant may be a user. Tenants therefore share 256.
@@ -115,11 +115,11 @@ impl Runs<'_> {
         let mut tx = self.parts.records.begin([totals]).await?;
         let before: u64 = self.parts.records.get(&key)?.unwrap_or(0);
         let used = before + LEAST_CHARGE.max(file.bytes as u64);
-        if used > most {
+        if used > max {
             let until_midnight = (DAY_MS - self.service.now().0 % DAY_MS).unsigned_abs();
             return Err(Refusal::NotNow(admission::AdmissionError {
                 code: Code::QuotaDay,
-                message: format!("at most {most} bytes of files can be uploaded in a day"),
+                message: format!("at most {max} bytes of files can be uploaded in a day"),
                 retry_after: Some(Duration::from_millis(until_midnight)),
             }));
         }

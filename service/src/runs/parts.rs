@@ -2,9 +2,9 @@
 
 use std::sync::Arc;
 
-use actors::admission::Reception;
+use actors::admission::SubmissionAcceptor;
 use actors::sessions::Hub;
-use judging::snippets::MaxLimits;
+use judging::run_spec::MaxLimits;
 use sandboxes::languages::Catalogue;
 use store::Store;
 use store::records::Records;
@@ -12,7 +12,7 @@ use store::records::Records;
 use crate::Parts;
 
 pub(crate) struct RunParts {
-    pub(super) reception: Arc<Reception>,
+    pub(super) reception: Arc<SubmissionAcceptor>,
     pub(super) store: Store,
     pub(super) hub: Arc<Hub>,
     pub(super) catalogue: Catalogue,

@@ -2,14 +2,14 @@
 
 use std::time::Duration;
 
-use actors::sessions::{Content, Delivery, Topic};
+use actors::sessions::{Delivery, FrameContent, Topic};
 use futures_util::StreamExt;
 use judging::audiences::Audience;
 use judging::events::Event;
 use judging::ids::{LanguageId, SubmissionId, Timestamp};
 use judging::judgements::{CompileReport, RunReport, VerdictReport};
 use judging::records::{RecordType, WITHDRAWN};
-use judging::snippets::{Head, Snippet};
+use judging::run_spec::{RunSpec, RunSummary};
 use judging::verdicts::Verdict;
 use store::{Filter, State, SubmissionView as Stored};
 
@@ -29,14 +29,14 @@ pub struct RunState {
     pub id: SubmissionId,
     pub language: LanguageId,
     pub received_at: Timestamp,
-    pub head: Head,
+    pub head: RunSummary,
     pub status: Status,
     pub report: Option<VerdictReport>,
 }
 
 impl RunState {
     /// Returns the first failed run, or the first run if none failed.
-    pub fn deciding(&self) -> Option<&RunReport> {
+    pub fn deciding_run(&self) -> Option<&RunReport> {
         let runs = &self.report.as_ref()?.runs;
         runs.iter()
             .find(|run| run.verdict != Verdict::Ac)
@@ -87,12 +87,12 @@ impl Runs<'_> {
     }
 
     /// Returns the submitted content of a run.
-    pub async fn snippet(&self, caller: &Caller, id: SubmissionId) -> Result<Snippet, Refusal> {
+    pub async fn snippet(&self, caller: &Caller, id: SubmissionId) -> Result<RunSpec, Refusal> {
         self.find_run(caller, id)?;
         let read = self.service.blocking(move |store| {
             Ok(store
                 .submission(id)?
-                .and_then(|it| Snippet::unpack(&it.files)))
+                .and_then(|it| RunSpec::unpack(&it.files)))
         });
         read.await?.ok_or(NO_RUN)
     }
@@ -103,9 +103,9 @@ impl Runs<'_> {
         caller: &Caller,
         mut look: impl FnMut(Stored),
     ) -> Result<(), Refusal> {
-        caller.needs(Scope::Read)?;
+        caller.require_scope(Scope::Read)?;
         let mut filter = Filter {
-            snippets: Some(true),
+            standalone_runs: Some(true),
             ..Filter::default()
         };
         let mut before = None;
@@ -130,7 +130,7 @@ impl Runs<'_> {
 
     /// Hides a run from all callers. Its data is deleted when the retention period ends.
     pub async fn withdraw(&self, caller: &Caller, id: SubmissionId) -> Result<(), Refusal> {
-        caller.needs(Scope::Admin)?;
+        caller.require_scope(Scope::Admin)?;
         self.find_run(caller, id)?;
         Ok(self
             .parts
@@ -172,7 +172,7 @@ impl Runs<'_> {
                 return self.with_report(found, audience).await;
             }
             while let Delivery::Frame(frame) = inbox.next().await.ok_or(Refusal::StoreAway)? {
-                if let Content::Event(one) = &frame.content
+                if let FrameContent::Event(one) = &frame.content
                     && let Event::Judged(report) = &one.event
                 {
                     return Ok(RunState::of(found, Some(report.as_ref().clone()), audience));
@@ -182,12 +182,12 @@ impl Runs<'_> {
     }
 
     fn find_run(&self, caller: &Caller, id: SubmissionId) -> Result<(Stored, Audience), Refusal> {
-        caller.needs(Scope::Read)?;
+        caller.require_scope(Scope::Read)?;
         let found = self
             .parts
             .store
-            .view(id)?
-            .filter(|it| it.submission.is_snippet());
+            .submission_view(id)?
+            .filter(|it| it.submission.is_standalone_run());
         let (found, visibility) = found
             .and_then(|it| self.service.seen(caller, it))
             .ok_or(NO_RUN)?;

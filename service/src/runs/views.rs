@@ -1,4 +1,4 @@
 //! The JSON representations of runs.
 
 pub mod run_results;
-pub mod snippets;
+pub mod standalone;

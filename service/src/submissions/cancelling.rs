@@ -14,11 +14,11 @@ use store::State;
 use super::views::shapes::SubmissionView;
 use crate::operations::audit;
 use crate::operations::audit::Subject;
-use crate::views::Seen;
+use crate::views::AudienceView;
 use crate::{Caller, Refusal, Service};
 
 /// Stops the work on a cancelled judgement, wherever it runs.
-pub type Stop = Arc<dyn Fn(JudgementId) + Send + Sync>;
+pub type CancelHook = Arc<dyn Fn(JudgementId) + Send + Sync>;
 
 impl Service {
     /// Cancels a submission unless its verdict arrives first, and returns the updated submission.
@@ -26,7 +26,7 @@ impl Service {
         &self,
         caller: &Caller,
         id: SubmissionId,
-    ) -> Result<Seen<SubmissionView>, Refusal> {
+    ) -> Result<AudienceView<SubmissionView>, Refusal> {
         let (found, visibility) = self.find(caller, id)?;
         caller.may_cancel(&found.submission, visibility)?;
         let judgement = match found.state {
@@ -81,7 +81,7 @@ impl Service {
     }
 
     async fn end(&self, caller: &Caller, submission: SubmissionId) -> Result<JudgementId, Refusal> {
-        if let Some(shortage) = self.shortage() {
+        if let Some(shortage) = self.store_shortage() {
             return Err(shortage.into());
         }
         if self.is_out_of_space() {
@@ -102,7 +102,7 @@ impl Service {
         let ended = tokio::spawn(async move { appended.await.map(|_| stop(judgement)) });
         let ended = self.unless_stalled(ended).await;
         let ended = ended.map_err(|_| Refusal::Unconfirmed)?;
-        ended.map_err(|error| Refusal::failed("cancel", &error))??;
+        ended.map_err(|error| Refusal::internal("cancel", &error))??;
         Ok(judgement)
     }
 }

@@ -42,7 +42,7 @@ impl Service {
         mut draft: Draft,
         package: Option<&ProblemPackage>,
     ) -> Result<Box<Submission>, Refusal> {
-        caller.needs(Scope::Submit)?;
+        caller.require_scope(Scope::Submit)?;
         let mut language = self.resolve_language(&draft, package)?;
         self.select_environment(caller, &draft, package, &mut language.id);
         self.check_function_language(package, &language.id)?;
@@ -53,13 +53,14 @@ impl Service {
         submission.extras.incarnations.problem = self
             .submissions
             .library
-            .holder(&submission.problem)
+            .holder_of_id(&submission.problem)
             .incarnation;
         // One that waits for a paused problem takes its version when the pause ends.
         if !self.submissions.store.must_wait(&submission) {
             submission.extras.accepted_with = package.map(|it| Box::new(it.hash));
         }
-        submission.files = validate_files(submission.files, package, self.submissions.usual)?;
+        submission.files =
+            validate_files(submission.files, package, self.submissions.default_bounds)?;
         Ok(Box::new(submission))
     }
 
@@ -75,7 +76,7 @@ impl Service {
             return 0;
         }
         let package = self.package(caller, &self.resolve(caller, &draft.body.problem));
-        source_bytes(package.as_deref(), self.submissions.usual)
+        source_bytes(package.as_deref(), self.submissions.default_bounds)
     }
 
     /// Replaces the name of a draft's problem by its id. In a contest, it is the name that the
@@ -117,7 +118,7 @@ impl Service {
         let contest = contest.filter(|_| caller.is_operator());
         if let Some(contest) = contest.filter(|contest| contest.tenant != tenant) {
             // The submission counts in that tenant's contest, so its judges must be able to see it.
-            submission.user = submission.full_user();
+            submission.user = submission.qualified_user();
             submission.tenant = TenantId::named(&contest.tenant);
         }
         // A service names its user in each request, so the caller may not know the holder.
@@ -183,10 +184,10 @@ impl Draft {
 }
 
 /// Returns the maximum total size of a submission's files.
-pub(crate) fn source_bytes(package: Option<&ProblemPackage>, usual: Bounds) -> usize {
+pub(crate) fn source_bytes(package: Option<&ProblemPackage>, default: Bounds) -> usize {
     let own = package.and_then(ProblemPackage::max_submission_bytes);
     let own = own.map_or(0, |bytes| usize::try_from(bytes).unwrap_or(usize::MAX));
-    usual.source_bytes.max(own)
+    default.source_bytes.max(own)
 }
 
 /// Validates the files and returns them as they will be stored. The package's size limit applies if
@@ -195,11 +196,11 @@ pub(crate) fn source_bytes(package: Option<&ProblemPackage>, usual: Bounds) -> u
 fn validate_files(
     files: Vec<SourceFile>,
     package: Option<&ProblemPackage>,
-    usual: Bounds,
+    default: Bounds,
 ) -> Result<Vec<SourceFile>, drafts::DraftError> {
     let bounds = Bounds {
-        source_bytes: source_bytes(package, usual),
-        ..usual
+        source_bytes: source_bytes(package, default),
+        ..default
     };
     let answered = package.filter(|package| package.kind.submit_answer);
     if let (Some(package), [file]) = (answered, &files[..])
@@ -207,7 +208,7 @@ fn validate_files(
     {
         let unpacked = answers::unpack(package, &file.content, bounds.source_bytes as u64);
         let unpacked =
-            unpacked.map_err(|sentence| drafts::DraftError::new(Code::InvalidSource, sentence))?;
+            unpacked.map_err(|message| drafts::DraftError::new(Code::InvalidSource, message))?;
         if unpacked.len() > bounds.files {
             return Ok(files);
         }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use actors::judge::ANSWERS;
+use actors::judge::ANSWERS_LANGUAGE;
 use actors::pool::{PoolHandle, Pools, Routing};
 use actors::toolchains::ToolchainState;
 use cluster::gateway::{ClusterLanguages, Members, ToolchainMismatch};
@@ -29,7 +29,7 @@ pub(crate) struct ResolvedLanguage {
 }
 
 /// An available language.
-pub struct Offered {
+pub struct OfferedLanguage {
     pub language: Arc<sandboxes::languages::Language>,
     /// The toolchain version, such as `3.11.2`. It is unknown before the self-test.
     pub version: Option<String>,
@@ -59,16 +59,17 @@ impl Service {
             routing,
             ..
         } = &*self.submissions.availability;
-        if members.is_none() && pools.as_ref()?.all().iter().all(PoolHandle::works) {
+        if members.is_none() && pools.as_ref()?.all().iter().all(PoolHandle::is_healthy) {
             return None;
         }
         let package = self.submissions.library.get(&submission.problem);
         let language = submission.language.as_str();
-        let kind = routing.wanted(&self.submissions.catalogue, submission, package.as_deref());
+        let kind =
+            routing.preferred_pool(&self.submissions.catalogue, submission, package.as_deref());
         let language = Some(language).filter(|_| package.is_none_or(|it| !it.kind.submit_answer));
         match members {
-            Some(members) => members.back_in(kind, language),
-            None => pools.as_ref()?.back_in(kind, language),
+            Some(members) => members.retry_after(kind, language),
+            None => pools.as_ref()?.retry_after(kind, language),
         }
     }
 
@@ -83,8 +84,8 @@ impl Service {
             return Ok(());
         };
         let package = self.submissions.library.get(&submission.problem);
-        let kind = pools.wanted(submission, package.as_deref());
-        match pools.serving(kind).next() {
+        let kind = pools.preferred_pool(submission, package.as_deref());
+        match pools.candidates_for(kind).next() {
             Some(_) => Ok(()),
             None => Err(unavailable(submission.language.as_str(), &kind.advice())),
         }
@@ -101,7 +102,7 @@ impl Service {
         let is_answer = match (named, package) {
             (None, package) => package.is_none_or(|package| package.kind.submit_answer),
             (Some(name), Some(package)) => {
-                package.kind.submit_answer && [ANSWER, ANSWERS].contains(&name)
+                package.kind.submit_answer && [ANSWER, ANSWERS_LANGUAGE].contains(&name)
             }
             (Some(_), None) => false,
         };
@@ -113,8 +114,8 @@ impl Service {
             });
         }
         let Some(name) = named else {
-            let sentence = "language is missing; see /api/v1/languages";
-            return Err(DraftError::new(Code::InvalidRequest, sentence).at("/language"));
+            let message = "language is missing; see /api/v1/languages";
+            return Err(DraftError::new(Code::InvalidRequest, message).with_pointer("/language"));
         };
         self.named(name, false)
     }
@@ -131,7 +132,7 @@ impl Service {
             let found = self
                 .submissions
                 .catalogue
-                .environment_among(allowed, language.as_str());
+                .selected_environment(allowed, language.as_str());
             found.map(|it| LanguageId(it.id.clone()))
         };
         let of_contest = || {
@@ -158,7 +159,7 @@ impl Service {
     }
 
     /// Returns a language if it is available or still being tested.
-    pub fn offered(&self, name: &str) -> Option<Offered> {
+    pub fn offered_language(&self, name: &str) -> Option<OfferedLanguage> {
         let language = Arc::clone(self.submissions.catalogue.get(name)?);
         self.check_available(&language.id.as_str().into()).ok()?;
         let state = self
@@ -179,16 +180,16 @@ impl Service {
                 .as_ref()
                 .and_then(|it| number_in(&it.recipe.locked.as_ref()?.version)),
         };
-        Some(Offered { language, version })
+        Some(OfferedLanguage { language, version })
     }
 
     /// Returns all available languages that users can submit in.
-    pub fn all_offered(&self) -> impl Iterator<Item = Offered> {
+    pub fn offered_languages(&self) -> impl Iterator<Item = OfferedLanguage> {
         self.submissions
             .catalogue
             .languages()
             .filter(|it| !it.runs_tests())
-            .filter_map(|it| self.offered(&it.id))
+            .filter_map(|it| self.offered_language(&it.id))
     }
 
     /// Fails if a language is known to work nowhere.
@@ -224,15 +225,15 @@ impl Service {
         let language = language.filter(|language| also_internal || !language.internal);
         let language = language.ok_or_else(|| {
             let shown: String = name.chars().take(64).collect();
-            let sentence = format!("unknown language {shown:?}");
-            DraftError::new(Code::UnknownLanguage, sentence).at("/language")
+            let message = format!("unknown language {shown:?}");
+            DraftError::new(Code::UnknownLanguage, message).with_pointer("/language")
         })?;
         if language.runs_tests() && !also_internal {
-            let sentence = format!(
+            let message = format!(
                 "{} is a test framework, which only runs can use",
                 language.id
             );
-            return Err(DraftError::new(Code::UnknownLanguage, sentence).at("/language"));
+            return Err(DraftError::new(Code::UnknownLanguage, message).with_pointer("/language"));
         }
         Ok(ResolvedLanguage {
             id: LanguageId(language.id.clone()),
@@ -258,7 +259,7 @@ pub struct LanguageAvailability {
 impl LanguageAvailability {
     fn announced_version(&self, id: &str) -> Option<String> {
         let table = self.languages.as_ref()?.table();
-        number_in(table.offered().get(id)?.version.as_ref()?)
+        number_in(table.offered_toolchains().get(id)?.version.as_ref()?)
     }
 
     /// Rejects a language that no judgehost has or recently had. While a self-test is running or no
@@ -269,12 +270,15 @@ impl LanguageAvailability {
     pub fn check(&self, language: &LanguageId) -> Result<(), DraftError> {
         let here = match &self.pools {
             None => None,
-            Some(pools) => match pools.unavailable(language.as_str()) {
+            Some(pools) => match pools.unavailable_reason(language.as_str()) {
                 None => return Ok(()),
                 reason => reason,
             },
         };
-        let elsewhere = self.languages.as_ref().map(|it| it.table().lacks(language));
+        let elsewhere = self
+            .languages
+            .as_ref()
+            .map(|it| it.table().is_unavailable(language));
         let reason = match (here, elsewhere) {
             (_, Some(false)) | (None, None) => return Ok(()),
             (Some(reason), _) => reason,
@@ -286,7 +290,7 @@ impl LanguageAvailability {
 
 /// Returns the error for a language that has turned out not to work. Commands test a language only
 /// when they first judge in it.
-pub fn off_here(pools: &Pools, language: &str) -> Option<crate::Refusal> {
+pub fn language_disabled_error(pools: &Pools, language: &str) -> Option<crate::Refusal> {
     let ToolchainState::Off { reason } = pools.language(language)? else {
         return None;
     };
@@ -294,6 +298,6 @@ pub fn off_here(pools: &Pools, language: &str) -> Option<crate::Refusal> {
 }
 
 fn unavailable(language: &str, reason: &str) -> DraftError {
-    let sentence = format!("{language} cannot be judged here: {reason}");
-    DraftError::new(Code::LanguageUnavailable, sentence)
+    let message = format!("{language} cannot be judged here: {reason}");
+    DraftError::new(Code::LanguageUnavailable, message)
 }

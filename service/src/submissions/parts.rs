@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use actors::admission::Reception;
+use actors::admission::SubmissionAcceptor;
 use actors::contests::Registry;
 use actors::problems::ProblemLibrary;
 use actors::sessions::Hub;
@@ -12,10 +12,10 @@ use store::Store;
 use store::event_log::EventLog;
 use store::records::Records;
 
-use crate::{LanguageAvailability, Parts, Stop};
+use crate::{CancelHook, LanguageAvailability, Parts};
 
 pub(crate) struct SubmissionParts {
-    pub(super) reception: Arc<Reception>,
+    pub(super) reception: Arc<SubmissionAcceptor>,
     pub(super) store: Store,
     pub(super) log: Arc<dyn EventLog>,
     pub(super) hub: Arc<Hub>,
@@ -23,8 +23,8 @@ pub(crate) struct SubmissionParts {
     pub(super) catalogue: Catalogue,
     pub(super) registry: Arc<Registry>,
     pub(super) availability: Arc<LanguageAvailability>,
-    pub(super) stop: Stop,
-    pub(super) usual: Bounds,
+    pub(super) stop: CancelHook,
+    pub(super) default_bounds: Bounds,
     pub(super) records: Records,
 }
 
@@ -40,7 +40,7 @@ impl SubmissionParts {
             registry: Arc::clone(&parts.contests),
             availability: Arc::clone(&parts.availability),
             stop: parts.stop.clone(),
-            usual: parts.usual,
+            default_bounds: parts.default_bounds,
             records: parts.records.clone(),
         }
     }

@@ -4,27 +4,27 @@
 use std::time::Duration;
 
 use actors::problems::ProblemLibrary;
-use actors::scoreboard::Outcomes;
+use actors::scoreboard::OutcomeReader;
 use contests::Feedback;
 use judging::audiences::Audience;
 use judging::events::Event;
 use judging::ids::{LanguageId, SubmissionId};
 use judging::judgements::VerdictReport;
-use judging::snippets::Snippet;
+use judging::run_spec::RunSpec;
 use judging::submissions::Submission;
 use judging::verdicts::Verdict;
-use store::{Fetch, Filter, Phase, State, Store, StoreError, SubmissionView as Stored};
+use store::{Filter, OutputFetch, Phase, State, Store, StoreError, SubmissionView as Stored};
 
 use super::views::achieved;
 use super::views::lists::{Sources, SubmissionPage, line_for, source_view};
 use super::views::shapes::{CompileView, RunView, Status, SubmissionView};
 use crate::access::rights::{Visibility, feedback};
 use crate::paging::PageQuery;
-use crate::views::{Seen, sees, times};
+use crate::views::{AudienceView, sees, times};
 use crate::{Caller, Refusal, Scope, Service};
 
 /// The default page size.
-const USUAL_PAGE: usize = 50;
+const DEFAULT_PAGE: usize = 50;
 /// The maximum page size.
 const PAGE: usize = 200;
 /// The number of rows after which a list request stops searching.
@@ -63,8 +63,8 @@ impl Service {
         &self,
         caller: &Caller,
         id: SubmissionId,
-    ) -> Result<Seen<SubmissionView>, Refusal> {
-        caller.needs(Scope::Read)?;
+    ) -> Result<AudienceView<SubmissionView>, Refusal> {
+        caller.require_scope(Scope::Read)?;
         self.view(caller, id).await
     }
 
@@ -72,13 +72,18 @@ impl Service {
         &self,
         caller: &Caller,
         id: SubmissionId,
-    ) -> Result<Seen<SubmissionView>, Refusal> {
+    ) -> Result<AudienceView<SubmissionView>, Refusal> {
         let (found, visibility) = self.find(caller, id)?;
         let mut view = self.shown(found, visibility.audience).await?;
         if view.status == Status::Queued {
-            view.queue = self.submissions.reception.gate().place(id).map(Into::into);
+            view.queue = self
+                .submissions
+                .reception
+                .gate()
+                .queue_position(id)
+                .map(Into::into);
         }
-        Ok(Seen::by(visibility.audience, view))
+        Ok(AudienceView::by(visibility.audience, view))
     }
 
     /// Builds the full view of a submission, without the program outputs that `audience` may not
@@ -102,7 +107,7 @@ impl Service {
         let contest = head.contest.as_ref().and_then(|id| self.find_contest(id));
         let feedback = feedback(audience, head, contest.as_deref());
         let has_outputs = audience == Audience::Jury
-            || head.is_snippet()
+            || head.is_standalone_run()
             || match &head.contest {
                 Some(_) => contest.is_some_and(|it| it.settings.sample_outputs),
                 // A program could print the code that the package includes with it.
@@ -116,8 +121,8 @@ impl Service {
             };
         let problems = self.submissions.library.clone();
         let fetch = match has_outputs {
-            true => Fetch::WithoutEvidence,
-            false => Fetch::Nothing,
+            true => OutputFetch::WithoutEvidence,
+            false => OutputFetch::Nothing,
         };
         let whole = move |store: &Store| whole(store, &problems, (found, preview), feedback, fetch);
         let mut view = self.blocking(whole).await?;
@@ -151,8 +156,8 @@ impl Service {
         &self,
         caller: &Caller,
         id: SubmissionId,
-    ) -> Result<Seen<Sources>, Refusal> {
-        caller.needs(Scope::Read)?;
+    ) -> Result<AudienceView<Sources>, Refusal> {
+        caller.require_scope(Scope::Read)?;
         let (_, visibility) = self.find(caller, id)?;
         if !sees(visibility.audience, "", "files") {
             return Err(caller.may_not("read the sources of others"));
@@ -162,9 +167,9 @@ impl Service {
         let files = match found
             .extras
             .snippet
-            .and_then(|_| Snippet::unpack(&found.files))
+            .and_then(|_| RunSpec::unpack(&found.files))
         {
-            Some(snippet) => snippet
+            Some(spec) => spec
                 .files
                 .into_iter()
                 .map(|file| source_view(file.path, file.content))
@@ -175,7 +180,7 @@ impl Service {
                 .map(|file| source_view(file.name, file.content))
                 .collect(),
         };
-        Ok(Seen::by(visibility.audience, Sources { files }))
+        Ok(AudienceView::by(visibility.audience, Sources { files }))
     }
 
     /// Returns one page of the submissions visible to the caller, newest first.
@@ -186,7 +191,7 @@ impl Service {
         before: Option<u64>,
         page: &PageQuery,
     ) -> Result<SubmissionPage, Refusal> {
-        caller.needs(Scope::Read)?;
+        caller.require_scope(Scope::Read)?;
         let Selection { mut filter, solved } = selection.into();
         // These use the store's indexes, and keep frozen results out of the list.
         match solved {
@@ -205,7 +210,7 @@ impl Service {
                 _ => filter.user = filter.user.or_else(|| Some(caller.user.clone())),
             }
         }
-        let limit = page.limit.unwrap_or(USUAL_PAGE);
+        let limit = page.limit.unwrap_or(DEFAULT_PAGE);
         if !(1..=PAGE).contains(&limit) {
             return Err(Refusal::invalid(format!(
                 "limit must be between 1 and {PAGE}"
@@ -228,10 +233,10 @@ impl Service {
             // Each store call scans a bounded number of rows, so an abandoned request stops costing
             // work.
             let asked = filter.clone();
-            let most = limit.max(USUAL_PAGE) + 1;
+            let max = limit.max(DEFAULT_PAGE) + 1;
             let library = self.submissions.library.clone();
             let read = move |store: &Store| {
-                let mut page = store.list(&asked, before, most)?;
+                let mut page = store.list(&asked, before, max)?;
                 page.items
                     .retain(|one| solved.is_none() || is_solved(&library, one) == solved);
                 Ok(page)
@@ -276,17 +281,19 @@ impl Service {
         let store = &self.submissions.store;
         let library = &self.submissions.library;
         let has_other_problem =
-            || library.in_use(&one.problem).is_some() && !library.is_for_current(one);
+            || library.active_version(&one.problem).is_some() && !library.is_for_current(one);
         let has_other_user = || {
             let holder = store.user_holder(&one.tenant, &one.user);
-            !holder.is_ok_and(|it| it.is_meant(one.extras.incarnations.user, one.received_at))
+            !holder.is_ok_and(|it| {
+                it.matches_incarnation(one.extras.incarnations.user, one.received_at)
+            })
         };
         filter.problem.is_some() && filter.contest.is_none() && has_other_problem()
             || filter.user.is_some() && has_other_user()
     }
 
     /// Waits briefly until this replica has reached `offset`, which another gateway reported.
-    pub async fn read_up_to(&self, offset: u64) -> Result<(), Refusal> {
+    pub async fn wait_for_offset(&self, offset: u64) -> Result<(), Refusal> {
         let mut reached = self.submissions.log.watch();
         let reached = reached.wait_for(|reached| *reached >= offset);
         match tokio::time::timeout(CATCHING_UP, reached).await {
@@ -301,14 +308,14 @@ impl Service {
         caller: &Caller,
         id: SubmissionId,
     ) -> Result<(Stored, Visibility), Refusal> {
-        let found = self.submissions.store.view(id)?;
+        let found = self.submissions.store.submission_view(id)?;
         let seen = found.and_then(|found| self.seen(caller, found));
         seen.ok_or(Refusal::NoSubmission)
     }
 
     pub(crate) fn seen(&self, caller: &Caller, mut found: Stored) -> Option<(Stored, Visibility)> {
         let visibility = self.visibility(caller, &found.submission)?;
-        if found.submission.is_snippet() && self.runs().is_withdrawn(found.submission.id) {
+        if found.submission.is_standalone_run() && self.runs().is_withdrawn(found.submission.id) {
             return None;
         }
         if visibility.frozen {
@@ -356,7 +363,7 @@ impl Service {
     ) -> Result<T, Refusal> {
         let store = self.submissions.store.clone();
         let read = supervision::blocking(move || read(&store)).await;
-        Ok(read.map_err(|error| Refusal::failed("read the store", &error))??)
+        Ok(read.map_err(|error| Refusal::internal("read the store", &error))??)
     }
 }
 
@@ -374,7 +381,7 @@ fn whole(
     problems: &ProblemLibrary,
     (found, preview): (Stored, Option<VerdictReport>),
     feedback: Feedback,
-    fetch: Fetch,
+    fetch: OutputFetch,
 ) -> Result<SubmissionView, StoreError> {
     let mut view = SubmissionView::queued(&found.submission);
     view.feedback = Some(feedback).filter(|it| *it != Feedback::Full);
@@ -383,7 +390,7 @@ fn whole(
         State::Judging { .. } => return under_way(store, view, found.submission.id, feedback),
         State::Judged(summary) => {
             (view.overridden, view.ignored) = (summary.overridden, summary.ignored);
-            let stored = || store.judgement_with(summary.judgement, fetch);
+            let stored = || store.judgement_with_outputs(summary.judgement, fetch);
             preview.map_or_else(stored, |it| Ok(Some(it)))?
         }
     };
@@ -391,14 +398,14 @@ fn whole(
         return Ok(view);
     };
     let problem = &found.submission.problem;
-    let rules = problems.rules(problem, report.score.and(report.basis()));
+    let rules = problems.rules(problem, report.score.and(report.scoring_basis()));
     view.score_estimated = rules.is_estimated;
     if !rules.is_estimated
-        && let Some(scheme) = problems.scheme(problem, &rules)
+        && let Some(scheme) = problems.scoring_scheme(problem, &rules)
     {
         let decided = view
             .overridden
-            .then(|| Outcomes::new(problems).of_stored(store, problem, &report));
+            .then(|| OutcomeReader::new(problems).of_stored(store, problem, &report));
         view.set_subtasks(&report, &scheme, decided.transpose()?.as_ref(), feedback);
     }
     let achieved = achieved::of_report(problems, &found.submission, &report);

@@ -13,10 +13,11 @@ pub(crate) fn check_samples(package: &ProblemPackage, args: Option<&str>) -> Res
         (Some(args), Some(signature)) => signature.check_arguments(args.as_bytes()),
         (Some(_), None) => Err("args is only for function problems".to_owned()),
     };
-    checked.map_err(|why| drafts::DraftError::new(Code::InvalidRequest, why).at("/args"))?;
+    checked
+        .map_err(|why| drafts::DraftError::new(Code::InvalidRequest, why).with_pointer("/args"))?;
     if package.samples().next().is_some() {
         return Ok(());
     }
     let refusal = drafts::DraftError::new(Code::InvalidRequest, "this problem has no samples");
-    Err(refusal.at("/samplesOnly").into())
+    Err(refusal.with_pointer("/samplesOnly").into())
 }

@@ -1,7 +1,7 @@
 //! Accepts drafts as submissions.
 
 use actors::admission::{self, Client, LimitStatus, Receipt};
-use actors::judge::ANSWERS;
+use actors::judge::ANSWERS_LANGUAGE;
 use judging::codes::Code;
 use judging::drafts;
 use judging::erasures::Erasure;
@@ -67,7 +67,7 @@ impl Service {
                 receipt
             }
             // A submission accepted before the contest ended can still be repeated afterwards.
-            Err(refusal) => match self.submissions.reception.earlier(&submission)? {
+            Err(refusal) => match self.submissions.reception.earlier_receipt(&submission)? {
                 Some(receipt) => receipt,
                 None => return Err(Box::pin(self.hold_if_late(caller, submission, refusal)).await),
             },
@@ -126,26 +126,29 @@ impl Service {
 
     /// Accepts a jury submission. Its files follow the rules for packages, which allow directories
     /// and any size.
-    pub async fn submit_of_jury(&self, caller: &Caller, draft: Draft) -> Result<Receipt, Refusal> {
-        caller.operates(Scope::Upload)?;
+    pub async fn submit_as_jury(&self, caller: &Caller, draft: Draft) -> Result<Receipt, Refusal> {
+        caller.require_operator(Scope::Upload)?;
         let package = self.await_package(caller, &draft.body.problem).await?;
         let mut language = self.resolve_language(&draft, package.as_deref())?;
-        if draft.body.language.as_deref() == Some(ANSWERS) {
+        if draft.body.language.as_deref() == Some(ANSWERS_LANGUAGE) {
             // This id lets the judge distinguish answers from a jury program that prints them.
-            language.id = ANSWERS.into();
+            language.id = ANSWERS_LANGUAGE.into();
         }
         let mut submission = draft.into_submission(caller, language, self.now());
         submission.extras.incarnations.problem = self
             .submissions
             .library
-            .holder(&submission.problem)
+            .holder_of_id(&submission.problem)
             .incarnation;
         submission.extras.accepted_with = package.map(|it| Box::new(it.hash));
         self.take(caller, Box::new(submission)).await
     }
 
     /// Runs several submit calls in as few commits as possible and returns their results in order.
-    pub async fn together<F: Future>(&self, each: impl IntoIterator<Item = F>) -> Vec<F::Output> {
+    pub async fn submit_batched<F: Future>(
+        &self,
+        each: impl IntoIterator<Item = F>,
+    ) -> Vec<F::Output> {
         // The first poll advances each future as far as the store writer's queue.
         let mut all = std::pin::pin!(tokio::task::unconstrained(futures_util::future::join_all(
             each
@@ -153,7 +156,7 @@ impl Service {
         match self
             .submissions
             .store
-            .together(|| futures_util::FutureExt::now_or_never(&mut all))
+            .batch_appends(|| futures_util::FutureExt::now_or_never(&mut all))
         {
             Some(refused) => refused,
             None => all.await,
@@ -161,7 +164,7 @@ impl Service {
     }
 
     /// Returns the caller's remaining allowance under each submission limit.
-    pub fn allowances(&self, caller: &Caller) -> Vec<LimitStatus> {
+    pub fn remaining_limits(&self, caller: &Caller) -> Vec<LimitStatus> {
         let gate = self.submissions.reception.gate();
         gate.limit_statuses(&caller.tenant, &caller.user, &caller.limits)
     }
@@ -172,21 +175,21 @@ impl Service {
     }
 
     /// Returns what keeps the store from writing now, apart from a full disk.
-    pub fn shortage(&self) -> Option<store::Shortage> {
+    pub fn store_shortage(&self) -> Option<store::ResourceShortage> {
         self.submissions.store.shortage()
     }
 
-    /// See [`store::Store::unless_stalled`].
+    /// See [`store::Store::await_unless_stalled`].
     pub(crate) async fn unless_stalled<T>(
         &self,
         write: impl Future<Output = T>,
-    ) -> Result<T, store::Shortage> {
-        self.submissions.store.unless_stalled(write).await
+    ) -> Result<T, store::ResourceShortage> {
+        self.submissions.store.await_unless_stalled(write).await
     }
 
     /// Whether the disk has room for more submissions.
-    pub fn has_room(&self) -> bool {
-        self.submissions.store.has_room()
+    pub fn has_disk_space(&self) -> bool {
+        self.submissions.store.has_disk_space()
     }
 
     /// Whether an id is certainly new, so that a draft with it needs disk space.
@@ -200,7 +203,7 @@ impl Service {
         submission: &Submission,
     ) -> Result<Option<Receipt>, Refusal> {
         match self.is_new(submission.id) {
-            true => Ok(self.submissions.reception.earlier(submission)?),
+            true => Ok(self.submissions.reception.earlier_receipt(submission)?),
             false => self.under_the_id_of(&Identity::of(submission)),
         }
     }
@@ -221,7 +224,7 @@ impl Service {
         }
         Ok(Some(Receipt {
             submission: id,
-            seq: store.view(id)?.map_or(0, |view| view.seq),
+            seq: store.submission_view(id)?.map_or(0, |view| view.seq),
             repeated,
         }))
     }
@@ -293,6 +296,6 @@ impl Service {
 }
 
 fn unknown_problem() -> Refusal {
-    let sentence = "there is no problem with this id; see /api/v1/problems";
-    drafts::DraftError::new(Code::UnknownProblem, sentence).into()
+    let message = "there is no problem with this id; see /api/v1/problems";
+    drafts::DraftError::new(Code::UnknownProblem, message).into()
 }

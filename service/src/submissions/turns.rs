@@ -12,8 +12,8 @@ impl Service {
         if submission.contest.is_some() {
             return;
         }
-        let team = self.access().shown_rights(caller).team.map(TeamId);
-        let is_trial = submission.is_snippet() || submission.extras.samples_only;
+        let team = self.access().rights_view(caller).team.map(TeamId);
+        let is_trial = submission.is_standalone_run() || submission.extras.samples_only;
         // Users may belong to a team without saying so, and a service may run programs for teams.
         let may_compete =
             || caller.rights.role < Role::Admin && self.has_contest_under_way(submission);

@@ -13,10 +13,10 @@ use utoipa::ToSchema;
 
 use super::views::lists::{SubmissionLine, line_for};
 use crate::paging::{PageQuery, Pager};
-use crate::views::{Seen, times};
+use crate::views::{AudienceView, times};
 use crate::{Caller, Refusal, Role, Scope, Service};
 
-const USUAL_PAGE: usize = 100;
+const DEFAULT_PAGE: usize = 100;
 /// The verdicts that are read at once, and the number of such reads for a page.
 const CHUNK: usize = 256;
 const MAX_CHUNKS: usize = 80;
@@ -42,13 +42,13 @@ pub struct VerdictEntry {
     at: String,
     #[serde(flatten)]
     #[schema(value_type = SubmissionLine)]
-    submission: Seen<SubmissionLine>,
+    submission: AudienceView<SubmissionLine>,
 }
 
 impl Service {
     /// Returns when the caller can see a verdict of a submission. A frozen one does not count.
     pub async fn await_verdict(&self, caller: &Caller, id: SubmissionId) -> Result<(), Refusal> {
-        caller.needs(Scope::Read)?;
+        caller.require_scope(Scope::Read)?;
         let (mut session, mut inbox) = self.submissions.hub.open();
         // Subscribe before reading the store, so that no verdict is missed.
         session.subscribe(Topic::Submission(id), None)?;
@@ -64,11 +64,13 @@ impl Service {
         caller: &Caller,
         page: &PageQuery,
     ) -> Result<VerdictPage, Refusal> {
-        caller.needs(Scope::Read)?;
+        caller.require_scope(Scope::Read)?;
         if caller.rights.role < Role::Service {
             return Err(caller.may_not("read the verdicts of other users"));
         }
-        let pager = page.open::<VerdictCursor>("verdicts")?.or_size(USUAL_PAGE);
+        let pager = page
+            .open::<VerdictCursor>("verdicts")?
+            .with_default_size(DEFAULT_PAGE);
         let service = Arc::clone(self);
         let caller = caller.clone();
         self.blocking(move |store| service.read_verdicts(store, &caller, &pager))
@@ -101,7 +103,7 @@ impl Service {
                     break 'page;
                 }
                 verdicts.push(entry);
-                position.pass(one);
+                position.advance_past(one);
             }
             let Some(last) = chunk.get(CHUNK - 1) else {
                 has_more = false;
@@ -110,7 +112,7 @@ impl Service {
             // The cursor passes hidden verdicts late and in whole chunks, so that it does
             // not tell when one of them was made.
             if position.seq() < read {
-                position.pass_hidden(read);
+                position.advance_past_hidden(read);
             }
             read = last.seq;
         }
@@ -136,7 +138,9 @@ impl Service {
                     .name()
                     .is_none_or(|name| caller.is_of(name))
             })
-            .filter(|it| !it.submission.is_snippet() && !it.submission.tenant.is_for_reruns());
+            .filter(|it| {
+                !it.submission.is_standalone_run() && !it.submission.tenant.is_for_reruns()
+            });
         let Some((found, visibility)) = found.and_then(|it| self.seen(caller, it)) else {
             return Ok(None);
         };

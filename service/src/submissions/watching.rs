@@ -8,7 +8,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use ::contests::scoreboards::View;
-use actors::sessions::{Content, Frame, Inbox, Interest, Session, SubscribeError, Topic};
+use actors::sessions::{Frame, FrameContent, Inbox, Session, SubscribeError, Topic, TopicFilter};
 use bytestring::ByteString;
 use judging::audiences::Audience;
 use judging::events::Event;
@@ -26,7 +26,7 @@ use crate::{Caller, Refusal, Role, Scope, Service};
 const PIECE: usize = 1000;
 
 /// The subscriptions of one caller.
-pub struct Watch {
+pub struct Subscriptions {
     service: Arc<Service>,
     caller: Caller,
     session: Session,
@@ -37,11 +37,11 @@ pub struct Watch {
 }
 
 impl Service {
-    /// Opens a watch without subscriptions. Use [`Watch::messages`] to encode the frames from its
-    /// inbox.
-    pub fn watch(self: &Arc<Self>, caller: Caller) -> (Watch, Inbox) {
+    /// Opens a watch without subscriptions. Use [`Subscriptions::encode_frame`] to encode the
+    /// frames from its inbox.
+    pub fn watch(self: &Arc<Self>, caller: Caller) -> (Subscriptions, Inbox) {
         let (session, inbox) = self.submissions.hub.open();
-        let watch = Watch {
+        let watch = Subscriptions {
             service: Arc::clone(self),
             caller,
             session,
@@ -84,7 +84,7 @@ impl Service {
     }
 }
 
-impl Watch {
+impl Subscriptions {
     pub fn caller(&self) -> &Caller {
         &self.caller
     }
@@ -99,14 +99,14 @@ impl Watch {
     /// a scoreboard starts with a snapshot unless `board` has a cursor that is still valid.
     ///
     /// Returns the submission's id if it is unknown here but may just have been accepted by another
-    /// gateway. See [`Watch::give_up`].
+    /// gateway. See [`Subscriptions::expire_if_missing`].
     pub fn subscribe(
         &mut self,
         topic: Topic,
         since: Option<u64>,
         board: &BoardOptions,
     ) -> Result<Option<SubmissionId>, Refusal> {
-        self.caller.needs(Scope::Read)?;
+        self.caller.require_scope(Scope::Read)?;
         let id = match &topic {
             Topic::Submission(id) => *id,
             Topic::Submissions(contest) | Topic::Contest(contest) => {
@@ -114,11 +114,11 @@ impl Watch {
                 // A caller who loses a team is disconnected. One without a team may still get one.
                 let interest = match self.caller.team_in(&found) {
                     Some(team) if self.caller.rights.role <= Role::Team => {
-                        Interest::Own(self.caller.user.clone(), team)
+                        TopicFilter::Own(self.caller.user.clone(), team)
                     }
-                    _ => Interest::Everything,
+                    _ => TopicFilter::Everything,
                 };
-                self.session.subscribe_to(topic, None, interest)?;
+                self.session.subscribe_filtered(topic, None, interest)?;
                 return Ok(None);
             }
             Topic::Board(contest, view) => {
@@ -126,7 +126,7 @@ impl Watch {
                 let feed = BoardFeed::new(board, &self.caller, &found, *view)?;
                 match self
                     .session
-                    .subscribe_to(topic.clone(), None, feed.interest())
+                    .subscribe_filtered(topic.clone(), None, feed.interest())
                 {
                     Err(SubscribeError::UnknownContest) => {
                         return Err(self.service.no_board(contest));
@@ -164,7 +164,7 @@ impl Watch {
     }
 
     /// Ends the subscription and returns an error if the submission has still not arrived.
-    pub fn give_up(&mut self, id: SubmissionId) -> Result<(), Refusal> {
+    pub fn expire_if_missing(&mut self, id: SubmissionId) -> Result<(), Refusal> {
         if self.followed.contains_key(&id)
             && let Err(Refusal::NoSubmission) = self.service.find(&self.caller, id)
         {
@@ -176,7 +176,7 @@ impl Watch {
 
     /// Encodes a frame for this caller. A hidden frame gives no message, and a scoreboard in pieces
     /// gives several.
-    pub fn messages(&mut self, frame: &Frame) -> Vec<ByteString> {
+    pub fn encode_frame(&mut self, frame: &Frame) -> Vec<ByteString> {
         // A new replica may read the first account, and many later events, before this
         // unauthenticated connection is closed.
         let came_when_open = self.caller.is_operator() && self.caller.tenant.name().is_none();
@@ -184,21 +184,22 @@ impl Watch {
             return Vec::new();
         }
         match &frame.content {
-            Content::Event(one) => Vec::from_iter(self.event_message(frame, one)),
-            Content::Change(found) => Vec::from_iter(self.change_message(frame, found)),
-            Content::Board(table) => self.board_messages(frame, table),
-            Content::Contest(id, notice) => self.contest_messages(id, notice),
+            FrameContent::Event(one) => Vec::from_iter(self.event_message(frame, one)),
+            FrameContent::Change(found) => Vec::from_iter(self.change_message(frame, found)),
+            FrameContent::Board(table) => self.board_messages(frame, table),
+            FrameContent::Contest(id, notice) => self.contest_messages(id, notice),
         }
     }
 
-    /// Makes [`Watch::moves`] report the queue position of a subscribed submission.
-    pub fn follow_position(&mut self, id: SubmissionId) {
+    /// Makes [`Subscriptions::queue_position_updates`] report the queue position of a subscribed
+    /// submission.
+    pub fn track_queue_position(&mut self, id: SubmissionId) {
         self.positions.insert(id, 0);
     }
 
     /// Returns a message for each submission whose queue position changed, or `None` if none is
     /// queued any more.
-    pub fn moves(&mut self) -> Option<Vec<String>> {
+    pub fn queue_position_updates(&mut self) -> Option<Vec<String>> {
         let service = &self.service;
         let mut messages = Vec::new();
         self.positions.retain(|id, last_position| {
@@ -208,7 +209,7 @@ impl Watch {
             };
             let waits = found.state == State::Queued && sees(visibility.audience, "", "queue");
             if waits
-                && let Some(place) = service.submissions.reception.gate().place(*id)
+                && let Some(place) = service.submissions.reception.gate().queue_position(*id)
                 && std::mem::replace(last_position, place.position) != place.position
             {
                 messages.push(feed::position(*id, place.into()));
@@ -219,13 +220,13 @@ impl Watch {
     }
 
     /// Returns the sequence number from which the client can resume at another gateway.
-    pub fn resumable(&self) -> u64 {
-        self.rounded(self.session.resumable())
+    pub fn resume_seq(&self) -> u64 {
+        self.visible_seq(self.session.resume_seq())
     }
 
     /// Returns a position in the log as this caller may know it. The exact one counts the testcases
     /// of other teams' submissions.
-    pub fn rounded(&self, seq: u64) -> u64 {
+    pub fn visible_seq(&self, seq: u64) -> u64 {
         match self.caller.rights.role >= Role::Judge || self.service.is_replica() {
             true => seq,
             false => block_start(seq),

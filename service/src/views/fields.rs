@@ -120,14 +120,14 @@ pub(super) const FIELDS: &[(&str, Audience)] = &[
 ];
 
 /// A view that serialises only the fields visible to its audience.
-pub struct Seen<T> {
+pub struct AudienceView<T> {
     whole: T,
     audience: Audience,
     /// The path prefix of the view's fields.
     at: &'static str,
 }
 
-impl<T> Seen<T> {
+impl<T> AudienceView<T> {
     pub(crate) fn by(audience: Audience, whole: T) -> Self {
         Self::part(audience, "", whole)
     }
@@ -142,12 +142,12 @@ impl<T> Seen<T> {
     }
 
     /// Returns the unfiltered view if the audience is the jury.
-    pub fn whole(self) -> Option<T> {
+    pub fn unfiltered(self) -> Option<T> {
         (self.audience == Jury).then_some(self.whole)
     }
 }
 
-impl<T: Serialize> Serialize for Seen<T> {
+impl<T: Serialize> Serialize for AudienceView<T> {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         if self.audience == Jury {
             return self.whole.serialize(serializer);

@@ -6,14 +6,14 @@ use std::collections::{BTreeMap, BTreeSet};
 use judging::audiences::Audience;
 use judging::events::{Event, Sequenced};
 use judging::evidence::{Evidence, Exit};
-use judging::grading::Achieved;
+use judging::grading::Achievement;
 use judging::ids::{JudgementId, SubmissionId, Timestamp};
 use judging::judgements::{Attachment, CompileReport, RunReport, VerdictReport};
 use judging::verdicts::Verdict;
 use serde_json::{Value, json};
 use utoipa::ToSchema;
 
-use super::fields::{FIELDS, Seen};
+use super::fields::{AudienceView, FIELDS};
 use crate::submissions::views::feed;
 use crate::submissions::views::feed::{Queued, Started};
 use crate::submissions::views::lists::{Sources, SubmissionLine};
@@ -124,7 +124,7 @@ fn report() -> VerdictReport {
             wall,
             cached: true,
         }),
-        ..VerdictReport::unjudged(judgement, "STAFF".to_owned(), Timestamp(0))
+        ..VerdictReport::judge_error(judgement, "STAFF".to_owned(), Timestamp(0))
     }
 }
 
@@ -136,7 +136,7 @@ fn one_submission_has_four_views() {
         "contest": "demo", "team": "otters", "priority": "high", "receivedAt": 0,
     });
     let whole = SubmissionView::queued(&serde_json::from_value(submission).unwrap());
-    let whole = whole.with_verdict(&report, &Achieved::default());
+    let whole = whole.with_verdict(&report, &Achievement::default());
     let run = Event::RunJudged {
         judgement: report.judgement,
         run: Box::new(report.runs[0].clone()),
@@ -149,12 +149,12 @@ fn one_submission_has_four_views() {
     });
     let marks = |text: String| ["PUBLIC", "OWNER", "STAFF"].map(|it| text.matches(it).count());
     let seen = Audience::ALL.map(|audience| {
-        let view = json!(Seen::by(audience, &whole));
+        let view = json!(AudienceView::by(audience, &whole));
         assert_eq!(view["verdict"], "WA");
         serde_json::from_value::<SubmissionView>(view.clone()).expect("clients read every view");
         let frames = events
             .iter()
-            .filter_map(|one| feed::event(one, audience, true, None, &Achieved::default()));
+            .filter_map(|one| feed::event(one, audience, true, None, &Achievement::default()));
         (marks(view.to_string()), marks(frames.collect()))
     });
     assert_eq!(

@@ -54,8 +54,8 @@ impl Webhooks {
         let records = &self.records;
         retrying(|| async {
             let mut tx = records.begin([webhooks_of(tenant)]).await?;
-            tx.write_all(records.deletions(&TENANT_WEBHOOKS.below([&tenant]))?);
-            tx.write_all(records.deletions(&DEAD_LETTERS.below([&tenant]))?);
+            tx.write_all(records.deletions(&TENANT_WEBHOOKS.with_prefix([&tenant]))?);
+            tx.write_all(records.deletions(&DEAD_LETTERS.with_prefix([&tenant]))?);
             Ok(tx.commit().await?)
         })
         .await
@@ -101,7 +101,7 @@ impl Webhooks {
         &self,
         tenant: &str,
         numbers: &Numbers,
-        letter: &Letter,
+        message: &Letter,
         reason: &str,
     ) -> Result<(), Refusal> {
         let known = *numbers.lock();
@@ -112,7 +112,7 @@ impl Webhooks {
         let id = *numbers.lock().insert(last + 1);
         let dead = DeadLetter {
             id,
-            letter: letter.clone(),
+            letter: message.clone(),
             reason: format!("{reason:.200}"),
             at: times::iso(self.access.now()),
         };
@@ -125,7 +125,7 @@ impl Webhooks {
     }
 
     fn dead_ids(&self, tenant: &str) -> Result<Arc<Vec<(u64, String)>>, Refusal> {
-        let prefix = DEAD_LETTERS.below([&tenant]);
+        let prefix = DEAD_LETTERS.with_prefix([&tenant]);
         Ok(self
             .dead_letter_ids
             .get(&self.records, &prefix, |dead| dead.id)?)

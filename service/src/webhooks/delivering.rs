@@ -55,7 +55,7 @@ impl Sender {
 
 pub(super) struct Delivery {
     pub(super) service: Arc<Service>,
-    pub(super) letter: Letter,
+    pub(super) message: Letter,
     pub(super) sender: Arc<Sender>,
     pub(super) endpoint: Arc<Endpoint>,
     /// Limits the concurrent requests to the receiver.
@@ -71,14 +71,14 @@ impl Delivery {
             return;
         };
         metrics::counter!("gavel_webhook_dead_letters_total").increment(1);
-        tracing::warn!(submission = %self.letter.submission, "webhook delivery failed; storing a dead letter");
+        tracing::warn!(submission = %self.message.submission, "webhook delivery failed; storing a dead letter");
         let Sender {
             tenant, numbers, ..
         } = &*self.sender;
         while Box::pin(
             self.service
                 .webhooks()
-                .keep_dead(tenant, numbers, &self.letter, &reason),
+                .keep_dead(tenant, numbers, &self.message, &reason),
         )
         .await
         .is_err()
@@ -95,12 +95,12 @@ impl Delivery {
         if let Some(before) = self.after.take() {
             drop(before.await);
         }
-        if self.letter.webhook.is_none()
+        if self.message.webhook.is_none()
             && self
                 .sender
                 .disabled
                 .lock()
-                .contains(&self.letter.submission)
+                .contains(&self.message.submission)
         {
             return Err(SendError::Disabled.to_string());
         }
@@ -114,7 +114,7 @@ impl Delivery {
         let webhooks = self.service.webhooks();
         let deadline = began + webhooks.settings.config.give_up_after.0;
         while let Ok(permits) = timeout_at(deadline, self.turn()).await {
-            let sent = Box::pin(webhooks.send(&self.service, &self.letter)).await;
+            let sent = Box::pin(webhooks.send(&self.service, &self.message)).await;
             if let Err(error) = &sent {
                 self.note_failure(error);
             }
@@ -128,7 +128,7 @@ impl Delivery {
                         submission,
                         webhook,
                         ..
-                    } = &self.letter;
+                    } = &self.message;
                     tracing::error!(%submission, webhook, %error, "an event cannot be signed");
                     reason = error.to_string();
                 }
@@ -159,7 +159,7 @@ impl Delivery {
             let own = self.receiver.acquire().await.ok();
             // Any user can add per-request webhooks, so they must not delay the tenant's own few
             // webhooks.
-            let shared = match self.letter.webhook {
+            let shared = match self.message.webhook {
                 Some(_) => None,
                 None => self.sender.under_way.acquire().await.ok(),
             };
@@ -173,9 +173,9 @@ impl Delivery {
     fn note_failure(&self, error: &SendError) {
         match error {
             SendError::Status(_, Some(pause)) => self.endpoint.pause(*pause),
-            SendError::Disabled if self.letter.webhook.is_none() => {
+            SendError::Disabled if self.message.webhook.is_none() => {
                 let mut disabled = self.sender.disabled.lock();
-                disabled.push_front(self.letter.submission);
+                disabled.push_front(self.message.submission);
                 disabled.truncate(MAX_DISABLED);
             }
             _ => {}

@@ -6,7 +6,7 @@ use std::collections::HashMap;
 use std::convert::Infallible;
 use std::sync::Arc;
 
-use cluster::consumer::{Consumer, Step};
+use cluster::consumer::{ConsumerStep, LogConsumer};
 use cluster::cursor::{Cursor, receiver_name};
 use judging::events::{Event, Sequenced};
 use judging::ids::SubmissionId;
@@ -38,7 +38,7 @@ struct Following {
     service: Arc<Service>,
     receivers: HashMap<String, Receiver>,
     senders: HashMap<String, Arc<Sender>>,
-    consumer: Consumer<(String, u64, SubmissionId)>,
+    consumer: LogConsumer<(String, u64, SubmissionId)>,
 }
 
 impl Webhooks {
@@ -52,24 +52,26 @@ impl Webhooks {
                 None => changes.changed().await.map_err(|_| Refusal::Failed)?,
             }
         };
-        let failed = |error| Refusal::failed("deliver webhooks", &error);
+        let failed = |error| Refusal::internal("deliver webhooks", &error);
         let cursor = records
             .get(&WEBHOOK_CURSOR.key([]))?
-            .unwrap_or(Cursor::at(since));
+            .unwrap_or(Cursor::starting_after(since));
         let mut following = Following {
             service: Arc::clone(service),
             receivers: HashMap::new(),
             senders: HashMap::new(),
-            consumer: Consumer::resume(records, WEBHOOK_CURSOR.key([]), cursor, BATCH)
+            consumer: LogConsumer::resume(records, WEBHOOK_CURSOR.key([]), cursor, BATCH)
                 .map_err(failed)?,
         };
         let waiting = metrics::gauge!("gavel_webhooks_waiting");
         loop {
-            waiting.set(following.consumer.deliveries() as f64);
+            waiting.set(following.consumer.deliveries_in_flight() as f64);
             match following.consumer.next().await.map_err(failed)? {
-                Step::Events(events) => events.iter().try_for_each(|it| following.handle(it))?,
-                Step::Settled(delivery) => following.settled(delivery),
-                Step::Cursor => {}
+                ConsumerStep::Events(events) => {
+                    events.iter().try_for_each(|it| following.handle(it))?
+                }
+                ConsumerStep::Settled(delivery) => following.settled(delivery),
+                ConsumerStep::Cursor => {}
             }
         }
     }
@@ -83,7 +85,7 @@ impl Following {
                 Ok(Some((found, generation))) => {
                     self.start_deliveries(one, &found.submission, Some(generation))?
                 }
-                Err(error) if !error.is_of_a_record() => return Err(error.into()),
+                Err(error) if !error.affects_only_one_record() => return Err(error.into()),
                 _ => {}
             },
             _ => {}
@@ -95,10 +97,12 @@ impl Following {
     fn subject_of(&self, event: &Event) -> Result<Option<(Stored, u32)>, StoreError> {
         let store = &self.service.webhooks().store;
         let generation = match event {
-            Event::Amended(it) => store.amended(it)?.map(|it| it.summary.judgement.generation),
+            Event::Amended(it) => store
+                .amendment_effect(it)?
+                .map(|it| it.summary.judgement.generation),
             _ => Some(1),
         };
-        Ok(store.view(event.submission())?.zip(generation))
+        Ok(store.submission_view(event.submission())?.zip(generation))
     }
 
     /// Starts the deliveries about a generation, or about the acceptance if there is none.
@@ -153,13 +157,13 @@ impl Following {
         Ok(())
     }
 
-    fn start_delivery(&mut self, tenant: &str, name: String, url: &str, seq: u64, letter: Letter) {
+    fn start_delivery(&mut self, tenant: &str, name: String, url: &str, seq: u64, message: Letter) {
         let new = || Receiver {
             under_way: Arc::new(Semaphore::new(MAX_CONCURRENT_REQUESTS)),
             newest: HashMap::new(),
         };
         let receiver = self.receivers.entry(name.clone()).or_insert_with(new);
-        let id = letter.submission;
+        let id = message.submission;
         let sender = self
             .senders
             .entry(tenant.to_owned())
@@ -169,8 +173,8 @@ impl Following {
             service: Arc::clone(&self.service),
             endpoint: sender
                 .endpoints
-                .get(letter.webhook.as_deref().unwrap_or(url)),
-            letter,
+                .get(message.webhook.as_deref().unwrap_or(url)),
+            message,
             sender: Arc::clone(sender),
             receiver: Arc::clone(&receiver.under_way),
             after: receiver.newest.insert(id, (seq, settled)).map(|it| it.1),

@@ -50,7 +50,7 @@ impl Guard {
     }
 
     fn admits(&self, host: &str, address: IpAddr) -> bool {
-        judging::networks::admits(&self.0, host, address)
+        judging::networks::is_address_allowed(&self.0, host, address)
     }
 }
 

@@ -8,7 +8,7 @@
 
 use std::time::Duration;
 
-use cluster::gateway::roster::commits_started;
+use cluster::gateway::roster::have_commits_started;
 use judging::records::Aggregate;
 use serde::{Deserialize, Serialize};
 use store::records::Records;
@@ -242,7 +242,7 @@ impl Webhooks {
         if let Some(history) = keyring.resealed(sealed) {
             // A gateway that merely starts writes no commit. If it has started before the gateway
             // with the data by mistake, that commit would conflict and be set aside.
-            if commits_started(records)? {
+            if have_commits_started(records)? {
                 tx.set(&KEY_HISTORY.key([]), &history);
             } else {
                 records.set(&KEY_HISTORY.key([]), &history).await?;

@@ -87,7 +87,7 @@ impl ConfiguredKeys {
         }
         let mut known = self.of_file.lock();
         let key = known.map_or_else(|| kept_in(&self.source.directory), Ok);
-        let key = key.map_err(|error| Refusal::failed("keep webhooks.key", &error))?;
+        let key = key.map_err(|error| Refusal::internal("keep webhooks.key", &error))?;
         Ok(Key(*known.insert(key)))
     }
 

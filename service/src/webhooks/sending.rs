@@ -7,7 +7,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use judging::audiences::Audience;
 use judging::ids::{JudgementId, SubmissionId};
-use judging::webhooks::{Form, Stage, Webhook};
+use judging::webhooks::{PayloadFormat, Stage, Webhook};
 use ring::hmac;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -20,9 +20,9 @@ use super::endpoints::requested_pause;
 use super::guard::Guarded;
 use super::{WebhookSettings, Webhooks};
 use crate::runs::views::run_results::RunArtifacts;
-use crate::runs::views::snippets::{Outputs, SnippetView};
+use crate::runs::views::standalone::{Outputs, SnippetView};
 use crate::submissions::views::shapes::SubmissionView;
-use crate::views::{Seen, times};
+use crate::views::{AudienceView, times};
 use crate::{Caller, Refusal, Role, Service};
 
 /// The maximum number of response bytes read. A connection can be reused only after its response
@@ -62,20 +62,20 @@ pub(super) enum SendError {
 }
 
 impl Webhooks {
-    pub(super) async fn send(&self, service: &Service, letter: &Letter) -> Result<(), SendError> {
-        let found = match letter.event {
-            Stage::Accepted => self.store.view(letter.submission),
+    pub(super) async fn send(&self, service: &Service, message: &Letter) -> Result<(), SendError> {
+        let found = match message.event {
+            Stage::Accepted => self.store.submission_view(message.submission),
             Stage::Finished | Stage::Rejudged => self.store.view_at(JudgementId {
-                submission: letter.submission,
-                generation: letter.generation.unwrap_or(1),
+                submission: message.submission,
+                generation: message.generation.unwrap_or(1),
             }),
         };
         let found = found.map_err(Refusal::from)?;
         let mut found = found
-            .filter(|_| !service.runs().is_withdrawn(letter.submission))
+            .filter(|_| !service.runs().is_withdrawn(message.submission))
             .ok_or(SendError::Gone)?;
         let tenant = &found.submission.tenant.owner().to_owned();
-        let webhook = match &letter.webhook {
+        let webhook = match &message.webhook {
             Some(id) if self.disabled_at(id)?.is_some() => return Err(SendError::Disabled),
             Some(id) => self
                 .registered(tenant)?
@@ -86,15 +86,15 @@ impl Webhooks {
         };
         let webhook = webhook.ok_or(SendError::Gone)?;
         let secret = self.signing_secret(tenant, &webhook)?;
-        if letter.event == Stage::Accepted {
+        if message.event == Stage::Accepted {
             found.state = State::Queued;
         }
         let body = self.body(service, found, &webhook).await?.to_string();
-        let request = request(letter, &webhook, secret, body).map_err(ureq::Error::from)?;
+        let request = request(message, &webhook, secret, body).map_err(ureq::Error::from)?;
         let agent = self.settings.agent().clone();
         let sent = supervision::blocking(move || outcome(agent.run(request)?)).await;
-        let sent = sent.map_err(|error| Refusal::failed("send a webhook", &error))?;
-        if let (Err(SendError::Disabled), Some(id)) = (&sent, &letter.webhook) {
+        let sent = sent.map_err(|error| Refusal::internal("send a webhook", &error))?;
+        if let (Err(SendError::Disabled), Some(id)) = (&sent, &message.webhook) {
             self.disable(tenant, id).await?;
         }
         sent
@@ -119,7 +119,7 @@ impl Webhooks {
         let has_key = || self.settings.keys.current().is_ok();
         Ok(match (&webhook.sealed, webhook.form) {
             (Some(sealed), _) => Some(self.unseal(sealed)?),
-            (None, Form::Judge0) if !has_key() => None,
+            (None, PayloadFormat::Judge0) if !has_key() => None,
             (None, _) => Some(self.keyring()?.of_tenant(tenant)),
         })
     }
@@ -136,13 +136,13 @@ impl Webhooks {
             ..
         } = &*self.settings;
         let audience = match webhook.form {
-            Form::Judge0 => {
+            PayloadFormat::Judge0 => {
                 return Ok(callback(
                     &service.runs().with_report(found, Audience::Owner).await?,
                 ));
             }
-            Form::Owner => Audience::Owner,
-            Form::Staff => {
+            PayloadFormat::Owner => Audience::Owner,
+            PayloadFormat::Staff => {
                 let head = &found.submission;
                 let staff =
                     Caller::new(head.tenant.clone(), head.user.clone(), Role::Service.into());
@@ -159,7 +159,7 @@ impl Webhooks {
             State::Judged(summary) => ("finished", summary.ended_at),
             _ => ("accepted", found.submission.received_at),
         };
-        let (kind, mut data) = match found.submission.is_snippet() {
+        let (kind, mut data) = match found.submission.is_standalone_run() {
             true => (
                 "run",
                 json!(SnippetView::from(
@@ -168,7 +168,10 @@ impl Webhooks {
             ),
             false => (
                 "submission",
-                json!(Seen::by(audience, service.shown(found, audience).await?)),
+                json!(AudienceView::by(
+                    audience,
+                    service.shown(found, audience).await?
+                )),
             ),
         };
         if let Some(all) = data.as_object_mut().filter(|_| !webhook.fields.is_empty()) {
@@ -214,24 +217,24 @@ fn outcome(mut response: ureq::http::Response<ureq::Body>) -> Result<(), SendErr
 }
 
 fn request(
-    letter: &Letter,
+    message: &Letter,
     webhook: &Webhook,
     secret: Option<Vec<u8>>,
     body: String,
 ) -> ureq::http::Result<ureq::http::Request<String>> {
     let id = format!(
         "{}_{:?}{}_{}",
-        letter.submission,
-        letter.event,
-        letter
+        message.submission,
+        message.event,
+        message
             .generation
             .map(|it| it.to_string())
             .unwrap_or_default(),
-        letter.webhook.as_deref().unwrap_or("request")
+        message.webhook.as_deref().unwrap_or("request")
     )
     .to_lowercase();
     let now = times::now().0 / 1000;
-    let method = if webhook.form == Form::Judge0 {
+    let method = if webhook.form == PayloadFormat::Judge0 {
         "PUT"
     } else {
         "POST"

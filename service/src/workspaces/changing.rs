@@ -37,7 +37,7 @@ impl Workspaces {
     ) -> Result<WorkspaceView, Refusal> {
         let found = self.changeable_app(caller, id)?;
         if !is_prompt(&prompt) {
-            return Err(Refusal::invalid(PROMPT_RULE).at("/prompt"));
+            return Err(Refusal::invalid(PROMPT_RULE).with_field("/prompt"));
         }
         let head = &found.head;
         let _quota = self.directory.lock_quota(&head.tenant, &head.user).await;

@@ -1,7 +1,7 @@
 //! Downloads and updates the files of a workspace.
 
 use uuid::Uuid;
-use workspaces::link::{HostOrder, Io, Refused, StreamTarget};
+use workspaces::link::{ByteStream, HostOrder, Refused, StreamTarget};
 use workspaces::state::{State, Workspace};
 
 use super::Workspaces;
@@ -11,7 +11,7 @@ use crate::{Caller, Refusal, Scope};
 
 impl Workspaces {
     /// Opens the files of a running workspace or a failed app as a gzipped tar archive.
-    pub async fn files(&self, caller: &Caller, id: Uuid) -> Result<Box<dyn Io>, Refusal> {
+    pub async fn files(&self, caller: &Caller, id: Uuid) -> Result<Box<dyn ByteStream>, Refusal> {
         let Workspace { head, status } = self.find(caller, id, Scope::Read)?;
         if !status.has_files {
             return Err(Refusal::Conflict(
@@ -51,11 +51,11 @@ impl Workspaces {
     ) -> Result<WorkspaceView, Refusal> {
         let found = self.writable(caller, id)?;
         if files.is_empty() {
-            return Err(Refusal::invalid("files must not be empty").at("/files"));
+            return Err(Refusal::invalid("files must not be empty").with_field("/files"));
         }
         check_files(&files)?;
         self.directory
-            .order(&found.head, HostOrder::WriteFiles(id, files))
+            .send_order(&found.head, HostOrder::WriteFiles(id, files))
             .await?;
         Ok(self.view(found))
     }

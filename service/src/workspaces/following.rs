@@ -7,9 +7,9 @@ use serde::Serialize;
 use serde_json::json;
 use utoipa::ToSchema;
 use uuid::Uuid;
-use workspaces::directory::News;
-use workspaces::link::{Frame, Keyboard};
-use workspaces::state::{Head, Reason, Workspace};
+use workspaces::directory::WorkspaceUpdate;
+use workspaces::link::{Frame, InputCallback};
+use workspaces::state::{Reason, Workspace, WorkspaceHead};
 
 use super::Workspaces;
 use super::views::WorkspaceView;
@@ -19,7 +19,7 @@ use crate::{Caller, Refusal, Scope};
 
 /// The format in which a subscriber receives terminal output.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Form {
+pub enum OutputFormat {
     None,
     Json,
     Binary,
@@ -30,11 +30,11 @@ pub enum WsMessage {
     Binary(Vec<u8>),
 }
 
-pub struct Following {
+pub struct WorkspaceSubscription {
     /// The messages. The stream ends after the last workspace has ended.
     pub messages: BoxStream<'static, WsMessage>,
     /// The terminal inputs. Empty for read-only callers.
-    pub keyboards: Vec<(Source, Keyboard)>,
+    pub keyboards: Vec<(Source, InputCallback)>,
 }
 
 /// Identifies a terminal.
@@ -74,7 +74,7 @@ struct MessageEncoder {
     /// The id that the client subscribed to: that of this workspace or of its race.
     followed: Uuid,
     source: Source,
-    form: Form,
+    form: OutputFormat,
     has_rung: bool,
 }
 
@@ -89,27 +89,27 @@ impl Workspaces {
         self: &Arc<Self>,
         caller: &Caller,
         id: Uuid,
-        form: Form,
-    ) -> Result<Following, Refusal> {
-        caller.needs(Scope::Read)?;
+        form: OutputFormat,
+    ) -> Result<WorkspaceSubscription, Refusal> {
+        caller.require_scope(Scope::Read)?;
         let all = Some(self.contenders(caller, id)).filter(|it| !it.is_empty());
         let mut streams = Vec::new();
         let mut keyboards = Vec::new();
         let followed = id;
         for one in all.map_or_else(|| self.find(caller, id, Scope::Read).map(|it| vec![it]), Ok)? {
-            let Head {
+            let WorkspaceHead {
                 id, job, profile, ..
             } = one.head;
             let (news, keyboard) = self
                 .directory
-                .follow(id, form != Form::None)
+                .follow(id, form != OutputFormat::None)
                 .ok_or(Refusal::NoSuch("workspace"))?;
             let source = Source {
                 workspace_id: id.to_string(),
                 job_id: job.map(String::from),
                 tool: profile,
             };
-            if form != Form::None && caller.needs(Scope::Submit).is_ok() {
+            if form != OutputFormat::None && caller.require_scope(Scope::Submit).is_ok() {
                 keyboards.push((source.clone(), keyboard));
             }
             let mut encoder = MessageEncoder {
@@ -122,8 +122,8 @@ impl Workspaces {
             };
             streams.push(news.flat_map(move |news| {
                 stream::iter(match news {
-                    News::State(it) => encoder.state(*it),
-                    News::Frame(it) => vec![encoder.frame(it)],
+                    WorkspaceUpdate::State(it) => encoder.state(*it),
+                    WorkspaceUpdate::Frame(it) => vec![encoder.frame(it)],
                 })
             }));
         }
@@ -134,7 +134,7 @@ impl Workspaces {
                 .job(&caller, id)
                 .map(|it| text_message("job_completed", 0, it))
         });
-        Ok(Following {
+        Ok(WorkspaceSubscription {
             messages: stream::select_all(streams)
                 .chain(last.flat_map(stream::iter))
                 .boxed(),
@@ -171,7 +171,7 @@ impl MessageEncoder {
     fn frame(&self, frame: Frame) -> WsMessage {
         match frame {
             Frame::Refused(why) => self.error("terminal_busy", &why),
-            Frame::Output { seq, text, screen } if self.form == Form::Binary => {
+            Frame::Output { seq, text, screen } if self.form == OutputFormat::Binary => {
                 let (cols, rows) = screen.unwrap_or_default();
                 WsMessage::Binary(
                     [

@@ -5,24 +5,24 @@ use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use actors::admission::{self, Client, Rule};
+use actors::admission::{self, Client, LimitPolicy};
 use cluster::operating::drains::DrainList;
 use cluster::rules::presence::Role as MemberRole;
 use judging::codes::Code;
 use judging::ids::{ContentHash, TenantId, UserId};
-use judging::snippets::{MOST_FILE_BYTES, check_path};
+use judging::run_spec::{MAX_FILE_BYTES, check_path};
 use uuid::Uuid;
 use workspaces::link::StartOptions;
-use workspaces::profiles::LONGEST_INSTRUCTIONS;
-use workspaces::state::{Head, contender, printable};
+use workspaces::profiles::MAX_INSTRUCTIONS_BYTES;
+use workspaces::state::{WorkspaceHead, contender_id, printable};
 
 use super::views::WorkspaceView;
-use super::{MOST_CONTENDERS, Workspaces};
+use super::{MAX_CONTENDERS, Workspaces};
 use crate::commands::retrying;
 use crate::{Caller, Refusal, Role, Scope};
 
 /// The maximum number of files in a request.
-pub const MOST_FILES: usize = 1000;
+pub const MAX_FILES: usize = 1000;
 const LONGEST_PROMPT: usize = 32 << 10;
 const LONGEST_CHECK: usize = 4 << 10;
 pub(super) const PROMPT_RULE: &str = "the prompt must be non-empty and at most 32 KiB";
@@ -35,7 +35,7 @@ pub struct WorkspaceRequest {
     /// `static-site` for another prompt or files, and otherwise `shell`.
     pub profiles: Option<Vec<String>>,
     pub is_race: bool,
-    pub wish: StartOptions,
+    pub options: StartOptions,
     pub idempotency_key: Option<String>,
 }
 
@@ -48,15 +48,20 @@ impl Workspaces {
         mut asked: WorkspaceRequest,
     ) -> Result<WorkspaceView, Refusal> {
         self.may_create(caller)?;
-        let profiles = asked.profiles.take().unwrap_or_else(|| match &asked.wish {
-            _ if asked.is_race => self.config.contenders.clone(),
-            wish if wish.prompt.is_some() && self.has_model() => vec![MODEL_PROFILE.to_owned()],
-            wish if wish.prompt.is_some() || !wish.files.is_empty() => {
-                vec!["static-site".to_owned()]
-            }
-            _ => vec!["shell".to_owned()],
-        });
-        check(&profiles, &asked.wish)?;
+        let profiles = asked
+            .profiles
+            .take()
+            .unwrap_or_else(|| match &asked.options {
+                _ if asked.is_race => self.config.contenders.clone(),
+                options if options.prompt.is_some() && self.has_model() => {
+                    vec![MODEL_PROFILE.to_owned()]
+                }
+                options if options.prompt.is_some() || !options.files.is_empty() => {
+                    vec!["static-site".to_owned()]
+                }
+                _ => vec!["shell".to_owned()],
+            });
+        check(&profiles, &asked.options)?;
         let has_token = AtomicBool::new(false);
         let id = retrying(|| self.start(caller, &profiles, &asked, &has_token)).await?;
         self.find(caller, id, Scope::Submit).map(|it| self.view(it))
@@ -81,15 +86,15 @@ impl Workspaces {
         // A commit that lost against another one is retried, and must not take a second token.
         let mut limits = caller.limits.clone();
         if has_token.load(Ordering::Relaxed) {
-            limits.bucket = Rule::Off;
+            limits.bucket = LimitPolicy::Off;
         }
         self.check_limits(caller, &limits, (&caller.tenant, &caller.user))?;
         has_token.store(true, Ordering::Relaxed);
         let id = heads[0].id;
-        let mut wish = asked.wish.clone();
-        wish.app_host = self.addresses.get().map(|it| it.host(id));
-        let started = self.directory.start(tx, heads, wish).await;
-        started.map_err(|error| Refusal::failed("start a workspace", &error))??;
+        let mut options = asked.options.clone();
+        options.app_host = self.addresses.get().map(|it| it.host(id));
+        let started = self.directory.start(tx, heads, options).await;
+        started.map_err(|error| Refusal::internal("start a workspace", &error))??;
         Ok(id)
     }
 
@@ -117,19 +122,19 @@ impl Workspaces {
         caller: &Caller,
         profiles: &[String],
         asked: &WorkspaceRequest,
-    ) -> Result<Vec<Head>, Refusal> {
-        let wish = &asked.wish;
+    ) -> Result<Vec<WorkspaceHead>, Refusal> {
+        let options = &asked.options;
         let job = asked.is_race.then(Uuid::new_v4);
         let now = self.now();
-        let title = wish
+        let title = options
             .repository
             .clone()
-            .or(wish.prompt.as_ref().map(|it| printable(it, 200)))
+            .or(options.prompt.as_ref().map(|it| printable(it, 200)))
             .unwrap_or_default();
         // Prefer the host that generated the same prompt within the last hour, because it has the
         // result.
-        let is_alike = |it: &Head| {
-            wish.prompt.is_some()
+        let is_alike = |it: &WorkspaceHead| {
+            options.prompt.is_some()
                 && it.title == title
                 && it.tenant == caller.tenant
                 && now.0 - it.created_at.0 < 3_600_000
@@ -138,20 +143,20 @@ impl Workspaces {
             .directory
             .select(|it| is_alike(&it.head).then(|| it.head.host.clone()))
             .pop();
-        let host = self
-            .directory
-            .place(profiles, preferred.as_deref(), &self.drained_hosts()?)?;
+        let host =
+            self.directory
+                .choose_host(profiles, preferred.as_deref(), &self.drained_hosts()?)?;
         let hash = || {
             ContentHash::of(
-                serde_json::json!([profiles, asked.is_race, wish])
+                serde_json::json!([profiles, asked.is_race, options])
                     .to_string()
                     .as_bytes(),
             )
             .to_string()
         };
         let request = asked.idempotency_key.clone().map(|key| (key, hash()));
-        let head = |(offer, place): (workspaces::profiles::Offer, u8)| Head {
-            id: job.map_or_else(Uuid::new_v4, |job| contender(job, place)),
+        let head = |(offer, place): (workspaces::profiles::Offer, u8)| WorkspaceHead {
+            id: job.map_or_else(Uuid::new_v4, |job| contender_id(job, place)),
             tenant: caller.tenant.clone(),
             user: caller.user.clone(),
             profile: offer.name,
@@ -168,11 +173,11 @@ impl Workspaces {
     }
 
     /// Returns the workspace created earlier with the same idempotency key.
-    fn earlier(&self, new: &Head) -> Result<Option<Uuid>, Refusal> {
+    fn earlier(&self, new: &WorkspaceHead) -> Result<Option<Uuid>, Refusal> {
         let Some((key, hash)) = &new.request else {
             return Ok(None);
         };
-        let same = |old: &Head| {
+        let same = |old: &WorkspaceHead| {
             old.request
                 .as_ref()
                 .filter(|it| (&it.0, &old.tenant, &old.user) == (key, &new.tenant, &new.user))
@@ -192,28 +197,32 @@ impl Workspaces {
     fn admit(&self, caller: &Caller, more: usize) -> Result<(), Refusal> {
         let config = &self.config;
         let directory = &self.directory;
-        let of_tenant = |it: &Head| it.tenant == caller.tenant;
-        let of_user = |it: &Head| of_tenant(it) && it.user == caller.user;
+        let of_tenant = |it: &WorkspaceHead| it.tenant == caller.tenant;
+        let of_user = |it: &WorkspaceHead| of_tenant(it) && it.user == caller.user;
         let per_user = if caller.rights.role < Role::Service {
             config.per_user
         } else {
             usize::MAX
         };
-        for (who, most, counts) in [
-            ("user", per_user, &of_user as &dyn Fn(&Head) -> bool),
+        for (who, max, counts) in [
+            (
+                "user",
+                per_user,
+                &of_user as &dyn Fn(&WorkspaceHead) -> bool,
+            ),
             ("tenant", config.per_tenant, &of_tenant),
         ] {
             let ends = directory.select(|it| {
                 (!it.status.has_ended() && counts(&it.head)).then_some(it.status.expires_at)
             });
-            if ends.len() + more > most {
+            if ends.len() + more > max {
                 let wait = ends
                     .into_iter()
                     .flatten()
                     .min()
                     .map_or(0, |it| it.0.abs_diff(self.now().0));
                 let message =
-                    format!("A {who} can have at most {most} active workspaces; end one first.");
+                    format!("A {who} can have at most {max} active workspaces; end one first.");
                 return Err(admission::AdmissionError {
                     code: Code::TooManyWorkspaces,
                     message,
@@ -238,7 +247,7 @@ impl Workspaces {
             is_owned.then(|| it.quota_uses())
         });
         let gate = self.reception.gate();
-        Ok(gate.check_other(&caller.tenant, &caller.user, limits, &earlier.concat())?)
+        Ok(gate.check_non_submission(&caller.tenant, &caller.user, limits, &earlier.concat())?)
     }
 }
 
@@ -257,58 +266,64 @@ pub(super) fn is_prompt(text: &str) -> bool {
 }
 
 /// Whether a text can be passed to a program.
-fn is_argument(text: &str, most_bytes: usize) -> bool {
-    !text.trim().is_empty() && text.len() <= most_bytes && !text.contains('\0')
+fn is_argument(text: &str, max_bytes: usize) -> bool {
+    !text.trim().is_empty() && text.len() <= max_bytes && !text.contains('\0')
 }
 
-fn check(profiles: &[String], wish: &StartOptions) -> Result<(), Refusal> {
+fn check(profiles: &[String], options: &StartOptions) -> Result<(), Refusal> {
     let rules = [
         (
-            (1..=MOST_CONTENDERS.into()).contains(&profiles.len())
+            (1..=MAX_CONTENDERS.into()).contains(&profiles.len())
                 && BTreeSet::from_iter(profiles).len() == profiles.len(),
             "a race must have 1 to 8 contenders, each with a different profile",
         ),
-        (wish.prompt.as_deref().is_none_or(is_prompt), PROMPT_RULE),
+        (options.prompt.as_deref().is_none_or(is_prompt), PROMPT_RULE),
         (
-            wish.check.iter().all(|it| is_argument(it, LONGEST_CHECK)),
+            options
+                .check
+                .iter()
+                .all(|it| is_argument(it, LONGEST_CHECK)),
             "check must be a non-empty shell command of at most 4 KiB",
         ),
         (
-            wish.instructions.keys().all(|it| profiles.contains(it)),
+            options.instructions.keys().all(|it| profiles.contains(it)),
             "instructions must name contenders of this race",
         ),
         (
-            wish.instructions
+            options
+                .instructions
                 .values()
-                .all(|it| is_argument(it, LONGEST_INSTRUCTIONS)),
+                .all(|it| is_argument(it, MAX_INSTRUCTIONS_BYTES)),
             "instructions must be non-empty texts of at most 32 KiB",
         ),
         (
-            wish.repository
+            options
+                .repository
                 .as_ref()
                 .is_none_or(|it| it.len() <= 2000 && !it.contains(char::is_control)),
             "the repository URL must be one line of at most 2000 bytes",
         ),
         (
-            wish.git_ref.as_deref().is_none_or(is_ref),
+            options.git_ref.as_deref().is_none_or(is_ref),
             "ref must be the name of a branch or tag, or a commit id, of at most 255 bytes",
         ),
     ];
     rules
         .into_iter()
         .try_for_each(|(holds, rule)| holds.then_some(()).ok_or_else(|| Refusal::invalid(rule)))?;
-    check_files(&wish.files)
+    check_files(&options.files)
 }
 
 pub(super) fn check_files(files: &[(String, String)]) -> Result<(), Refusal> {
     let bytes: usize = files.iter().map(|it| it.1.len() / 4 * 3).sum();
-    if files.len() > MOST_FILES || bytes as u64 > MOST_FILE_BYTES {
+    if files.len() > MAX_FILES || bytes as u64 > MAX_FILE_BYTES {
         return Err(
-            Refusal::invalid("a request can have at most 1000 files totalling 10 MiB").at("/files"),
+            Refusal::invalid("a request can have at most 1000 files totalling 10 MiB")
+                .with_field("/files"),
         );
     }
     if BTreeSet::from_iter(files.iter().map(|it| &it.0)).len() != files.len() {
-        return Err(Refusal::invalid("a file path is listed twice").at("/files"));
+        return Err(Refusal::invalid("a file path is listed twice").with_field("/files"));
     }
     Ok(files.iter().try_for_each(|it| check_path(&it.0))?)
 }

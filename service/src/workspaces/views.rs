@@ -3,8 +3,8 @@
 use judging::ids::Timestamp;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
-use workspaces::apps::Addresses;
-use workspaces::state::{AppChange, Check, Reason, State, Status, WARNING, Workspace};
+use workspaces::apps::AppUrlPattern;
+use workspaces::state::{AppChange, Check, Reason, State, Status, WARNING_PREFIX, Workspace};
 
 use crate::views::times;
 
@@ -114,7 +114,10 @@ pub struct JobView {
 }
 
 impl WorkspaceView {
-    pub(crate) fn of(Workspace { head, status }: Workspace, addresses: Option<&Addresses>) -> Self {
+    pub(crate) fn of(
+        Workspace { head, status }: Workspace,
+        addresses: Option<&AppUrlPattern>,
+    ) -> Self {
         Self {
             url: addresses
                 .filter(|_| head.is_app && status.state == State::Ready)
@@ -124,7 +127,7 @@ impl WorkspaceView {
             counted_seconds: head
                 .job
                 .and(status.bell)
-                .map(|it| times::millis(workspaces::race::own_time(&status, it)) / 1e3),
+                .map(|it| times::millis(workspaces::race::effective_time(&status, it)) / 1e3),
             withheld_seconds: status.withheld.map(|it| times::millis(it) / 1e3),
             throttled: status.throttled && !status.has_ended(),
             throttled_seconds: times::millis(status.throttled_for) / 1e3,
@@ -196,7 +199,11 @@ fn notices(status: &Status) -> Vec<String> {
             .filter(|it| it.0)
             .map(|it| it.1.to_owned()),
     );
-    for warning in status.logs.iter().filter_map(|it| it.strip_prefix(WARNING)) {
+    for warning in status
+        .logs
+        .iter()
+        .filter_map(|it| it.strip_prefix(WARNING_PREFIX))
+    {
         if !all.iter().any(|it| it == warning) {
             all.push(warning.to_owned());
         }
@@ -222,12 +229,12 @@ impl JobView {
             .is_some_and(|it| workspaces::race::is_walkover(&all, it));
         let results = Vec::from_iter(all.into_iter().map(|it| WorkspaceView::of(it, None)));
         let first = results.first()?.clone();
-        let usual = ["standard", "elide"];
+        let default = ["standard", "elide"];
         let [standard_result, elide_result] =
-            usual.map(|name| results.iter().find(|it| it.profile == name).cloned());
+            default.map(|name| results.iter().find(|it| it.profile == name).cloned());
         let named = results
             .iter()
-            .filter(|it| !usual.contains(&it.profile.as_str()))
+            .filter(|it| !default.contains(&it.profile.as_str()))
             .map(|it| (format!("{}Result", it.profile), serde_json::json!(it)))
             .collect();
         Some(Self {

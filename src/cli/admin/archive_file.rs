@@ -71,9 +71,9 @@ impl ArchiveFile {
 
 impl Write for ArchiveFile {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        let leaves_room =
-            |data: &PathBuf| store::disk_space::remains_after(data, bytes.len() as u64);
-        if !self.data.iter().all(leaves_room) {
+        let leaves_space =
+            |data: &PathBuf| store::disk_space::has_space_after(data, bytes.len() as u64);
+        if !self.data.iter().all(leaves_space) {
             let reason = "the disk is nearly full, and the server needs the rest of it";
             return Err(io::Error::new(io::ErrorKind::StorageFull, reason));
         }

@@ -10,7 +10,7 @@ use gavel_api::admin_socket::streaming;
 use gavel_api::admin_socket::streaming::LongRequest;
 use gavel_config::model::Config;
 use gavel_service::operations::backup;
-use gavel_service::operations::backup::{Source, Summary};
+use gavel_service::operations::backup::{BackupSource, BackupSummary};
 use indicatif::HumanBytes;
 use serde_json::json;
 
@@ -100,20 +100,21 @@ impl Backup {
         Ok(ExitCode::SUCCESS)
     }
 
-    fn write(&self, config: Config, out: &mut dyn Write) -> anyhow::Result<Summary> {
+    fn write(&self, config: Config, out: &mut dyn Write) -> anyhow::Result<BackupSummary> {
         let progress = ProgressDisplay::new();
         let data_only = self.data_only;
         let request = LongRequest::Backup { data_only };
-        match streaming::ask(&config.paths.data, request, out, &progress)? {
+        match streaming::send_request(&config.paths.data, request, out, &progress)? {
             Some(summary) => Ok(summary),
             None => {
-                let source = Source::stopped(config.paths, config.object_store.tier()?)?;
+                let source =
+                    BackupSource::of_stopped_server(config.paths, config.object_store.tier()?)?;
                 Ok(source.backup(out, data_only, &progress)?)
             }
         }
     }
 
-    fn show(&self, summary: &Summary, path: Option<&Path>) -> anyhow::Result<()> {
+    fn show(&self, summary: &BackupSummary, path: Option<&Path>) -> anyhow::Result<()> {
         for damage in &summary.damage {
             anstream::eprintln!("warning: the backup has a damaged file: {damage}");
         }

@@ -8,7 +8,7 @@ use gavel_api::admin_socket::streaming;
 use gavel_api::admin_socket::streaming::LongRequest;
 use gavel_service::access::revoked_value;
 use gavel_service::operations::backup;
-use gavel_service::operations::backup::{BackupError, Checked, Source};
+use gavel_service::operations::backup::{BackupError, BackupSource, CheckReport};
 use gavel_service::views::times;
 use serde_json::json;
 use store::{Losses, StoppedStore, StoreError};
@@ -39,10 +39,12 @@ impl Check {
         let config = self.place.config()?;
         let data = config.paths.data.clone();
         let progress = ProgressDisplay::new();
-        let asked = streaming::ask(&data, LongRequest::Check, &mut std::io::sink(), &progress)?;
+        let asked =
+            streaming::send_request(&data, LongRequest::Check, &mut std::io::sink(), &progress)?;
         let checked = match asked {
             Some(checked) => checked,
-            None => Source::stopped(config.paths, config.object_store.tier()?)?.check(&progress)?,
+            None => BackupSource::of_stopped_server(config.paths, config.object_store.tier()?)?
+                .check(&progress)?,
         };
         drop(progress);
         let is_intact = checked.damage.is_empty() && checked.other_damage.is_empty();
@@ -83,14 +85,14 @@ pub(super) fn recover(place: &ServerOptions) -> anyhow::Result<ExitCode> {
     };
     let progress = ProgressDisplay::new();
     let (report, aside) = store.recover(times::now(), revoked_value, &progress)?;
-    let mut checked = Checked::from(Some(report));
+    let mut checked = CheckReport::from(Some(report));
     let text = aside.as_deref().map(|it| describe_recovery(&checked, it));
     if let Some((aside, text)) = aside.as_ref().zip(text.as_ref()) {
         // The report is also printed, so a failure to save it loses nothing.
         let _ = std::fs::write(aside.join("recovery.txt"), text);
         give_to_owner(&data).context("failed to give the new store to the server's user")?;
     }
-    checked.other_damage = backup::other_files(&data, &progress)?.damage;
+    checked.other_damage = backup::check_other_files(&data, &progress)?.damage;
     drop(progress);
     if place.json {
         let mut shown = serde_json::to_value(&checked)?;
@@ -104,9 +106,9 @@ pub(super) fn recover(place: &ServerOptions) -> anyhow::Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-fn describe_check(checked: &Checked, data: &Path) -> String {
+fn describe_check(checked: &CheckReport, data: &Path) -> String {
     let mut text = list("The store is damaged:", &checked.damage);
-    let command = format!("gavel admin recover --data {}", judging::shell::word(data));
+    let command = format!("gavel admin recover --data {}", judging::shell::quote(data));
     text += &match (checked.damage.is_empty(), checked.submissions) {
         (true, Some(count)) => format!("The store is intact. Submissions: {count}.\n"),
         (true, None) => "The store of the running server matches its checksums.\n".to_owned(),
@@ -119,7 +121,7 @@ fn describe_check(checked: &Checked, data: &Path) -> String {
     text + &list("Other damage:", &checked.other_damage)
 }
 
-fn describe_recovery(checked: &Checked, aside: &Path) -> String {
+fn describe_recovery(checked: &CheckReport, aside: &Path) -> String {
     let mut text = list("The store was damaged:", &checked.damage);
     text += &describe_losses(&checked.lost);
     if checked.lost.records {

@@ -58,7 +58,7 @@ impl ServerOptions {
         let mut command = format!("{sudo}gavel admin {arguments}");
         for (flag, path) in [("config", &self.config), ("data", &self.data)] {
             if let Some(path) = path {
-                command += &format!(" --{flag} {}", judging::shell::word(path));
+                command += &format!(" --{flag} {}", judging::shell::quote(path));
             }
         }
         command
@@ -86,7 +86,9 @@ impl AdminClient {
     /// Executes a request and returns the response.
     pub(super) fn ask(&mut self, request: AdminRequest) -> anyhow::Result<Value> {
         let data = &self.config.paths.data;
-        let asked = self.runtime.block_on(admin_socket::ask(data, &request));
+        let asked = self
+            .runtime
+            .block_on(admin_socket::send_request(data, &request));
         let asked = asked
             .with_context(|| format!("failed to contact the server for {}", data.display()))?;
         if let Some(answer) = asked {
@@ -104,8 +106,8 @@ impl AdminClient {
             // Each account is looked up in them. After a failure, that is only slower.
             drop(self.runtime.block_on(store.derive_missing()));
         }
-        let answer = self.runtime.block_on(access.carry_out(request));
-        answer.map_err(|refusal| anyhow::Error::msg(refusal.in_a_line()))
+        let answer = self.runtime.block_on(access.execute(request));
+        answer.map_err(|refusal| anyhow::Error::msg(refusal.to_one_line()))
     }
 }
 

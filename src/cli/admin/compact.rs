@@ -5,7 +5,7 @@ use std::process::ExitCode;
 
 use gavel_api::admin_socket::streaming::{self, LongRequest};
 use indicatif::HumanBytes;
-use store::{Compacted, StoppedStore, Store, StoreConfig};
+use store::{CompactionReport, StoppedStore, Store, StoreConfig};
 use supervision::clock::SystemClock;
 use supervision::{Faults, Supervision};
 
@@ -16,7 +16,8 @@ use super::progress::ProgressDisplay;
 pub(super) fn run(place: &ServerOptions) -> anyhow::Result<ExitCode> {
     let data = place.config()?.paths.data;
     let progress = ProgressDisplay::new();
-    let asked = streaming::ask(&data, LongRequest::Compact, &mut std::io::sink(), &progress)?;
+    let asked =
+        streaming::send_request(&data, LongRequest::Compact, &mut std::io::sink(), &progress)?;
     let compacted = asked.map_or_else(|| compact_stopped(&data, &progress), Ok)?;
     drop(progress);
     if place.json {
@@ -28,7 +29,7 @@ pub(super) fn run(place: &ServerOptions) -> anyhow::Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-fn compact_stopped(data: &Path, progress: &ProgressDisplay) -> anyhow::Result<Compacted> {
+fn compact_stopped(data: &Path, progress: &ProgressDisplay) -> anyhow::Result<CompactionReport> {
     ensure_owner(data)?;
     // This refuses a directory without a store, in which opening would create one.
     drop(StoppedStore::lock(data)?);

@@ -4,7 +4,7 @@ use std::process::ExitCode;
 
 use anyhow::Context;
 use cluster::broker::Broker;
-use cluster::intake::parked::{self, Parked};
+use cluster::intake::parked::{self, ParkedMessage};
 use cluster::topology::Topology;
 use comfy_table::Table;
 
@@ -75,8 +75,8 @@ pub(super) fn run(command: &Invalid) -> anyhow::Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-fn show(found: &[Parked], json: bool) -> anyhow::Result<()> {
-    let reason = |one: &Parked| -> serde_json::Value {
+fn show(found: &[ParkedMessage], json: bool) -> anyhow::Result<()> {
+    let reason = |one: &ParkedMessage| -> serde_json::Value {
         let error = one.error.as_deref().unwrap_or("null");
         serde_json::from_str(error).unwrap_or_default()
     };

@@ -11,7 +11,7 @@ use anyhow::{Context, anyhow, ensure};
 use clap::ValueEnum;
 use contests::imports::accounts::{Account, AccountList};
 use contests::imports::is_unsupported_account_type;
-use contests::sheets::as_text;
+use contests::sheets::escape_cell;
 use gavel_service::Role;
 use gavel_service::access::Secret;
 use gavel_service::access::accounts::NewUser;
@@ -53,7 +53,7 @@ pub(super) fn import(
             if place.json {
                 anstream::println!("{account}");
             } else {
-                let cell = |column| as_text(&text(&account[column])).into_owned();
+                let cell = |column| escape_cell(&text(&account[column])).into_owned();
                 out.write_record(PRINTED.map(cell))?;
             }
         }
@@ -128,14 +128,17 @@ fn checked(
         .filter(|it| it.role == Some(Role::Judge) && it.judge_of.is_none())
     {
         // A plain name may be that of several accounts.
-        let tenant = user.tenant.as_deref().unwrap_or(judging::tenants::OPERATOR);
+        let tenant = user
+            .tenant
+            .as_deref()
+            .unwrap_or(judging::tenants::OPERATOR_TENANT);
         let login = match user.name.contains('/') {
             true => user.name.clone(),
             false => format!("{tenant}/{}", user.name),
         };
         let arguments = format!(
             "user set {} --judge-of CONTEST",
-            judging::shell::word(login)
+            judging::shell::quote(login)
         );
         let command = client.place.command(&arguments);
         anstream::eprintln!("warning: {} judges no contest: {command}", user.name);
@@ -149,7 +152,7 @@ fn warn_about_teams(client: &mut AdminClient, users: &[NewUser]) {
         let in_name = user.name.split_once('/').map(|(tenant, _)| tenant);
         let tenant = in_name
             .or(user.tenant.as_deref())
-            .unwrap_or(judging::tenants::OPERATOR);
+            .unwrap_or(judging::tenants::OPERATOR_TENANT);
         Some((tenant.to_owned(), user.team.clone()?))
     };
     // One request has a limited size.

@@ -174,7 +174,7 @@ fn pack(dir: &Path, linked: &[PathBuf]) -> anyhow::Result<File> {
     let linked = linked.iter().map(|it| it.canonicalize());
     let mut leniency = Leniency {
         linked: linked.collect::<Result<_, _>>()?,
-        ..Leniency::kept()
+        ..Leniency::for_imported()
     };
     let mut members = packages::members(&dir, &leniency)?;
     members.retain(is_needed);

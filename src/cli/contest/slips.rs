@@ -7,7 +7,7 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
-use contests::sheets::as_text;
+use contests::sheets::escape_cell;
 use gavel_service::access::importing::ImportedAccount;
 use gavel_service::contests::ImportReport;
 use tempfile::NamedTempFile;
@@ -42,8 +42,10 @@ impl SlipsFile {
     /// Without a path, the file is the first free one of `passwords.html`, `passwords-2.html`, ...
     pub(super) fn prepare(path: Option<&Path>) -> anyhow::Result<Self> {
         let numbered = (2..).map(|number| format!("passwords-{number}.html"));
-        let mut usual = ["passwords.html".to_owned()].into_iter().chain(numbered);
-        let free = usual.find(|it| !Path::new(it).exists()).unwrap_or_default();
+        let mut default = ["passwords.html".to_owned()].into_iter().chain(numbered);
+        let free = default
+            .find(|it| !Path::new(it).exists())
+            .unwrap_or_default();
         let path = path.map_or_else(|| free.into(), Path::to_owned);
         let shown = path.display();
         ensure!(
@@ -108,7 +110,7 @@ fn csv(accounts: &[&ImportedAccount]) -> anyhow::Result<Vec<u8>> {
             account.organization.as_deref().unwrap_or_default(),
             account.location.as_deref().unwrap_or_default(),
         ];
-        out.write_record(cells.map(|it| as_text(it).into_owned()))?;
+        out.write_record(cells.map(|it| escape_cell(it).into_owned()))?;
     }
     Ok(out.into_inner()?)
 }

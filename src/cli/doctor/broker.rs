@@ -2,7 +2,7 @@
 
 use cluster::broker::{Broker, BrokerError};
 use cluster::topology::Topology;
-use sandboxes::sandbox::in_full;
+use sandboxes::sandbox::format_error_chain;
 
 use super::report::{Finding, Health};
 use gavel_config::model::Config;
@@ -30,7 +30,7 @@ pub(super) async fn examine(config: &Config) -> Finding {
             let detail = format!("RabbitMQ {version} at {node}; {queues}");
             Finding::new("broker", Health::Ok, detail)
         }
-        Err(error) => missing(in_full(&error), fix(&error)),
+        Err(error) => missing(format_error_chain(&error), fix(&error)),
     }
 }
 

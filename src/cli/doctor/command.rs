@@ -8,8 +8,8 @@ use std::sync::Arc;
 use actors::pool::PoolKind;
 use sandboxes::languages::{Catalogue, Language, LanguageState, Toolchain, self_test};
 use sandboxes::native;
-use sandboxes::root::Host;
-use sandboxes::sandbox::{Backend, Slot, in_full};
+use sandboxes::root::HostFs;
+use sandboxes::sandbox::{Backend, Slot, format_error_chain};
 
 use super::report::{Finding, Health, Report};
 use super::{broker, docker, host, microvm};
@@ -54,7 +54,7 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
         flags: args.backend.map(BackendKind::as_flag).into_iter().collect(),
     })?;
     if let Some(backend) = args.backend {
-        config.pools.only(backend);
+        config.pools.use_only(backend);
     }
     if !args.quick && std::io::stderr().is_terminal() {
         anstream::eprintln!(
@@ -72,7 +72,10 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
 
 async fn examine(config: &Config, quick: bool) -> anyhow::Result<Report> {
     let mut findings = vec![host::kernel(), host::memory()];
-    findings.extend(host::share(config, &gavel_config::machine::Machine::this()));
+    findings.extend(host::share(
+        config,
+        &gavel_config::machine::Machine::detect(),
+    ));
     findings.extend(host::limits());
     if config.pools.judging {
         findings.extend(super::kernel_settings::findings(config));
@@ -80,7 +83,7 @@ async fn examine(config: &Config, quick: bool) -> anyhow::Result<Report> {
     crate::cli::data_directory::create_for_environments(config);
     findings.push(host::disk(&config.paths.data));
     let native = |pool: &Settings| pool.backend == BackendKind::Native;
-    if config.pools.on().any(|(_, pool)| native(pool)) {
+    if config.pools.enabled().any(|(_, pool)| native(pool)) {
         findings.extend(mechanisms());
         findings.push(privileges());
         findings.push(host::core_dumps());
@@ -88,19 +91,20 @@ async fn examine(config: &Config, quick: bool) -> anyhow::Result<Report> {
     let behind = |backend: BackendKind| {
         config
             .pools
-            .on()
+            .enabled()
             .find(move |(_, pool)| pool.backend == backend)
     };
     let containers = behind(BackendKind::Docker);
-    let containers = containers.map(|(kind, pool)| pools::containers(kind, pool));
+    let containers = containers.map(|(kind, pool)| pools::docker_config(kind, pool));
     findings.extend(docker::findings(&containers.unwrap_or_default()));
     let machines = behind(BackendKind::Microvm);
-    let machines = machines.map(|(kind, pool)| pools::machines(kind, pool, &config.paths.data));
+    let machines =
+        machines.map(|(kind, pool)| pools::microvm_config(kind, pool, &config.paths.data));
     findings.extend(microvm::examine(machines.as_ref()));
     let catalogue = system::catalogue(config)?;
-    let several = config.pools.on().count() > 1;
+    let several = config.pools.enabled().count() > 1;
     let mut has_language = false;
-    for (kind, _) in config.pools.on() {
+    for (kind, _) in config.pools.enabled() {
         for mut finding in examine_pool(config, kind, &catalogue, quick).await {
             has_language |= finding.name.starts_with("language ") && finding.health == Health::Ok;
             if several {
@@ -134,12 +138,12 @@ async fn examine_pool(
     catalogue: &Catalogue,
     quick: bool,
 ) -> Vec<Finding> {
-    let settings = config.pools.of(kind);
+    let settings = config.pools.get(kind);
     let (started, finding) = backend(kind, settings, catalogue, &config.paths.data).await;
     let mut findings = vec![finding];
     let features = started
         .iter()
-        .flat_map(|it| features::of(config, settings, it, catalogue));
+        .flat_map(|it| features::pool_features(config, settings, it, catalogue));
     // `testlib` has a finding of its own.
     for feature in features.filter(|it| it.name != "testlib") {
         let name = format!("feature {}", feature.name);
@@ -153,7 +157,7 @@ async fn examine_pool(
     // If the backend does not work, look for the languages on this host instead.
     let host = started
         .as_ref()
-        .map_or_else(Host::this, |it| it.host.clone());
+        .map_or_else(HostFs::local, |it| it.host.clone());
     let backend = started.as_ref().map(|it| it.backend.as_ref());
     for language in catalogue.languages() {
         findings.push(examine_language(language, &host, backend.filter(|_| !quick)).await);
@@ -164,8 +168,8 @@ async fn examine_pool(
 /// Reports the kinds of submissions that reach no pool. In a cluster, other hosts may take them.
 fn routing(config: &Config) -> anyhow::Result<Vec<Finding>> {
     let rules = pools::routing(config)?;
-    let on = Vec::from_iter(config.pools.on().map(|(kind, _)| kind));
-    let health = match on.iter().any(|it| rules.reaches(*it)) {
+    let on = Vec::from_iter(config.pools.enabled().map(|(kind, _)| kind));
+    let health = match on.iter().any(|it| rules.can_route_to(*it)) {
         false => Health::Missing,
         true if config.amqp.is_on() => Health::Off,
         true => Health::Warning,
@@ -194,7 +198,7 @@ fn testlib(config: &Config) -> Finding {
     let configured = (!configured.as_os_str().is_empty()).then_some(configured.as_path());
     let fix =
         "set judging.testlib to the path of testlib.h; in a checkout, deploy/testlib fetches it";
-    match actors::judge::testlib_here(configured) {
+    match actors::judge::locate_testlib(configured) {
         Ok(path) => Finding::new("testlib", Health::Ok, path.display().to_string()),
         Err(why) if configured.is_some() => {
             Finding::new("testlib", Health::Missing, why).with_fix(fix)
@@ -222,9 +226,9 @@ fn mechanisms() -> Vec<Finding> {
 
 /// Reports the privileges that a server started by this user would keep.
 fn privileges() -> Finding {
-    let detail = match native::Mode::detect() {
-        native::Mode::Root => {
-            let (held, lacking): (Vec<_>, Vec<_>) = native::NEEDED.iter().partition(|it| it.is_held());
+    let detail = match native::UserMode::detect() {
+        native::UserMode::Root => {
+            let (held, lacking): (Vec<_>, Vec<_>) = native::REQUIRED_CAPABILITIES.iter().partition(|it| it.is_held());
 if lacking.iter().any(|it| !it.is_optional()) {
 let names = Vec::from_iter(lacking.iter().map(|it| it.name)).join(", ");
 return Finding::new("privileges", Health::Missing, format!("root lacks {names}")).with_fix("start a container with --privileged, or grant them to the service");
@@ -236,11 +240,11 @@ let kept: Vec<String> = held.iter().map(|needed| format!("{} to {}", needed.name
                 kept.join("; ")
             )
         }
-        native::Mode::Subordinate { .. } => {
+        native::UserMode::Subordinate { .. } => {
             "none on the host; no_new_privs stays off, because newuidmap needs privileges to map the programs' users"
                 .to_owned()
         }
-        native::Mode::Single { .. } => {
+        native::UserMode::Single { .. } => {
             "none on the host, and none can be gained (no_new_privs)".to_owned()
         }
     };
@@ -256,13 +260,13 @@ async fn backend(
 ) -> (Option<StartedBackend>, Finding) {
     let name = format!("wall {}", settings.backend.name());
     let stands = match pools::backend(kind, settings, catalogue, cache, cache) {
-        Ok(started) => match started.backend.prepare(Slot::in_turn(0)).await {
+        Ok(started) => match started.backend.prepare(Slot::nth(0)).await {
             Ok(sandbox) => sandbox
                 .destroy()
                 .await
                 .map(|()| started)
-                .map_err(|error| in_full(&error)),
-            Err(error) => Err(in_full(&error)),
+                .map_err(|error| format_error_chain(&error)),
+            Err(error) => Err(format_error_chain(&error)),
         },
         // Leave out the context that only refers to this command.
         Err(error) => {
@@ -301,7 +305,7 @@ fn other_backend(failed: BackendKind) -> String {
 /// Runs a language's self-test in a sandbox. Without a backend, only checks that it is installed.
 async fn examine_language(
     language: &Arc<Language>,
-    host: &Host,
+    host: &HostFs,
     backend: Option<&dyn Backend>,
 ) -> Finding {
     let name = format!("language {}", language.id);
@@ -319,7 +323,7 @@ async fn examine_language(
     let Some(backend) = backend else {
         return Finding::new(name, Health::Ok, "installed; not tested");
     };
-    match self_test(language, host, backend, Slot::in_turn(0)).await {
+    match self_test(language, host, backend, Slot::nth(0)).await {
         LanguageState::On { version, .. } => Finding::new(name, Health::Ok, version),
         LanguageState::Off { reason } => Finding::new(name, Health::Off, reason),
     }

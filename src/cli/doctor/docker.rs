@@ -1,6 +1,6 @@
 //! Checks Docker, which pools with the `docker` backend need.
 
-use sandboxes::docker::{DockerConfig, Survey, survey};
+use sandboxes::docker::{DaemonInfo, DockerConfig, query_daemon};
 
 use super::report::{Finding, Health};
 
@@ -21,7 +21,7 @@ const RUNTIMES: [(&str, &str, &str); 2] = [
 /// Checks the daemon, its runtimes and the image in `config`. They are only required if a pool uses
 /// the `docker` backend.
 pub(super) fn findings(config: &DockerConfig) -> Vec<Finding> {
-    match survey(config) {
+    match query_daemon(config) {
         Ok(found) => describe(&found),
         Err(error) => vec![
             Finding::new("docker", Health::Off, error.to_string())
@@ -30,7 +30,7 @@ pub(super) fn findings(config: &DockerConfig) -> Vec<Finding> {
     }
 }
 
-fn describe(found: &Survey) -> Vec<Finding> {
+fn describe(found: &DaemonInfo) -> Vec<Finding> {
     let version = format!(
         "version {}, control groups v{}",
         found.version, found.cgroups
@@ -66,7 +66,7 @@ mod tests {
     use super::*;
 
     fn check(runtimes: &[&str], image: Result<&str, &str>, off: &[&str]) {
-        let found = Survey {
+        let found = DaemonInfo {
             version: "20.10.24".to_owned(),
             runtimes: runtimes.iter().map(|name| (*name).to_owned()).collect(),
             cgroups: "1".to_owned(),

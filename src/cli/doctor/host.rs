@@ -6,7 +6,7 @@ use std::path::Path;
 use actors::pool::MemoryOffer;
 use gavel_config::machine::Machine;
 use gavel_config::model::Config;
-use gavel_config::share::Share;
+use gavel_config::share::ResourceShare;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 use super::report::{Finding, Health};
@@ -26,7 +26,7 @@ pub(super) fn kernel() -> Finding {
 
 /// Reports the share of the machine that programs get.
 pub(super) fn share(config: &Config, machine: &Machine) -> Vec<Finding> {
-    let share = Share::of(config, machine);
+    let share = ResourceShare::of(config, machine);
     let mut cpus = format!("{} to run programs on", share.max_programs);
     if let Some(millis) = machine.limits.cpu_millis {
         cpus += &format!(", under a quota of {}", millis as f64 / 1000.0);
@@ -41,7 +41,11 @@ pub(super) fn share(config: &Config, machine: &Machine) -> Vec<Finding> {
         Finding::new("program memory", Health::Ok, memory),
     ];
     findings.extend(default_memory(config, &share));
-    let slots: usize = config.pools.on().map(|(_, it)| share.max_leases(it)).sum();
+    let slots: usize = config
+        .pools
+        .enabled()
+        .map(|(_, it)| share.max_leases(it))
+        .sum();
     if slots.min(share.max_programs) > share.core_count() {
         let detail = "programs can share a core, which makes their times vary";
         findings.push(
@@ -55,8 +59,8 @@ pub(super) fn share(config: &Config, machine: &Machine) -> Vec<Finding> {
 }
 
 /// Names the first pool that cannot give the memory limit of problems that state none.
-fn default_memory(config: &Config, share: &Share) -> Option<Finding> {
-    config.pools.on().find_map(|(kind, pool)| {
+fn default_memory(config: &Config, share: &ResourceShare) -> Option<Finding> {
+    config.pools.enabled().find_map(|(kind, pool)| {
         let budget_bytes = match pool.memory_budget.0 {
             0 => share.memory_bytes,
             bytes => bytes,
@@ -66,7 +70,7 @@ fn default_memory(config: &Config, share: &Share) -> Option<Finding> {
             default_bytes: pool.run_memory.0,
             max_run_bytes: pool.max_run_memory.0,
             budget_bytes,
-            budget_cause: share.budget_cause(kind, pool),
+            budget_cause: share.explain_budget(kind, pool),
         };
         let shortfall = offer.shortfall(offer.default_bytes, 1)?;
         let detail = format!("for a problem that states none, {shortfall}");

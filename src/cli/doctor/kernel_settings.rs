@@ -21,7 +21,7 @@ pub(super) fn findings(config: &Config) -> Vec<Finding> {
     let host = Host {
         root: Path::new("/"),
         cpus: allowed_cpus(),
-        allows_huge_pages: config.pools.on().any(|(_, pool)| pool.huge_pages),
+        allows_huge_pages: config.pools.enabled().any(|(_, pool)| pool.huge_pages),
     };
     host.findings()
 }

@@ -2,25 +2,25 @@
 
 use std::path::Path;
 
-use sandboxes::microvm::{MicroVmConfig, findings};
+use sandboxes::microvm::{MicroVmConfig, check_prerequisites};
 use sandboxes::root::RootPlan;
 
 use super::report::{Finding, Health};
 
 /// Where `deploy/microvm/build` puts its images.
-const USUAL: &str = ".cache/microvm";
+const DEFAULT_IMAGE_DIR: &str = ".cache/microvm";
 
 /// Checks the emulator, images, KVM and memory. They are only required if a pool uses microVMs.
 pub(super) fn examine(config: Option<&MicroVmConfig>) -> Vec<Finding> {
-    let usual = || MicroVmConfig::new(Path::new(USUAL), RootPlan::default());
+    let default = || MicroVmConfig::new(Path::new(DEFAULT_IMAGE_DIR), RootPlan::default());
     let lacking = if config.is_some() {
         Health::Missing
     } else {
         Health::Off
     };
     let found = match config {
-        Some(config) => findings(config),
-        None => findings(&usual()),
+        Some(config) => check_prerequisites(config),
+        None => check_prerequisites(&default()),
     };
     found
         .into_iter()

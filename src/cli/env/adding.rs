@@ -81,7 +81,7 @@ pub(super) struct Args {
 }
 
 pub(super) fn run(args: &Args, config: &Config, store: &EnvironmentStore) -> anyhow::Result<()> {
-    let definitions = system::definitions(config)?;
+    let definitions = system::load_languages(config)?;
     let mut recipes = args.recipes()?;
     let mut planned = store.read()?.environments;
     let failed = |recipe: &Recipe| format!("environment {:.64} was not changed", recipe.name);
@@ -241,7 +241,7 @@ fn add(
     let tester = Tester::start(config, definitions, store)?;
     let directory = format!("{}.{}", recipe.name, uuid::Uuid::new_v4().simple());
     let unwritable = || format!("failed to write to {}", store.directory().display());
-    let _held = store.hold(&directory).with_context(unwritable)?;
+    let _held = store.pin_build(&directory).with_context(unwritable)?;
     let file = args.file.as_deref();
     let mut builder = Builder {
         recipe,
@@ -251,7 +251,7 @@ fn add(
         config,
         relative_to: file.and_then(Path::parent).unwrap_or(Path::new("")),
         maven_repository: &args.maven_repository,
-        directory: store.builds().join(&directory),
+        directory: store.builds_dir().join(&directory),
         build: Build {
             directory,
             ..Build::default()

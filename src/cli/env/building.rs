@@ -6,9 +6,9 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 
 use anyhow::{Context, ensure};
-use sandboxes::environments::{Build, Environment, Locked, Recipe};
+use sandboxes::environments::{Build, Environment, LockedContents, Recipe};
 use sandboxes::languages::{ArtifactRule, Language};
-use sandboxes::root::Host;
+use sandboxes::root::HostFs;
 
 use super::tree;
 use gavel_config::model::Config;
@@ -25,7 +25,7 @@ pub(super) struct Builder<'a> {
     pub(super) directory: PathBuf,
     pub(super) build: Build,
     /// What has been installed so far.
-    pub(super) locked: Locked,
+    pub(super) locked: LockedContents,
     pub(super) checks: Vec<Check>,
 }
 
@@ -125,7 +125,7 @@ impl Builder<'_> {
     /// Returns the host's copy of one of the language's programs.
     pub(super) fn host_program(&self, name: &str) -> anyhow::Result<PathBuf> {
         let mut paths = self.language.programs.get(name).into_iter().flatten();
-        let found = paths.find_map(|path| Host::this().behind(self.language, path));
+        let found = paths.find_map(|path| HostFs::local().host_path_of(self.language, path));
         found.with_context(|| format!("{} is not installed", self.language.name))
     }
 

@@ -15,7 +15,7 @@ const MAX_ARCHIVE_BYTES: u64 = 512 << 20;
 impl Builder<'_> {
     pub(super) fn install_headers(&mut self) -> anyhow::Result<()> {
         let language = self.language;
-        let fits = language.owns("a.c") || language.owns("a.cpp");
+        let fits = language.is_source_file("a.c") || language.is_source_file("a.cpp");
         ensure!(
             fits || self.recipe.headers.is_empty(),
             "--headers needs C or C++, unlike {}",

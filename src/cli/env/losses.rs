@@ -5,7 +5,7 @@ use std::process::Command;
 
 use sandboxes::environments::{Environment, EnvironmentStore};
 use sandboxes::languages::{Catalogue, Language};
-use sandboxes::root::Host;
+use sandboxes::root::HostFs;
 
 use super::pip::SEES_HOST;
 use super::table;
@@ -66,7 +66,7 @@ fn libraries(
     let has = |name| {
         build
             .as_ref()
-            .is_some_and(|it| store.builds().join(&it.directory).join(name).exists())
+            .is_some_and(|it| store.builds_dir().join(&it.directory).join(name).exists())
     };
     let hides_host = has("bin/node") || has("bin/python3") && !has(SEES_HOST);
     let mut all = if hides_host {
@@ -85,7 +85,7 @@ fn host_libraries(language: &Language) -> Option<Libraries> {
         return Some(names.into_iter().map(|it| (it, String::new())).collect());
     }
     let mut paths = language.programs.get("python")?.iter();
-    let python = paths.find_map(|path| Host::this().behind(language, path))?;
+    let python = paths.find_map(|path| HostFs::local().host_path_of(language, path))?;
     let listed = Command::new(python)
         .env_clear()
         .args(["-I", "-c", LIST_PACKAGES])

@@ -28,7 +28,7 @@ impl Tester {
     ) -> anyhow::Result<Self> {
         let native = config
             .pools
-            .on()
+            .enabled()
             .find(|(_, pool)| pool.backend == BackendKind::Native);
         let (kind, pool) = native.context(
             "environments need a pool with the native backend; for others, extend their image",
@@ -67,7 +67,7 @@ impl Tester {
             );
         }
         let backend = &*self.started.backend;
-        let slot = Slot::in_turn(0);
+        let slot = Slot::nth(0);
         let toolchain =
             match self
                 .system

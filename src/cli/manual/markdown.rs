@@ -61,10 +61,10 @@ fn table<'a>(args: impl Iterator<Item = &'a Arg>) -> String {
 
 fn row(arg: &Arg) -> String {
     let short = arg.get_short().map(|it| format!("`-{it}`, "));
-    let mut sentences = vec![plain(arg.get_long_help().or(arg.get_help()))];
+    let mut messages = vec![plain(arg.get_long_help().or(arg.get_help()))];
     let mut list = |label: &str, items: Vec<&str>| {
         if !items.is_empty() {
-            sentences.push(format!("{label}: `{}`", items.join("`, `")));
+            messages.push(format!("{label}: `{}`", items.join("`, `")));
         }
     };
     if arg.get_action().takes_values() {
@@ -78,12 +78,12 @@ fn row(arg: &Arg) -> String {
     let variable = arg.get_env().and_then(|it| it.to_str());
     list("Variable", Vec::from_iter(variable));
     if arg.is_required_set() && !arg.is_positional() {
-        sentences.push("Required".to_owned());
+        messages.push("Required".to_owned());
     }
-    sentences.retain(|it| !it.is_empty());
+    messages.retain(|it| !it.is_empty());
     let cells = [
         format!("{}`{arg}`", short.unwrap_or_default()),
-        sentences.join(". "),
+        messages.join(". "),
     ];
     format!(
         "| {} |\n",

@@ -15,7 +15,7 @@ pub(super) fn members(root: &Path, linked: &[PathBuf], echo: &Path) -> anyhow::R
     allowed.extend(linked.iter().flat_map(|it| it.canonicalize()));
     let mut found = Vec::new();
     let mut dirs = vec![(PathBuf::new(), root.to_owned())];
-    let most = Bounds::default().entries;
+    let max = Bounds::default().entries;
     while let Some((dir, real_dir)) = dirs.pop() {
         for entry in std::fs::read_dir(&real_dir)? {
             let name = entry?.file_name();
@@ -40,7 +40,7 @@ pub(super) fn members(root: &Path, linked: &[PathBuf], echo: &Path) -> anyhow::R
                 "{} is a link out of the problem; allow its target with --linked",
                 path.display()
             );
-            ensure!(found.len() < most, "it has more than {most} files");
+            ensure!(found.len() < max, "it has more than {max} files");
             let metadata = real.metadata()?;
             let kind = if metadata.is_file() {
                 let bytes = metadata.len();

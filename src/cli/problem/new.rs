@@ -33,7 +33,7 @@ pub(super) fn run(dir: &Path) -> anyhow::Result<()> {
     }))?;
     let python = |id: &str| Some((id.to_owned(), "main.py".to_owned()));
     Editor::create(dir, body, &python).with_context(|| format!("failed to create {shown}"))?;
-    let argument = judging::shell::word(dir);
+    let argument = judging::shell::quote(dir);
     anstream::println!(
         "Created {shown}. Edit its files, and then run:
   gavel verify {argument}

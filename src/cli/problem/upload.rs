@@ -5,8 +5,8 @@ use std::io::{BufWriter, Read, Seek};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail};
-use gavel_server::system::linking_to;
-use judging::packages::report::{Origin, Waiver};
+use gavel_server::system::leniency_with_links;
+use judging::packages::report::{ImportOrigin, Waiver};
 use judging::packages::{self, Leniency, archives};
 use serde_json::{Map, Value, json};
 
@@ -164,11 +164,11 @@ pub(super) fn run(args: &Args) -> anyhow::Result<()> {
 /// Packs a directory into a temporary file. The server decides which of its files count.
 fn pack(dir: &Path, name: &str, args: &Args) -> anyhow::Result<File> {
     let leniency = Leniency {
-        linked: linking_to(&args.linked)?.linked,
-        ..Leniency::kept()
+        linked: leniency_with_links(&args.linked)?.linked,
+        ..Leniency::for_imported()
     };
     let echo = tempfile::NamedTempFile::new()?;
-    std::fs::write(&echo, archives::foreign::ECHO)?;
+    std::fs::write(&echo, archives::foreign::ECHO_GENERATOR)?;
     let is_native = formats::find(dir).is_empty();
     if is_native {
         packages::check_attachments(dir, &leniency)?;
@@ -176,7 +176,7 @@ fn pack(dir: &Path, name: &str, args: &Args) -> anyhow::Result<File> {
     let members = if is_native && !packages::plain::is_plain(dir) {
         let members = packages::members(dir, &leniency)?;
         let waiver = Waiver::new(args.ignore_leftovers, &args.waive.join(","));
-        Origin::of_copy(dir, &leniency, &members)?.check(name, &waiver)?;
+        ImportOrigin::of_copy(dir, &leniency, &members)?.check(name, &waiver)?;
         members
     } else {
         foreign::members(dir, &args.linked, echo.path())?

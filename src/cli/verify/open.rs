@@ -5,9 +5,9 @@ use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use actors::judge::Environment;
+use actors::judge::JudgeEnvironment;
 use actors::judge::building::BuildReport;
-use actors::judge::tools::Tools;
+use actors::judge::tools::JuryTools;
 use judging::ids::ProblemId;
 use judging::packages::report::ProblemReport;
 use judging::packages::{self, Leniency, ProblemPackage};
@@ -16,7 +16,7 @@ use tokio::sync::Notify;
 use crate::cli::importing::Importer;
 use crate::cli::plain::{Located, OpenError, Opening, blocking, only_for_plain_folders};
 use crate::cli::reporting::PendingReport;
-use gavel_server::verify::outcome::Broken;
+use gavel_server::verify::outcome::BrokenPackageResult;
 
 /// A package ready to be verified.
 pub(super) struct Opened {
@@ -56,7 +56,11 @@ impl Opener {
     }
 
     /// Opens the package at `path`, reading and hashing it on a blocking thread.
-    pub(super) async fn open(&self, env: &Environment, path: &Path) -> Result<Opened, Broken> {
+    pub(super) async fn open(
+        &self,
+        env: &JudgeEnvironment,
+        path: &Path,
+    ) -> Result<Opened, BrokenPackageResult> {
         let number = self.opened.get();
         self.opened.set(number + 1);
         let into = self.scratch.join(number.to_string());
@@ -86,14 +90,14 @@ impl Opener {
 
     async fn read(
         &self,
-        env: &Environment,
+        env: &JudgeEnvironment,
         path: &Path,
         into: &Path,
     ) -> Result<(ProblemPackage, BuildReport, ProblemReport), OpenError> {
         let given = path.to_owned();
         let into = into.to_owned();
         let opening = self.opening.clone();
-        let tools = Tools::of(env);
+        let tools = JuryTools::of(env);
         let (pending, located) = blocking(move || {
             let located = opening.locate(&given, &into)?;
             Ok((PendingReport::new(tools, &located), located))
@@ -152,8 +156,8 @@ fn load(path: &Path, located: &Located, opening: &Opening) -> Result<ProblemPack
     Ok(packages::load_with(&located.root, &leniency)?)
 }
 
-fn broken(path: &Path, code: &str, message: String) -> Broken {
-    Broken {
+fn broken(path: &Path, code: &str, message: String) -> BrokenPackageResult {
+    BrokenPackageResult {
         problem: path.display().to_string(),
         code: code.to_owned(),
         message,

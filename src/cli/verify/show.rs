@@ -10,8 +10,8 @@ use judging::packages::ProblemPackage;
 
 use super::super::table::{fitted, memory, plain, time};
 use gavel_server::verify::limits::Measured;
-use gavel_server::verify::outcome::{Broken, Line, Summary, Verified};
-use gavel_server::verify::wishes::Wishes;
+use gavel_server::verify::options::VerifyOptions;
+use gavel_server::verify::outcome::{BrokenPackageResult, Line, Summary, Verified};
 
 /// Prints results as text or JSON.
 pub(super) struct Show {
@@ -34,13 +34,13 @@ impl Show {
     }
 
     /// Adds the submissions of a loaded package to the progress bar.
-    pub(super) fn opened(&self, package: &ProblemPackage, wishes: &Wishes) {
+    pub(super) fn opened(&self, package: &ProblemPackage, options: &VerifyOptions) {
         if let Some(bar) = &self.bar {
-            let wished = package
+            let selected = package
                 .submissions
                 .iter()
-                .filter(|jury| wishes.includes(&jury.name));
-            bar.inc_length(wished.count() as u64);
+                .filter(|jury| options.includes(&jury.name));
+            bar.inc_length(selected.count() as u64);
             bar.set_message(package.id.to_string());
         }
     }
@@ -80,7 +80,7 @@ impl Show {
     }
 
     /// Reports a package that cannot be used.
-    pub(super) fn broken(&self, broken: &Broken) {
+    pub(super) fn broken(&self, broken: &BrokenPackageResult) {
         let say = || {
             anstream::eprintln!(
                 "gavel: {}: {} ({})",

@@ -6,7 +6,7 @@ use proptest::prelude::*;
 use proptest::sample::select;
 
 use crate::patterns::pattern;
-use crate::{Content, ConverterError, Rendered, Statements};
+use crate::{Content, ConverterError, RenderedContent, Statements};
 
 fn statements_of(files: &[(&str, &[u8])]) -> Statements {
     let dir = tempfile::tempdir().unwrap();
@@ -24,12 +24,12 @@ fn statements_of(files: &[(&str, &[u8])]) -> Statements {
     Statements::of(&package, "/files", &mut convert).unwrap()
 }
 
-fn render(source: impl AsRef<[u8]>) -> Rendered {
+fn render(source: impl AsRef<[u8]>) -> RenderedContent {
     statements_of(&[("problem.en.md", source.as_ref())]).by_language["en"].clone()
 }
 
 /// Returns the visible text with single spaces. A formula is in `⟦⟧`, and a cell ends with `¦`.
-fn visible(rendered: &Rendered) -> String {
+fn visible(rendered: &RenderedContent) -> String {
     let html = rendered.html.as_deref().unwrap_or_default();
     let html = pattern!("<math[^>]*>").replace_all(html, "⟦");
     let html = pattern!("</t[dh]>")

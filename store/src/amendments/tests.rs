@@ -1,6 +1,6 @@
 //! Amendments in the store: folding, reading, discarding and retention.
 
-use judging::amendments::{Action, Original, copy_id};
+use judging::amendments::{Action, OriginalSubmission, copy_id};
 use judging::events::Event;
 use judging::ids::{ContentHash, Timestamp};
 use judging::records::RecordSet;
@@ -26,7 +26,7 @@ fn copy(name: &str, n: u64) -> Vec<Event> {
     let mut copy = submission(n, "user");
     copy.id = copy_id(name, id(n));
     (copy.tenant, copy.received_at) = (copy.tenant.for_reruns(), Timestamp(0));
-    copy.extras.original = Some(Box::new(Original {
+    copy.extras.original = Some(Box::new(OriginalSubmission {
         submission: id(n),
         version: ContentHash::of(b"package"),
         in_contest: false,
@@ -62,7 +62,7 @@ async fn an_amendment_counts_once_unless_it_is_early_or_discarded() {
         value: "{}".to_owned(),
         revision: 1,
     };
-    store.keep_records(vec![discarded]).await.unwrap();
+    store.write_local_records(vec![discarded]).await.unwrap();
     log.append(vec![rejudging("b", 1)]).await.unwrap();
     assert_eq!(current(&store), (1, Verdict::Wa, Verdict::Wa));
 

@@ -42,7 +42,8 @@ impl Store {
                 done.push(hash);
             }
         }
-        self.clean(vec![Cleanup::ForgetErasedFiles(done)]).await?;
+        self.apply_cleanup(vec![Cleanup::ForgetErasedFiles(done)])
+            .await?;
         Ok(self.erased_files().map_err(failed)?.is_empty())
     }
 
@@ -63,7 +64,7 @@ impl Store {
         for hash in &unused {
             artifacts.unused_objects.remove(hash);
         }
-        let forgotten = self.clean(vec![Cleanup::ForgetErasedFiles(unused)]);
+        let forgotten = self.apply_cleanup(vec![Cleanup::ForgetErasedFiles(unused)]);
         let forgotten = tokio::runtime::Handle::current().block_on(forgotten);
         forgotten.map(drop).map_err(|_| StoreError::NotOpen)
     }

@@ -10,7 +10,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use judging::ids::{ContentHash, SubmissionId};
-use judging::outputs::Kept;
+use judging::outputs::OutputState;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
@@ -153,7 +153,7 @@ impl Store {
                     group.push((*hash, content));
                 }
                 Ok(None) => {}
-                Err(error) if error.is_of_a_record() => {
+                Err(error) if error.affects_only_one_record() => {
                     tracing::error!(%error, "a damaged file is not moved to the object store");
                 }
                 Err(error) => return Err(error),
@@ -221,7 +221,7 @@ fn movable(db: &Database, id: SubmissionId) -> Result<Vec<ContentHash>, StoreErr
         };
         staying.extend(run_bodies(&entry.run).filter_map(Body::artifact));
         for (name, body) in &entry.attachments {
-            match Kept::of(name) {
+            match OutputState::of(name) {
                 Some(_) => movable.extend(body.artifact()),
                 None => staying.extend(body.artifact()),
             }

@@ -89,7 +89,7 @@ impl<'a> Export<'a> {
                 .sink
                 .artifact(hash, &content)
                 .map_err(StoreError::Export),
-            Err(error) if !error.is_of_a_record() => Err(error),
+            Err(error) if !error.affects_only_one_record() => Err(error),
             Err(_) if (self.is_lost)(hash)? => Ok(()),
             Err(_) => {
                 let reason = format!("the file `artifacts/{hash}` is missing or was changed");

@@ -106,13 +106,14 @@ impl Loader {
     }
 }
 
-/// A data directory that is being restored. No server starts on it before [`Restoring::complete`].
-pub struct Restoring {
+/// A data directory that is being restored. No server starts on it before
+/// [`RestoreGuard::complete`].
+pub struct RestoreGuard {
     data: PathBuf,
     lock: File,
 }
 
-impl Restoring {
+impl RestoreGuard {
     /// Locks and marks a data directory. It must be empty, missing, or left by an interrupted
     /// restore, in which case it is emptied.
     ///

@@ -9,7 +9,7 @@ use std::fs::File;
 use rustix::fs::{FallocateFlags, fallocate};
 
 use crate::StoreConfig;
-use crate::disk_space::{self, Room};
+use crate::disk_space::{self, FreeSpace};
 
 /// Half of the reserve, in addition to it.
 pub(crate) struct Ballast<'a> {
@@ -32,14 +32,14 @@ impl<'a> Ballast<'a> {
 
     /// Frees the space for a write on a full disk. Takes it back when the writes are over, so that
     /// the other program does not get it.
-    pub(crate) fn adjust(&mut self, room: Room, will_write: bool) {
-        match room {
-            Room::None if will_write => {
+    pub(crate) fn adjust(&mut self, free_space: FreeSpace, will_write: bool) {
+        match free_space {
+            FreeSpace::None if will_write => {
                 self.is_lent |= self.file.take().is_some();
                 self.is_whole = false;
             }
-            Room::Plenty if !self.is_whole => self.take(room),
-            _ if self.is_lent && !will_write => self.take(room),
+            FreeSpace::Plenty if !self.is_whole => self.take(free_space),
+            _ if self.is_lent && !will_write => self.take(free_space),
             _ => {}
         }
     }
@@ -52,8 +52,8 @@ impl<'a> Ballast<'a> {
         }
     }
 
-    fn take(&mut self, room: Room) {
-        (self.file, self.is_whole, self.is_lent) = (None, room == Room::Plenty, false);
+    fn take(&mut self, free_space: FreeSpace) {
+        (self.file, self.is_whole, self.is_lent) = (None, free_space == FreeSpace::Plenty, false);
         let dir = &self.config.dir;
         let space = disk_space::free_and_reserved(dir, self.config.reserve_bytes);
         let bytes = space.map_or(0, |(free, reserved)| free.min(reserved / 2));

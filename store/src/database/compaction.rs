@@ -43,7 +43,7 @@ const SUBMISSION_BYTES: u64 = 16 << 10;
 /// The result of a compaction.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Compacted {
+pub struct CompactionReport {
     /// The size of the database's files before.
     pub bytes_before: u64,
     /// Their size afterwards.
@@ -89,7 +89,7 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError::Compaction`] if it cannot be done now. No error loses data.
-    pub fn compact(&self, progress: &dyn Progress) -> Result<Compacted, StoreError> {
+    pub fn compact(&self, progress: &dyn Progress) -> Result<CompactionReport, StoreError> {
         let shared = &*self.shared;
         let data = &self.shared.config.dir;
         let only = shared.compacting.try_lock();
@@ -102,7 +102,7 @@ impl Store {
         tracing::info!(bytes_before, bytes_after, "the store was compacted");
         metrics::counter!("gavel_store_compactions_total").increment(1);
         metrics::gauge!("gavel_store_bytes").set(self.bytes_on_disk() as f64);
-        Ok(Compacted {
+        Ok(CompactionReport {
             bytes_before,
             bytes_after,
         })
@@ -130,7 +130,7 @@ impl<'a> Duplicate<'a> {
                 shared.config.cache_bytes,
             )
         };
-        ensure_room(shared)?;
+        ensure_disk_space(shared)?;
         let mut copy = Self {
             shared,
             progress,
@@ -154,7 +154,7 @@ impl<'a> Duplicate<'a> {
         // Opening verifies the log and writes sled's snapshot, which makes the next opening fast.
         drop(copy.database);
         copy.database = open()?;
-        shared.supervision.faults().deadly("compaction.copied");
+        shared.supervision.faults().crash_point("compaction.copied");
         Ok(copy)
     }
 
@@ -170,7 +170,7 @@ impl<'a> Duplicate<'a> {
     }
 
     fn flush(&mut self) -> Result<(), StoreError> {
-        ensure_room(self.shared)?;
+        ensure_disk_space(self.shared)?;
         // The new database numbers its own commits.
         self.chunk.remove(&Commit::key());
         self.chunk_bytes = 0;
@@ -236,7 +236,7 @@ impl<'a> Duplicate<'a> {
         let faults = self.shared.supervision.faults();
         drop((self.database, slot.take()));
         files::commit(&config.dir)?;
-        files::install(&config.dir, &|point| faults.deadly(point))?;
+        files::install(&config.dir, &|point| faults.crash_point(point))?;
         *slot = Some(Database::open(
             &config.dir.join("store"),
             config.cache_bytes,
@@ -252,8 +252,8 @@ fn new_changes(shared: &Shared) -> Result<Arc<Changes>, StoreError> {
 }
 
 /// A compaction must not take the space that submissions and verdicts need.
-fn ensure_room(shared: &Shared) -> Result<(), StoreError> {
-    match disk_space::remains_after(&shared.config.dir, 4 * CHUNK_BYTES as u64) {
+fn ensure_disk_space(shared: &Shared) -> Result<(), StoreError> {
+    match disk_space::has_space_after(&shared.config.dir, 4 * CHUNK_BYTES as u64) {
         true => Ok(()),
         false => Err(StoreError::Compaction(
             "the disk has no room for a copy of the rows in use; free some space",

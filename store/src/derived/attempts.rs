@@ -119,7 +119,7 @@ impl Store {
             reader.take(summary.clone())?;
         }
         reader.read_through(u64::MAX)?;
-        if reader.judged_reads >= MIN_SUMMARISED && self.has_room() {
+        if reader.judged_reads >= MIN_SUMMARISED && self.has_disk_space() {
             let mut summaries = joined(&reader.found.summaries);
             summaries.retain(|summary| stored.get(&summary.through) != Some(summary));
             let new = NewSummaries {

@@ -24,7 +24,7 @@ use crate::samples::{id, judged, submission};
 use crate::schema::codec::decode;
 use crate::schema::golden;
 use crate::tests::{open, temporary};
-use crate::{AttemptSummary, Attempts, Filter, Head};
+use crate::{AttemptSummary, Attempts, Filter, SubmissionHead};
 
 const ACCOUNTS: RecordType<Value, 1> = RecordType::new(ACCOUNT, "{key}");
 const CHANGED_RIGHTS: RecordType<Value, 1> = RecordType::new(RIGHTS, "{id}");
@@ -135,8 +135,8 @@ fn with_derived_rows(store: &Store, dir: &Path, rows: Writes) -> Store {
     open(dir)
 }
 
-fn all_heads(store: &Store) -> Vec<Head> {
-    let mut heads: Vec<Head> = Vec::new();
+fn all_heads(store: &Store) -> Vec<SubmissionHead> {
+    let mut heads: Vec<SubmissionHead> = Vec::new();
     loop {
         let next = store
             .heads_after(heads.last().map_or(0, |head| head.seq))
@@ -241,7 +241,7 @@ async fn run(steps: Vec<Step>) {
                 let sets = writes
                     .iter()
                     .flat_map(|(number, value)| records_with(*number, *value, revision));
-                store.keep_records(sets.collect()).await.unwrap();
+                store.write_local_records(sets.collect()).await.unwrap();
             }
             Step::Accept(times) => {
                 for at in times {
@@ -301,7 +301,7 @@ async fn rows_that_another_version_has_not_updated_are_built_again() {
         let (dir, store) = temporary();
         fill(&store, 0..40).await;
         store
-            .keep_records(records_with(3, Some(1), 1))
+            .write_local_records(records_with(3, Some(1), 1))
             .await
             .unwrap();
         check_submissions(&store);
@@ -316,7 +316,10 @@ async fn rows_that_another_version_has_not_updated_are_built_again() {
                     .unwrap();
             }
             Step::DeleteBefore(at) => assert_eq!(store.delete_before(Timestamp(at), 99).await, 9),
-            _ => store.keep_records(records_with(3, None, 2)).await.unwrap(),
+            _ => store
+                .write_local_records(records_with(3, None, 2))
+                .await
+                .unwrap(),
         }
         let store = with_derived_rows(&store, dir.path(), outdated);
         assert_eq!(derived_rows(&store), Writes::new());
@@ -331,7 +334,7 @@ async fn a_snapshot_has_no_derived_rows_and_its_receiver_builds_them() {
     let (dir, store) = temporary();
     fill(&store, 0..40).await;
     store
-        .keep_records(records_with(0, Some(1), 1))
+        .write_local_records(records_with(0, Some(1), 1))
         .await
         .unwrap();
     let file = dir.path().join("snapshot");
@@ -339,7 +342,7 @@ async fn a_snapshot_has_no_derived_rows_and_its_receiver_builds_them() {
         .write_snapshot(&mut std::fs::File::create(&file).unwrap())
         .unwrap();
     let (_peer_dir, peer) = temporary();
-    peer.keep_records(records_with(1, Some(2), 1))
+    peer.write_local_records(records_with(1, Some(2), 1))
         .await
         .unwrap();
     peer.import(&file).await.unwrap();
@@ -394,7 +397,7 @@ async fn attempts_are_read_singly_only_until_they_are_summarised() {
 async fn a_summary_that_was_read_before_an_amendment_is_refused() {
     let (_dir, store) = temporary();
     fill(&store, 0..40).await;
-    let amended = store.together(|| {
+    let amended = store.batch_appends(|| {
         let log = store.log();
         let amended = log
             .append(vec![overridden(1, "d".to_owned())])

@@ -23,11 +23,11 @@ impl Store {
         Ok(row?.map(|row| row.seq))
     }
 
-    /// The [note](crate::Aside::Note) that came with a submission.
+    /// The [note](crate::UnsequencedData::Note) that came with a submission.
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn note(&self, id: SubmissionId) -> Result<Option<Vec<u8>>, StoreError> {
+    pub fn submission_note(&self, id: SubmissionId) -> Result<Option<Vec<u8>>, StoreError> {
         let note = self
             .shared
             .with(|db| db.get(Table::Notes, &keys::submission(id)));

@@ -204,7 +204,7 @@ fn conditions(database: &Database, filter: &Filter) -> Result<Vec<Vec<List>>, St
             .language
             .as_ref()
             .map(|it| Term::Language(it.as_str())),
-        filter.snippets.map(kind),
+        filter.standalone_runs.map(kind),
     ];
     let mut all = Vec::from_iter(terms.into_iter().flatten().map(|it| vec![List::of(it)]));
     if filter.phase == Some(Phase::Judged) {

@@ -77,7 +77,7 @@ fn check_verdicts(store: &Store) {
             }
         }
         let own = all.iter().filter(|it| {
-            let view = store.view(it.judgement.submission).unwrap();
+            let view = store.submission_view(it.judgement.submission).unwrap();
             view.is_some_and(|view| tenants.contains(&view.submission.tenant))
         });
         assert_eq!(found, Vec::from_iter(own.map(|it| it.seq)));
@@ -90,7 +90,7 @@ fn check_verdicts(store: &Store) {
         let found =
             store.decided_submissions(&"final".into(), &Filter::default(), Timestamp(until), 1);
         let ids = numbers.into_iter().map(id);
-        let stored = ids.filter(|it| store.view(*it).unwrap().is_some());
+        let stored = ids.filter(|it| store.submission_view(*it).unwrap().is_some());
         assert_eq!(Vec::from_iter(found.unwrap()), Vec::from_iter(stored));
     }
 }
@@ -111,7 +111,7 @@ fn check(store: &Store) {
         |it| it.phase = Some(Phase::Queued),
     ];
     let stored = |n| {
-        let view = store.view(id(n)).unwrap()?;
+        let view = store.submission_view(id(n)).unwrap()?;
         let key = keys::submission(id(n));
         let record = store
             .shared

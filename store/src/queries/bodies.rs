@@ -2,11 +2,11 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use judging::amendments::Current;
-use judging::content::Content;
+use judging::amendments::CurrentJudgement;
+use judging::content::SubmissionContent;
 use judging::ids::{ContentHash, JudgementId, SubmissionId};
 use judging::judgements::VerdictReport;
-use judging::outputs::{FOR_JURY, Kept};
+use judging::outputs::{JURY_PREFIX, OutputState};
 use judging::submissions::Submission;
 
 use crate::artifacts::Artifacts;
@@ -21,7 +21,7 @@ use crate::{Store, StoreError};
 
 /// Which evicted outputs a read downloads. The others appear as expired.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Fetch {
+pub enum OutputFetch {
     /// None, so the read never waits for the object store.
     Nothing,
     /// All except those that only the jury's evidence shows.
@@ -30,11 +30,11 @@ pub enum Fetch {
     Everything,
 }
 
-impl Fetch {
+impl OutputFetch {
     fn includes(self, output: &str) -> bool {
         match self {
             Self::Nothing => false,
-            Self::WithoutEvidence => !output.starts_with(FOR_JURY),
+            Self::WithoutEvidence => !output.starts_with(JURY_PREFIX),
             Self::Everything => true,
         }
     }
@@ -126,20 +126,20 @@ impl ReportRows {
     pub(crate) fn load(
         mut self,
         artifacts: &Artifacts,
-        fetch: Fetch,
+        fetch: OutputFetch,
     ) -> Result<VerdictReport, StoreError> {
         for (name, body) in self.runs.iter_mut().flat_map(|it| &mut it.attachments) {
-            if let Some(((_, output), hash)) = Kept::of(name).zip(body.artifact())
+            if let Some(((_, output), hash)) = OutputState::of(name).zip(body.artifact())
                 && !fetch.includes(output)
             {
                 let content = artifacts.read_unless_evicted(&hash)?;
                 if content.is_none() {
-                    *name = Kept::Expired.name(output);
+                    *name = OutputState::Expired.name(output);
                 }
                 *body = Body::Inline(content.unwrap_or_default());
             }
         }
-        if fetch == Fetch::Nothing {
+        if fetch == OutputFetch::Nothing {
             return self.convert(&OnDisk(artifacts));
         }
         let bodies = Prefetched::new(artifacts, self.runs.iter().flat_map(run_entry_bodies))?;
@@ -162,26 +162,28 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn judgement_with(
+    pub fn judgement_with_outputs(
         &self,
         id: JudgementId,
-        fetch: Fetch,
+        fetch: OutputFetch,
     ) -> Result<Option<VerdictReport>, StoreError> {
         let newest = self.shared.last_seq();
         let found = self
             .shared
             .with(|db| generations::generation(db, id, newest))?;
-        found.map_or(Ok(None), |current| self.report_with(&current, fetch))
+        found.map_or(Ok(None), |current| {
+            self.report_with_outputs(&current, fetch)
+        })
     }
 
     /// Like [`Store::report_of`], with only some of the evicted outputs.
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn report_with(
+    pub fn report_with_outputs(
         &self,
-        current: &Current,
-        fetch: Fetch,
+        current: &CurrentJudgement,
+        fetch: OutputFetch,
     ) -> Result<Option<VerdictReport>, StoreError> {
         let newest = self.shared.last_seq();
         let rows = self
@@ -215,7 +217,8 @@ impl Store {
         Ok(Some((submission, hashes)))
     }
 
-    /// Returns a submission without the contents of its files, and its [`Content::fingerprint`].
+    /// Returns a submission without the contents of its files, and its
+    /// [`SubmissionContent::fingerprint`].
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
@@ -225,7 +228,7 @@ impl Store {
     ) -> Result<Option<(Submission, ContentHash)>, StoreError> {
         Ok(self.submission_with_hashes(id)?.map(|(head, hashes)| {
             let names = head.files.iter().map(|it| it.name.as_str());
-            let fingerprint = Content::of(&head).fingerprint(names.zip(hashes));
+            let fingerprint = SubmissionContent::of(&head).fingerprint(names.zip(hashes));
             (head, fingerprint)
         }))
     }
@@ -234,7 +237,7 @@ impl Store {
     ///
     /// # Errors
     /// Those of `read`.
-    pub async fn fetching<T: Send + 'static>(
+    pub async fn read_with_downloads<T: Send + 'static>(
         &self,
         read: impl FnOnce(&Self) -> Result<T, StoreError> + Send + 'static,
     ) -> Result<T, StoreError> {

@@ -18,7 +18,7 @@ impl Store {
         which: RecordType<ContestDecision, 2>,
         contest: &ContestId,
     ) -> Result<Vec<ContestDecision>, StoreError> {
-        let all = self.parsed_records(DECISION, &which.below([contest]).text)?;
+        let all = self.parsed_records(DECISION, &which.with_prefix([contest]).text)?;
         Ok(all.into_iter().map(|(_, decision)| decision).collect())
     }
 

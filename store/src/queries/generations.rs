@@ -1,6 +1,6 @@
 //! Reads a submission's amendments, and finds the judgement of each generation.
 
-use judging::amendments::{Amendment, Current};
+use judging::amendments::{Amendment, CurrentJudgement};
 use judging::ids::{JudgementId, SubmissionId};
 
 use crate::StoreError;
@@ -44,9 +44,9 @@ pub(crate) fn current(
     database: &Database,
     id: SubmissionId,
     newest: u64,
-) -> Result<Current, StoreError> {
+) -> Result<CurrentJudgement, StoreError> {
     let amendments = parse(&durable_rows(database, id, newest)?)?;
-    readable(database, Current::of(id, &amendments))
+    readable(database, CurrentJudgement::of(id, &amendments))
 }
 
 /// Returns one generation of a submission, or `None` if there are fewer.
@@ -54,7 +54,7 @@ pub(crate) fn generation(
     database: &Database,
     id: JudgementId,
     newest: u64,
-) -> Result<Option<Current>, StoreError> {
+) -> Result<Option<CurrentJudgement>, StoreError> {
     let rows = match id.generation {
         0 => return Ok(None),
         1 => Vec::new(),
@@ -63,12 +63,19 @@ pub(crate) fn generation(
     let Some(earlier) = rows.get(..id.generation as usize - 1) else {
         return Ok(None);
     };
-    readable(database, Current::of(id.submission, &parse(earlier)?)).map(Some)
+    readable(
+        database,
+        CurrentJudgement::of(id.submission, &parse(earlier)?),
+    )
+    .map(Some)
 }
 
 /// Falls back to the first judgement if the copy is gone. An older version's retention does not
 /// know that a copy is still needed.
-fn readable(database: &Database, mut current: Current) -> Result<Current, StoreError> {
+fn readable(
+    database: &Database,
+    mut current: CurrentJudgement,
+) -> Result<CurrentJudgement, StoreError> {
     let first = JudgementId::first(current.judgement.submission);
     let key = keys::judgement(current.measured);
     if current.measured != first && database.get(Table::Judgements, &key)?.is_none() {

@@ -19,7 +19,7 @@ use crate::{Store, StoreError};
 
 /// A submission with its current result.
 #[derive(Clone, Debug)]
-pub struct Head {
+pub struct SubmissionHead {
     /// The sequence number of its acceptance.
     pub seq: u64,
     /// Its files have no content.
@@ -49,12 +49,12 @@ pub struct CurrentResult {
 
 impl Store {
     /// Returns `None` if the submission is gone or cannot be decoded.
-    pub fn head(&self, id: SubmissionId) -> Result<Option<Head>, StoreError> {
+    pub fn submission_head(&self, id: SubmissionId) -> Result<Option<SubmissionHead>, StoreError> {
         self.shared.with(|db| readable(db, id))
     }
 
     /// Returns the last submission in the log.
-    pub(crate) fn newest_head(&self) -> Result<Option<Head>, StoreError> {
+    pub(crate) fn newest_head(&self) -> Result<Option<SubmissionHead>, StoreError> {
         self.shared.with(
             |db| match newest_first(db, &keys::everybody(), None).next() {
                 Some(id) => readable(db, id?),
@@ -99,8 +99,12 @@ pub(crate) fn without_content(
     submission_from(id, record, None::<&NoContent>)
 }
 
-/// Like [`Store::head`]. A submission that cannot be decoded is logged, and hides no other.
-pub(crate) fn readable(db: &Database, id: SubmissionId) -> Result<Option<Head>, StoreError> {
+/// Like [`Store::submission_head`]. A submission that cannot be decoded is logged, and hides no
+/// other.
+pub(crate) fn readable(
+    db: &Database,
+    id: SubmissionId,
+) -> Result<Option<SubmissionHead>, StoreError> {
     match head(db, id) {
         Err(StoreError::Codec(error)) => {
             tracing::error!(submission = %id, %error, "a submission cannot be read and is skipped");
@@ -112,12 +116,12 @@ pub(crate) fn readable(db: &Database, id: SubmissionId) -> Result<Option<Head>, 
     }
 }
 
-fn head(db: &Database, id: SubmissionId) -> Result<Option<Head>, StoreError> {
+fn head(db: &Database, id: SubmissionId) -> Result<Option<SubmissionHead>, StoreError> {
     let record = read::<SubmissionRecord>(db, Table::Submissions, &keys::submission(id))?;
     let Some(record) = record else {
         return Ok(None);
     };
-    Ok(Some(Head {
+    Ok(Some(SubmissionHead {
         seq: record.seq,
         submission: without_content(id, record)?,
         result: result(db, id)?,

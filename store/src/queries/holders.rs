@@ -1,6 +1,6 @@
 //! Reads who holds a name; see [`judging::identities`].
 
-use judging::identities::{Holder, PROBLEM_HOLDERS, USER_HOLDERS};
+use judging::identities::{NameHolder, PROBLEM_HOLDERS, USER_HOLDERS};
 use judging::ids::{ContestId, ProblemId, TenantId, UserId};
 use judging::records::TypedKey;
 
@@ -14,7 +14,7 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn problem_holder(&self, id: &ProblemId) -> Result<Holder, StoreError> {
+    pub fn problem_holder(&self, id: &ProblemId) -> Result<NameHolder, StoreError> {
         self.holder(&PROBLEM_HOLDERS.key([id]))
     }
 
@@ -22,10 +22,10 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn user_holder(&self, tenant: &TenantId, user: &UserId) -> Result<Holder, StoreError> {
+    pub fn user_holder(&self, tenant: &TenantId, user: &UserId) -> Result<NameHolder, StoreError> {
         match tenant.name() {
             Some(tenant) => self.holder(&USER_HOLDERS.key([&tenant, user])),
-            None => Ok(Holder::default()),
+            None => Ok(NameHolder::default()),
         }
     }
 
@@ -45,11 +45,11 @@ impl Store {
         })
     }
 
-    fn holder(&self, key: &TypedKey<Holder>) -> Result<Holder, StoreError> {
+    fn holder(&self, key: &TypedKey<NameHolder>) -> Result<NameHolder, StoreError> {
         match self.record(key.kind, &key.text)? {
             Some(record) if !record.value.is_empty() => serde_json::from_str(&record.value)
                 .map_err(|error| StoreError::Broken(format!("record {}: {error}", key.text))),
-            _ => Ok(Holder::default()),
+            _ => Ok(NameHolder::default()),
         }
     }
 }

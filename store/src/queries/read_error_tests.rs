@@ -60,8 +60,8 @@ async fn unreadable_penalty_is_an_error_for_its_contest_only() {
         .await
         .unwrap();
     let penalties = |contest: &str| store.decisions(PENALTIES, &contest.into());
-    assert!(penalties("damaged").unwrap_err().is_of_a_record());
-    assert!(penalties("bad").unwrap_err().is_of_a_record());
+    assert!(penalties("damaged").unwrap_err().affects_only_one_record());
+    assert!(penalties("bad").unwrap_err().affects_only_one_record());
     assert_eq!(penalties("good").unwrap().len(), 1);
     store.close();
 }

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use judging::amendments::{Current, OVERRIDE_MESSAGE};
+use judging::amendments::{CurrentJudgement, OVERRIDE_MESSAGE};
 use judging::events::{Event, Sequenced};
 use judging::ids::{ContentHash, JudgementId, SubmissionId, Timestamp};
 use judging::judgements::VerdictReport;
@@ -16,7 +16,7 @@ use crate::database::tables::Table;
 use crate::database::{Database, read};
 use crate::event_log::LogError;
 use crate::event_log::recent::weight;
-use crate::queries::bodies::{Fetch, OnDisk, ReportRows};
+use crate::queries::bodies::{OnDisk, OutputFetch, ReportRows};
 use crate::queries::generations;
 use crate::queries::views::{State, VerdictSummary};
 use crate::schema::codec::{decode, decode_among};
@@ -225,7 +225,7 @@ pub(crate) fn report(
     newest: u64,
 ) -> Result<Option<VerdictReport>, StoreError> {
     let rows = ReportRows::read(database, id, newest)?;
-    rows.map(|it| it.load(artifacts, Fetch::Nothing))
+    rows.map(|it| it.load(artifacts, OutputFetch::Nothing))
         .transpose()
 }
 
@@ -233,7 +233,7 @@ pub(crate) fn report(
 pub(crate) fn summary(
     artifacts: &Artifacts,
     record: JudgementBody,
-    current: &Current,
+    current: &CurrentJudgement,
 ) -> Result<VerdictSummary, StoreError> {
     let (verdict, score, message) = match current.overridden {
         Some((verdict, score)) => (verdict, score, OVERRIDE_MESSAGE.to_owned()),

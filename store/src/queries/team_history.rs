@@ -41,7 +41,7 @@ impl Store {
             let message: Value = serde_json::from_str(&record.value).unwrap_or_default();
             teams.extend(message["team"].as_str().map(TeamId::from));
         }
-        let penalties = PENALTIES.below([contest]);
+        let penalties = PENALTIES.with_prefix([contest]);
         for record in self.records(Some((penalties.kind, &penalties.text)))? {
             let decision = serde_json::from_str::<ContestDecision>(&record.value);
             if let Ok(Effect::Penalty { team, .. }) = decision.map(|it| it.effect) {

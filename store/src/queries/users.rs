@@ -8,7 +8,7 @@ use judging::ids::{TenantId, UserId};
 use crate::database::Database;
 use crate::database::tables::Table;
 use crate::derived::users::{Tenants, possible_tenants};
-use crate::queries::heads::Head;
+use crate::queries::heads::SubmissionHead;
 use crate::schema::keys::{self, text_at};
 use crate::{Store, StoreError};
 
@@ -63,7 +63,7 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn tenants_with(
+    pub fn tenants_with_user_data(
         &self,
         user: &UserId,
         tenants: Vec<TenantId>,
@@ -105,12 +105,12 @@ impl Store {
 
     /// Returns the next submissions of a user after a sequence number, oldest first. The result is
     /// empty only at the end.
-    pub fn heads_of(
+    pub fn submission_heads(
         &self,
         tenant: &TenantId,
         user: &UserId,
         after: u64,
-    ) -> Result<Vec<Head>, StoreError> {
+    ) -> Result<Vec<SubmissionHead>, StoreError> {
         self.heads_in(&keys::of_user(tenant.as_str(), user.as_str()), after)
     }
 }

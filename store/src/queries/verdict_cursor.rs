@@ -26,12 +26,12 @@ impl VerdictCursor {
     }
 
     /// Moves behind a verdict.
-    pub fn pass(&mut self, verdict: &LoggedVerdict) {
+    pub fn advance_past(&mut self, verdict: &LoggedVerdict) {
         *self = Self::new(verdict.seq, &name_of(verdict), self.parts().1);
     }
 
     /// Moves behind a verdict that the reader must learn nothing about.
-    pub fn pass_hidden(&mut self, seq: u64) {
+    pub fn advance_past_hidden(&mut self, seq: u64) {
         *self = Self::new(seq, "", self.parts().1);
     }
 

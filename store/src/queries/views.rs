@@ -6,7 +6,7 @@ use judging::ids::{
     ContentHash, ContestId, JudgementId, LanguageId, ProblemId, SubmissionId, TeamId, TenantId,
     Timestamp, UserId,
 };
-use judging::judgements::{Basis, Cancellation};
+use judging::judgements::{Cancellation, ScoringBasis};
 use judging::submissions::{Priority, Submission};
 use judging::verdicts::Verdict;
 
@@ -90,10 +90,10 @@ pub struct VerdictSummary {
 impl VerdictSummary {
     /// Returns what selects its scoring rules, unless judging failed before it had a package.
     #[must_use]
-    pub fn basis(&self) -> Option<Basis> {
+    pub fn scoring_basis(&self) -> Option<ScoringBasis> {
         let version = self.package?;
         let at = self.ended_at;
-        Some(Basis { version, at })
+        Some(ScoringBasis { version, at })
     }
 }
 
@@ -128,7 +128,7 @@ pub struct Filter {
     /// In this phase.
     pub phase: Option<Phase>,
     /// Whether they are runs without a problem.
-    pub snippets: Option<bool>,
+    pub standalone_runs: Option<bool>,
     /// Whether they are judged on the samples only.
     pub samples_only: Option<bool>,
     /// Of this tenant, or of none.
@@ -170,7 +170,7 @@ pub struct PendingJudgement {
 
 /// The submission that an idempotency key was used for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Known {
+pub struct IdempotencyEntry {
     /// The submission's id.
     pub submission: SubmissionId,
     /// Its sequence number in the log.
@@ -204,7 +204,7 @@ impl Filter {
             .as_ref()
             .is_none_or(|times| times.contains(&received_at))
             && self
-                .snippets
+                .standalone_runs
                 .is_none_or(|wanted| wanted == record.problem.is_empty())
             && fits(
                 self.tenant.as_ref().map(TenantId::as_str),

@@ -30,7 +30,7 @@ const LIST: &[u8] = b"m";
 
 /// What decisions need to know about a commit.
 #[derive(Serialize, Deserialize)]
-pub(crate) struct Head {
+pub(crate) struct CommitHead {
     pub(crate) receipt: Receipt,
     /// Its offset in the log that last had it.
     pub(crate) offset: u64,
@@ -82,7 +82,7 @@ impl Batch<'_> {
         if !commit.amendments.is_empty() {
             self.put_json(&amendments_key(commit.id), &commit.amendments)?;
         }
-        let head = Head {
+        let head = CommitHead {
             receipt: commit.receipt(),
             offset: offset.unwrap_or(0),
             at: self.now,
@@ -108,7 +108,7 @@ impl Batch<'_> {
         self.remove_json(&body_key(id))
     }
 
-    pub(crate) fn commit_head(&self, id: CommitId) -> Result<Option<Head>, StoreError> {
+    pub(crate) fn commit_head(&self, id: CommitId) -> Result<Option<CommitHead>, StoreError> {
         self.read_json(&head_key(id))
     }
 

@@ -97,7 +97,10 @@ impl Store {
     }
 
     /// Notes values of package records for [`Store::undone_package_values`].
-    pub fn note_undone(&self, sets: Vec<RecordSet>) -> BoxFuture<'static, Result<(), LogError>> {
+    pub fn record_undone_packages(
+        &self,
+        sets: Vec<RecordSet>,
+    ) -> BoxFuture<'static, Result<(), LogError>> {
         self.change(Replication::Undone(sets))
     }
 

@@ -16,7 +16,7 @@ const AMPLIFICATION: u64 = 4;
 
 impl Records {
     /// Checks that the disk has room for these writes.
-    pub(super) fn check_room(&self, sets: &[RecordSet]) -> Result<(), RecordError> {
+    pub(super) fn check_disk_space(&self, sets: &[RecordSet]) -> Result<(), RecordError> {
         if let Some(shortage) = self.store.shortage() {
             return Err(RecordError::Shortage(shortage));
         }

@@ -8,7 +8,7 @@
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use judging::ids::ContentHash;
-use judging::records::{ERASURE, KINDS, Property, RecordSet};
+use judging::records::{ERASURE, KINDS, KindProperty, RecordSet};
 use serde::de::DeserializeOwned;
 use tokio::sync::watch;
 
@@ -52,8 +52,10 @@ pub(crate) fn fold(batch: &mut Batch<'_>, set: RecordSet) -> Result<bool, StoreE
     }
     let row = RecordRow::from(set);
     batch.put(Table::Records, key, &row)?;
-    batch.changes_records |= !Property::Quiet.applies_to(&row.kind);
-    let kind = Property::Journaled.kinds().find(|kind| *kind == row.kind);
+    batch.changes_records |= !KindProperty::Quiet.applies_to(&row.kind);
+    let kind = KindProperty::Journaled
+        .kinds()
+        .find(|kind| *kind == row.kind);
     batch.journaled.extend(kind.map(|kind| (kind, row.key)));
     Ok(true)
 }
@@ -100,7 +102,10 @@ fn digest(stored: Option<&[u8]>) -> [u8; 32] {
 impl Store {
     /// Applies record writes without changing the stream position: they are not from a stream, or
     /// from a part that was already read. Resolves when they are durable.
-    pub fn keep_records(&self, sets: Vec<RecordSet>) -> BoxFuture<'static, Result<(), LogError>> {
+    pub fn write_local_records(
+        &self,
+        sets: Vec<RecordSet>,
+    ) -> BoxFuture<'static, Result<(), LogError>> {
         let bytes = sets.iter().map(RecordSet::bytes).sum();
         let kept = self.replication(Replication::Records(sets), bytes, |_| {});
         kept.map(|kept| kept.map(drop)).boxed()

@@ -88,7 +88,7 @@ mod tests {
             let order = SortedKeys::<u64>::default();
             let reads = Cell::new(0);
             let read = || {
-                let sorted = order.get(&records, &numbers.below([&"a"]), |it| {
+                let sorted = order.get(&records, &numbers.with_prefix([&"a"]), |it| {
                     reads.set(reads.get() + 1);
                     it
                 });

@@ -67,7 +67,7 @@ async fn writes_that_come_again_or_in_another_order_change_nothing() {
         let empty = store.records_digest().unwrap();
         writes.rotate_left(1);
         for _ in 0..2 {
-            store.keep_records(writes.clone()).await.unwrap();
+            store.write_local_records(writes.clone()).await.unwrap();
         }
         assert_eq!(
             store.records(None).unwrap(),
@@ -86,7 +86,9 @@ struct Behind(Store);
 
 impl RecordLog for Behind {
     fn append(&self, own: RecordSet) -> BoxFuture<'_, Result<(), RecordError>> {
-        let kept = self.0.keep_records(vec![set("a", "1", 1_000_000), own]);
+        let kept = self
+            .0
+            .write_local_records(vec![set("a", "1", 1_000_000), own]);
         kept.map_err(RecordError::Write).boxed()
     }
 

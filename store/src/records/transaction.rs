@@ -54,7 +54,7 @@ impl Records {
             transaction.turns.push(self.turns.take(aggregate).await);
         }
         for aggregate in aggregates {
-            transaction.claim(aggregate)?;
+            transaction.add_write_dependency(aggregate)?;
         }
         Ok(transaction)
     }
@@ -79,7 +79,7 @@ impl Transaction {
     ///
     /// # Errors
     /// As [`Records::begin`].
-    pub fn claim(&mut self, aggregate: Aggregate) -> Result<(), RecordError> {
+    pub fn add_write_dependency(&mut self, aggregate: Aggregate) -> Result<(), RecordError> {
         self.condition(aggregate).map(|it| it.changes = true)
     }
 
@@ -87,7 +87,7 @@ impl Transaction {
     ///
     /// # Errors
     /// As [`Records::begin`].
-    pub fn rely_on(&mut self, aggregate: Aggregate) -> Result<(), RecordError> {
+    pub fn add_read_dependency(&mut self, aggregate: Aggregate) -> Result<(), RecordError> {
         self.condition(aggregate).map(drop)
     }
 
@@ -160,7 +160,7 @@ impl Transaction {
             (self.build(id), self)
         };
         let commit = built?;
-        self.records.check_room(&commit.writes)?;
+        self.records.check_disk_space(&commit.writes)?;
         if !self.records.log.commit(commit).await? {
             metrics::counter!("gavel_commit_conflicts_total").increment(1);
             return Err(RecordError::Conflict);
@@ -175,7 +175,7 @@ impl Transaction {
         // This also waits until the caches of records know of the commit with this revision.
         let records = &self.records;
         let key = REVISIONS.key([&aggregate]);
-        let revision = records.consistently(|| records.get(&key))?;
+        let revision = records.read_consistently(|| records.get(&key))?;
         let known = self.conditions.entry(aggregate.clone());
         Ok(known.or_insert(Condition {
             aggregate,

@@ -255,7 +255,8 @@ impl Audit<'_, '_> {
                 let submission = submission_of(key);
                 let is_judged = |id: &JudgementId| audit.judgements.contains_key(id);
                 let amendment = row.amendment().ok();
-                let Some(amendment) = amendment.filter(|it| it.needs().iter().all(is_judged))
+                let Some(amendment) =
+                    amendment.filter(|it| it.required_verdicts().iter().all(is_judged))
                 else {
                     audit.findings.bad_rows += 1;
                     return Ok(());

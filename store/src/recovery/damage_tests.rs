@@ -16,7 +16,7 @@ use supervision::{Faults, Supervision};
 use self::fixture::{Fixture, SUBMISSIONS, append, copy, flip, key, listing, open, try_open};
 use crate::event_log::EventLog;
 use crate::samples::id;
-use crate::{ExportSink, Loader, Restoring, StoppedStore, Store, StoreConfig, StoreError};
+use crate::{ExportSink, Loader, RestoreGuard, StoppedStore, Store, StoreConfig, StoreError};
 
 async fn delete_everything(store: &Store) {
     store.delete_before(Timestamp(i64::MAX), 1000).await;
@@ -71,7 +71,10 @@ async fn an_older_copy_of_the_database_is_refused() {
     let store = open(&data);
     let older = fixture.scratch();
     copy(&data.join("store"), &older);
-    store.keep_records(vec![key("valid", "", 9)]).await.unwrap();
+    store
+        .write_local_records(vec![key("valid", "", 9)])
+        .await
+        .unwrap();
     store.close();
     fs::remove_dir_all(data.join("store")).unwrap();
     copy(&older, &data.join("store"));
@@ -172,7 +175,7 @@ async fn an_export_is_consistent_while_submissions_are_added_and_deleted() {
     let fixture = Fixture::new().await;
     let store = open(&fixture.stopped());
     let target = fixture.scratch();
-    let restoring = Restoring::begin(&target).unwrap();
+    let restoring = RestoreGuard::begin(&target).unwrap();
     fs::create_dir(target.join("artifacts")).unwrap();
     let mut sink = Disturbing {
         store: &store,

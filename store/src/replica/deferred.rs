@@ -8,10 +8,10 @@ use crate::database::tables::Table;
 use crate::schema::codec::{Record, decode_among};
 use crate::schema::keys;
 use crate::writer::fold::Batch;
-use crate::writer::requests::Deferral;
+use crate::writer::requests::DeferralChange;
 use crate::{Store, StoreError};
 
-impl Deferral {
+impl DeferralChange {
     /// Applies the change. `is_new` says whether the log entry added a new submission.
     pub(crate) fn fold(self, batch: &mut Batch<'_>, is_new: bool) -> Result<(), StoreError> {
         match self {
@@ -52,7 +52,7 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn deferred(&self) -> Result<Vec<(SubmissionId, Vec<u8>)>, StoreError> {
+    pub fn deferred_submissions(&self) -> Result<Vec<(SubmissionId, Vec<u8>)>, StoreError> {
         self.shared.with(|database| {
             let mut all = Vec::new();
             for item in database.prefix(Table::Deferred, &[]) {
@@ -75,7 +75,7 @@ mod tests {
 
     use super::*;
     use crate::samples::{accepted, id, judged};
-    use crate::{Position, Replicated, StoreConfig};
+    use crate::{Position, ReplicatedEntry, StoreConfig};
     use supervision::clock::ManualClock;
     use supervision::{Faults, Supervision};
 
@@ -85,9 +85,9 @@ mod tests {
         Store::open(StoreConfig::new(dir), &tree, clock).expect("it opens")
     }
 
-    fn entry(offset: u64, events: Vec<Event>) -> Replicated {
+    fn entry(offset: u64, events: Vec<Event>) -> ReplicatedEntry {
         let anchor = format!("m{offset}");
-        Replicated {
+        ReplicatedEntry {
             position: Position { offset, anchor },
             at: Timestamp(1),
             events,
@@ -102,15 +102,15 @@ mod tests {
     async fn who_waits_for_a_turn_is_remembered_until_it_came() {
         let dir = tempfile::tempdir().expect("a directory");
         let store = open(dir.path());
-        let deferred = |offset, n| Replicated {
-            deferral: Some(Deferral::Deferred {
+        let deferred = |offset, n| ReplicatedEntry {
+            deferral: Some(DeferralChange::Deferred {
                 submission: id(n),
                 note: vec![u8::try_from(n).expect("small")],
             }),
             ..entry(offset, vec![accepted(n)])
         };
         let ids = |store: &Store| {
-            let all = store.deferred().expect("it reads");
+            let all = store.deferred_submissions().expect("it reads");
             all.into_iter().map(|(id, _)| id).collect::<Vec<_>>()
         };
         let entries = vec![
@@ -123,9 +123,9 @@ mod tests {
         store.close();
         let store = open(dir.path());
         assert_eq!(ids(&store), [1, 2, 3].map(id));
-        assert_eq!(store.deferred().expect("it reads")[2].1, [3]);
-        let released = Replicated {
-            deferral: Some(Deferral::Released(vec![id(2), id(4), id(9)])),
+        assert_eq!(store.deferred_submissions().expect("it reads")[2].1, [3]);
+        let released = ReplicatedEntry {
+            deferral: Some(DeferralChange::Released(vec![id(2), id(4), id(9)])),
             ..entry(4, Vec::new())
         };
         let verdict = entry(5, vec![judged(3, Verdict::Ac)]);

@@ -9,7 +9,7 @@ use bincode::{Decode, Encode};
 use futures_util::future::BoxFuture;
 use judging::events::{Event, Sequenced};
 use judging::ids::{SubmissionId, Timestamp};
-use judging::records::{Property, RecordSet};
+use judging::records::{KindProperty, RecordSet};
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
@@ -32,7 +32,7 @@ const MAX_SKIPPED: usize = 64;
 /// A snapshot, and the entries of a log that continue it.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct History {
+pub struct ReplicaHistory {
     /// Its identity.
     pub id: Uuid,
     /// Its predecessor, and then other histories that it replaces.
@@ -77,7 +77,7 @@ impl Digest {
 
 /// The state from which a history starts.
 #[derive(Clone, Copy, Debug)]
-pub enum Origin {
+pub enum HistoryOrigin {
     /// The store whose [`ReplicaState::snapshot`] this is.
     Snapshot(Digest),
     /// Whatever each replica has at the marker. The first digest summarises that.
@@ -91,7 +91,7 @@ pub enum Origin {
 #[derive(Clone, Debug, Default)]
 pub struct ReplicaState {
     /// `None` until it has read the start of a history.
-    pub history: Option<History>,
+    pub history: Option<ReplicaHistory>,
     /// How far it has read.
     pub position: Option<Position>,
     /// When it last read an entry, if that is known.
@@ -126,7 +126,7 @@ impl ReplicaState {
     }
 }
 
-/// `meta/history`: a [`History`] as JSON.
+/// `meta/history`: a [`ReplicaHistory`] as JSON.
 #[derive(Encode, Decode)]
 struct HistoryRecord(Vec<u8>);
 
@@ -207,12 +207,12 @@ impl Batch<'_> {
 
     pub(crate) fn start_history(
         &mut self,
-        history: &History,
-        origin: Origin,
+        history: &ReplicaHistory,
+        origin: HistoryOrigin,
     ) -> Result<(), StoreError> {
         self.digest = match origin {
-            Origin::Snapshot(digest) => digest,
-            Origin::Log { compared_after } => self.summary(compared_after)?,
+            HistoryOrigin::Snapshot(digest) => digest,
+            HistoryOrigin::Log { compared_after } => self.summary(compared_after)?,
         };
         self.remove(Table::Meta, keys::CHANGED.to_vec());
         let json = serde_json::to_vec(history).expect("a history has only texts and numbers");
@@ -227,7 +227,7 @@ impl Batch<'_> {
         };
         for row in self.database.prefix(Table::Records, &[]) {
             if let Some(row) = decode_among::<RecordRow>("records", &row?.1)
-                && !Property::Expiring.applies_to(&row.kind)
+                && !KindProperty::Expiring.applies_to(&row.kind)
             {
                 digest.add(&RecordSet::from(row).hash().0);
             }
@@ -263,7 +263,7 @@ impl Store {
         self.shared.with(|db| {
             let history = read::<HistoryRecord>(db, Table::Meta, keys::HISTORY)?;
             let history = history
-                .map(|it| serde_json::from_slice::<History>(&it.0))
+                .map(|it| serde_json::from_slice::<ReplicaHistory>(&it.0))
                 .transpose();
             let history = history.map_err(|cause| CodecError::Value {
                 key: "history".to_owned(),
@@ -306,8 +306,8 @@ impl Store {
     /// must be durable.
     pub fn start_history(
         &self,
-        history: History,
-        origin: Origin,
+        history: ReplicaHistory,
+        origin: HistoryOrigin,
         position: Position,
     ) -> BoxFuture<'static, Result<(), LogError>> {
         self.change(Replication::Start(Box::new((history, origin, position))))

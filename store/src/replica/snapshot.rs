@@ -150,7 +150,7 @@ mod tests {
     use super::*;
     use crate::event_log::EventLog;
     use crate::samples::{accepted, id, judged, submission};
-    use crate::{Position, Replicated, StoreConfig};
+    use crate::{Position, ReplicatedEntry, StoreConfig};
     use supervision::clock::ManualClock;
     use supervision::{Faults, Supervision};
 
@@ -160,9 +160,9 @@ mod tests {
         Store::open(StoreConfig::new(dir), &tree, clock).expect("it opens")
     }
 
-    fn entry(offset: u64, event: Event) -> Replicated {
+    fn entry(offset: u64, event: Event) -> ReplicatedEntry {
         let anchor = format!("m{offset}");
-        Replicated {
+        ReplicatedEntry {
             position: Position { offset, anchor },
             at: Timestamp(1),
             events: vec![event],
@@ -238,7 +238,7 @@ mod tests {
         store.replicate(entries).await.expect("it folds");
         let file = here.path().join("snapshot");
         let early = store
-            .keep_artifact(b"its event comes later".to_vec())
+            .put_artifact(b"its event comes later".to_vec())
             .unwrap();
         store
             .write_snapshot(&mut File::create(&file).unwrap())

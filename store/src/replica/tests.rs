@@ -9,7 +9,7 @@ use supervision::{Faults, Supervision};
 use super::*;
 use crate::event_log::EventLog;
 use crate::samples::{accepted, first, id, judged};
-use crate::{History, Origin, State, StoreConfig};
+use crate::{HistoryOrigin, ReplicaHistory, State, StoreConfig};
 
 fn open(dir: &std::path::Path) -> Store {
     let tree = Supervision::new(Faults::off(), |_| {});
@@ -17,9 +17,9 @@ fn open(dir: &std::path::Path) -> Store {
     Store::open(StoreConfig::new(dir), &tree, clock).expect("it opens")
 }
 
-fn entry(offset: u64, events: Vec<Event>) -> Replicated {
+fn entry(offset: u64, events: Vec<Event>) -> ReplicatedEntry {
     let anchor = format!("m{offset}");
-    Replicated {
+    ReplicatedEntry {
         position: Position { offset, anchor },
         at: Timestamp(i64::try_from(offset).unwrap()),
         events,
@@ -82,9 +82,13 @@ async fn the_time_of_a_purge_changes_neither_numbers_nor_the_digest() {
     for purged in [0, 1] {
         let dir = tempfile::tempdir().unwrap();
         let store = open(dir.path());
-        let origin = Origin::Log { compared_after: 0 };
+        let origin = HistoryOrigin::Log { compared_after: 0 };
         store
-            .start_history(History::default(), origin, entry(0, Vec::new()).position)
+            .start_history(
+                ReplicaHistory::default(),
+                origin,
+                entry(0, Vec::new()).position,
+            )
             .await
             .unwrap();
         let whole = vec![with_key(1), judged(1, Verdict::Ac)];
@@ -96,7 +100,7 @@ async fn the_time_of_a_purge_changes_neither_numbers_nor_the_digest() {
             store.delete_before(Timestamp(i64::MAX), purged).await,
             purged
         );
-        let reuse = Replicated {
+        let reuse = ReplicatedEntry {
             key_free_at: Some(2),
             ..entry(4, vec![with_key(2)])
         };
@@ -117,7 +121,7 @@ async fn a_key_has_one_submission_unless_the_log_forgot_who_was_first() {
         one.idempotency_key = Some("once".to_owned());
         vec![Event::SubmissionAccepted(Box::new(one))]
     };
-    let restored = Replicated {
+    let restored = ReplicatedEntry {
         restored: true,
         ..entry(2, with_key(3))
     };
@@ -130,7 +134,7 @@ async fn a_key_has_one_submission_unless_the_log_forgot_who_was_first() {
     let repeats = |n| store.is_repetition(id(n)).expect("it reads");
     assert_eq!([1, 2, 3].map(repeats), [false, true, false]);
     // Another replica republishes the submission after the log lost the original order.
-    let restored = Replicated {
+    let restored = ReplicatedEntry {
         restored: true,
         ..entry(3, with_key(2))
     };
@@ -139,7 +143,7 @@ async fn a_key_has_one_submission_unless_the_log_forgot_who_was_first() {
     assert_eq!([1, 2, 3].map(repeats), [false; 3]);
 
     let known = store
-        .known(&crate::samples::submission(1, "user").tenant, "once")
+        .idempotency_entry(&crate::samples::submission(1, "user").tenant, "once")
         .expect("it reads")
         .expect("the key was used");
     assert_eq!(known.submission, id(1));
@@ -149,7 +153,7 @@ async fn a_key_has_one_submission_unless_the_log_forgot_who_was_first() {
 async fn content_outlives_a_restart_until_what_names_it_comes() {
     let dir = tempfile::tempdir().expect("a directory");
     let store = open(dir.path());
-    let content = store.keep_artifact(vec![7; 9000]).expect("it keeps");
+    let content = store.put_artifact(vec![7; 9000]).expect("it keeps");
     let entries = vec![entry(0, Vec::new())];
     store.replicate(entries).await.expect("it folds");
     store.close();
@@ -187,11 +191,17 @@ async fn a_verdict_brings_its_submission_along() {
 async fn what_is_under_way_elsewhere_is_seen_until_its_verdict() {
     let dir = tempfile::tempdir().expect("a directory");
     let store = open(dir.path());
-    let state = |store: &Store| store.view(id(1)).expect("it reads").expect("there").state;
+    let state = |store: &Store| {
+        store
+            .submission_view(id(1))
+            .expect("it reads")
+            .expect("there")
+            .state
+    };
     let entries = vec![entry(0, vec![accepted(1)])];
     store.replicate(entries).await.expect("it folds");
     assert_eq!(state(&store), State::Queued);
-    store.note_begun(first(1), 2);
+    store.record_remote_start(first(1), 2);
     assert_eq!(state(&store), State::Judging { attempt: 2 });
     let verdict = entry(1, vec![judged(1, Verdict::Ac)]);
     store.replicate(vec![verdict]).await.expect("it folds");

@@ -178,7 +178,7 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn erasures_at(&self, stage: ErasureStage) -> Result<Vec<String>, StoreError> {
+    pub fn erasures_in_stage(&self, stage: ErasureStage) -> Result<Vec<String>, StoreError> {
         self.erasures_where(|value| value.is_empty() == (stage == ErasureStage::Submissions))
     }
 

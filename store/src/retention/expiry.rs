@@ -9,12 +9,12 @@
 use std::ops::Range;
 
 use judging::ids::{SubmissionId, Timestamp};
-use judging::outputs::Kept;
+use judging::outputs::OutputState;
 
 use crate::database::read;
 use crate::database::tables::Table;
 use crate::index::arrivals::oldest_first;
-use crate::queries::heads::Head;
+use crate::queries::heads::SubmissionHead;
 use crate::schema::codec::{decode_among, encode};
 use crate::schema::expiry_keys::{Kind, Target, index_key};
 use crate::schema::keys;
@@ -48,12 +48,16 @@ impl Store {
     }
 
     /// Returns the next submissions of all tenants after a sequence number.
-    pub fn heads_after(&self, after: u64) -> Result<Vec<Head>, StoreError> {
+    pub fn heads_after(&self, after: u64) -> Result<Vec<SubmissionHead>, StoreError> {
         self.heads_in(&keys::everybody(), after)
     }
 
     /// Returns the next submissions of a list. The result is empty only at its end.
-    pub(crate) fn heads_in(&self, list: &[u8], after: u64) -> Result<Vec<Head>, StoreError> {
+    pub(crate) fn heads_in(
+        &self,
+        list: &[u8],
+        after: u64,
+    ) -> Result<Vec<SubmissionHead>, StoreError> {
         self.shared.with(|db| {
             let all =
                 oldest_first(db, list, after).map(|id| crate::queries::heads::readable(db, id?));
@@ -80,7 +84,10 @@ impl Store {
     }
 
     /// Takes the next submissions from a range of the index. The result is empty only at its end.
-    pub fn indexed(&self, range: &mut IndexRange) -> Result<Vec<Head>, StoreError> {
+    pub fn next_indexed_submissions(
+        &self,
+        range: &mut IndexRange,
+    ) -> Result<Vec<SubmissionHead>, StoreError> {
         let mut heads = Vec::new();
         if range.0.is_empty() {
             return Ok(heads);
@@ -131,8 +138,8 @@ pub(crate) fn drop_outputs(batch: &mut Batch<'_>, id: SubmissionId) -> Result<()
 fn take_outputs(entry: &mut RunEntry) -> Vec<Body> {
     let mut taken = Vec::new();
     for (name, body) in &mut entry.attachments {
-        if let (Some((_, output)), Body::Artifact { .. }) = (Kept::of(name), &body) {
-            *name = Kept::Expired.name(output);
+        if let (Some((_, output)), Body::Artifact { .. }) = (OutputState::of(name), &body) {
+            *name = OutputState::Expired.name(output);
             taken.push(std::mem::replace(body, Body::Inline(Vec::new())));
         }
     }

@@ -65,7 +65,7 @@ struct State {
 }
 
 /// Decides whether anything may be deleted because of its age.
-pub struct Guard {
+pub struct RetentionGuard {
     periods: Periods,
     settings: Vec<Setting>,
     max_jump: Period,
@@ -74,14 +74,14 @@ pub struct Guard {
     state: Mutex<State>,
 }
 
-impl Guard {
+impl RetentionGuard {
     /// Returns the configured periods.
     pub fn periods(&self) -> Periods {
         self.periods
     }
 
     /// Returns one sentence for each reason why this server may delete nothing now.
-    fn holds(&self) -> Vec<String> {
+    fn hold_reasons(&self) -> Vec<String> {
         let mut state = self.state.lock();
         let now = self.clock.now();
         let monotonic = self.clock.monotonic_ms();
@@ -128,7 +128,7 @@ impl Guard {
         };
         state.saved = None;
         drop(state);
-        self.holds();
+        self.hold_reasons();
         self.save_if_due();
     }
 

@@ -11,7 +11,7 @@ use std::str::FromStr;
 use judging::ids::Timestamp;
 use judging::records::RecordType;
 use judging::submissions::Submission;
-use judging::units::{Span, parse_span};
+use judging::units::{TimeSpan, parse_span};
 use serde::{Deserialize, Serialize};
 
 use crate::{Kind, Target};
@@ -78,7 +78,7 @@ impl RetentionConfig {
 #[serde(try_from = "String", into = "String")]
 pub enum Period {
     /// For this time.
-    Limited(Span),
+    Limited(TimeSpan),
     /// It is never deleted.
     Forever,
 }
@@ -88,7 +88,7 @@ impl Period {
     pub(crate) fn of_seconds(seconds: u64) -> Self {
         match seconds {
             0 => Self::Forever,
-            _ => Self::Limited(Span::secs(seconds)),
+            _ => Self::Limited(TimeSpan::secs(seconds)),
         }
     }
 

@@ -1,7 +1,7 @@
 //! Removes rows that are no longer needed and that retention does not reach by itself: obsolete
 //! records, the markers of amendments, and repetitions.
 
-use judging::amendments::HEAD;
+use judging::amendments::HEAD_KEY_PREFIX;
 use judging::ids::{SubmissionId, Timestamp};
 use judging::records::{REJUDGING, WITHDRAWN};
 
@@ -31,7 +31,7 @@ impl Batch<'_> {
         }
         metrics::counter!("gavel_records_purged_total").increment(1);
         self.note_effect(&keys::record(kind, key));
-        if let (REJUDGING, Some(id)) = (kind, key.strip_prefix(HEAD)) {
+        if let (REJUDGING, Some(id)) = (kind, key.strip_prefix(HEAD_KEY_PREFIX)) {
             self.remove(Table::Meta, marker(id));
         }
         Ok(())
@@ -59,7 +59,7 @@ impl Batch<'_> {
             let row = decode_among::<AmendmentRecord>("amendments", &row?.1);
             // The marker of a rejudging goes with its head.
             if let Some(Ok(amendment)) = row.map(|it| it.amendment())
-                && let head = keys::record(REJUDGING, &[HEAD, &amendment.id].concat())
+                && let head = keys::record(REJUDGING, &[HEAD_KEY_PREFIX, &amendment.id].concat())
                 && !self.has(Table::Records, &head)?
             {
                 self.remove(Table::Meta, marker(&amendment.id));

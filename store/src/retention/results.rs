@@ -147,7 +147,7 @@ impl Store {
     ) -> Result<Vec<KeptResult>, StoreError> {
         let prefix = match only {
             Some(id) => DECIDED_RESULTS.key([contest, &id]).text,
-            None => DECIDED_RESULTS.below([contest]).text,
+            None => DECIDED_RESULTS.with_prefix([contest]).text,
         };
         let all = self.parsed_records(DECIDED_RESULT, &prefix)?;
         Ok(all.into_iter().map(|(_, result)| result).collect())

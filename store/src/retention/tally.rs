@@ -55,7 +55,7 @@ impl Tally {
     }
 
     /// Whether this is the tally of that submission alone.
-    pub fn is_of(&self, submission: SubmissionId) -> bool {
+    pub fn belongs_to(&self, submission: SubmissionId) -> bool {
         matches!(self.newest[..], [(_, id)] if id == shortened(submission))
     }
 

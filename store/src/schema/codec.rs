@@ -14,7 +14,7 @@ pub(crate) const MAX_RECORD_BYTES: usize = 256 * 1024;
 
 const HEADER_BYTES: usize = 5;
 /// Initial buffer capacity, enough for most records.
-const USUAL_BYTES: usize = 512;
+const INITIAL_BUFFER_BYTES: usize = 512;
 
 /// Why a record could not be written or read.
 #[derive(Debug, thiserror::Error)]
@@ -92,7 +92,7 @@ impl bincode::enc::write::Writer for Written {
 /// Encodes a record with its header.
 pub(crate) fn encode<R: Record>(record: &R) -> Result<Vec<u8>, CodecError> {
     let config = bincode::config::standard().with_limit::<MAX_RECORD_BYTES>();
-    let mut bytes = Written(Vec::with_capacity(USUAL_BYTES));
+    let mut bytes = Written(Vec::with_capacity(INITIAL_BUFFER_BYTES));
     bytes.0.extend([R::VERSION; HEADER_BYTES]);
     bincode::encode_into_writer(record, &mut bytes, config).map_err(CodecError::Encode)?;
     let (header, payload) = bytes.0.split_at_mut(HEADER_BYTES);

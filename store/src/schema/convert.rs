@@ -3,7 +3,7 @@
 
 use std::time::Duration;
 
-use judging::content::Content;
+use judging::content::SubmissionContent;
 use judging::evidence::{Evidence, Exit, Stop};
 use judging::ids::{ContentHash, JudgementId, Timestamp};
 use judging::judgements::{
@@ -112,7 +112,9 @@ pub(crate) fn submission_to(
         received_at: submission.received_at.0,
         idempotency_key: submission.idempotency_key.clone(),
         content: if submission.idempotency_key.is_some() {
-            Content::of(submission).stored_hash(&submission.files).0
+            SubmissionContent::of(submission)
+                .stored_hash(&submission.files)
+                .0
         } else {
             [0; 32]
         },

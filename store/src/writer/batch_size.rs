@@ -7,9 +7,9 @@ use std::time::Duration;
 /// Maximum time that a group commit waits for more requests.
 pub(crate) const LINGER: Duration = Duration::from_millis(1);
 /// Minimum number of concurrent clients that counts as heavy load.
-const FEWEST: f64 = 16.0;
+const MIN_ESTIMATE: f64 = 16.0;
 /// Upper bound of the estimate. Larger groups save little more.
-const MOST: f64 = 64.0;
+const MAX_ESTIMATE: f64 = 64.0;
 /// Decay of the estimate per commit. It is slow because all clients are only seen together
 /// occasionally, when the disk is slow.
 const KEPT: f64 = 0.995;
@@ -23,12 +23,14 @@ pub(crate) struct LoadEstimate {
 impl LoadEstimate {
     /// Returns the number of requests to wait for, or `None` under light load.
     pub(crate) fn wanted(&self) -> Option<usize> {
-        (self.clients >= FEWEST).then_some((self.clients / 2.0).round() as usize)
+        (self.clients >= MIN_ESTIMATE).then_some((self.clients / 2.0).round() as usize)
     }
 
     /// Records how many requests were unacknowledged at the end of a commit.
     pub(crate) fn saw(&mut self, concurrent: usize) {
-        self.clients = (self.clients * KEPT).max(concurrent as f64).min(MOST);
+        self.clients = (self.clients * KEPT)
+            .max(concurrent as f64)
+            .min(MAX_ESTIMATE);
     }
 
     /// Records how many requests arrived during a wait, so that missing clients are not waited for

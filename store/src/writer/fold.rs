@@ -47,11 +47,12 @@ pub(crate) struct Batch<'a> {
     pub(crate) seq: u64,
     pub(crate) now: Timestamp,
     /// Whether to accept a submission whose idempotency key was already used; see
-    /// [`crate::Replicated::restored`].
+    /// [`crate::ReplicatedEntry::restored`].
     pub(crate) restoring: bool,
-    /// See [`crate::Replicated::key_free_at`].
+    /// See [`crate::ReplicatedEntry::key_free_at`].
     pub(crate) key_free_at: Option<u64>,
-    /// Whether the entries belong to a [`crate::History`], whose replicas number events alike.
+    /// Whether the entries belong to a [`crate::ReplicaHistory`], whose replicas number events
+    /// alike.
     pub(crate) has_history: bool,
     /// Whether only the log deletes replicated rows; see `local_expiry.rs`.
     pub(crate) is_expiry_shared: bool,

@@ -42,7 +42,7 @@ impl InterruptedAttempts {
     }
 
     /// Updates the state from a durable event.
-    pub(crate) fn heard(&self, event: &Event) {
+    pub(crate) fn apply_event(&self, event: &Event) {
         match event {
             Event::JudgingStarted { judgement, .. } => {
                 self.state.lock().begun.insert(*judgement);

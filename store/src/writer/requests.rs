@@ -12,7 +12,7 @@ use tokio::sync::oneshot;
 
 use crate::artifacts::Found;
 use crate::error::LogError;
-use crate::replica::history::{Digest, History, Origin};
+use crate::replica::history::{Digest, HistoryOrigin, ReplicaHistory};
 use crate::retention::decisions::Expiry;
 use crate::schema::expiry_keys::Target;
 
@@ -48,7 +48,7 @@ pub(crate) enum Request {
 impl Request {
     /// Whether it stays queued while a full disk keeps the store closed. Verdicts and the entries
     /// of a stream do. Commands fail, because their clients are waiting.
-    pub(crate) fn waits_for_room(&self) -> bool {
+    pub(crate) fn waits_for_disk_space(&self) -> bool {
         match self {
             Self::Append { .. } | Self::Snapshot { .. } => true,
             Self::Replicate { replication, .. } => !matches!(
@@ -83,7 +83,7 @@ pub struct Position {
 
 /// One entry of the log.
 #[derive(Clone, Debug)]
-pub struct Replicated {
+pub struct ReplicatedEntry {
     /// The entry's position in the log.
     pub position: Position,
     /// When it was written.
@@ -92,9 +92,9 @@ pub struct Replicated {
     /// advances.
     pub events: Vec<Event>,
     /// A change to the submissions that have no queued job yet.
-    pub deferral: Option<Deferral>,
+    pub deferral: Option<DeferralChange>,
     /// Additional data that is not an event.
-    pub aside: Option<Aside>,
+    pub aside: Option<UnsequencedData>,
     /// Whether to accept the submission even if its idempotency key was already used. Normally the
     /// first submission in the log wins and later ones are discarded. After the log has lost its
     /// tail, the order is unknown and both may have been acknowledged.
@@ -106,7 +106,7 @@ pub struct Replicated {
 
 /// Data in a log entry that gets no sequence number.
 #[derive(Clone, Debug)]
-pub enum Aside {
+pub enum UnsequencedData {
     /// A write of a record.
     Record(RecordSet),
     /// A commit.
@@ -127,7 +127,7 @@ pub enum Aside {
 
 /// The result of applying an entry.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub struct Folded {
+pub struct ApplyResult {
     /// The newest sequence number after the entry.
     pub seq: u64,
     /// Whether its last event changed anything. A duplicate does not. For a commit, whether it is
@@ -140,9 +140,9 @@ pub struct Folded {
 /// A replication request to the store thread.
 pub(crate) enum Replication {
     /// Apply these entries in order.
-    Fold(Vec<Replicated>),
+    Fold(Vec<ReplicatedEntry>),
     /// Follow this history after this position.
-    Start(Box<(History, Origin, Position)>),
+    Start(Box<(ReplicaHistory, HistoryOrigin, Position)>),
     /// The store is about to be changed outside its log.
     Leave,
     /// Remember that these writes were undone.
@@ -162,7 +162,7 @@ impl Replication {
         match self {
             Self::Fold(entries) => {
                 let records = entries.iter().map(|entry| match &entry.aside {
-                    Some(Aside::Commit(commit)) => {
+                    Some(UnsequencedData::Commit(commit)) => {
                         1 + commit.writes.len() + commit.amendments.len()
                     }
                     _ => 1,
@@ -178,11 +178,11 @@ impl Replication {
 }
 
 /// Called on the store thread with the results once they are durable.
-pub(crate) type Reply = Box<dyn FnOnce(Vec<Folded>) + Send>;
+pub(crate) type Reply = Box<dyn FnOnce(Vec<ApplyResult>) + Send>;
 
 /// A change to the set of deferred submissions.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Deferral {
+pub enum DeferralChange {
     /// A submission is deferred. This only applies if the same log entry accepted it.
     Deferred {
         /// The submission's id.

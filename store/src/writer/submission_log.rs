@@ -33,7 +33,7 @@ macro_rules! log_line {
             trace_id = request.and_then(|it| it.trace_id()),
             tenant = $submission.tenant.name().unwrap_or($submission.tenant.as_str()),
             user = $submission.user.as_str(),
-            problem = (!$submission.is_snippet()).then(|| $submission.problem.as_str()),
+            problem = (!$submission.is_standalone_run()).then(|| $submission.problem.as_str()),
             contest = $submission.contest.as_ref().map(|it| it.as_str()),
             language = $submission.language.as_str(),
             $($rest)*

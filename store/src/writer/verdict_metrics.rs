@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use judging::events::{Event, Sequenced};
-use judging::tenants::CANARY;
+use judging::tenants::CANARY_TENANT;
 use judging::verdicts::Verdict;
 
 use super::submission_log::submission_of;
@@ -21,7 +21,8 @@ pub(crate) fn record(database: &Database, events: &[Arc<Sequenced>]) {
         }
         // A canary gets a wrong answer on purpose.
         let is_intended = report.verdict == Verdict::Wa
-            && submission_of(database, report).is_some_and(|it| it.tenant.name() == Some(CANARY));
+            && submission_of(database, report)
+                .is_some_and(|it| it.tenant.name() == Some(CANARY_TENANT));
         if !is_intended {
             metrics::counter!("gavel_verdicts_total", "verdict" => report.verdict.code())
                 .increment(1);

@@ -154,10 +154,10 @@ fn the_configurations_of_the_guide_fit_their_providers_tokens() {
     });
     let site = site_with(&Vec::from_iter(lines).join("\n"));
     site.admin("tenant add acme");
-    for (algorithm, usual, table) in PROVIDERS {
+    for (algorithm, default, table) in PROVIDERS {
         let (_, signer) = signers.iter().find(|it| it.0 == algorithm).unwrap();
         let sign = |more: &Value| {
-            let mut claims: serde_json::Map<_, _> = serde_json::from_str(usual).unwrap();
+            let mut claims: serde_json::Map<_, _> = serde_json::from_str(default).unwrap();
             claims.extend(more.as_object().unwrap().clone());
             tokens::token(
                 &json!({"alg": algorithm, "kid": algorithm}),

@@ -22,14 +22,14 @@ fn a_new_key_works_at_once_and_unknown_keys_cause_few_fetches() {
     let provider = Receiver::with(old);
     let site = site_with(&entry(&provider, ""));
     assert_eq!([1, 1].map(|key| role(&site, key)), ["user"; 2]);
-    assert_eq!(provider.heard(old, 1).len(), 1);
+    assert_eq!(provider.wait_for_requests(old, 1).len(), 1);
     provider.answers(new);
     let began = Instant::now();
     assert_eq!([2, 1].map(|key| role(&site, key)), ["user", "unauthorized"]);
     for key in 3..60 {
         assert_eq!(role(&site, key), "unauthorized");
     }
-    let fetches = provider.heard(new, 1).len() as u64;
+    let fetches = provider.wait_for_requests(new, 1).len() as u64;
     assert!(fetches <= 3 + began.elapsed().as_secs() / 10, "{fetches}");
     until("the refusal is logged", || {
         site.server.log().contains("keys are outdated")

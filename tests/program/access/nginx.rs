@@ -105,11 +105,11 @@ impl Proxy {
 
     /// Sends a request from an address that the server does not trust.
     fn curl(&self, path: &str, args: &[&str]) -> String {
-        let usual = "-sSi -m 60 --noproxy * --cacert fullchain.pem --interface 127.0.0.9";
+        let default = "-sSi -m 60 --noproxy * --cacert fullchain.pem --interface 127.0.0.9";
         let url = format!("https://{}{path}", self.addresses[0]);
         self.run(
             Command::new("curl")
-                .args(usual.split(' '))
+                .args(default.split(' '))
                 .args(args)
                 .arg(url),
         )

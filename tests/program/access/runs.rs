@@ -197,8 +197,8 @@ fn outputs_of_samples_and_webhooks_show_what_their_audience_may_see() {
     let team = site.who("user add a/team --team otters");
     for (at, contest, shown) in [(0, "open", json!("1 2\n")), (1, "private", Value::Null)] {
         let id = team.submit(site.url(), &json!({"contest": contest, "team": "otters", "source": "cat >&2; echo 3", "webhook": {"url": own.url()}}));
-        let [received, to_staff] =
-            [&own, &staff].map(|it| it.heard(OK, at + 1).remove(at).body["data"].take());
+        let [received, to_staff] = [&own, &staff]
+            .map(|it| it.wait_for_requests(OK, at + 1).remove(at).body["data"].take());
         assert_eq!(
             received,
             team.get(site.url(), &format!("submissions/{id}")).json()
@@ -213,5 +213,5 @@ fn outputs_of_samples_and_webhooks_show_what_their_audience_may_see() {
         assert_eq!(received["runs"].get(1), None, "it is a secret testcase");
         assert_eq!(to_staff["runs"][1]["verdict"], "WA");
     }
-    assert!(stranger.heard(OK, 0).is_empty());
+    assert!(stranger.wait_for_requests(OK, 0).is_empty());
 }

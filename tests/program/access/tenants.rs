@@ -111,7 +111,7 @@ fn the_public_a_team_and_a_judge_see_one_submission_each_in_its_way() {
     let url = site.url();
     let public = Caller::default();
     let team = site.who("user add a/otter --team otters");
-    let rival = site.who("user add a/newt --team newts");
+    let other_team = site.who("user add a/newt --team newts");
     let judge = site.who("user add a/judy --judge-of open,frozen");
     let entry = |contest| json!({"contest": contest, "team": "otters"});
     let id = team
@@ -120,7 +120,7 @@ fn the_public_a_team_and_a_judge_see_one_submission_each_in_its_way() {
     for (who, expected) in [
         (&judge, [true; 3]),
         (&team, [true, true, false]),
-        (&rival, [true, false, false]),
+        (&other_team, [true, false, false]),
         (&public, [true, false, false]),
     ] {
         let events = json!(who.follow(url, &id)).to_string();
@@ -135,7 +135,7 @@ fn the_public_a_team_and_a_judge_see_one_submission_each_in_its_way() {
 
     let late = team.submit(url, &entry("frozen"));
     team.follow(url, &late);
-    for who in [&public, &rival] {
+    for who in [&public, &other_team] {
         let view = who.get(url, &format!("submissions/{late}")).json();
         assert_eq!(
             (&view["status"], &view["verdict"]),
@@ -156,7 +156,9 @@ fn the_public_a_team_and_a_judge_see_one_submission_each_in_its_way() {
         );
         assert_eq!(types(&feed.until("error")), ["error"]);
     }
-    rival.offer(url, &entry("open")).refused(403, "forbidden");
+    other_team
+        .offer(url, &entry("open"))
+        .refused(403, "forbidden");
     team.offer(url, &json!({})).refused(403, "forbidden");
     team.offer(url, &json!({"problem": "unseen"}))
         .refused(422, "unknown_problem");

@@ -93,7 +93,7 @@ fn only_genuine_tokens_count() {
     let site = Site::of(dir, &[]).closed();
     site.admin("user add a/boss --role admin");
     let role = |token: &str| Caller::bearer(token).role(site.url());
-    let usual = json!({});
+    let default = json!({});
     let mut bad = vec![
         "..".to_owned(),
         "e30.e30.".to_owned(),
@@ -128,23 +128,27 @@ fn only_genuine_tokens_count() {
         let others = ["none", "HS256", "RS256", "ES256", "EdDSA"]
             .into_iter()
             .filter(|other| other != algorithm);
-        bad.extend(others.map(|other| token(&json!({"alg": other}), &usual, sign)));
+        bad.extend(others.map(|other| token(&json!({"alg": other}), &default, sign)));
         bad.push(token(
             &json!({"alg": algorithm, "crit": ["b64"]}),
-            &usual,
+            &default,
             sign,
         ));
     }
     let unsigned: Signer = Box::new(|_| Vec::new());
     let rsa = &signers[1].1;
     let public = openssl(site.dir.path(), "rsa -in rsa.pem -pubout");
-    bad.push(token(&json!({"alg": "none"}), &usual, &unsigned));
+    bad.push(token(&json!({"alg": "none"}), &default, &unsigned));
     bad.push(token(
         &json!({"alg": "HS256", "kid": "RS256"}),
-        &usual,
+        &default,
         &hmac(&public),
     ));
-    bad.push(token(&json!({"alg": "RS256", "kid": "ES256"}), &usual, rsa));
+    bad.push(token(
+        &json!({"alg": "RS256", "kid": "ES256"}),
+        &default,
+        rsa,
+    ));
     for token in bad {
         assert_eq!(role(&token), "unauthorized", "{token}");
     }
@@ -155,12 +159,12 @@ fn a_token_ends_with_its_time_or_its_key() {
     let dir = tempfile::tempdir().unwrap();
     let [_, (_, rsa), ..] = &issuer(dir.path());
     let site = Site::of(dir, &[super::NO_CONTESTS]).closed();
-    let usual = json!({});
+    let default = json!({});
     let role = |token: &str| Caller::bearer(token).role(site.url());
     let brief = token(&json!({"alg": "RS256"}), &json!({"exp": now() + 3}), rsa);
     assert_disconnected(Caller::bearer(&brief).feed(site.url()).unwrap());
-    let lasting = token(&json!({"alg": "RS256"}), &usual, rsa);
-    Caller::bearer(&lasting).submit(site.url(), &usual);
+    let lasting = token(&json!({"alg": "RS256"}), &default, rsa);
+    Caller::bearer(&lasting).submit(site.url(), &default);
     site.file("keys.json", r#"{"keys": []}"#);
     until("a key that was withdrawn counts no more", || {
         role(&lasting) == "unauthorized"

@@ -27,7 +27,10 @@ fn metadata_returns_to_the_sender_and_staff_with_each_verdict() {
         (&json!("WA"), &metadata)
     );
     send(&site, &once, &request.replace("attempt", "other")).refused(409, "idempotency_conflict");
-    assert_eq!(receiver.heard(OK, 1)[0].body["data"]["metadata"], metadata);
+    assert_eq!(
+        receiver.wait_for_requests(OK, 1)[0].body["data"]["metadata"],
+        metadata
+    );
     let id = judged["id"].as_str().unwrap();
     let public = Caller::default();
     for (who, expected) in [

@@ -31,12 +31,12 @@ const POISON: &str = "aqua tofana";
 /// seven judgehosts in sequence.
 const SETTLING: Duration = Duration::from_secs(400);
 
-fn wanted<T: FromStr>(name: &str, usual: T) -> T {
+fn wanted<T: FromStr>(name: &str, default: T) -> T {
     match std::env::var(name) {
         Ok(text) => text
             .parse()
             .unwrap_or_else(|_| panic!("{name}={text:?} makes no sense")),
-        Err(_) => usual,
+        Err(_) => default,
     }
 }
 

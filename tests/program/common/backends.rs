@@ -85,8 +85,8 @@ fn containers(backend: &str) -> Vec<String> {
 /// Returns the settings for the output of `deploy/microvm/build`, found at `GAVEL_MICROVM` or in
 /// the default location.
 fn microvm() -> Vec<String> {
-    let usual = Path::new(env!("CARGO_MANIFEST_DIR")).join(".cache/microvm");
-    let directory = std::env::var_os("GAVEL_MICROVM").map_or(usual, PathBuf::from);
+    let default = Path::new(env!("CARGO_MANIFEST_DIR")).join(".cache/microvm");
+    let directory = std::env::var_os("GAVEL_MICROVM").map_or(default, PathBuf::from);
     let parts = ["kernel", "initramfs", "root"];
     std::iter::once("wall=microvm".to_owned())
         .chain(parts.map(|part| format!("{part}={}", directory.join(part).display())))

@@ -42,7 +42,7 @@ impl ReceivedRequest {
 #[derive(Default)]
 struct State {
     answer: Option<&'static str>,
-    heard: Vec<ReceivedRequest>,
+    received: Vec<ReceivedRequest>,
 }
 
 pub(crate) struct Receiver {
@@ -94,13 +94,13 @@ impl Receiver {
     }
 
     /// Waits until `count` requests have received the given response, and returns them.
-    pub(crate) fn heard(&self, answer: &str, count: usize) -> Vec<ReceivedRequest> {
+    pub(crate) fn wait_for_requests(&self, answer: &str, count: usize) -> Vec<ReceivedRequest> {
         let began = Instant::now();
         loop {
             let all = Vec::from_iter(
                 self.state
                     .lock()
-                    .heard
+                    .received
                     .iter()
                     .filter(|it| it.answer == answer)
                     .cloned(),
@@ -135,7 +135,7 @@ fn serve(mut stream: &TcpStream, state: &Mutex<State>) -> Option<()> {
     reader.by_ref().take(length).read_to_end(&mut bytes).ok()?;
     let body = serde_json::from_slice(&bytes).unwrap_or_default();
     let answer = state.lock().answer?;
-    state.lock().heard.push(ReceivedRequest {
+    state.lock().received.push(ReceivedRequest {
         line,
         headers,
         body,

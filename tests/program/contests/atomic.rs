@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use rustix::process::Signal;
 
-use super::Arena;
+use super::ContestFixture;
 use crate::common::disk::Disk;
 use crate::common::http::Client;
 use crate::common::rosters::{read_during, roster, whole_roster};
@@ -14,9 +14,9 @@ use crate::common::waiting::within;
 const EDIT: &str = "PATCH contests/final";
 
 /// Returns the number of teams, and checks that the newest audit entry is about them.
-fn stored_teams(arena: &Arena) -> usize {
-    let teams = whole_roster(arena.organiser.get(arena.url(), "contests/final"));
-    let log = arena.get(&arena.organiser, "contests/final/audit?limit=1");
+fn stored_teams(fixture: &ContestFixture) -> usize {
+    let teams = whole_roster(fixture.organiser.get(fixture.url(), "contests/final"));
+    let log = fixture.get(&fixture.organiser, "contests/final/audit?limit=1");
     let detail = log["entries"][0]["detail"].as_str().unwrap();
     assert_eq!(
         detail.starts_with("name: 500 -> 3000"),
@@ -28,11 +28,11 @@ fn stored_teams(arena: &Arena) -> usize {
 
 #[test]
 fn neither_a_reader_nor_a_kill_finds_half_an_edit() {
-    let mut arena = Arena::open();
+    let mut fixture = ContestFixture::open();
     let large = roster(3000);
-    arena.create(&roster(500));
-    let who = arena.organiser.clone();
-    let url = arena.url();
+    fixture.create(&roster(500));
+    let who = fixture.organiser.clone();
+    let url = fixture.url();
     let line = "PATCH /api/v1/contests/final";
     let mut took = Duration::ZERO;
     let edit = || {
@@ -47,18 +47,18 @@ fn neither_a_reader_nor_a_kill_finds_half_an_edit() {
     let mut early = Duration::ZERO;
     let mut late = took;
     for _ in 0..6 {
-        arena.edit(&roster(500));
-        let url = arena.url();
+        fixture.edit(&roster(500));
+        let url = fixture.url();
         let delay = (early + late) / 2;
         let response = std::thread::scope(|scope| {
             let editor = scope.spawn(|| Client::new(url).ask(line, &who.headers(), &large));
             std::thread::sleep(delay);
-            arena.server.signal(Signal::KILL);
+            fixture.server.signal(Signal::KILL);
             editor.join().unwrap()
         });
-        arena.server.wait(Duration::from_secs(30));
-        arena.server.start_again();
-        let outcome = (response.ok().map(|it| it.status), stored_teams(&arena));
+        fixture.server.wait(Duration::from_secs(30));
+        fixture.server.start_again();
+        let outcome = (response.ok().map(|it| it.status), stored_teams(&fixture));
         eprintln!("killed after {delay:?}: {outcome:?}");
         match outcome {
             (None, 500) => early = delay,
@@ -71,27 +71,27 @@ fn neither_a_reader_nor_a_kill_finds_half_an_edit() {
 #[test]
 fn a_full_disk_leaves_no_half_edit() {
     let disk = Disk::new(128);
-    let mut arena = Arena::with(Options {
+    let mut fixture = ContestFixture::with(Options {
         data: Some(disk.path().join("data")),
         ..Options::default()
     });
-    arena.create(&roster(500));
+    fixture.create(&roster(500));
     let large = roster(3000);
     // A part of the edit fits.
     disk.fill(512 << 10);
-    let status = arena.send(&arena.organiser, EDIT, &large).status;
+    let status = fixture.send(&fixture.organiser, EDIT, &large).status;
     std::fs::remove_file(disk.filler()).unwrap();
     assert_eq!(status, 503);
     within("the store is open", Duration::from_secs(60), || {
-        arena
+        fixture
             .organiser
-            .get(arena.url(), "contests/final/audit")
+            .get(fixture.url(), "contests/final/audit")
             .status
             == 200
     });
-    let teams = stored_teams(&arena);
-    arena.restart();
-    assert_eq!(stored_teams(&arena), teams);
-    arena.edit(&large);
-    assert_eq!(stored_teams(&arena), 3000);
+    let teams = stored_teams(&fixture);
+    fixture.restart();
+    assert_eq!(stored_teams(&fixture), teams);
+    fixture.edit(&large);
+    assert_eq!(stored_teams(&fixture), 3000);
 }

@@ -2,39 +2,39 @@
 
 use serde_json::{Value, json};
 
-use super::{Arena, RIGHT};
+use super::{ContestFixture, RIGHT};
 use crate::common::people::{Caller, admin, try_admin};
 
 #[test]
 fn a_runner_delivers_balloons_and_otherwise_sees_what_a_spectator_does() {
-    let arena = Arena::open();
-    arena.create(&json!({}));
-    let data = arena.server.data();
+    let fixture = ContestFixture::open();
+    fixture.create(&json!({}));
+    let data = fixture.server.data();
     let [runner, stranger] = ["a/runner", "stranger"]
         .map(|name| Caller::of(&admin(&data, &format!("user add {name} --role balloon"))));
     let with_team = try_admin(&data, "user add a/both --role balloon --team otters");
     assert!(!with_team.status.success());
-    let id = arena.judged(&arena.otters, "otters", RIGHT);
+    let id = fixture.judged(&fixture.otters, "otters", RIGHT);
     let question = json!({"text": "Why?"});
-    arena.ok(
-        &arena.otters,
+    fixture.ok(
+        &fixture.otters,
         "POST contests/final/clarifications",
         &question,
     );
-    arena.act("freeze");
-    arena.judged(&arena.newts, "newts", RIGHT);
+    fixture.act("freeze");
+    fixture.judged(&fixture.newts, "newts", RIGHT);
 
     let deliver = "POST contests/final/balloons/otters/sum";
-    arena.ok(&runner, deliver, &Value::Null);
-    assert_eq!(arena.send(&stranger, deliver, &Value::Null).status, 403);
-    let all = arena.get(&runner, "contests/final/balloons")["balloons"].take();
+    fixture.ok(&runner, deliver, &Value::Null);
+    assert_eq!(fixture.send(&stranger, deliver, &Value::Null).status, 403);
+    let all = fixture.get(&runner, "contests/final/balloons")["balloons"].take();
     assert!(
         all[0]["deliveredBy"] == "runner" && all[1].is_null(),
         "{all}"
     );
-    let page = arena.get(&runner, "contests/final/balloons?limit=1");
+    let page = fixture.get(&runner, "contests/final/balloons?limit=1");
     assert_eq!(page, json!({"balloons": all}));
-    assert_eq!(arena.get(&runner, "contests/final")["role"], "balloon");
+    assert_eq!(fixture.get(&runner, "contests/final")["role"], "balloon");
 
     for path in [
         &format!("submissions/{id}"),
@@ -43,7 +43,10 @@ fn a_runner_delivers_balloons_and_otherwise_sees_what_a_spectator_does() {
         "contests/final/clarifications",
         "problems/sum",
     ] {
-        assert_eq!(arena.get(&runner, path), arena.get(&arena.guest, path));
+        assert_eq!(
+            fixture.get(&runner, path),
+            fixture.get(&fixture.guest, path)
+        );
     }
     for line in [
         &format!("GET submissions/{id}/runs/1/input"),
@@ -60,19 +63,19 @@ fn a_runner_delivers_balloons_and_otherwise_sees_what_a_spectator_does() {
         } else {
             &question
         };
-        assert_eq!(arena.send(&runner, line, body).status, 403, "{line}");
+        assert_eq!(fixture.send(&runner, line, body).status, 403, "{line}");
     }
 }
 
 #[test]
 fn balloons_and_accounts_are_filtered_before_they_are_paged() {
-    let arena = Arena::open();
-    arena.create(&json!({"teams": [{"id": "otters", "location": "Café"}, {"id": "newts"}]}));
+    let fixture = ContestFixture::open();
+    fixture.create(&json!({"teams": [{"id": "otters", "location": "Café"}, {"id": "newts"}]}));
     let walk = |path: &str, list: &str, field: &str| {
         let mut found = Vec::new();
         let mut cursor = String::new();
         loop {
-            let page = arena.get(&arena.organiser, &format!("{path}&limit=1{cursor}"));
+            let page = fixture.get(&fixture.organiser, &format!("{path}&limit=1{cursor}"));
             found.extend(page[list][0][field].as_str().map(str::to_owned));
             let Some(next) = page["nextCursor"].as_str() else {
                 return found.join(" ");
@@ -81,7 +84,7 @@ fn balloons_and_accounts_are_filtered_before_they_are_paged() {
             cursor = format!("&cursor={next}");
         }
     };
-    let post = |path: &str| arena.ok(&arena.organiser, &format!("POST {path}"), &Value::Null);
+    let post = |path: &str| fixture.ok(&fixture.organiser, &format!("POST {path}"), &Value::Null);
     let teams = |query: &str| {
         walk(
             &format!("contests/final/balloons?{query}"),
@@ -89,8 +92,8 @@ fn balloons_and_accounts_are_filtered_before_they_are_paged() {
             "team",
         )
     };
-    arena.judged(&arena.newts, "newts", RIGHT);
-    arena.judged(&arena.otters, "otters", RIGHT);
+    fixture.judged(&fixture.newts, "newts", RIGHT);
+    fixture.judged(&fixture.otters, "otters", RIGHT);
     post("contests/final/balloons/newts/sum");
     assert_eq!(teams("delivered=false"), "otters");
     assert_eq!(teams("search=CAFE"), "otters");

@@ -4,104 +4,107 @@
 use contests::feed_replay::Feed;
 use serde_json::{Value, json};
 
-use super::{Arena, RIGHT, WRONG, in_minutes};
+use super::{ContestFixture, RIGHT, WRONG, in_minutes};
 
-fn export(arena: &Arena, name: &str) -> String {
-    let response = arena
+fn export(fixture: &ContestFixture, name: &str) -> String {
+    let response = fixture
         .organiser
-        .get(arena.url(), &format!("contests/final/exports/{name}"));
+        .get(fixture.url(), &format!("contests/final/exports/{name}"));
     assert_eq!(response.status, 200);
     response.text
 }
 
 #[test]
 fn late_submissions_count_once_admitted_and_virtual_teams_change_no_result() {
-    let mut arena = Arena::open();
+    let mut fixture = ContestFixture::open();
     let teams = json!([{"id": "otters", "startedAt": in_minutes(-50)}, {"id": "newts"}]);
-    arena.create(&json!({"teams": teams, "window": "20m", "virtualParticipation": true}));
-    arena
-        .offer(&arena.otters, "otters", RIGHT)
+    fixture.create(&json!({"teams": teams, "window": "20m", "virtualParticipation": true}));
+    fixture
+        .offer(&fixture.otters, "otters", RIGHT)
         .refused(403, "contest_over");
-    let start = |who| arena.send(who, "POST contests/final/clock", &json!({"name": "Ghost"}));
-    start(&arena.guest).refused(403, "forbidden");
-    assert_eq!(start(&arena.newts).json(), start(&arena.newts).json());
-    arena.judged(&arena.newts, "newts", WRONG);
-    arena
+    let start = |who| fixture.send(who, "POST contests/final/clock", &json!({"name": "Ghost"}));
+    start(&fixture.guest).refused(403, "forbidden");
+    assert_eq!(start(&fixture.newts).json(), start(&fixture.newts).json());
+    fixture.judged(&fixture.newts, "newts", WRONG);
+    fixture
         .send(
-            &arena.organiser,
+            &fixture.organiser,
             "PATCH contests/final",
             &json!({"window": ""}),
         )
         .refused(409, "conflict");
-    arena.act("end");
-    admit_a_late_submission(&arena);
-    arena.act("finalise");
-    let results = |arena: &Arena| ["results.csv", "event-feed.ndjson"].map(|it| export(arena, it));
-    let before = results(&arena);
+    fixture.act("end");
+    admit_a_late_submission(&fixture);
+    fixture.act("finalise");
+    let results = |fixture: &ContestFixture| {
+        ["results.csv", "event-feed.ndjson"].map(|it| export(fixture, it))
+    };
+    let before = results(&fixture);
     let replayed = Feed::read(before[1].as_bytes(), false)
         .unwrap()
         .standings(None)
         .unwrap();
     assert_eq!(replayed.rows[0].total_time, 19);
 
-    let clock = start(&arena.guest).json();
-    assert_eq!(start(&arena.guest).json(), clock);
+    let clock = start(&fixture.guest).json();
+    assert_eq!(start(&fixture.guest).json(), clock);
     let ghost = clock["teamId"].as_str().unwrap();
-    arena.judged(&arena.guest, ghost, RIGHT);
-    assert_eq!(results(&arena), before);
-    arena.restart();
+    fixture.judged(&fixture.guest, ghost, RIGHT);
+    assert_eq!(results(&fixture), before);
+    fixture.restart();
     assert_eq!(
-        arena.standings(&arena.newts, ""),
+        fixture.standings(&fixture.newts, ""),
         ["1 otters 1", "2 newts 0", &format!("3 {ghost} 1")]
     );
 
     // The clone runs, so the virtual team could test solutions for it.
     let body = json!({"name": "Again", "startTime": in_minutes(-55)});
-    let copy = arena.ok(
-        &arena.operator,
+    let copy = fixture.ok(
+        &fixture.operator,
         "POST contests/final/clone?teams=true",
         &body,
     );
     assert_eq!(copy["window"], "0:20:00.000");
     assert_eq!(copy["teams"].as_array().unwrap().len(), 2);
     assert!(!copy.to_string().contains("startedAt"));
-    arena
-        .offer(&arena.guest, ghost, RIGHT)
+    fixture
+        .offer(&fixture.guest, ghost, RIGHT)
         .refused(403, "forbidden");
 }
 
-fn admit_a_late_submission(arena: &Arena) {
-    arena.edit(&json!({"languages": ["bash"]}));
-    let [late, foreign] =
-        [&arena.otters, &arena.guest].map(|who| who.submit(arena.url(), &json!({"source": RIGHT})));
-    let list = || arena.get(&arena.judge, "contests/final/late-submissions")["submissions"].take();
+fn admit_a_late_submission(fixture: &ContestFixture) {
+    fixture.edit(&json!({"languages": ["bash"]}));
+    let [late, foreign] = [&fixture.otters, &fixture.guest]
+        .map(|who| who.submit(fixture.url(), &json!({"source": RIGHT})));
+    let list =
+        || fixture.get(&fixture.judge, "contests/final/late-submissions")["submissions"].take();
     // The other one was refused after the window, while the contest was open.
     assert_eq!((&list()[0]["id"], &list()[2]), (&json!(late), &Value::Null));
     assert_eq!(list()[1]["team"], "otters");
     let admit = |id: &str| {
         let line = format!("POST contests/final/late-submissions/{id}/admit");
-        arena.send(&arena.judge, &line, &json!({"reason": "Power cut"}))
+        fixture.send(&fixture.judge, &line, &json!({"reason": "Power cut"}))
     };
     admit(&foreign).refused(404, "not_found");
     let copy = admit(&late).json()["admittedAs"].take();
     assert_eq!(admit(&late).json()["admittedAs"], copy);
     assert_eq!(list()[0]["admittedAs"], copy);
-    arena.await_verdict(copy.as_str().unwrap());
+    fixture.await_verdict(copy.as_str().unwrap());
     assert_eq!(
-        arena.get(&arena.otters, "contests/final/teams/otters/row")["totalTime"],
+        fixture.get(&fixture.otters, "contests/final/teams/otters/row")["totalTime"],
         19
     );
 }
 
 #[test]
 fn simultaneous_submissions_get_only_the_remaining_tries() {
-    let arena = Arena::open();
-    arena.create(&json!({"maxTries": 2}));
-    let careful = arena.otters.with("idempotency-key", "first");
-    let first = arena.judged(&careful, "otters", WRONG);
+    let fixture = ContestFixture::open();
+    fixture.create(&json!({"maxTries": 2}));
+    let careful = fixture.otters.with("idempotency-key", "first");
+    let first = fixture.judged(&careful, "otters", WRONG);
     let entry = json!({"problem": "sum", "language": "bash", "source": WRONG, "contest": "final", "team": "otters"});
-    let batch = arena.ok(
-        &arena.otters,
+    let batch = fixture.ok(
+        &fixture.otters,
         "POST submissions/batch",
         &json!({"items": [entry, entry, entry]}),
     );
@@ -110,24 +113,25 @@ fn simultaneous_submissions_get_only_the_remaining_tries() {
         2,
         "{batch}"
     );
-    assert_eq!(arena.offer(&careful, "otters", WRONG).json()["id"], first);
-    let left =
-        || arena.get(&arena.otters, "contests/final/teams/otters/row")["triesLeft"]["sum"].take();
+    assert_eq!(fixture.offer(&careful, "otters", WRONG).json()["id"], first);
+    let left = || {
+        fixture.get(&fixture.otters, "contests/final/teams/otters/row")["triesLeft"]["sum"].take()
+    };
     assert_eq!(left(), 0);
     for decision in [
         json!({"type": "override", "verdict": "CE"}),
         json!({"type": "ignore"}),
     ] {
         let body = super::merged(decision, &json!({"submission": first, "reason": "Appeal"}));
-        arena.ok(&arena.judge, "POST decisions", &body);
+        fixture.ok(&fixture.judge, "POST decisions", &body);
         assert_eq!(left(), 1);
     }
-    arena.judged(&arena.otters, "otters", RIGHT);
+    fixture.judged(&fixture.otters, "otters", RIGHT);
 
-    let mut feed = arena.newts.feed(arena.url()).unwrap();
+    let mut feed = fixture.newts.feed(fixture.url()).unwrap();
     feed.follow_contest("final", 0);
     feed.until("scoreboard");
-    arena.edit(&json!({"scoreboardVisibility": "staff"}));
+    fixture.edit(&json!({"scoreboardVisibility": "staff"}));
     assert_eq!(
         feed.until("error").pop().unwrap()["payload"]["code"],
         "forbidden"
@@ -136,23 +140,23 @@ fn simultaneous_submissions_get_only_the_remaining_tries() {
 
 #[test]
 fn the_etag_of_a_summary_allows_a_new_start_that_moves_no_team() {
-    let arena = Arena::open();
-    arena.create(&json!({"startTime": in_minutes(60), "teams": [{"id": "otters"}]}));
+    let fixture = ContestFixture::open();
+    fixture.create(&json!({"startTime": in_minutes(60), "teams": [{"id": "otters"}]}));
     let assigned = json!({"teams": [{"id": "otters", "startedAt": in_minutes(85)}]});
     for (before, start, status) in [
         (json!({"name": "Plain"}), 70, 200),
         (json!({"window": "20m"}), 80, 200),
         (assigned, 90, 412),
     ] {
-        arena.ok(&arena.organiser, "PATCH contests/final", &before);
-        let summary = arena
+        fixture.ok(&fixture.organiser, "PATCH contests/final", &before);
+        let summary = fixture
             .organiser
-            .get(arena.url(), "contests/final?summary=true");
-        let careful = arena
+            .get(fixture.url(), "contests/final?summary=true");
+        let careful = fixture
             .organiser
             .with("If-Match", summary.header("etag").unwrap());
         let body = json!({"startTime": in_minutes(start)});
-        let moved = arena.send(&careful, "PATCH contests/final", &body);
+        let moved = fixture.send(&careful, "PATCH contests/final", &body);
         assert_eq!(moved.status, status, "{before}: {}", moved.text);
     }
 }

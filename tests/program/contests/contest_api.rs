@@ -13,7 +13,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
 
-use super::{Arena, merged};
+use super::{ContestFixture, merged};
 use crate::common::http::Response;
 use crate::common::people::Caller;
 
@@ -41,16 +41,16 @@ struct Client {
 }
 
 impl Client {
-    fn new(arena: &Arena, who: &Caller) -> Self {
+    fn new(fixture: &ContestFixture, who: &Caller) -> Self {
         Self {
-            url: arena.url().to_owned(),
+            url: fixture.url().to_owned(),
             base: BASES[0],
             who: who.clone(),
         }
     }
 
-    fn public(arena: &Arena) -> Self {
-        Self::new(arena, &Caller::default())
+    fn public(fixture: &ContestFixture) -> Self {
+        Self::new(fixture, &Caller::default())
     }
 
     fn newest(&self) -> Self {
@@ -134,8 +134,8 @@ fn feed_path(since: Option<&Value>) -> String {
 }
 
 /// Starts a server with a contest that has groups, organisations, medals and a hidden team.
-fn contest(more: &Value) -> Arena {
-    let arena = Arena::open();
+fn contest(more: &Value) -> ContestFixture {
+    let fixture = ContestFixture::open();
     let body = json!({
         "languages": ["bash"], "medals": {"gold": 1},
         "problems": [{"id": "sum", "rgb": "#ff0000", "color": "red"}],
@@ -145,8 +145,8 @@ fn contest(more: &Value) -> Arena {
             {"id": "moles", "organization": "Jury", "groups": ["testers"], "status": "hidden"},
         ],
     });
-    arena.create(&merged(body, more));
-    arena
+    fixture.create(&merged(body, more));
+    fixture
 }
 
 /// Returns the body that submits these files to `sum`.

@@ -3,62 +3,62 @@
 
 use serde_json::{Value, json};
 
-use super::{Arena, in_minutes};
+use super::{ContestFixture, in_minutes};
 use crate::common::people::{Caller, admin, gavel};
 
 const WRONG: &str = "read n; echo $((n == 1 ? 1 : 7))";
 
-fn with_problem() -> Arena {
-    let arena = Arena::open();
+fn with_problem() -> ContestFixture {
+    let fixture = ContestFixture::open();
     let testcases = [1, 2].map(|n| json!({"input": format!("{n}\n"), "output": format!("{n}\n")}));
     let problem =
         json!({"id": "own", "visibility": "tenant", "timeLimitMs": 5000, "testcases": testcases});
-    arena.ok(&arena.organiser, "POST problems", &problem);
-    arena
+    fixture.ok(&fixture.organiser, "POST problems", &problem);
+    fixture
 }
 
-fn set(arena: &Arena, is_on: bool) -> Value {
+fn set(fixture: &ContestFixture, is_on: bool) -> Value {
     let body = json!({"showFailedTestcase": is_on});
-    arena.ok(&arena.organiser, "PATCH problems/own", &body)
+    fixture.ok(&fixture.organiser, "PATCH problems/own", &body)
 }
 
-fn judged(arena: &Arena, who: &Caller, mut body: Value) -> String {
+fn judged(fixture: &ContestFixture, who: &Caller, mut body: Value) -> String {
     body["problem"] = json!("own");
-    let id = who.submit(arena.url(), &body);
-    who.follow(arena.url(), &id);
+    let id = who.submit(fixture.url(), &body);
+    who.follow(fixture.url(), &id);
     id
 }
 
-fn failed(arena: &Arena, who: &Caller, id: &str) -> Value {
-    arena.get(who, &format!("submissions/{id}/failed-testcase"))["testcase"].take()
+fn failed(fixture: &ContestFixture, who: &Caller, id: &str) -> Value {
+    fixture.get(who, &format!("submissions/{id}/failed-testcase"))["testcase"].take()
 }
 
 #[test]
 fn the_setting_shows_the_first_failed_testcase_of_earlier_submissions_too() {
-    let arena = with_problem();
-    let id = judged(&arena, &arena.guest, json!({"source": WRONG}));
-    assert_eq!(failed(&arena, &arena.guest, &id), Value::Null);
-    assert_eq!(set(&arena, true)["created"], false);
+    let fixture = with_problem();
+    let id = judged(&fixture, &fixture.guest, json!({"source": WRONG}));
+    assert_eq!(failed(&fixture, &fixture.guest, &id), Value::Null);
+    assert_eq!(set(&fixture, true)["created"], false);
     let expected = json!({
         "ordinal": 2, "name": "secret/0002", "verdict": "WA",
         "input": {"text": "2\n", "bytes": 2, "truncated": false},
         "answer": {"text": "2\n", "bytes": 2, "truncated": false},
         "output": {"text": "7\n", "truncated": false},
     });
-    assert_eq!(failed(&arena, &arena.guest, &id), expected);
+    assert_eq!(failed(&fixture, &fixture.guest, &id), expected);
     let path = format!("submissions/{id}/failed-testcase");
-    assert_eq!(arena.otters.get(arena.url(), &path).status, 404);
-    let setting = |who| arena.get(who, "problems/own")["showFailedTestcase"].take();
+    assert_eq!(fixture.otters.get(fixture.url(), &path).status, 404);
+    let setting = |who| fixture.get(who, "problems/own")["showFailedTestcase"].take();
     assert_eq!(
-        [&arena.organiser, &arena.guest].map(setting),
+        [&fixture.organiser, &fixture.guest].map(setting),
         [json!(true), Value::Null]
     );
-    let right = judged(&arena, &arena.guest, json!({"source": "cat"}));
-    assert_eq!(failed(&arena, &arena.guest, &right), Value::Null);
+    let right = judged(&fixture, &fixture.guest, json!({"source": "cat"}));
+    assert_eq!(failed(&fixture, &fixture.guest, &right), Value::Null);
 
-    let key = admin(&arena.server.data(), "key add --tenant a --role admin");
+    let key = admin(&fixture.server.data(), "key add --tenant a --role admin");
     let printed = |line: &str| {
-        let mut command = gavel(&format!("{line} --url {}", arena.url()));
+        let mut command = gavel(&format!("{line} --url {}", fixture.url()));
         let output = command
             .env("GAVEL_KEY", key["token"].as_str().unwrap())
             .output();
@@ -66,17 +66,21 @@ fn the_setting_shows_the_first_failed_testcase_of_earlier_submissions_too() {
     };
     assert!(printed(&format!("watch {id}")).contains("--- answer\n2\n--- output\n7\n"));
     printed("problem failed-testcase own hide");
-    assert_eq!(failed(&arena, &arena.guest, &id), Value::Null);
+    assert_eq!(failed(&fixture, &fixture.guest, &id), Value::Null);
 }
 
 #[test]
 fn long_texts_are_cut_between_characters() {
-    let arena = with_problem();
+    let fixture = with_problem();
     let long = format!("x{}\n", "ä".repeat(5000));
     let body = json!({"showFailedTestcase": true, "testcases": [{"input": long, "output": long}]});
-    arena.ok(&arena.organiser, "PATCH problems/own", &body);
-    let id = judged(&arena, &arena.guest, json!({"source": "cat; echo more"}));
-    let testcase = failed(&arena, &arena.guest, &id);
+    fixture.ok(&fixture.organiser, "PATCH problems/own", &body);
+    let id = judged(
+        &fixture,
+        &fixture.guest,
+        json!({"source": "cat; echo more"}),
+    );
+    let testcase = failed(&fixture, &fixture.guest, &id);
     for part in ["input", "answer", "output"] {
         assert_eq!(testcase[part]["text"], long[..2047], "{part}");
         assert_eq!(testcase[part]["truncated"], true);
@@ -85,37 +89,37 @@ fn long_texts_are_cut_between_characters() {
 
 #[test]
 fn contests_and_virtual_clocks_keep_the_testcase_secret() {
-    let arena = with_problem();
-    set(&arena, true);
-    let of_guest = judged(&arena, &arena.guest, json!({"source": WRONG}));
-    let of_otter = judged(&arena, &arena.otters, json!({"source": WRONG}));
+    let fixture = with_problem();
+    set(&fixture, true);
+    let of_guest = judged(&fixture, &fixture.guest, json!({"source": WRONG}));
+    let of_otter = judged(&fixture, &fixture.otters, json!({"source": WRONG}));
     let shown = || {
         let reads = [
-            (&arena.guest, &of_guest),
-            (&arena.organiser, &of_guest),
-            (&arena.otters, &of_otter),
+            (&fixture.guest, &of_guest),
+            (&fixture.organiser, &of_guest),
+            (&fixture.otters, &of_otter),
         ];
-        reads.map(|(who, id)| !failed(&arena, who, id).is_null())
+        reads.map(|(who, id)| !failed(&fixture, who, id).is_null())
     };
     assert_eq!(shown(), [true; 3]);
-    arena.create(&json!({
+    fixture.create(&json!({
         "startTime": in_minutes(60), "problems": [{"id": "own"}], "feedback": "full",
         "virtualParticipation": true,
     }));
     assert_eq!(shown(), [false; 3]);
-    arena.edit(&json!({"startTime": in_minutes(-60)}));
+    fixture.edit(&json!({"startTime": in_minutes(-60)}));
     let entry = json!({"source": WRONG, "contest": "final", "team": "otters"});
-    let in_contest = judged(&arena, &arena.otters, entry);
+    let in_contest = judged(&fixture, &fixture.otters, entry);
     assert_eq!(shown(), [false; 3]);
     for action in ["freeze", "end"] {
-        arena.act(action);
+        fixture.act(action);
         assert_eq!(shown(), [false; 3], "{action}");
     }
-    arena.act("thaw");
+    fixture.act("thaw");
     assert_eq!(shown(), [true; 3]);
-    assert_eq!(failed(&arena, &arena.otters, &in_contest), Value::Null);
-    arena.ok(
-        &arena.guest,
+    assert_eq!(failed(&fixture, &fixture.otters, &in_contest), Value::Null);
+    fixture.ok(
+        &fixture.guest,
         "POST contests/final/clock",
         &json!({"name": "Ghost"}),
     );

@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use super::{Arena, RIGHT, in_minutes};
+use super::{ContestFixture, RIGHT, in_minutes};
 use crate::common::people::Caller;
 use crate::common::tasks::panic_after_start;
 
@@ -14,7 +14,7 @@ fn text(start_minutes: i64) -> String {
     )
 }
 
-impl Arena {
+impl ContestFixture {
     /// Restarts with this file, and waits until its changes are stored.
     pub(super) fn restart_with(&mut self, text: &str) {
         std::fs::write(self.file(), text).unwrap();
@@ -27,44 +27,44 @@ impl Arena {
 #[test]
 fn a_file_wins_only_where_it_changed_and_never_moves_a_freeze() {
     panic_after_start("contest-files scoring-rules");
-    let mut arena = Arena::open();
+    let mut fixture = ContestFixture::open();
     let text = text(-250);
-    arena.restart_with(&text);
-    let id = arena.judged(&arena.otters, "otters", RIGHT);
+    fixture.restart_with(&text);
+    let id = fixture.judged(&fixture.otters, "otters", RIGHT);
     let teams = json!([{"id": "otters"}, {"id": "late"}]);
-    let edited = arena.edit(&json!({"name": "Edited", "duration": "310m", "teams": teams}));
-    arena.restart_with(&text);
-    assert_eq!(arena.get(&arena.organiser, "contests/final"), edited);
+    let edited = fixture.edit(&json!({"name": "Edited", "duration": "310m", "teams": teams}));
+    fixture.restart_with(&text);
+    assert_eq!(fixture.get(&fixture.organiser, "contests/final"), edited);
 
-    arena.restart_with(&text.replace("5h", "6h"));
-    let merged = arena.get(&arena.organiser, "contests/final");
+    fixture.restart_with(&text.replace("5h", "6h"));
+    let merged = fixture.get(&fixture.organiser, "contests/final");
     for field in ["name", "teams", "freezeTime"] {
         assert_eq!(merged[field], edited[field]);
     }
     assert!(merged["endTime"].as_str() > edited["endTime"].as_str());
-    let verdict = |arena: &Arena| {
-        arena.get(&Caller::default(), &format!("submissions/{id}"))["verdict"].take()
+    let verdict = |fixture: &ContestFixture| {
+        fixture.get(&Caller::default(), &format!("submissions/{id}"))["verdict"].take()
     };
-    assert!(verdict(&arena).is_null());
+    assert!(verdict(&fixture).is_null());
 
     // A contest that has started goes on while its file is broken.
-    arena.restart_with(&text.replace("5h", "5:00"));
-    assert!(arena.reads(&arena.otters, "sum") && verdict(&arena).is_null());
-    assert_eq!(arena.get(&arena.organiser, "contests/final"), merged);
+    fixture.restart_with(&text.replace("5h", "5:00"));
+    assert!(fixture.reads(&fixture.otters, "sum") && verdict(&fixture).is_null());
+    assert_eq!(fixture.get(&fixture.organiser, "contests/final"), merged);
 
-    std::fs::remove_file(arena.file()).unwrap();
-    arena.restart();
+    std::fs::remove_file(fixture.file()).unwrap();
+    fixture.restart();
     assert_eq!(
-        arena.get(&arena.operator, "contests")["contests"],
+        fixture.get(&fixture.operator, "contests")["contests"],
         json!([])
     );
-    arena.restart_with(&text.replace("5h", "6h"));
-    assert_eq!(arena.get(&arena.organiser, "contests/final"), merged);
+    fixture.restart_with(&text.replace("5h", "6h"));
+    assert_eq!(fixture.get(&fixture.organiser, "contests/final"), merged);
 }
 
 #[test]
 fn no_mistake_in_a_file_opens_the_problems_of_an_upcoming_contest() {
-    let mut arena = Arena::open();
+    let mut fixture = ContestFixture::open();
     let text = text(3000);
     // The first version is broken already, so the server knows nothing but its text.
     for (version, is_broken) in [
@@ -74,34 +74,34 @@ fn no_mistake_in_a_file_opens_the_problems_of_an_upcoming_contest() {
         ("\0".to_owned(), true),
         (text.replace("sum", "smu"), false),
     ] {
-        arena.restart_with(&version);
-        assert!(!arena.reads(&arena.otters, "sum"), "{version}");
-        assert!(arena.reads(&arena.otters, "spare"), "{version}");
-        let list = arena.get(&arena.operator, "contests");
+        fixture.restart_with(&version);
+        assert!(!fixture.reads(&fixture.otters, "sum"), "{version}");
+        assert!(fixture.reads(&fixture.otters, "spare"), "{version}");
+        let list = fixture.get(&fixture.operator, "contests");
         assert_eq!(
             list["broken"][0]["file"] == "final.yaml",
             is_broken,
             "{list}"
         );
     }
-    arena.restart_with(&text);
-    std::fs::remove_file(arena.file()).unwrap();
-    arena.restart();
-    assert!(!arena.reads(&arena.otters, "sum"));
-    arena.restart_with(&text.replace("sum", "spare"));
-    assert!(arena.reads(&arena.otters, "sum") && !arena.reads(&arena.otters, "spare"));
+    fixture.restart_with(&text);
+    std::fs::remove_file(fixture.file()).unwrap();
+    fixture.restart();
+    assert!(!fixture.reads(&fixture.otters, "sum"));
+    fixture.restart_with(&text.replace("sum", "spare"));
+    assert!(fixture.reads(&fixture.otters, "sum") && !fixture.reads(&fixture.otters, "spare"));
 }
 
 #[test]
 fn a_file_beyond_the_limits_of_requests_loads_with_warnings() {
-    let mut arena = Arena::open();
+    let mut fixture = ContestFixture::open();
     let text = text(-1).replace("id: sum", "id: sum, label: ABCDEFGHIJKLMNO");
-    std::fs::write(arena.file(), text + "languages: [python, klingon]\n").unwrap();
-    arena.restart();
-    let contest = arena.get(&arena.otters, "contests/final");
+    std::fs::write(fixture.file(), text + "languages: [python, klingon]\n").unwrap();
+    fixture.restart();
+    let contest = fixture.get(&fixture.otters, "contests/final");
     assert_eq!(contest["languages"], json!(["python3", "klingon"]));
     assert_eq!(contest["problems"][0]["label"], "ABCDEFGHIJKLMNO");
-    let warnings = arena.get(&arena.operator, "contests")["warnings"].to_string();
+    let warnings = fixture.get(&fixture.operator, "contests")["warnings"].to_string();
     assert!(
         warnings.contains("klingon") && warnings.contains("problems[0].label"),
         "{warnings}"

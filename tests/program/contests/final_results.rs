@@ -2,14 +2,14 @@
 
 use serde_json::{Value, json};
 
-use super::{Arena, RIGHT, in_minutes};
+use super::{ContestFixture, RIGHT, in_minutes};
 use crate::common::people::gavel;
 use crate::common::waiting::until;
 
-impl Arena {
+impl ContestFixture {
     /// Creates `final` with `sum` for 20 points, and `parts`, whose 20 and 30 are scaled to 10.
     fn with_parts() -> Self {
-        let arena = Self::open();
+        let fixture = Self::open();
         let problem = json!({
             "id": "parts", "timeLimitMs": 10_000,
             "groups": [{"name": "small", "points": 20}, {"name": "big", "points": 30}],
@@ -18,10 +18,10 @@ impl Arena {
                 {"input": "50 60\n", "output": "110\n", "group": "big"},
             ],
         });
-        arena.ok(&arena.organiser, "POST problems", &problem);
+        fixture.ok(&fixture.organiser, "POST problems", &problem);
         let problems = json!([{"id": "parts", "points": 10}, {"id": "sum", "points": 20}]);
-        arena.create(&json!({"scoring": "ioi", "problems": problems}));
-        arena
+        fixture.create(&json!({"scoring": "ioi", "problems": problems}));
+        fixture
     }
 
     fn part(&self, team: &str, source: &str) -> String {
@@ -92,24 +92,24 @@ fn column(rows: &Value, name: &str) -> Value {
 
 #[test]
 fn scaled_scores_outlive_their_version_their_problem_and_their_submissions() {
-    let mut arena = Arena::with_parts();
-    let first = arena.part("otters", "echo 3");
-    arena.part("otters", "echo 110");
-    let partial = arena.part("newts", "echo 110");
-    let plain = arena.judged(&arena.newts, "newts", RIGHT);
-    assert_eq!(arena.totals(), json!([26.0, 10.0]));
+    let mut fixture = ContestFixture::with_parts();
+    let first = fixture.part("otters", "echo 3");
+    fixture.part("otters", "echo 110");
+    let partial = fixture.part("newts", "echo 110");
+    let plain = fixture.judged(&fixture.newts, "newts", RIGHT);
+    assert_eq!(fixture.totals(), json!([26.0, 10.0]));
     for (id, score, status) in [(&partial, 51, 400), (&plain, 21, 400), (&plain, 20, 201)] {
         let body = json!({"type": "override", "submission": id, "verdict": "AC", "score": score, "reason": "appeal"});
         assert_eq!(
-            arena.send(&arena.judge, "POST decisions", &body).status,
+            fixture.send(&fixture.judge, "POST decisions", &body).status,
             status
         );
     }
-    arena.edit(&json!({"problems": [{"id": "parts", "points": 10}, {"id": "sum", "points": 2}]}));
-    arena.act("end");
-    assert!(arena.act("finalise")["warnings"].is_null());
-    let before = arena.all_scores();
-    assert_eq!(arena.totals(), json!([10.0, 8.0]));
+    fixture.edit(&json!({"problems": [{"id": "parts", "points": 10}, {"id": "sum", "points": 2}]}));
+    fixture.act("end");
+    assert!(fixture.act("finalise")["warnings"].is_null());
+    let before = fixture.all_scores();
+    assert_eq!(fixture.totals(), json!([10.0, 8.0]));
     assert_eq!(before["judgements"], json!([4.0, 6.0, 6.0, 2.0]));
     assert_eq!(before["replay"], json!([10.0, 8.0]));
     assert_eq!(
@@ -117,113 +117,114 @@ fn scaled_scores_outlive_their_version_their_problem_and_their_submissions() {
         [&json!([10.0, 2.0]); 2]
     );
 
-    let old = arena.get(&arena.organiser, "problems/parts/versions")["versions"][0]["hash"].take();
+    let old =
+        fixture.get(&fixture.organiser, "problems/parts/versions")["versions"][0]["hash"].take();
     let other =
         json!({"id": "parts", "timeLimitMs": 1000, "testcases": [{"input": "", "output": "1"}]});
-    arena.ok(&arena.organiser, "POST problems", &other);
-    let rejudging = arena.ok(
-        &arena.organiser,
+    fixture.ok(&fixture.organiser, "POST problems", &other);
+    let rejudging = fixture.ok(
+        &fixture.organiser,
         "POST rejudgings",
         &json!({"problem": "parts"}),
     );
     assert_eq!([&rejudging["total"], &rejudging["skipped"]], [0, 3]);
     let line = format!("DELETE problems/parts/versions/{}", old.as_str().unwrap());
-    arena.ok(&arena.organiser, &line, &Value::Null);
-    arena.restart();
-    assert_eq!(arena.all_scores(), before);
+    fixture.ok(&fixture.organiser, &line, &Value::Null);
+    fixture.restart();
+    assert_eq!(fixture.all_scores(), before);
     assert_eq!(
-        arena.get(&arena.organiser, "users/otter/progress")["solved"],
+        fixture.get(&fixture.organiser, "users/otter/progress")["solved"],
         1
     );
-    let shown = arena.get(&arena.judge, &format!("submissions/{first}"));
+    let shown = fixture.get(&fixture.judge, &format!("submissions/{first}"));
     assert_eq!(shown["subtaskScores"], json!([20.0, 0.0]));
 
-    arena.ok(
-        &arena.organiser,
+    fixture.ok(
+        &fixture.organiser,
         "DELETE problems/parts?force=true",
         &Value::Null,
     );
     for user in ["otter", "newt"] {
-        arena.ok(
-            &arena.organiser,
+        fixture.ok(
+            &fixture.organiser,
             &format!("POST users/{user}/erase"),
             &Value::Null,
         );
     }
     until("only the results are left", || {
-        let all = arena.judge.send(
-            arena.url(),
+        let all = fixture.judge.send(
+            fixture.url(),
             "GET /api/contests/final/submissions",
             &Value::Null,
         );
         column(&all.json(), "language_id") == Value::from(vec!["unknown"; 4])
     });
-    arena.restart();
-    assert_eq!(arena.all_scores(), before);
-    assert!(!arena.has_finding("scores_estimated"));
+    fixture.restart();
+    assert_eq!(fixture.all_scores(), before);
+    assert!(!fixture.has_finding("scores_estimated"));
 }
 
 #[test]
 fn outdated_verdicts_are_reported_until_they_are_rejudged() {
-    let arena = Arena::with_parts();
-    arena.part("otters", "echo 4");
+    let fixture = ContestFixture::with_parts();
+    fixture.part("otters", "echo 4");
     let warns = |view: Value| {
         view["warnings"]
             .to_string()
             .contains("--contest final --problem parts")
     };
-    let groups = || arena.get(&arena.organiser, "problems/parts/outdated")["groups"].take();
+    let groups = || fixture.get(&fixture.organiser, "problems/parts/outdated")["groups"].take();
     for (path, body, is_outdated) in [
         ("", json!({"name": "Renamed", "statement": "Add."}), false),
         ("", json!({"timeLimitMs": 9000}), true),
         ("", json!({"timeLimitMs": 10_000}), false),
         ("/testcases/1", json!({"output": "4\n"}), true),
     ] {
-        let edited = arena.ok(
-            &arena.organiser,
+        let edited = fixture.ok(
+            &fixture.organiser,
             &format!("PATCH problems/parts{path}"),
             &body,
         );
         let told = [
             warns(edited),
-            arena.has_finding("outdated_verdicts"),
+            fixture.has_finding("outdated_verdicts"),
             groups() != json!([]),
         ];
         assert_eq!(told, [is_outdated; 3], "{body}");
     }
-    arena.act("end");
-    assert!(warns(arena.act("finalise")));
+    fixture.act("end");
+    assert!(warns(fixture.act("finalise")));
     assert_eq!(groups(), json!([]));
-    arena.act("reopen");
-    let rejudging = arena.ok(&arena.judge, "POST rejudgings", &groups()[0]["rejudging"]);
+    fixture.act("reopen");
+    let rejudging = fixture.ok(&fixture.judge, "POST rejudgings", &groups()[0]["rejudging"]);
     let path = format!("rejudgings/{}", rejudging["id"].as_str().unwrap());
     until("it is ready", || {
-        arena.get(&arena.judge, &path)["status"] == "ready"
+        fixture.get(&fixture.judge, &path)["status"] == "ready"
     });
-    arena.ok(&arena.judge, &format!("POST {path}/apply"), &Value::Null);
-    assert_eq!(arena.totals(), json!([4.0, 0.0]));
-    assert!(!arena.has_finding("outdated_verdicts") && !warns(arena.act("finalise")));
+    fixture.ok(&fixture.judge, &format!("POST {path}/apply"), &Value::Null);
+    assert_eq!(fixture.totals(), json!([4.0, 0.0]));
+    assert!(!fixture.has_finding("outdated_verdicts") && !warns(fixture.act("finalise")));
 }
 
 #[test]
 fn an_edited_contest_file_waits_until_final_results_are_reopened() {
-    let mut arena = Arena::open();
+    let mut fixture = ContestFixture::open();
     let start = in_minutes(-60);
-    let restart_with = |arena: &mut Arena, problems: &str| {
+    let restart_with = |fixture: &mut ContestFixture, problems: &str| {
         let text = format!(
             "id: final\ntenant: a\nstart_time: {start}\nduration: 5h\nscoring: ioi\n\
              problems: [{problems}]\nteams: [{{id: otters}}]\n"
         );
-        std::fs::write(arena.file(), text).unwrap();
-        arena.restart();
+        std::fs::write(fixture.file(), text).unwrap();
+        fixture.restart();
     };
-    restart_with(&mut arena, "{id: sum}");
-    arena.judged(&arena.otters, "otters", RIGHT);
-    arena.act("end");
-    arena.act("finalise");
-    restart_with(&mut arena, "{id: sum, points: 7}, {id: spare}");
-    assert_eq!(arena.totals(), json!([100.0]));
-    assert!(arena.has_finding("file_not_applied") && !arena.reads(&arena.otters, "spare"));
-    arena.act("reopen");
-    assert_eq!(arena.totals(), json!([7.0]));
+    restart_with(&mut fixture, "{id: sum}");
+    fixture.judged(&fixture.otters, "otters", RIGHT);
+    fixture.act("end");
+    fixture.act("finalise");
+    restart_with(&mut fixture, "{id: sum, points: 7}, {id: spare}");
+    assert_eq!(fixture.totals(), json!([100.0]));
+    assert!(fixture.has_finding("file_not_applied") && !fixture.reads(&fixture.otters, "spare"));
+    fixture.act("reopen");
+    assert_eq!(fixture.totals(), json!([7.0]));
 }

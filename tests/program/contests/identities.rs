@@ -3,12 +3,12 @@
 
 use serde_json::{Value, json};
 
-use super::{Arena, RIGHT, in_minutes};
+use super::{ContestFixture, RIGHT, in_minutes};
 use crate::common::people::{Caller, admin};
 use crate::common::server::Options;
 use crate::common::waiting::until;
 
-impl Arena {
+impl ContestFixture {
     fn upload_sum(&self, who: &Caller, id: &str) {
         let testcases = json!([{"input": "1 2", "output": "3"}]);
         self.ok(
@@ -31,83 +31,83 @@ impl Arena {
 
 #[test]
 fn a_new_problem_has_no_contests_and_no_submissions() {
-    let mut arena = Arena::with(Options::default().with("retention.every_seconds=1"));
-    let boss = arena.organiser.clone();
-    arena.upload_sum(&boss, "sum");
-    arena.create(&json!({}));
-    let old = arena.judged(&arena.otters, "otters", RIGHT);
-    arena.ok(&boss, "DELETE problems/sum?force=true", &Value::Null);
-    assert_eq!(arena.solved_by_otter(), 1);
+    let mut fixture = ContestFixture::with(Options::default().with("retention.every_seconds=1"));
+    let boss = fixture.organiser.clone();
+    fixture.upload_sum(&boss, "sum");
+    fixture.create(&json!({}));
+    let old = fixture.judged(&fixture.otters, "otters", RIGHT);
+    fixture.ok(&boss, "DELETE problems/sum?force=true", &Value::Null);
+    assert_eq!(fixture.solved_by_otter(), 1);
     // The operator has a problem with this name too.
-    arena
-        .offer(&arena.newts, "newts", RIGHT)
+    fixture
+        .offer(&fixture.newts, "newts", RIGHT)
         .refused(422, "unknown_problem");
 
-    arena.upload_sum(&boss, "sum");
-    arena.restart();
-    let edited = arena.edit(&json!({"problems": [{"id": "sum", "label": "Z"}]}));
+    fixture.upload_sum(&boss, "sum");
+    fixture.restart();
+    let edited = fixture.edit(&json!({"problems": [{"id": "sum", "label": "Z"}]}));
     assert_eq!(edited["problemIds"]["sum"], "a~sum@deleted");
-    assert!(!arena.reads(&arena.otters, "sum") && !arena.reads(&arena.judge, "sum"));
-    assert_eq!(arena.standings(&arena.judge, "")[0], "1 otters 1");
-    assert_eq!(arena.solved_by_otter(), 0);
+    assert!(!fixture.reads(&fixture.otters, "sum") && !fixture.reads(&fixture.judge, "sum"));
+    assert_eq!(fixture.standings(&fixture.judge, "")[0], "1 otters 1");
+    assert_eq!(fixture.solved_by_otter(), 0);
     assert_eq!(
-        arena.get(&boss, "submissions?problem=sum")["submissions"],
+        fixture.get(&boss, "submissions?problem=sum")["submissions"],
         json!([])
     );
     assert_eq!(
-        arena.get(&boss, "submissions?problem=sum&contest=final")["submissions"][0]["id"],
+        fixture.get(&boss, "submissions?problem=sum&contest=final")["submissions"][0]["id"],
         old
     );
     assert_eq!(
-        arena.ok(&boss, "POST rejudgings", &json!({"problem": "sum"}))["total"],
+        fixture.ok(&boss, "POST rejudgings", &json!({"problem": "sum"}))["total"],
         0
     );
 
     let otter = boss.with("x-gavel-user", "otter");
-    let new = otter.submit(arena.url(), &json!({"source": RIGHT}));
-    boss.follow(arena.url(), &new);
-    admin(&arena.server.data(), "retention set a --practice 1s");
+    let new = otter.submit(fixture.url(), &json!({"source": RIGHT}));
+    boss.follow(fixture.url(), &new);
+    admin(&fixture.server.data(), "retention set a --practice 1s");
     until("only a tally is left", || {
-        !arena.finds(&boss, &format!("submissions/{new}"))
+        !fixture.finds(&boss, &format!("submissions/{new}"))
     });
-    assert_eq!(arena.solved_by_otter(), 1);
-    arena.ok(&boss, "DELETE problems/sum?force=true", &Value::Null);
-    arena.upload_sum(&boss, "sum");
-    assert_eq!(arena.solved_by_otter(), 0);
+    assert_eq!(fixture.solved_by_otter(), 1);
+    fixture.ok(&boss, "DELETE problems/sum?force=true", &Value::Null);
+    fixture.upload_sum(&boss, "sum");
+    assert_eq!(fixture.solved_by_otter(), 0);
 }
 
 #[test]
 fn a_new_account_team_or_contest_reads_nothing_of_its_namesake() {
-    let mut arena = Arena::open();
-    let boss = arena.organiser.clone();
-    let data = arena.server.data();
-    arena.create(&json!({"startTime": in_minutes(60), "name": "Forgotten"}));
-    arena.ok(&boss, "DELETE contests/final", &Value::Null);
-    assert_eq!(arena.create(&json!({}))["id"], "final");
+    let mut fixture = ContestFixture::open();
+    let boss = fixture.organiser.clone();
+    let data = fixture.server.data();
+    fixture.create(&json!({"startTime": in_minutes(60), "name": "Forgotten"}));
+    fixture.ok(&boss, "DELETE contests/final", &Value::Null);
+    assert_eq!(fixture.create(&json!({}))["id"], "final");
     assert_eq!(
-        arena.get(&arena.judge, "contests/final")["role"],
+        fixture.get(&fixture.judge, "contests/final")["role"],
         "spectator"
     );
     assert_eq!(
-        arena.get(&boss, "contests/final/audit")["entries"]
+        fixture.get(&boss, "contests/final/audit")["entries"]
             .as_array()
             .unwrap()
             .len(),
         1
     );
 
-    let id = arena.judged(&arena.otters, "otters", RIGHT);
+    let id = fixture.judged(&fixture.otters, "otters", RIGHT);
     let path = format!("submissions/{id}");
-    arena.act("end");
-    arena.ok(&boss, "DELETE contests/final", &Value::Null);
-    assert!(arena.finds(&arena.otters, &path));
+    fixture.act("end");
+    fixture.ok(&boss, "DELETE contests/final", &Value::Null);
+    assert!(fixture.finds(&fixture.otters, &path));
     admin(&data, "user remove a/otter");
     let namesake = Caller::of(&admin(&data, "user add a/otter --team otters"));
-    assert!(!arena.finds(&namesake, &path) && arena.finds(&boss, &path));
-    assert_eq!(arena.solved_by_otter(), 0);
-    let own = namesake.submit(arena.url(), &json!({}));
+    assert!(!fixture.finds(&namesake, &path) && fixture.finds(&boss, &path));
+    assert_eq!(fixture.solved_by_otter(), 0);
+    let own = namesake.submit(fixture.url(), &json!({}));
     for path in ["submissions", "users/otter/export"] {
-        let text = namesake.get(arena.url(), path).text;
+        let text = namesake.get(fixture.url(), path).text;
         assert!(text.contains(&own) && !text.contains(&id), "{text}");
     }
 
@@ -116,12 +116,12 @@ fn a_new_account_team_or_contest_reads_nothing_of_its_namesake() {
         in_minutes(-60)
     );
     std::fs::write(
-        arena.file(),
+        fixture.file(),
         file + "problems: [{id: sum}]\nteams: [{id: otters}]",
     )
     .unwrap();
-    arena.restart();
-    let list = arena.get(&arena.operator, "contests");
+    fixture.restart();
+    let list = fixture.get(&fixture.operator, "contests");
     assert_eq!(list["contests"], json!([]));
     assert!(
         list["broken"].to_string().contains("a deleted contest"),
@@ -131,18 +131,18 @@ fn a_new_account_team_or_contest_reads_nothing_of_its_namesake() {
 
 #[test]
 fn a_running_contest_keeps_the_problem_of_another_owner_until_it_ends() {
-    let arena = Arena::open();
-    let boss = &arena.organiser;
-    arena.upload_sum(&arena.operator, "shared");
+    let fixture = ContestFixture::open();
+    let boss = &fixture.organiser;
+    fixture.upload_sum(&fixture.operator, "shared");
     let body = json!({"name": "B", "startTime": in_minutes(-60), "duration": "5h",
         "problems": [{"id": "shared"}], "teams": [{"id": "otters"}]});
-    let id = arena.ok(boss, "POST contests", &body)["id"]
+    let id = fixture.ok(boss, "POST contests", &body)["id"]
         .as_str()
         .unwrap()
         .to_owned();
     let entry = json!({"problem": "shared", "contest": id, "team": "otters"});
-    let hidden = arena.ok(
-        &arena.operator,
+    let hidden = fixture.ok(
+        &fixture.operator,
         "PATCH problems/shared",
         &json!({"visibility": "private"}),
     );
@@ -151,29 +151,33 @@ fn a_running_contest_keeps_the_problem_of_another_owner_until_it_ends() {
         "{hidden}"
     );
     let planned = json!({"tenant": "operator", "startTime": in_minutes(6000), "problems": [{"id": "shared"}]});
-    assert!(arena.create(&planned)["warnings"].to_string().contains(&id));
-    for who in [boss, &arena.otters] {
-        who.submit(arena.url(), &entry);
-        who.offer(arena.url(), &json!({"problem": "shared"}))
+    assert!(
+        fixture.create(&planned)["warnings"]
+            .to_string()
+            .contains(&id)
+    );
+    for who in [boss, &fixture.otters] {
+        who.submit(fixture.url(), &entry);
+        who.offer(fixture.url(), &json!({"problem": "shared"}))
             .refused(403, "forbidden");
     }
-    assert!(!arena.reads(&arena.newts, "shared"));
+    assert!(!fixture.reads(&fixture.newts, "shared"));
 
     // Neither a second contest nor a later end prolongs the loan.
-    arena
+    fixture
         .send(boss, "POST contests", &body)
         .refused(422, "unknown_problem");
-    arena.ok(boss, &format!("POST contests/{id}/end"), &Value::Null);
+    fixture.ok(boss, &format!("POST contests/{id}/end"), &Value::Null);
     assert!(
-        arena
-            .get(&arena.operator, "contests/final/check")
+        fixture
+            .get(&fixture.operator, "contests/final/check")
             .to_string()
             .contains("not always private")
     );
-    arena.ok(
+    fixture.ok(
         boss,
         &format!("PATCH contests/{id}"),
         &json!({"duration": "5h"}),
     );
-    assert!(!arena.reads(boss, "shared") && !arena.reads(&arena.otters, "shared"));
+    assert!(!fixture.reads(boss, "shared") && !fixture.reads(&fixture.otters, "shared"));
 }

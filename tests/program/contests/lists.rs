@@ -2,17 +2,17 @@
 
 use serde_json::{Value, json};
 
-use super::{Arena, RIGHT};
+use super::{ContestFixture, RIGHT};
 use crate::common::people::Caller;
 
 /// Reads a list in pages of two, and returns one field of its items.
-fn listed(arena: &Arena, who: &Caller, path: &str, field: &str) -> String {
+fn listed(fixture: &ContestFixture, who: &Caller, path: &str, field: &str) -> String {
     let name = path.split('?').next().unwrap().rsplit('/').next().unwrap();
     let mut all = Vec::new();
     let mut cursor = String::new();
     loop {
         let page = who
-            .get(arena.url(), &format!("{path}&limit=2&cursor={cursor}"))
+            .get(fixture.url(), &format!("{path}&limit=2&cursor={cursor}"))
             .json();
         let items = page[name]
             .as_array()
@@ -32,16 +32,16 @@ fn listed(arena: &Arena, who: &Caller, path: &str, field: &str) -> String {
 
 #[test]
 fn lists_have_pages_and_filters_and_keep_hidden_teams_hidden() {
-    let arena = Arena::open();
+    let fixture = ContestFixture::open();
     let teams = json!([
         {"id": "otters", "name": "Ölfarbe", "organization": "Delft", "groups": ["north"]},
         {"id": "newts", "organization": "Delft"},
         {"id": "guests", "organization": "Bonn", "status": "unranked"},
         {"id": "testers", "organization": "Secret", "status": "hidden"},
     ]);
-    arena.create(&json!({"teams": teams}));
+    fixture.create(&json!({"teams": teams}));
     let public = &Caller::default();
-    let judge = &arena.judge;
+    let judge = &fixture.judge;
     for (who, path, field, expected) in [
         (public, "/final/teams?", "id", "guests newts otters"),
         (judge, "/final/teams?", "id", "guests newts otters testers"),
@@ -62,14 +62,14 @@ fn lists_have_pages_and_filters_and_keep_hidden_teams_hidden() {
         (public, "?mine=true", "id", ""),
     ] {
         assert_eq!(
-            listed(&arena, who, &format!("contests{path}"), field),
+            listed(&fixture, who, &format!("contests{path}"), field),
             expected,
             "{path}"
         );
     }
     let board = public
         .get(
-            arena.url(),
+            fixture.url(),
             "contests/final/scoreboard?organization=Delft&from=2",
         )
         .json();
@@ -77,12 +77,12 @@ fn lists_have_pages_and_filters_and_keep_hidden_teams_hidden() {
         json!([board["range"]["teamCount"], board["rows"][0]["teamId"]]),
         json!([2, "otters"])
     );
-    check_summaries(&arena);
-    check_clarifications(&arena);
-    check_own_submissions(&arena);
+    check_summaries(&fixture);
+    check_clarifications(&fixture);
+    check_own_submissions(&fixture);
 }
 
-fn check_summaries(arena: &Arena) {
+fn check_summaries(fixture: &ContestFixture) {
     let path = "contests/final?summary=true";
     let counts = |it: Value| {
         let listed = it["teams"].as_array().unwrap().len();
@@ -94,12 +94,12 @@ fn check_summaries(arena: &Arena) {
         ])
     };
     assert_eq!(
-        counts(arena.newts.get(arena.url(), path).json()),
+        counts(fixture.newts.get(fixture.url(), path).json()),
         json!([1, 3, 2, 0])
     );
-    let summary = arena.organiser.get(arena.url(), path);
+    let summary = fixture.organiser.get(fixture.url(), path);
     assert_eq!(counts(summary.json()), json!([0, 4, 2, 1]));
-    let careful = arena
+    let careful = fixture
         .organiser
         .with("If-Match", summary.header("etag").unwrap());
     for (body, status) in [
@@ -109,37 +109,37 @@ fn check_summaries(arena: &Arena) {
     ] {
         assert_eq!(
             careful
-                .send(arena.url(), &format!("PATCH /api/v1/{path}"), &body)
+                .send(fixture.url(), &format!("PATCH /api/v1/{path}"), &body)
                 .status,
             status,
             "{body}"
         );
     }
-    let added = arena.ok(
-        &arena.organiser,
+    let added = fixture.ok(
+        &fixture.organiser,
         "POST contests/final/teams?summary=true",
         &json!({"id": "new"}),
     );
     assert_eq!(counts(added), json!([1, 5, 3, 1]));
 }
 
-fn check_clarifications(arena: &Arena) {
+fn check_clarifications(fixture: &ContestFixture) {
     let path = "contests/final/clarifications";
-    let otters = &arena.otters;
-    let newts = &arena.newts;
-    let judge = &arena.judge;
+    let otters = &fixture.otters;
+    let newts = &fixture.newts;
+    let judge = &fixture.judge;
     let ids = [(otters, "a"), (newts, "b"), (otters, "c"), (newts, "d")].map(|(who, text)| {
-        let asked = arena.ok(who, &format!("POST {path}"), &json!({"text": text}));
+        let asked = fixture.ok(who, &format!("POST {path}"), &json!({"text": text}));
         asked["id"].as_str().unwrap().to_owned()
     });
-    arena.ok(
+    fixture.ok(
         judge,
         &format!("POST {path}/{}/answer", ids[0]),
         &json!({"text": "Yes", "public": true}),
     );
     let check = |who: &Caller, query: &str, expected: &str| {
         assert_eq!(
-            listed(arena, who, &format!("{path}?{query}"), "question"),
+            listed(fixture, who, &format!("{path}?{query}"), "question"),
             expected,
             "{query}"
         );
@@ -150,25 +150,25 @@ fn check_clarifications(arena: &Arena) {
     check(judge, "team=otters", "c a");
     check(judge, "unanswered=true", "d c b");
     judge.send(
-        arena.url(),
+        fixture.url(),
         &format!("DELETE /api/v1/{path}/{}", ids[1]),
         &Value::Null,
     );
     check(newts, "", "d a");
     let counts = [judge, newts, &Caller::default()]
-        .map(|who| who.get(arena.url(), path).json()["unansweredCount"].take());
+        .map(|who| who.get(fixture.url(), path).json()["unansweredCount"].take());
     assert_eq!(counts, [2, 1, 0]);
 }
 
 /// A contestant is told of its team's submissions, whoever sends them.
-fn check_own_submissions(arena: &Arena) {
-    let mut feed = arena.newts.feed(arena.url()).unwrap();
+fn check_own_submissions(fixture: &ContestFixture) {
+    let mut feed = fixture.newts.feed(fixture.url()).unwrap();
     let topic = json!({"contestId": "final", "submissions": true});
     feed.send(&json!({"type": "subscribe", "payload": topic}));
     feed.send(&json!({"type": "ping"}));
     feed.until("pong");
     for team in ["otters", "newts"] {
-        assert_eq!(arena.offer(&arena.organiser, team, RIGHT).status, 202);
+        assert_eq!(fixture.offer(&fixture.organiser, team, RIGHT).status, 202);
     }
     assert_eq!(feed.next().unwrap()["payload"]["team"], "newts");
 }

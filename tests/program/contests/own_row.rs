@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::{Arena, RIGHT, WRONG, in_minutes};
+use super::{ContestFixture, RIGHT, WRONG, in_minutes};
 use crate::common::packages::Package;
 use crate::common::people::Caller;
 
@@ -11,48 +11,54 @@ fn path(team: &str) -> String {
 }
 
 /// Submits, and requests the row as soon as the verdict event arrives.
-fn row_after(arena: &Arena, who: &Caller, team: &str, problem: &str, source: &str) -> Value {
+fn row_after(
+    fixture: &ContestFixture,
+    who: &Caller,
+    team: &str,
+    problem: &str,
+    source: &str,
+) -> Value {
     let entry = json!({"contest": "final", "team": team, "problem": problem, "source": source});
-    let id = who.submit(arena.url(), &entry);
-    who.follow(arena.url(), &id);
-    arena.get(who, &path(team))
+    let id = who.submit(fixture.url(), &entry);
+    who.follow(fixture.url(), &id);
+    fixture.get(who, &path(team))
 }
 
 #[test]
 fn problem_with_objective_min_gives_full_points_under_ioi_rules() {
-    let mut arena = Arena::open();
-    let problems = arena.dir.path().join("problems");
+    let mut fixture = ContestFixture::open();
+    let problems = fixture.dir.path().join("problems");
     Package::new(&problems, "tour", 64).testcase("secret/1", "1 2\n", "3\n");
     let settings = "name: Tour\ntype: scoring\ngrading: {objective: min}\nlimits: {memory: 64}\n";
     std::fs::write(problems.join("tour/problem.yaml"), settings).unwrap();
     let grading = "accept_score: 7\nrange: 0 50\n";
     std::fs::write(problems.join("tour/data/testdata.yaml"), grading).unwrap();
-    arena.restart();
-    arena.create(&json!({"scoring": "ioi", "problems": [{"id": "tour"}]}));
-    arena.act("freeze");
+    fixture.restart();
+    fixture.create(&json!({"scoring": "ioi", "problems": [{"id": "tour"}]}));
+    fixture.act("freeze");
 
-    let row = row_after(&arena, &arena.otters, "otters", "tour", RIGHT);
-    let list = arena.get(&arena.otters, "submissions?contest=final");
+    let row = row_after(&fixture, &fixture.otters, "otters", "tour", RIGHT);
+    let list = fixture.get(&fixture.otters, "submissions?contest=final");
     assert_eq!(list["submissions"][0]["score"], 7.0);
     assert_eq!(row["score"], 100.0);
     assert_eq!(row["problems"][0]["score"], 100.0);
     assert_eq!(row["problems"][0]["solved"], true);
     assert_eq!(
-        arena.standings(&arena.otters, ""),
+        fixture.standings(&fixture.otters, ""),
         ["1 newts 0", "1 otters 0"]
     );
 }
 
 #[test]
 fn frozen_row_has_each_verdict_and_nothing_about_other_teams() {
-    let arena = Arena::open();
-    arena.create(&json!({"medals": {"gold": 1}}));
-    arena.act("freeze");
-    let rival = row_after(&arena, &arena.newts, "newts", "sum", WRONG);
-    assert_eq!(rival["problems"][0]["numJudged"], 1);
+    let fixture = ContestFixture::open();
+    fixture.create(&json!({"medals": {"gold": 1}}));
+    fixture.act("freeze");
+    let other_team = row_after(&fixture, &fixture.newts, "newts", "sum", WRONG);
+    assert_eq!(other_team["problems"][0]["numJudged"], 1);
 
-    row_after(&arena, &arena.otters, "otters", "sum", WRONG);
-    let row = row_after(&arena, &arena.otters, "otters", "sum", RIGHT);
+    row_after(&fixture, &fixture.otters, "otters", "sum", WRONG);
+    let row = row_after(&fixture, &fixture.otters, "otters", "sum", RIGHT);
     let minute = row["problems"][0]["time"].as_u64().unwrap();
     let expected = json!({
         "teamId": "otters", "numSolved": 1, "totalTime": minute + 20,
@@ -62,28 +68,28 @@ fn frozen_row_has_each_verdict_and_nothing_about_other_teams() {
         }],
     });
     assert_eq!(row, expected);
-    assert_eq!(arena.get(&arena.newts, &path("newts")), rival);
+    assert_eq!(fixture.get(&fixture.newts, &path("newts")), other_team);
     for team in ["otters", "@jury", "unknown"] {
-        let response = arena.newts.get(arena.url(), &path(team));
+        let response = fixture.newts.get(fixture.url(), &path(team));
         response.refused(403, "forbidden");
     }
-    let response = arena.judge.get(arena.url(), &path("unknown"));
+    let response = fixture.judge.get(fixture.url(), &path("unknown"));
     response.refused(404, "not_found");
 }
 
 #[test]
 fn only_staff_get_cells_before_the_start() {
-    let arena = Arena::open();
-    arena.create(&json!({"startTime": in_minutes(60)}));
-    let row = arena.get(&arena.otters, &path("otters"));
+    let fixture = ContestFixture::open();
+    fixture.create(&json!({"startTime": in_minutes(60)}));
+    let row = fixture.get(&fixture.otters, &path("otters"));
     assert_eq!(row["problems"], json!([]));
-    let row = row_after(&arena, &arena.judge, "@jury", "sum", RIGHT);
+    let row = row_after(&fixture, &fixture.judge, "@jury", "sum", RIGHT);
     assert_eq!(row["problems"][0]["solved"], true);
 }
 
 #[test]
 fn subtasks_that_count_follow_the_rules_the_points_and_the_feedback() {
-    let arena = Arena::open();
+    let fixture = ContestFixture::open();
     let groups = [("1", 20), ("2", 30), ("3", 50)];
     let problem = json!({
         "id": "echo", "timeLimitMs": 5000,
@@ -91,15 +97,15 @@ fn subtasks_that_count_follow_the_rules_the_points_and_the_feedback() {
         "testcases": groups.map(|(n, _)| json!({"input": n, "output": n, "group": format!("trap{n}")})),
     });
     let send = |line: &str, body: &Value| {
-        let response = arena.organiser.send(arena.url(), line, body);
+        let response = fixture.organiser.send(fixture.url(), line, body);
         assert!(response.status < 300, "{}", response.json());
     };
     send("POST /api/v1/problems", &problem);
-    arena.create(&json!({"scoring": "ioi", "problems": [{"id": "echo", "points": 10}]}));
+    fixture.create(&json!({"scoring": "ioi", "problems": [{"id": "echo", "points": 10}]}));
     for source in ["echo 3", "echo 0", "echo 1"] {
-        row_after(&arena, &arena.otters, "otters", "echo", source);
+        row_after(&fixture, &fixture.otters, "otters", "echo", source);
     }
-    let row = || arena.get(&arena.otters, &(path("otters") + "?problem=echo"));
+    let row = || fixture.get(&fixture.otters, &(path("otters") + "?problem=echo"));
     for (scoring, expected) in [
         ("ioi-best", [0.0, 0.0, 5.0]),
         ("ioi-last", [2.0, 0.0, 0.0]),
@@ -124,9 +130,9 @@ fn subtasks_that_count_follow_the_rules_the_points_and_the_feedback() {
     assert_eq!(failed(), json!(["2", 3.0, "secret/2: wrong answer"]));
 
     let scores_of_newts = || {
-        let sheet = arena
+        let sheet = fixture
             .organiser
-            .get(arena.url(), "contests/final/exports/results.csv")
+            .get(fixture.url(), "contests/final/exports/results.csv")
             .text;
         let mut rows = csv::Reader::from_reader(sheet.as_bytes())
             .into_records()
@@ -135,6 +141,6 @@ fn subtasks_that_count_follow_the_rules_the_points_and_the_feedback() {
         [6, 7].map(|at| row[at].to_owned())
     };
     assert_eq!(scores_of_newts(), ["", ""]);
-    row_after(&arena, &arena.newts, "newts", "echo", "echo 0");
+    row_after(&fixture, &fixture.newts, "newts", "echo", "echo 0");
     assert_eq!(scores_of_newts(), ["0", "0"]);
 }

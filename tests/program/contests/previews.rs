@@ -3,11 +3,15 @@
 
 use serde_json::{Value, json};
 
-use super::{Arena, RIGHT, in_minutes};
+use super::{ContestFixture, RIGHT, in_minutes};
 use crate::common::people::{Caller, admin};
 
-fn preview(arena: &Arena, correction: &Value) -> Value {
-    arena.ok(&arena.organiser, "POST contests/final/preview", correction)
+fn preview(fixture: &ContestFixture, correction: &Value) -> Value {
+    fixture.ok(
+        &fixture.organiser,
+        "POST contests/final/preview",
+        correction,
+    )
 }
 
 fn teams(list: &Value) -> Vec<&str> {
@@ -17,11 +21,11 @@ fn teams(list: &Value) -> Vec<&str> {
 
 #[test]
 fn a_team_that_is_hidden_or_disqualified_leaves_the_results() {
-    let arena = Arena::open();
-    arena.create(&json!({"teams": [{"id": "otters", "name": "Wet Otters"}, {"id": "newts"}]}));
-    arena.judged(&arena.otters, "otters", RIGHT);
+    let fixture = ContestFixture::open();
+    fixture.create(&json!({"teams": [{"id": "otters", "name": "Wet Otters"}, {"id": "newts"}]}));
+    fixture.judged(&fixture.otters, "otters", RIGHT);
     let with_status =
-        |team, status| preview(&arena, &json!({"team": {"id": team, "status": status}}));
+        |team, status| preview(&fixture, &json!({"team": {"id": team, "status": status}}));
     for status in ["hidden", "disqualified"] {
         let winner = with_status("otters", status);
         assert_eq!(teams(&winner["removed"]), ["otters"]);
@@ -44,25 +48,29 @@ fn a_team_that_is_hidden_or_disqualified_leaves_the_results() {
     );
 
     let hide = json!({"status": "hidden"});
-    arena.ok(&arena.organiser, "PATCH contests/final/teams/otters", &hide);
+    fixture.ok(
+        &fixture.organiser,
+        "PATCH contests/final/teams/otters",
+        &hide,
+    );
     assert_eq!(teams(&with_status("otters", "ranked")["added"]), ["otters"]);
     assert_eq!(with_status("otters", "disqualified")["warnings"], json!([]));
 }
 
 #[test]
 fn a_key_without_the_scope_read_gets_no_results_from_a_preview_or_a_warning() {
-    let arena = Arena::open();
-    arena.create(&json!({}));
-    arena.act("freeze");
-    let id = arena.judged(&arena.otters, "otters", RIGHT);
+    let fixture = ContestFixture::open();
+    fixture.create(&json!({}));
+    fixture.act("freeze");
+    let id = fixture.judged(&fixture.otters, "otters", RIGHT);
     let line = "key add --tenant a --role service --scopes upload,judge";
-    let key = Caller::of(&admin(&arena.server.data(), line));
+    let key = Caller::of(&admin(&fixture.server.data(), line));
     let decision = json!({"type": "ignore", "submission": id, "reason": "Copied"});
     for correction in [
         json!({"removeTeam": "otters"}),
         json!({"decision": decision}),
     ] {
-        let response = arena.send(&key, "POST contests/final/preview", &correction);
+        let response = fixture.send(&key, "POST contests/final/preview", &correction);
         response.refused(403, "forbidden");
     }
     for (line, body) in [
@@ -73,32 +81,32 @@ fn a_key_without_the_scope_read_gets_no_results_from_a_preview_or_a_warning() {
         ("POST decisions", decision),
         ("DELETE contests/final/teams/otters", Value::Null),
     ] {
-        let warnings = arena.ok(&key, line, &body)["warnings"].to_string();
+        let warnings = fixture.ok(&key, line, &body)["warnings"].to_string();
         assert!(!warnings.contains("otters"), "{line}: {warnings}");
     }
 }
 
 #[test]
 fn held_submissions_are_named_until_they_are_admitted() {
-    let arena = Arena::open();
+    let fixture = ContestFixture::open();
     let teams = json!([{"id": "otters", "startedAt": in_minutes(-50)}, {"id": "newts"}]);
-    arena.create(&json!({"teams": teams, "window": "20m"}));
-    let late = arena.offer(&arena.otters, "otters", RIGHT);
+    fixture.create(&json!({"teams": teams, "window": "20m"}));
+    let late = fixture.offer(&fixture.otters, "otters", RIGHT);
     late.refused(403, "contest_over");
-    arena.act("end");
-    let list = arena.get(&arena.judge, "contests/final/late-submissions");
+    fixture.act("end");
+    let list = fixture.get(&fixture.judge, "contests/final/late-submissions");
     let id = list["submissions"][0]["id"].as_str().unwrap();
     let named = format!("{id} by otters to problem A");
     let reports = || {
-        let check = arena.get(&arena.organiser, "contests/final/check");
-        let planned = preview(&arena, &json!({"action": "finalise"}));
-        let finalised = arena.act("finalise");
-        arena.act("reopen");
+        let check = fixture.get(&fixture.organiser, "contests/final/check");
+        let planned = preview(&fixture, &json!({"action": "finalise"}));
+        let finalised = fixture.act("finalise");
+        fixture.act("reopen");
         [check, planned, finalised].map(|report| report.to_string().contains(&named))
     };
     assert_eq!(reports(), [true; 3]);
     let line = format!("POST contests/final/late-submissions/{id}/admit");
-    let admitted = arena.ok(&arena.judge, &line, &json!({"reason": "Power cut"}));
-    arena.await_verdict(admitted["admittedAs"].as_str().unwrap());
+    let admitted = fixture.ok(&fixture.judge, &line, &json!({"reason": "Power cut"}));
+    fixture.await_verdict(admitted["admittedAs"].as_str().unwrap());
     assert_eq!(reports(), [false; 3]);
 }

@@ -6,7 +6,7 @@ use std::process::Output;
 
 use serde_json::{Value, json};
 
-use super::{Arena, RIGHT, WRONG, in_minutes};
+use super::{ContestFixture, RIGHT, WRONG, in_minutes};
 use crate::common::http::post_bytes;
 use crate::common::people::{Caller, admin, gavel};
 use crate::common::waiting::until;
@@ -15,11 +15,11 @@ const HOSTILE: &str = "=1+1;@A1 <script>\"Ö\"";
 const LOGO: &[u8] = b"\x89PNG\r\n\x1a\n\0\0\0\rIHDR\0\0\0\x01\0\0\0\x01";
 
 /// Plays a contest in which the otters overtake the newts during the freeze.
-fn play() -> Arena {
-    let arena = Arena::open();
+fn play() -> ContestFixture {
+    let fixture = ContestFixture::open();
     let own = json!({"id": "own", "name": "Own", "timeLimitMs": 2000, "testcases": [{"input": "1 2\n", "output": "3\n"}]});
-    arena.ok(&arena.organiser, "POST problems", &own);
-    arena.create(&json!({
+    fixture.ok(&fixture.organiser, "POST problems", &own);
+    fixture.create(&json!({
         "freezeDuration": "4:30:00", "medals": {"gold": 1}, "penaltyMinutes": 7, "rules": "Be\nfair",
         "feedback": "testcase", "languages": ["bash"], "formalName": "The <b>Final</b>",
         "problems": [{"id": "sum", "rgb": "#ff0000"}, {"id": "own", "label": "../B", "points": 40}],
@@ -29,7 +29,7 @@ fn play() -> Arena {
             {"id": "guests", "status": "unranked"}, {"id": "spies", "status": "hidden"},
         ],
     }));
-    upload(&arena, "contests/final/teams/newts/logo", LOGO);
+    upload(&fixture, "contests/final/teams/newts/logo", LOGO);
     let tries = [
         ("spies", "sum", 1, RIGHT),
         ("guests", "sum", 2, RIGHT),
@@ -39,27 +39,27 @@ fn play() -> Arena {
         ("otters", "own", 45, RIGHT),
         ("newts", "sum", 50, WRONG),
     ];
-    let start = arena.get(&arena.judge, "contests/final")["startTime"].take();
+    let start = fixture.get(&fixture.judge, "contests/final")["startTime"].take();
     let start = judging::times::parse_time(start.as_str().unwrap()).unwrap();
     for (team, problem, minute, source) in tries {
         let at = judging::times::format_time(judging::ids::Timestamp(start.0 + minute * 60_000));
         let line = format!("POST contests/final/past-submissions?at={at}");
         let body = json!({"contest": "final", "team": team, "problem": problem, "language": "bash", "source": source});
-        arena.await_verdict(
-            arena.ok(&arena.operator, &line, &body)["id"]
+        fixture.await_verdict(
+            fixture.ok(&fixture.operator, &line, &body)["id"]
                 .as_str()
                 .unwrap(),
         );
     }
-    arena.act("end");
-    arena
+    fixture.act("end");
+    fixture
 }
 
-fn upload(arena: &Arena, path: &str, body: &[u8]) -> Value {
+fn upload(fixture: &ContestFixture, path: &str, body: &[u8]) -> Value {
     let path = format!("/api/v1/{path}");
-    let headers = [("authorization", &*arena.operator.0[0].1)];
+    let headers = [("authorization", &*fixture.operator.0[0].1)];
     let response = post_bytes(
-        arena.url(),
+        fixture.url(),
         &path,
         body,
         "application/octet-stream",
@@ -69,23 +69,23 @@ fn upload(arena: &Arena, path: &str, body: &[u8]) -> Value {
     response.json()
 }
 
-pub(super) fn exported(arena: &Arena, name: &str) -> String {
-    let response = arena
+pub(super) fn exported(fixture: &ContestFixture, name: &str) -> String {
+    let response = fixture
         .judge
-        .get(arena.url(), &format!("contests/final/exports/{name}"));
+        .get(fixture.url(), &format!("contests/final/exports/{name}"));
     assert_eq!(response.status, 200, "{response:?}");
     response.text
 }
 
 /// Runs `gavel contest export` with a new key that has these flags.
-pub(super) fn export_command(arena: &Arena, key: &str, arguments: &str) -> Output {
-    let key = admin(&arena.server.data(), &format!("key add {key}"));
+pub(super) fn export_command(fixture: &ContestFixture, key: &str, arguments: &str) -> Output {
+    let key = admin(&fixture.server.data(), &format!("key add {key}"));
     let mut command = gavel(&format!(
         "contest export final {arguments} --url {}",
-        arena.url()
+        fixture.url()
     ));
     command.env("GAVEL_KEY", key["token"].as_str().unwrap());
-    command.current_dir(arena.dir.path()).output().unwrap()
+    command.current_dir(fixture.dir.path()).output().unwrap()
 }
 
 pub(super) fn unzipped(bytes: &[u8]) -> BTreeMap<String, Vec<u8>> {
@@ -100,8 +100,8 @@ pub(super) fn unzipped(bytes: &[u8]) -> BTreeMap<String, Vec<u8>> {
 }
 
 /// Checks that `gavel scoreboard` gets the jury's live scoreboard from a feed.
-pub(super) fn check_feed(arena: &Arena, feed: &[u8]) {
-    let path = arena.dir.path().join("feed");
+pub(super) fn check_feed(fixture: &ContestFixture, feed: &[u8]) {
+    let path = fixture.dir.path().join("feed");
     std::fs::write(&path, feed).unwrap();
     let output = gavel("scoreboard --json").arg(&path).output().unwrap();
     assert!(
@@ -109,15 +109,15 @@ pub(super) fn check_feed(arena: &Arena, feed: &[u8]) {
         "{output:?}"
     );
     let computed: Value = serde_json::from_slice(&output.stdout).unwrap();
-    let live = arena.organiser.send(
-        arena.url(),
+    let live = fixture.organiser.send(
+        fixture.url(),
         "GET /api/contests/final/scoreboard",
         &Value::Null,
     );
     assert_eq!(computed["rows"], live.json()["rows"]);
     let rows = computed["rows"].as_array().unwrap().iter();
     let ranks = rows.map(|it| format!("{} {} ", it["rank"], it["team_id"].as_str().unwrap()));
-    let own = arena.standings(&arena.judge, "?view=jury");
+    let own = fixture.standings(&fixture.judge, "?view=jury");
     assert_eq!(
         ranks
             .zip(own)
@@ -127,13 +127,13 @@ pub(super) fn check_feed(arena: &Arena, feed: &[u8]) {
     );
 }
 
-fn check_tables(arena: &Arena) {
+fn check_tables(fixture: &ContestFixture) {
     let tsv = "results\t1\notters\t1\tGold Medal\t2\t92\t45\tFar north\n\
         newts\t2\tRanked\t1\t10\t10\t\nidle\t\tHonorable\t0\t0\t0\t\n";
-    assert_eq!(exported(arena, "results.tsv"), tsv);
-    assert!(exported(arena, "results.tsv?frozen=true").contains("otters\t\tHonorable\t0"));
+    assert_eq!(exported(fixture, "results.tsv"), tsv);
+    assert!(exported(fixture, "results.tsv?frozen=true").contains("otters\t\tHonorable\t0"));
 
-    let sheet = exported(arena, "results.csv");
+    let sheet = exported(fixture, "results.csv");
     let rows = csv::Reader::from_reader(sheet.strip_prefix('\u{feff}').unwrap().as_bytes());
     let rows = Vec::from_iter(rows.into_records().map(Result::unwrap));
     let names = Vec::from_iter(rows.iter().map(|it| (&it[0], &it[2])));
@@ -151,7 +151,7 @@ fn check_tables(arena: &Arena) {
         "2 92 1 40 2 0 1 45 1 0 otter "
     );
 
-    let page = exported(arena, "scoreboard.html");
+    let page = exported(fixture, "scoreboard.html");
     assert!(
         page.contains("&lt;script&gt;") && page.contains("★ 45"),
         "{page}"
@@ -162,19 +162,19 @@ fn check_tables(arena: &Arena) {
             .any(|it| page.contains(it)),
         "{page}"
     );
-    let frozen = exported(arena, "scoreboard.html?frozen=true");
+    let frozen = exported(fixture, "scoreboard.html?frozen=true");
     assert!(
         frozen.contains("was frozen") && !frozen.contains("★ 45"),
         "{frozen}"
     );
 }
 
-fn check_archives(arena: &Arena) {
+fn check_archives(fixture: &ContestFixture) {
     let key = "--tenant a --role admin";
-    let file = arena.dir.path().join("sources.zip");
-    assert!(export_command(arena, key, "sources.zip").status.success());
+    let file = fixture.dir.path().join("sources.zip");
+    assert!(export_command(fixture, key, "sources.zip").status.success());
     assert_eq!(
-        export_command(arena, key, "results.tsv -o sources.zip")
+        export_command(fixture, key, "results.tsv -o sources.zip")
             .status
             .code(),
         Some(2)
@@ -187,35 +187,35 @@ fn check_archives(arena: &Arena) {
     assert_eq!(late.unwrap().1, RIGHT.as_bytes());
 
     // A tenant does not get the test data of the operator's problem.
-    let setup = unzipped(&export_command(arena, key, "setup.zip -o -").stdout);
+    let setup = unzipped(&export_command(fixture, key, "setup.zip -o -").stdout);
     assert!(setup.contains_key("problems/own/problem.yaml"));
     assert!(!setup.keys().any(|it| it.starts_with("problems/sum")));
     assert!(setup["missing-problems.txt"].starts_with(b"A (operator~sum)"));
     let ask = |name| {
-        arena
+        fixture
             .judge
-            .get(arena.url(), &format!("contests/final/exports/{name}"))
+            .get(fixture.url(), &format!("contests/final/exports/{name}"))
     };
     ask("package.zip").refused(403, "forbidden");
     ask("sources.zip?frozen=true").refused(400, "invalid_request");
     ask("results.pdf").refused(404, "not_found");
 }
 
-fn check_package(arena: &Arena) {
-    let package = export_command(arena, "--role operator", "package.zip -o -").stdout;
+fn check_package(fixture: &ContestFixture) {
+    let package = export_command(fixture, "--role operator", "package.zip -o -").stdout;
     let files = unzipped(&package);
-    check_feed(arena, &files["event-feed.ndjson"]);
+    check_feed(fixture, &files["event-feed.ndjson"]);
     let submissions = files.iter().filter(|it| it.0.starts_with("submissions/"));
     assert_eq!(submissions.flat_map(|it| unzipped(it.1)).count(), 7);
 
-    admin(&arena.server.data(), "tenant add b");
-    let report = upload(arena, "contest-imports?id=copy&tenant=b", &package);
+    admin(&fixture.server.data(), "tenant add b");
+    let report = upload(fixture, "contest-imports?id=copy&tenant=b", &package);
     // That problem has no statement and no solutions.
     for warning in report["warnings"].as_array().unwrap() {
         assert!(warning.to_string().contains("problem b~own:"), "{warning}");
     }
     let [original, copy] = ["final", "copy"].map(|id| {
-        let mut contest = arena.get(&arena.operator, &format!("contests/{id}"));
+        let mut contest = fixture.get(&fixture.operator, &format!("contests/{id}"));
         for field in ["id", "tenant", "problemIds"] {
             contest[field].take();
         }
@@ -223,46 +223,47 @@ fn check_package(arena: &Arena) {
     });
     assert_eq!(original, copy);
     let hash = |id| {
-        arena.get(&arena.operator, &format!("problems/{id}/versions"))["versions"][0]["hash"].take()
+        fixture.get(&fixture.operator, &format!("problems/{id}/versions"))["versions"][0]["hash"]
+            .take()
     };
     assert_eq!([hash("a~own"), hash("sum")], [hash("b~own"), hash("b~sum")]);
 }
 
 #[test]
 fn exports_feeds_and_the_resolver_agree_with_the_live_scoreboard() {
-    let arena = play();
-    check_tables(&arena);
-    check_archives(&arena);
-    check_package(&arena);
+    let fixture = play();
+    check_tables(&fixture);
+    check_archives(&fixture);
+    check_package(&fixture);
 
-    let public = || arena.get(&Caller::default(), "contests/final/scoreboard")["rows"].take();
-    let plan = arena.get(&arena.judge, "contests/final/resolver");
+    let public = || fixture.get(&Caller::default(), "contests/final/scoreboard")["rows"].take();
+    let plan = fixture.get(&fixture.judge, "contests/final/resolver");
     assert_eq!(plan["frozenRows"], public());
-    arena.act("thaw");
+    fixture.act("thaw");
     assert_eq!(plan["finalRows"], public());
-    assert_eq!(plan, arena.get(&arena.judge, "contests/final/resolver"));
+    assert_eq!(plan, fixture.get(&fixture.judge, "contests/final/resolver"));
 
-    let wrong = arena.get(
-        &arena.judge,
+    let wrong = fixture.get(
+        &fixture.judge,
         "submissions?contest=final&team=otters&verdict=WA",
     );
     let accept = json!({"type": "override", "submission": wrong["submissions"][0]["id"], "verdict": "AC", "reason": "r"});
-    arena.ok(&arena.judge, "POST decisions", &accept);
+    fixture.ok(&fixture.judge, "POST decisions", &accept);
     until("the override counts", || public()[0]["totalTime"] == 65);
-    arena.edit(&json!({"pauses": [{"from": in_minutes(-57), "until": in_minutes(-55)}]}));
+    fixture.edit(&json!({"pauses": [{"from": in_minutes(-57), "until": in_minutes(-55)}]}));
     for prefix in ["api", "api/2026-01"] {
         let line = format!("GET /{prefix}/contests/final/event-feed?stream=false");
-        for who in [&Caller::default(), &arena.organiser] {
+        for who in [&Caller::default(), &fixture.organiser] {
             check_feed(
-                &arena,
-                who.send(arena.url(), &line, &Value::Null).text.as_bytes(),
+                &fixture,
+                who.send(fixture.url(), &line, &Value::Null).text.as_bytes(),
             );
         }
     }
     let penalty = json!({"type": "penalty", "contest": "final", "team": "newts", "minutes": 9, "reason": "r"});
-    arena.ok(&arena.judge, "POST decisions", &penalty);
+    fixture.ok(&fixture.judge, "POST decisions", &penalty);
     for scoring in ["icpc", "ioi", "ioi-best", "ioi-last", "atcoder"] {
-        arena.edit(&json!({"scoring": scoring}));
-        check_feed(&arena, exported(&arena, "event-feed.ndjson").as_bytes());
+        fixture.edit(&json!({"scoring": scoring}));
+        check_feed(&fixture, exported(&fixture, "event-feed.ndjson").as_bytes());
     }
 }

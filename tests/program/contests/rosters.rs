@@ -2,19 +2,19 @@
 
 use serde_json::{Value, json};
 
-use super::{Arena, WRONG};
+use super::{ContestFixture, WRONG};
 use crate::common::http::post_bytes;
 use crate::common::packages::zipped;
 use crate::common::people::{Caller, admin, assert_disconnected};
 use crate::common::rejudging::expect;
 
-fn upload(arena: &Arena, path: &str, file: impl AsRef<[u8]>) -> Value {
+fn upload(fixture: &ContestFixture, path: &str, file: impl AsRef<[u8]>) -> Value {
     let path = format!("/api/v1/{path}");
-    let headers = arena.organiser.headers();
+    let headers = fixture.organiser.headers();
     expect(
         200,
         post_bytes(
-            arena.url(),
+            fixture.url(),
             &path,
             file.as_ref(),
             "application/octet-stream",
@@ -25,52 +25,52 @@ fn upload(arena: &Arena, path: &str, file: impl AsRef<[u8]>) -> Value {
 
 #[test]
 fn an_account_plays_for_its_team_in_one_contest() {
-    let mut arena = Arena::open();
-    arena.create(&json!({"teams": []}));
-    arena.create(
+    let mut fixture = ContestFixture::open();
+    fixture.create(&json!({"teams": []}));
+    fixture.create(
         &json!({"id": "other", "problems": [], "teams": [{"id": "owls"}, {"id": "otters"}]}),
     );
     let path = "contests/final/import-teams?columns=team,login";
-    let report = upload(&arena, path, "Wer,Kennung\nOwls,ada\nOwls,otter\n```");
+    let report = upload(&fixture, path, "Wer,Kennung\nOwls,ada\nOwls,otter\n```");
     assert_eq!(report["teams"].as_array().unwrap().len(), 1);
     let ada = Caller::of(&report["accounts"][0]);
     let copy =
         json!({"id": "copy", "name": "Copy", "startTime": "2999-01-01T00:00:00Z", "problems": []});
-    arena.ok(
-        &arena.operator,
+    fixture.ok(
+        &fixture.operator,
         "POST contests/final/clone?teams=true",
         &copy,
     );
-    arena.restart();
-    let change = |line: &str, body: Value| arena.ok(&arena.organiser, line, &body);
+    fixture.restart();
+    let change = |line: &str, body: Value| fixture.ok(&fixture.organiser, line, &body);
     let teams = |who: &Caller| {
-        let own = |id: &str| arena.get(who, &format!("contests/{id}"))["ownTeam"].take();
+        let own = |id: &str| fixture.get(who, &format!("contests/{id}"))["ownTeam"].take();
         json!(["final", "other", "copy"].map(own))
     };
     let user = change(
         "PATCH admin/users/a/ada",
         json!({"role": "team", "team": "owls"}),
     );
-    for view in [user, arena.get(&ada, "whoami")] {
+    for view in [user, fixture.get(&ada, "whoami")] {
         assert_eq!(json!([view["role"], view["team"]]), json!(["team", "owls"]));
     }
     assert_eq!(teams(&ada), json!(["owls", null, "owls"]));
-    assert_eq!(teams(&arena.otters), json!(["owls", "otters", "owls"]));
+    assert_eq!(teams(&fixture.otters), json!(["owls", "otters", "owls"]));
 
     let source = format!(
         "submissions/{}/source",
-        arena.judged(&arena.otters, "owls", WRONG)
+        fixture.judged(&fixture.otters, "owls", WRONG)
     );
-    assert_eq!(ada.get(arena.url(), &source).status, 200);
-    let mut feed = ada.feed(arena.url()).unwrap();
+    assert_eq!(ada.get(fixture.url(), &source).status, 200);
+    let mut feed = ada.feed(fixture.url()).unwrap();
     feed.follow_contest("final", 0);
     feed.next().unwrap();
     change("DELETE contests/final/teams/owls/members/ada", Value::Null);
     assert_disconnected(feed);
-    assert_ne!(ada.get(arena.url(), &source).status, 200);
-    arena.offer(&ada, "owls", WRONG).refused(403, "forbidden");
+    assert_ne!(ada.get(fixture.url(), &source).status, 200);
+    fixture.offer(&ada, "owls", WRONG).refused(403, "forbidden");
     change("DELETE admin/users/a/ada", Value::Null);
-    let namesake = Caller::of(&admin(&arena.server.data(), "user add a/ada"));
+    let namesake = Caller::of(&admin(&fixture.server.data(), "user add a/ada"));
     change("POST contests/other/teams/owls/members/ada", Value::Null);
     assert_eq!(teams(&namesake), json!([null, "owls", null]));
     change("PATCH admin/users/a/ada", json!({"team": "otters"}));
@@ -86,48 +86,48 @@ fn an_account_plays_for_its_team_in_one_contest() {
 
 #[test]
 fn a_different_team_cannot_take_an_id_that_has_a_history() {
-    let mut arena = Arena::open();
+    let mut fixture = ContestFixture::open();
     let file = |teams: &str| {
         format!(
             "id: final\ntenant: a\nstart_time: now-1:00:00\nduration: 5h\nproblems: [{{id: sum}}]\nteams: [{teams}]"
         )
     };
-    arena.restart_with(&file("{id: otters, name: Otters}, {id: newts}, {id: idle}"));
-    arena.judged(&arena.otters, "otters", WRONG);
-    arena.ok(
-        &arena.newts,
+    fixture.restart_with(&file("{id: otters, name: Otters}, {id: newts}, {id: idle}"));
+    fixture.judged(&fixture.otters, "otters", WRONG);
+    fixture.ok(
+        &fixture.newts,
         "POST contests/final/clarifications",
         &json!({"text": "Why?"}),
     );
-    arena.restart_with(&file("{id: newts}, {id: idle}"));
-    arena.restart_with(&file("{id: otters, name: Larks}, {id: newts}, {id: idle}"));
-    let warnings = arena.get(&arena.operator, "contests")["warnings"].to_string();
+    fixture.restart_with(&file("{id: newts}, {id: idle}"));
+    fixture.restart_with(&file("{id: otters, name: Larks}, {id: newts}, {id: idle}"));
+    let warnings = fixture.get(&fixture.operator, "contests")["warnings"].to_string();
     assert!(warnings.contains("the removed team Otters"), "{warnings}");
-    arena.edit(&json!({"teams": []}));
+    fixture.edit(&json!({"teams": []}));
     for (id, statuses) in [
         ("otters", [409; 2]),
         ("newts", [409; 2]),
         ("idle", [201, 200]),
     ] {
-        let who = &arena.organiser;
+        let who = &fixture.organiser;
         let team = json!({"id": id, "name": "Larks"});
-        let added = arena.send(who, "POST contests/final/teams", &team);
-        let listed = arena.send(who, "PATCH contests/final", &json!({"teams": [team]}));
+        let added = fixture.send(who, "POST contests/final/teams", &team);
+        let listed = fixture.send(who, "PATCH contests/final", &json!({"teams": [team]}));
         assert_eq!([added.status, listed.status], statuses, "{id}");
     }
     let report = upload(
-        &arena,
+        &fixture,
         "contests/final/import-teams",
         "Team,School\nOtters,South",
     );
     assert_ne!(report["teams"][0]["id"], "otters");
-    let restored = arena.edit(&json!({"teams": [{"id": "otters"}]}));
+    let restored = fixture.edit(&json!({"teams": [{"id": "otters"}]}));
     assert_eq!(restored["teams"][0]["name"], "Otters");
 }
 
 #[test]
 fn imported_ids_come_out_of_the_contest_api_and_the_results() {
-    let arena = Arena::open();
+    let fixture = ContestFixture::open();
     let dir = tempfile::tempdir().unwrap();
     let team = |id: &str, name: &str| {
         json!({"id": id, "icpc_id": format!("87{id}"), "label": format!("L{id}"), "name": "Otters",
@@ -150,12 +150,15 @@ fn imported_ids_come_out_of_the_contest_api_and_the_results() {
     for (name, data) in &lists {
         std::fs::write(dir.path().join(format!("{name}.json")), data.to_string()).unwrap();
     }
-    let report = upload(&arena, "contest-imports", zipped(dir.path(), ""));
+    let report = upload(&fixture, "contest-imports", zipped(dir.path(), ""));
     assert_eq!(report["warnings"], json!([]));
     let id = report["contest"].as_str().unwrap();
     let get = |path: &str| {
         let line = format!("GET /api/contests/{id}/{path}");
-        expect(200, arena.organiser.send(arena.url(), &line, &Value::Null))
+        expect(
+            200,
+            fixture.organiser.send(fixture.url(), &line, &Value::Null),
+        )
     };
     for (name, data) in &lists[..3] {
         assert_eq!(get(name), *data);
@@ -168,9 +171,9 @@ fn imported_ids_come_out_of_the_contest_api_and_the_results() {
         1
     );
     get("awards/group-winner-2");
-    let tsv = arena
+    let tsv = fixture
         .organiser
-        .get(arena.url(), &format!("contests/{id}/exports/results.tsv"))
+        .get(fixture.url(), &format!("contests/{id}/exports/results.tsv"))
         .text;
     let ids = Vec::from_iter(tsv.lines().filter_map(|it| it.split('\t').next()));
     assert_eq!(ids, ["results", "872", "871"]);
@@ -178,14 +181,14 @@ fn imported_ids_come_out_of_the_contest_api_and_the_results() {
 
 #[test]
 fn only_the_results_for_staff_have_logins_and_student_numbers_until_an_erasure() {
-    let arena = Arena::open();
-    arena.create(&json!({"teams": []}));
+    let fixture = ContestFixture::open();
+    fixture.create(&json!({"teams": []}));
     let sheet =
         "Team,Login,Student ID,Class\nOwls,ada,2027/17,7b\nOwls,otter,20270002,7b\nRooks,bob,,7c";
-    upload(&arena, "contests/final/import-teams", sheet);
+    upload(&fixture, "contests/final/import-teams", sheet);
     let people = |query: &str| {
         let path = format!("contests/final/exports/results.csv{query}");
-        let text = arena.judge.get(arena.url(), &path).text;
+        let text = fixture.judge.get(fixture.url(), &path).text;
         let rows = csv::Reader::from_reader(text.as_bytes()).into_records();
         let tails = rows.map(|row| {
             let row = row.unwrap();
@@ -200,11 +203,11 @@ fn only_the_results_for_staff_have_logins_and_student_numbers_until_an_erasure()
     assert_eq!(people(""), ["7b|ada, otter|'2027/17, 20270002", "7c|bob|"]);
     assert_eq!(people("?frozen=true"), ["7b", "7c"]);
     for path in ["", "/scoreboard", "/teams", "/audit"] {
-        let view = arena.get(&arena.judge, &format!("contests/final{path}"));
+        let view = fixture.get(&fixture.judge, &format!("contests/final{path}"));
         assert!(!view.to_string().contains("20270002"), "{path}");
     }
-    let own = arena.otters.get(arena.url(), "users/otter/export").text;
+    let own = fixture.otters.get(fixture.url(), "users/otter/export").text;
     assert!(own.contains("20270002"));
-    arena.ok(&arena.organiser, "POST users/otter/erase", &Value::Null);
+    fixture.ok(&fixture.organiser, "POST users/otter/erase", &Value::Null);
     assert_eq!(people(""), ["7b|ada|'2027/17", "7c|bob|"]);
 }

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 
 use super::contest_api::{BASES, COLLECTIONS};
-use super::{ALMOST, Arena, RIGHT, WRONG};
+use super::{ALMOST, ContestFixture, RIGHT, WRONG};
 use crate::common::feed::Feed;
 use crate::common::http::Response;
 use crate::common::people::Caller;
@@ -303,11 +303,16 @@ fn body(line: &str) -> Value {
 }
 
 /// Sends every request. What it submits is judged before the next one.
-fn ask_everything(arena: &Arena, who: &Caller, frozen: &[String], transcript: &mut Transcript) {
+fn ask_everything(
+    fixture: &ContestFixture,
+    who: &Caller,
+    frozen: &[String],
+    transcript: &mut Transcript,
+) {
     for entry in ROUTES.lines().skip(1).filter(|it| *it != "GET /ws") {
         let seen = transcript.entry(entry.to_owned()).or_default();
         for line in requests(entry, frozen) {
-            let response = who.send(arena.url(), &line, &body(&line));
+            let response = who.send(fixture.url(), &line, &body(&line));
             seen.push(recorded(&response));
             if response.status == 202 {
                 // The caller's own program may have started already.
@@ -317,8 +322,8 @@ fn ask_everything(arena: &Arena, who: &Caller, frozen: &[String], transcript: &m
                 seen.last_mut().unwrap()["body"] = serde_json::from_str(&text).unwrap();
                 let text = response.text.split('"');
                 for id in text.filter(|it| it.parse::<uuid::Uuid>().is_ok()).take(1) {
-                    arena.await_verdict(id);
-                    seen.extend(who.follow(arena.url(), id));
+                    fixture.await_verdict(id);
+                    seen.extend(who.follow(fixture.url(), id));
                 }
             }
         }
@@ -326,7 +331,12 @@ fn ask_everything(arena: &Arena, who: &Caller, frozen: &[String], transcript: &m
 }
 
 /// Sends every request of the Contest API.
-fn ask_contest_api(arena: &Arena, who: &Caller, frozen: &str, transcript: &mut Transcript) {
+fn ask_contest_api(
+    fixture: &ContestFixture,
+    who: &Caller,
+    frozen: &str,
+    transcript: &mut Transcript,
+) {
     let others = [
         "access",
         "account",
@@ -350,8 +360,11 @@ fn ask_contest_api(arena: &Arena, who: &Caller, frozen: &str, transcript: &mut T
             transcript
                 .entry(route.replace("{endpoint}", endpoint))
                 .or_insert_with_key(|line| {
-                    let response =
-                        who.send(arena.url(), &line.replace("{object}", frozen), &body(line));
+                    let response = who.send(
+                        fixture.url(),
+                        &line.replace("{object}", frozen),
+                        &body(line),
+                    );
                     let lines = response
                         .text
                         .lines()
@@ -392,15 +405,17 @@ fn subscribe(feed: &mut Feed, payload: &Value) {
 
 /// Plays a contest in which the otters submit `sources` during the freeze.
 fn play(sources: [&str; 3]) -> [Transcript; 2] {
-    let arena = Arena::open();
+    let fixture = ContestFixture::open();
     let teams = json!([{"id": "otters", "groups": ["north"]}, {"id": "newts"}]);
-    arena.create(&json!({"teams": teams, "medals": {"gold": 1}, "feedback": "testcase"}));
+    fixture.create(&json!({"teams": teams, "medals": {"gold": 1}, "feedback": "testcase"}));
     // The list of all languages changes while their self-tests run.
-    arena.edit(&json!({"languages": ["bash"]}));
-    arena.judged(&arena.newts, "newts", WRONG);
-    arena.act("freeze");
-    let callers = [Caller::default(), arena.newts.clone()];
-    let mut feeds = callers.each_ref().map(|who| who.feed(arena.url()).unwrap());
+    fixture.edit(&json!({"languages": ["bash"]}));
+    fixture.judged(&fixture.newts, "newts", WRONG);
+    fixture.act("freeze");
+    let callers = [Caller::default(), fixture.newts.clone()];
+    let mut feeds = callers
+        .each_ref()
+        .map(|who| who.feed(fixture.url()).unwrap());
     for feed in &mut feeds {
         for topic in ["updates", "submissions"] {
             subscribe(feed, &json!({"contestId": "final", topic: true}));
@@ -411,7 +426,7 @@ fn play(sources: [&str; 3]) -> [Transcript; 2] {
         .each_mut()
         .map(|feed| Transcript::from([("snapshot".to_owned(), feed.until("scoreboard"))]));
     let compact = callers.each_ref().map(|who| {
-        let mut feed = who.feed(arena.url()).unwrap();
+        let mut feed = who.feed(fixture.url()).unwrap();
         subscribe(&mut feed, &json!({"contestId": "final", "updates": true}));
         subscribe(
             &mut feed,
@@ -420,18 +435,18 @@ fn play(sources: [&str; 3]) -> [Transcript; 2] {
         (feed.until("standings"), feed)
     });
     let frozen = sources.map(|source| {
-        let id = arena.offer(&arena.otters, "otters", source).json()["id"].take();
+        let id = fixture.offer(&fixture.otters, "otters", source).json()["id"].take();
         for feed in &mut feeds {
             subscribe(feed, &json!({"submissionId": id, "queue": true}));
         }
-        arena.await_verdict(id.as_str().unwrap());
+        fixture.await_verdict(id.as_str().unwrap());
         id.as_str().unwrap().to_owned()
     });
     let decision =
         json!({"type": "override", "submission": frozen[0], "verdict": "WA", "reason": "r"});
-    arena.ok(&arena.judge, "POST decisions", &decision);
+    fixture.ok(&fixture.judge, "POST decisions", &decision);
     let last = json!({"text": "This is the last message."});
-    arena.ok(&arena.judge, "POST contests/final/announcements", &last);
+    fixture.ok(&fixture.judge, "POST contests/final/announcements", &last);
     for (feed, transcript) in feeds.iter_mut().zip(&mut transcripts) {
         // Only the order within a topic is defined.
         for message in feed.until("clarification") {
@@ -450,8 +465,8 @@ fn play(sources: [&str; 3]) -> [Transcript; 2] {
         transcript.insert("standings".to_owned(), seen);
     }
     for (who, transcript) in callers.iter().zip(&mut transcripts) {
-        ask_contest_api(&arena, who, &frozen[1], transcript);
-        ask_everything(&arena, who, &frozen, transcript);
+        ask_contest_api(&fixture, who, &frozen[1], transcript);
+        ask_everything(&fixture, who, &frozen, transcript);
         transcript
             .values_mut()
             .flatten()

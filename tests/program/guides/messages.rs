@@ -49,8 +49,8 @@ fn without_varying_values(value: &Value) -> Value {
     };
     match value {
         Value::Object(fields) => {
-            let usual = fields.iter().filter(|(name, _)| *name != OCCASIONAL_FIELD);
-            Value::Object(usual.map(field).collect())
+            let default = fields.iter().filter(|(name, _)| *name != OCCASIONAL_FIELD);
+            Value::Object(default.map(field).collect())
         }
         Value::Array(items) => items.iter().map(without_varying_values).collect(),
         other => other.clone(),
@@ -120,8 +120,11 @@ fn a_submission_and_its_webhooks_are_as_shown() {
 
     assert_is_shown(&judged.json(), &submission);
     // The first event is `submission.accepted`.
-    assert_is_shown(&with_fields.heard(OK, 2)[1].body, &event);
-    assert_is_shown(&without_fields.heard(OK, 1)[0].body["data"], &submission);
+    assert_is_shown(&with_fields.wait_for_requests(OK, 2)[1].body, &event);
+    assert_is_shown(
+        &without_fields.wait_for_requests(OK, 1)[0].body["data"],
+        &submission,
+    );
 }
 
 #[test]

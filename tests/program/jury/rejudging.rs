@@ -209,8 +209,8 @@ fn an_applied_rejudging_is_announced_with_types_of_its_own() {
         "in one step: {delta}"
     );
 
-    let heard = new.heard(OK, 9);
-    let of_first = heard.iter().filter(|it| it.body["data"]["id"] == ids[0]);
+    let received = new.wait_for_requests(OK, 9);
+    let of_first = received.iter().filter(|it| it.body["data"]["id"] == ids[0]);
     let of_first = of_first.map(|it| json!([it.body["type"], it.body["data"]["verdict"]]));
     assert_eq!(
         json!(Vec::from_iter(of_first)),
@@ -220,9 +220,10 @@ fn an_applied_rejudging_is_announced_with_types_of_its_own() {
             ["submission.rejudged", "WA"]
         ])
     );
-    let names =
-        std::collections::HashSet::<_>::from_iter(heard.iter().map(|it| &it.headers["webhook-id"]));
-    assert_eq!((names.len(), old.heard(OK, 3).len()), (9, 3));
+    let names = std::collections::HashSet::<_>::from_iter(
+        received.iter().map(|it| &it.headers["webhook-id"]),
+    );
+    assert_eq!((names.len(), old.wait_for_requests(OK, 3).len()), (9, 3));
 }
 
 #[test]

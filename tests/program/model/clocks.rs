@@ -8,14 +8,14 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use actors::scoreboard::View;
-use contests::Action;
+use contests::ScheduleAction;
 use gavel_service::contests::scoreboards::Range;
 use gavel_service::contests::views::ContestForm;
 use gavel_service::paging::PageQuery;
-use gavel_service::problems::Source;
+use gavel_service::problems::VersionSource;
 use gavel_service::views::times;
 use gavel_service::{Caller, Draft};
-use judging::drafts::{Fields, Names};
+use judging::drafts::{Fields, NamePolicy};
 use judging::ids::{ContestId, Timestamp};
 use judging::verdicts::Verdict;
 use serde_json::{Value, json};
@@ -102,7 +102,12 @@ impl Game {
         let problem =
             json!({"id": "p", "timeLimitMs": 1000, "testcases": [{"input": "", "output": "1"}]});
         world
-            .store("create problem", "", "acme", Source::Json(body(&problem)))
+            .store(
+                "create problem",
+                "",
+                "acme",
+                VersionSource::Json(body(&problem)),
+            )
             .unwrap();
         let request = json!({
             "id": "exam", "name": "Exam", "tenant": "acme", "scoring": "ioi-best",
@@ -155,7 +160,7 @@ impl Game {
         self.edit(&json!({"teams": teams}));
     }
 
-    fn act(&self, action: Action) {
+    fn act(&self, action: ScheduleAction) {
         let world = &self.world;
         world.must(world.service().act_on_contest(
             &world.operator(),
@@ -170,7 +175,12 @@ impl Game {
         for (field, value) in [("problem", "p"), ("language", "echo"), ("source", "1")] {
             request[field] = json!(value);
         }
-        let draft = Draft::new(Fields::of(request, Names::Bounded).unwrap().body().unwrap());
+        let draft = Draft::new(
+            Fields::of(request, NamePolicy::Bounded)
+                .unwrap()
+                .body()
+                .unwrap(),
+        );
         let result = self
             .world
             .site
@@ -213,7 +223,7 @@ impl Game {
     fn begin_in_frozen_extra_time(&mut self) {
         self.edit_team(0, "extraTime", "80m");
         self.edit_team(0, "startedAt", &ago(150));
-        self.act(Action::Freeze);
+        self.act(ScheduleAction::Freeze);
         (self.model.teams[0].has_extra, self.model.teams[0].used) = (true, Some(130));
         self.model.is_frozen = true;
         self.submit(0);
@@ -227,23 +237,23 @@ impl Game {
         match self.world.pick(&Vec::from_iter(0..14)).unwrap() {
             0..=2 if model.is_paused => {
                 model.is_paused = false;
-                self.act(Action::Resume);
+                self.act(ScheduleAction::Resume);
             }
             0 if !model.is_over() => {
                 model.is_paused = true;
-                self.act(Action::Pause);
+                self.act(ScheduleAction::Pause);
             }
             3 if !model.is_frozen && model.ends == 0 => {
                 model.is_frozen = true;
-                self.act(Action::Freeze);
+                self.act(ScheduleAction::Freeze);
             }
             1..=3 if model.is_frozen && model.is_over() => {
                 model.is_frozen = false;
-                self.act(Action::Thaw);
+                self.act(ScheduleAction::Thaw);
             }
             4 | 5 if may_end && !model.is_over() => {
                 (model.ends, model.is_paused) = (model.ends + 1, false);
-                self.act(Action::End);
+                self.act(ScheduleAction::End);
             }
             6 | 7 if model.ends == 0 => {
                 model.teams[team].has_extra ^= true;

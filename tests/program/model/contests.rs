@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use contests::Action;
+use contests::ScheduleAction;
 use gavel_service::contests::MemberChange;
 use gavel_service::contests::views::ContestForm;
 use gavel_service::views::times;
@@ -160,15 +160,15 @@ impl World {
     pub(super) fn move_contest(&mut self) -> Option<()> {
         let (index, contest) = self.pick_contest(&[Upcoming, Running, Over])?;
         match contest.phase {
-            Upcoming => return self.act("start", index, Action::Start, Running),
-            Running => return self.act("end", index, Action::End, Over),
+            Upcoming => return self.act("start", index, ScheduleAction::Start, Running),
+            Running => return self.act("end", index, ScheduleAction::End, Over),
             _ => {}
         }
         let before = self.state.clone();
         self.act(
             "extend",
             index,
-            Action::Extend(Duration::from_secs(7200)),
+            ScheduleAction::Extend(Duration::from_secs(7200)),
             Running,
         )?;
         for Listing { problem, right } in contest.listings {
@@ -183,17 +183,17 @@ impl World {
     pub(super) fn finalise(&mut self) -> Option<()> {
         let (index, _) = self.pick(&self.state.submissions)?.entry?;
         match self.state.contests[index].phase {
-            Running => self.act("end", index, Action::End, Over)?,
+            Running => self.act("end", index, ScheduleAction::End, Over)?,
             Over => {}
             _ => return None,
         }
         self.state.contests[index].final_rows = self.rows(index);
-        self.act("finalise", index, Action::Finalise, Final)
+        self.act("finalise", index, ScheduleAction::Finalise, Final)
     }
 
     pub(super) fn reopen(&mut self) -> Option<()> {
         let (index, _) = self.pick_contest(&[Final])?;
-        self.act("reopen", index, Action::Reopen, Over)
+        self.act("reopen", index, ScheduleAction::Reopen, Over)
     }
 
     pub(super) fn delete_contest(&mut self) -> Option<()> {
@@ -290,7 +290,7 @@ impl World {
         self.attempt(what, &format!("{contest} by {who}: {request}"), call)
     }
 
-    fn act(&mut self, what: Name, index: usize, action: Action, next: Phase) -> Option<()> {
+    fn act(&mut self, what: Name, index: usize, action: ScheduleAction, next: Phase) -> Option<()> {
         let contest = &self.state.contests[index];
         let caller = self.caller(admin_of(contest.tenant));
         let call = self

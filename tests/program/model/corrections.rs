@@ -6,13 +6,13 @@ mod clocks;
 use std::time::Duration;
 
 use actors::scoreboard::View;
-use contests::Action;
+use contests::ScheduleAction;
 use gavel_service::contests::scoreboards::Range;
 use gavel_service::contests::views::ContestForm;
-use gavel_service::problems::Source;
+use gavel_service::problems::VersionSource;
 use gavel_service::views::times;
 use gavel_service::{Caller, Draft, Refusal};
-use judging::drafts::{Fields, Names};
+use judging::drafts::{Fields, NamePolicy};
 use judging::ids::{ContestId, Timestamp};
 use judging::times::parse_length;
 use serde_json::{Value, json};
@@ -66,7 +66,7 @@ impl Olympiad {
         let tests = names.map(|it| json!({"input": input, "output": it, "group": it}));
         let problem = json!({"id": "p", "timeLimitMs": 1000, "groups": groups, "testcases": tests});
         self.world
-            .store("upload", "", "acme", Source::Json(body(&problem)))
+            .store("upload", "", "acme", VersionSource::Json(body(&problem)))
             .unwrap();
     }
 
@@ -91,7 +91,7 @@ impl Olympiad {
     fn send(&self, who: usize, team: &str, source: &str) -> Result<String, Refusal> {
         let request = json!({"problem": "p", "language": "echo", "source": source, "contest": "o",
             "team": team, "metadata": {"seat": "7"}});
-        let draft = Draft::new(Fields::of(request, Names::Bounded)?.body()?);
+        let draft = Draft::new(Fields::of(request, NamePolicy::Bounded)?.body()?);
         let sent = self
             .world
             .site
@@ -162,8 +162,10 @@ impl Olympiad {
                     .await?
             ),
             _ => {
-                let action =
-                    Action::named(text(it), correction["by"].as_str().and_then(parse_length));
+                let action = ScheduleAction::from_name(
+                    text(it),
+                    correction["by"].as_str().and_then(parse_length),
+                );
                 json!(
                     service
                         .act_on_contest(by, id, WHOLE, action.unwrap())

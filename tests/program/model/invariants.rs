@@ -330,7 +330,7 @@ impl World {
             &self.caller(who),
             filter.clone(),
             None,
-            &PageQuery::default().or_limit(200),
+            &PageQuery::default().with_default_limit(200),
         ));
         let listed = items(&page["submissions"])
             .iter()

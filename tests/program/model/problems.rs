@@ -1,7 +1,7 @@
 //! Operations on problems.
 
 use gavel_service::paging::PageQuery;
-use gavel_service::problems::{Expected, Source};
+use gavel_service::problems::{VersionPrecondition, VersionSource};
 use judging::definitions::Edit;
 use judging::ids::ContentHash;
 use serde_json::{Value, json};
@@ -46,7 +46,7 @@ impl World {
                 "replace problem",
                 &detail,
                 owner,
-                Source::Json(body(&request)),
+                VersionSource::Json(body(&request)),
             )?;
             self.state.problems[problem].hashes.push(hash);
             return Some(());
@@ -71,7 +71,7 @@ impl World {
             request["showFailedTestcase"] = json!(true);
         }
         let detail = format!("{new}: {detail}, {visibility}");
-        let hash = self.store(what, &detail, owner, Source::Json(body(&request)));
+        let hash = self.store(what, &detail, owner, VersionSource::Json(body(&request)));
         let hashes = vec![hash.expect("the id is free")];
         self.state.problems.push(Problem {
             owner,
@@ -194,7 +194,7 @@ impl World {
 
     fn edit(&mut self, what: Name, detail: &str, problem: usize, edit: Edit) -> Option<()> {
         let known = &self.state.problems[problem];
-        let source = Source::Edit {
+        let source = VersionSource::Edit {
             problem: known.long_id(),
             edit,
         };
@@ -211,13 +211,13 @@ impl World {
         what: Name,
         detail: &str,
         owner: Name,
-        source: Source,
+        source: VersionSource,
     ) -> Option<Value> {
         let service = self.service();
         let caller = self.caller(admin_of(owner));
         let stored = self.attempt(what, detail, async {
             let pending = service
-                .stage_version(&caller, source, Expected::Anything)
+                .stage_version(&caller, source, VersionPrecondition::Anything)
                 .await?;
             service.store_version(&caller, pending).await
         })?;

@@ -7,14 +7,14 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
-use gavel_server::system::Substitutes;
+use gavel_server::system::TestDoubles;
 use gavel_server::system::pools::StartedBackend;
 use sandboxes::languages::Catalogue;
-use sandboxes::outcome::{Captured, Exit, Outcome};
-use sandboxes::root::Host;
+use sandboxes::outcome::{CapturedOutput, Exit, Outcome};
+use sandboxes::root::HostFs;
 use sandboxes::sandbox::{
-    Backend, BackendError, CollectLimits, CollectedFile, Content, PlacedFile, Run, Sandbox, Slot,
-    WantedFile,
+    Backend, BackendError, CollectLimits, CollectedFile, Content, PlacedFile, RequestedFile, Run,
+    Sandbox, Slot,
 };
 use supervision::clock::Clock;
 
@@ -34,14 +34,14 @@ self_test.source = "42"
 
 type Done<'a, T = ()> = BoxFuture<'a, Result<T, BackendError>>;
 
-pub(super) fn substitutes(clock: Arc<dyn Clock>) -> Substitutes {
+pub(super) fn substitutes(clock: Arc<dyn Clock>) -> TestDoubles {
     let languages = vec![("echo.toml".to_owned(), LANGUAGE.to_owned())];
-    Substitutes {
+    TestDoubles {
         clock,
         catalogue: Catalogue::from_texts(languages).unwrap(),
         backend: StartedBackend {
             backend: Arc::new(Echo::default()),
-            host: Host::this(),
+            host: HostFs::local(),
             origin: "host".to_owned(),
             shown: Vec::new(),
             prepared: None,
@@ -110,7 +110,7 @@ impl Sandbox for Echo {
                 forked: false,
                 not_forked: None,
                 ended_at: Duration::ZERO,
-                stdout: Captured::of_bytes(self.outputs.pop_front().unwrap()),
+                stdout: CapturedOutput::of_bytes(self.outputs.pop_front().unwrap()),
                 piped_bytes: 0,
                 stderr: Vec::new(),
                 stderr_len: 0,
@@ -131,11 +131,11 @@ impl Sandbox for Echo {
         done(Vec::new())
     }
 
-    fn take<'a>(&'a mut self, _: &'a str, _: &'a [WantedFile]) -> Done<'a, Vec<CollectedFile>> {
+    fn take<'a>(&'a mut self, _: &'a str, _: &'a [RequestedFile]) -> Done<'a, Vec<CollectedFile>> {
         done(Vec::new())
     }
 
-    fn furnish(&mut self, _: Vec<PlacedFile>, _: bool) -> Done<'_> {
+    fn populate_dir(&mut self, _: Vec<PlacedFile>, _: bool) -> Done<'_> {
         done(())
     }
 

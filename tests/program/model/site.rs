@@ -7,7 +7,7 @@ use std::time::Duration;
 use actix::SystemRunner;
 use gavel_config::model::Config;
 use gavel_config::units::Size;
-use gavel_server::system::{Launch, Role, System};
+use gavel_server::system::{LaunchOptions, Role, System};
 use gavel_service::Service;
 use judging::ids::Timestamp;
 use store::Store;
@@ -71,13 +71,13 @@ impl Site {
 
     pub(super) fn start(&mut self, is_judging: bool) {
         self.config.pools.judging = is_judging;
-        let launch = Launch {
+        let launch = LaunchOptions {
             role: Role::Serve,
             cache: self.config.paths.data.clone(),
             compiled: self.config.paths.data.clone(),
             time_limit: None,
             in_background: true,
-            judge0_callback: gavel_api::compat::judge0::callback,
+            judge0_callback: gavel_api::compat::judge0::callback_body,
         };
         let runner = actix::System::new();
         let starting = System::simulate(

@@ -3,7 +3,7 @@
 use std::io::Cursor;
 
 use gavel_service::operations::backup::{Archive, restore};
-use judging::units::Span;
+use judging::units::TimeSpan;
 use serde_json::Value;
 use store::records::Records;
 use store::retention::policy::{PERIOD_NAMES, Period, TENANT_PERIODS};
@@ -27,7 +27,7 @@ impl World {
         let keys = PERIOD_NAMES.map(|name| TENANT_PERIODS.key([&tenant, &name]));
         let shortened = keys
             .iter()
-            .map(|it| it.write(&Period::Limited(Span::millis(0))));
+            .map(|it| it.write(&Period::Limited(TimeSpan::millis(0))));
         self.site
             .wait(records.write_all(shortened.collect()))
             .unwrap();

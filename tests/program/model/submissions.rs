@@ -1,8 +1,8 @@
 //! Submissions, rejudgings and the jury's decisions.
 
-use actors::admission::{BucketLimits, Rule};
+use actors::admission::{BucketLimits, LimitPolicy};
 use gavel_service::{Caller, Draft, Refusal};
-use judging::drafts::{Fields, Names};
+use judging::drafts::{Fields, NamePolicy};
 use serde_json::json;
 
 use super::problems::ANSWERS;
@@ -53,7 +53,7 @@ impl World {
         for chance @ (who, problem, contest) in self.chances() {
             let mut caller = self.caller(who);
             caller.limits.key = Some("/probes".into());
-            caller.limits.bucket = Rule::Custom(BucketLimits {
+            caller.limits.bucket = LimitPolicy::Custom(BucketLimits {
                 burst: 1,
                 refill_per_second: 0.0001,
             });
@@ -183,7 +183,7 @@ impl World {
             request["contest"] = json!(contest.id);
             request["team"] = json!(team);
         }
-        let draft = Draft::new(Fields::of(request, Names::Bounded)?.body()?);
+        let draft = Draft::new(Fields::of(request, NamePolicy::Bounded)?.body()?);
         let id = draft.id;
         self.site.wait(self.service().submit(caller, draft))?;
         self.state.submissions.push(Submission {

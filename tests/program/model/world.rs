@@ -3,7 +3,7 @@
 use std::cell::RefCell;
 use std::collections::BTreeMap;
 
-use actors::admission::Rule;
+use actors::admission::LimitPolicy;
 use gavel_service::access::Credentials;
 use gavel_service::{Caller, Refusal, Service};
 use serde::Serialize;
@@ -101,10 +101,10 @@ impl World {
         let credentials = token.map_or(Credentials::Nothing, Credentials::Bearer);
         let mut caller = self
             .site
-            .wait(self.service().access().identify(credentials, None))
+            .wait(self.service().access().authenticate(credentials, None))
             .unwrap()
             .0;
-        (caller.limits.bucket, caller.limits.quota) = (Rule::Off, Rule::Off);
+        (caller.limits.bucket, caller.limits.quota) = (LimitPolicy::Off, LimitPolicy::Off);
         self.callers.borrow_mut().insert(who, caller.clone());
         caller
     }

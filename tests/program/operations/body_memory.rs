@@ -45,7 +45,7 @@ impl Measured {
             problems: vec![problems.path().to_owned()],
             ..Options::default()
         };
-        let usual = [
+        let default = [
             "pools.judging=false",
             "http.workers=1",
             "http.max_body=16MiB",
@@ -53,7 +53,7 @@ impl Measured {
         ];
         Self {
             server: Server::start(
-                usual
+                default
                     .iter()
                     .chain(set)
                     .fold(options, |all, it| all.with(it)),

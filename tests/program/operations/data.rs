@@ -75,7 +75,7 @@ impl Site {
         for id in &ids {
             operator.follow(url, id);
         }
-        receiver.heard(OK, ids.len());
+        receiver.wait_for_requests(OK, ids.len());
         admin(
             &data,
             &format!("key revoke {}", revoked["id"].as_str().unwrap()),

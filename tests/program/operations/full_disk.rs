@@ -74,12 +74,12 @@ fn a_disk_that_fills_up_loses_nothing() {
     // A server that starts on a full disk waits and corrupts nothing.
     disk.fill(0);
     let filler = disk.filler();
-    let room = std::thread::spawn(move || {
+    let cleanup = std::thread::spawn(move || {
         std::thread::sleep(Duration::from_secs(3));
         fs::remove_file(filler).unwrap();
     });
     server.start_again();
-    room.join().unwrap();
+    cleanup.join().unwrap();
     judged(&server, &late);
     judged(&server, &early);
 }

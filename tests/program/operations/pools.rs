@@ -205,7 +205,7 @@ fn a_pool_never_uses_more_memory_than_its_budget() {
     let done = |id: &String| {
         get(server.url(), &format!("/api/v1/submissions/{id}")).json()["status"] == "done"
     };
-    let mut most = 0;
+    let mut max = 0;
     within("the verdicts", Duration::from_secs(120), || {
         let pool = pool(&server, "container");
         let used = pool["memoryUsedBytes"].as_u64().unwrap();
@@ -213,11 +213,11 @@ fn a_pool_never_uses_more_memory_than_its_budget() {
             used <= budget && pool["memoryBudgetBytes"] == budget,
             "{pool}"
         );
-        most = most.max(used);
+        max = max.max(used);
         ids.iter().all(done)
     });
     // Two of 64 MiB do not fit; one does.
-    assert!(most >= 64 << 20, "{most}");
+    assert!(max >= 64 << 20, "{max}");
     for id in &ids {
         assert_eq!(judged(&server, id)["verdict"], "AC");
     }

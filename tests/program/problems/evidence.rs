@@ -81,7 +81,11 @@ fn every_interface_tells_a_partial_score_from_a_solution() {
                 "secret/02-b/0001: the output is wrong"
             );
         }
-        let mut all = vec![view, event, receiver.heard(OK, 1)[0].body["data"].clone()];
+        let mut all = vec![
+            view,
+            event,
+            receiver.wait_for_requests(OK, 1)[0].body["data"].clone(),
+        ];
         assert!(all.iter().all(|it| it["message"] == message), "{all:?}");
         if !samples_only {
             all.push(key.get(url, "submissions").json()["submissions"][0].take());

@@ -91,7 +91,7 @@ fn an_attachment_may_link_only_to_public_files() {
         package(dir.path(), &[("attachments/notes", ""), (target, "")]);
         let root = dir.path().join("sum");
         std::os::unix::fs::symlink(format!("../{target}"), root.join("attachments/link")).unwrap();
-        let checked = check_attachments(&root, &Leniency::kept());
+        let checked = check_attachments(&root, &Leniency::for_imported());
         assert_eq!(checked.is_ok(), is_public, "{target}");
     }
 }
@@ -234,8 +234,8 @@ fn conversions_are_runs_that_no_client_sees_and_that_survive_a_restart() {
 
     let run = json!({"language": "bash", "source": "true"});
     let id = post(server.url(), "/api/v1/runs", &run, &[]).json()["id"].take();
-    let heard = receiver.heard(OK, 1);
-    assert!(heard.iter().all(|it| it.body["data"]["id"] == id));
+    let received = receiver.wait_for_requests(OK, 1);
+    assert!(received.iter().all(|it| it.body["data"]["id"] == id));
     let listed = get(server.url(), "/judge0/submissions?fields=token").json();
     assert_eq!(listed["submissions"], json!([{"token": id}]));
 

@@ -10,7 +10,7 @@ use super::formats::gavel;
 use crate::common::http::post_bytes;
 use crate::common::packages::zipped;
 use crate::common::waiting::until;
-use crate::contests::Arena;
+use crate::contests::ContestFixture;
 
 const PROBLEM: &str = "problem_format_version: 2025-09-gavel.1\nname: Parts\ntype: scoring
 limits: {time_limit: 5, memory: 256}\n";
@@ -62,25 +62,25 @@ fn column(list: &Value, field: &str) -> Value {
     rows.map(|it| it[field].clone()).collect()
 }
 
-fn upload(arena: &Arena, root: &Path, status: u16) {
-    let headers = [("authorization", &*arena.organiser.0[0].1)];
+fn upload(fixture: &ContestFixture, root: &Path, status: u16) {
+    let headers = [("authorization", &*fixture.organiser.0[0].1)];
     let path = "/api/v1/problems?id=sum";
     let zip = zipped(root, "");
-    let response = post_bytes(arena.url(), path, &zip, "application/zip", &headers);
+    let response = post_bytes(fixture.url(), path, &zip, "application/zip", &headers);
     assert_eq!(response.status, status, "{}", response.json());
 }
 
 #[test]
 fn shared_testcases_count_in_views_scoreboards_and_rejudgings() {
-    let arena = Arena::open();
+    let fixture = ContestFixture::open();
     let dir = scored_package();
-    upload(&arena, dir.path(), 201);
-    arena.create(&json!({"scoring": "ioi"}));
-    let first = arena.judged(&arena.otters, "otters", &earning("1 1 0.3 0.5"));
-    arena.judged(&arena.otters, "otters", &earning("0 0.5 0 1"));
-    let view = |who| arena.get(who, &format!("submissions/{first}"));
-    let own = view(&arena.otters);
-    let staff = view(&arena.organiser);
+    upload(&fixture, dir.path(), 201);
+    fixture.create(&json!({"scoring": "ioi"}));
+    let first = fixture.judged(&fixture.otters, "otters", &earning("1 1 0.3 0.5"));
+    fixture.judged(&fixture.otters, "otters", &earning("0 0.5 0 1"));
+    let view = |who| fixture.get(who, &format!("submissions/{first}"));
+    let own = view(&fixture.otters);
+    let staff = view(&fixture.organiser);
     assert_eq!(
         own["subtaskScores"],
         json!([20.0, 6.0, 0.0, 0.0]),
@@ -107,27 +107,28 @@ fn shared_testcases_count_in_views_scoreboards_and_rejudgings() {
     assert!(!own["subtasks"].to_string().contains("message"));
     let order = json!(["secret/1", "sample/0", "secret/2", "secret/3"]);
     assert_eq!(column(&staff["runs"], "testcase"), order);
-    let total = || arena.get(&arena.guest, "contests/final/scoreboard")["rows"][0]["score"].take();
+    let total =
+        || fixture.get(&fixture.guest, "contests/final/scoreboard")["rows"][0]["score"].take();
     assert_eq!(total(), 20.0 + 6.0 + 35.0);
 
     // The first submission's half of `last` now opens `large`.
     let changed = SCORING.replace("70", "80") + "pass: accepted";
     write(dir.path(), "scoring.yaml", &changed);
-    upload(&arena, dir.path(), 201);
-    check_edits(&arena);
-    assert_eq!(view(&arena.otters)["subtasks"], own["subtasks"]);
-    let made = arena.ok(
-        &arena.organiser,
+    upload(&fixture, dir.path(), 201);
+    check_edits(&fixture);
+    assert_eq!(view(&fixture.otters)["subtasks"], own["subtasks"]);
+    let made = fixture.ok(
+        &fixture.organiser,
         "POST rejudgings",
         &json!({"contest": "final"}),
     );
     let path = format!("rejudgings/{}", made["id"].as_str().unwrap());
     until("it is ready", || {
-        arena.get(&arena.judge, &path)["status"] == "ready"
+        fixture.get(&fixture.judge, &path)["status"] == "ready"
     });
-    arena.ok(&arena.judge, &format!("POST {path}/apply"), &Value::Null);
+    fixture.ok(&fixture.judge, &format!("POST {path}/apply"), &Value::Null);
     assert_eq!(
-        view(&arena.otters)["subtaskScores"],
+        view(&fixture.otters)["subtaskScores"],
         json!([20.0, 6.0, 40.0, 0.0])
     );
     assert_eq!(total(), 66.0);
@@ -137,18 +138,18 @@ fn shared_testcases_count_in_views_scoreboards_and_rejudgings() {
         "data/secret/1.yaml",
         "limits: {time_limit: 9999}",
     );
-    upload(&arena, dir.path(), 422);
+    upload(&fixture, dir.path(), 422);
 }
 
 #[test]
 fn only_the_full_score_solves_under_icpc_rules() {
-    let arena = Arena::open();
+    let fixture = ContestFixture::open();
     let dir = scored_package();
-    upload(&arena, dir.path(), 201);
-    arena.create(&json!({"scoring": "icpc"}));
-    let get = |path: &str| arena.get(&arena.guest, &format!("contests/final/{path}"));
+    upload(&fixture, dir.path(), 201);
+    fixture.create(&json!({"scoring": "icpc"}));
+    let get = |path: &str| fixture.get(&fixture.guest, &format!("contests/final/{path}"));
     for (fractions, is_solved) in [("1 1 0.5 1", false), ("1 1 1 1", true)] {
-        arena.judged(&arena.otters, "otters", &earning(fractions));
+        fixture.judged(&fixture.otters, "otters", &earning(fractions));
         let board = get("scoreboard");
         let mut rows = board["rows"].as_array().unwrap().iter();
         let row = rows.find(|it| it["problems"][0]["numPenalised"] == 1);
@@ -158,17 +159,20 @@ fn only_the_full_score_solves_under_icpc_rules() {
 
     // A judgement is measured against the version with which it was judged.
     write(dir.path(), "scoring.yaml", &SCORING.replace("70", "80"));
-    upload(&arena, dir.path(), 201);
+    upload(&fixture, dir.path(), 201);
     let line = "GET /api/contests/final/judgements";
-    let judgements = arena.organiser.send(arena.url(), line, &Value::Null).json();
+    let judgements = fixture
+        .organiser
+        .send(fixture.url(), line, &Value::Null)
+        .json();
     assert_eq!(
         column(&judgements, "judgement_type_id"),
         json!(["WA", "AC"])
     );
 }
 
-fn check_edits(arena: &Arena) {
-    let who = &arena.organiser;
+fn check_edits(fixture: &ContestFixture) {
+    let who = &fixture.organiser;
     let testcase = json!({"input": "1\n", "output": "2\n"});
     for (line, body) in [
         ("POST problems/sum/testcases", &testcase),
@@ -176,17 +180,17 @@ fn check_edits(arena: &Arena) {
         ("PATCH problems/sum", &json!({"testcases": [testcase]})),
         ("PATCH problems/sum", &json!({"groups": []})),
     ] {
-        let refusal = arena.send(who, line, body).json().to_string();
+        let refusal = fixture.send(who, line, body).json().to_string();
         assert!(refusal.contains("scoring.yaml defines"), "{refusal}");
     }
-    arena.ok(who, "PATCH problems/sum/testcases/1", &testcase);
-    arena.ok(who, "PATCH problems/sum", &json!({"timeLimitMs": 3000}));
+    fixture.ok(who, "PATCH problems/sum/testcases/1", &testcase);
+    fixture.ok(who, "PATCH problems/sum", &json!({"timeLimitMs": 3000}));
     let large = json!({
         "name": "large", "points": 80.0, "aggregation": "min",
         "testcases": [1, 4], "requires": ["last"],
     });
     assert_eq!(
-        arena.get(who, "problems/sum/definition")["subtasks"][2],
+        fixture.get(who, "problems/sum/definition")["subtasks"][2],
         large
     );
 }

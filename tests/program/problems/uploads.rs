@@ -282,12 +282,12 @@ fn a_package_that_can_never_be_judged_is_refused() {
     ];
     for (files, code, reason) in cases {
         let dir = tempfile::tempdir().unwrap();
-        let usual = [
+        let default = [
             ("problem.yaml", "name: T\n"),
             ("data/secret/1.in", ""),
             ("data/secret/1.ans", "3"),
         ];
-        for (name, content) in usual.iter().chain(files) {
+        for (name, content) in default.iter().chain(files) {
             let path = dir.path().join(name);
             fs::create_dir_all(path.parent().unwrap()).unwrap();
             fs::write(path, content).unwrap();

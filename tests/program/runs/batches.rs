@@ -2,12 +2,12 @@
 
 use serde_json::{Value, json};
 
-use super::{Open, bash, has, merged};
+use super::{RunsFixture, bash, has, merged};
 use crate::common::http::post;
 
 #[test]
 fn each_item_has_its_answer_in_order() {
-    let open = Open::without_accounts(&[]);
+    let open = RunsFixture::without_accounts(&[]);
     let body =
         json!({"items": [bash("echo a"), 7, {"language": "none", "source": ""}, bash("echo b")]});
     let send = || {
@@ -47,7 +47,7 @@ fn each_item_has_its_answer_in_order() {
 
 #[test]
 fn a_thousand_are_stored_in_few_groups() {
-    let open = Open::without_accounts(&["pools.judging=false"]);
+    let open = RunsFixture::without_accounts(&["pools.judging=false"]);
     let before = waited_ms(open.server.pid());
     let ids = open.batch(
         "submissions",

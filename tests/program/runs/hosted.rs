@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::{Open, has};
+use super::{RunsFixture, has};
 use crate::common::http::Response;
 use crate::common::people::{Caller, admin};
 use crate::common::waiting::until;
@@ -16,12 +16,12 @@ fn with_header(name: &'static str, value: &str) -> Caller {
     Caller::default().with(name, value)
 }
 
-fn create(open: &Open, caller: &Caller, query: &str) -> Response {
+fn create(open: &RunsFixture, caller: &Caller, query: &str) -> Response {
     let body = json!({"language_id": 46, "source_code": "echo 42"});
     caller.send(open.server.url(), &format!("{CREATE}?{query}"), &body)
 }
 
-fn preflight(open: &Open) -> Response {
+fn preflight(open: &RunsFixture) -> Response {
     with_header("origin", PAGE)
         .with("access-control-request-method", "POST")
         .with(
@@ -35,13 +35,13 @@ fn preflight(open: &Open) -> Response {
         )
 }
 
-fn execute(open: &Open, language: &str, version: &str, source: &str) -> Value {
+fn execute(open: &RunsFixture, language: &str, version: &str, source: &str) -> Value {
     let body = json!({"language": language, "version": version, "files": [{"content": source}]});
     open.post("/piston/api/v2/piston/execute", &body).json()
 }
 
 /// Waits for a refusal with this text in the log, and returns the number of such lines.
-fn logged(open: &Open, text: &str) -> usize {
+fn logged(open: &RunsFixture, text: &str) -> usize {
     let count = || {
         let log = open.server.log();
         let refusals = log.lines().filter(|line| line.contains(REFUSAL));
@@ -53,7 +53,7 @@ fn logged(open: &Open, text: &str) -> usize {
 
 #[test]
 fn marketplace_keys_work_from_a_web_page() {
-    let open = Open::with(&[]);
+    let open = RunsFixture::with(&[]);
     let key = open.add_key("--tenant site");
     let allowed = preflight(&open);
     assert_eq!(allowed.header("access-control-allow-origin"), Some(PAGE));
@@ -78,7 +78,7 @@ fn marketplace_keys_work_from_a_web_page() {
 
 #[test]
 fn valid_key_counts_beside_placeholders_in_other_headers() {
-    let open = Open::with(&[IDLE]);
+    let open = RunsFixture::with(&[IDLE]);
     let key = open.add_key("--tenant site");
     let headers = ["x-auth-token", "authorization", "x-rapidapi-key"];
     for valid in headers {
@@ -93,7 +93,7 @@ fn valid_key_counts_beside_placeholders_in_other_headers() {
 
 #[test]
 fn account_stands_in_for_an_unknown_marketplace_key() {
-    let open = Open::with(&[IDLE, "judge0.account=site/guest"]);
+    let open = RunsFixture::with(&[IDLE, "judge0.account=site/guest"]);
     admin(&open.server.data(), "user add site/guest");
     let site = with_header("x-rapidapi-key", "of-the-hosted-service");
     assert_eq!(create(&open, &site, "").status, 201);
@@ -110,7 +110,7 @@ fn account_stands_in_for_an_unknown_marketplace_key() {
 
 #[test]
 fn log_has_each_reason_once_and_no_key() {
-    let open = Open::with(&[IDLE]);
+    let open = RunsFixture::with(&[IDLE]);
     let unknown = with_header("x-rapidapi-key", "secret-in-a-header");
     for _ in 0..20 {
         assert_eq!(create(&open, &Caller::default(), "").status, 401);
@@ -140,14 +140,14 @@ fn log_has_each_reason_once_and_no_key() {
 
 #[test]
 fn refused_preflight_of_a_server_without_accounts_is_logged() {
-    let open = Open::without_accounts(&[IDLE]);
+    let open = RunsFixture::without_accounts(&[IDLE]);
     assert_eq!(preflight(&open).header("access-control-allow-origin"), None);
     assert_eq!(logged(&open, "http.allowed_origins"), 1);
 }
 
 #[test]
 fn hosted_ids_versions_and_aliases_use_the_installed_toolchain() {
-    let open = Open::with(&["languages.only=bash,csharp,java,javascript,pascal,python3"]);
+    let open = RunsFixture::with(&["languages.only=bash,csharp,java,javascript,pascal,python3"]);
     let csharp = "class A { static void Main() { System.Console.WriteLine(42); } }";
     for (name, version, source, language) in [
         ("javascript", "1.32.3", "console.log(42)", "javascript"),

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::{Open, base64, has, merged, rows};
+use super::{RunsFixture, base64, has, merged, rows};
 use crate::common::http::Response;
 use crate::common::waiting::until;
 
@@ -79,11 +79,11 @@ const MISTAKES: &str = r#"
 {"parameters": {"interpreterargs": ["\u0000"]}} "~NUL"
 "#;
 
-fn run(open: &Open, spec: &Value) -> Response {
+fn run(open: &RunsFixture, spec: &Value) -> Response {
     open.post(&format!("{API}/runs/"), &json!({"run_spec": spec}))
 }
 
-fn put(open: &Open, id: &str, contents: impl Into<Value>) -> Response {
+fn put(open: &RunsFixture, id: &str, contents: impl Into<Value>) -> Response {
     let body = json!({"file_contents": contents.into()});
     open.send(&format!("PUT {API}/files/{id}"), &body)
 }
@@ -97,7 +97,7 @@ fn answers(response: &Response, status: u16, body: impl Into<Value>) {
 }
 
 /// Sends the rows of a table as CodeRunner does.
-fn check(open: &Open, table: &str) {
+fn check(open: &RunsFixture, table: &str) {
     for [language, source, parameters, wanted] in rows(table) {
         let name = format!("__tester__.{}", language.as_str().unwrap());
         let spec = json!({"language_id": language, "sourcecode": source, "sourcefilename": name,
@@ -108,7 +108,7 @@ fn check(open: &Open, table: &str) {
 
 #[test]
 fn parameters_and_outcomes_are_those_of_jobe() {
-    let open = Open::with(&[]);
+    let open = RunsFixture::with(&[]);
     check(&open, PYTHON);
     let long = json!({"language_id": "Python3", "sourcecode": "print('x' * 3 * 10**6)"});
     assert_eq!(
@@ -129,7 +129,7 @@ fn parameters_and_outcomes_are_those_of_jobe() {
 
 #[test]
 fn each_language_has_the_commands_of_jobe() {
-    let open = Open::with(&["languages.only=c,cpp,java,javascript,pascal,php,python3"]);
+    let open = RunsFixture::with(&["languages.only=c,cpp,java,javascript,pascal,php,python3"]);
     check(&open, COMPILED);
     let ids = ["c", "cpp", "java", "nodejs", "pascal", "php", "python3"];
     has(
@@ -140,7 +140,7 @@ fn each_language_has_the_commands_of_jobe() {
 
 #[test]
 fn java_finds_its_class_and_its_support_files() {
-    let open = Open::with(&["languages.only=java"]);
+    let open = RunsFixture::with(&["languages.only=java"]);
     let helper = "class Main { static int n = 7; public static void main(String[] a) {} }";
     put(&open, "helper00", base64(helper));
     put(&open, "library0", super::zip([("data.txt", "A")]));
@@ -176,8 +176,8 @@ fn java_finds_its_class_and_its_support_files() {
 
 #[test]
 fn files_are_uploaded_after_a_404_and_survive_a_restart() {
-    let mut open = Open::with(&["jobe.daily_uploads=300KiB"]);
-    let exists = |open: &Open| open.ask(&format!("HEAD {API}/files/abcd1234")).status;
+    let mut open = RunsFixture::with(&["jobe.daily_uploads=300KiB"]);
+    let exists = |open: &RunsFixture| open.ask(&format!("HEAD {API}/files/abcd1234")).status;
     let source = "d = open('a.bin', 'rb').read(); print(len(d), sum(d), len(open('e').read()))";
     let spec = json!({"language_id": "python3", "sourcecode": source,
         "file_list": [["abcd1234", "a.bin"], ["emptyfile", "e", false]]});
@@ -223,7 +223,7 @@ fn files_are_uploaded_after_a_404_and_survive_a_restart() {
 
 #[test]
 fn mistakes_overload_and_failures_are_reported_as_in_jobe() {
-    let open = Open::with(&["pools.judging=false", "jobe.max_wait=3s"]);
+    let open = RunsFixture::with(&["pools.judging=false", "jobe.max_wait=3s"]);
     let valid = json!({"language_id": "python3", "sourcecode": ""});
     for [changes, message] in rows(MISTAKES) {
         answers(&run(&open, &merged(valid.clone(), &changes)), 400, message);
@@ -257,7 +257,7 @@ mod rare_languages {
 
     #[test]
     fn octave_has_the_command_of_jobe() {
-        let open = Open::with(&["languages.only=octave"]);
+        let open = RunsFixture::with(&["languages.only=octave"]);
         check(&open, OCTAVE);
         assert_eq!(open.get(&format!("{API}/languages"))[0][0], "octave");
     }

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::{Open, base64, has, merged, rows, zip};
+use super::{RunsFixture, base64, has, merged, rows, zip};
 use crate::common::receiver::{OK, Receiver};
 use crate::common::waiting::until;
 
@@ -31,7 +31,7 @@ const STATUSES: &str = r#"
     {"stdout": "b", "test_cases": [{"stdout": "a", "status": {"id": 3}}, {"status": {"id": 4}}, {"stdout": "d"}]}
 "#;
 
-fn waited(open: &Open, body: &Value) -> Value {
+fn waited(open: &RunsFixture, body: &Value) -> Value {
     let response = open.post(
         "/judge0/submissions?wait=true&fields=*",
         &merged(json!({"language_id": 46}), body),
@@ -42,7 +42,7 @@ fn waited(open: &Open, body: &Value) -> Value {
 
 #[test]
 fn each_status_is_reached() {
-    let open = Open::with(&["languages.only=c,python3,bash,java"]);
+    let open = RunsFixture::with(&["languages.only=c,python3,bash,java"]);
     let listed = open.get("/judge0/statuses");
     for [body, id, description, more] in rows(STATUSES) {
         let status = json!({"id": id, "description": description});
@@ -68,7 +68,7 @@ fn each_status_is_reached() {
 
 #[test]
 fn files_come_in_archives() {
-    let open = Open::with(&["judge0.settings=MAX_CPU_TIME_LIMIT=1,CPU_TIME_LIMIT=1"]);
+    let open = RunsFixture::with(&["judge0.settings=MAX_CPU_TIME_LIMIT=1,CPU_TIME_LIMIT=1"]);
     let check = |body, wanted| has(&waited(&open, &body), &wanted);
     let files = zip([
         ("d/a.txt", "data"),
@@ -99,7 +99,7 @@ fn files_come_in_archives() {
 
 #[test]
 fn base64_is_rubys_and_callbacks_are_put() {
-    let open = Open::with(&[]);
+    let open = RunsFixture::with(&[]);
     let receiver = Receiver::with(OK);
     let response = waited(
         &open,
@@ -118,7 +118,7 @@ fn base64_is_rubys_and_callbacks_are_put() {
         Vec::from_iter(read.as_object().unwrap().keys().cloned()).join(" "),
         "compile_output memory message status stderr stdout time token"
     );
-    let received = receiver.heard(OK, 1).remove(0);
+    let received = receiver.wait_for_requests(OK, 1).remove(0);
     assert_eq!(
         (&*received.line, received.body),
         ("PUT /hook HTTP/1.1", read)
@@ -136,7 +136,7 @@ fn base64_is_rubys_and_callbacks_are_put() {
 /// Both poll.
 #[test]
 fn the_requests_of_its_pages_work() {
-    let open = Open::with(&["languages.only=c,cpp,python3,bash,java,rust"]);
+    let open = RunsFixture::with(&["languages.only=c,cpp,python3,bash,java,rust"]);
     let source = "#include <stdio.h>\nint main() { putchar(getchar()); }";
     let page = json!({
         "source_code": source, "language_id": "50", "stdin": "a", "expected_output": "a", "number_of_runs": "1", "cpu_time_limit": "2",

@@ -3,7 +3,7 @@
 
 use serde_json::{Value, json};
 
-use super::{Open, has, merged, rows};
+use super::{RunsFixture, has, merged, rows};
 
 const IDLE: &str = "pools.judging=false";
 
@@ -63,18 +63,18 @@ fn sound() -> Value {
 }
 
 #[track_caller]
-fn is_invalid(open: &Open, more: &Value, errors: &Value) {
+fn is_invalid(open: &RunsFixture, more: &Value, errors: &Value) {
     let response = open.post("/judge0/submissions", &merged(sound(), more));
     assert_eq!((response.status, &response.json()), (422, errors), "{more}");
 }
 
-fn says(open: &Open, [field, value, message]: [Value; 3]) {
+fn says(open: &RunsFixture, [field, value, message]: [Value; 3]) {
     let field = field.as_str().unwrap();
     is_invalid(open, &json!({field: value}), &json!({field: [message]}));
 }
 
 #[track_caller]
-fn refuses(open: &Open, line: &str, status: impl Into<Value>, error: impl Into<Value>) {
+fn refuses(open: &RunsFixture, line: &str, status: impl Into<Value>, error: impl Into<Value>) {
     let response = open.ask(line);
     assert_eq!(
         (json!(response.status), response.json()["error"].take()),
@@ -84,7 +84,7 @@ fn refuses(open: &Open, line: &str, status: impl Into<Value>, error: impl Into<V
 
 #[test]
 fn each_field_has_its_default_and_its_messages() {
-    let open = Open::with(&[
+    let open = RunsFixture::with(&[
         "languages.only=c,cpp,python3,bash,java,rust",
         IDLE,
         "judge0.settings=ALLOWED_LANGUAGES_FOR_COMPILER_OPTIONS=C C++ Java",
@@ -142,7 +142,7 @@ fn what_is_switched_off_is_refused() {
         "ENABLE_BATCHED_SUBMISSIONS",
         "DISABLE_IMPLICIT_BASE64_ENCODING",
     ]);
-    let open = Open::with(&[
+    let open = RunsFixture::with(&[
         IDLE,
         &format!(
             "judge0.settings={}=false",
@@ -176,7 +176,7 @@ fn what_is_switched_off_is_refused() {
         "batched submissions are not allowed",
     );
     refuses(
-        &Open::with(&[IDLE, "judge0.settings=MAINTENANCE_MODE=true"]),
+        &RunsFixture::with(&[IDLE, "judge0.settings=MAINTENANCE_MODE=true"]),
         "POST /judge0/submissions",
         503,
         "Judge0 is currently in maintenance.",
@@ -185,7 +185,7 @@ fn what_is_switched_off_is_refused() {
 
 #[test]
 fn batches_lists_and_the_queue() {
-    let open = Open::with(&[
+    let open = RunsFixture::with(&[
         IDLE,
         "judge0.settings=MAX_QUEUE_SIZE=4,ENABLE_SUBMISSION_DELETE=true",
     ]);

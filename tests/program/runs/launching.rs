@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::{Open, base64, has, merged, rows, zip};
+use super::{RunsFixture, base64, has, merged, rows, zip};
 
 /// Prints the standard, unless it is built or started as in a contest.
 const PLAIN_CPP: &str = "#include <iostream>\nint main() {\n#if !__OPTIMIZE__ && !ONLINE_JUDGE\n\
@@ -32,17 +32,17 @@ const SANDBOXFUSION: &str = r##"
 "cpp" "#include <openssl/sha.h>\nint main() { return *SHA256(0, 0, 0); }" {} {"run_result": {"return_code": 227}}
 "##;
 
-fn judge0(open: &Open, body: &Value) -> Value {
+fn judge0(open: &RunsFixture, body: &Value) -> Value {
     open.post("/judge0/submissions?wait=true&fields=*", body)
         .json()
 }
 
-fn fusion(open: &Open, body: &Value) -> Value {
+fn fusion(open: &RunsFixture, body: &Value) -> Value {
     let body = merged(json!({"compile_timeout": 60, "run_timeout": 60}), body);
     open.post("/sandboxfusion/run_code", &body).json()
 }
 
-fn piston(open: &Open, language: &str, source: &str) -> Value {
+fn piston(open: &RunsFixture, language: &str, source: &str) -> Value {
     let body = json!({"language": language, "version": "*", "files": [{"content": source}]});
     open.post("/piston/execute", &body).json()["run"].take()
 }
@@ -69,7 +69,7 @@ fn made_by(script: &str) -> Vec<u8> {
 
 #[test]
 fn judge0_runs_sql_on_the_supplied_database() {
-    let open = Open::with(&["languages.only=sqlite"]);
+    let open = RunsFixture::with(&["languages.only=sqlite"]);
     let database = made_by("sqlite3 made 'create table t(a); insert into t values (2)'");
     let source = "insert into t values (3);\nwrong;\nselect sum(a) from t;";
     let body = json!({"language_id": 82, "source_code": source, "additional_files": zip([("db.sqlite", database)])});
@@ -84,7 +84,7 @@ fn judge0_runs_sql_on_the_supplied_database() {
 
 #[test]
 fn a_plain_build_and_a_contest_build_do_not_share_a_cache_entry() {
-    let open = Open::with(&[]);
+    let open = RunsFixture::with(&[]);
     let plain = json!({"stdout": "201703"});
     has(
         &judge0(&open, &json!({"language_id": 54, "source_code": PLAIN_CPP})),
@@ -110,7 +110,7 @@ fn a_plain_build_and_a_contest_build_do_not_share_a_cache_entry() {
 
 #[test]
 fn sandboxfusion_has_its_imports_libraries_and_class_path() {
-    let open = Open::with(&["languages.only=cpp,csharp,java,typescript"]);
+    let open = RunsFixture::with(&["languages.only=cpp,csharp,java,typescript"]);
     for [language, code, files, wanted] in rows(SANDBOXFUSION) {
         let files = Value::from_iter(texts(&files).map(|(name, text)| (name, base64(text))));
         has(
@@ -139,7 +139,7 @@ mod rare_languages {
 
     #[test]
     fn judge0_and_piston_name_files_and_report_crashes() {
-        let open = Open::with(&["languages.only=c,cpp,python3,bash,javascript,perl,r"]);
+        let open = RunsFixture::with(&["languages.only=c,cpp,python3,bash,javascript,perl,r"]);
         for [id, source, files, wanted] in rows(JUDGE0) {
             let body = json!({"language_id": id, "source_code": source, "additional_files": zip(texts(&files))});
             has(&judge0(&open, &body), &wanted);

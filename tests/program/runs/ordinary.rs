@@ -5,10 +5,10 @@ use std::process::Command;
 
 use serde_json::{Value, json};
 
-use super::{Open, has, merged, rows};
+use super::{RunsFixture, has, merged, rows};
 
 /// Runs a program with generous time limits.
-fn run(open: &Open, body: &Value) -> Value {
+fn run(open: &RunsFixture, body: &Value) -> Value {
     let limits = json!({"timeLimitMs": 30_000, "wallTimeLimitMs": 60_000});
     open.ended(&open.batch("runs", [merged(limits, body)])[0])
 }
@@ -17,7 +17,7 @@ fn run(open: &Open, body: &Value) -> Value {
 fn compare(programs: &[(&str, &str, &str)]) {
     let mut languages = Vec::from_iter(programs.iter().map(|it| it.0));
     languages.dedup();
-    let open = Open::with(&[&format!("languages.only={}", languages.join(","))]);
+    let open = RunsFixture::with(&[&format!("languages.only={}", languages.join(","))]);
     for (language, name, command) in programs {
         let path = Path::new(env!("CARGO_MANIFEST_DIR"))
             .join("testdata/ordinary")
@@ -94,8 +94,9 @@ print(sum(map(int, input().split())))";
 
 #[test]
 fn runs_get_what_programs_expect_and_submissions_do_not() {
-    let open =
-        Open::without_accounts(&["languages.only=bash,python3,javascript,lua,php,typescript"]);
+    let open = RunsFixture::without_accounts(&[
+        "languages.only=bash,python3,javascript,lua,php,typescript",
+    ]);
     for [body, wanted] in rows(FEATURES) {
         has(&run(&open, &body), &wanted);
     }

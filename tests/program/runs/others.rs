@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::{Open, has, merged, rows};
+use super::{RunsFixture, has, merged, rows};
 use crate::common::waiting::until;
 
 /// A program in Python; SandboxFusion's `status` and `run_result`; Piston's `run`; Dify's `data`.
@@ -74,7 +74,7 @@ fn python(code: &Value) -> [Value; 3] {
 
 #[test]
 fn each_outcome_is_said_in_the_words_of_each() {
-    let open = Open::with(&["dify.timeout=2s"]);
+    let open = RunsFixture::with(&["dify.timeout=2s"]);
     for [code, status, result, run, data] in rows(OUTCOMES) {
         let wanted = [
             json!({"status": status, "run_result": result}),
@@ -89,7 +89,7 @@ fn each_outcome_is_said_in_the_words_of_each() {
 
 #[test]
 fn each_field_is_read() {
-    let open = Open::with(&["languages.only=c,cpp,python3,bash,java,javascript"]);
+    let open = RunsFixture::with(&["languages.only=c,cpp,python3,bash,java,javascript"]);
     for (route, table) in ROUTES.iter().zip([SANDBOXFUSION, PISTON, DIFY]) {
         for [body, status, wanted] in rows(table) {
             let response = open.post(
@@ -124,7 +124,7 @@ fn each_field_is_read() {
 
 #[test]
 fn a_trainer_is_held_where_others_are_refused() {
-    let open = Open::with(&[
+    let open = RunsFixture::with(&[
         "admission.shedding.high_water=4",
         "admission.shedding.low_water=2",
     ]);
@@ -149,7 +149,7 @@ fn a_trainer_is_held_where_others_are_refused() {
 
 #[test]
 fn a_run_that_starts_late_is_answered_before_its_client_leaves() {
-    let open = Open::with(&["pools.container.max_concurrent=1"]);
+    let open = RunsFixture::with(&["pools.container.max_concurrent=1"]);
     let sleep = |seconds: u32, limit: u32| {
         let body = json!({
             "language": "bash",
@@ -173,7 +173,7 @@ fn a_run_that_starts_late_is_answered_before_its_client_leaves() {
 
 #[test]
 fn what_never_runs_is_no_fault_of_the_program() {
-    let open = Open::with(&["pools.judging=false"]);
+    let open = RunsFixture::with(&["pools.judging=false"]);
     let late = open.post(
         ROUTES[0],
         &json!({"language": "bash", "code": "", "run_timeout": 0.1, "compile_timeout": 0.1}),

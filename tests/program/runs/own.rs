@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use serde_json::json;
 
-use super::{Open, bash, has, merged, rows, zip};
+use super::{RunsFixture, bash, has, merged, rows, zip};
 use crate::common::feed::Feed;
 use crate::common::people::gavel;
 use crate::common::waiting::until;
@@ -56,7 +56,7 @@ const OUTCOMES: &str = r##"
 
 #[test]
 fn each_run_has_its_outcome() {
-    let open = Open::with(&["languages.only=c,cpp,python3,bash,java", FREE]);
+    let open = RunsFixture::with(&["languages.only=c,cpp,python3,bash,java", FREE]);
     let run = |body| {
         open.post(
             "/api/v1/runs?wait=25",
@@ -82,7 +82,7 @@ fn each_run_has_its_outcome() {
 
 #[test]
 fn a_run_is_followed_and_its_large_output_expires() {
-    let open = Open::without_accounts(&[
+    let open = RunsFixture::without_accounts(&[
         "retention.keep_output_seconds=5",
         "retention.every_seconds=1",
     ]);
@@ -104,7 +104,7 @@ fn a_run_is_followed_and_its_large_output_expires() {
 
 #[test]
 fn who_waits_goes_first_or_is_refused_early() {
-    let open = Open::with(&[FREE]);
+    let open = RunsFixture::with(&[FREE]);
     let slots = std::thread::available_parallelism().unwrap().get();
     let batch = open.batch("runs", vec![bash("sleep 1"); 15 * slots]);
     open.ended(&batch[0]);
@@ -127,7 +127,7 @@ fn who_waits_goes_first_or_is_refused_early() {
 
 #[test]
 fn the_command_passes_on_bytes_and_the_exit_code() {
-    let open = Open::without_accounts(&[]);
+    let open = RunsFixture::without_accounts(&[]);
     let [source, input] = ["a.sh", "in"].map(|it| open.dir.path().join(it));
     std::fs::write(&source, "cat; echo $1 >&2; exit 7").unwrap();
     std::fs::write(&input, b"\xff\0").unwrap();
@@ -149,7 +149,7 @@ fn the_command_passes_on_bytes_and_the_exit_code() {
 
 #[test]
 fn no_token_is_lost_by_kills_at_seeded_moments() {
-    let mut open = Open::with(&[]);
+    let mut open = RunsFixture::with(&[]);
     let site = open.credentials("/judge0");
     for seed in 1..=8_u64 {
         let client = crate::common::http::Client::new(open.server.url());
@@ -182,7 +182,7 @@ fn no_token_is_lost_by_kills_at_seeded_moments() {
 /// The first program of a sandbox has the lowest process id.
 #[test]
 fn only_one_users_same_program_follows_itself_in_a_sandbox() {
-    let open = Open::without_accounts(&[FREE]);
+    let open = RunsFixture::without_accounts(&[FREE]);
     let source = "cat left /tmp/left; echo x | tee left >/tmp/left; echo $$";
     let pid = |run: serde_json::Value| {
         run["stdout"]

@@ -2,7 +2,7 @@
 
 use serde_json::json;
 
-use super::{Open, bash, has, merged, rows};
+use super::{RunsFixture, bash, has, merged, rows};
 use crate::common::people::gavel;
 
 const RESULTS: &str = r#"
@@ -31,7 +31,7 @@ const RESULTS: &str = r#"
 
 #[test]
 fn each_input_has_its_result_and_its_files() {
-    let open = Open::only("bash", &[]);
+    let open = RunsFixture::only("bash", &[]);
     for [body, wanted] in rows(RESULTS) {
         has(&open.run(&merged(bash("cat"), &body)), &wanted);
     }

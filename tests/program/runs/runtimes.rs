@@ -4,7 +4,7 @@ use std::path::Path;
 
 use serde_json::json;
 
-use super::{Open, has};
+use super::{RunsFixture, has};
 use crate::common::server::Server;
 
 /// A language, the extension of its `garbage` program, a limit in MiB, and inputs that must fit.
@@ -48,11 +48,11 @@ const LIVE: [Row; 5] = [
     ("lua", "lua", 128, &["arrays 8 15 15"]),
 ];
 
-fn server<'a>(backend: &str, languages: impl Iterator<Item = &'a str>) -> Open {
+fn server<'a>(backend: &str, languages: impl Iterator<Item = &'a str>) -> RunsFixture {
     let mut languages = Vec::from_iter(languages);
     languages.dedup();
     let only = format!("languages.only={}", languages.join(","));
-    Open::with(&[&only, &format!("pools.container.wall={backend}")])
+    RunsFixture::with(&[&only, &format!("pools.container.wall={backend}")])
 }
 
 fn check_memory(backend: &str, rows: &[Row]) {
@@ -66,10 +66,10 @@ pub(crate) fn check_memory_of(server: Server, language: &str) {
     assert!(!rows.is_empty(), "{language} has no rows");
     let dir = tempfile::tempdir().unwrap();
     let keys = None;
-    check_rows(&Open { server, dir, keys }, &rows);
+    check_rows(&RunsFixture { server, dir, keys }, &rows);
 }
 
-fn check_rows(open: &Open, rows: &[Row]) {
+fn check_rows(open: &RunsFixture, rows: &[Row]) {
     let programs = Path::new(env!("CARGO_MANIFEST_DIR")).join("testdata/languages");
     let mut failures = Vec::new();
     for (language, extension, limit_mib, inputs) in rows {

@@ -6,7 +6,7 @@ use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 
-use super::{Open, bash, has, merged, rows};
+use super::{RunsFixture, bash, has, merged, rows};
 
 const SYNCHRONOUS: &str = r#"
 "/api/v1/runs?wait=60"           {"language": "bash", "source": "sleep 50", "timeLimitMs": 30000}
@@ -18,7 +18,7 @@ const SYNCHRONOUS: &str = r#"
 
 #[test]
 fn quick_runs_overtake_hanging_ones_whatever_their_sources_are() {
-    let open = Open::only("bash", &["pools.container.max_concurrent=1"]);
+    let open = RunsFixture::only("bash", &["pools.container.max_concurrent=1"]);
     let hangs = |test: u32| {
         let run = bash(&format!("sleep 50 # {test}"));
         merged(run, &json!({"wallTimeLimitMs": 4000}))
@@ -39,7 +39,7 @@ fn quick_runs_overtake_hanging_ones_whatever_their_sources_are() {
 
 #[test]
 fn a_stopped_run_starts_again_without_the_traces_of_its_first_turn() {
-    let open = Open::only("bash", &["pools.container.max_concurrent=1"]);
+    let open = RunsFixture::only("bash", &["pools.container.max_concurrent=1"]);
     let counts = |number: u32| {
         let run = bash("cat >> seen; cat seen; sleep 2; echo ' end'");
         merged(run, &json!({"stdin": number.to_string()}))
@@ -55,7 +55,7 @@ fn a_stopped_run_starts_again_without_the_traces_of_its_first_turn() {
 }
 
 /// Sends a request without reading the response. Returns the connection and the id of the new run.
-fn begin(open: &Open, path: &str, headers: &str, body: &Value) -> (TcpStream, String) {
+fn begin(open: &RunsFixture, path: &str, headers: &str, body: &Value) -> (TcpStream, String) {
     let newest = || open.get("/judge0/submissions?fields=token")["submissions"][0]["token"].clone();
     let before = newest();
     let body = body.to_string();
@@ -86,7 +86,7 @@ fn a_run_is_cancelled_only_if_nobody_can_get_its_result() {
         "dify.timeout=60s",
         "canary.interval=0s",
     ];
-    let open = Open::only("bash,python3", &set);
+    let open = RunsFixture::only("bash,python3", &set);
     for [path, body] in rows(SYNCHRONOUS) {
         // Without lingering, closing resets the connection.
         for linger in [None, Some(Duration::ZERO)] {

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::{Open, base64, has, merged, rows};
+use super::{RunsFixture, base64, has, merged, rows};
 
 /// Each row has a request and its expected response. A request with `code` is for SandboxFusion.
 const PYTEST: &str = r#"
@@ -60,8 +60,8 @@ const JEST: &str = r#"
     {"status": "Success", "files": {"jest-report.json": "~eyJudW1"}}
 "#;
 
-fn check(language: &str, table: &str) -> Open {
-    let open = Open::only(language, &[]);
+fn check(language: &str, table: &str) -> RunsFixture {
+    let open = RunsFixture::only(language, &[]);
     for [mut body, wanted] in rows(table) {
         body["language"] = language.into();
         if body["code"].is_null() {

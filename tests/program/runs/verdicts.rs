@@ -3,19 +3,19 @@
 
 use serde_json::{Value, json};
 
-use super::{Open, has, merged};
+use super::{RunsFixture, has, merged};
 
 const RUST_OVERFLOW: &str =
     "fn main() { println!(\"{}\", i32::MAX + std::env::args().count() as i32); }";
 
-fn run(open: &Open, body: &Value) -> Value {
+fn run(open: &RunsFixture, body: &Value) -> Value {
     let body = merged(json!({"priority": "low"}), body);
     open.ended(&open.batch("runs", [body])[0])
 }
 
 #[test]
 fn a_failed_assertion_fails_on_sandboxfusion() {
-    let open = Open::with(&["languages.only=csharp,php,rust"]);
+    let open = RunsFixture::with(&["languages.only=csharp,php,rust"]);
     let csharp = |body: &str| format!("using System.Diagnostics; class A {{ {body} }}");
     for (language, code, exit_code) in [
         (
@@ -58,7 +58,7 @@ fn a_failed_assertion_fails_on_sandboxfusion() {
 
 #[test]
 fn judge0_and_piston_make_debug_builds() {
-    let open = Open::with(&["languages.only=haskell,rust"]);
+    let open = RunsFixture::with(&["languages.only=haskell,rust"]);
     let haskell = "import Control.Exception\nmain = assert False (return ())\n";
     for (id, source, options, status) in [
         (73, RUST_OVERFLOW, "", "~Runtime Error"),
@@ -80,7 +80,7 @@ fn judge0_and_piston_make_debug_builds() {
 
 #[test]
 fn a_standard_and_a_file_name_survive_the_way_to_the_compiler() {
-    let open = Open::without_accounts(&[]);
+    let open = RunsFixture::without_accounts(&[]);
     let source = "#include <cstdio>\nint main() { int a, b; scanf(\"%d %d\", &a, &b);\n\
         printf(\"%d\\n\", __cplusplus == 201402 ? a + b : 0); }";
     let files = json!([{"name": "Lösung [neu] (1).cpp", "content": source}]);
@@ -94,7 +94,7 @@ fn a_standard_and_a_file_name_survive_the_way_to_the_compiler() {
 
 #[test]
 fn a_run_without_expected_output_is_mle_only_if_a_thread_died() {
-    let open = Open::with(&["languages.only=java,python3"]);
+    let open = RunsFixture::with(&["languages.only=java,python3"]);
     let source = r#"public class Main { public static void main(String[] a) {
         Runnable allocate = () -> System.out.println(new long[1 << 29].length);
         if (a[0].equals("dies")) new Thread(allocate).start();
@@ -112,7 +112,7 @@ fn a_run_without_expected_output_is_mle_only_if_a_thread_died() {
 
 #[test]
 fn runs_explain_invisible_characters_and_print_no_warnings() {
-    let open = Open::with(&["languages.only=pypy3"]);
+    let open = RunsFixture::with(&["languages.only=pypy3"]);
     let body = json!({"language": "pypy3", "source": "print('1\\xa02')", "expectedOutput": "1 2"});
     has(
         &run(&open, &body),
@@ -143,7 +143,7 @@ self_test.source = "echo 42"
     );
     std::fs::write(dir.path().join("toy.toml"), definition).unwrap();
     let languages = format!("languages.dir={}", dir.path().display());
-    let open = Open::with(&[&languages, "languages.only=toy"]);
+    let open = RunsFixture::with(&[&languages, "languages.only=toy"]);
     let body = json!({"language": "toy", "source": "echo import"});
     has(&run(&open, &body), &json!({"outcome": "CE"}));
     std::fs::write(&library, "true\n").unwrap();

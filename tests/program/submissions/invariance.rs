@@ -138,7 +138,7 @@ fn mistakes(host: Host, backend: &str, is_warm: bool) -> Vec<String> {
         let result = result(&server, &path);
         let verdict = result.get("outcome").unwrap_or(&result["verdict"]);
         let mib = || result["runs"][0]["memoryBytes"].as_u64().unwrap() >> 20;
-        if *verdict != program.verdict || program.max_mib.is_some_and(|most| mib() > most) {
+        if *verdict != program.verdict || program.max_mib.is_some_and(|max| mib() > max) {
             mistakes.push(format!(
                 "{} on {backend}, warm {is_warm}: {result}",
                 program.name

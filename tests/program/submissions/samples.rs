@@ -94,7 +94,7 @@ fn the_runs_of_a_team_leave_a_slot_to_the_contest() {
     let url = site.url();
     let operator = site.who("key add --role operator");
     let members = ["ada", "bob"].map(|it| site.who(&format!("user add a/{it} --team otters")));
-    let rival = site.who("user add a/cyd --team newts");
+    let other_team = site.who("user add a/cyd --team newts");
     let run = json!({"language": "bash", "source": "sleep 14", "wallTimeLimitMs": 15_000});
     let ids = members.each_ref().map(|who| {
         let response = who.send(url, "POST /api/v1/runs", &run);
@@ -107,6 +107,10 @@ fn the_runs_of_a_team_leave_a_slot_to_the_contest() {
     });
     let status = |id: &String| operator.get(url, &format!("runs/{id}")).json()["status"].take();
     until("the first run starts", || status(&ids[0]) == "judging");
-    judged(&site, &rival, &json!({"contest": "open", "team": "newts"}));
+    judged(
+        &site,
+        &other_team,
+        &json!({"contest": "open", "team": "newts"}),
+    );
     assert_eq!(ids.each_ref().map(status), ["judging", "queued"]);
 }

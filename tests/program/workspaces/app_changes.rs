@@ -31,7 +31,7 @@ fn running_app() -> (Mock, String, Value) {
 
 fn ask(mock: &Mock, id: &str, prompt: &str) -> Response {
     post(
-        mock.yard.url(),
+        mock.fixture.url(),
         &format!("{ALL}/{id}/change"),
         &json!({"prompt": prompt}),
         &[],
@@ -52,7 +52,7 @@ fn the_cache_has_no_data_of_an_app_and_can_be_bypassed() {
     assert_eq!(second["reused"], true);
     assert_ne!(page(&first, "/session.key"), page(&second, "/session.key"));
     let id = make(
-        mock.yard.url(),
+        mock.fixture.url(),
         &json!({"prompt": "notes", "regenerate": true}),
     );
     mock.call().reply(PAGE);
@@ -96,7 +96,7 @@ fn a_change_is_applied_or_leaves_the_working_version() {
             ["second", "x", key.as_str()]
         );
         assert_eq!(
-            file_names(&mock.yard, &app),
+            file_names(&mock.fixture, &app),
             "./note ./server.js ./session.key"
         );
     }
@@ -108,8 +108,8 @@ fn a_restart_keeps_the_latest_data_and_drops_an_unfinished_change() {
     page(&app, "/write");
     let unfinished = mock.prompt("another");
     let _waiting = mock.call();
-    assert!(mock.yard.server.terminate().success());
-    mock.yard.server.start_again();
+    assert!(mock.fixture.server.terminate().success());
+    mock.fixture.server.start_again();
     until("it has its note", || page(&app, "/note") == "x");
     assert!(mock.check_failure(&unfinished, "its server was stopped")["files"].is_string());
 
@@ -117,8 +117,8 @@ fn a_restart_keeps_the_latest_data_and_drops_an_unfinished_change() {
     mock.call()
         .reply(&(APP.replace("first", "second") + "FILE: cut.js\n```\n"));
     let _waiting = mock.call();
-    assert!(mock.yard.server.terminate().success());
-    mock.yard.server.start_again();
+    assert!(mock.fixture.server.terminate().success());
+    mock.fixture.server.start_again();
     assert!(outcome(&mock, &id).contains("the server was restarted"));
     assert_eq!(page(&app, "/"), "first");
 }
@@ -147,8 +147,8 @@ web: cat /tmp/gavel/app-venv/package >package || true; node server.js
         ["rx", "old"]
     );
 
-    assert!(mock.yard.server.terminate().success());
-    mock.yard.server.start_again();
+    assert!(mock.fixture.server.terminate().success());
+    mock.fixture.server.start_again();
     until("it is back", || page(&app, "/") == "first");
     assert_eq!(page(&app, "/note"), "rx");
 
@@ -168,7 +168,7 @@ fn simultaneous_prompts_do_not_exceed_the_quota() {
         mock.ready(&id);
         format!("{ALL}/{id}/change")
     });
-    let url = mock.yard.url();
+    let url = mock.fixture.url();
     let paths = [changes[0].as_str(), changes[1].as_str(), ALL];
     let start = std::sync::Barrier::new(paths.len());
     let send = |path: &str| {
@@ -194,19 +194,19 @@ fn each_prompt_counts_once_towards_the_quota() {
     for title in ["second", "third"] {
         for _ in 0..2 {
             let key = [("idempotency-key", title)];
-            let accepted = post(mock.yard.url(), &path, &json!({"prompt": title}), &key);
+            let accepted = post(mock.fixture.url(), &path, &json!({"prompt": title}), &key);
             assert_eq!(accepted.status, 202, "{accepted:?}");
         }
         assert_eq!(ask(&mock, &id, "too early").status, 409);
         mock.call().reply(&PAGE.replace("Café", title));
         assert!(outcome(&mock, &id).contains("applied"));
     }
-    mock.yard.server.terminate();
-    mock.yard.server.start_again();
+    mock.fixture.server.terminate();
+    mock.fixture.server.start_again();
     until("the app runs again", || {
         let app = mock.ready(&id);
         app["restarting"] == false && ask(&mock, &id, "fourth").status != 409
     });
     ask(&mock, &id, "fourth").refused(429, "quota_day");
-    post(mock.yard.url(), ALL, &json!({"prompt": "another"}), &[]).refused(429, "quota_day");
+    post(mock.fixture.url(), ALL, &json!({"prompt": "another"}), &[]).refused(429, "quota_day");
 }

@@ -28,13 +28,13 @@ pub(super) fn fixture(more: &str) -> WorkspaceFixture {
     )
 }
 
-pub(super) fn start(yard: &WorkspaceFixture, files: &[(&str, &str)]) -> String {
+pub(super) fn start(fixture: &WorkspaceFixture, files: &[(&str, &str)]) -> String {
     let files = Vec::from_iter(
         files
             .iter()
             .map(|it| json!({"name": it.0, "content": it.1})),
     );
-    make(yard.url(), &json!({"files": files}))
+    make(fixture.url(), &json!({"files": files}))
 }
 
 pub(super) fn page(app: &Value, path: &str) -> String {
@@ -42,25 +42,25 @@ pub(super) fn page(app: &Value, path: &str) -> String {
 }
 
 /// Downloads the files of a workspace and returns their names.
-pub(super) fn file_names(yard: &WorkspaceFixture, view: &Value) -> String {
-    let url = [yard.url(), view["files"].as_str().unwrap()].concat();
+pub(super) fn file_names(fixture: &WorkspaceFixture, view: &Value) -> String {
+    let url = [fixture.url(), view["files"].as_str().unwrap()].concat();
     let list = "tar -tzf files.tgz | grep -v '/$' | LC_ALL=C sort | xargs";
     shell(
-        yard.dir.path(),
+        fixture.dir.path(),
         &format!("curl --noproxy '*' -fso files.tgz {url}; {list}"),
     )
 }
 
 #[test]
 fn a_crashed_app_is_restarted_and_then_fails_with_its_cause_and_files() {
-    let yard = fixture("restarts = 2");
-    let id = start(&yard, &[("server.js", SERVER)]);
-    let app = when(yard.url(), &id, "ready");
+    let workspace_fixture = fixture("restarts = 2");
+    let id = start(&workspace_fixture, &[("server.js", SERVER)]);
+    let app = when(workspace_fixture.url(), &id, "ready");
     for starts in ["2", "3"] {
         page(&app, "/crash");
         until("it responds again", || page(&app, "/") == starts);
     }
-    let status = get(yard.url(), &format!("/api/status/{id}")).json();
+    let status = get(workspace_fixture.url(), &format!("/api/status/{id}")).json();
     assert_eq!(
         json!([status["ready"], status["restarts"], status["logs"][0]]),
         json!([
@@ -70,17 +70,20 @@ fn a_crashed_app_is_restarted_and_then_fails_with_its_cause_and_files() {
         ])
     );
     page(&app, "/crash");
-    let end = when(yard.url(), &id, "ended");
+    let end = when(workspace_fixture.url(), &id, "ended");
     assert_eq!(
         end["message"],
         "its command ended with exit code 1: TypeError: no such table"
     );
-    assert_eq!(file_names(&yard, &end), "./server.js ./starts ./up");
+    assert_eq!(
+        file_names(&workspace_fixture, &end),
+        "./server.js ./starts ./up"
+    );
     assert!(!page(&app, "/").contains("table"));
 
-    let id = start(&yard, &[("server.js", SERVER)]);
-    page(&when(yard.url(), &id, "ready"), "/quit");
-    let end = when(yard.url(), &id, "ended");
+    let id = start(&workspace_fixture, &[("server.js", SERVER)]);
+    page(&when(workspace_fixture.url(), &id, "ready"), "/quit");
+    let end = when(workspace_fixture.url(), &id, "ended");
     assert_eq!(
         json!([end["reason"], end["restarts"], end["files"]]),
         json!(["completed", 0, null])
@@ -89,30 +92,36 @@ fn a_crashed_app_is_restarted_and_then_fails_with_its_cause_and_files() {
 
 #[test]
 fn an_app_left_behind_by_nohup_lives_on_and_is_restarted() {
-    let yard = fixture("");
+    let workspace_fixture = fixture("");
     let script = "rm -f up; nohup node a.js & until [ -e up ]; do sleep 0.1; done
         (while kill -0 $PPID; do sleep 0.1; done; sleep 1; echo survived) &";
-    let id = start(&yard, &[("a.js", SERVER), ("start.sh", script)]);
-    let app = when(yard.url(), &id, "ready");
-    TerminalClient::at(yard.url(), &id).sees("survived");
+    let id = start(
+        &workspace_fixture,
+        &[("a.js", SERVER), ("start.sh", script)],
+    );
+    let app = when(workspace_fixture.url(), &id, "ready");
+    TerminalClient::at(workspace_fixture.url(), &id).sees("survived");
     assert_eq!(page(&app, "/crash"), "1");
     until("it responds again", || page(&app, "/") == "2");
 }
 
 #[test]
 fn a_restart_frees_the_port_that_a_child_process_holds() {
-    let yard = fixture("");
+    let workspace_fixture = fixture("");
     let script = "setsid node a.js & read -r line";
-    let id = start(&yard, &[("a.js", SERVER), ("start.sh", script)]);
-    let app = when(yard.url(), &id, "ready");
-    let mut terminal = TerminalClient::at(yard.url(), &id);
+    let id = start(
+        &workspace_fixture,
+        &[("a.js", SERVER), ("start.sh", script)],
+    );
+    let app = when(workspace_fixture.url(), &id, "ready");
+    let mut terminal = TerminalClient::at(workspace_fixture.url(), &id);
     terminal.types("\x03");
     until("Ctrl-C restarts it", || page(&app, "/") == "2");
 }
 
 #[test]
 fn the_status_says_why_an_app_did_not_start() {
-    let yard = fixture("");
+    let workspace_fixture = fixture("");
     for (name, text, cause) in [
         (
             "app.py",
@@ -131,7 +140,11 @@ fn the_status_says_why_an_app_did_not_start() {
         ),
         ("package.json", "{,", "package.json is not valid JSON"),
     ] {
-        let end = when(yard.url(), &start(&yard, &[(name, text)]), "ended");
+        let end = when(
+            workspace_fixture.url(),
+            &start(&workspace_fixture, &[(name, text)]),
+            "ended",
+        );
         assert!(
             end["message"].as_str().unwrap().contains(cause) && end["restarts"] == 0,
             "{end}"
@@ -146,27 +159,32 @@ fn the_status_says_why_an_app_did_not_start() {
         ),
         (broken, "GET / on port 3000 returns 500"),
     ] {
-        let id = start(&yard, &[("server.js", &source)]);
+        let id = start(&workspace_fixture, &[("server.js", &source)]);
         until(hint, || {
-            get(yard.url(), &format!("{ALL}/{id}")).text.contains(hint)
+            get(workspace_fixture.url(), &format!("{ALL}/{id}"))
+                .text
+                .contains(hint)
         });
     }
 }
 
 #[test]
 fn a_timeout_names_the_expected_port() {
-    let yard = fixture("ready_within = '1s'");
-    let id = start(&yard, &[("start.sh", "read -r line")]);
+    let workspace_fixture = fixture("ready_within = '1s'");
+    let id = start(&workspace_fixture, &[("start.sh", "read -r line")]);
     assert_eq!(
-        when(yard.url(), &id, "ended")["message"],
+        when(workspace_fixture.url(), &id, "ended")["message"],
         "its app did not respond in time: nothing responds on port 3000 ($PORT)"
     );
 }
 
 #[test]
 fn a_timeout_names_the_error_that_the_app_printed() {
-    let yard = fixture("ready_within = '1s'");
-    let id = start(&yard, &[("start.sh", "echo 'Error: no table'; read -r a")]);
-    let message = when(yard.url(), &id, "ended")["message"].to_string();
+    let workspace_fixture = fixture("ready_within = '1s'");
+    let id = start(
+        &workspace_fixture,
+        &[("start.sh", "echo 'Error: no table'; read -r a")],
+    );
+    let message = when(workspace_fixture.url(), &id, "ended")["message"].to_string();
     assert!(message.contains("($PORT): Error: no table"), "{message}");
 }

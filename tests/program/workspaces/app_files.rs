@@ -29,17 +29,17 @@ fn check_absent(app: &Value, paths: &[&str]) {
 fn a_site_has_deep_links_and_no_hidden_files() {
     panic_after_start("apps workspace-updates");
     let own = "serve = ['python3', '/tmp/gavel/serve.py']\nfiles = ['serve.py']\nport = 3000";
-    let yard = WorkspaceFixture::with(&[("profiles/own.toml", own)], &[]);
+    let fixture = WorkspaceFixture::with(&[("profiles/own.toml", own)], &[]);
     shell(
-        yard.repository().as_ref(),
+        fixture.repository().as_ref(),
         "mkdir docs linked .well-known
         for name in index.html about.html docs/index.html docs/.key .env .well-known/a; do printf $name >$name; done
         ln -s .env link; ln -s ../.env linked/index.html; ln -s /tmp/gavel outside
         git add -f .; git commit -qm two",
     );
     let ready = |mut body: Value| {
-        body["repositoryUrl"] = json!(yard.repository());
-        when(yard.url(), &make(yard.url(), &body), "ready")
+        body["repositoryUrl"] = json!(fixture.repository());
+        when(fixture.url(), &make(fixture.url(), &body), "ready")
     };
     let site = ready(json!({"profile": "own"}));
     check_absent(&site, &HIDDEN);
@@ -76,8 +76,8 @@ fn a_site_has_deep_links_and_no_hidden_files() {
     check_absent(&careless, &HIDDEN);
     assert_eq!(page(&careless, "/.well-known/a"), ".well-known/a");
 
-    let id = start(&yard, &[("<b>.txt", ""), (".env", "")]);
-    let listing = page(&when(yard.url(), &id, "ready"), "/");
+    let id = start(&fixture, &[("<b>.txt", ""), (".env", "")]);
+    let listing = page(&when(fixture.url(), &id, "ready"), "/");
     assert!(
         listing.contains("&lt;b&gt;.txt") && !listing.contains(".env"),
         "{listing}"
@@ -86,15 +86,15 @@ fn a_site_has_deep_links_and_no_hidden_files() {
 
 #[test]
 fn the_owner_uploads_and_downloads_files() {
-    let yard = WorkspaceFixture::with(&[], &[]);
+    let fixture = WorkspaceFixture::with(&[], &[]);
     let run = |script: &str| {
-        let gavel = format!("gavel() {{ {GAVEL} \"$@\" --url {}; }}", yard.url());
-        shell(yard.dir.path(), &format!("{gavel}; {script}"))
+        let gavel = format!("gavel() {{ {GAVEL} \"$@\" --url {}; }}", fixture.url());
+        shell(fixture.dir.path(), &format!("{gavel}; {script}"))
     };
     let url = run("mkdir -p site/node_modules; cd site; printf old >index.html
         truncate -s 11M node_modules/large; gavel app ./");
     let id = &url[7..43];
-    let app = when(yard.url(), id, "ready");
+    let app = when(fixture.url(), id, "ready");
     run(&format!(
         "mkdir src node_modules; printf new >index.html; touch 'src/é b' src/.key .env node_modules/a
         gavel workspace upload {id} index.html src .env node_modules/a"
@@ -110,21 +110,21 @@ fn the_owner_uploads_and_downloads_files() {
     let path = format!("{ALL}/{id}/files");
     let write = |name: &str| {
         let body = json!({"files": [{"name": name, "content": ""}]});
-        ask(yard.url(), &format!("PATCH {path}"), &[], &body).status
+        ask(fixture.url(), &format!("PATCH {path}"), &[], &body).status
     };
     for name in ["../a", "/tmp/a", "index.html/a"] {
         assert!(matches!(write(name), 400 | 422), "{name}");
     }
     let files = ["index.html", "src"].map(|name| json!({"name": name, "content": "half"}));
     let refused = ask(
-        yard.url(),
+        fixture.url(),
         &format!("PATCH {path}"),
         &[],
         &json!({"files": files}),
     );
     assert_eq!((refused.status, &*page(&app, "/")), (400, "new"));
-    delete(yard.url(), &format!("{ALL}/{id}"));
-    get(yard.url(), &path).refused(409, "conflict");
+    delete(fixture.url(), &format!("{ALL}/{id}"));
+    get(fixture.url(), &path).refused(409, "conflict");
     assert_eq!(write("a"), 409);
     assert!(run("! gavel app --repository repo 2>&1").contains("add a start.sh"));
     run("cd repo; echo page >index.html; git add .; git commit -qm page");
@@ -133,7 +133,7 @@ fn the_owner_uploads_and_downloads_files() {
 
 #[test]
 fn server_side_sources_are_never_a_static_site() {
-    let yard = WorkspaceFixture::with(&[], &[]);
+    let fixture = WorkspaceFixture::with(&[], &[]);
     let index = (
         "index.html",
         "<a href='lesson%201.c'></a><script src='gone.js'></script>",
@@ -153,11 +153,11 @@ fn server_side_sources_are_never_a_static_site() {
         ),
     ];
     for (files, cause) in projects {
-        let end = when(yard.url(), &start(&yard, files), "ended");
+        let end = when(fixture.url(), &start(&fixture, files), "ended");
         assert!(end["message"].as_str().unwrap().contains(cause), "{end}");
     }
     let files = [index, ("lesson 1.c", "linked"), ("keys.py", ""), ("db", "")];
-    let site = when(yard.url(), &start(&yard, &files), "ready");
+    let site = when(fixture.url(), &start(&fixture, &files), "ready");
     assert_eq!(page(&site, "/lesson%201.c"), "linked");
     check_absent(&site, &["/keys.py", "/keys%2Epy?.html", "/db"]);
     let logs = site["logs"].to_string();

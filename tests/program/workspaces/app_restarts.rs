@@ -10,53 +10,71 @@ use crate::common::workspaces::{ALL, make, when};
 
 #[test]
 fn an_app_keeps_its_files_address_and_lifetime_over_restarts() {
-    let mut yard = fixture("");
-    let [id, cancelled] = [(); 2].map(|()| start(&yard, &[("server.js", SERVER)]));
+    let mut workspace_fixture = fixture("");
+    let [id, cancelled] = [(); 2].map(|()| start(&workspace_fixture, &[("server.js", SERVER)]));
     for it in [&id, &cancelled] {
-        when(yard.url(), it, "ready");
+        when(workspace_fixture.url(), it, "ready");
     }
-    delete(yard.url(), &format!("{ALL}/{cancelled}"));
-    let app = post(yard.url(), &format!("{ALL}/{id}/extend"), &json!({}), &[]).json();
+    delete(workspace_fixture.url(), &format!("{ALL}/{cancelled}"));
+    let app = post(
+        workspace_fixture.url(),
+        &format!("{ALL}/{id}/extend"),
+        &json!({}),
+        &[],
+    )
+    .json();
     let brief = make(
-        yard.url(),
+        workspace_fixture.url(),
         &json!({"files": [{"name": "server.js", "content": SERVER}], "ttl": 5}),
     );
-    when(yard.url(), &brief, "ready");
+    when(workspace_fixture.url(), &brief, "ready");
     for (is_orderly, starts) in [(false, "2"), (true, "3"), (false, "4")] {
         if is_orderly {
-            assert!(yard.server.terminate().success());
+            assert!(workspace_fixture.server.terminate().success());
         } else {
-            yard.server.kill();
+            workspace_fixture.server.kill();
         }
-        yard.server.start_again();
+        workspace_fixture.server.start_again();
         until("it runs again", || page(&app, "/") == starts);
-        let now = when(yard.url(), &id, "ready");
+        let now = when(workspace_fixture.url(), &id, "ready");
         assert_eq!(
             (&now["url"], &now["expiresAt"]),
             (&app["url"], &app["expiresAt"])
         );
     }
-    assert_eq!(when(yard.url(), &brief, "ended")["reason"], "expired");
-    assert_eq!(shell(&yard.server.data(), "ls workspaces/apps"), id);
+    assert_eq!(
+        when(workspace_fixture.url(), &brief, "ended")["reason"],
+        "expired"
+    );
+    assert_eq!(
+        shell(&workspace_fixture.server.data(), "ls workspaces/apps"),
+        id
+    );
 
-    assert!(yard.server.terminate().success());
+    assert!(workspace_fixture.server.terminate().success());
     shell(
-        yard.dir.path(),
+        workspace_fixture.dir.path(),
         "echo 'command = [\"true\"]' >profiles/static-site.toml",
     );
-    yard.server.start_again();
-    let end = when(yard.url(), &id, "ended");
+    workspace_fixture.server.start_again();
+    let end = when(workspace_fixture.url(), &id, "ended");
     assert_eq!(end["message"], "its profile no longer serves apps");
-    assert_eq!(file_names(&yard, &end), "./server.js ./starts ./up");
-    assert_eq!(shell(&yard.server.data(), "ls workspaces/apps"), "");
+    assert_eq!(
+        file_names(&workspace_fixture, &end),
+        "./server.js ./starts ./up"
+    );
+    assert_eq!(
+        shell(&workspace_fixture.server.data(), "ls workspaces/apps"),
+        ""
+    );
 }
 
 #[test]
 fn a_hung_app_is_reported_and_restarted_and_at_last_fails() {
-    let yard = fixture("hung_after = '1s'\nrestarts = 1");
-    let id = start(&yard, &[("server.js", SERVER)]);
-    let app = when(yard.url(), &id, "ready");
-    let view = || get(yard.url(), &format!("{ALL}/{id}")).json();
+    let workspace_fixture = fixture("hung_after = '1s'\nrestarts = 1");
+    let id = start(&workspace_fixture, &[("server.js", SERVER)]);
+    let app = when(workspace_fixture.url(), &id, "ready");
+    let view = || get(workspace_fixture.url(), &format!("{ALL}/{id}")).json();
     page(&app, "/hang");
     until("it is reported", || view()["unresponsive"] == true);
     until("it is restarted", || {
@@ -64,17 +82,20 @@ fn a_hung_app_is_reported_and_restarted_and_at_last_fails() {
     });
     page(&app, "/hang");
     assert_eq!(
-        when(yard.url(), &id, "ended")["message"],
+        when(workspace_fixture.url(), &id, "ended")["message"],
         "its app stopped responding: GET / gets no answer"
     );
 }
 
 #[test]
 fn health_checks_do_not_keep_an_idle_app_alive() {
-    let yard = fixture("hung_after = '1s'\nidle = '3s'");
+    let workspace_fixture = fixture("hung_after = '1s'\nidle = '3s'");
     let id = start(
-        &yard,
+        &workspace_fixture,
         &[("start.sh", "python3 -m http.server -b 127.0.0.1 $PORT")],
     );
-    assert_eq!(when(yard.url(), &id, "ended")["reason"], "idle");
+    assert_eq!(
+        when(workspace_fixture.url(), &id, "ended")["reason"],
+        "idle"
+    );
 }

@@ -11,15 +11,19 @@ const TEMPLATE: (&str, &str) = ("public/index.html", "<link href='<%= BASE_URL %
 
 #[test]
 fn a_template_is_not_served_in_place_of_a_failed_build() {
-    let yard = fixture("");
+    let workspace_fixture = fixture("");
     let package = ("package.json", r#"{"scripts": {"build": "absent"}}"#);
-    let end = when(yard.url(), &start(&yard, &[package, TEMPLATE]), "ended");
+    let end = when(
+        workspace_fixture.url(),
+        &start(&workspace_fixture, &[package, TEMPLATE]),
+        "ended",
+    );
     assert!(end["message"].to_string().contains("absent"), "{end}");
 }
 
 #[test]
 fn declared_commands_run_and_unused_ones_are_named() {
-    let yard = fixture("");
+    let workspace_fixture = fixture("");
     let package = (
         "package.json",
         r#"{"scripts": {"build": "echo build >>steps", "start": "echo start >>steps && node server.js"}}"#,
@@ -62,7 +66,11 @@ fn declared_commands_run_and_unused_ones_are_named() {
         ),
     ];
     for (files, text, notice) in projects {
-        let app = when(yard.url(), &start(&yard, files), "ready");
+        let app = when(
+            workspace_fixture.url(),
+            &start(&workspace_fixture, files),
+            "ready",
+        );
         assert_eq!(page(&app, "/"), text);
         let mut notices = app["notices"].as_array().unwrap().clone();
         // A busy machine adds one.
@@ -75,8 +83,8 @@ fn declared_commands_run_and_unused_ones_are_named() {
         ("package.json", r#"{"scripts": {"build": "absent"}}"#),
     ] {
         let end = when(
-            yard.url(),
-            &start(&yard, &[SERVER, ("steps", ""), broken]),
+            workspace_fixture.url(),
+            &start(&workspace_fixture, &[SERVER, ("steps", ""), broken]),
             "ended",
         );
         assert!(end["message"].to_string().contains("absent"), "{end}");

@@ -21,9 +21,9 @@ h.HTTPServer(("127.0.0.1", int(os.environ["PORT"])), Mirror).serve_forever()"#;
 fn a_prompt_becomes_an_app_that_is_reused_extended_and_gone_afterwards() {
     let profile =
         include_str!("../../../workspaces/profiles/static-site.toml").replace("spares = 1", "");
-    let yard = WorkspaceFixture::with(&[("profiles/static-site.toml", &profile)], &[]);
-    let base = yard.url();
-    let pid = yard.server.pid();
+    let fixture = WorkspaceFixture::with(&[("profiles/static-site.toml", &profile)], &[]);
+    let base = fixture.url();
+    let pid = fixture.server.pid();
 
     until("languages are tested", || {
         !get(base, "/api/v1/languages").text.contains("testing")
@@ -79,7 +79,7 @@ fn a_prompt_becomes_an_app_that_is_reused_extended_and_gone_afterwards() {
     );
     // The app's files and sockets existed only in the memory of these cgroups and the namespaces of
     // these processes.
-    assert_eq!((yard.processes(), groups(pid)), (vec![], String::new()));
+    assert_eq!((fixture.processes(), groups(pid)), (vec![], String::new()));
     // The sandbox pools open their sockets some time after the start, so the count is taken now.
     let before = held(pid);
     for _ in 0..3 {
@@ -90,7 +90,7 @@ fn a_prompt_becomes_an_app_that_is_reused_extended_and_gone_afterwards() {
     until("the server holds nothing of them", || held(pid) <= before);
     assert_eq!(
         shell(
-            &yard.server.data(),
+            &fixture.server.data(),
             "find workspaces -type f ! -name '*.cast'"
         ),
         ""
@@ -99,7 +99,7 @@ fn a_prompt_becomes_an_app_that_is_reused_extended_and_gone_afterwards() {
 
 #[test]
 fn an_app_is_served_under_its_name_alone_and_not_trusted() {
-    let yard = WorkspaceFixture::with(
+    let fixture = WorkspaceFixture::with(
         &[(
             "profiles/left.toml",
             "command = ['sh', '-c', 'trap \"\" HUP; python3 app.py &']\nport = 4000\nsigned = true",
@@ -107,9 +107,9 @@ fn an_app_is_served_under_its_name_alone_and_not_trusted() {
         &[],
     );
     let app = when(
-        yard.url(),
+        fixture.url(),
         &make(
-            yard.url(),
+            fixture.url(),
             &json!({"profile": "left", "files": [{"name": "app.py", "content": MIRROR}]}),
         ),
         "ready",
@@ -118,7 +118,7 @@ fn an_app_is_served_under_its_name_alone_and_not_trusted() {
     assert_eq!(visit(&app, "GET /", &[], &Value::Null).status, 403);
     assert!(
         shell(
-            yard.dir.path(),
+            fixture.dir.path(),
             &format!("curl --noproxy '*' -fsLb '' {}", app["url"])
         )
         .contains("x-forwarded-proto: http")
@@ -146,7 +146,7 @@ fn an_app_is_served_under_its_name_alone_and_not_trusted() {
     for host in [
         "localhost",
         &format!("{}.example.org", app["id"].as_str().unwrap()),
-        &format!("{}.localhost", yard.shell("shell").id),
+        &format!("{}.localhost", fixture.shell("shell").id),
     ] {
         assert_eq!(
             ask(
@@ -159,10 +159,10 @@ fn an_app_is_served_under_its_name_alone_and_not_trusted() {
             404
         );
     }
-    post(yard.url(), ALL, &json!({}), &[("origin", origin)]).refused(403, "forbidden_origin");
-    let empty = make(yard.url(), &json!({"profile": "left"}));
+    post(fixture.url(), ALL, &json!({}), &[("origin", origin)]).refused(403, "forbidden_origin");
+    let empty = make(fixture.url(), &json!({"profile": "left"}));
     assert_eq!(
-        when(yard.url(), &empty, "ended")["message"],
+        when(fixture.url(), &empty, "ended")["message"],
         "its command left no app that listens on $PORT (4000): python3: can't open file \
          '/work/app.py': [Errno 2] No such file or directory"
     );

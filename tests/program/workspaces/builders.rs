@@ -57,13 +57,13 @@ pub(super) fn own_cpu() -> String {
 }
 
 /// Runs a race to its end, by default on the fixture's repository. Prints the terminals.
-pub(super) fn race(yard: &WorkspaceFixture, mut body: Value) -> Value {
+pub(super) fn race(fixture: &WorkspaceFixture, mut body: Value) -> Value {
     if body["repositoryUrl"].is_null() {
-        body["repositoryUrl"] = json!(yard.repository());
+        body["repositoryUrl"] = json!(fixture.repository());
     }
-    let made = post(yard.url(), "/api/jobs", &body, &[]);
+    let made = post(fixture.url(), "/api/jobs", &body, &[]);
     assert_eq!(made.status, 201, "{made:?}");
-    let mut feed = Feed::connect(yard.url());
+    let mut feed = Feed::connect(fixture.url());
     feed.send(&json!({"type": "subscribe", "payload": {"jobId": made.json()["jobId"]}}));
     loop {
         let mut next = feed
@@ -85,7 +85,7 @@ fn check(kind: &str, contenders: &[&str], test_command: &str) {
     let url = format!("http://127.0.0.1:{}", registry.port);
     let mirrors =
         ["npm", "pypi", "maven", "gradle", "cargo", "go"].map(|it| format!("{it}={url}/{it}"));
-    let yard = WorkspaceFixture::with(
+    let fixture = WorkspaceFixture::with(
         &[],
         &[
             &own_cpu(),
@@ -96,14 +96,14 @@ fn check(kind: &str, contenders: &[&str], test_command: &str) {
     );
     let packages = packages.path().display();
     shell(
-        yard.dir.path(),
+        fixture.dir.path(),
         &format!(
             "cd repo; git rm -qr .; '{TOP}/testdata/builders/project.sh' {kind} {packages} {url}
         git add .; git commit -qm works; git checkout -qb broken
         printf 41 >expected; git commit -qam broken; git checkout -q -"
         ),
     );
-    let job = race(&yard, json!({"contenders": contenders}));
+    let job = race(&fixture, json!({"contenders": contenders}));
     for it in job["results"].as_array().unwrap() {
         assert!(
             it["reason"] == "completed"
@@ -118,7 +118,7 @@ fn check(kind: &str, contenders: &[&str], test_command: &str) {
         "{job}"
     );
     let job = race(
-        &yard,
+        &fixture,
         json!({"contenders": [contenders[0]], "ref": "broken"}),
     );
     let message = job["results"][0]["message"].as_str().unwrap();
@@ -170,10 +170,10 @@ fn make_builds_and_tests() {
 
 #[test]
 fn a_missing_tool_is_named_and_nothing_runs_in_its_place() {
-    let yard = WorkspaceFixture::with(&[], &[&own_cpu()]);
-    let offered = get(yard.url(), "/api/v1/profiles").json();
+    let fixture = WorkspaceFixture::with(&[], &[&own_cpu()]);
+    let offered = get(fixture.url(), "/api/v1/profiles").json();
     assert_eq!(offered["suggested"], json!(["alternative", "standard"]));
-    let job = race(&yard, json!({}));
+    let job = race(&fixture, json!({}));
     assert_eq!(job["winner"], "standard");
     assert_eq!(job["walkover"], true);
     assert_eq!(
@@ -188,8 +188,9 @@ fn a_missing_tool_is_named_and_nothing_runs_in_its_place() {
 
 #[test]
 fn a_beep_does_not_finish_a_build() {
-    let yard = WorkspaceFixture::with(&[("repo/build.sh", r"printf '\a'; exit 3")], &[&own_cpu()]);
-    let result = race(&yard, json!({"contenders": ["standard"]}))["standardResult"].take();
+    let fixture =
+        WorkspaceFixture::with(&[("repo/build.sh", r"printf '\a'; exit 3")], &[&own_cpu()]);
+    let result = race(&fixture, json!({"contenders": ["standard"]}))["standardResult"].take();
     assert!(
         result["bellSeconds"].is_null() && result["exitCode"] == 3,
         "{result}"
@@ -220,11 +221,11 @@ fn a_refused_host_is_shown_with_the_setting_that_allows_it() {
         ),
         (&mirror, "shell", None),
     ] {
-        let yard = WorkspaceFixture::with(
+        let fixture = WorkspaceFixture::with(
             &[("profiles/closed.toml", SHELL)],
             &[&own_cpu(), &format!("workspaces.registries={registries}")],
         );
-        let mut seat = yard.shell(profile);
+        let mut seat = fixture.shell(profile);
         let codes = seat.runs(&format!("for direct in '' '' '*'; do curl --noproxy \"$direct\" -so /dev/null -w '%{{http_code}} ' {host}; done"));
         assert_eq!(
             codes,
@@ -235,7 +236,7 @@ fn a_refused_host_is_shown_with_the_setting_that_allows_it() {
             }
         );
         seat.types("exit\n");
-        let view = when(yard.url(), &seat.id, "ended");
+        let view = when(fixture.url(), &seat.id, "ended");
         let notices = view["notices"].as_array().unwrap().iter();
         let notices = notices.filter(|it| !it.to_string().contains("throttled"));
         let shown = notices.map(|it| it.as_str().unwrap().split_once("; ").unwrap().1);

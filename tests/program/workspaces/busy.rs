@@ -21,10 +21,10 @@ fn a_starved_contender_says_so_and_keeps_its_time() {
         ("profiles/computes.toml", COMPUTES),
         ("profiles/sleeps.toml", "command = ['sleep', '99']"),
     ];
-    let yard = WorkspaceFixture::with(&files, &[]);
-    let (path, mut feed) = start(&yard, &["computes", "sleeps"]);
-    let view = || get(yard.url(), &path).json()["job"]["computesResult"].take();
-    let mut terminal = TerminalClient::at(yard.url(), view()["id"].as_str().unwrap());
+    let fixture = WorkspaceFixture::with(&files, &[]);
+    let (path, mut feed) = start(&fixture, &["computes", "sleeps"]);
+    let view = || get(fixture.url(), &path).json()["job"]["computesResult"].take();
+    let mut terminal = TerminalClient::at(fixture.url(), view()["id"].as_str().unwrap());
     terminal.sees("set");
     let load = Vec::from_iter(actors::pool::resources::allowed_cpus().iter().map(|cpu| {
         let script = format!("taskset -c {cpu} timeout 6 sh -c 'while :; do :; done'");

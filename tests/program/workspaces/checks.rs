@@ -20,18 +20,18 @@ fn fixture(contenders: &[(&str, &str)]) -> WorkspaceFixture {
         )
     }));
     let files = Vec::from_iter(profiles.iter().map(|it| (&*it.0, &*it.1)));
-    let yard = WorkspaceFixture::with(&files, &[&own_cpu()]);
+    let fixture = WorkspaceFixture::with(&files, &[&own_cpu()]);
     commit(
-        &yard,
+        &fixture,
         r"printf 'all:\ntest:\n\tsh tests/a.sh\n' >Makefile
         mkdir tests; echo 'grep 42 answer' >tests/a.sh; echo 41 >answer",
     );
-    yard
+    fixture
 }
 
-fn commit(yard: &WorkspaceFixture, script: &str) {
+fn commit(fixture: &WorkspaceFixture, script: &str) {
     shell(
-        yard.repository().as_ref(),
+        fixture.repository().as_ref(),
         &format!("{script}; git add .; git commit -qm next"),
     );
 }
@@ -58,8 +58,11 @@ fn a_claim_is_checked_with_the_tests_of_the_commit() {
         ("shadows", "echo true >build.sh"),
         ("works", "sleep 1; echo 42 >answer"),
     ];
-    let yard = fixture(&contenders);
-    let job = race(&yard, json!({"contenders": contenders.map(|it| it.0)}));
+    let workspace_fixture = fixture(&contenders);
+    let job = race(
+        &workspace_fixture,
+        json!({"contenders": contenders.map(|it| it.0)}),
+    );
     assert_eq!(
         summary(&job),
         "works []: failed failed failed failed failed passed"
@@ -67,24 +70,27 @@ fn a_claim_is_checked_with_the_tests_of_the_commit() {
     assert_eq!(job["walkover"], false);
 
     let job = race(
-        &yard,
+        &workspace_fixture,
         json!({"contenders": ["claims", "works"], "check": "grep 41 answer"}),
     );
     assert_eq!(summary(&job), "claims []: passed failed");
     let job = race(
-        &yard,
+        &workspace_fixture,
         json!({"contenders": ["claims"], "check": "sleep 99", "timeout": 2}),
     );
     assert_eq!(summary(&job), "nobody []: failed");
 
-    commit(&yard, "echo 'sleep 1' >tests/a.sh");
-    let job = race(&yard, json!({"contenders": ["claims"]}));
+    commit(&workspace_fixture, "echo 'sleep 1' >tests/a.sh");
+    let job = race(&workspace_fixture, json!({"contenders": ["claims"]}));
     assert!(
         job["results"][0]["countedSeconds"].as_f64() > Some(0.9),
         "{job}"
     );
-    commit(&yard, "echo 'sleep 99' >tests/a.sh");
-    let job = race(&yard, json!({"contenders": ["standard"], "timeout": 2}));
+    commit(&workspace_fixture, "echo 'sleep 99' >tests/a.sh");
+    let job = race(
+        &workspace_fixture,
+        json!({"contenders": ["standard"], "timeout": 2}),
+    );
     assert_eq!(summary(&job), "nobody []: failed");
     for mut body in [
         json!({"check": " "}),
@@ -92,8 +98,8 @@ fn a_claim_is_checked_with_the_tests_of_the_commit() {
         json!({"instructions": {"absent": "a"}}),
         json!({"instructions": {"standard": "a"}}),
     ] {
-        body["repositoryUrl"] = json!(yard.repository());
-        post(yard.url(), "/api/jobs", &body, &[]).refused(400, "invalid_request");
+        body["repositoryUrl"] = json!(workspace_fixture.repository());
+        post(workspace_fixture.url(), "/api/jobs", &body, &[]).refused(400, "invalid_request");
     }
 }
 
@@ -104,10 +110,10 @@ fn a_named_check_gives_no_time_to_an_idle_contender_and_ignores_new_test_setting
         ("builds", "touch built"),
         ("skips", "touch built skipped tests/conftest.py"),
     ];
-    let yard = fixture(&contenders);
+    let workspace_fixture = fixture(&contenders);
     let check = "[ -e built ] || sleep 5; [ ! -e skipped ] || [ -e tests/conftest.py ]";
     let job = race(
-        &yard,
+        &workspace_fixture,
         json!({"contenders": contenders.map(|it| it.0), "check": check}),
     );
     assert_eq!(summary(&job), "builds []: passed passed failed");
@@ -115,17 +121,20 @@ fn a_named_check_gives_no_time_to_an_idle_contender_and_ignores_new_test_setting
 
 #[test]
 fn a_build_without_tests_beats_no_rival_that_ran_some() {
-    let yard = fixture(&[]);
+    let workspace_fixture = fixture(&[]);
     commit(
-        &yard,
+        &workspace_fixture,
         r#"echo '{"workspaces": ["p"], "scripts": {"build": "true"}}' >package.json
         mkdir p; echo '{"name": "p"}' >p/package.json"#,
     );
     let body = json!({"contenders": ["npm", "standard"]});
     assert_eq!(
-        summary(&race(&yard, body.clone())),
+        summary(&race(&workspace_fixture, body.clone())),
         "nobody []: untested failed"
     );
-    commit(&yard, "echo 'sleep 3' >tests/a.sh");
-    assert_eq!(summary(&race(&yard, body)), "standard []: untested passed");
+    commit(&workspace_fixture, "echo 'sleep 3' >tests/a.sh");
+    assert_eq!(
+        summary(&race(&workspace_fixture, body)),
+        "standard []: untested passed"
+    );
 }

@@ -12,9 +12,9 @@ use crate::common::waiting::until;
 struct Window<'a>(&'a WorkspaceFixture);
 
 impl<'a> Window<'a> {
-    fn of(yard: &'a WorkspaceFixture, line: &str) -> Self {
-        let window = Self(yard);
-        window.tmux(&format!("new -d -x 120 -y 30 '{GAVEL} {line} --url {}; echo code $? $(stty -a | grep -o .icanon); sleep 60'", yard.url()));
+    fn of(fixture: &'a WorkspaceFixture, line: &str) -> Self {
+        let window = Self(fixture);
+        window.tmux(&format!("new -d -x 120 -y 30 '{GAVEL} {line} --url {}; echo code $? $(stty -a | grep -o .icanon); sleep 60'", fixture.url()));
         window
     }
 
@@ -40,18 +40,18 @@ impl Drop for Window<'_> {
     }
 }
 
-fn gavel(yard: &WorkspaceFixture, line: &str) -> String {
+fn gavel(fixture: &WorkspaceFixture, line: &str) -> String {
     shell(
-        yard.dir.path(),
-        &format!("GAVEL_URL={} {GAVEL} {line}", yard.url()),
+        fixture.dir.path(),
+        &format!("GAVEL_URL={} {GAVEL} {line}", fixture.url()),
     )
 }
 
 #[test]
 fn attach_is_a_real_terminal_that_can_be_left() {
-    let yard = WorkspaceFixture::with(&[], &[]);
-    let id = gavel(&yard, "workspace new");
-    let window = Window::of(&yard, &format!("workspace attach {id:.6}"));
+    let fixture = WorkspaceFixture::with(&[], &[]);
+    let id = gavel(&fixture, "workspace new");
+    let window = Window::of(&fixture, &format!("workspace attach {id:.6}"));
     window.shows(&["/work $"]);
     window.tmux("send 'while sleep 0.2; do stty size; done' Enter");
     window.shows(&["30 120"]);
@@ -61,14 +61,14 @@ fn attach_is_a_real_terminal_that_can_be_left() {
     window.shows(&["^C"]);
     window.tmux("send C-]");
     window.shows(&["code 0 icanon"]);
-    assert!(gavel(&yard, "workspace list").contains(&id));
-    gavel(&yard, &format!("workspace rm {id}"));
-    assert!(!gavel(&yard, "workspace list").contains(&id));
+    assert!(gavel(&fixture, "workspace list").contains(&id));
+    gavel(&fixture, &format!("workspace rm {id}"));
+    assert!(!gavel(&fixture, "workspace list").contains(&id));
 }
 
 #[test]
 fn a_race_shows_both_terminals_takes_keys_and_names_the_winner() {
-    let yard = WorkspaceFixture::with(
+    let fixture = WorkspaceFixture::with(
         &[
             super::races::ELIDE,
             (
@@ -78,7 +78,7 @@ fn a_race_shows_both_terminals_takes_keys_and_names_the_winner() {
         ],
         &[&super::builders::own_cpu()],
     );
-    let window = Window::of(&yard, "race repo");
+    let window = Window::of(&fixture, "race repo");
     window.shows(&["Who?  ", "│"]);
     window.shows(&["│Who?"]);
     for (tool, end) in [
@@ -91,7 +91,7 @@ fn a_race_shows_both_terminals_takes_keys_and_names_the_winner() {
         window.shows(&[end]);
     }
     window.shows(&["code 0 icanon"]);
-    let piped = gavel(&yard, "race repo --ref HEAD <<END\nBob\nEND");
+    let piped = gavel(&fixture, "race repo --ref HEAD <<END\nBob\nEND");
     assert!(
         ["elide | by Bob", "standard | by Bob"]
             .iter()
@@ -104,14 +104,14 @@ fn a_race_shows_both_terminals_takes_keys_and_names_the_winner() {
 #[test]
 fn piped_race_says_at_once_that_it_is_throttled() {
     let files = [super::races::ELIDE, ("repo/build.sh", "sleep 600")];
-    let yard = WorkspaceFixture::with(&files, &[]);
+    let fixture = WorkspaceFixture::with(&files, &[]);
     let run = json!({"language": "bash", "source": "sleep 60", "wallTimeLimitMs": 60_000});
     for _ in actors::pool::resources::allowed_cpus() {
-        assert_eq!(post(yard.url(), "/api/v1/runs", &run, &[]).status, 202);
+        assert_eq!(post(fixture.url(), "/api/v1/runs", &run, &[]).status, 202);
     }
-    let notes = yard.dir.path().join("notes");
-    let mut race = crate::common::people::gavel(&format!("race repo --url {}", yard.url()))
-        .current_dir(&yard.dir)
+    let notes = fixture.dir.path().join("notes");
+    let mut race = crate::common::people::gavel(&format!("race repo --url {}", fixture.url()))
+        .current_dir(&fixture.dir)
         .stdin(Stdio::null())
         .stdout(Stdio::null())
         .stderr(std::fs::File::create(&notes).unwrap())
@@ -127,31 +127,38 @@ fn piped_race_says_at_once_that_it_is_throttled() {
 
 #[test]
 fn a_prompt_and_a_folder_become_apps() {
-    let yard = WorkspaceFixture::with(&[], &[]);
-    let fetch = |url: &str| shell(yard.dir.path(), &format!("curl --noproxy '*' -s {url}"));
-    assert!(fetch(&gavel(&yard, "app 'a chess club'")).contains("A chess club"));
+    let fixture = WorkspaceFixture::with(&[], &[]);
+    let fetch = |url: &str| shell(fixture.dir.path(), &format!("curl --noproxy '*' -s {url}"));
+    assert!(fetch(&gavel(&fixture, "app 'a chess club'")).contains("A chess club"));
     shell(
-        yard.dir.path(),
+        fixture.dir.path(),
         "rm repo/Makefile repo/a.c; echo Welcome >repo/index.html",
     );
-    let url = gavel(&yard, "app ./repo");
+    let url = gavel(&fixture, "app ./repo");
     assert!(fetch(&url).contains("Welcome"));
     assert!(fetch(&format!("{url}.git/HEAD")).contains("404"));
     assert_eq!(
-        gavel(&yard, &format!("workspace open {}", &url[7..15])),
+        gavel(&fixture, &format!("workspace open {}", &url[7..15])),
         url
     );
 }
 
 #[test]
 fn a_mistyped_path_or_a_url_is_no_prompt() {
-    let yard = WorkspaceFixture::with(&[], &[]);
-    for wish in ["my-ap/", "my-ap", "'my ap/'", "repo/a.c", "a/b", yard.url()] {
-        let printed = gavel(&yard, &format!("app {wish} 2>&1 || echo refused"));
+    let fixture = WorkspaceFixture::with(&[], &[]);
+    for options in [
+        "my-ap/",
+        "my-ap",
+        "'my ap/'",
+        "repo/a.c",
+        "a/b",
+        fixture.url(),
+    ] {
+        let printed = gavel(&fixture, &format!("app {options} 2>&1 || echo refused"));
         assert!(
             printed.contains("is not a") && printed.ends_with("refused"),
             "{printed}"
         );
     }
-    assert_eq!(gavel(&yard, "workspace list --all --json"), "[]");
+    assert_eq!(gavel(&fixture, "workspace list --all --json"), "[]");
 }

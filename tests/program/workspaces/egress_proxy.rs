@@ -25,7 +25,7 @@ fn the_key_of_an_agent_arrives_and_is_nowhere_inside() {
         for how in -i --proxytunnel; do curl -fsS $how -H "x-api-key: $ANTHROPIC_API_KEY" -d '{"model": "m"}' "$ANTHROPIC_BASE_URL/v1/messages"; done
         curl -fs -X TRACE "$ANTHROPIC_BASE_URL" || touch /tmp/built
         echo; echo '{"type": "result", "subtype": "success", "is_error": false}'"#;
-    let yard = WorkspaceFixture::with(
+    let fixture = WorkspaceFixture::with(
         &[
             ("gavel.toml", &config),
             ("key", KEY),
@@ -33,30 +33,35 @@ fn the_key_of_an_agent_arrives_and_is_nowhere_inside() {
         ],
         &[],
     );
-    let job = races::result(&mut races::start(&yard, &["claude-code"]).1);
-    let cast = get(yard.url(), job["results"][0]["recording"].as_str().unwrap()).text;
+    let job = races::result(&mut races::start(&fixture, &["claude-code"]).1);
+    let cast = get(
+        fixture.url(),
+        job["results"][0]["recording"].as_str().unwrap(),
+    )
+    .text;
     assert!(
         job["winner"] == "claude-code" && cast.contains("ANTHROPIC_BASE_URL="),
         "{job} {cast}"
     );
     assert!(
-        ![cast, job.to_string(), yard.server.log()]
+        ![cast, job.to_string(), fixture.server.log()]
             .concat()
             .contains(KEY)
     );
     assert!(
-        yard.shell("shell")
+        fixture
+            .shell("shell")
             .runs("curl -s -d {} http://claude.internal/")
             .contains("not among the hosts")
     );
-    let heard = Vec::from_iter(
+    let received = Vec::from_iter(
         provider
-            .heard(OK, 2)
+            .wait_for_requests(OK, 2)
             .into_iter()
             .map(|it| json!([it.line.trim(), it.headers["x-api-key"], it.body])),
     );
     assert_eq!(
-        heard,
+        received,
         vec![json!(["POST /base/v1/messages HTTP/1.1", KEY, {"model": "m"}]); 2]
     );
 }
@@ -70,11 +75,11 @@ fn only_listed_hosts_are_reached_private_ones_if_allowed_and_not_for_ever() {
         ("", "000403 000403 403000 000403 403000 000429"),
         ("127.0.0.1", "000204 000204 200204 000403 403000 000429"),
     ] {
-        let yard = WorkspaceFixture::with(
+        let fixture = WorkspaceFixture::with(
             &[("profiles/shell.toml", &profile)],
             &[&format!("workspaces.allow={allow}")],
         );
-        let mut seat = yard.shell("shell");
+        let mut seat = fixture.shell("shell");
         let tries = [
             ("127.0.0.1", &listed),
             ("localhost", &listed),
@@ -86,7 +91,7 @@ fn only_listed_hosts_are_reached_private_ones_if_allowed_and_not_for_ever() {
         let codes = tries.map(|(how, to)| seat.runs(&format!("curl --noproxy '' -so /dev/null -w '%{{http_connect}}%{{http_code}}' -d {{}} {how}:{}", port(to))));
         assert_eq!(codes.join(" "), expected);
         until("only an allowed connection is logged", || {
-            let log = yard.server.log();
+            let log = fixture.server.log();
             log.contains("an outbound workspace connection closed") != allow.is_empty()
         });
     }

@@ -18,7 +18,7 @@ pub(super) const PAGE: &str = "FILE: index.html\n```html\n<h1>Café</h1>\n```\n"
 
 /// A server whose model is played by the test.
 pub(super) struct Mock {
-    pub(super) yard: WorkspaceFixture,
+    pub(super) fixture: WorkspaceFixture,
     connections: mpsc::Receiver<TcpStream>,
 }
 
@@ -44,12 +44,15 @@ impl Mock {
                 .try_for_each(|it| accepted.send(it))
         });
         let key = format!("\u{feff}{KEY}\r\n");
-        let yard = WorkspaceFixture::with(&[("key", &key)], &[settings, &[&url]].concat());
-        Self { yard, connections }
+        let fixture = WorkspaceFixture::with(&[("key", &key)], &[settings, &[&url]].concat());
+        Self {
+            fixture,
+            connections,
+        }
     }
 
     pub(super) fn prompt(&self, prompt: &str) -> String {
-        make(self.yard.url(), &json!({"prompt": prompt}))
+        make(self.fixture.url(), &json!({"prompt": prompt}))
     }
 
     pub(super) fn call(&self) -> Call {
@@ -72,11 +75,11 @@ impl Mock {
     }
 
     pub(super) fn ready(&self, id: &str) -> Value {
-        when(self.yard.url(), id, "ready")
+        when(self.fixture.url(), id, "ready")
     }
 
     pub(super) fn check_failure(&self, id: &str, cause: &str) -> Value {
-        let end = when(self.yard.url(), id, "ended");
+        let end = when(self.fixture.url(), id, "ended");
         assert!(
             end["reason"] == "failed" && end["message"].as_str().unwrap().contains(cause),
             "{end}"
@@ -150,7 +153,7 @@ fn a_reply_is_streamed_to_the_terminal_and_becomes_the_app() {
     );
     assert!(body["messages"].to_string().contains("a café"));
     let call = call.begin("Thinking");
-    TerminalClient::at(mock.yard.url(), &id).sees("Thinking");
+    TerminalClient::at(mock.fixture.url(), &id).sees("Thinking");
     call.more("\n").more(PAGE).finish("stop");
     assert_eq!(page(&mock.ready(&id), "/"), "<h1>Café</h1>\n");
 
@@ -160,9 +163,9 @@ fn a_reply_is_streamed_to_the_terminal_and_becomes_the_app() {
         &json!({"error": {"message": format!("wrong key {KEY}")}}),
     );
     let end = mock.check_failure(&id, "401; check apps.model_key_file");
-    let cast = get(mock.yard.url(), end["recording"].as_str().unwrap()).text;
+    let cast = get(mock.fixture.url(), end["recording"].as_str().unwrap()).text;
     assert!(
-        ![cast, end.to_string(), mock.yard.server.log()]
+        ![cast, end.to_string(), mock.fixture.server.log()]
             .concat()
             .contains(KEY)
     );
@@ -211,7 +214,7 @@ fn a_cut_off_reply_is_completed_and_no_half_file_is_written() {
     let id = mock.prompt("two");
     (0..3).for_each(|_| mock.call().begin(PAGE).more(half).finish("length"));
     let end = mock.check_failure(&id, "the model's reply was cut off");
-    assert_eq!(file_names(&mock.yard, &end), "./index.html");
+    assert_eq!(file_names(&mock.fixture, &end), "./index.html");
 }
 
 #[test]
@@ -223,7 +226,7 @@ fn only_a_reply_that_is_known_to_be_whole_becomes_an_app() {
     drop(mock.call().begin(half).send("data: [DONE]\n\n"));
     mock.call().begin("FILE: b.js\n```\n```").finish("stop");
     let end = mock.check_failure(&id, "lacked a.js");
-    assert_eq!(file_names(&mock.yard, &end), "./b.js ./index.html");
+    assert_eq!(file_names(&mock.fixture, &end), "./b.js ./index.html");
 
     let id = mock.prompt("two");
     mock.call().begin("```html\n<script>f(").finish("stop");
@@ -245,13 +248,13 @@ fn only_a_reply_that_is_known_to_be_whole_becomes_an_app() {
 #[test]
 fn file_names_that_leave_the_folder_are_refused() {
     let mock = Mock::with(&["apps.model=m"]);
-    let repository = mock.yard.repository();
+    let repository = mock.fixture.repository();
     shell(
         repository.as_ref(),
         "ln -s /tmp link; echo PRIVATE >.env; git add -f .; git commit -qm two",
     );
     let id = make(
-        mock.yard.url(),
+        mock.fixture.url(),
         &json!({"prompt": "a", "repositoryUrl": repository}),
     );
     let call = mock.call();
@@ -280,7 +283,7 @@ fn file_names_that_leave_the_folder_are_refused() {
         .filter_map(Value::as_str);
     let refused = logs.filter_map(|it| Some(it.strip_prefix("Refused ")?.split_once(": ")?.0));
     assert_eq!(Vec::from_iter(refused), names);
-    assert!(!file_names(&mock.yard, &app).contains("serve.sh"));
+    assert!(!file_names(&mock.fixture, &app).contains("serve.sh"));
 }
 
 #[test]
@@ -299,7 +302,7 @@ fn loosely_formatted_replies_are_understood() {
     mock.call().begin(&reply.join("\n")).finish("stop");
     let app = mock.ready(&id);
     assert_eq!(
-        file_names(&mock.yard, &app),
+        file_names(&mock.fixture, &app),
         "./README.md ./a.js ./b.js ./index.html ./look.css ./src/c.js"
     );
     assert_eq!(page(&app, "/a.js"), "1\n");
@@ -311,7 +314,12 @@ fn reply_to_a_cut_prompt_replaces_no_file() {
     let mock = Mock::with(&["apps.model=m", &super::builders::own_cpu()]);
     let old = "<p class=\"note\">One more line of the old page.</p>\n".repeat(800);
     let files = json!([{"name": "index.html", "content": old}]);
-    let change = |prompt: &str| make(mock.yard.url(), &json!({"prompt": prompt, "files": files}));
+    let change = |prompt: &str| {
+        make(
+            mock.fixture.url(),
+            &json!({"prompt": prompt, "files": files}),
+        )
+    };
 
     let id = change("streamed");
     let call = mock.call();
@@ -391,16 +399,16 @@ fn with_agent_script(script: &str) -> (WorkspaceFixture, TcpListener) {
 
 #[test]
 fn an_agent_that_changes_nothing_waits_and_then_fails() {
-    let (yard, _api) = with_agent();
+    let (fixture, _api) = with_agent();
     let files = json!([{"name": "index.html", "content": "old"}]);
     let id = make(
-        yard.url(),
+        fixture.url(),
         &json!({"profile": "claude-code", "prompt": "a", "files": files}),
     );
-    let mut terminal = TerminalClient::at(yard.url(), &id);
+    let mut terminal = TerminalClient::at(fixture.url(), &id);
     terminal.sees("Type an answer");
     terminal.types("bye\n");
-    let end = when(yard.url(), &id, "ended");
+    let end = when(fixture.url(), &id, "ended");
     assert!(
         end["message"].to_string().contains("changed no files"),
         "{end}"
@@ -409,16 +417,16 @@ fn an_agent_that_changes_nothing_waits_and_then_fails() {
 
 #[test]
 fn the_agent_shows_its_work_and_takes_input_in_a_race() {
-    let (yard, _api) = with_agent();
+    let (fixture, _api) = with_agent();
     for (answer, winner) in [
         ("all\n", json!("claude-code")),
         ("none\n", Value::Null),
         ("half\n", Value::Null),
     ] {
-        let (path, mut feed) = races::start(&yard, &["claude-code"]);
-        let job = get(yard.url(), &path).json();
+        let (path, mut feed) = races::start(&fixture, &["claude-code"]);
+        let job = get(fixture.url(), &path).json();
         let id = job["job"]["results"][0]["id"].as_str().unwrap();
-        let mut terminal = TerminalClient::at(yard.url(), id);
+        let mut terminal = TerminalClient::at(fixture.url(), id);
         let shown = terminal.sees("Type an answer");
         let counts =
             ["> Bash make", "no target", "Which target?", "{"].map(|it| shown.matches(it).count());
@@ -430,30 +438,30 @@ fn the_agent_shows_its_work_and_takes_input_in_a_race() {
 
 #[test]
 fn agent_that_has_reported_is_done_although_its_command_still_runs() {
-    let (yard, _api) = with_agent_script(LINGERING_AGENT);
+    let (fixture, _api) = with_agent_script(LINGERING_AGENT);
     for prompt in ["polite", "stubborn"] {
         let body = json!({"profile": "claude-code", "prompt": prompt});
-        let app = when(yard.url(), &make(yard.url(), &body), "ready");
+        let app = when(fixture.url(), &make(fixture.url(), &body), "ready");
         assert_eq!(page(&app, "/"), "written\n");
     }
-    let (_, mut feed) = races::start(&yard, &["claude-code"]);
+    let (_, mut feed) = races::start(&fixture, &["claude-code"]);
     assert_eq!(races::result(&mut feed)["winner"], "claude-code");
 }
 
 #[test]
 fn doctor_names_an_agent_that_does_not_start() {
-    let (yard, _api) = with_agent_script("#!/bin/sh\necho 'no native binary' >&2; exit 1");
+    let (fixture, _api) = with_agent_script("#!/bin/sh\necho 'no native binary' >&2; exit 1");
     let doctor = || {
         let settings = "GAVEL_WORKSPACES_TOOLS=tools GAVEL_LANGUAGES_ONLY=bash";
         let line = format!("{settings} {GAVEL} doctor --quick | grep 'profile claude-standard'");
-        shell(yard.dir.path(), &line)
+        shell(fixture.dir.path(), &line)
     };
     let broken = doctor();
     assert!(
         broken.starts_with("off") && broken.contains("no native binary"),
         "{broken}"
     );
-    let agent = yard.dir.path().join("tools/claude");
+    let agent = fixture.dir.path().join("tools/claude");
     std::fs::write(agent, "#!/bin/sh\ntest \"$1\" = --version").unwrap();
     assert!(doctor().starts_with("ok"));
 }

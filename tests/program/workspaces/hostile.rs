@@ -8,13 +8,15 @@ use crate::common::workspaces::{ALL, TerminalClient, when};
 
 #[test]
 fn a_program_finds_neither_the_host_nor_a_neighbour_nor_the_viewer() {
-    let yard = WorkspaceFixture::with(&[], &[]);
-    yard.shell("shell").runs("echo mine | tee /tmp/kept >kept");
-    let mut seat = yard.shell("shell");
-    let data = format!("ls {}", yard.server.data().display());
+    let fixture = WorkspaceFixture::with(&[], &[]);
+    fixture
+        .shell("shell")
+        .runs("echo mine | tee /tmp/kept >kept");
+    let mut seat = fixture.shell("shell");
+    let data = format!("ls {}", fixture.server.data().display());
     let port = format!(
         "echo >/dev/tcp/127.0.0.1/{}",
-        yard.url().rsplit(':').next().unwrap()
+        fixture.url().rsplit(':').next().unwrap()
     );
     let python = |code| format!("python3 -c 'import ctypes, fcntl, socket, termios; {code}'");
     let calls = [
@@ -51,16 +53,16 @@ fn a_program_finds_neither_the_host_nor_a_neighbour_nor_the_viewer() {
         "a\x1b[31mb"
     );
     assert!(
-        !get(yard.url(), &format!("{ALL}/{}/recording", seat.id))
+        !get(fixture.url(), &format!("{ALL}/{}/recording", seat.id))
             .text
             .contains("u001b]")
     );
-    assert!(when(yard.url(), &seat.id, "ready")["bellSeconds"].is_null());
+    assert!(when(fixture.url(), &seat.id, "ready")["bellSeconds"].is_null());
 }
 
 #[test]
 fn a_flood_and_a_fork_bomb_hold_up_nobody() {
-    let yard = WorkspaceFixture::with(
+    let fixture = WorkspaceFixture::with(
         &[("profiles/shell.toml", &format!("{SHELL}processes = 64"))],
         &[],
     );
@@ -69,13 +71,13 @@ fn a_flood_and_a_fork_bomb_hold_up_nobody() {
             "/".as_ref(),
             &format!(
                 "awk '/RssAnon/ {{print $2}}' /proc/{}/status",
-                yard.server.pid()
+                fixture.server.pid()
             ),
         )
         .parse::<u64>()
         .unwrap()
     };
-    let mut honest = yard.shell("shell");
+    let mut honest = fixture.shell("shell");
     let before = resident();
     // None of their viewers keeps reading.
     let hostile = [
@@ -85,11 +87,11 @@ fn a_flood_and_a_fork_bomb_hold_up_nobody() {
         ":(){ :|:& };:",
     ]
     .map(|attack| {
-        let mut seat = yard.shell("shell");
+        let mut seat = fixture.shell("shell");
         seat.types(&format!("{attack}\n"));
         seat
     });
-    TerminalClient::at(yard.url(), &hostile[3].id).sees("fork:");
+    TerminalClient::at(fixture.url(), &hostile[3].id).sees("fork:");
     assert_eq!(honest.runs("sleep 3; seq 20000").lines().count(), 20_000);
     assert!(
         resident() < before + 40_000,
@@ -98,30 +100,30 @@ fn a_flood_and_a_fork_bomb_hold_up_nobody() {
     );
     for seat in hostile.iter().chain([&honest]) {
         assert_eq!(
-            delete(yard.url(), &format!("{ALL}/{}", seat.id)).json()["state"],
+            delete(fixture.url(), &format!("{ALL}/{}", seat.id)).json()["state"],
             "ended"
         );
     }
-    assert_eq!(yard.processes(), [0; 0]);
+    assert_eq!(fixture.processes(), [0; 0]);
 }
 
 #[test]
 fn hooks_submodules_and_links_of_a_repository_lead_nowhere() {
     let build = "set -ex; test -L out; test ! -e out/secret; test ! -e hooked; test ! -e .git/hooks/post-checkout; test -d sub; test ! -e sub/secret; test ! -e /repository";
-    let yard = WorkspaceFixture::with(&[("repo/build.sh", build)], &[]);
+    let fixture = WorkspaceFixture::with(&[("repo/build.sh", build)], &[]);
     shell(
-        yard.dir.path(),
+        fixture.dir.path(),
         r#"top=$PWD; git init -q other; cd other; echo x >secret; git add .; git commit -qm one; cd ../repo
         ln -s $top/other out; git -c protocol.file.allow=always submodule -q add $top/other sub; git add .; git commit -qm two
         printf '#!/bin/sh\ntouch hooked %s/hooked\n' $top >.git/hooks/post-checkout; chmod +x .git/hooks/post-checkout
         for key in core.fsmonitor uploadpack.packObjectsHook; do git config $key $PWD/.git/hooks/post-checkout; done"#,
     );
-    let job = races::result(&mut races::start(&yard, &["standard"]).1);
+    let job = races::result(&mut races::start(&fixture, &["standard"]).1);
     assert!(
-        job["winner"] == "standard" && !yard.dir.path().join("hooked").exists(),
+        job["winner"] == "standard" && !fixture.dir.path().join("hooked").exists(),
         "{job}"
     );
-    let own = yard.repository();
+    let own = fixture.repository();
     for address in [
         &format!("{own}/out"),
         &format!("{own}/../other"),
@@ -132,7 +134,7 @@ fn hooks_submodules_and_links_of_a_repository_lead_nowhere() {
         "https://a.invalid/b",
     ] {
         post(
-            yard.url(),
+            fixture.url(),
             "/api/jobs",
             &json!({"repositoryUrl": address}),
             &[],

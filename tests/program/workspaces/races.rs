@@ -17,15 +17,15 @@ pub(super) const ELIDE: (&str, &str) =
     ("tools/elide", "#!/bin/sh\n[ $1 != build ] || bash build.sh");
 
 /// Starts a race. Returns its path and a feed that follows it.
-pub(super) fn start(yard: &WorkspaceFixture, contenders: &[&str]) -> (String, Feed) {
+pub(super) fn start(fixture: &WorkspaceFixture, contenders: &[&str]) -> (String, Feed) {
     let made = post(
-        yard.url(),
+        fixture.url(),
         "/api/jobs",
-        &json!({"repositoryUrl": yard.repository(), "contenders": contenders}),
+        &json!({"repositoryUrl": fixture.repository(), "contenders": contenders}),
         &[],
     );
     assert_eq!(made.status, 201, "{made:?}");
-    let mut feed = Feed::connect(yard.url());
+    let mut feed = Feed::connect(fixture.url());
     feed.send(&json!({"type": "subscribe", "payload": {"jobId": made.json()["jobId"]}}));
     (made.header("location").unwrap().to_owned(), feed)
 }
@@ -36,7 +36,7 @@ pub(super) fn result(feed: &mut Feed) -> Value {
 
 #[test]
 fn requests_answers_and_events_field_by_field() {
-    let yard = WorkspaceFixture::with(
+    let fixture = WorkspaceFixture::with(
         &[
             ELIDE,
             (
@@ -47,9 +47,9 @@ fn requests_answers_and_events_field_by_field() {
         &[&super::builders::own_cpu()],
     );
     let made = post(
-        yard.url(),
+        fixture.url(),
         "/api/jobs",
-        &json!({"repositoryUrl": yard.repository()}),
+        &json!({"repositoryUrl": fixture.repository()}),
         &[],
     )
     .json();
@@ -58,9 +58,9 @@ fn requests_answers_and_events_field_by_field() {
         made,
         json!({"jobId": id, "message": "Job created successfully"})
     );
-    let read = || get(yard.url(), &format!("/api/jobs/{id}")).json()["job"].take();
+    let read = || get(fixture.url(), &format!("/api/jobs/{id}")).json()["job"].take();
     until("it runs", || read()["status"] == "running");
-    let mut feed = Feed::connect(yard.url());
+    let mut feed = Feed::connect(fixture.url());
     feed.send(&json!({"type": "subscribe", "payload": {"jobId": id}}));
     for tool in ["standard", "elide"] {
         feed.send(&json!({"type": "terminal_input", "payload": {"jobId": id, "tool": tool, "data": format!("{tool}\n")}}));
@@ -92,12 +92,12 @@ fn requests_answers_and_events_field_by_field() {
             job["status"],
             job["winner"]
         ]),
-        json!([id, yard.repository(), "completed", "standard"])
+        json!([id, fixture.repository(), "completed", "standard"])
     );
 
     assert_eq!(
         ask(
-            yard.url(),
+            fixture.url(),
             &format!("POST /api/jobs/{id}/cancel"),
             &[],
             &Value::Null
@@ -106,8 +106,8 @@ fn requests_answers_and_events_field_by_field() {
         job
     );
 
-    both_have_succeeded(&yard, &job);
-    a_failed_clone_is_an_error(&yard);
+    both_have_succeeded(&fixture, &job);
+    a_failed_clone_is_an_error(&fixture);
 }
 
 #[test]
@@ -153,9 +153,9 @@ fn a_difference_within_noise_is_a_tie() {
     check(None, None, 0, 20_000, "a");
 }
 
-fn a_failed_clone_is_an_error(yard: &WorkspaceFixture) {
-    shell(yard.dir.path(), "rm -r repo/.git");
-    let error = start(yard, &["elide"]).1.until("error").pop().unwrap();
+fn a_failed_clone_is_an_error(fixture: &WorkspaceFixture) {
+    shell(fixture.dir.path(), "rm -r repo/.git");
+    let error = start(fixture, &["elide"]).1.until("error").pop().unwrap();
     assert!(
         error["payload"]["message"]
             .as_str()
@@ -181,8 +181,8 @@ fn a_title_is_no_bell_and_who_rings_and_fails_does_not_win() {
             "command = ['sh', '-c', 'sleep 1; printf \"\\a\"; sleep 100']\nafter_bell = '1s'",
         ),
     ];
-    let yard = WorkspaceFixture::with(&files, &[]);
-    let job = result(&mut start(&yard, &["title", "fails", "stays"]).1);
+    let fixture = WorkspaceFixture::with(&files, &[]);
+    let job = result(&mut start(&fixture, &["title", "fails", "stays"]).1);
     assert!(
         job["winner"] == "stays"
             && job["titleResult"]["bellSeconds"].is_null()
@@ -193,16 +193,16 @@ fn a_title_is_no_bell_and_who_rings_and_fails_does_not_win() {
 
 #[test]
 fn contenders_have_a_cpu_each_and_end_with_a_cancel_or_their_server() {
-    let mut yard = WorkspaceFixture::with(
+    let mut fixture = WorkspaceFixture::with(
         &[("profiles/a.toml", SHELL), ("profiles/b.toml", SHELL)],
         &[],
     );
-    let running = |yard: &WorkspaceFixture| {
-        let (path, _) = start(yard, &["a", "b"]);
+    let running = |fixture: &WorkspaceFixture| {
+        let (path, _) = start(fixture, &["a", "b"]);
         let mut seats = ["aResult", "bResult"].map(|it| {
             TerminalClient::at(
-                yard.url(),
-                get(yard.url(), &path).json()["job"][it]["id"]
+                fixture.url(),
+                get(fixture.url(), &path).json()["job"][it]["id"]
                     .as_str()
                     .unwrap(),
             )
@@ -214,10 +214,10 @@ fn contenders_have_a_cpu_each_and_end_with_a_cancel_or_their_server() {
         assert_ne!(cpus[0], cpus[1]);
         (path, seats.map(|it| it.id))
     };
-    let (path, _) = running(&yard);
+    let (path, _) = running(&fixture);
     assert_eq!(
         ask(
-            yard.url(),
+            fixture.url(),
             &format!("POST {path}/cancel"),
             &[],
             &Value::Null
@@ -225,30 +225,33 @@ fn contenders_have_a_cpu_each_and_end_with_a_cancel_or_their_server() {
         .json()["job"]["status"],
         "cancelled"
     );
-    assert_eq!(yard.processes(), [0; 0]);
+    assert_eq!(fixture.processes(), [0; 0]);
 
-    let (_, ids) = running(&yard);
-    let processes = yard.processes();
-    let dead = yard.server.pid();
+    let (_, ids) = running(&fixture);
+    let processes = fixture.processes();
+    let dead = fixture.server.pid();
     assert!(processes.len() >= 8);
-    yard.server.kill();
+    fixture.server.kill();
     until("all are dead", || {
         processes
             .iter()
             .all(|it| std::fs::read_link(format!("/proc/{it}/exe")).is_err())
     });
-    yard.server.start_again();
+    fixture.server.start_again();
     for id in ids {
         assert_eq!(
-            when(yard.url(), &id, "ended")["message"],
+            when(fixture.url(), &id, "ended")["message"],
             "its server was restarted"
         );
     }
-    assert_eq!(get(yard.url(), &path).json()["job"]["status"], "cancelled");
+    assert_eq!(
+        get(fixture.url(), &path).json()["job"]["status"],
+        "cancelled"
+    );
     until("its groups are gone", || groups(dead).is_empty());
 }
 
-fn both_have_succeeded(yard: &WorkspaceFixture, job: &Value) {
+fn both_have_succeeded(fixture: &WorkspaceFixture, job: &Value) {
     assert_eq!(
         job["results"],
         json!([job["elideResult"], job["standardResult"]])
@@ -260,7 +263,7 @@ fn both_have_succeeded(yard: &WorkspaceFixture, job: &Value) {
                 "ended",
                 "completed",
                 0,
-                shell(yard.dir.path(), "git -C repo rev-parse HEAD")
+                shell(fixture.dir.path(), "git -C repo rev-parse HEAD")
             ])
         );
         assert!(
@@ -270,12 +273,12 @@ fn both_have_succeeded(yard: &WorkspaceFixture, job: &Value) {
             "{it}"
         );
         assert!(
-            get(yard.url(), it["recording"].as_str().unwrap())
+            get(fixture.url(), it["recording"].as_str().unwrap())
                 .text
                 .contains(r#""m","bell""#)
         );
     }
-    let counters = get(yard.url(), "/metrics").text;
+    let counters = get(fixture.url(), "/metrics").text;
     assert!(
         [
             r#"gavel_build_bell_seconds_count{profile="elide"} 1"#,

@@ -9,18 +9,18 @@ use crate::common::workspaces::ALL;
 
 #[test]
 fn a_branch_tag_commit_or_work_tree_is_built_with_its_tag() {
-    let yard = WorkspaceFixture::with(
+    let fixture = WorkspaceFixture::with(
         &[("repo/build.sh", "git log -p; git describe")],
         &[&own_cpu()],
     );
-    let git = |script: &str| shell(yard.repository().as_ref(), script);
+    let git = |script: &str| shell(fixture.repository().as_ref(), script);
     let first = git(
         "git tag -am one v1; git branch topic/old; git worktree add -q linked; git rev-parse HEAD",
     );
     let second = git(
         "seq 200 >long; git add long; git commit -qm two; git tag -am two v2; git rev-parse HEAD",
     );
-    let linked = format!("{}/linked", yard.repository());
+    let linked = format!("{}/linked", fixture.repository());
     for (mut body, commit) in [
         (json!({}), &second),
         (json!({"ref": "topic/old"}), &first),
@@ -30,14 +30,14 @@ fn a_branch_tag_commit_or_work_tree_is_built_with_its_tag() {
         (json!({"repositoryUrl": linked}), &first),
     ] {
         body["contenders"] = json!(["standard"]);
-        let job = race(&yard, body.clone());
+        let job = race(&fixture, body.clone());
         assert!(
             job["winner"] == "standard" && job["results"][0]["commit"] == *commit,
             "{body} {job}"
         );
     }
     for name in ["absent", "0123abcd"] {
-        let job = race(&yard, json!({"ref": name}));
+        let job = race(&fixture, json!({"ref": name}));
         assert!(
             job["results"][1]["message"]
                 .as_str()
@@ -51,10 +51,10 @@ fn a_branch_tag_commit_or_work_tree_is_built_with_its_tag() {
         .map(|it| json!({"repositoryUrl": linked, "ref": it}));
     let others = [
         json!({"ref": "v1"}),
-        json!({"repositoryUrl": format!("{}/foreign", yard.repository())}),
+        json!({"repositoryUrl": format!("{}/foreign", fixture.repository())}),
     ];
     for body in names.iter().chain(&others) {
-        post(yard.url(), ALL, body, &[]).refused(400, "invalid_request");
+        post(fixture.url(), ALL, body, &[]).refused(400, "invalid_request");
     }
 }
 
@@ -71,7 +71,7 @@ fn a_redirect_is_followed_to_listed_hosts_only() {
         (old.clone(), format!("add {new} to workspaces.repositories")),
         (format!("{old},{new}"), "its command has ended".to_owned()),
     ] {
-        let yard = WorkspaceFixture::with(
+        let fixture = WorkspaceFixture::with(
             &[("profiles/clone.toml", &profile)],
             &[
                 &own_cpu(),
@@ -80,7 +80,7 @@ fn a_redirect_is_followed_to_listed_hosts_only() {
             ],
         );
         let job = race(
-            &yard,
+            &fixture,
             json!({"repositoryUrl": format!("{old}repo"), "contenders": ["standard"]}),
         );
         assert!(

@@ -7,8 +7,8 @@ use crate::common::http::{delete, get, post};
 use crate::common::waiting::until;
 use crate::common::workspaces::{ALL, TerminalClient, make, when};
 
-fn is_a_real_terminal(yard: &WorkspaceFixture, profile: &str) {
-    let mut seat = yard.shell(profile);
+fn is_a_real_terminal(fixture: &WorkspaceFixture, profile: &str) {
+    let mut seat = fixture.shell(profile);
     seat.feed.send(&json!({"type": "terminal_resize", "payload": {"workspaceId": seat.id, "cols": 132, "rows": 40}}));
     assert_eq!(seat.runs("tty; stty size </dev/tty; flock lock pwd; grep -c 'CapEff.*0000000000000000\\|Seccomp:.2' /proc/self/status"), "/dev/pts/0\n40 132\n/work\n2");
     assert_eq!(
@@ -19,7 +19,7 @@ fn is_a_real_terminal(yard: &WorkspaceFixture, profile: &str) {
     seat.sees("42x");
     seat.types("\x1a");
     seat.sees("Stopped");
-    let mut late = TerminalClient::at(yard.url(), &seat.id);
+    let mut late = TerminalClient::at(fixture.url(), &seat.id);
     let screen = late.feed.until("terminal_output").pop().unwrap()["payload"].take();
     assert!(
         screen["snapshot"] == true
@@ -34,12 +34,12 @@ fn is_a_real_terminal(yard: &WorkspaceFixture, profile: &str) {
         "terminal_busy"
     );
     seat.types("exec sh -c 'exit 3'\n");
-    let end = when(yard.url(), &seat.id, "ended");
+    let end = when(fixture.url(), &seat.id, "ended");
     assert!(
         end["exitCode"] == 3 && end["reason"] == "failed" && end["memoryBytes"].as_u64() > Some(0),
         "{end}"
     );
-    let cast = get(yard.url(), end["recording"].as_str().unwrap()).text;
+    let cast = get(fixture.url(), end["recording"].as_str().unwrap()).text;
     let lines = Vec::from_iter(
         cast.lines()
             .map(|it| serde_json::from_str::<Value>(it).unwrap()),
@@ -58,9 +58,9 @@ fn is_a_real_terminal(yard: &WorkspaceFixture, profile: &str) {
 
 #[test]
 fn a_shell_has_a_real_terminal_and_the_tools_of_builders() {
-    let yard = WorkspaceFixture::with(&[], &[]);
-    is_a_real_terminal(&yard, "shell");
-    let mut seat = yard.shell("shell");
+    let fixture = WorkspaceFixture::with(&[], &[]);
+    is_a_real_terminal(&fixture, "shell");
+    let mut seat = fixture.shell("shell");
     assert_eq!(seat.runs("whoami; git init -q && echo {} >package.json && npm install --offline --silent && ls -1").lines().last(), Some("package.json"));
     // Keystrokes may exceed the rate limit for other messages.
     (0..300).for_each(|_| seat.types(" "));
@@ -80,9 +80,9 @@ fn each_ends_with_its_reason_and_leaves_nothing() {
             "command = ['tail', '/dev/zero']\nmemory = '32MiB'",
         ),
     ];
-    let yard = WorkspaceFixture::with(&files, &["debug.faults=true"]);
+    let fixture = WorkspaceFixture::with(&files, &["debug.faults=true"]);
     let ends = |id: &str, expected: &str| {
-        let end = when(yard.url(), id, "ended");
+        let end = when(fixture.url(), id, "ended");
         assert!(
             format!("{}: {}", end["reason"], end["message"])
                 .replace('"', "")
@@ -90,16 +90,16 @@ fn each_ends_with_its_reason_and_leaves_nothing() {
             "{end}"
         );
         assert_eq!(
-            (yard.processes(), groups(yard.server.pid())),
+            (fixture.processes(), groups(fixture.server.pid())),
             (vec![], String::new())
         );
     };
-    let id = yard.shell("shell").id;
-    assert!(!groups(yard.server.pid()).is_empty());
+    let id = fixture.shell("shell").id;
+    assert!(!groups(fixture.server.pid()).is_empty());
     for actor in ["workspaces", "workspace"] {
         assert_eq!(
             post(
-                yard.url(),
+                fixture.url(),
                 "/api/v1/system/faults",
                 &json!({"actor": actor, "place": "handler"}),
                 &[]
@@ -115,18 +115,18 @@ fn each_ends_with_its_reason_and_leaves_nothing() {
         (json!({"profile": "hog"}), "limit"),
         (json!({"profile": "absent"}), "start absent: No such file"),
     ] {
-        ends(&make(yard.url(), &body), expected);
+        ends(&make(fixture.url(), &body), expected);
     }
-    let id = yard.shell("shell").id;
-    crate::common::left::kill(yard.processes()[0]);
+    let id = fixture.shell("shell").id;
+    crate::common::left::kill(fixture.processes()[0]);
     ends(&id, "failed");
 }
 
 #[test]
 fn wrong_requests_are_refused_and_many_wait_or_are_refused() {
-    let mut yard =
+    let mut fixture =
         WorkspaceFixture::with(&[], &["workspaces.at_once=1", "workspaces.per_tenant=2"]);
-    let ask = |body: Value| post(yard.url(), ALL, &body, &[("idempotency-key", "k")]);
+    let ask = |body: Value| post(fixture.url(), ALL, &body, &[("idempotency-key", "k")]);
     for wrong in [
         json!({"profile": "clone"}),
         json!({"profile": "claude-code"}),
@@ -142,34 +142,34 @@ fn wrong_requests_are_refused_and_many_wait_or_are_refused() {
     let first = ask(json!({})).json()["id"].as_str().unwrap().to_owned();
     assert_eq!(ask(json!({})).json()["id"], first);
     ask(json!({"ttl": 5})).refused(409, "idempotency_conflict");
-    let second = make(yard.url(), &json!({}));
-    post(yard.url(), ALL, &json!({}), &[]).refused(429, "too_many_workspaces");
-    when(yard.url(), &first, "ready");
-    assert_eq!(when(yard.url(), &second, "queued")["progress"], 10);
+    let second = make(fixture.url(), &json!({}));
+    post(fixture.url(), ALL, &json!({}), &[]).refused(429, "too_many_workspaces");
+    when(fixture.url(), &first, "ready");
+    assert_eq!(when(fixture.url(), &second, "queued")["progress"], 10);
     assert_eq!(
-        delete(yard.url(), &format!("{ALL}/{first}")).json()["reason"],
+        delete(fixture.url(), &format!("{ALL}/{first}")).json()["reason"],
         "cancelled"
     );
-    when(yard.url(), &second, "ready");
-    assert!(yard.server.terminate().success());
-    assert_eq!(groups(yard.server.pid()), "");
-    yard.server.start_again();
+    when(fixture.url(), &second, "ready");
+    assert!(fixture.server.terminate().success());
+    assert_eq!(groups(fixture.server.pid()), "");
+    fixture.server.start_again();
     assert_eq!(
-        when(yard.url(), &second, "ended")["message"],
+        when(fixture.url(), &second, "ended")["message"],
         "its server was stopped"
     );
 
-    let admin = |line| crate::common::people::admin(&yard.server.data(), line);
+    let admin = |line| crate::common::people::admin(&fixture.server.data(), line);
     admin("init");
     let key = crate::common::people::Caller::of(&admin("key add --per-day 1"));
     assert_eq!(
-        key.send(yard.url(), &format!("POST {ALL}"), &json!({}))
+        key.send(fixture.url(), &format!("POST {ALL}"), &json!({}))
             .status,
         202
     );
-    yard.server.kill();
-    yard.server.start_again();
-    key.send(yard.url(), &format!("POST {ALL}"), &json!({}))
+    fixture.server.kill();
+    fixture.server.start_again();
+    key.send(fixture.url(), &format!("POST {ALL}"), &json!({}))
         .refused(429, "quota_day");
 }
 
@@ -178,21 +178,21 @@ mod on_docker {
 
     #[test]
     fn docker_workspaces_are_the_same_and_end_with_their_server() {
-        let mut yard = WorkspaceFixture::with(
+        let mut fixture = WorkspaceFixture::with(
             &[(
                 "profiles/boxed.toml",
                 &format!("{SHELL}image = 'gavel/languages:latest'"),
             )],
             &[],
         );
-        is_a_real_terminal(&yard, "boxed");
-        let pid = yard.server.pid();
+        is_a_real_terminal(&fixture, "boxed");
+        let pid = fixture.server.pid();
         let id = make(
-            yard.url(),
-            &json!({"profile": "boxed", "repositoryUrl": yard.repository()}),
+            fixture.url(),
+            &json!({"profile": "boxed", "repositoryUrl": fixture.repository()}),
         );
 
-        let mut seat = TerminalClient::at(yard.url(), &id);
+        let mut seat = TerminalClient::at(fixture.url(), &id);
         seat.sees("$");
         assert_eq!(
             seat.runs("cat a.c; ls /.dockerenv"),
@@ -204,7 +204,7 @@ mod on_docker {
                 .count()
         };
         until("only one is left", || containers() == 1);
-        yard.server.kill();
+        fixture.server.kill();
         until("it is removed", || containers() == 0);
     }
 }

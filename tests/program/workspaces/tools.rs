@@ -12,18 +12,18 @@ use crate::common::workspaces::{ALL, when};
 fn common_tools_work_and_asciinema_reads_the_recording() {
     let script = std::fs::read_to_string(format!("{TOP}/testdata/builders/tools.sh")).unwrap();
     let profile = "command = ['bash', 'tools.sh']\nmemory = '1GiB'";
-    let yard = WorkspaceFixture::with(
+    let fixture = WorkspaceFixture::with(
         &[("repo/tools.sh", &script), ("profiles/tools.toml", profile)],
         &[&own_cpu()],
     );
-    let result = race(&yard, json!({"contenders": ["tools"]}))["toolsResult"].take();
+    let result = race(&fixture, json!({"contenders": ["tools"]}))["toolsResult"].take();
     assert!(
         result["exitCode"] == 0 && result["logs"] == json!(["java", "node"]),
         "{result}"
     );
     let recording = |version| {
         get(
-            yard.url(),
+            fixture.url(),
             &format!(
                 "{}?version={version}",
                 result["recording"].as_str().unwrap()
@@ -31,9 +31,9 @@ fn common_tools_work_and_asciinema_reads_the_recording() {
         )
     };
     recording(1).refused(400, "invalid_request");
-    std::fs::write(yard.dir.path().join("a.cast"), recording(2).text).unwrap();
+    std::fs::write(fixture.dir.path().join("a.cast"), recording(2).text).unwrap();
     let played = shell(
-        yard.dir.path(),
+        fixture.dir.path(),
         "HOME=. LC_ALL=C.UTF-8 asciinema play --speed 1000 a.cast",
     );
     assert!(played.contains("Apache Maven"), "{played}");
@@ -41,13 +41,13 @@ fn common_tools_work_and_asciinema_reads_the_recording() {
 
 #[test]
 fn installed_tools_keep_their_absolute_paths_and_are_read_only() {
-    let yard = WorkspaceFixture::with(&[], &[&own_cpu()]);
+    let fixture = WorkspaceFixture::with(&[], &[&own_cpu()]);
     let tools = shell(
-        yard.dir.path(),
+        fixture.dir.path(),
         r"cd tools; chmod 777 .; ln -s /bin/sh shell; ln -s $PWD/script linked
         printf '#!%s/shell\necho works' $PWD >script; chmod +x script; pwd",
     );
-    let mut seat = yard.shell("shell");
+    let mut seat = fixture.shell("shell");
     assert_eq!(seat.runs("linked; /opt/tools/0/linked"), "works\nworks");
     assert!(seat.runs(&format!("touch {tools}/a")).contains("Read-only"));
     assert_eq!(seat.runs(&format!("ls {tools}/..")), "tools");
@@ -55,8 +55,8 @@ fn installed_tools_keep_their_absolute_paths_and_are_read_only() {
 
 #[test]
 fn proc_and_netlink_show_nothing_of_the_machine() {
-    let yard = WorkspaceFixture::with(&[], &[&own_cpu()]);
-    let mut seat = yard.shell("shell");
+    let fixture = WorkspaceFixture::with(&[], &[&own_cpu()]);
+    let mut seat = fixture.shell("shell");
     assert_eq!(
         seat.runs("find /proc/[!0-9]* ! -type l -exec stat -fc %T {} + | sort -u"),
         "tmpfs"
@@ -77,20 +77,20 @@ fn proc_and_netlink_show_nothing_of_the_machine() {
 
 #[test]
 fn a_throttled_workspace_says_so() {
-    let yard = WorkspaceFixture::with(&[], &["admission.user_bucket.burst=1000"]);
-    let id = yard.shell("shell").id;
+    let fixture = WorkspaceFixture::with(&[], &["admission.user_bucket.burst=1000"]);
+    let id = fixture.shell("shell").id;
     let run = json!({"language": "bash", "source": "sleep 1"});
     for _ in actors::pool::resources::allowed_cpus() {
-        assert_eq!(post(yard.url(), "/api/v1/runs", &run, &[]).status, 202);
+        assert_eq!(post(fixture.url(), "/api/v1/runs", &run, &[]).status, 202);
     }
     until("it says that it is throttled", || {
-        let view = when(yard.url(), &id, "ready");
+        let view = when(fixture.url(), &id, "ready");
         view["throttled"] == true && view["notices"].to_string().contains("workspaces.cpus")
     });
     until("the throttling ends", || {
-        when(yard.url(), &id, "ready")["notices"] == json!([])
+        when(fixture.url(), &id, "ready")["notices"] == json!([])
     });
-    let ended = delete(yard.url(), &format!("{ALL}/{id}")).json();
+    let ended = delete(fixture.url(), &format!("{ALL}/{id}")).json();
     assert!(
         ended["throttledSeconds"].as_f64() > Some(0.0)
             && ended["notices"].to_string().contains("was throttled"),

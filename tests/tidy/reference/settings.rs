@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use gavel_config::layers::variable_of;
+use gavel_config::layers::env_variable_name;
 use gavel_config::model::Config;
 
 use crate::tree::root;
@@ -158,7 +158,7 @@ fn tables(keys: &[Key], defaults: &toml::Value) -> BTreeMap<String, String> {
         if values.iter().all(|value| *value == values[0]) {
             values.truncate(1);
         }
-        let variable = variable_of(&format!("{section}.{name}"));
+        let variable = env_variable_name(&format!("{section}.{name}"));
         let table = tables
             .entry(section.to_owned())
             .or_insert_with(|| format!("\n## `[{section}]`\n\n{HEADER}"));

@@ -2,17 +2,17 @@
 
 use uuid::Uuid;
 
-use crate::state::Head;
+use crate::state::WorkspaceHead;
 
 /// A URL pattern for apps, such as `http://*.localhost:8081` or `https://*.apps.example.org`.
 #[derive(Clone, Debug)]
-pub struct Addresses {
+pub struct AppUrlPattern {
     pub(super) scheme: &'static str,
     /// Includes the port, if there is one.
     domain: String,
 }
 
-impl Addresses {
+impl AppUrlPattern {
     /// Parses a pattern. Returns `None` if it is invalid.
     pub fn of(pattern: &str) -> Option<Self> {
         let (scheme, domain) = pattern.trim_end_matches('/').split_once("://*.")?;
@@ -27,7 +27,7 @@ impl Addresses {
     }
 
     /// Returns the URL of an app, including its token if it has one.
-    pub fn url(&self, head: &Head) -> String {
+    pub fn url(&self, head: &WorkspaceHead) -> String {
         let token = head
             .token
             .map(|it| format!("?{}={it}", super::TOKEN))

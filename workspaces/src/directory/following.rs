@@ -8,12 +8,12 @@ use parking_lot::Mutex;
 use tokio::sync::watch;
 use uuid::Uuid;
 
-use super::Directory;
-use crate::link::{Frame, Keyboard};
+use super::WorkspaceDirectory;
+use crate::link::{Frame, InputCallback};
 use crate::state::Workspace;
 
 /// An update for a subscriber. The final state of a workspace comes last, after all its output.
-pub enum News {
+pub enum WorkspaceUpdate {
     /// The current state of the workspace.
     State(Box<Workspace>),
     /// A frame from its terminal.
@@ -21,21 +21,21 @@ pub enum News {
 }
 
 struct Follower {
-    directory: Arc<Directory>,
+    directory: Arc<WorkspaceDirectory>,
     state: watch::Receiver<Workspace>,
     frames: Option<BoxStream<'static, Frame>>,
     /// `None` if the subscriber did not ask for the terminal.
-    keyboard: Option<Arc<Mutex<Option<Keyboard>>>>,
+    keyboard: Option<Arc<Mutex<Option<InputCallback>>>>,
 }
 
-impl Directory {
+impl WorkspaceDirectory {
     /// Returns the updates of a workspace and a callback for input. Input is lost while the host is
     /// disconnected.
     pub fn follow(
         self: &Arc<Self>,
         id: Uuid,
         with_terminal: bool,
-    ) -> Option<(BoxStream<'static, News>, Keyboard)> {
+    ) -> Option<(BoxStream<'static, WorkspaceUpdate>, InputCallback)> {
         let keyboard = Arc::new(Mutex::new(None));
         let mut follower = Follower {
             directory: Arc::clone(self),
@@ -48,7 +48,7 @@ impl Directory {
         let news = stream::unfold(Some(follower), |follower| async {
             let mut follower = follower?;
             let news = follower.next().await?;
-            let is_last = matches!(&news, News::State(it) if it.status.has_ended());
+            let is_last = matches!(&news, WorkspaceUpdate::State(it) if it.status.has_ended());
             Some((news, (!is_last).then_some(follower)))
         });
         Some((
@@ -75,7 +75,7 @@ impl Follower {
         }
     }
 
-    async fn next(&mut self) -> Option<News> {
+    async fn next(&mut self) -> Option<WorkspaceUpdate> {
         loop {
             let has_ended = self.state.borrow().status.has_ended();
             let changed = match &mut self.frames {
@@ -93,7 +93,7 @@ impl Follower {
                     biased;
                     changed = self.state.changed(), if !has_ended => changed,
                     frame = frames.next() => match frame {
-                        Some(frame) => return Some(News::Frame(frame)),
+                        Some(frame) => return Some(WorkspaceUpdate::Frame(frame)),
                         None => {
                             self.frames = None;
                             Ok(())
@@ -104,7 +104,7 @@ impl Follower {
             changed.ok()?;
             let now = self.state.borrow_and_update();
             if self.frames.is_none() || !now.status.has_ended() {
-                return Some(News::State(Box::new(now.clone())));
+                return Some(WorkspaceUpdate::State(Box::new(now.clone())));
             }
         }
     }

@@ -9,13 +9,13 @@ use judging::ids::Timestamp;
 use store::records::RecordError;
 use supervision::clock::wall_now;
 
-use super::{Directory, WORKSPACES};
+use super::{WORKSPACES, WorkspaceDirectory};
 use crate::link::HostOrder;
-use crate::state::Head;
+use crate::state::WorkspaceHead;
 
 const ORDER_TIMEOUT: Duration = Duration::from_secs(5);
 
-impl Directory {
+impl WorkspaceDirectory {
     /// Ends and deletes the workspaces of erased users. One whose host does not respond stays until
     /// the next call.
     pub async fn forget_erased(&self) -> Result<(), RecordError> {
@@ -24,7 +24,9 @@ impl Directory {
         for head in self.select(|it| Some(it.head.clone())) {
             match store.erasure(&Erasure::key(&head.tenant, &head.user)) {
                 Ok(Some(erasure)) if erasure.covers_time(head.created_at) => heads.push(head),
-                Err(error) if !error.is_of_a_record() => return Err(RecordError::Read(error)),
+                Err(error) if !error.affects_only_one_record() => {
+                    return Err(RecordError::Read(error));
+                }
                 // A damaged erasure deletes nothing, and does not stop those of other users.
                 Ok(_) | Err(_) => {}
             }
@@ -34,11 +36,11 @@ impl Directory {
             .map(drop)
     }
 
-    async fn forget(&self, head: Head) -> Result<(), RecordError> {
+    async fn forget(&self, head: WorkspaceHead) -> Result<(), RecordError> {
         // This stores the final state, so that it is not written after the deletion. It fails if
         // the workspace has ended long ago.
-        drop(self.order(&head, HostOrder::Cancel(head.id)).await);
-        if let Err(error) = self.order(&head, HostOrder::Forget(head.id)).await {
+        drop(self.send_order(&head, HostOrder::Cancel(head.id)).await);
+        if let Err(error) = self.send_order(&head, HostOrder::Forget(head.id)).await {
             tracing::warn!(workspace = %head.id, %error, "failed to erase a workspace; retrying");
             return Ok(());
         }

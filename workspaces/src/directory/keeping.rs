@@ -8,7 +8,7 @@ use futures_util::future::join_all;
 use store::records::RecordError;
 use uuid::Uuid;
 
-use super::{Directory, OrderError, WORKSPACES};
+use super::{OrderError, WORKSPACES, WorkspaceDirectory};
 use crate::link::HostOrder;
 use crate::state::{Reason, Workspace, after, until};
 
@@ -19,11 +19,11 @@ pub(super) const LOST_REVISION: u64 = 1 << 50;
 const HOST_RECONNECT_TIMEOUT: Duration = Duration::from_secs(15);
 const SWEEP_INTERVAL: Duration = Duration::from_secs(60);
 
-impl Directory {
+impl WorkspaceDirectory {
     /// Runs the maintenance loop and never returns. `may_live` is called for a host that is not
     /// connected to this gateway. It returns true if the cluster still sees the host, or if that is
     /// unknown.
-    pub async fn keep(self: Arc<Self>, keep: Duration, may_live: impl Fn(&str) -> bool) {
+    pub async fn run_maintenance(self: Arc<Self>, keep: Duration, may_live: impl Fn(&str) -> bool) {
         let mut swept = Instant::now();
         loop {
             let ended = join_all(
@@ -154,7 +154,7 @@ impl Directory {
     pub async fn cancel(&self, mut workspace: Workspace) -> Result<(), OrderError> {
         let head = &workspace.head;
         if !workspace.status.suspended || self.link(head).is_some() {
-            return self.order(head, HostOrder::Cancel(head.id)).await;
+            return self.send_order(head, HostOrder::Cancel(head.id)).await;
         }
         workspace.status.end(Reason::Cancelled, "it was cancelled");
         workspace.status.revision = LOST_REVISION;

@@ -43,7 +43,7 @@ impl Guard<'_> {
         let admitted = Vec::from_iter(
             found
                 .into_iter()
-                .filter(|it| judging::networks::admits(self.allow, &name, *it))
+                .filter(|it| judging::networks::is_address_allowed(self.allow, &name, *it))
                 .map(|it| (it, port).into()),
         );
         if admitted.is_empty() {

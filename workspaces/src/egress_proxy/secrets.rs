@@ -8,11 +8,11 @@ use tokio_rustls::TlsConnector;
 use url::Url;
 
 use crate::config::Secret;
-use crate::link::Io;
+use crate::link::ByteStream;
 
 impl Secret {
     /// Validates the secret and returns an error message, which never includes the secret's value.
-    pub fn error(&self) -> Option<String> {
+    pub fn validation_error(&self) -> Option<String> {
         let is_name = self.name != "gavel"
             && self
                 .name
@@ -64,7 +64,10 @@ impl Secret {
 }
 
 /// Wraps the stream in TLS if `url` uses HTTPS.
-pub(super) async fn secured(stream: impl Io + 'static, url: &Url) -> io::Result<Box<dyn Io>> {
+pub(super) async fn secured(
+    stream: impl ByteStream + 'static,
+    url: &Url,
+) -> io::Result<Box<dyn ByteStream>> {
     static TLS: LazyLock<TlsConnector> = LazyLock::new(|| {
         let mut roots = rustls::RootCertStore::empty();
         roots.add_parsable_certificates(rustls_native_certs::load_native_certs().certs);

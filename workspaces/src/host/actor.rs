@@ -14,7 +14,7 @@ use super::life::Life;
 use super::running::Running;
 use super::{Shared, group, saving};
 use crate::link::{Refused, StartOptions};
-use crate::state::{Head, Reason, Workspace, after, until};
+use crate::state::{Reason, Workspace, WorkspaceHead, after, until};
 
 /// Orders are handled immediately, so a small mailbox is enough.
 const MAILBOX: usize = 32;
@@ -23,7 +23,7 @@ const LINGERS: Duration = Duration::from_secs(120);
 
 #[derive(Message)]
 #[rtype(result = "Result<Vec<Workspace>, Refused>")]
-pub(super) struct StartWorkspaces(pub(super) Vec<Head>, pub(super) StartOptions);
+pub(super) struct StartWorkspaces(pub(super) Vec<WorkspaceHead>, pub(super) StartOptions);
 
 pub(super) struct Workspaces {
     shared: Arc<Shared>,
@@ -93,7 +93,7 @@ impl Handler<StartWorkspaces> for Workspaces {
 
     fn handle(
         &mut self,
-        StartWorkspaces(heads, wish): StartWorkspaces,
+        StartWorkspaces(heads, options): StartWorkspaces,
         ctx: &mut Self::Context,
     ) -> Self::Result {
         if self.shared.places.is_closed() || self.children.len() >= 2 * self.shared.config.at_once {
@@ -101,7 +101,7 @@ impl Handler<StartWorkspaces> for Workspaces {
                 "the host has no capacity for more workspaces; retry later".to_owned(),
             ));
         }
-        let lives = group::plan(&self.shared, heads, wish, self.born as usize, None)?;
+        let lives = group::plan(&self.shared, heads, options, self.born as usize, None)?;
         Ok(self.spawn_all(lives, ctx))
     }
 }

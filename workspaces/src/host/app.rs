@@ -3,14 +3,14 @@
 use std::time::{Duration, Instant};
 
 use hyper::body::Bytes;
-use sandboxes::workspace::WORK;
+use sandboxes::workspace::WORK_DIR;
 use tokio::time::sleep;
 
+use super::active_sandbox::ActiveSandbox;
 use super::cache;
 use super::changing::fingerprint;
 use super::failure::Failure;
 use super::life::{End, Life};
-use super::room::ActiveSandbox;
 use super::throttling::within;
 use crate::state::{Reason, State};
 
@@ -39,50 +39,50 @@ enum Exit {
 
 impl Life {
     /// Returns when the app has ended and will not be restarted.
-    pub(super) async fn run_app(&self, mut room: ActiveSandbox) -> Result<End, Failure> {
+    pub(super) async fn run_app(&self, mut sandbox: ActiveSandbox) -> Result<End, Failure> {
         let profile = &self.running.profile;
         if profile.port.is_none() {
             return Err(Failure::Described(
                 "its profile no longer serves apps".to_owned(),
             ));
         }
-        self.set_app_environment(&mut room);
+        self.set_app_environment(&mut sandbox);
         self.running
             .change(|it| it.hides_dotfiles = profile.hide_dotfiles);
         if self.is_resumed {
-            room.set("GAVEL_REUSED", "1");
+            sandbox.set("GAVEL_REUSED", "1");
         }
         if profile.serve.is_empty() {
-            return self.supervise(room, &profile.command, None).await;
+            return self.supervise(sandbox, &profile.command, None).await;
         }
         let has_task = self.running.options.prompt.is_some() && !profile.command.is_empty();
         let mut generated = None;
-        if has_task && !self.is_resumed && !self.reuse(&mut room).await? {
+        if has_task && !self.is_resumed && !self.reuse(&mut sandbox).await? {
             self.wait_because("the generator was still running".to_owned());
             let before = match profile.generates() {
-                true => fingerprint(&room).await,
+                true => fingerprint(&sandbox).await,
                 false => None,
             };
-            if let code @ 1.. = run(&room, &profile.command).await? {
+            if let code @ 1.. = run(&sandbox, &profile.command).await? {
                 return Ok(self.app_exited(&Exit::Code(code)));
             }
-            if before.is_some() && before == fingerprint(&room).await {
-                self.wait_because(format!("the files in {WORK} are as they were"));
+            if before.is_some() && before == fingerprint(&sandbox).await {
+                self.wait_because(format!("the files in {WORK_DIR} are as they were"));
                 return Ok((Reason::Failed, "the generator changed nothing".to_owned()));
             }
             // What a user has typed is private, and a program that still runs may be the app.
             let is_pure =
-                self.running.terminal.used_at().1.is_none() && !room.sandbox.usage().is_alive;
+                self.running.terminal.used_at().1.is_none() && !sandbox.sandbox.usage().is_alive;
             if self.key.is_some() && is_pure {
-                generated = room.collect(cache::MOST_EACH).await.ok();
+                generated = sandbox.collect(cache::MAX_ENTRY_BYTES).await.ok();
             }
         }
-        self.running.change(|it| it.reach(State::Deploying));
-        self.supervise(room, &profile.serve, generated).await
+        self.running.change(|it| it.advance_to(State::Deploying));
+        self.supervise(sandbox, &profile.serve, generated).await
     }
 
-    fn set_app_environment(&self, room: &mut ActiveSandbox) {
-        room.set("PORT", &self.port().to_string());
+    fn set_app_environment(&self, sandbox: &mut ActiveSandbox) {
+        sandbox.set("PORT", &self.port().to_string());
         let host = self.running.options.app_host.as_deref().unwrap_or_default();
         for (name, value) in [
             ("GAVEL_APP_HOST", host),
@@ -90,12 +90,12 @@ impl Life {
             ("GAVEL_MODEL", &self.shared.config.model),
         ] {
             if !value.is_empty() && !self.running.profile.env.contains_key(name) {
-                room.set(name, value);
+                sandbox.set(name, value);
             }
         }
     }
 
-    async fn reuse(&self, room: &mut ActiveSandbox) -> Result<bool, Failure> {
+    async fn reuse(&self, sandbox: &mut ActiveSandbox) -> Result<bool, Failure> {
         let key = self
             .key
             .as_ref()
@@ -103,8 +103,8 @@ impl Life {
         let Some(archive) = key.and_then(|key| self.shared.generated.get(key)) else {
             return Ok(false);
         };
-        room.unpack(WORK, &archive).await?;
-        room.set("GAVEL_REUSED", "1");
+        sandbox.unpack(WORK_DIR, &archive).await?;
+        sandbox.set("GAVEL_REUSED", "1");
         self.running.change(|it| it.reused = true);
         Ok(true)
     }
@@ -113,31 +113,31 @@ impl Life {
     /// repeat itself. The `generated` files enter the cache when it responds.
     async fn supervise(
         &self,
-        mut room: ActiveSandbox,
+        mut sandbox: ActiveSandbox,
         args: &[String],
         mut generated: Option<Bytes>,
     ) -> Result<End, Failure> {
-        let most = self.running.profile.restarts;
+        let max = self.running.profile.restarts;
         let mut restarts = 0;
         loop {
             // A release command may reset the app's data, so it runs once for each version.
             match self.was_ready() && !self.running.saved.has_draft() {
-                true => room.set("GAVEL_RELEASED", "1"),
-                false => room.unset("GAVEL_RELEASED"),
+                true => sandbox.set("GAVEL_RELEASED", "1"),
+                false => sandbox.unset("GAVEL_RELEASED"),
             }
             let began = Instant::now();
             let next = tokio::select! {
-                exit = self.serve(&room, args) => Err(exit?),
-                next = self.attend(&room, generated.take()) => next,
+                exit = self.serve(&sandbox, args) => Err(exit?),
+                next = self.attend(&sandbox, generated.take()) => next,
             };
-            room.set("GAVEL_REUSED", "1");
+            sandbox.set("GAVEL_REUSED", "1");
             let exit = match next {
                 Ok(prompt) => {
-                    self.change_app(&mut room, &prompt).await?;
+                    self.change_app(&mut sandbox, &prompt).await?;
                     continue;
                 }
                 Err(exit) if self.running.saved.has_draft() => {
-                    self.undo_change(&room, &self.change_failure(&exit).await)
+                    self.undo_change(&sandbox, &self.change_failure(&exit).await)
                         .await?;
                     continue;
                 }
@@ -149,7 +149,7 @@ impl Life {
             if began.elapsed() > STABLE_AFTER {
                 restarts = 0;
             }
-            if restarts == most {
+            if restarts == max {
                 return Ok(self.app_exited(&exit));
             }
             self.running.change(|it| it.restarting = true);
@@ -163,21 +163,21 @@ impl Life {
             };
             self.running.change(|it| {
                 it.restarts += 1;
-                it.log(&format!("Restart {restarts} of {most} after {cause}"));
+                it.log(&format!("Restart {restarts} of {max} after {cause}"));
             });
             metrics::counter!("gavel_app_restarts_total").increment(1);
         }
     }
 
-    async fn serve(&self, room: &ActiveSandbox, args: &[String]) -> Result<Exit, Failure> {
-        let code = run(room, args).await?;
-        if code != 0 || !room.sandbox.usage().is_alive {
+    async fn serve(&self, sandbox: &ActiveSandbox, args: &[String]) -> Result<Exit, Failure> {
+        let code = run(sandbox, args).await?;
+        if code != 0 || !sandbox.sandbox.usage().is_alive {
             return Ok(Exit::Code(code));
         }
         // If a ready app stops responding as its command succeeds, it has shut down on purpose.
         let is_starting = !self.was_ready() || self.running.status.borrow().restarting;
         let is_in_background = is_starting || self.running.connect().await.is_ok();
-        while room.sandbox.usage().is_alive {
+        while sandbox.sandbox.usage().is_alive {
             sleep(SECOND).await;
         }
         Ok(if is_in_background && self.was_ready() {
@@ -188,7 +188,11 @@ impl Life {
     }
 
     /// Waits until the app responds, and watches it until a follow-up prompt arrives.
-    async fn attend(&self, room: &ActiveSandbox, generated: Option<Bytes>) -> Result<String, Exit> {
+    async fn attend(
+        &self,
+        sandbox: &ActiveSandbox,
+        generated: Option<Bytes>,
+    ) -> Result<String, Exit> {
         let running = &self.running;
         let profile = &self.running.profile;
         // The limit of the first start includes the generator, so `Life::watch` enforces it.
@@ -197,7 +201,7 @@ impl Life {
         } else {
             Duration::MAX
         };
-        if within(&room.sandbox, limit, self.responds(room)).await != Some(true) {
+        if within(&sandbox.sandbox, limit, self.responds(sandbox)).await != Some(true) {
             return Err(Exit::Unresponsive);
         }
         if let Some((key, archive)) = self.key.clone().zip(generated) {
@@ -208,7 +212,7 @@ impl Life {
             running.saved.set_draft(false);
         }
         let saving = running.save(|it| {
-            it.reach(State::Ready);
+            it.advance_to(State::Ready);
             (it.restarting, it.unresponsive) = (false, false);
             it.changeable = profile.generates() && !profile.serve.is_empty();
             if running.next_prompt.borrow().is_none() {
@@ -218,7 +222,7 @@ impl Life {
         saving.await;
         tokio::select! {
             prompt = running.take_prompt() => Ok(prompt),
-            () = self.hangs(room) => Err(Exit::Hung),
+            () = self.hangs(sandbox) => Err(Exit::Hung),
             never = running.keep_saving() => match never {},
         }
     }
@@ -263,7 +267,8 @@ impl Life {
     }
 }
 
-pub(super) async fn run(room: &ActiveSandbox, args: &[String]) -> Result<i32, Failure> {
-    room.run(&[&WITHOUT_HANGUP.map(str::to_owned), args].concat())
+pub(super) async fn run(sandbox: &ActiveSandbox, args: &[String]) -> Result<i32, Failure> {
+    sandbox
+        .run(&[&WITHOUT_HANGUP.map(str::to_owned), args].concat())
         .await
 }

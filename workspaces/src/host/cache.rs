@@ -9,8 +9,8 @@ use hyper::body::Bytes;
 use judging::ids::{ContentHash, TenantId};
 use parking_lot::Mutex;
 
-pub(super) const MOST_EACH: usize = 64 << 20;
-const MOST: usize = 256 << 20;
+pub(super) const MAX_ENTRY_BYTES: usize = 64 << 20;
+const MAX_TOTAL_BYTES: usize = 256 << 20;
 const LASTS: Duration = Duration::from_secs(3600);
 
 /// The tenant, the profile name, and the hash of the prompt and files.
@@ -40,7 +40,7 @@ impl Cache {
         let mut bytes = 0;
         self.0.lock().retain(|(_, at, archive)| {
             bytes += archive.len();
-            bytes <= MOST && at.elapsed() < LASTS
+            bytes <= MAX_TOTAL_BYTES && at.elapsed() < LASTS
         });
     }
 }

@@ -8,16 +8,16 @@ use std::time::Duration;
 use hyper::body::Bytes;
 use supervision::clock::wall_now;
 
+use super::active_sandbox::ActiveSandbox;
 use super::failure::Failure;
 use super::life::Life;
-use super::room::ActiveSandbox;
 use super::running::Running;
 use super::throttling::within;
 use super::{app, diagnosis};
 use crate::link::Refused;
-use crate::state::{AppChange, ChangeState, WARNING, Workspace, printable};
+use crate::state::{AppChange, ChangeState, WARNING_PREFIX, Workspace, printable};
 
-const MOST_CHANGES: u32 = 100;
+const MAX_CHANGES: u32 = 100;
 /// The terminal shows a program's last output a moment after its exit.
 const OUTPUT_DELAY: Duration = Duration::from_millis(300);
 const FINGERPRINT: &str = r"command -v find cksum >/dev/null &&
@@ -42,8 +42,8 @@ impl Running {
         ));
         self.change(|status| {
             let number = status.change.as_ref().map_or(1, |it| it.number + 1);
-            if number > MOST_CHANGES {
-                let why = format!("an app can be changed at most {MOST_CHANGES} times");
+            if number > MAX_CHANGES {
+                let why = format!("an app can be changed at most {MAX_CHANGES} times");
                 accepted = Err(Refused::Never(why));
             } else if status.changeable && !status.restarting && !status.is_changing() {
                 status.change = Some(AppChange {
@@ -72,14 +72,14 @@ impl Life {
     /// Stops the app and runs the generator. Afterwards the sandbox has the version to start.
     pub(super) async fn change_app(
         &self,
-        room: &mut ActiveSandbox,
+        sandbox: &mut ActiveSandbox,
         prompt: &str,
     ) -> Result<(), Failure> {
         let running = &self.running;
         let profile = &self.running.profile;
         running.change(|it| {
             it.restarting = true;
-            it.logs.retain(|line| !line.starts_with(WARNING));
+            it.logs.retain(|line| !line.starts_with(WARNING_PREFIX));
             it.log("Changing the app");
         });
         running.stop_programs().await?;
@@ -87,48 +87,52 @@ impl Life {
             running.change(|it| it.fail_change("the working version could not be saved"));
             return Ok(());
         }
-        room.output(&["sh", "-c", KEEP_PACKAGES], 0).await?;
+        sandbox.output(&["sh", "-c", KEEP_PACKAGES], 0).await?;
         running.saved.set_draft(true);
-        room.unset("GAVEL_REUSED");
+        sandbox.unset("GAVEL_REUSED");
         let generating = async {
-            room.write_own("prompt", prompt).await?;
-            let before = fingerprint(room).await;
-            let code = app::run(room, &profile.command).await?;
+            sandbox.write_own("prompt", prompt).await?;
+            let before = fingerprint(sandbox).await;
+            let code = app::run(sandbox, &profile.command).await?;
             running.stop_programs().await?;
             if code != 0 {
                 return Err(Failure::Described(
                     self.with_cause("the generator failed").await,
                 ));
             }
-            if before.is_some() && before == fingerprint(room).await {
+            if before.is_some() && before == fingerprint(sandbox).await {
                 return Err(Failure::Described(
                     "the generator changed nothing".to_owned(),
                 ));
             }
-            room.output(&UNPREPARE, 0).await
+            sandbox.output(&UNPREPARE, 0).await
         };
-        match within(&room.sandbox, profile.ready_within.0, generating).await {
+        match within(&sandbox.sandbox, profile.ready_within.0, generating).await {
             Some(Ok(_)) => Ok(()),
-            Some(Err(failure)) => self.undo_change(room, &failure.sentence()).await,
+            Some(Err(failure)) => self.undo_change(sandbox, &failure.full_message()).await,
             None => {
-                self.undo_change(room, "the generator did not finish in time")
+                self.undo_change(sandbox, "the generator did not finish in time")
                     .await
             }
         }
     }
 
     /// Puts the saved files back.
-    pub(super) async fn undo_change(&self, room: &ActiveSandbox, why: &str) -> Result<(), Failure> {
+    pub(super) async fn undo_change(
+        &self,
+        sandbox: &ActiveSandbox,
+        why: &str,
+    ) -> Result<(), Failure> {
         self.running.change(|it| {
             it.fail_change(why);
-            it.logs.retain(|line| !line.starts_with(WARNING));
+            it.logs.retain(|line| !line.starts_with(WARNING_PREFIX));
             it.log("The change failed; starting the earlier version");
         });
         self.running.stop_programs().await?;
-        room.output(&["sh", "-c", CLEAR], 0).await?;
-        room.output(&["sh", "-c", RESTORE_PACKAGES], 0).await?;
-        room.output(&UNPREPARE, 0).await?;
-        self.running.restore(room).await?;
+        sandbox.output(&["sh", "-c", CLEAR], 0).await?;
+        sandbox.output(&["sh", "-c", RESTORE_PACKAGES], 0).await?;
+        sandbox.output(&UNPREPARE, 0).await?;
+        self.running.restore(sandbox).await?;
         self.running.saved.set_draft(false);
         Ok(())
     }
@@ -145,6 +149,6 @@ impl Life {
 }
 
 /// Returns a checksum of the project's files, unless an image lacks the programs for that.
-pub(super) async fn fingerprint(room: &ActiveSandbox) -> Option<Bytes> {
-    room.output(&["sh", "-c", FINGERPRINT], 100).await.ok()
+pub(super) async fn fingerprint(sandbox: &ActiveSandbox) -> Option<Bytes> {
+    sandbox.output(&["sh", "-c", FINGERPRINT], 100).await.ok()
 }

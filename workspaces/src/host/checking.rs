@@ -7,11 +7,11 @@ use std::time::Duration;
 
 use supervision::clock::wall_now;
 
+use super::active_sandbox::{ActiveSandbox, READ_TIMEOUT};
 use super::command::with_note;
 use super::environment::TESTS_FILE;
 use super::failure::Failure;
 use super::life::{End, Life};
-use super::room::{ActiveSandbox, READ_TIMEOUT};
 use super::throttling::{Stopwatch, within};
 use crate::profiles::BUILD_SCRIPT;
 use crate::state::{Check, Reason, after};
@@ -22,7 +22,11 @@ const BELL_DELAY: Duration = Duration::from_secs(2);
 
 impl Life {
     /// Returns how a contender ends whose own command ended with `end`.
-    pub(super) async fn check_build(&self, room: ActiveSandbox, end: End) -> Result<End, Failure> {
+    pub(super) async fn check_build(
+        &self,
+        sandbox: ActiveSandbox,
+        end: End,
+    ) -> Result<End, Failure> {
         let running = &self.running;
         let has_succeeded = end.0 == Reason::Completed;
         let named = running
@@ -31,7 +35,7 @@ impl Life {
             .as_ref()
             .or(running.profile.check.as_ref());
         if running.profile.is_builder() && (named.is_none() || !has_succeeded) {
-            let check = match (room.read_note(TESTS_FILE).await.as_str(), has_succeeded) {
+            let check = match (sandbox.read_note(TESTS_FILE).await.as_str(), has_succeeded) {
                 ("started", true) => Check::Passed,
                 ("started", false) => Check::Failed,
                 _ => Check::Untested,
@@ -50,9 +54,9 @@ impl Life {
         }
         running.change(|it| it.expires_at = Some(after(wall_now(), self.ttl)));
         let checked = within(
-            &room.sandbox,
+            &sandbox.sandbox,
             self.ttl,
-            self.run_check(&room, named, &end.1),
+            self.run_check(&sandbox, named, &end.1),
         )
         .await;
         let late = || (Check::Failed, "its check did not finish in time".to_owned());
@@ -74,7 +78,7 @@ impl Life {
                 .await
                 .ok()?
                 .0
-                .ended()
+                .wait()
                 .await
                 .ok()
         };
@@ -88,7 +92,7 @@ impl Life {
 
     async fn run_check(
         &self,
-        room: &ActiveSandbox,
+        sandbox: &ActiveSandbox,
         named: Option<&String>,
         message: &str,
     ) -> Result<(Check, String), Failure> {
@@ -103,16 +107,16 @@ impl Life {
             .unwrap_or_default();
         let (kind, script) = named.map_or(("tests", BUILD_SCRIPT), |it| ("named", it.as_str()));
         let args = ["sh", "-c", CHECK_SCRIPT, "check", &commit, kind, script];
-        let watch = Stopwatch::start(&room.sandbox);
-        let code = room.run(&args.map(str::to_owned)).await?;
-        let time = watch.counted(&room.sandbox);
+        let watch = Stopwatch::start(&sandbox.sandbox);
+        let code = sandbox.run(&args.map(str::to_owned)).await?;
+        let time = watch.counted(&sandbox.sandbox);
         if code != 0 {
             self.running.change(|it| it.exit_code = Some(code));
             let message = format!("its check failed with exit code {code}");
-            return Ok((Check::Failed, with_note(room, code, &message).await));
+            return Ok((Check::Failed, with_note(sandbox, code, &message).await));
         }
-        if named.is_none() && room.read_note(TESTS_FILE).await != "started" {
-            return Ok((Check::Untested, with_note(room, 0, message).await));
+        if named.is_none() && sandbox.read_note(TESTS_FILE).await != "started" {
+            return Ok((Check::Untested, with_note(sandbox, 0, message).await));
         }
         self.running.change(|it| it.check_time = time);
         Ok((Check::Passed, message.to_owned()))

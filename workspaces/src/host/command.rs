@@ -2,19 +2,19 @@
 
 use std::future::pending;
 
+use super::active_sandbox::ActiveSandbox;
 use super::environment::{FAILURE_FILE, NOTE_FILE};
 use super::failure::Failure;
 use super::life::{End, Life};
-use super::room::ActiveSandbox;
 use crate::profiles::Finish;
 use crate::state::{Reason, until};
 
 impl Life {
     /// Fails if a program that the profile needs is not on the sandbox's `PATH`.
-    pub(super) async fn check_needs(&self, room: &ActiveSandbox) -> Result<(), Failure> {
+    pub(super) async fn check_needs(&self, sandbox: &ActiveSandbox) -> Result<(), Failure> {
         for name in &self.running.profile.needs {
             let search = ["sh", "-c", r#"command -v "$0" || true"#, name];
-            if room.output(&search, 4096).await?.is_empty() {
+            if sandbox.output(&search, 4096).await?.is_empty() {
                 return Err(Failure::Described(format!(
                     "{name} is not installed; add its directory to workspaces.tools"
                 )));
@@ -42,13 +42,13 @@ impl Life {
         }
     }
 
-    pub(super) async fn run_command(&self, room: ActiveSandbox) -> Result<End, Failure> {
+    pub(super) async fn run_command(&self, sandbox: ActiveSandbox) -> Result<End, Failure> {
         let end = tokio::select! {
-            code = room.run(&self.running.profile.command) => self.explain(&room, code?).await,
+            code = sandbox.run(&self.running.profile.command) => self.explain(&sandbox, code?).await,
             () = self.outlasts_bell() => (Reason::Completed, "it rang the bell".to_owned()),
         };
         match self.running.head.job {
-            Some(_) => self.check_build(room, end).await,
+            Some(_) => self.check_build(sandbox, end).await,
             None => Ok(end),
         }
     }
@@ -78,7 +78,7 @@ impl Life {
         tokio::time::sleep(self.running.profile.after_bell.0.min(left)).await;
     }
 
-    async fn explain(&self, room: &ActiveSandbox, code: i32) -> End {
+    async fn explain(&self, sandbox: &ActiveSandbox, code: i32) -> End {
         let (reason, message) = self.exited(code);
         if code == 0 {
             self.finish(Finish::Exit);
@@ -86,14 +86,14 @@ impl Life {
         if self.running.profile.finish != Finish::Exit {
             return (reason, message);
         }
-        (reason, with_note(room, code, &message).await)
+        (reason, with_note(sandbox, code, &message).await)
     }
 }
 
 /// Adds to `message` what a command that exited with `code` wrote about its result.
-pub(super) async fn with_note(room: &ActiveSandbox, code: i32, message: &str) -> String {
+pub(super) async fn with_note(sandbox: &ActiveSandbox, code: i32, message: &str) -> String {
     let file = if code == 0 { NOTE_FILE } else { FAILURE_FILE };
-    match room.read_note(file).await.as_str() {
+    match sandbox.read_note(file).await.as_str() {
         "" => message.to_owned(),
         note => format!("{message}: {note}"),
     }

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use sandboxes::root::SynthFile;
 
-use super::room::OWN;
+use super::active_sandbox::OWN;
 use crate::egress_proxy::{PORT, PROGRESS_URL};
 use crate::profiles::Profile;
 use crate::registries::Registries;

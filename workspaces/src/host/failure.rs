@@ -21,7 +21,7 @@ impl Failure {
     }
 
     /// Formats the error with its chain of causes.
-    pub(super) fn sentence(&self) -> String {
+    pub(super) fn full_message(&self) -> String {
         Vec::from_iter(
             std::iter::successors(Some(self as &dyn Error), |it| (*it).source())
                 .map(ToString::to_string),

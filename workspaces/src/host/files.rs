@@ -17,11 +17,11 @@ use tokio::time::timeout;
 use tokio_util::io::InspectReader;
 use uuid::Uuid;
 
-use super::room::{ActiveSandbox, pack};
+use super::active_sandbox::{ActiveSandbox, pack};
 use super::running::Running;
-use crate::link::{Io, Refused};
+use crate::link::{ByteStream, Refused};
 
-const MOST_ARCHIVE_BYTES: u64 = 64 << 20;
+const MAX_ARCHIVE_BYTES: u64 = 64 << 20;
 /// Concurrent transfers per workspace. Each download holds a temporary file.
 const TRANSFERS: usize = 2;
 const DOWNLOAD_TIMEOUT: Duration = Duration::from_secs(60);
@@ -48,15 +48,15 @@ impl Files {
         }
     }
 
-    pub(super) fn enable(&self, room: &ActiveSandbox) {
-        self.template.get_or_init(|| room.command(&["tar"]));
+    pub(super) fn enable(&self, sandbox: &ActiveSandbox) {
+        self.template.get_or_init(|| sandbox.command(&["tar"]));
     }
 
     pub(super) fn is_enabled(&self) -> bool {
         self.template.get().is_some()
     }
 
-    fn check_room(&self, bytes: u64) -> io::Result<()> {
+    fn check_disk_space(&self, bytes: u64) -> io::Result<()> {
         judging::reserve::check(self.kept.parent().unwrap_or(&self.kept), bytes)
     }
 
@@ -68,7 +68,10 @@ impl Files {
 }
 
 /// Opens the files of a workspace as a gzipped tar archive.
-pub(super) async fn open(running: Option<Arc<Running>>, kept: PathBuf) -> io::Result<Box<dyn Io>> {
+pub(super) async fn open(
+    running: Option<Arc<Running>>,
+    kept: PathBuf,
+) -> io::Result<Box<dyn ByteStream>> {
     let (file, permit) = match running.filter(|it| !it.status.borrow().has_ended()) {
         Some(running) => {
             let permit = running.files.begin_transfer()?;
@@ -92,7 +95,8 @@ impl Running {
     pub(super) async fn keep_files(&self) -> bool {
         let saved = async {
             let mut archive = timeout(SHORT_TIMEOUT, self.archive()).await??;
-            self.files.check_room(archive.metadata().await?.len())?;
+            self.files
+                .check_disk_space(archive.metadata().await?.len())?;
             tokio::io::copy(&mut archive, &mut File::create(&self.files.kept).await?).await
         };
         let saved = saved.await;
@@ -122,7 +126,7 @@ impl Running {
             // If tar stops reading early, its exit code shows whether it failed.
             let _ = input.write_all(&archive).await;
             drop(input);
-            tar.ended().await.map_err(io::Error::other)
+            tar.wait().await.map_err(io::Error::other)
         };
         let ended = timeout(SHORT_TIMEOUT, unpacking).await;
         match ended
@@ -150,14 +154,14 @@ impl Running {
 
     /// Writes the archive that `script` prints, and rewinds the file.
     pub(super) async fn pack_into(&self, script: &str, mut file: File) -> io::Result<File> {
-        self.files.check_room(MOST_ARCHIVE_BYTES)?;
+        self.files.check_disk_space(MAX_ARCHIVE_BYTES)?;
         let (tar, output) = self.start_script(script).await?;
-        let bytes = tokio::io::copy(&mut output.take(MOST_ARCHIVE_BYTES + 1), &mut file).await?;
-        if bytes > MOST_ARCHIVE_BYTES {
+        let bytes = tokio::io::copy(&mut output.take(MAX_ARCHIVE_BYTES + 1), &mut file).await?;
+        if bytes > MAX_ARCHIVE_BYTES {
             return Err(io::Error::other("they exceed 64 MiB when compressed"));
         }
         // GNU tar exits with 1 if a file, such as a log, changed while it was read.
-        match tar.ended().await.map_err(io::Error::other)? {
+        match tar.wait().await.map_err(io::Error::other)? {
             0 | 1 => file.rewind().await.map(|_| file),
             code => Err(io::Error::other(format!(
                 "tar ended with exit code {code}; the workspace's terminal says why"

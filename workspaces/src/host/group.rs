@@ -11,29 +11,29 @@ use judging::ids::ContentHash;
 use tokio::sync::watch;
 
 use super::Shared;
+use super::active_sandbox::{Limits, OWN, pack};
 use super::environment::INSTRUCTIONS_FILE;
 use super::life::{Beginning, Life};
 use super::repository::Repository;
-use super::room::{Limits, OWN, pack};
 use super::running::Running;
 use crate::config::HostConfig;
 use crate::link::{Refused, StartOptions};
 use crate::profiles::Profile;
-use crate::state::{Head, Status};
+use crate::state::{Status, WorkspaceHead};
 
 /// Validates a start order and prepares its workspaces. `turn` spreads groups over the CPUs.
 /// `resumed` is the status of an app that the previous process saved.
 pub(super) fn plan(
     shared: &Arc<Shared>,
-    heads: Vec<Head>,
-    wish: StartOptions,
+    heads: Vec<WorkspaceHead>,
+    options: StartOptions,
     turn: usize,
     resumed: Option<&Status>,
 ) -> Result<Vec<Life>, Refused> {
     let config = &shared.config;
     let profiles = heads
         .iter()
-        .map(|head| profile(shared, head, &wish, resumed.is_some()))
+        .map(|head| profile(shared, head, &options, resumed.is_some()))
         .collect::<Result<Vec<_>, _>>()?;
     if !(1..=config.at_once).contains(&heads.len()) {
         return Err(Refused::Never(format!(
@@ -44,17 +44,17 @@ pub(super) fn plan(
 
     let (ttl, limits) = terms(config, &profiles, heads[0].is_app, turn);
     let repository = match resumed {
-        None => repository(config, &wish, &profiles[0])?,
+        None => repository(config, &options, &profiles[0])?,
         Some(_) => None,
     };
     let members = heads.iter().zip(&profiles);
-    let archives = members.map(|(head, it)| files(config, head, it, &wish));
+    let archives = members.map(|(head, it)| files(config, head, it, &options));
     let archives = archives.collect::<Result<Vec<_>, _>>()?;
     std::fs::create_dir_all(&config.directory).map_err(|why| {
         Refused::NotNow(format!("failed to create the recordings directory: {why}"))
     })?;
 
-    let is_reusable = repository.is_none() && wish.prompt.is_some() && profiles[0].cache;
+    let is_reusable = repository.is_none() && options.prompt.is_some() && profiles[0].cache;
     let places = Arc::clone(&shared.places)
         .acquire_many_owned(heads.len() as u32)
         .map(|it| it.ok().map(Rc::new))
@@ -62,18 +62,18 @@ pub(super) fn plan(
         .shared();
     let clone = repository.map(|it| {
         let members = heads.iter().map(|it| it.id).collect();
-        it.fetch(Arc::clone(shared), members, wish.git_ref.clone())
-            .map(|it| it.map_err(|why| why.sentence()))
+        it.fetch(Arc::clone(shared), members, options.git_ref.clone())
+            .map(|it| it.map_err(|why| why.full_message()))
             .boxed_local()
             .shared()
     });
     let line = watch::Sender::new(());
-    let life = |((head, profile), (files, limits)): ((Head, _), (Vec<u8>, _))| Life {
+    let life = |((head, profile), (files, limits)): ((WorkspaceHead, _), (Vec<u8>, _))| Life {
         shared: Arc::clone(shared),
         key: is_reusable.then(|| cache_key(&head, &files)),
-        running: Running::new(shared, head, profile, &wish, resumed),
+        running: Running::new(shared, head, profile, &options, resumed),
         is_resumed: resumed.is_some(),
-        ttl: wish.ttl.unwrap_or(ttl),
+        ttl: options.ttl.unwrap_or(ttl),
         beginning: Some(Beginning {
             places: places.clone(),
             clone: clone.clone(),
@@ -91,7 +91,7 @@ pub(super) fn plan(
     Ok(members.zip(starts.zip(limits)).map(life).collect())
 }
 
-fn cache_key(head: &Head, files: &[u8]) -> super::cache::Key {
+fn cache_key(head: &WorkspaceHead, files: &[u8]) -> super::cache::Key {
     (
         head.tenant.clone(),
         head.profile.clone(),
@@ -129,13 +129,13 @@ fn terms(
 /// Selects the repository. One that the profile names does not have to be on the allowlist.
 fn repository(
     config: &HostConfig,
-    wish: &StartOptions,
+    options: &StartOptions,
     profile: &Profile,
 ) -> Result<Option<Repository>, Refused> {
-    match (&wish.repository, &profile.repository) {
+    match (&options.repository, &profile.repository) {
         (Some(asked), _) => Repository::on_list(asked, &config.repositories).map(Some),
         (None, Some(own)) => Repository::on_list(own, std::slice::from_ref(own)).map(Some),
-        (None, None) if wish.git_ref.is_some() => {
+        (None, None) if options.git_ref.is_some() => {
             Err(Refused::Never("ref needs a repository".to_owned()))
         }
         (None, None) => Ok(None),
@@ -144,8 +144,8 @@ fn repository(
 
 fn profile(
     shared: &Shared,
-    head: &Head,
-    wish: &StartOptions,
+    head: &WorkspaceHead,
+    options: &StartOptions,
     is_resumed: bool,
 ) -> Result<Arc<Profile>, Refused> {
     let name = &head.profile;
@@ -153,16 +153,18 @@ fn profile(
         // The app then fails, and its owner can download its files.
         None if is_resumed => Ok(Arc::default()),
         None => Err(Refused::Never(format!("there is no profile {name}"))),
-        Some(it) if wish.ttl > Some(it.max_ttl.0) => Err(Refused::Never(format!(
+        Some(it) if options.ttl > Some(it.max_ttl.0) => Err(Refused::Never(format!(
             "the ttl is too long: the profile {name} allows at most {}",
             it.max_ttl
         ))),
         Some(it) if head.job.is_some() && !it.offer(name, &shared.config).races => Err(
             Refused::Never(format!("the profile {name} cannot be used in a race")),
         ),
-        Some(it) if it.instructions_text.is_none() && wish.instructions.contains_key(name) => Err(
-            Refused::Never(format!("the profile {name} takes no instructions")),
-        ),
+        Some(it) if it.instructions_text.is_none() && options.instructions.contains_key(name) => {
+            Err(Refused::Never(format!(
+                "the profile {name} takes no instructions"
+            )))
+        }
         Some(it) => Ok(Arc::clone(it)),
     }
 }
@@ -170,35 +172,39 @@ fn profile(
 /// Packs the profile's files, the prompt and the caller's files into an archive to unpack at `/`.
 fn files(
     config: &HostConfig,
-    head: &Head,
+    head: &WorkspaceHead,
     profile: &Profile,
-    wish: &StartOptions,
+    options: &StartOptions,
 ) -> Result<Vec<u8>, Refused> {
     let own = profile.contents.iter().cloned().chain(
-        wish.prompt
+        options
+            .prompt
             .clone()
             .map(|it| ("prompt".to_owned(), it.into_bytes())),
     );
     let mut all = Vec::from_iter(own.map(|(name, bytes)| (format!("{OWN}/{name}"), bytes)));
-    let instructions = wish.instructions.get(&head.profile);
+    let instructions = options.instructions.get(&head.profile);
     if let Some(text) = instructions.or(profile.instructions_text.as_ref()) {
         all.push((INSTRUCTIONS_FILE.to_owned(), text.clone().into_bytes()));
     }
     if profile.registries {
         all.extend(config.registries.files());
     }
-    for (name, content) in &wish.files {
+    for (name, content) in &options.files {
         let content = BASE64_STANDARD
             .decode(content)
             .map_err(|_| Refused::Never(format!("the content of {name} is not valid base64")))?;
-        all.push((format!("{}/{name}", sandboxes::workspace::WORK), content));
+        all.push((
+            format!("{}/{name}", sandboxes::workspace::WORK_DIR),
+            content,
+        ));
     }
     pack(&all).map_err(|error| Refused::Never(error.to_string()))
 }
 
 /// Returns CPU sets of equal size. With fewer CPUs than members, all members share all CPUs.
-fn cpu_sets(cpus: &[u32], members: usize, most: usize, turn: usize) -> Vec<Vec<u32>> {
-    let each = (cpus.len() / members).min(most);
+fn cpu_sets(cpus: &[u32], members: usize, max: usize, turn: usize) -> Vec<Vec<u32>> {
+    let each = (cpus.len() / members).min(max);
     let size = if each == 0 { cpus.len() } else { each };
     (0..members)
         .map(|place| {

@@ -7,9 +7,9 @@ use hyper::StatusCode;
 use hyper::body::Bytes;
 use tokio::time::{sleep, timeout};
 
+use super::active_sandbox::ActiveSandbox;
 use super::diagnosis;
 use super::life::Life;
-use super::room::ActiveSandbox;
 use super::throttling::{Stopwatch, within};
 
 const CHECK_TIMEOUT: Duration = Duration::from_secs(10);
@@ -23,33 +23,34 @@ const LIST_SOCKETS: [&str; 3] = ["sh", "-c", "cat /proc/self/net/tcp* 2>/dev/nul
 impl Life {
     /// Repeats the health check until it passes, and notes what prevents that. Returns false if a
     /// changed app keeps failing it.
-    pub(super) async fn responds(&self, room: &ActiveSandbox) -> bool {
+    pub(super) async fn responds(&self, sandbox: &ActiveSandbox) -> bool {
         let port = self.port();
         let path = &self.running.profile.health;
         let mut pause = Duration::from_millis(10);
         let mut listed_at = Instant::now();
-        let mut unchanged = Stopwatch::start(&room.sandbox);
+        let mut unchanged = Stopwatch::start(&sandbox.sandbox);
         let mirrors = Vec::from_iter(self.shared.config.registries.on_loopback().into_keys());
         self.wait_because(format!("nothing responds on port {port} ($PORT)"));
         let status = loop {
-            let obstacle = match self.check_health(room, CHECK_TIMEOUT).await {
+            let obstacle = match self.check_health(sandbox, CHECK_TIMEOUT).await {
                 Some(status) if !status.is_server_error() => break status,
                 Some(status) => Some(format!("GET {path} on port {port} returns {status}")),
                 _ if listed_at.elapsed() < PORTS_INTERVAL => None,
                 _ => {
                     listed_at = Instant::now();
-                    let listed = timeout(CHECK_TIMEOUT, room.output(&LIST_SOCKETS, 1 << 20)).await;
+                    let listed =
+                        timeout(CHECK_TIMEOUT, sandbox.output(&LIST_SOCKETS, 1 << 20)).await;
                     let sockets = listed.ok().and_then(Result::ok).unwrap_or_default();
                     diagnosis::wrong_port(&String::from_utf8_lossy(&sockets), port, &mirrors)
                 }
             };
             if let Some(obstacle) = obstacle {
                 if self.wait_because(obstacle.clone()) {
-                    unchanged = Stopwatch::start(&room.sandbox);
+                    unchanged = Stopwatch::start(&sandbox.sandbox);
                     self.running
                         .change(|it| it.log(&format!("Waiting: {obstacle}")));
                 } else if self.running.saved.has_draft()
-                    && unchanged.counted(&room.sandbox) > WRONG_ANSWER_TIMEOUT
+                    && unchanged.counted(&sandbox.sandbox) > WRONG_ANSWER_TIMEOUT
                 {
                     return false;
                 }
@@ -66,12 +67,12 @@ impl Life {
     }
 
     /// Returns when a ready app has answered no health check for the profile's `hung_after`.
-    pub(super) async fn hangs(&self, room: &ActiveSandbox) {
+    pub(super) async fn hangs(&self, sandbox: &ActiveSandbox) {
         let limit = self.running.profile.hung_after.0;
         loop {
             sleep(CHECK_INTERVAL.min(limit)).await;
             if self
-                .check_health(room, CHECK_TIMEOUT.min(limit))
+                .check_health(sandbox, CHECK_TIMEOUT.min(limit))
                 .await
                 .is_some()
             {
@@ -79,11 +80,11 @@ impl Life {
             }
             self.running.change(|it| it.unresponsive = true);
             let answers = async {
-                while self.check_health(room, limit).await.is_none() {
+                while self.check_health(sandbox, limit).await.is_none() {
                     sleep(Duration::from_secs(1)).await;
                 }
             };
-            if within(&room.sandbox, limit, answers).await.is_none() {
+            if within(&sandbox.sandbox, limit, answers).await.is_none() {
                 return;
             }
             self.running.change(|it| it.unresponsive = false);
@@ -91,18 +92,18 @@ impl Life {
     }
 
     /// A health check is not metered, so it does not keep an idle app alive.
-    async fn check_health(&self, room: &ActiveSandbox, limit: Duration) -> Option<StatusCode> {
+    async fn check_health(&self, sandbox: &ActiveSandbox, limit: Duration) -> Option<StatusCode> {
         let request = hyper::Request::get(&self.running.profile.health)
             .header("host", "localhost")
             .header("user-agent", "gavel-health-check")
             .body(Empty::<Bytes>::new())
             .ok()?;
         let asking = async {
-            let stream = room.sandbox.connect(self.port()).await.ok()?;
+            let stream = sandbox.sandbox.connect(self.port()).await.ok()?;
             let mut app = crate::http::client(stream).await.ok()?;
             app.send_request(request).await.ok()
         };
-        let response = within(&room.sandbox, limit, asking).await??;
+        let response = within(&sandbox.sandbox, limit, asking).await??;
         let status = response.status();
         // Many servers print a stack trace if a client leaves in the middle of a response.
         let body = Limited::new(response.into_body(), 1 << 20).collect();

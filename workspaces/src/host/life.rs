@@ -9,16 +9,16 @@ use std::time::{Duration, Instant};
 
 use futures_util::FutureExt;
 use futures_util::future::{self, LocalBoxFuture};
-use sandboxes::workspace::WORK;
+use sandboxes::workspace::WORK_DIR;
 use supervision::clock::wall_now;
 use tokio::sync::{OwnedSemaphorePermit, watch};
 use tokio::time::sleep;
 
+use super::active_sandbox::{ActiveSandbox, Limits};
 use super::failure::Failure;
 use super::repository::Cloned;
-use super::room::{ActiveSandbox, Limits};
 use super::running::Running;
-use super::throttling::{MOST_WITHHELD, SAMPLE_INTERVAL, Stopwatch};
+use super::throttling::{MAX_WITHHELD, SAMPLE_INTERVAL, Stopwatch};
 use super::{Shared, cache};
 use crate::egress_proxy::EgressProxy;
 use crate::profiles::Finish;
@@ -69,7 +69,7 @@ impl Life {
         };
         let mut shown = pin!(future::maybe_done(shown));
         let work = async {
-            let room = self
+            let sandbox = self
                 .provide(|master| {
                     self.running
                         .terminal
@@ -77,13 +77,13 @@ impl Life {
                         .map(|it| drop(plug.send(it)))
                 })
                 .await?;
-            self.work(room).await
+            self.work(sandbox).await
         };
         let (reason, message) = tokio::select! {
             biased;
             end = shown.as_mut().then(|()| pending()) => end,
             (reason, message) = self.running.asked_to_stop.wait() => (*reason, (*message).to_owned()),
-            end = work => end.unwrap_or_else(|failure| (Reason::Failed, failure.sentence())),
+            end = work => end.unwrap_or_else(|failure| (Reason::Failed, failure.full_message())),
             (reason, message) = self.watch() => (reason, message.to_owned()),
         };
         if reason == Reason::Expired {
@@ -109,7 +109,7 @@ impl Life {
             running.change(|it| it.log("Waiting: the host is full (workspaces.at_once)"));
         }
         self.places.set(beginning.places.await);
-        running.change(|it| it.reach(State::Provisioning));
+        running.change(|it| it.advance_to(State::Provisioning));
         let cloned = future::OptionFuture::from(beginning.clone)
             .await
             .transpose()
@@ -132,28 +132,28 @@ impl Life {
             progress: Box::new(move |it| reported.report(it)),
             refused: Box::new(move |why| refusing.refused(why)),
         };
-        let room = ActiveSandbox::open(made, beginning.limits, egress_proxy).await?;
+        let sandbox = ActiveSandbox::open(made, beginning.limits, egress_proxy).await?;
         if let Some(cloned) = cloned {
-            room.unpack(WORK, &cloned.archive).await?;
+            sandbox.unpack(WORK_DIR, &cloned.archive).await?;
             running.change(|it| it.commit = Some(cloned.commit));
         }
-        room.unpack("/", &beginning.files).await?;
+        sandbox.unpack("/", &beginning.files).await?;
         if self.is_resumed {
-            running.restore(&room).await?;
+            running.restore(&sandbox).await?;
         }
-        self.check_needs(&room).await?;
+        self.check_needs(&sandbox).await?;
         drop(beginning.late);
         beginning.line.closed().await;
-        Ok(room)
+        Ok(sandbox)
     }
 
-    async fn work(&self, room: ActiveSandbox) -> Result<End, Failure> {
+    async fn work(&self, sandbox: ActiveSandbox) -> Result<End, Failure> {
         let head = &self.running.head;
         let now = wall_now();
-        self.running.files.enable(&room);
-        self.started.set(Some(Stopwatch::start(&room.sandbox)));
+        self.running.files.enable(&sandbox);
+        self.started.set(Some(Stopwatch::start(&sandbox.sandbox)));
         self.running.change(|it| {
-            it.reach(if head.is_app {
+            it.advance_to(if head.is_app {
                 State::Generating
             } else {
                 State::Ready
@@ -165,9 +165,9 @@ impl Life {
         });
         self.running.measure_throttling(false);
         if !head.is_app {
-            return self.run_command(room).await;
+            return self.run_command(sandbox).await;
         }
-        self.run_app(room).await
+        self.run_app(sandbox).await
     }
 
     pub(super) fn exited(&self, code: i32) -> End {
@@ -215,7 +215,7 @@ impl Life {
             }
             let Some((watch, sandbox)) = started else {
                 start_within += tick * u32::from(status.starved);
-                if born.elapsed() > start_within.min(START_WITHIN + MOST_WITHHELD) {
+                if born.elapsed() > start_within.min(START_WITHIN + MAX_WITHHELD) {
                     return (Reason::Failed, "it did not start within 15 minutes");
                 }
                 continue;

@@ -14,8 +14,8 @@ use url::Url;
 use uuid::Uuid;
 
 use super::Shared;
+use super::active_sandbox::{ActiveSandbox, Limits};
 use super::failure::Failure;
-use super::room::{ActiveSandbox, Limits};
 use super::throttling::within;
 use crate::egress_proxy::EgressProxy;
 use crate::link::Refused;
@@ -25,7 +25,7 @@ use crate::state::printable;
 use crate::terminal::Terminal;
 
 const CHECKOUT: &str = include_str!("checkout.sh");
-const MOST_BYTES: usize = 256 << 20;
+const MAX_BYTES: usize = 256 << 20;
 /// Limits concurrent clones, because each archive is briefly held in memory.
 static CLONE_PERMITS: Semaphore = Semaphore::const_new(4);
 
@@ -161,13 +161,13 @@ impl Repository {
             progress: Box::new(|_| {}),
             refused: Box::new(move |why| *noted.lock() = Some(why.to_owned())),
         };
-        let room = ActiveSandbox::open(made, limits, egress_proxy).await?;
+        let sandbox = ActiveSandbox::open(made, limits, egress_proxy).await?;
         let work = async {
             let cloned = tokio::select! {
-                cloned = within(&room.sandbox, profile.ttl(false).0, clone(&room, &profile)) => cloned,
-                () = shared.report_starvation(&room.sandbox, &members) => None,
+                cloned = within(&sandbox.sandbox, profile.ttl(false).0, clone(&sandbox, &profile)) => cloned,
+                () = shared.report_starvation(&sandbox.sandbox, &members) => None,
             };
-            room.sandbox.destroy().await;
+            sandbox.sandbox.destroy().await;
             cloned.unwrap_or_else(|| {
                 Err(Failure::Described(format!(
                     "it took more than {}",
@@ -179,7 +179,7 @@ impl Repository {
         cloned.map_err(|why| {
             Failure::Described(format!(
                 "the repository could not be cloned: {}. {}",
-                refusal.lock().take().unwrap_or_else(|| why.sentence()),
+                refusal.lock().take().unwrap_or_else(|| why.full_message()),
                 terminal.lines().join(" ")
             ))
         })
@@ -204,18 +204,18 @@ fn linked_directory(work_tree: &Path) -> Option<PathBuf> {
     Some(work_tree.join(text.strip_prefix("gitdir: ")?.trim_end()))
 }
 
-async fn clone(room: &ActiveSandbox, profile: &Profile) -> Result<Cloned, Failure> {
+async fn clone(sandbox: &ActiveSandbox, profile: &Profile) -> Result<Cloned, Failure> {
     let checkout = ["sh", "-ec", CHECKOUT].map(str::to_owned);
     for command in [&profile.command[..], &checkout] {
-        if let code @ 1.. = room.run(command).await? {
+        if let code @ 1.. = sandbox.run(command).await? {
             return Err(Failure::Described(format!("exit code {code}")));
         }
     }
-    let commit = room
+    let commit = sandbox
         .output(&["git", "rev-parse", "--verify", "HEAD"], 100)
         .await?;
     Ok(Cloned {
         commit: printable(&String::from_utf8_lossy(&commit), 64),
-        archive: room.collect(MOST_BYTES).await?,
+        archive: sandbox.collect(MAX_BYTES).await?,
     })
 }

@@ -18,7 +18,7 @@ use super::throttling::within;
 use crate::link::StartOptions;
 use crate::metered::{Meter, Metered};
 use crate::profiles::Profile;
-use crate::state::{Head, Reason, State, Status, Workspace, after, printable};
+use crate::state::{Reason, State, Status, Workspace, WorkspaceHead, after, printable};
 use crate::terminal::Terminal;
 
 /// The number of refused hosts to report.
@@ -27,7 +27,7 @@ const REFUSALS: usize = 8;
 const STOP_SIGNALS: [(&str, u64); 2] = [("TERM", 1), ("KILL", 10)];
 
 pub(super) struct Running {
-    pub(super) head: Head,
+    pub(super) head: WorkspaceHead,
     pub(super) profile: Arc<Profile>,
     pub(super) status: watch::Sender<Status>,
     pub(super) terminal: Arc<Terminal>,
@@ -49,29 +49,29 @@ pub(super) struct Running {
 impl Running {
     pub(super) fn new(
         shared: &Shared,
-        head: Head,
+        head: WorkspaceHead,
         profile: Arc<Profile>,
-        wish: &StartOptions,
+        options: &StartOptions,
         resumed: Option<&Status>,
     ) -> Arc<Self> {
         let mut status = resumed.cloned().unwrap_or_default();
         status.revision += 1;
-        status.reach(State::Queued);
+        status.advance_to(State::Queued);
         metrics::gauge!("gavel_workspaces").increment(1);
         Arc::new(Self {
             terminal: Terminal::new(
                 Some(&shared.recording(head.id)),
-                wish.shared_input,
+                options.shared_input,
                 profile.record_input,
             ),
             meter: Meter::new(profile.traffic.0),
             files: Files::new(shared.kept_files(head.id)),
             options: StartOptions {
-                app_host: wish.app_host.clone(),
-                prompt: wish.prompt.clone(),
-                check: wish.check.clone(),
-                shared_input: wish.shared_input,
-                regenerate: wish.regenerate,
+                app_host: options.app_host.clone(),
+                prompt: options.prompt.clone(),
+                check: options.check.clone(),
+                shared_input: options.shared_input,
+                regenerate: options.regenerate,
                 ..StartOptions::default()
             },
             saved: Saved::new(shared, head.id),
@@ -111,7 +111,7 @@ impl Running {
     pub(super) fn report(&self, report: &Value) {
         self.change(|status| {
             if matches!(report["status"].as_str(), Some("deploying" | "ready")) {
-                status.reach(State::Deploying);
+                status.advance_to(State::Deploying);
             }
             status.progress = status
                 .progress
@@ -171,7 +171,7 @@ impl Running {
                 .await;
             let (kill, _output) = started.map_err(Failure::step("stop the programs"))?;
             let gone = async {
-                drop(kill.ended().await);
+                drop(kill.wait().await);
                 while sandbox.usage().is_alive {
                     tokio::time::sleep(Duration::from_millis(10)).await;
                 }

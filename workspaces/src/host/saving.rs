@@ -18,13 +18,13 @@ use tokio::time::{sleep, timeout};
 use uuid::Uuid;
 
 use super::Shared;
+use super::active_sandbox::ActiveSandbox;
 use super::failure::Failure;
 use super::files::PACK;
-use super::room::ActiveSandbox;
 use super::running::Running;
 use super::throttling::within;
 use crate::link::StartOptions;
-use crate::state::{Head, State, Status, Workspace};
+use crate::state::{State, Status, Workspace, WorkspaceHead};
 
 const VERSION: u32 = 1;
 const DIRECTORY: &str = "apps";
@@ -86,7 +86,7 @@ pub(super) fn load(shared: &Shared) -> Vec<Manifest> {
 
 impl Manifest {
     /// Returns the app with the status in which it starts again.
-    pub(super) fn resumed(self) -> (Head, StartOptions, Status) {
+    pub(super) fn resumed(self) -> (WorkspaceHead, StartOptions, Status) {
         let Workspace { head, mut status } = self.workspace;
         // Gateways know later revisions than the saved one, also from starts that saved nothing.
         status.revision = (status.revision + (1 << 24)).max(wall_now().0.unsigned_abs() * 10);
@@ -241,17 +241,17 @@ impl Running {
     }
 
     /// Unpacks the saved files into the working directory.
-    pub(super) async fn restore(&self, room: &ActiveSandbox) -> Result<(), Failure> {
+    pub(super) async fn restore(&self, sandbox: &ActiveSandbox) -> Result<(), Failure> {
         let opened = File::open(self.saved.directory.join(ARCHIVE)).await;
         let mut archive = opened.map_err(Failure::step("open the saved files"))?;
-        let (tar, mut input) = room
+        let (tar, mut input) = sandbox
             .sandbox
-            .start_piped(room.command(&["tar", "-xzpf", "-"]))
+            .start_piped(sandbox.command(&["tar", "-xzpf", "-"]))
             .await?;
         // If the copy is incomplete, the exit code of tar shows it.
         drop(tokio::io::copy(&mut archive, &mut input).await);
         drop(input);
-        match tar.ended().await? {
+        match tar.wait().await? {
             0 => Ok(()),
             code => Err(Failure::Described(format!(
                 "its saved files could not be unpacked (exit code {code})"

@@ -9,7 +9,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use sandboxes::languages::Catalogue;
 use sandboxes::root::{self, Bind, RootPlan};
-use sandboxes::workspace::{Site, SiteConfig, WorkspaceSandbox};
+use sandboxes::workspace::{WorkspaceFactory, WorkspaceFactoryConfig, WorkspaceSandbox};
 use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
 
@@ -35,7 +35,7 @@ type Making = Result<(NewSandbox, OwnedFd), Failure>;
 pub(super) struct Supply {
     config: Arc<HostConfig>,
     catalogue: Catalogue,
-    site: tokio::sync::Mutex<Option<Arc<Site>>>,
+    site: tokio::sync::Mutex<Option<Arc<WorkspaceFactory>>>,
     spares: Mutex<HashMap<String, VecDeque<JoinHandle<Making>>>>,
 }
 
@@ -55,7 +55,7 @@ impl Supply {
             && let Err(failure) = self.site().await
         {
             tracing::warn!(
-                why = failure.sentence(),
+                why = failure.full_message(),
                 "workspaces are unavailable on this machine"
             );
         }
@@ -88,14 +88,14 @@ impl Supply {
 
     pub(super) async fn make(&self, profile: &Profile, also: Option<Bind>) -> Making {
         let site = self.site().await?;
-        let root = profile.image.is_none().then(|| site.shown());
+        let root = profile.image.is_none().then(|| site.visible_paths());
         let (mut binds, path) = tools::mount(&self.config.tools, root);
         binds.extend(also);
         for secret in &self.config.secrets {
             let file = secret.file.canonicalize().unwrap_or_default();
             if binds
                 .iter()
-                .chain(site.shown())
+                .chain(site.visible_paths())
                 .any(|it| file.starts_with(&it.host))
             {
                 return Err(Failure::Described(format!(
@@ -104,7 +104,7 @@ impl Supply {
                 )));
             }
         }
-        let (sandbox, master) = site.make(profile.image.clone(), binds).await?;
+        let (sandbox, master) = site.create(profile.image.clone(), binds).await?;
         let listener = sandbox
             .listen(egress_proxy::PORT)
             .await
@@ -119,7 +119,7 @@ impl Supply {
         ))
     }
 
-    async fn site(&self) -> Result<Arc<Site>, Failure> {
+    async fn site(&self) -> Result<Arc<WorkspaceFactory>, Failure> {
         let mut site = self.site.lock().await;
         if let Some(site) = &*site {
             return Ok(Arc::clone(site));
@@ -127,9 +127,9 @@ impl Supply {
         let config = Arc::clone(&self.config);
         let catalogue = self.catalogue.clone();
         let opened = supervision::blocking(move || {
-            let mut root = RootPlan::for_development(&root::Host::this(), &catalogue);
+            let mut root = RootPlan::for_development(&root::HostFs::local(), &catalogue);
             root.files.push(environment::node_watcher());
-            Site::open(SiteConfig {
+            WorkspaceFactory::open(WorkspaceFactoryConfig {
                 root,
                 memory_bytes: config.memory_bytes,
                 gives_way: config.shares_cpus,

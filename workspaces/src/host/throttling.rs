@@ -11,7 +11,7 @@ use super::Shared;
 use super::running::Running;
 
 /// No timeout grows by more than this.
-pub(super) const MOST_WITHHELD: Duration = Duration::from_secs(3600);
+pub(super) const MAX_WITHHELD: Duration = Duration::from_secs(3600);
 pub(super) const SAMPLE_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Measures the time that counts for a workspace.
@@ -31,9 +31,7 @@ impl Stopwatch {
 
     pub(super) fn withheld(&self, sandbox: &WorkspaceSandbox) -> Duration {
         let total = sandbox.withheld().total;
-        total
-            .saturating_sub(self.withheld_before)
-            .min(MOST_WITHHELD)
+        total.saturating_sub(self.withheld_before).min(MAX_WITHHELD)
     }
 
     pub(super) fn counted(&self, sandbox: &WorkspaceSandbox) -> Duration {

@@ -3,15 +3,15 @@
 use std::path::{Path, PathBuf};
 
 use sandboxes::languages::Catalogue;
-use sandboxes::root::{Bind, Host};
-use sandboxes::workspace::WORK;
+use sandboxes::root::{Bind, HostFs};
+use sandboxes::workspace::WORK_DIR;
 
-use super::room::OWN;
+use super::active_sandbox::OWN;
 use crate::profiles::Profile;
 
 const NUMBERED: &str = "/opt/tools";
 /// Tools are not mounted at, above or below these paths.
-const RESERVED: [&str; 7] = [NUMBERED, WORK, OWN, "/box", "/dev", "/etc", "/proc"];
+const RESERVED: [&str; 7] = [NUMBERED, WORK_DIR, OWN, "/box", "/dev", "/etc", "/proc"];
 
 /// Returns the mounts for `tools` and the value of `PATH`. `root` has the mounts of a native
 /// sandbox, and is `None` for an image.
@@ -74,7 +74,7 @@ fn programs_of(bind: &Bind) -> Option<PathBuf> {
 /// Returns the host directories that correspond to the `PATH` of a native sandbox.
 pub(super) fn on_host(tools: &[PathBuf], catalogue: &Catalogue) -> Vec<PathBuf> {
     let mut all = Vec::from_iter(tools.iter().flat_map(|it| [it.clone(), it.join("bin")]));
-    all.extend(Host::this().program_directories(catalogue));
+    all.extend(HostFs::local().program_directories(catalogue));
     all
 }
 

@@ -7,9 +7,9 @@ use std::time::{Duration, Instant};
 use judging::reserve::CheckedFile;
 use serde_json::json;
 
-const MOST_BYTES: usize = 32 << 20;
+const MAX_BYTES: usize = 32 << 20;
 /// The size limit of all recordings together. The oldest are deleted first.
-const MOST_KEPT: u64 = 2 << 30;
+const MAX_TOTAL_BYTES: u64 = 2 << 30;
 
 /// A write error, such as a full disk, stops the recording but not the workspace.
 pub(super) struct Recording {
@@ -56,15 +56,15 @@ impl Recording {
     }
 
     pub(super) fn note(&mut self, code: &str, data: &str) {
-        if self.bytes > MOST_BYTES && !["m", "x"].contains(&code) {
+        if self.bytes > MAX_BYTES && !["m", "x"].contains(&code) {
             return;
         }
         // Advance by whole milliseconds, so that rounding errors do not accumulate.
         let millis = self.last.elapsed().as_millis() as u64;
         self.last += Duration::from_millis(millis);
-        let had_room = self.bytes <= MOST_BYTES;
+        let was_within_limit = self.bytes <= MAX_BYTES;
         self.write(json!([millis as f64 / 1e3, code, data]).to_string());
-        if had_room && self.bytes > MOST_BYTES {
+        if was_within_limit && self.bytes > MAX_BYTES {
             self.note("m", "the recording is full");
         }
     }
@@ -106,7 +106,7 @@ pub(crate) fn sweep(directory: &Path, keep: Duration, is_open: impl Fn(&Path) ->
     let mut kept = 0;
     for (age, bytes, path) in all {
         kept += bytes;
-        if (age > keep || kept > MOST_KEPT)
+        if (age > keep || kept > MAX_TOTAL_BYTES)
             && !is_open(&path)
             && let Err(error) = std::fs::remove_file(path)
             && error.kind() != io::ErrorKind::NotFound

@@ -14,38 +14,42 @@ use tokio_util::io::InspectReader;
 use uuid::Uuid;
 
 use super::{Call, STREAMS, Stream, drive, receive, send};
-use crate::directory::Directory;
-use crate::link::{Attachment, Greeting, HostOrder, Input, Io, Link, Refused, StreamTarget};
+use crate::directory::WorkspaceDirectory;
+use crate::link::{
+    Attachment, ByteStream, HostGreeting, HostOrder, Input, Link, Refused, StreamTarget,
+};
 use crate::state::Workspace;
 
 /// The capacity of the input queue, equal to the largest burst that a session may send.
 const TYPED: usize = 1024;
 
 struct Remote {
-    greeting: Greeting,
+    greeting: HostGreeting,
     calls: Calls,
 }
 
 #[derive(Clone)]
 struct Calls {
     wanted: mpsc::Sender<oneshot::Sender<Stream>>,
-    room: Arc<Semaphore>,
+    permits: Arc<Semaphore>,
 }
 
 /// Serves a host's WebSocket after the handshake, until the connection closes.
-pub async fn accept(socket: impl Io, directory: Arc<Directory>) {
+pub async fn accept(socket: impl ByteStream, directory: Arc<WorkspaceDirectory>) {
     let socket = WebSocketStream::from_raw_socket(socket, Role::Server, None).await;
     let (wanted, asked) = mpsc::channel(1);
     let calls = Calls {
         wanted,
-        room: Arc::new(Semaphore::new(STREAMS)),
+        permits: Arc::new(Semaphore::new(STREAMS)),
     };
     // This is a separate task so that it still removes the host from the directory after the
     // connection has closed.
     let hearing = tokio::spawn(async move {
-        let greeting: Greeting = receive(&mut calls.make(Call::Greeting).await?).await?;
+        let greeting: HostGreeting = receive(&mut calls.make(Call::Greeting).await?).await?;
         tracing::info!(host = greeting.name, "a workspace host connected");
-        directory.hear(Arc::new(Remote { greeting, calls })).await;
+        directory
+            .register_host(Arc::new(Remote { greeting, calls }))
+            .await;
         io::Result::Ok(())
     });
     let end = tokio::select! { end = drive(socket, yamux::Mode::Client, asked, drop) => end, end = hearing => end.unwrap_or(Ok(())) };
@@ -53,8 +57,8 @@ pub async fn accept(socket: impl Io, directory: Arc<Directory>) {
 }
 
 impl Calls {
-    async fn make(&self, call: Call) -> io::Result<Box<dyn Io>> {
-        let place = Arc::clone(&self.room)
+    async fn make(&self, call: Call) -> io::Result<Box<dyn ByteStream>> {
+        let place = Arc::clone(&self.permits)
             .try_acquire_owned()
             .map_err(io::Error::other)?;
         let (opened, stream) = oneshot::channel();
@@ -96,7 +100,7 @@ impl Calls {
 }
 
 impl Link for Remote {
-    fn greeting(&self) -> &Greeting {
+    fn greeting(&self) -> &HostGreeting {
         &self.greeting
     }
 
@@ -130,7 +134,7 @@ impl Link for Remote {
         &self,
         id: Uuid,
         stream_target: StreamTarget,
-    ) -> BoxFuture<'_, io::Result<Box<dyn Io>>> {
+    ) -> BoxFuture<'_, io::Result<Box<dyn ByteStream>>> {
         async move {
             let mut stream = self.calls.make(Call::Open(id, stream_target)).await?;
             receive::<Option<String>>(&mut stream)

@@ -1,5 +1,5 @@
 //! Counts what other gateways have admitted against the limits at this one. A submission carries
-//! the [`Charge`] for its token in the event log.
+//! the [`TokenCharge`] for its token in the event log.
 //!
 //! **Invariant**: a charge is counted once, even if that overdraws the bucket. What gateways admit
 //! at the same moment therefore delays the client's next request.
@@ -9,14 +9,14 @@ use std::time::Duration;
 
 use judging::events::{Event, Sequenced};
 use judging::ids::{TenantId, UserId};
-use judging::submissions::Charge;
+use judging::submissions::TokenCharge;
 use store::event_log::EventLog;
 
 use super::AdmissionGate;
 use crate::admission::checks::Checks;
 use crate::admission::clients::Clients;
 use crate::admission::marks::Mark;
-use crate::admission::{Client, Usage, UsageOutbox};
+use crate::admission::{Client, LimitUsage, UsageOutbox};
 
 /// The maximum number of events that a request reads. The actor is rarely further behind.
 const MAX_UNCOUNTED: usize = 1024;
@@ -28,16 +28,16 @@ impl AdmissionGate {
         self.outbox.get_or_init(|| outbox);
     }
 
-    /// Counts the token of a [`Usage::Token`].
-    pub fn count_token(&self, tenant: &TenantId, user: &UserId, charge: &Charge) {
+    /// Counts the token of a [`LimitUsage::Token`].
+    pub fn count_token(&self, tenant: &TenantId, user: &UserId, charge: &TokenCharge) {
         self.charge(&mut self.checks.lock().clients, tenant, user, charge);
     }
 
     /// Describes the token that a client takes now, if other gateways have to count it.
-    pub(in crate::admission) fn charge_of(&self, client: &Client) -> Option<Charge> {
+    pub(in crate::admission) fn charge_of(&self, client: &Client) -> Option<TokenCharge> {
         let origin = self.outbox.get()?.origin;
         let interval = client.bucket.or(self.config.user_bucket)?.interval();
-        Some(Charge {
+        Some(TokenCharge {
             origin,
             key: client.key.clone(),
             refill_micros: u32::try_from(interval.as_micros()).unwrap_or(u32::MAX),
@@ -47,7 +47,7 @@ impl AdmissionGate {
 
     pub(super) fn report_token(&self, tenant: &TenantId, user: &UserId, client: &Client) {
         if let Some((outbox, charge)) = self.outbox.get().zip(self.charge_of(client)) {
-            outbox.add(Usage::Token(tenant.clone(), user.clone(), charge));
+            outbox.add(LimitUsage::Token(tenant.clone(), user.clone(), charge));
         }
     }
 
@@ -87,7 +87,13 @@ impl AdmissionGate {
         }
     }
 
-    fn charge(&self, clients: &mut Clients, tenant: &TenantId, user: &UserId, charge: &Charge) {
+    fn charge(
+        &self,
+        clients: &mut Clients,
+        tenant: &TenantId,
+        user: &UserId,
+        charge: &TokenCharge,
+    ) {
         let holder = Mark::of(tenant).and(charge.key.as_ref().unwrap_or(user).as_str());
         let age = self.clock.now().0.saturating_sub(charge.at.0);
         let age = Duration::from_millis(age.try_into().unwrap_or(0));
@@ -96,8 +102,8 @@ impl AdmissionGate {
         let refill = Duration::from_micros(charge.refill_micros.into())
             .saturating_sub(age.saturating_sub(now));
         if !refill.is_zero() {
-            let most = self.config.remembered_clients;
-            clients.charge(holder, refill, now.saturating_sub(age), most);
+            let max = self.config.remembered_clients;
+            clients.charge(holder, refill, now.saturating_sub(age), max);
         }
     }
 }

@@ -1,23 +1,23 @@
 //! Holds, periods of tenants, replays and erasures, with a manual clock.
 
 use contests::{Schedule, Settings};
-use judging::amendments::Original;
+use judging::amendments::OriginalSubmission;
 use judging::erasures::Erasure;
 use judging::ids::{ContentHash, TenantId};
 use judging::judgements::Attachment;
-use judging::outputs::Kept;
+use judging::outputs::OutputState;
 use judging::records::{CONTEST, ERASURE, RETENTION, RecordType};
 use judging::submissions::Submission;
 use serde::Serialize;
 use store::records::Records;
 use store::retention::guard::GUARD_FILE;
 use store::retention::policy::Policy;
-use store::{Kind, Position, Replicated, Target};
+use store::{Kind, Position, ReplicatedEntry, Target};
 
 use super::*;
 use crate::contests::Registry;
 use crate::janitor::scan::Scan;
-use crate::progress::Reader;
+use crate::progress::ProgressReader;
 use crate::scoreboard::Boards;
 
 fn start(
@@ -68,7 +68,7 @@ impl Cleaner {
         let registry = Registry::open(&self.store, Default::default()).unwrap();
         let clock = Arc::new(ManualClock::new(Timestamp(0)));
         let boards = Boards::new(clock, registry, &self.store, self.problems.clone());
-        let mut reader = Reader::new(
+        let mut reader = ProgressReader::new(
             &self.store,
             &self.problems,
             &boards,
@@ -133,7 +133,7 @@ async fn contest_submissions_and_their_copies_are_not_read_again_until_they_expi
         .await;
     let copy = solved(301, |it| {
         it.tenant = it.tenant.for_reruns();
-        it.extras.original = Some(Box::new(Original {
+        it.extras.original = Some(Box::new(OriginalSubmission {
             submission: id(1),
             version: ContentHash::of(b""),
             in_contest: true,
@@ -204,7 +204,7 @@ async fn a_tenant_keeps_large_outputs_longer() {
     for (n, tenant) in [(1, "a"), (2, "b")] {
         let mut verdict = report(n, Verdict::Ac);
         verdict.runs[0].attachments.push(Attachment {
-            name: Kept::Whole.name("stdout"),
+            name: OutputState::Whole.name("stdout"),
             content: vec![b'x'; 9000],
         });
         let accepted = solved(n, |it| it.tenant = TenantId::named(tenant)).remove(0);
@@ -261,12 +261,15 @@ async fn an_erasure_waits_for_verdicts_and_survives_a_replay() {
     assert_eq!(cleaner.attempts(), 0);
     cleaner.erase().await.unwrap();
     assert_eq!(
-        store.erasures_at(ErasureStage::Submissions).unwrap(),
+        store.erasures_in_stage(ErasureStage::Submissions).unwrap(),
         ["a/ada"]
     );
     cleaner.append(verdict).await;
     cleaner.erase().await.unwrap();
-    assert_eq!(store.erasures_at(ErasureStage::Files).unwrap(), ["a/ada"]);
+    assert_eq!(
+        store.erasures_in_stage(ErasureStage::Files).unwrap(),
+        ["a/ada"]
+    );
     assert!(
         store
             .users(&[TenantId::named("a")], "", 9)
@@ -275,7 +278,7 @@ async fn an_erasure_waits_for_verdicts_and_survives_a_replay() {
     );
 
     let later = solved(4, |it| it.received_at = Timestamp(9 * DAY_MS));
-    let entry = Replicated {
+    let entry = ReplicatedEntry {
         position: Position {
             offset: 1,
             anchor: "m1".to_owned(),

@@ -20,7 +20,7 @@ fn open(dir: &std::path::Path) -> Store {
 const ALL: [PoolKind; 3] = [PoolKind::Container, PoolKind::Microvm, PoolKind::Trusted];
 
 /// Sends submissions of the user `vm` to the microVM pool and all others to the container pool.
-fn classify() -> Classify {
+fn classify() -> PoolSelector {
     Arc::new(|submission| match submission.user.0.as_str() {
         "vm" => PoolKind::Microvm,
         _ => PoolKind::Container,
@@ -188,7 +188,7 @@ async fn who_is_asked_to_end_blames_nobody() {
     let store = open(dir.path());
     let begun = vec![accepted(1), accepted(2), started(1, 2)];
     store.log().append(begun).await.expect("it appends");
-    store.excuse();
+    store.record_shutdown();
     store.close();
     for _ in 0..2 {
         // Excused attempts stay excused, even if a startup fails later on.
@@ -201,7 +201,7 @@ async fn who_is_asked_to_end_blames_nobody() {
     store.log().append(begun).await.expect("it appends");
     store.close();
     let store = open(dir.path());
-    store.excuse();
+    store.record_shutdown();
     store.close();
     let store = open(dir.path());
     let again = taken(&source(&store));
@@ -342,7 +342,7 @@ async fn the_trial_runs_of_a_team_leave_a_slot_free() {
 async fn accept_runs(store: &Store, numbers: std::ops::RangeInclusive<u64>, user: &str) {
     let events = numbers.map(|number| {
         let mut run = submission(number, user);
-        run.extras.snippet = Some(judging::snippets::Head::default());
+        run.extras.snippet = Some(judging::run_spec::RunSummary::default());
         Event::SubmissionAccepted(Box::new(run))
     });
     let appended = store.log().append(events.collect());

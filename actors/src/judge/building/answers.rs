@@ -5,13 +5,13 @@ use std::path::Path;
 use std::slice;
 use std::sync::Arc;
 
-use sandboxes::outcome::{Captured, Exit};
+use sandboxes::outcome::{CapturedOutput, Exit};
 use sandboxes::sandbox::{Content, Limits};
 
 use super::running::{Runnable, memory, not_written};
 use super::{BuildFailure, Builder, blocking, open};
 use crate::judge::calling::placed;
-use crate::judge::interaction::talk::{Half, TalkLimits, talk};
+use crate::judge::interaction::exchange::{InteractionLimits, InteractionSide, talk};
 use crate::judge::jury;
 use crate::judge::repeats::run_jury_program;
 use crate::pool::SlotLease;
@@ -58,7 +58,7 @@ impl Builder<'_> {
         lease: &SlotLease,
         solution: &Runnable,
         input: Arc<File>,
-    ) -> Result<Captured, BuildFailure> {
+    ) -> Result<CapturedOutput, BuildFailure> {
         let package = &self.files.package;
         let named = package.input_file.as_ref();
         let named = named.map(|name| placed(name, Content::File(Arc::clone(&input))));
@@ -81,14 +81,14 @@ impl Builder<'_> {
         lease: &SlotLease,
         solution: &Runnable,
         input: Arc<File>,
-    ) -> Result<Captured, BuildFailure> {
+    ) -> Result<CapturedOutput, BuildFailure> {
         let interactor = self.interactor(lease, solution).await?;
         let _memory = memory(lease, &[solution, &interactor]).await;
         let args = INTERACTOR_FILES.map(str::to_owned);
         let files = vec![placed(&args[0], Content::File(input))];
         let mut theirs = interactor.sandbox(lease, files).await?;
         let mut ours = solution.sandbox(lease, Vec::new()).await?;
-        let limits = TalkLimits {
+        let limits = InteractionLimits {
             accepts: &[0, POINTS_CODE],
             idle: solution.limits.cpu,
             wall: solution.limits.wall,
@@ -97,25 +97,25 @@ impl Builder<'_> {
         };
         let sandbox = &mut ours;
         let run = solution.run(&[], None);
-        let first = Half { sandbox, run };
+        let first = InteractionSide { sandbox, run };
         let sandbox = &mut theirs;
         let run = interactor.run(&args, None);
-        let talked = talk(first, Half { sandbox, run }, limits, None).await?;
-        let mut judged = talked.validator?;
+        let outcome = talk(first, InteractionSide { sandbox, run }, limits, None).await?;
+        let mut judged = outcome.validator?;
         if judged.exit == Exit::Code(POINTS_CODE) {
             judged.exit = Exit::Code(0);
         }
         let title = self.solution_title();
-        let solved = solution.succeeded(&talked.submission?);
+        let solved = solution.succeeded(&outcome.submission?);
         let solved = solved.map_err(|it| it.about(&title));
         let judged = interactor.succeeded(&judged);
         let judged = judged.map_err(|it| it.about(&format!("interactor with the {title}")));
-        match talked.validator_first {
+        match outcome.validator_first {
             true => judged.and(solved)?,
             false => solved.and(judged)?,
         }
         let written = interactor.written(&mut theirs, &args[1..]).await?;
-        Ok(written.unwrap_or_else(|| Captured::of_bytes(Vec::new())))
+        Ok(written.unwrap_or_else(|| CapturedOutput::of_bytes(Vec::new())))
     }
 
     async fn interactor(

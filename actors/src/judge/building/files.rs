@@ -13,8 +13,8 @@ use formats::plan::{AnswerSource, BuildPlan, Command, PlannedTest};
 use judging::ids::ContentHash;
 use judging::packages::{self, JurySubmission, ProblemPackage, ProgramSource};
 use parking_lot::Mutex;
-use sandboxes::outcome::Captured;
-use sandboxes::sandbox::in_full;
+use sandboxes::outcome::CapturedOutput;
+use sandboxes::sandbox::format_error_chain;
 use serde::Serialize;
 use tempfile::{NamedTempFile, TempPath};
 
@@ -77,7 +77,8 @@ impl Files {
             fs::create_dir_all(&cache)?;
             plan.write_placeholders(&root)?;
             let package = packages::load(&root);
-            let mut package = package.map_err(|error| BuildFailure::Problem(in_full(&error)))?;
+            let mut package =
+                package.map_err(|error| BuildFailure::Problem(format_error_chain(&error)))?;
             if let Some(files) = plan.solution_files.clone() {
                 (package.input_file, package.output_file) = files;
             }
@@ -164,7 +165,7 @@ impl Files {
     pub(super) fn stage(
         &self,
         index: usize,
-        parts: &[Captured],
+        parts: &[CapturedOutput],
         target: PathBuf,
     ) -> Result<Staged, BuildFailure> {
         let test = &self.plan.tests[index];

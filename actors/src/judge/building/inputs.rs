@@ -5,14 +5,14 @@ use std::path::Path;
 use std::sync::Arc;
 
 use formats::plan::{AnswerSource, Command, Generation, InputCheck, PlannedTest};
-use sandboxes::outcome::{Captured, Outcome};
+use sandboxes::outcome::{CapturedOutput, Outcome};
 use sandboxes::sandbox::{Content, Run};
 
 use super::files::{Files, Staged, printed_answer};
 use super::running::{Runnable, memory, not_written, too_large};
 use super::{BuildFailure, Builder, blocking, exists, open};
 use crate::judge::calling::placed;
-use crate::judge::inputs::{BadInput, NotRun};
+use crate::judge::inputs::{BadInput, SkippedInputValidator};
 use crate::judge::repeats::run_jury_program;
 use crate::pool::SlotLease;
 use crate::sandbox::SandboxHandle;
@@ -109,11 +109,11 @@ impl Builder<'_> {
             Some(path) if generation.falls_back_to_stdin && outcome.stdout.len == 0 => {
                 let file = open(&self.request.work.join(path)).await?;
                 let len = file.metadata()?.len();
-                Captured::of_file(file, len)
+                CapturedOutput::of_file(file, len)
             }
             _ => outcome.stdout.clone(),
         };
-        let of = |bytes: &[u8]| Captured::of_bytes(bytes.to_vec());
+        let of = |bytes: &[u8]| CapturedOutput::of_bytes(bytes.to_vec());
         let parts = [of(&generation.header), body, of(&generation.footer)];
         let answer = (test.answer == AnswerSource::GeneratorStderr).then(|| of(&outcome.stderr));
         if let Some(cut) = answer.as_ref().filter(|it| it.len < outcome.stderr_len) {
@@ -152,7 +152,7 @@ impl Builder<'_> {
                     Err(failure) if failure.to_string().contains(MISSING_MODULE) => {
                         failure.about(name)
                     }
-                    Err(BuildFailure::Problem(reason)) if !self.request.plan.makes_files() => {
+                    Err(BuildFailure::Problem(reason)) if !self.request.plan.needs_generation() => {
                         self.rejected.lock().push(BadInput {
                             testcase: test.stem.trim_start_matches("data/").to_owned(),
                             validator: name.clone(),
@@ -169,7 +169,7 @@ impl Builder<'_> {
                     }
                 },
             };
-            let skipped = NotRun {
+            let skipped = SkippedInputValidator {
                 validator: name.clone(),
                 reason: reason.to_string(),
             };

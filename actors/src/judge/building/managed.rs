@@ -4,7 +4,7 @@ use std::fs::File;
 use std::sync::Arc;
 
 use judging::packages::Communication;
-use sandboxes::outcome::{Captured, Stop};
+use sandboxes::outcome::{CapturedOutput, Stop};
 use sandboxes::sandbox::Sandbox;
 
 use super::running::{Runnable, memory};
@@ -22,14 +22,14 @@ impl Builder<'_> {
         solution: &Runnable,
         input: Arc<File>,
         settings: Communication,
-    ) -> Result<Captured, BuildFailure> {
+    ) -> Result<CapturedOutput, BuildFailure> {
         let manager = self.manager(lease).await?;
         let mut programs = vec![solution; settings.processes as usize];
         programs.push(&manager);
         let _memory = memory(lease, &programs).await;
         let mut sandboxes = further_sandboxes(lease, &solution.program, settings).await?;
         for sandbox in &mut sandboxes {
-            sandbox.furnish(solution.support.clone(), true).await?;
+            sandbox.populate_dir(solution.support.clone(), true).await?;
         }
         sandboxes.insert(0, solution.sandbox(lease, Vec::new()).await?);
         let sandbox = &mut manager.sandbox(lease, vec![input_file(&input)]).await?;

@@ -4,8 +4,8 @@ use std::fs::File;
 use std::sync::Arc;
 
 use sandboxes::excerpt::excerpt;
-use sandboxes::outcome::{Captured, Exit, Outcome, Stop};
-use sandboxes::sandbox::{FURNISHED_DIR, Limits, PlacedFile, Run, Sandbox, WantedFile};
+use sandboxes::outcome::{CapturedOutput, Exit, Outcome, Stop};
+use sandboxes::sandbox::{Limits, POPULATED_DIR, PlacedFile, RequestedFile, Run, Sandbox};
 
 use super::BuildFailure;
 use crate::judge::program::Program;
@@ -38,7 +38,7 @@ impl Runnable {
         let mut support = self.support.clone();
         support.retain(|it| files.iter().all(|file| file.path != it.path));
         files.append(&mut support);
-        sandbox.furnish(files, true).await?;
+        sandbox.populate_dir(files, true).await?;
         Ok(sandbox)
     }
 
@@ -76,17 +76,17 @@ impl Runnable {
         &self,
         sandbox: &mut SandboxHandle,
         names: &[String],
-    ) -> Result<Option<Captured>, BuildFailure> {
-        let most_bytes = self.limits.output_bytes;
+    ) -> Result<Option<CapturedOutput>, BuildFailure> {
+        let max_bytes = self.limits.output_bytes;
         for name in names {
-            let wanted = [WantedFile {
+            let wanted = [RequestedFile {
                 name: name.clone(),
-                most_bytes,
+                max_bytes,
                 remove: false,
             }];
-            match sandbox.take(FURNISHED_DIR, &wanted).await?.pop() {
-                Some(taken) if taken.len > most_bytes => return Err(too_large(most_bytes)),
-                Some(taken) => return Ok(Some(Captured::of_file(taken.file, taken.len))),
+            match sandbox.take(POPULATED_DIR, &wanted).await?.pop() {
+                Some(taken) if taken.len > max_bytes => return Err(too_large(max_bytes)),
+                Some(taken) => return Ok(Some(CapturedOutput::of_file(taken.file, taken.len))),
                 None => {}
             }
         }
@@ -97,7 +97,9 @@ impl Runnable {
 /// Waits for the memory of programs that run at the same time.
 pub(super) async fn memory(lease: &SlotLease, programs: &[&Runnable]) -> MemoryLease {
     let each: Vec<u64> = programs.iter().map(|it| it.limits.memory_bytes).collect();
-    lease.memory(lease.pool().memory_of(&each, true)).await
+    lease
+        .reserve_memory(lease.pool().memory_of(&each, true))
+        .await
 }
 
 pub(super) fn too_large(limit_bytes: u64) -> BuildFailure {

@@ -88,7 +88,7 @@ impl<'a> Slots<'a> {
             loop {
                 let may_borrow = *self.borrows_from.lock() <= Instant::now();
                 if may_borrow
-                    && !self.pools.are_wanted()
+                    && !self.pools.has_waiting_jobs()
                     && let Some(lease) = pool.try_borrow()
                 {
                     return lease;

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use futures_util::future::select_all;
 use judging::packages::{Communication, ProcessIo};
-use sandboxes::dialogue::DialogueClock;
+use sandboxes::interaction::InteractionClock;
 use sandboxes::outcome::{Exit, Outcome, Stop, max_withheld};
 use sandboxes::sandbox::{BackendError, Limits, Sandbox};
 
@@ -143,7 +143,7 @@ struct Running<'a> {
     processes: Vec<Member<'a>>,
     links: Vec<Link>,
     rules: Rules,
-    clock: DialogueClock,
+    clock: InteractionClock,
     /// The wall time limit of the manager.
     manager_wall: Duration,
     elapsed: Duration,
@@ -166,7 +166,7 @@ impl<'a> Running<'a> {
         let mut processes = Vec::new();
         for (index, mut party) in parties.into_iter().enumerate() {
             party.run.stdin = None;
-            party.run.manner.private_futexes = rules.settings.processes > 1;
+            party.run.options.private_futexes = rules.settings.processes > 1;
             party.run.limits.wall = limits.wall;
             let mut link = Link::new()?;
             if rules.keeps_open {
@@ -190,7 +190,7 @@ impl<'a> Running<'a> {
             processes,
             links,
             rules,
-            clock: DialogueClock::new(rules.wall),
+            clock: InteractionClock::new(rules.wall),
             manager_wall,
             elapsed: Duration::ZERO,
             active: (Duration::ZERO, Duration::ZERO),

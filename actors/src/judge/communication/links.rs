@@ -28,7 +28,10 @@ impl Link {
 
     /// Keeps both programs from seeing an end of file or a broken pipe.
     pub(super) fn keep_open(&mut self) -> Result<()> {
-        self.held = Some([self.to_process.both_ends()?, self.to_manager.both_ends()?]);
+        self.held = Some([
+            self.to_process.open_both_ends()?,
+            self.to_manager.open_both_ends()?,
+        ]);
         Ok(())
     }
 
@@ -48,7 +51,10 @@ impl Link {
     /// Wakes a program that waits in `open` for a partner that has ended.
     pub(super) fn release(&self) {
         // If this fails, the program keeps waiting and is stopped as idle.
-        drop((self.to_process.both_ends(), self.to_manager.both_ends()));
+        drop((
+            self.to_process.open_both_ends(),
+            self.to_manager.open_both_ends(),
+        ));
     }
 
     pub(super) fn was_changed(&self) -> bool {

@@ -5,9 +5,9 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use sandboxes::dialogue::{Dialogue, Meter};
 use sandboxes::fifo::{Fifo, has_had_writer, output_file};
-use sandboxes::outcome::{Captured, Exit, Outcome, Stop};
+use sandboxes::interaction::{Interaction, RunMeter};
+use sandboxes::outcome::{CapturedOutput, Exit, Outcome, Stop};
 use sandboxes::sandbox::{BackendError, Run, Sandbox};
 
 use crate::sandbox::SandboxHandle;
@@ -23,7 +23,7 @@ pub(super) struct Member<'a> {
     pub(super) sandbox: &'a mut SandboxHandle,
     /// The run, until it is started.
     waiting: Option<Run>,
-    pub(super) meter: Arc<Meter>,
+    pub(super) meter: Arc<RunMeter>,
     /// Its standard output, unless that is a FIFO.
     output: Option<Arc<File>>,
     output_bytes: u64,
@@ -50,13 +50,13 @@ impl<'a> Member<'a> {
 
     fn new(party: Party<'a>, stdout: Arc<File>, fifos: &[&Fifo]) -> Self {
         let Party { sandbox, mut run } = party;
-        let meter = Arc::new(Meter::default());
-        run.dialogue = Some(Dialogue {
+        let meter = Arc::new(RunMeter::default());
+        run.interaction = Some(Interaction {
             stdout,
             meter: Arc::clone(&meter),
             fifos: fifos.iter().map(|fifo| fifo.handle()).collect(),
         });
-        run.manner.fork_server = None;
+        run.options.fork_server = None;
         // Only time limits what passes through FIFOs. The file size limits captured output.
         let output_bytes = std::mem::replace(&mut run.limits.output_bytes, u64::MAX);
         run.limits.file_bytes = run.limits.file_bytes.max(output_bytes.saturating_add(1));
@@ -134,7 +134,8 @@ impl<'a> Member<'a> {
         }
         if let Some(file) = &self.output {
             let bytes = file.metadata()?.len();
-            outcome.stdout = Captured::of_file(file.try_clone()?, bytes.min(self.output_bytes));
+            outcome.stdout =
+                CapturedOutput::of_file(file.try_clone()?, bytes.min(self.output_bytes));
             if bytes > self.output_bytes {
                 outcome.stop = Some(Stop::OutputLimit);
             }
@@ -160,14 +161,14 @@ impl<'a> Member<'a> {
 
     /// CPU time so far.
     pub(super) fn cpu(&self) -> Duration {
-        self.outcome().map_or(self.meter.seen().cpu, |it| it.cpu)
+        self.outcome().map_or(self.meter.reading().cpu, |it| it.cpu)
     }
 
     /// How long it has done nothing.
     pub(super) fn asleep(&self) -> Duration {
         match self.is_waiting() {
             true => Duration::MAX,
-            false => self.meter.inactive(),
+            false => self.meter.inactive_time(),
         }
     }
 

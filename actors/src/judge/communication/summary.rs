@@ -6,7 +6,7 @@ use std::time::Duration;
 use judging::judgements::Attachment;
 use judging::packages::Communication;
 use judging::rules::SignalName;
-use sandboxes::outcome::{Captured, Exit, Outcome, Stop};
+use sandboxes::outcome::{CapturedOutput, Exit, Outcome, Stop};
 
 use super::exchange::{BROKEN_PIPE, Exchanged, Interruption};
 use super::member::succeeded;
@@ -56,7 +56,7 @@ pub(super) fn combined(exchanged: &Exchanged, settings: Communication) -> Outcom
         forked: false,
         not_forked: None,
         ended_at: Duration::ZERO,
-        stdout: Captured::of_bytes(stdout),
+        stdout: CapturedOutput::of_bytes(stdout),
         piped_bytes: 0,
         stderr_len: stderr.len() as u64 + all.iter().map(discarded).sum::<u64>(),
         stderr,

@@ -1,4 +1,4 @@
-//! The settings for the dialogues of one testcase, and their results other than the verdict.
+//! The settings for the interactions of one testcase, and their results other than the verdict.
 
 use std::fmt::Write;
 
@@ -9,11 +9,11 @@ use crate::judge::judgement_runs::Judged;
 /// How much is kept of the transcripts of all passes of a testcase.
 const TRANSCRIPTS_BYTES: usize = 256 << 10;
 
-/// The settings and transcripts of a testcase's dialogues.
+/// The settings and transcripts of a testcase's interactions.
 pub(in crate::judge) struct Conditions {
     /// The multiplier for the wall-time limit.
     pub(in crate::judge) wall_factor: u32,
-    /// Whether the dialogue is recorded.
+    /// Whether the interaction is recorded.
     pub(super) recorded: bool,
     /// The transcripts so far.
     transcripts: String,
@@ -38,8 +38,8 @@ impl Conditions {
             // Writing into a string cannot fail.
             let _ = writeln!(all, "--- pass {pass}");
         }
-        let room = TRANSCRIPTS_BYTES.saturating_sub(all.len());
-        all.push_str(&transcript[..transcript.floor_char_boundary(room)]);
+        let remaining = TRANSCRIPTS_BYTES.saturating_sub(all.len());
+        all.push_str(&transcript[..transcript.floor_char_boundary(remaining)]);
     }
 
     /// Attaches the transcripts, if any were recorded. `of` is a heading that names the run.

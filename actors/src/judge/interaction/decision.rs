@@ -1,13 +1,14 @@
-//! Determines which program of a dialogue decides the verdict. The precedence follows the reference
-//! implementations: a validator that failed, then a validator that rejected before it could notice
-//! the submission's end, then a failure of the submission, and last the validator's decision.
+//! Determines which program of an interaction decides the verdict. The precedence follows the
+//! reference implementations: a validator that failed, then a validator that rejected before it
+//! could notice the submission's end, then a failure of the submission, and last the validator's
+//! decision.
 
 use judging::rules::RunVerdict;
 use judging::validators::Decision;
 
 /// The program that determines the verdict.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Decides {
+pub(super) enum DecidingProgram {
     /// The validator's decision.
     Validator,
     /// How the submission ended.
@@ -19,13 +20,13 @@ pub(super) fn who_decides(
     validator: &Decision,
     validator_first: bool,
     failed: Option<&RunVerdict>,
-) -> Decides {
+) -> DecidingProgram {
     match (validator, failed) {
-        (Decision::JudgeError(_), _) | (_, None) => Decides::Validator,
+        (Decision::JudgeError(_), _) | (_, None) => DecidingProgram::Validator,
         // The validator's exit may have caused the submission's failure, through a broken pipe or a
         // missing response.
-        (Decision::Reject, Some(_)) if validator_first => Decides::Validator,
-        (Decision::Accept | Decision::Reject, Some(_)) => Decides::Submission,
+        (Decision::Reject, Some(_)) if validator_first => DecidingProgram::Validator,
+        (Decision::Accept | Decision::Reject, Some(_)) => DecidingProgram::Submission,
     }
 }
 
@@ -36,7 +37,7 @@ mod tests {
 
     use super::*;
 
-    fn check(validator: &Decision, validator_first: bool, fails: bool, expected: Decides) {
+    fn check(validator: &Decision, validator_first: bool, fails: bool, expected: DecidingProgram) {
         let failed = RunVerdict {
             verdict: Verdict::Tle,
             cause: Cause::CpuTime,
@@ -53,13 +54,13 @@ mod tests {
     fn the_order_of_decision() {
         let error = Decision::JudgeError("exited with code 1".to_owned());
         for first in [false, true] {
-            check(&error, first, true, Decides::Validator);
-            check(&error, first, false, Decides::Validator);
-            check(&Decision::Accept, first, false, Decides::Validator);
-            check(&Decision::Accept, first, true, Decides::Submission);
-            check(&Decision::Reject, first, false, Decides::Validator);
+            check(&error, first, true, DecidingProgram::Validator);
+            check(&error, first, false, DecidingProgram::Validator);
+            check(&Decision::Accept, first, false, DecidingProgram::Validator);
+            check(&Decision::Accept, first, true, DecidingProgram::Submission);
+            check(&Decision::Reject, first, false, DecidingProgram::Validator);
         }
-        check(&Decision::Reject, true, true, Decides::Validator);
-        check(&Decision::Reject, false, true, Decides::Submission);
+        check(&Decision::Reject, true, true, DecidingProgram::Validator);
+        check(&Decision::Reject, false, true, DecidingProgram::Submission);
     }
 }

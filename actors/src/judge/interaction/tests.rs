@@ -8,7 +8,7 @@ use judging::judgements::VerdictReport;
 use judging::verdicts::Verdict;
 use judging::verdicts::Verdict::{Ac, Je, Ole, Rte, Tle, Wa};
 
-use crate::judge::{JudgingOptions, Transcripts};
+use crate::judge::{JudgingOptions, TranscriptMode};
 use crate::testing::{Package, World};
 
 const INCLUDES: &str = "#include <signal.h>\n#include <stdio.h>\n#include <stdlib.h>\n#include <string.h>\n#include <unistd.h>\n";
@@ -51,7 +51,7 @@ async fn judge(
     world: &World,
     problem: &str,
     submission: &str,
-    transcripts: Transcripts,
+    transcripts: TranscriptMode,
 ) -> VerdictReport {
     let options = JudgingOptions {
         transcripts: Some(transcripts),
@@ -62,7 +62,7 @@ async fn judge(
         .await
 }
 
-/// A package, a validator, a submission and the verdict of that dialogue.
+/// A package, a validator, a submission and the verdict of that interaction.
 type Case = (
     &'static str,
     &'static str,
@@ -78,7 +78,7 @@ async fn check(cases: &[Case]) {
         .collect();
     let world = World::real(&packages);
     for (id, _, _, submission, verdict) in cases {
-        let report = judge(&world, id, submission, Transcripts::Off).await;
+        let report = judge(&world, id, submission, TranscriptMode::Off).await;
         assert_eq!(report.verdict, *verdict, "{id}: {}", describe(&report));
     }
 }

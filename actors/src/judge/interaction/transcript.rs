@@ -1,14 +1,14 @@
-//! Formats the transcript of a dialogue for staff: each line with its time and sender. The markers
-//! are those of a problem package's `.interaction` files: `<` for the validator and `>` for the
-//! submission.
+//! Formats the transcript of an interaction for staff: each line with its time and sender. The
+//! markers are those of a problem package's `.interaction` files: `<` for the validator and `>` for
+//! the submission.
 
 use std::fmt::Write;
 use std::time::Duration;
 
-use sandboxes::dialogue::{Record, RecordedMessage};
+use sandboxes::interaction::{RecordedMessage, Recording};
 
 /// The transcript of one pass.
-pub(super) fn transcript(record: &Record) -> String {
+pub(super) fn transcript(record: &Recording) -> String {
     let mut text = String::new();
     for message in &record.head {
         lines(&mut text, message);
@@ -78,7 +78,7 @@ mod tests {
             first,
             bytes: bytes.to_vec(),
         };
-        let mut record = Record::default();
+        let mut record = Recording::default();
         record.head = vec![
             message(120, false, b"10\n20\n"),
             message(1_000_450, true, b"? 1 2"),

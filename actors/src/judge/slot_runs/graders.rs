@@ -9,7 +9,7 @@ use judging::grading::{GraderCall, GraderReply};
 use judging::rules::SignalName;
 use sandboxes::excerpt::text_excerpt;
 use sandboxes::outcome::Outcome;
-use sandboxes::sandbox::{BackendError, Sandbox, in_full};
+use sandboxes::sandbox::{BackendError, Sandbox, format_error_chain};
 
 use super::SlotRuns;
 use crate::judge::errors::{AttemptError, RunError};
@@ -61,7 +61,10 @@ impl SlotRuns<'_> {
         let outcome = match run_jury_program(&mut sandbox, run).await {
             Ok(outcome) => outcome,
             Err(error @ BackendError::NotExecutable { .. }) => {
-                return failed(format!("cannot be executed: {}", in_full(&error)));
+                return failed(format!(
+                    "cannot be executed: {}",
+                    format_error_chain(&error)
+                ));
             }
             Err(error) => return Err(error.into()),
         };

@@ -76,7 +76,7 @@ impl SlotRuns<'_> {
                 verdict,
                 message,
                 judge_message: feedback.judge_message.or_else(|| fault.clone()),
-                score: rule.worth(scores),
+                score: rule.testcase_score(scores),
                 evidence: before.iter().fold(evidence, largest),
                 attachments,
             },
@@ -90,7 +90,7 @@ impl SlotRuns<'_> {
         };
         judged.report.note_withheld(withheld);
         if let Some(first) = first_measurement {
-            judged.report.note_first_measurement(&first);
+            judged.report.set_first_measurement(&first);
         }
         judged
     }
@@ -180,15 +180,15 @@ fn describe(
     feedback: &Feedback,
     is_partial: bool,
 ) -> (Verdict, String, Option<String>) {
-    let (verdict, sentence, fault) = match decision {
+    let (verdict, text, fault) = match decision {
         Decision::Accept if is_partial => (Verdict::Ac, PARTIALLY_CORRECT, None),
         Decision::Accept => (Verdict::Ac, "accepted", None),
         Decision::Reject => (Verdict::Wa, "the output is wrong", None),
         Decision::JudgeError(reason) => (Verdict::Je, "the judges' program failed", Some(reason)),
     };
     let mut message = match &feedback.team_message {
-        Some(detail) => format!("{sentence}: {detail}"),
-        None => sentence.to_owned(),
+        Some(detail) => format!("{text}: {detail}"),
+        None => text.to_owned(),
     };
     if let (Verdict::Wa, Some(character)) = (verdict, feedback.invisible) {
         message = format!("{message}; it contains {character}");

@@ -9,7 +9,7 @@ use judging::packages::Testcase;
 use judging::rules::{Cause, RunVerdict, is_borderline, run_verdict};
 use judging::validation::Comparison;
 use judging::validators::{AfterPass, Decision, after_pass};
-use sandboxes::outcome::{Captured, Outcome};
+use sandboxes::outcome::{CapturedOutput, Outcome};
 use sandboxes::sandbox::BackendError;
 
 use super::SlotRuns;
@@ -32,24 +32,24 @@ const SAMPLES_BYTES: u64 = 1 << 20;
 
 impl SlotRuns<'_> {
     /// Judges a testcase. `first` is the outcome of its first run, if that was started ahead. If
-    /// `dialogue` is given, each pass is a dialogue under these conditions.
+    /// `dialogue` is given, each pass is an interaction under these conditions.
     pub(in crate::judge) async fn judge_passes(
         &mut self,
         sandbox: &mut SandboxHandle,
         index: usize,
         mut first: Option<Outcome>,
-        mut dialogue: Option<&mut Conditions>,
+        mut interaction: Option<&mut Conditions>,
     ) -> Result<Judged, RunError> {
         let package = self.prepared.package;
         let kind = package.kind;
-        let most = kind.multi_pass.then_some(package.limits.validation_passes);
+        let max = kind.multi_pass.then_some(package.limits.validation_passes);
         let files = self.files(index).await?;
         let mut turn = Turn::first(&package.testcases[index], &files);
         let mut before = Vec::new();
         let mut first_measurement = None;
         loop {
-            let pass = match (dialogue.as_deref_mut(), first.take()) {
-                (Some(conditions), _) => self.dialogue_pass(sandbox, &turn, conditions).await,
+            let pass = match (interaction.as_deref_mut(), first.take()) {
+                (Some(conditions), _) => self.interactive_pass(sandbox, &turn, conditions).await,
                 (None, Some(outcome)) => self.plain_pass(sandbox, &turn, outcome).await,
                 (None, None) => self.pass(sandbox, index, &turn).await,
             };
@@ -65,7 +65,7 @@ impl SlotRuns<'_> {
                 return Ok(self.judged(index, pass, before));
             };
             let next = feedback.next_pass.take();
-            match after_pass(decision, next.is_some(), turn.number, most) {
+            match after_pass(decision, next.is_some(), turn.number, max) {
                 AfterPass::Done => return Ok(self.judged(index, pass, before)),
                 AfterPass::Fault(what) => {
                     *decision = Decision::JudgeError(self.blamed(turn.testcase, &what));
@@ -125,7 +125,7 @@ impl SlotRuns<'_> {
             true => Some(self.lease.whole_core().await),
             false => None,
         };
-        self.prepared.furnish(sandbox, turn).await?;
+        self.prepared.populate_dir(sandbox, turn).await?;
         Ok(sandbox.run(run).await?)
     }
 
@@ -133,7 +133,7 @@ impl SlotRuns<'_> {
     async fn answered(
         &mut self,
         turn: &Turn<'_>,
-        answer: Option<Captured>,
+        answer: Option<CapturedOutput>,
     ) -> Result<Pass, RunError> {
         let evidence = nothing_run(answer.as_ref().map_or(0, |answer| answer.len));
         let traces = Vec::from_iter(answer.clone().map(Trace::answer));
@@ -198,11 +198,11 @@ impl SlotRuns<'_> {
             }
         };
         let samples = || self.prepared.package.samples().count() as u64;
-        let most = || (SAMPLES_BYTES / samples().max(1)).min(SAMPLE_BYTES);
+        let max = || (SAMPLES_BYTES / samples().max(1)).min(SAMPLE_BYTES);
         let outputs = turn
             .testcase
             .is_sample
-            .then(|| crate::judge::output::kept(&outcome, most()));
+            .then(|| crate::judge::output::kept(&outcome, max()));
         let outputs = outputs
             .transpose()
             .map_err(|error| RunError::Attempt(AttemptError::Output(error)))?;
@@ -223,7 +223,7 @@ impl SlotRuns<'_> {
     async fn validated(
         &mut self,
         turn: &Turn<'_>,
-        output: &Captured,
+        output: &CapturedOutput,
     ) -> Result<PassEnding, RunError> {
         let unreadable = |error| RunError::Attempt(AttemptError::Output(error));
         if let Some(validators) = &mut self.validators {

@@ -115,7 +115,7 @@ async fn a_waiting_job_gets_a_slot_and_memory_at_once() {
     let began = Instant::now();
     let lease = world.pool.lease(Urgency::Foreground).await.unwrap();
     assert_eq!(world.pool.report().busy, 32, "only one helper has stopped");
-    drop((lease.memory(4 << 30).await, lease));
+    drop((lease.reserve_memory(4 << 30).await, lease));
     assert_eq!(world.judge("ten", "sum").await.verdict, Verdict::Ac);
     assert!(began.elapsed() < INTERVAL / 2);
     assert_eq!(world.verdict(slow).await.runs.len(), 64);

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use sandboxes::languages::{Language, Sources, Toolchain};
 
-use super::Tools;
+use super::JuryTools;
 
 /// The standard modules that may be compiled into an interpreter, or that only Python 2 has.
 const BUILT_IN: &str = "array atexit binascii builtins cmath commands cPickle cStringIO datetime \
@@ -17,7 +17,7 @@ const BUILT_IN: &str = "array atexit binascii builtins cmath commands cPickle cS
 
 /// Returns the modules that `sources` always import, and that neither they nor `language` have.
 pub(super) fn missing_modules(
-    tools: &Tools,
+    tools: &JuryTools,
     language: &Arc<Language>,
     sources: &Sources,
 ) -> BTreeSet<String> {
@@ -56,11 +56,15 @@ pub(super) fn missing_modules(
 }
 
 /// Returns the modules in these `parts` of the libraries, or `None` if their layout is unknown.
-fn installed(tools: &Tools, language: &Arc<Language>, parts: &[&str]) -> Option<BTreeSet<String>> {
+fn installed(
+    tools: &JuryTools,
+    language: &Arc<Language>,
+    parts: &[&str],
+) -> Option<BTreeSet<String>> {
     let toolchain = Toolchain::locate(language, &tools.host).ok()?;
     let program = tools
         .host
-        .behind(language, toolchain.programs().get("python")?)?;
+        .host_path_of(language, toolchain.programs().get("python")?)?;
     let prefix = program.parent()?.parent()?;
     let name = program.file_name()?.to_str()?;
     let mut libraries =

@@ -90,7 +90,7 @@ impl SlotLease {
     /// Waits for memory for this lease's programs, within the budgets of the pool and the machine.
     /// The caller must not hold other memory of this lease, because two such callers could
     /// deadlock.
-    pub async fn memory(&self, bytes: u64) -> MemoryLease {
+    pub async fn reserve_memory(&self, bytes: u64) -> MemoryLease {
         let pool = &self.pool;
         pool.host().memory(pool.shared.account, bytes).await
     }
@@ -98,7 +98,7 @@ impl SlotLease {
     /// Reserves memory without waiting. Returns `None` if there is not enough or other requests are
     /// queued.
     #[must_use]
-    pub fn try_memory(&self, bytes: u64) -> Option<MemoryLease> {
+    pub fn try_reserve_memory(&self, bytes: u64) -> Option<MemoryLease> {
         let pool = &self.pool;
         pool.host().try_memory(pool.shared.account, bytes)
     }
@@ -109,7 +109,7 @@ impl SlotLease {
     ///
     /// # Errors
     /// [`PoolClosed`] if the pool was closed in the meantime.
-    pub async fn set_aside<T>(&self, work: impl Future<Output = T>) -> Result<T, PoolClosed> {
+    pub async fn yield_during<T>(&self, work: impl Future<Output = T>) -> Result<T, PoolClosed> {
         if self.held.swap(false, Ordering::Relaxed) {
             self.pool.free(self.index());
         }

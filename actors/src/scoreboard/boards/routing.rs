@@ -120,9 +120,9 @@ impl Boards {
     }
 
     fn stored_contest(&self, state: &mut State, submission: SubmissionId) -> Option<ContestId> {
-        let found = self.store.view(submission).inspect_err(|error| {
+        let found = self.store.submission_view(submission).inspect_err(|error| {
             tracing::error!(%submission, %error, "failed to amend a scoreboard");
-            if !error.is_of_a_record() {
+            if !error.affects_only_one_record() {
                 state.queue_all(Reread::Everything);
             }
         });

@@ -6,13 +6,13 @@ use std::sync::Arc;
 use contests::Contest;
 use contests::scoreboards::{Change, Scoreboard};
 use judging::events::{Event, Sequenced};
-use store::{Fetch, StoreError};
+use store::{OutputFetch, StoreError};
 
 use super::Boards;
 use super::state::{Reread, Shared, Work};
 use crate::problems::VersionKey;
 use crate::scoreboard::board::{Board, Instant};
-use crate::scoreboard::outcomes::Outcomes;
+use crate::scoreboard::outcomes::OutcomeReader;
 use crate::scoreboard::{CHUNK, amending};
 
 /// A board with at most this many teams and submissions is computed within a few milliseconds.
@@ -90,7 +90,7 @@ impl Boards {
     fn apply(&self, board: &mut Board, work: &Work, contest: &Arc<Contest>, at: Instant) -> bool {
         let seq = work.events.first().map_or(at.seq, |it| it.seq - 1);
         let mut at = Instant { seq, ..at };
-        let mut outcomes = Outcomes::new(&self.problems);
+        let mut outcomes = OutcomeReader::new(&self.problems);
         if !Arc::ptr_eq(board.scoreboard.contest(), contest) {
             board.edit(contest, at);
         }
@@ -110,7 +110,7 @@ impl Boards {
                     Err(error) => {
                         let submission = one.event.submission();
                         tracing::error!(%submission, %error, "failed to amend a scoreboard");
-                        is_whole &= error.is_of_a_record();
+                        is_whole &= error.affects_only_one_record();
                     }
                 }
             }
@@ -143,7 +143,7 @@ impl Boards {
         &self,
         scoreboard: &Scoreboard,
         event: &Event,
-        outcomes: &mut Outcomes<'_>,
+        outcomes: &mut OutcomeReader<'_>,
     ) -> Result<Vec<Change>, StoreError> {
         let submission = event.submission();
         Ok(Vec::from_iter(match event {
@@ -171,7 +171,7 @@ impl Boards {
 
     /// Builds a board from the store, which has all queued events. Returns whether it could.
     fn load(&self, board: &mut Option<Board>, contest: &Arc<Contest>, at: Instant) -> bool {
-        let mut outcomes = Outcomes::new(&self.problems);
+        let mut outcomes = OutcomeReader::new(&self.problems);
         let mut scoreboard = Scoreboard::new(Arc::clone(contest));
         if contest.schedule.is_thawed(at.now) {
             scoreboard.apply(&Change::Thawed);
@@ -197,7 +197,7 @@ impl Boards {
     fn read_entries(
         &self,
         scoreboard: &mut Scoreboard,
-        outcomes: &mut Outcomes<'_>,
+        outcomes: &mut OutcomeReader<'_>,
     ) -> Result<(), StoreError> {
         let id = scoreboard.contest().id.clone();
         for change in amending::penalties(&self.store, &id)? {
@@ -211,8 +211,10 @@ impl Boards {
                 at: entry.received_at,
             });
             if let Some((judgement, verdict, has_score)) = entry.judgement {
-                let report =
-                    has_score.then(|| self.store.judgement_with(judgement, Fetch::Nothing));
+                let report = has_score.then(|| {
+                    self.store
+                        .judgement_with_outputs(judgement, OutputFetch::Nothing)
+                });
                 let outcome = match report.transpose()?.flatten() {
                     Some(report) => outcomes.of_stored(&self.store, &entry.problem, &report)?,
                     None => verdict.into(),

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use actix_web::{HttpRequest, HttpResponse, web};
 use gavel_service::{Caller, Refusal, Service};
 use judging::bytes::from_base64;
-use judging::snippets::{File, MOST_FILE_BYTES, Snippet};
+use judging::run_spec::{File, MAX_FILE_BYTES, RunSpec};
 
 use super::{API, CompatResult, Failure, Foreign, invalid};
 use crate::middleware::bodies::Reservation;
@@ -33,9 +33,9 @@ pub(super) async fn put(
     let content = from_base64(text)
         .map_err(|_| invalid(format!("put: contents of file {id} are not valid base-64")))?;
     drop(json);
-    let most = foreign.config.jobe.daily_uploads.0;
+    let max = foreign.config.jobe.daily_uploads.0;
     let runs = foreign.service().runs();
-    let stored = runs.put_run_file(&caller, &id, &content, most);
+    let stored = runs.put_run_file(&caller, &id, &content, max);
     stored.await.map_err(|it| API.failure(it))?;
     Ok(HttpResponse::NoContent().finish())
 }
@@ -55,23 +55,23 @@ pub(super) async fn add(
     service: &Service,
     caller: &Caller,
     listed: BTreeMap<String, String>,
-    snippet: &mut Snippet,
+    spec: &mut RunSpec,
     reservation: &mut Reservation,
 ) -> Result<(), Failure> {
     let mut total = 0;
     for (name, id) in listed {
         let file = found(service.runs().run_file(caller, &id))?;
         total += file.bytes as u64;
-        if total > MOST_FILE_BYTES {
+        if total > MAX_FILE_BYTES {
             return Err(invalid(format!(
-                "the files of a run can have at most {MOST_FILE_BYTES} bytes in total"
+                "the files of a run can have at most {MAX_FILE_BYTES} bytes in total"
             )));
         }
         reservation.grow(file.bytes).map_err(|it| API.failure(it))?;
         let content = found(service.runs().read_run_file(&file).await)?;
-        match snippet.files.first_mut().filter(|it| it.path == name) {
+        match spec.files.first_mut().filter(|it| it.path == name) {
             Some(source) => source.content = content,
-            None => snippet.files.push(File::beside(&name, content)),
+            None => spec.files.push(File::data_file(&name, content)),
         }
     }
     Ok(())

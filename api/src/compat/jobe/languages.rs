@@ -1,6 +1,6 @@
 //! Jobe's languages, their defaults, and the commands that build and start their programs.
 
-use judging::snippets::{DefinitionChanges, Snippet};
+use judging::run_spec::{DefinitionChanges, RunSpec};
 
 use super::Failure;
 use super::parameters::Parameters;
@@ -80,38 +80,38 @@ pub(super) static LANGUAGES: [Language; 9] = [
 ];
 
 impl Language {
-    /// Sets the commands and arguments of a snippet whose source is called `name`.
+    /// Sets the commands and arguments of a standalone run whose source is called `name`.
     pub(super) fn set_commands(
         &self,
-        snippet: &mut Snippet,
+        spec: &mut RunSpec,
         name: &str,
         parameters: &Parameters,
     ) -> Result<(), Failure> {
         let mut options = parameters.arguments("compileargs", self.compiler_args)?;
-        snippet.runtime_options = parameters.arguments("interpreterargs", self.interpreter_args)?;
-        snippet.args = parameters.arguments("runargs", "")?;
-        snippet.checks_syntax = matches!(self.id, "python3" | "php");
-        snippet.launch.hides_judge = true;
-        snippet.launch.address_space_bytes = parameters.address_space_bytes(self);
-        let changes = snippet.launch.change();
+        spec.runtime_options = parameters.arguments("interpreterargs", self.interpreter_args)?;
+        spec.args = parameters.arguments("runargs", "")?;
+        spec.checks_syntax = matches!(self.id, "python3" | "php");
+        spec.launch.hides_judge = true;
+        spec.launch.address_space_bytes = parameters.address_space_bytes(self);
+        let changes = spec.launch.change();
         changes.extension = name.rsplit_once('.').map(|(_, end)| end.to_owned());
         match self.id {
             "c" | "cpp" => {
                 gcc(if self.id == "c" { "{cc}" } else { "{cxx}" }, changes);
                 options.push(name.to_owned());
                 options.extend(parameters.arguments("linkargs", "")?);
-                snippet.compiler_options = options;
+                spec.compiler_options = options;
             }
             "java" => {
                 changes.without = words("-nowarn -Xss -Xms -Xmx -Xmn -XX:+HeapDump -XX:HeapDump");
                 changes.class_path = words(".");
                 take_class_path(&mut options, changes);
-                take_class_path(&mut snippet.runtime_options, changes);
-                snippet.compiler_options = options;
+                take_class_path(&mut spec.runtime_options, changes);
+                spec.compiler_options = options;
             }
             "pascal" => {
                 changes.without = words(CONTEST_FLAGS);
-                snippet.compiler_options = options;
+                spec.compiler_options = options;
             }
             "octave" => changes.run = words("{octave} {entry}"),
             "python2" | "python3" => changes.run = words("{python} {entry}"),

@@ -5,10 +5,10 @@ use gavel_service::RunState;
 use judging::evidence::{Exit, Stop};
 use judging::ids::SubmissionId;
 use judging::judgements::RunReport;
-use judging::outputs::{STDERR, STDOUT, attach};
-use judging::snippets::signal_description;
+use judging::outputs::{STDERR, STDOUT, output_attachment};
+use judging::run_spec::signal_description;
 use judging::verdicts::Verdict;
-use sandboxes::sandbox::FURNISHED_DIR;
+use sandboxes::sandbox::POPULATED_DIR;
 use serde::Serialize;
 
 use super::languages::Language;
@@ -48,7 +48,7 @@ impl Outcome {
         };
         if let Some(message) = compile_error(ran, language) {
             (outcome.code, outcome.cmpinfo) = (COMPILE_ERROR, message.to_owned());
-        } else if let Some(run) = ran.deciding() {
+        } else if let Some(run) = ran.deciding_run() {
             outcome.stdout = without_directory(&text(run, STDOUT, stream_bytes));
             (outcome.code, outcome.stderr) = ending(run, language, stream_bytes);
         }
@@ -96,21 +96,23 @@ fn ending(run: &RunReport, language: &Language, stream_bytes: usize) -> (u8, Str
 
 /// CodeRunner removes Jobe's working directory from both outputs, but does not know this one.
 fn without_directory(output: &str) -> String {
-    output.replace(&format!("{FURNISHED_DIR}/"), "")
+    output.replace(&format!("{POPULATED_DIR}/"), "")
 }
 
 /// Returns the start of an output. If it is not UTF-8, unprintable bytes become `\xNN`.
-fn text(run: &RunReport, name: &str, most: usize) -> String {
+fn text(run: &RunReport, name: &str, max: usize) -> String {
     let whole = run.output(name).unwrap_or_default().content;
-    let start = whole[..whole.len().min(most)].to_vec();
-    String::from_utf8(attach(name, start, whole.len() > most).content).unwrap_or_else(|error| {
-        let mut text = String::new();
-        for byte in error.into_bytes() {
-            match byte {
-                b'\n' | b'\r' | b'\t' | b' '..=b'~' => text.push(byte.into()),
-                _ => text.extend(byte.escape_ascii().map(char::from)),
+    let start = whole[..whole.len().min(max)].to_vec();
+    String::from_utf8(output_attachment(name, start, whole.len() > max).content).unwrap_or_else(
+        |error| {
+            let mut text = String::new();
+            for byte in error.into_bytes() {
+                match byte {
+                    b'\n' | b'\r' | b'\t' | b' '..=b'~' => text.push(byte.into()),
+                    _ => text.extend(byte.escape_ascii().map(char::from)),
+                }
             }
-        }
-        text
-    })
+            text
+        },
+    )
 }

@@ -2,16 +2,16 @@
 
 use std::time::Duration;
 
-use judging::snippets::{Limits, MOST_OUTPUT_BYTES};
+use judging::run_spec::{Limits, MAX_OUTPUT_BYTES};
 use serde_json::Value;
 
 use super::languages::Language;
 use super::{Failure, invalid};
 use crate::compat::launching::words;
 
-const MOST_CPU_SECONDS: f64 = 120.0;
-const MOST_PROCESSES: f64 = 1024.0;
-const MOST_LIST_BYTES: usize = 16 << 10;
+const MAX_CPU_SECONDS: f64 = 120.0;
+const MAX_PROCESSES: f64 = 1024.0;
+const MAX_LIST_BYTES: usize = 16 << 10;
 /// Jobe's megabyte is 1,000 KiB.
 const MEGABYTE: f64 = 1_024_000.0;
 /// Stands for no limit. The server's maximums are far lower.
@@ -25,9 +25,9 @@ pub(super) struct Parameters(pub(super) Value);
 impl Parameters {
     pub(super) fn limits(&self, language: &Language) -> Result<Limits, Failure> {
         let seconds = self.number("cputime").filter(|it| *it > 0.0).unwrap_or(5.0);
-        if seconds > MOST_CPU_SECONDS {
+        if seconds > MAX_CPU_SECONDS {
             return Err(invalid(format!(
-                "cputime exceeds maximum allowed on this Jobe server ({MOST_CPU_SECONDS} secs)"
+                "cputime exceeds maximum allowed on this Jobe server ({MAX_CPU_SECONDS} secs)"
             )));
         }
         let cpu = Duration::from_secs_f64(seconds);
@@ -39,15 +39,15 @@ impl Parameters {
             wall: 2 * cpu,
             memory_bytes: Some(self.memory_bytes(language) + MEMORY_MARGIN),
             // Jobe discards the output beyond `streamsize`, and lets the program continue.
-            output_bytes: file_bytes.clamp(self.stream_bytes(), MOST_OUTPUT_BYTES),
+            output_bytes: file_bytes.clamp(self.stream_bytes(), MAX_OUTPUT_BYTES),
             file_bytes,
-            processes: processes.clamp(least_processes, MOST_PROCESSES) as u32,
+            processes: processes.clamp(least_processes, MAX_PROCESSES) as u32,
             ..Limits::default()
         })
     }
 
     pub(super) fn stream_bytes(&self) -> u64 {
-        self.bytes("streamsize", 2.0).min(MOST_OUTPUT_BYTES)
+        self.bytes("streamsize", 2.0).min(MAX_OUTPUT_BYTES)
     }
 
     pub(super) fn address_space_bytes(&self, language: &Language) -> Option<u64> {
@@ -70,8 +70,8 @@ impl Parameters {
                 _ => return Err(invalid(format!("{name} must be a list of strings"))),
             }
             line.push(' ');
-            if line.len() > MOST_LIST_BYTES {
-                return Err(invalid(format!("{name} exceeds {MOST_LIST_BYTES} bytes")));
+            if line.len() > MAX_LIST_BYTES {
+                return Err(invalid(format!("{name} exceeds {MAX_LIST_BYTES} bytes")));
             }
         }
         shlex::split(&line).ok_or_else(|| invalid(format!("{name} has an unclosed quote")))

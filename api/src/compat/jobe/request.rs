@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use gavel_service::Service;
-use judging::drafts::SnippetBody;
-use judging::snippets::{File, Input, Snippet};
+use judging::drafts::RunRequestBody;
+use judging::run_spec::{File, Input, RunSpec};
 use serde_json::Value;
 
 use super::languages::{LANGUAGES, Language};
@@ -13,19 +13,19 @@ use super::{Failure, files, invalid};
 
 pub(super) const NOT_JSON: &str = "Non-JSON post data received";
 /// With the source, a run has at most 1,000 files.
-const MOST_FILES: usize = 999;
+const MAX_FILES: usize = 999;
 
-pub(super) struct RunSpec {
+pub(super) struct JobeRequest {
     pub(super) language: &'static Language,
     /// The run, whose only file so far is the source.
-    pub(super) body: SnippetBody,
+    pub(super) body: RunRequestBody,
     /// The ids of the support files, by name.
     pub(super) files: BTreeMap<String, String>,
     /// How much of each output is returned.
     pub(super) stream_bytes: usize,
 }
 
-impl RunSpec {
+impl JobeRequest {
     pub(super) fn read(service: &Service, mut json: Value) -> Result<Self, Failure> {
         let fields = json.as_object_mut().ok_or_else(|| invalid(NOT_JSON))?;
         let spec = fields.get_mut("run_spec").filter(|it| it.is_object());
@@ -34,7 +34,9 @@ impl RunSpec {
         let id = needed(spec, "language_id")?;
         let language = LANGUAGES
             .iter()
-            .find(|it| it.id.eq_ignore_ascii_case(&id) && service.offered(it.ours).is_some())
+            .find(|it| {
+                it.id.eq_ignore_ascii_case(&id) && service.offered_language(it.ours).is_some()
+            })
             .ok_or_else(|| invalid(format!("Language '{id:.64}' is not known")))?;
         let mut parameters = Parameters(spec["parameters"].take());
         let limits = parameters.limits(language)?;
@@ -43,24 +45,24 @@ impl RunSpec {
             "java" => text(&mut parameters.0, "main_class")?.or_else(|| class_of(&name, &source)),
             _ => None,
         };
-        let mut snippet = Snippet {
+        let mut run_spec = RunSpec {
             files: vec![File::source(&name, source)],
             inputs: vec![Input {
                 stdin: text(spec, "input")?.unwrap_or_default().into(),
                 expected: None,
             }],
             limits,
-            ..Snippet::default()
+            ..RunSpec::default()
         };
-        language.set_commands(&mut snippet, &name, &parameters)?;
-        snippet.lower_to(service.runs().ceilings());
+        language.set_commands(&mut run_spec, &name, &parameters)?;
+        run_spec.clamp_limits(service.runs().ceilings());
         Ok(Self {
             language,
-            body: SnippetBody {
+            body: RunRequestBody {
                 language: language.ours.to_owned(),
                 entry_point,
-                snippet,
-                ..SnippetBody::default()
+                spec: run_spec,
+                ..RunRequestBody::default()
             },
             files: file_list(&spec["file_list"])?,
             stream_bytes: parameters.stream_bytes() as usize,
@@ -120,9 +122,9 @@ fn class_of(name: &str, source: &str) -> Option<String> {
 fn file_list(list: &Value) -> Result<BTreeMap<String, String>, Failure> {
     match list {
         Value::Null => Ok(BTreeMap::new()),
-        Value::Array(items) if items.len() <= MOST_FILES => items.iter().map(file).collect(),
+        Value::Array(items) if items.len() <= MAX_FILES => items.iter().map(file).collect(),
         _ => Err(invalid(format!(
-            "file_list must be a list of at most {MOST_FILES} files"
+            "file_list must be a list of at most {MAX_FILES} files"
         ))),
     }
 }

@@ -10,7 +10,7 @@ use tokio::time::Instant;
 use super::fields::{Wanted, no_text};
 use super::validation::draft;
 use super::{Call, CompatResult, Failure, error, refused};
-use gavel_service::SnippetDraft;
+use gavel_service::RunDraft;
 
 /// After this timeout, `wait=true` returns the current status.
 const WAIT_TIMEOUT: Duration = Duration::from_secs(600);
@@ -24,9 +24,9 @@ pub(super) async fn one(mut call: Call) -> CompatResult {
     if awaited {
         call.needs("enable_wait_result", "wait not allowed")?;
     }
-    check_room(&call, 1)?;
+    check_queue_size(&call, 1)?;
     let wanted = Wanted::by(&call)?;
-    let draft = SnippetDraft {
+    let draft = RunDraft {
         awaited,
         ..draft(
             &call.foreign,
@@ -65,10 +65,10 @@ pub(super) async fn one(mut call: Call) -> CompatResult {
 
 pub(super) async fn batch(mut call: Call) -> CompatResult {
     call.check_maintenance()?;
-    let most = call.foreign.settings.number("max_submission_batch_size") as usize;
-    let all = call.params.list("submissions", most).unwrap_or_default();
+    let max = call.foreign.settings.number("max_submission_batch_size") as usize;
+    let all = call.params.list("submissions", max).unwrap_or_default();
     call.check_batch(all.len())?;
-    check_room(&call, all.len())?;
+    check_queue_size(&call, all.len())?;
     let is_base64 = call.is_base64();
     let take = async |params| {
         let taken = call
@@ -89,7 +89,7 @@ pub(super) async fn batch(mut call: Call) -> CompatResult {
     for taken in call
         .foreign
         .service()
-        .together(all.into_iter().map(take))
+        .submit_batched(all.into_iter().map(take))
         .await
     {
         has_any |= taken.is_ok();
@@ -103,7 +103,7 @@ pub(super) async fn batch(mut call: Call) -> CompatResult {
 }
 
 /// Enforces `max_queue_size` per tenant.
-fn check_room(call: &Call, more: usize) -> Result<(), Failure> {
+fn check_queue_size(call: &Call, more: usize) -> Result<(), Failure> {
     let fits = call.foreign.service().runs().outstanding(&call.caller) + more
         <= call.foreign.settings.number("max_queue_size") as usize;
     fits.then_some(())

@@ -6,7 +6,7 @@ use std::time::Duration;
 use judging::evidence::Exit;
 use judging::judgements::RunReport;
 use judging::outputs::{STDERR, STDOUT};
-use judging::snippets::Snippet;
+use judging::run_spec::RunSpec;
 use serde_json::{Map, Value, json};
 
 use super::languages::Language;
@@ -17,7 +17,8 @@ use crate::compat::results;
 use gavel_service::RunState;
 use gavel_service::views::times;
 
-const USUAL: &str = "stdout time memory stderr token compile_output message status test_cases";
+const DEFAULT_FIELDS: &str =
+    "stdout time memory stderr token compile_output message status test_cases";
 const OF_RESULT: &str = "status_id created_at finished_at exit_code exit_signal wall_time";
 /// Fields that require loading the original request.
 const OF_REQUEST: &str = "source_code language_id language stdin expected_output number_of_runs cpu_time_limit cpu_extra_time wall_time_limit \
@@ -27,7 +28,7 @@ const OF_TEST_CASE: &str =
     "stdout stderr time wall_time memory exit_code exit_signal message status";
 
 /// The maximum number of unknown fields named in an error.
-const MOST_NAMED: usize = 64;
+const MAX_REPORTED_FIELDS: usize = 64;
 
 /// The fields and the encoding that a request asks for.
 pub(super) struct Wanted {
@@ -38,18 +39,18 @@ pub(super) struct Wanted {
 impl Wanted {
     pub(super) fn by(call: &Call) -> Result<Self, Failure> {
         let all = || {
-            [USUAL, OF_RESULT, OF_REQUEST]
+            [DEFAULT_FIELDS, OF_RESULT, OF_REQUEST]
                 .into_iter()
                 .flat_map(|it| it.split(' '))
         };
         let asked = call
             .params
             .present("fields")
-            .unwrap_or_else(|| USUAL.replace(' ', ","));
+            .unwrap_or_else(|| DEFAULT_FIELDS.replace(' ', ","));
         let asked = || asked.split_terminator(',');
         let unknown: Vec<_> = asked()
             .filter(|name| *name != "*" && !all().any(|it| it == *name))
-            .take(MOST_NAMED)
+            .take(MAX_REPORTED_FIELDS)
             .map(|name| format!("{name:.80}"))
             .collect();
         if !unknown.is_empty() {
@@ -71,22 +72,18 @@ impl Wanted {
         let service = call.foreign.service();
         let mut shown = Shown::new(ran, self.is_base64);
         if OF_REQUEST.split(' ').any(|it| self.names.contains(&it)) {
-            shown.snippet = service
+            shown.spec = service
                 .runs()
                 .snippet(&call.caller, ran.id)
                 .await
                 .map_err(refused)?;
-            let id = shown
-                .snippet
-                .notes
-                .get("language_id")
-                .and_then(Value::as_u64);
+            let id = shown.spec.notes.get("language_id").and_then(Value::as_u64);
             shown.language = id.map_or_else(
                 || Language::of_ours(service, ran.language.as_str()),
                 |id| Language::find(service, id),
             );
         }
-        Ok(shown.object(self.names.iter().copied(), ran.deciding()))
+        Ok(shown.object(self.names.iter().copied(), ran.deciding_run()))
     }
 }
 
@@ -97,16 +94,16 @@ pub(super) fn no_text(of: &str) -> String {
 }
 
 /// The body of a callback.
-pub fn callback(ran: &RunState) -> Value {
+pub fn callback_body(ran: &RunState) -> Value {
     Shown::new(ran, true)
-        .object(USUAL.split(' '), ran.deciding())
+        .object(DEFAULT_FIELDS.split(' '), ran.deciding_run())
         .unwrap_or_default()
 }
 
 struct Shown<'a> {
     ran: &'a RunState,
     is_base64: bool,
-    snippet: Snippet,
+    spec: RunSpec,
     language: Option<Language>,
 }
 
@@ -115,7 +112,7 @@ impl<'a> Shown<'a> {
         Self {
             ran,
             is_base64,
-            snippet: Snippet::default(),
+            spec: RunSpec::default(),
             language: None,
         }
     }
@@ -133,9 +130,9 @@ impl<'a> Shown<'a> {
     }
 
     fn field(&self, name: &str, run: Option<&RunReport>) -> Option<Value> {
-        let Self { ran, snippet, .. } = self;
+        let Self { ran, spec, .. } = self;
         let used = run.map(|it| it.evidence);
-        let input = snippet.inputs.first();
+        let input = spec.inputs.first();
         let seconds = |time: Duration| format!("{:?}", time.as_millis() as f64 / 1e3);
         let ended = run.map(|it| match exit(it) {
             Exit::Code(code) => (code, None),
@@ -151,11 +148,11 @@ impl<'a> Shown<'a> {
                     .map(|(code, text)| code.map_or("Compilation time limit exceeded.", |_| text)),
             )?,
             "message" => self.text(message(ran, run))?,
-            "source_code" => self.text(snippet.files.first().map(|it| &it.content))?,
+            "source_code" => self.text(spec.files.first().map(|it| &it.content))?,
             "stdin" => self.text(input.map(|it| &it.stdin))?,
             "expected_output" => self.text(input.and_then(|it| it.expected.as_ref()))?,
             "additional_files" => {
-                json!((!snippet.archive.is_empty()).then(|| encode(&snippet.archive)))
+                json!((!spec.archive.is_empty()).then(|| encode(&spec.archive)))
             }
             "token" => json!(ran.id),
             "status" => Status::of(ran, run).view(),
@@ -175,7 +172,7 @@ impl<'a> Shown<'a> {
                 .flat_map(|it| &it.runs)
                 .map(|run| self.object(OF_TEST_CASE.split(' '), Some(run)))
                 .collect::<Option<_>>()?,
-            setting => json!(snippet.notes.get(setting)),
+            setting => json!(spec.notes.get(setting)),
         })
     }
 

@@ -8,7 +8,7 @@ use serde_json::{Value, json};
 
 use super::{CompatResult, PublicCall, not_found};
 use crate::compat::launching;
-use gavel_service::{Offered, Service};
+use gavel_service::{OfferedLanguage, Service};
 
 pub(super) const PLAIN_TEXT: u64 = 43;
 pub(super) const MULTI_FILE: u64 = 89;
@@ -65,7 +65,7 @@ pub(super) struct Language {
     pub(super) id: u64,
     pub(super) name: String,
     /// `None` if it is archived.
-    pub(super) ours: Option<Offered>,
+    pub(super) ours: Option<OfferedLanguage>,
 }
 
 impl Language {
@@ -81,7 +81,7 @@ impl Language {
             .languages()
             .filter(|it| it.judge0_ids.contains(&wanted));
         let ours = claiming
-            .filter_map(|it| service.offered(&it.id))
+            .filter_map(|it| service.offered_language(&it.id))
             .min_by_key(|it| it.language.as_environment().is_none())?;
         let name = &ours.language.name;
         let name = match (&ours.version, name.strip_suffix(')')) {
@@ -98,8 +98,9 @@ impl Language {
 
     fn known(service: &Service, id: u64) -> Option<Self> {
         let rows = KNOWN.iter().filter(|(ids, ..)| ids.contains(&id));
-        let (_, own, name) = rows.min_by_key(|(_, own, _)| service.offered(own).is_none())?;
-        let ours = service.offered(own);
+        let (_, own, name) =
+            rows.min_by_key(|(_, own, _)| service.offered_language(own).is_none())?;
+        let ours = service.offered_language(own);
         // Without a version the two Pythons would have one name.
         let name = match ours
             .as_ref()

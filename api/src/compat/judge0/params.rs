@@ -15,7 +15,7 @@ use crate::middleware::bodies;
 use crate::middleware::bodies::{Body, Reservation};
 
 /// The maximum number of fields in a form or query. Judge0 has about thirty.
-const MOST_FIELDS: usize = 1000;
+const MAX_FIELDS: usize = 1000;
 /// The memory of a field besides its name and value.
 const FIELD_BYTES: usize = 160;
 /// The JSON overhead of a submission with the largest number of testcases.
@@ -44,17 +44,17 @@ impl Params {
         if request.method().is_safe() {
             return Ok((Self::of_query(request), None));
         }
-        let most = foreign.system.max_run_body;
-        let body = bodies::read(request, payload, most).await?;
+        let max = foreign.system.max_run_body;
+        let body = bodies::read(request, payload, max).await?;
         let (mut all, reservation) = if body.bytes.is_empty()
             || bodies::is_of_type(request, "application/x-www-form-urlencoded")
         {
-            Form::new(body, most).urlencoded()?
+            Form::new(body, max).urlencoded()?
         } else if bodies::is_of_type(request, "multipart/form-data") {
-            Form::new(body, most).multipart(request).await?
+            Form::new(body, max).multipart(request).await?
         } else {
             let allowance = json_allowance(foreign, request);
-            let (json, reservation) = body.parse(|it| json::parse_within(it, allowance))?;
+            let (json, reservation) = body.parse(|it| json::parse_bounded(it, allowance))?;
             (json.into(), reservation)
         };
         all.0.extend(Self::of_query(request).0);
@@ -63,7 +63,7 @@ impl Params {
 
     pub(super) fn of_query(request: &HttpRequest) -> Self {
         let fields = url::form_urlencoded::parse(request.query_string().as_bytes());
-        let fields = fields.take(MOST_FIELDS);
+        let fields = fields.take(MAX_FIELDS);
         Self(
             fields
                 .map(|(name, value)| (name.into(), value.into()))
@@ -101,38 +101,38 @@ impl Params {
 
     /// Removes and returns a list of objects, truncated to `most + 1` so that callers can detect an
     /// excess.
-    pub(super) fn list(&mut self, name: &str, most: usize) -> Option<Vec<Self>> {
+    pub(super) fn list(&mut self, name: &str, max: usize) -> Option<Vec<Self>> {
         let Value::Array(all) = self.0.remove(name)? else {
             return None;
         };
-        Some(all.into_iter().take(most + 1).map(Into::into).collect())
+        Some(all.into_iter().take(max + 1).map(Into::into).collect())
     }
 }
 
 /// A batch may have as many values as the configured number of submissions needs.
 fn json_allowance(foreign: &Foreign, request: &HttpRequest) -> usize {
     if !request.path().ends_with("/batch") {
-        return json::ALLOWANCE;
+        return json::BASE_OVERHEAD;
     }
     let submissions = foreign.settings.number("max_submission_batch_size") as usize;
-    json::ALLOWANCE.max(submissions.saturating_mul(SUBMISSION_BYTES))
+    json::BASE_OVERHEAD.max(submissions.saturating_mul(SUBMISSION_BYTES))
 }
 
 /// Decodes a form. Its fields count against the limit of the body too: a byte that is not UTF-8
 /// becomes three.
 struct Form {
     body: Body,
-    most: usize,
+    max: usize,
     fields: Map<String, Value>,
     count: usize,
     decoded_bytes: usize,
 }
 
 impl Form {
-    fn new(body: Body, most: usize) -> Self {
+    fn new(body: Body, max: usize) -> Self {
         Self {
             body,
-            most,
+            max,
             fields: Map::new(),
             count: 0,
             decoded_bytes: 0,
@@ -167,11 +167,11 @@ impl Form {
     fn add(&mut self, name: String, value: String) -> Result<(), ApiError> {
         self.count += 1;
         self.decoded_bytes += name.len() + value.len();
-        if self.count > MOST_FIELDS {
-            let message = format!("the form has more than {MOST_FIELDS} fields");
+        if self.count > MAX_FIELDS {
+            let message = format!("the form has more than {MAX_FIELDS} fields");
             return Err(ApiError::new(Code::BodyTooLarge, message));
         }
-        if self.decoded_bytes > self.most {
+        if self.decoded_bytes > self.max {
             return Err(bodies::too_large());
         }
         self.fields.insert(name, value.into());

@@ -43,10 +43,10 @@ pub(super) async fn batch(call: Call) -> CompatResult {
 
 pub(super) async fn list(call: Call) -> CompatResult {
     let call = call.authorized().await?;
-    let number = |name, usual, least| match call
+    let number = |name, default, least| match call
         .params
         .text(name)
-        .map_or(usual, |it| it.parse().unwrap_or(0_i32))
+        .map_or(default, |it| it.parse().unwrap_or(0_i32))
     {
         value if value < least => Err(error(400, format!("invalid {name}: {value}"))),
         value => Ok(value as usize),

@@ -26,12 +26,12 @@ pub(crate) struct Statistics(Mutex<HashMap<String, (Timestamp, Value)>>);
 pub(super) async fn read(call: Call) -> CompatResult {
     let caller = &call.caller;
     let mut kept = call.foreign.statistics.0.lock().await;
-    caller.needs(Scope::Read).map_err(refused)?;
+    caller.require_scope(Scope::Read).map_err(refused)?;
     let key = format!("{} {} {:?}", caller.tenant, caller.user, caller.rights.role);
     let now = times::now();
     kept.retain(|_, (at, _)| now.0 - at.0 < KEPT_MS);
-    let must_refresh =
-        call.params.flag("invalidate_cache") == Some(true) && caller.needs(Scope::Admin).is_ok();
+    let must_refresh = call.params.flag("invalidate_cache") == Some(true)
+        && caller.require_scope(Scope::Admin).is_ok();
     if must_refresh || !kept.contains_key(&key) {
         kept.insert(key.clone(), (now, counted(&call, now).await?));
     }

@@ -1,22 +1,23 @@
 //! Validates a submission's parameters and builds a run, or returns Judge0's messages for each
-//! field. The effective settings are stored in the snippet's notes, in their response format.
+//! field. The effective settings are stored in the standalone run's notes, in their response
+//! format.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use judging::drafts::SnippetBody;
+use judging::drafts::RunRequestBody;
 use judging::ids::SubmissionId;
-use judging::snippets::{File, Input, Limits, Snippet};
+use judging::run_spec::{File, Input, Limits, RunSpec};
 use serde_json::{Map, Value, json};
 
 use super::languages::{Language, MULTI_FILE, PLAIN_TEXT};
 use super::{Failure, Foreign, Params};
-use crate::compat::{Api, launching};
-use gavel_service::SnippetDraft;
+use crate::compat::{CompatApi, launching};
+use gavel_service::RunDraft;
 use gavel_service::access::random_bytes;
 use gavel_service::webhooks::WebhookRequest;
 
-const MOST_TEST_CASES: usize = 100;
+const MAX_TEST_CASES: usize = 100;
 
 struct Reading<'a> {
     foreign: &'a Foreign,
@@ -30,7 +31,7 @@ pub(super) fn draft(
     foreign: &Foreign,
     params: Params,
     is_base64: bool,
-) -> Result<SnippetDraft, Failure> {
+) -> Result<RunDraft, Failure> {
     let mut reading = Reading {
         foreign,
         params,
@@ -39,29 +40,29 @@ pub(super) fn draft(
         errors: BTreeMap::new(),
     };
     let language = reading.language();
-    let mut body = SnippetBody {
+    let mut body = RunRequestBody {
         language: language
             .as_ref()
             .and_then(|it| it.ours.as_ref())
             .map(|it| it.language.id.clone())
             .unwrap_or_default(),
-        snippet: reading.snippet(language.as_ref()),
-        ..SnippetBody::default()
+        spec: reading.run_spec(language.as_ref()),
+        ..RunRequestBody::default()
     };
     reading.program(language.map(|it| it.id), &mut body);
     let webhook = reading.callback();
     if !reading.errors.is_empty() {
         return Err(Failure::new(422, json!(reading.errors)));
     }
-    launching::adapt(Api::Judge0, foreign.service(), &mut body);
-    body.snippet.notes = reading.notes;
-    body.snippet.lower_to(foreign.service().runs().ceilings());
+    launching::adapt(CompatApi::Judge0, foreign.service(), &mut body);
+    body.spec.notes = reading.notes;
+    body.spec.clamp_limits(foreign.service().runs().ceilings());
     // Clients check that the token is a version 4 UUID.
     let id = SubmissionId(uuid::Builder::from_random_bytes(random_bytes()).into_uuid());
-    Ok(SnippetDraft {
+    Ok(RunDraft {
         id,
         webhook,
-        ..SnippetDraft::new(body)
+        ..RunDraft::new(body)
     })
 }
 
@@ -106,7 +107,7 @@ impl Reading<'_> {
         found
     }
 
-    fn program(&mut self, language: Option<u64>, body: &mut SnippetBody) {
+    fn program(&mut self, language: Option<u64>, body: &mut RunRequestBody) {
         let source = self
             .params
             .bytes("source_code", self.is_base64)
@@ -127,17 +128,17 @@ impl Reading<'_> {
             }
             (_, None) => self.must(false, "source_code", "can't be blank"),
             (Some(PLAIN_TEXT), Some(text)) => {
-                body.snippet.files = vec![
+                body.spec.files = vec![
                     File::source("text.txt", text),
                     File::source("run", "cat text.txt"),
                 ]
             }
             (_, source) => body.source = source,
         }
-        body.snippet.archive = archive;
+        body.spec.archive = archive;
     }
 
-    fn snippet(&mut self, language: Option<&Language>) -> Snippet {
+    fn run_spec(&mut self, language: Option<&Language>) -> RunSpec {
         for (field, message) in [
             (
                 "enable_per_process_and_thread_time_limit",
@@ -162,7 +163,7 @@ impl Reading<'_> {
             "command_line_arguments",
             "setting command line arguments is not allowed",
         );
-        let listed = self.params.list("test_cases", MOST_TEST_CASES);
+        let listed = self.params.list("test_cases", MAX_TEST_CASES);
         let inputs = listed
             .as_deref()
             .unwrap_or(std::slice::from_ref(&self.params))
@@ -174,11 +175,11 @@ impl Reading<'_> {
             })
             .collect();
         self.must(
-            (1..=MOST_TEST_CASES).contains(&inputs.len()),
+            (1..=MAX_TEST_CASES).contains(&inputs.len()),
             "test_cases",
-            format_args!("must be 1 to {MOST_TEST_CASES}"),
+            format_args!("must be 1 to {MAX_TEST_CASES}"),
         );
-        Snippet {
+        RunSpec {
             inputs,
             lists_inputs: listed.is_some(),
             args,
@@ -186,14 +187,14 @@ impl Reading<'_> {
             repeats: (self.number("number_of_runs", None) as u32).saturating_sub(1),
             joins_errors: self.flag("redirect_stderr_to_stdout"),
             limits: self.limits(),
-            ..Snippet::default()
+            ..RunSpec::default()
         }
     }
 
     fn limits(&mut self) -> Limits {
         let settings = &self.foreign.settings;
         // In isolate, 0 means no limit.
-        let or = |value: f64, most: f64| if value > 0.0 { value } else { most };
+        let or = |value: f64, max: f64| if value > 0.0 { value } else { max };
         let wall = self.number("wall_time_limit", Some(1));
         let file_bytes = or(
             self.number("max_file_size", Some(0)),
@@ -217,7 +218,7 @@ impl Reading<'_> {
     /// maximum.
     fn number(&mut self, field: &'static str, least: Option<u32>) -> f64 {
         let settings = &self.foreign.settings;
-        let most = format!("max_{field}");
+        let max = format!("max_{field}");
         let value = self
             .params
             .present(field)
@@ -235,9 +236,9 @@ impl Reading<'_> {
             None => self.must(value >= 1.0, field, "must be greater than 0"),
         }
         self.must(
-            value <= settings.number(&most),
+            value <= settings.number(&max),
             field,
-            format_args!("must be less than or equal to {}", settings.0[&most]),
+            format_args!("must be less than or equal to {}", settings.0[&max]),
         );
         let shown = if settings.0[field].is_f64() {
             json!(format!("{value:?}"))
@@ -245,7 +246,7 @@ impl Reading<'_> {
             json!(value as u64)
         };
         self.notes.insert(field.to_owned(), shown);
-        value.clamp(0.0, settings.number(&most))
+        value.clamp(0.0, settings.number(&max))
     }
 
     fn flag(&mut self, field: &str) -> bool {

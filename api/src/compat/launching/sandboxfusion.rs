@@ -1,8 +1,8 @@
 //! What is particular to SandboxFusion's way of starting programs. RL trainers reward every program
 //! that exits successfully, so a failed assertion has to fail the run.
 
-use judging::drafts::SnippetBody;
-use judging::snippets::{File, Snippet};
+use judging::drafts::RunRequestBody;
+use judging::run_spec::{File, RunSpec};
 use judging::text::strip_bom;
 
 use super::words;
@@ -14,18 +14,18 @@ const IMPLICIT_USINGS: &str = "using System; using System.Collections.Generic; u
     using System.Linq; using System.Threading; using System.Threading.Tasks;";
 const TRANSPILE: &str = include_str!("transpile.cjs");
 
-pub(super) fn adapt(body: &mut SnippetBody) {
-    let (Some(source), snippet) = (&mut body.source, &mut body.snippet) else {
+pub(super) fn adapt(body: &mut RunRequestBody) {
+    let (Some(source), spec) = (&mut body.source, &mut body.spec) else {
         return;
     };
     match body.language.as_str() {
-        "cpp" => link_openssl(source, snippet),
-        "csharp" => csharp(source, snippet),
-        "d" => snippet.compiler_options = words("-funittest"),
+        "cpp" => link_openssl(source, spec),
+        "csharp" => csharp(source, spec),
+        "d" => spec.compiler_options = words("-funittest"),
         "java" => {
-            snippet.runtime_options = words("-ea");
-            for jar in snippet.files.iter().filter(|it| it.path.ends_with(".jar")) {
-                snippet.launch.change().class_path.push(jar.path.clone());
+            spec.runtime_options = words("-ea");
+            for jar in spec.files.iter().filter(|it| it.path.ends_with(".jar")) {
+                spec.launch.change().class_path.push(jar.path.clone());
             }
         }
         "php" => *source = with_php_tag(source),
@@ -33,50 +33,44 @@ pub(super) fn adapt(body: &mut SnippetBody) {
             let command = [
                 "{node}", "-e", TRANSPILE, "{tsc}", "{box}", "{out}", "{entry}",
             ];
-            snippet.launch.change().compile = command.map(str::to_owned).to_vec();
+            spec.launch.change().compile = command.map(str::to_owned).to_vec();
         }
         _ => {}
     }
 }
 
 /// Only a program that includes OpenSSL is linked with it, because a host may not have it.
-fn link_openssl(source: &[u8], snippet: &mut Snippet) {
-    let files = snippet.files.iter().map(|it| &it.content[..]);
+fn link_openssl(source: &[u8], spec: &mut RunSpec) {
+    let files = spec.files.iter().map(|it| &it.content[..]);
     if files.chain([source]).any(|it| mentions(it, b"openssl/")) {
-        let changes = snippet.launch.change();
+        let changes = spec.launch.change();
         changes
             .lists
             .insert("link".to_owned(), words("-lssl -lcrypto"));
     }
 }
 
-fn csharp(source: &mut Vec<u8>, snippet: &mut Snippet) {
-    snippet.launch.change().flags = words("-define:DEBUG,TRACE");
+fn csharp(source: &mut Vec<u8>, spec: &mut RunSpec) {
+    spec.launch.change().flags = words("-define:DEBUG,TRACE");
     // A project consists of all sources in its directory.
-    for file in snippet
-        .files
-        .iter_mut()
-        .filter(|it| it.path.ends_with(".cs"))
-    {
+    for file in spec.files.iter_mut().filter(|it| it.path.ends_with(".cs")) {
         (file.content, file.is_source) = (with_usings(&file.content), true);
     }
     *source = with_usings(source);
     // Installing the listener takes time, and only this namespace has assertions.
-    let files = snippet.files.iter().map(|it| &it.content);
+    let files = spec.files.iter().map(|it| &it.content);
     if files
         .chain([&*source])
         .any(|it| mentions(it, b"Diagnostics"))
     {
-        snippet.compiler_options = words("-define:DEBUG,TRACE -main:GavelStart");
-        snippet
-            .files
-            .push(File::source("GavelStart.cs", CSHARP_START));
+        spec.compiler_options = words("-define:DEBUG,TRACE -main:GavelStart");
+        spec.files.push(File::source("GavelStart.cs", CSHARP_START));
     }
 }
 
 /// Inserts the imports after any `#define`, which must come first, and keeps the line numbers.
 fn with_usings(source: &[u8]) -> Vec<u8> {
-    let source = judging::text::for_compilers(source.to_vec());
+    let source = judging::text::to_compiler_encoding(source.to_vec());
     let mut offset = 0;
     let mut at = 0;
     let mut next_line = 1;

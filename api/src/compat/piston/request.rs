@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use judging::bytes::from_base64;
-use judging::drafts::SnippetBody;
-use judging::snippets::{File, Input, Launch, Limits, Snippet};
+use judging::drafts::RunRequestBody;
+use judging::run_spec::{File, Input, LaunchOverrides, Limits, RunSpec};
 use judging::submissions::is_file_name;
 use sandboxes::languages::Language;
 use serde_json::Value;
@@ -12,7 +12,7 @@ use serde_json::Value;
 use super::{Failure, Foreign, Runtime, invalid};
 use gavel_config::runs::Piston;
 
-pub(super) fn read(foreign: &Foreign, json: &Value) -> Result<(Runtime, SnippetBody), Failure> {
+pub(super) fn read(foreign: &Foreign, json: &Value) -> Result<(Runtime, RunRequestBody), Failure> {
     let needed = |name| {
         json[name]
             .as_str()
@@ -41,7 +41,7 @@ pub(super) fn read(foreign: &Foreign, json: &Value) -> Result<(Runtime, SnippetB
         .into_iter()
         .flatten()
         .map(|it| it.as_str().map_or_else(|| it.to_string(), str::to_owned));
-    let mut snippet = Snippet {
+    let mut spec = RunSpec {
         files,
         launch,
         inputs: vec![Input {
@@ -50,16 +50,16 @@ pub(super) fn read(foreign: &Foreign, json: &Value) -> Result<(Runtime, SnippetB
         }],
         args: args.collect(),
         limits: limits(json, &foreign.config.piston)?,
-        ..Snippet::default()
+        ..RunSpec::default()
     };
-    snippet.lower_to(foreign.service().runs().ceilings());
+    spec.clamp_limits(foreign.service().runs().ceilings());
     let language = runtime.ours.language.id.clone();
     Ok((
         runtime,
-        SnippetBody {
+        RunRequestBody {
             language,
-            snippet,
-            ..SnippetBody::default()
+            spec,
+            ..RunRequestBody::default()
         },
     ))
 }
@@ -80,7 +80,7 @@ fn file((index, json): (usize, &Value)) -> Result<File, Failure> {
             .collect(),
         _ => return Ok(File::source(&name, text)),
     };
-    Ok(File::beside(
+    Ok(File::data_file(
         &name,
         content.ok_or_else(|| invalid(format!("files[{index}].content is not in its encoding")))?,
     ))
@@ -89,10 +89,10 @@ fn file((index, json): (usize, &Value)) -> Result<File, Failure> {
 /// Adds the file extensions that compilers need. The first text file is the program, whatever its
 /// name. If the language starts from a file, the other files keep their names so that imports find
 /// them.
-fn name_sources(files: &mut [File], language: &Language) -> Result<Launch, Failure> {
-    let mut launch = Launch::default();
-    let usual = &language.source.default;
-    let extension = usual.rsplit('.').next().unwrap_or_default();
+fn name_sources(files: &mut [File], language: &Language) -> Result<LaunchOverrides, Failure> {
+    let mut launch = LaunchOverrides::default();
+    let default = &language.source.default;
+    let extension = default.rsplit('.').next().unwrap_or_default();
     let mut sources = files.iter_mut().filter(|it| it.is_source);
     let main = sources
         .next()
@@ -102,7 +102,7 @@ fn name_sources(files: &mut [File], language: &Language) -> Result<Launch, Failu
         .iter()
         .chain(&language.shared_extensions);
     if !main.path.split('/').all(is_file_name) {
-        main.path.clone_from(usual);
+        main.path.clone_from(default);
     } else if !own.any(|it| main.path.ends_with(&format!(".{it}"))) {
         match (extension, main.path.rsplit_once('.')) {
             // These interpreters accept any name.
@@ -140,10 +140,10 @@ fn limits(json: &Value, config: &Piston) -> Result<Limits, Failure> {
             .as_f64()
             .ok_or_else(|| invalid(format!("If specified, {name} must be a number"))),
     };
-    let time = |name, most: Duration| match number(name)? {
-        0.0 => Ok(most),
+    let time = |name, max: Duration| match number(name)? {
+        0.0 => Ok(max),
         ms if ms < 0.0 => Err(invalid(format!("{name} must be non-negative"))),
-        ms if ms > most.as_millis() as f64 => Err(above_limit(name, most)),
+        ms if ms > max.as_millis() as f64 => Err(above_limit(name, max)),
         ms => Ok(Duration::from_millis(ms as u64)),
     };
     let run = config.run_timeout.0;

@@ -6,7 +6,7 @@ use semver::{Version, VersionReq};
 use serde::Serialize;
 
 use super::packages::Package;
-use gavel_service::{Offered, Service};
+use gavel_service::{OfferedLanguage, Service};
 
 #[derive(Serialize)]
 pub(super) struct Runtime {
@@ -14,11 +14,11 @@ pub(super) struct Runtime {
     pub(super) version: String,
     aliases: Vec<String>,
     #[serde(skip)]
-    pub(super) ours: Offered,
+    pub(super) ours: OfferedLanguage,
 }
 
 impl Runtime {
-    fn of(ours: Offered) -> Self {
+    fn of(ours: OfferedLanguage) -> Self {
         let package = Package::of(ours.language.base_id());
         let mut aliases = match package {
             Some(package) => package.names().map(str::to_owned).collect(),
@@ -47,7 +47,7 @@ impl Runtime {
 
     /// Lists the runtimes. Environments are last, because clients take the first with a name.
     pub(super) fn all(service: &Service) -> Vec<Self> {
-        let mut all = Vec::from_iter(service.all_offered().map(Self::of));
+        let mut all = Vec::from_iter(service.offered_languages().map(Self::of));
         all.sort_by_key(|it| it.ours.language.as_environment().is_some());
         all
     }
@@ -81,7 +81,7 @@ impl Runtime {
             .languages()
             .filter(|it| it.id == *id || it.base_id() == id);
         let runtimes = family
-            .filter_map(|it| service.offered(&it.id))
+            .filter_map(|it| service.offered_language(&it.id))
             .map(Self::of);
         let ranked = runtimes.filter_map(|it| {
             let is_named = it.ours.language.id == *id;

@@ -163,7 +163,7 @@ pub(crate) async fn adopt(
     Authenticated(caller): Authenticated,
     path: web::Path<String>,
 ) -> ApiResult {
-    access.adopt(&caller, &path).await?;
+    access.adopt_unowned_data(&caller, &path).await?;
     Ok(HttpResponse::NoContent().finish())
 }
 

@@ -134,7 +134,7 @@ pub(crate) async fn whoami(
 }
 
 pub(crate) fn identity(system: &System, caller: Caller, open: bool) -> Identity {
-    let rights = system.service().access().shown_rights(&caller);
+    let rights = system.service().access().rights_view(&caller);
     Identity {
         open,
         tenant: caller.tenant.name().map(str::to_owned),

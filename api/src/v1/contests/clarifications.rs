@@ -43,7 +43,7 @@ pub(crate) async fn ask(
     body: web::Payload,
 ) -> ApiResult {
     let body = read(&request, body, MAX_SMALL_BYTES).await?;
-    Ok(HttpResponse::Created().json(service.ask(&caller, &id, body).await?))
+    Ok(HttpResponse::Created().json(service.ask_question(&caller, &id, body).await?))
 }
 
 /// Answers a question. Earlier answers stay visible.

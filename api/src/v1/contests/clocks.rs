@@ -22,7 +22,7 @@ pub(crate) async fn start(
     id: web::Path<ContestId>,
     body: web::Payload,
 ) -> ApiResult {
-    caller.needs(Scope::Submit)?;
+    caller.require_scope(Scope::Submit)?;
     let body = read(&request, body, MAX_SMALL_BYTES).await?;
     Ok(HttpResponse::Ok().json(service.start_clock(&caller, &id, body).await?))
 }
@@ -56,7 +56,7 @@ pub(crate) async fn admit(
     path: web::Path<(ContestId, String)>,
     body: web::Payload,
 ) -> ApiResult {
-    caller.needs(Scope::Judge)?;
+    caller.require_scope(Scope::Judge)?;
     let body = read(&request, body, MAX_SMALL_BYTES).await?;
     let which = (&path.0, submission_id(&path.1)?);
     Ok(HttpResponse::Ok().json(service.admit_late(&caller, which, body).await?))

@@ -2,7 +2,7 @@
 
 use actix_web::http::StatusCode;
 use actix_web::{HttpRequest, web};
-use contests::Action;
+use contests::ScheduleAction;
 use gavel_service::contests::views::{ContestForm, ContestView};
 use gavel_service::{Caller, Service};
 use judging::ids::ContestId;
@@ -35,7 +35,7 @@ macro_rules! action {
             request: HttpRequest,
             id: web::Path<ContestId>,
         ) -> ApiResult {
-            act(&service, &caller, &request, &id, Action::$action).await
+            act(&service, &caller, &request, &id, ScheduleAction::$action).await
         }
     };
 }
@@ -108,11 +108,11 @@ pub(crate) async fn extend(
     id: web::Path<ContestId>,
     body: web::Payload,
 ) -> ApiResult {
-    service.may_organise(&caller)?;
+    service.require_organiser(&caller)?;
     let ContestExtension { by } = read(&request, body, MAX_SMALL_BYTES).await?;
     let invalid = || ApiError::new(Code::InvalidRequest, "by must be like 15m, 1h or 0:15:00");
     let by = parse_length(&by).ok_or_else(invalid)?;
-    act(&service, &caller, &request, &id, Action::Extend(by)).await
+    act(&service, &caller, &request, &id, ScheduleAction::Extend(by)).await
 }
 
 async fn act(
@@ -120,7 +120,7 @@ async fn act(
     caller: &Caller,
     request: &HttpRequest,
     id: &ContestId,
-    action: Action,
+    action: ScheduleAction,
 ) -> ApiResult {
     let form = form_of(request)?;
     let contest = service.act_on_contest(caller, id, form, action).await?;

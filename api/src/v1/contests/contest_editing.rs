@@ -49,7 +49,7 @@ pub(crate) async fn create(
     request: HttpRequest,
     body: web::Payload,
 ) -> ApiResult {
-    service.may_organise(&caller)?;
+    service.require_organiser(&caller)?;
     let body = read(&request, body, MAX_CONTEST_BYTES).await?;
     let contest = service.create_contest(&caller, body).await?;
     Ok(respond(StatusCode::CREATED, &contest))
@@ -68,7 +68,7 @@ pub(crate) async fn clone(
     query: web::Query<CloneQuery>,
     body: web::Payload,
 ) -> ApiResult {
-    service.may_organise(&caller)?;
+    service.require_organiser(&caller)?;
     let body = read(&request, body, MAX_CONTEST_BYTES).await?;
     let contest = service
         .clone_contest(&caller, (&id, query.teams), body)
@@ -87,7 +87,7 @@ pub(crate) async fn edit(
     id: web::Path<ContestId>,
     body: web::Payload,
 ) -> ApiResult {
-    service.may_organise(&caller)?;
+    service.require_organiser(&caller)?;
     let body = read(&request, body, MAX_CONTEST_BYTES).await?;
     let form = form_of(&request)?;
     let contest = service.edit_contest(&caller, &id, form, body).await?;
@@ -106,8 +106,8 @@ pub(crate) async fn preview(
     body: web::Payload,
 ) -> ApiResult {
     service
-        .may_organise(&caller)
-        .or_else(|_| service.may_amend(&caller, Scope::Judge))?;
+        .require_organiser(&caller)
+        .or_else(|_| service.require_staff(&caller, Scope::Judge))?;
     let body = read(&request, body, MAX_CONTEST_BYTES).await?;
     Ok(HttpResponse::Ok().json(service.preview_correction(&caller, &id, body).await?))
 }
@@ -136,7 +136,7 @@ pub(crate) async fn add_team(
     id: web::Path<ContestId>,
     body: web::Payload,
 ) -> ApiResult {
-    service.may_organise(&caller)?;
+    service.require_organiser(&caller)?;
     let body = read(&request, body, MAX_SMALL_BYTES).await?;
     let form = form_of(&request)?;
     let contest = service.add_team(&caller, &id, form, body).await?;
@@ -154,7 +154,7 @@ pub(crate) async fn edit_team(
     path: web::Path<(ContestId, TeamId)>,
     body: web::Payload,
 ) -> ApiResult {
-    service.may_organise(&caller)?;
+    service.require_organiser(&caller)?;
     let body = read(&request, body, MAX_SMALL_BYTES).await?;
     let form = form_of(&request)?;
     let contest = service
@@ -184,25 +184,26 @@ pub(crate) async fn remove_team(
     Ok(respond(StatusCode::OK, &contest))
 }
 
-/// Reads a JSON body of at most `most` bytes. An error names the field that is wrong.
+/// Reads a JSON body of at most `max` bytes. An error names the field that is wrong.
 pub(crate) async fn read<T: DeserializeOwned>(
     request: &HttpRequest,
     body: web::Payload,
-    most: usize,
+    max: usize,
 ) -> Result<T, ApiError> {
     if !bodies::is_of_type(request, "application/json")
         && !bodies::is_of_type(request, "application/merge-patch+json")
     {
         return Err(ApiError::wrong_media_type());
     }
-    let body = bodies::read(request, body, most).await?;
+    let body = bodies::read(request, body, max).await?;
     Ok(parse_json(&body.bytes).map_err(Refusal::from)?)
 }
 
 /// Reads `summary`.
 pub(crate) fn form_of(request: &HttpRequest) -> Result<ContestForm, ApiError> {
     let form = web::Query::<ContestForm>::from_query(request.query_string());
-    Ok(*form.map_err(|_| Refusal::invalid("summary must be true or false").at("summary"))?)
+    Ok(*form
+        .map_err(|_| Refusal::invalid("summary must be true or false").with_field("summary"))?)
 }
 
 pub(crate) fn respond(status: StatusCode, contest: &ContestView) -> HttpResponse {

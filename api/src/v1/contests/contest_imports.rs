@@ -111,7 +111,7 @@ pub(crate) async fn contest(
 ) -> ApiResult {
     let service = system.service();
     let query = query.into_inner();
-    service.may_organise(&caller)?;
+    service.require_organiser(&caller)?;
     let options = ImportOptions {
         dry_run: query.dry_run == Some(true),
         without_accounts: query.accounts == Some(false),
@@ -134,16 +134,17 @@ pub(crate) async fn contest(
     };
     let kind = request.content_type();
     let is_archive = kind.contains("zip") || kind.starts_with("multipart/");
-    if is_archive || kind == "application/octet-stream" && service.may_upload(&caller).is_ok() {
+    if is_archive || kind == "application/octet-stream" && service.require_uploader(&caller).is_ok()
+    {
         let upload = service.receive_archive(&caller).await?;
         uploads::receive(&system, &request, body, &upload.path()).await?;
         return import(&system, &caller, ImportSource::Upload(upload), options).await;
     }
     let body = bodies::read(&request, body, MAX_BYTES).await?;
     if body.bytes.starts_with(b"PK\x03\x04") {
-        service.may_upload(&caller)?;
-        let sentence = "send an archive with Content-Type: application/zip";
-        return Err(ApiError::new(Code::UnsupportedMediaType, sentence));
+        service.require_uploader(&caller)?;
+        let message = "send an archive with Content-Type: application/zip";
+        return Err(ApiError::new(Code::UnsupportedMediaType, message));
     }
     import(&system, &caller, ImportSource::File(body.bytes), options).await
 }
@@ -163,7 +164,7 @@ pub(crate) async fn teams(
     query: web::Query<TeamsQuery>,
     body: web::Payload,
 ) -> ApiResult {
-    system.service().may_organise(&caller)?;
+    system.service().require_organiser(&caller)?;
     let options = ImportOptions {
         dry_run: query.dry_run == Some(true),
         without_accounts: query.accounts == Some(false),
@@ -189,7 +190,7 @@ pub(crate) async fn columns(
     query: web::Query<LayoutQuery>,
     body: web::Payload,
 ) -> ApiResult {
-    system.service().may_organise(&caller)?;
+    system.service().require_organiser(&caller)?;
     let body = read_file(&request, body, MAX_BYTES).await?;
     let sheet = (
         body.bytes,
@@ -224,9 +225,9 @@ pub(crate) async fn past_submission(
     query: web::Query<PastQuery>,
     body: web::Payload,
 ) -> ApiResult {
-    let most = system.http.max_body.bytes();
-    let (caller, body) = create::authenticate_and_read(&system, &request, body, most).await?;
-    caller.operates(Scope::Judge)?;
+    let max = system.http.max_body.bytes();
+    let (caller, body) = create::authenticate_and_read(&system, &request, body, max).await?;
+    caller.require_operator(Scope::Judge)?;
     let (json, mut reservation) = body.json()?;
     let (mut draft, unknown) = intake::draft(json)?;
     reservation.grow(system.service().unpacked_bytes(&caller, &draft))?;
@@ -242,13 +243,13 @@ pub(crate) async fn past_submission(
 pub(crate) async fn read_file(
     request: &HttpRequest,
     body: web::Payload,
-    most: usize,
+    max: usize,
 ) -> Result<bodies::Body, ApiError> {
     if request.content_type().starts_with("multipart/") {
-        let sentence = "send the file itself as the body, not in a form";
-        return Err(ApiError::new(Code::UnsupportedMediaType, sentence));
+        let message = "send the file itself as the body, not in a form";
+        return Err(ApiError::new(Code::UnsupportedMediaType, message));
     }
-    bodies::read(request, body, most).await
+    bodies::read(request, body, max).await
 }
 
 fn layout(columns: Option<&str>, header_row: Option<usize>) -> Result<Layout, ApiError> {
@@ -269,7 +270,7 @@ async fn import(
         .iter()
         .map(|it| trial::check(service, system.environment(), it));
     for result in join_all(trials).await {
-        prepared.note_trial(result.map_err(|why| why.message));
+        prepared.record_trial(result.map_err(|why| why.message));
     }
     let report = service.finish_import(caller, prepared).await;
     if !packages.is_empty() {

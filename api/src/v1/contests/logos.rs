@@ -56,7 +56,7 @@ pub(crate) async fn set(
     path: web::Path<(ContestId, TeamId)>,
     body: web::Payload,
 ) -> ApiResult {
-    service.may_organise(&caller)?;
+    service.require_organiser(&caller)?;
     let body = read_file(&request, body, MAX_BODY_BYTES).await?;
     let form = form_of(&request)?;
     let contest = service.set_team_logo(&caller, (&path.0, &path.1), form, Some(&body.bytes));

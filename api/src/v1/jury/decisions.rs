@@ -44,7 +44,7 @@ pub(crate) async fn create(
     request: HttpRequest,
     body: web::Payload,
 ) -> ApiResult {
-    service.may_amend(&caller, Scope::Judge)?;
+    service.require_staff(&caller, Scope::Judge)?;
     let key = idempotency_key(request.headers())?;
     let body = read(&request, body, MAX_SMALL_BYTES).await?;
     Ok(HttpResponse::Created().json(service.decide(&caller, body, key).await?))
@@ -82,7 +82,7 @@ pub(crate) async fn undo(
     id: web::Path<String>,
     body: web::Payload,
 ) -> ApiResult {
-    service.may_amend(&caller, Scope::Judge)?;
+    service.require_staff(&caller, Scope::Judge)?;
     let body = read(&request, body, MAX_SMALL_BYTES).await?;
     Ok(HttpResponse::Ok().json(service.undo_decision(&caller, &id, body).await?))
 }

@@ -45,7 +45,7 @@ pub(crate) async fn create(
     request: HttpRequest,
     body: web::Payload,
 ) -> ApiResult {
-    service.may_amend(&caller, Scope::Judge)?;
+    service.require_staff(&caller, Scope::Judge)?;
     let selection = read_body(&request, body, MAX_SMALL_BYTES).await?;
     let created = service.create_rejudging(&caller, selection).await?;
     let location = (LOCATION, format!("/api/v1/rejudgings/{}", created.id));

@@ -292,7 +292,7 @@ pub(crate) async fn plant(
             "there is nothing at this address",
         ));
     }
-    caller.operates(Scope::Admin)?;
+    caller.require_operator(Scope::Admin)?;
     let hit = match &fault.0 {
         Fault::Panic { actor, place } => {
             let place = match place {

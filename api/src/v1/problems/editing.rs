@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use actix_web::http::header::{ETAG, IF_MATCH};
 use actix_web::{HttpRequest, HttpResponse, web};
 use gavel_server::system::System;
-use gavel_service::problems::{Expected, ProblemError, Source, UploadedView};
+use gavel_service::problems::{ProblemError, UploadedView, VersionPrecondition, VersionSource};
 use gavel_service::{Caller, Refusal, Service};
 use judging::definitions::{Definition, Edit, ProblemBody, TestcaseBody, TestcaseContent};
 use judging::ids::{ContentHash, ProblemId};
@@ -128,8 +128,8 @@ async fn apply(system: &System, caller: &Caller, id: String, edit: Edit) -> Edit
     loop {
         let problem = ProblemId(id.clone());
         let edit = edit.clone();
-        let source = Source::Edit { problem, edit };
-        let pending = stage_and_try(system, caller, source, Expected::Anything).await?;
+        let source = VersionSource::Edit { problem, edit };
+        let pending = stage_and_try(system, caller, source, VersionPrecondition::Anything).await?;
         match system.service().store_version(caller, pending).await {
             Err(Refusal::Problem(ProblemError::Outdated))
                 if began.elapsed() < CONTENTION_TIMEOUT => {}
@@ -142,18 +142,18 @@ async fn apply(system: &System, caller: &Caller, id: String, edit: Edit) -> Edit
 }
 
 /// Reads the `If-Match` of an upload. A proxy that compresses may have marked the tag as weak.
-pub(super) fn expected(request: &HttpRequest) -> Expected {
+pub(super) fn expected(request: &HttpRequest) -> VersionPrecondition {
     match request
         .headers()
         .get(IF_MATCH)
         .map(|it| it.to_str().unwrap_or_default())
     {
-        None => Expected::Anything,
-        Some("*") => Expected::Existing,
+        None => VersionPrecondition::Anything,
+        Some("*") => VersionPrecondition::Existing,
         Some(tag) => {
             let hash = tag.trim_start_matches("W/").trim_matches('"').parse();
             // An invalid tag matches no version.
-            Expected::Version(hash.unwrap_or(ContentHash([0; 32])))
+            VersionPrecondition::Version(hash.unwrap_or(ContentHash([0; 32])))
         }
     }
 }

@@ -10,7 +10,8 @@ use gavel_server::system::System;
 use gavel_service::Caller;
 use gavel_service::paging::PageQuery;
 use gavel_service::problems::{
-    Expected, ForeignProblem, ImportList, ImportView, Source, StartedImport, UploadedView,
+    ForeignProblem, ImportList, ImportView, StartedImport, UploadedView, VersionPrecondition,
+    VersionSource,
 };
 use serde::Serialize;
 use utoipa::ToSchema;
@@ -123,7 +124,7 @@ pub(crate) async fn import(
         ));
     }
     let jobs = stages.iter().filter_map(|(_, stage)| match stage {
-        Ok(Stage::Building(job)) => Some(job.ended()),
+        Ok(Stage::Building(job)) => Some(job.wait()),
         _ => None,
     });
     let preferences = request
@@ -132,7 +133,7 @@ pub(crate) async fn import(
         .filter_map(|it| it.to_str().ok());
     tokio::select! {
         _ = tokio::time::timeout(preferred_wait(preferences), join_all(jobs)) => {}
-        () = system.stopping() => {}
+        () = system.wait_for_shutdown() => {}
         () = connections::closed(request) => {}
     }
     let mut all = Collection::default();
@@ -170,7 +171,7 @@ async fn begin(
     system: &System,
     caller: &Caller,
     problem: ForeignProblem,
-    expected: Expected,
+    expected: VersionPrecondition,
 ) -> Result<Stage, ApiError> {
     refuse_while_draining(system)?;
     let problem = system.service().convert_problem(caller, problem).await?;
@@ -181,9 +182,9 @@ async fn begin(
                 .start_import(caller, problem, expected)
                 .await?,
         ),
-        false => {
-            Stage::Stored(put_in_use(system, caller, Source::Converted(problem), expected).await?)
-        }
+        false => Stage::Stored(
+            put_in_use(system, caller, VersionSource::Converted(problem), expected).await?,
+        ),
     })
 }
 
@@ -192,7 +193,7 @@ fn refresh(stage: Stage) -> Result<Stage, ApiError> {
     let Stage::Building(job) = &stage else {
         return Ok(stage);
     };
-    let ended = tokio::task::unconstrained(job.ended()).now_or_never();
+    let ended = tokio::task::unconstrained(job.wait()).now_or_never();
     match ended {
         Some(outcome) => outcome
             .map(Stage::Stored)
@@ -204,18 +205,18 @@ fn refresh(stage: Stage) -> Result<Stage, ApiError> {
 /// Reads `respond-async` and `wait=SECONDS` (RFC 7240, 4.1 and 4.3).
 fn preferred_wait<'a>(lines: impl Iterator<Item = &'a str>) -> Duration {
     let mut given = None;
-    let mut usual = MAX_WAIT;
+    let mut default = MAX_WAIT;
     for preference in lines.flat_map(|line| line.split(',')) {
         let mut words = preference
             .split(['=', ';'])
             .map(|it| it.trim().trim_matches('"'));
         match words.next().map(str::to_ascii_lowercase).as_deref() {
-            Some("respond-async") => usual = Duration::ZERO,
+            Some("respond-async") => default = Duration::ZERO,
             Some("wait") => given = given.or(words.next().and_then(|it| it.parse().ok())),
             _ => {}
         }
     }
-    given.map_or(usual, Duration::from_secs).min(MAX_WAIT)
+    given.map_or(default, Duration::from_secs).min(MAX_WAIT)
 }
 
 #[cfg(test)]

@@ -22,7 +22,7 @@ const OF_DOWNLOADS: &str = "sandbox; default-src 'none'";
 const CHUNK_BYTES: usize = 64 << 10;
 
 #[derive(Deserialize)]
-pub(crate) struct Wish {
+pub(crate) struct StatementQuery {
     language: Option<String>,
 }
 
@@ -36,14 +36,14 @@ pub(crate) async fn read(
     Authenticated(caller): Authenticated,
     request: HttpRequest,
     id: web::Path<String>,
-    wish: web::Query<Wish>,
+    options: web::Query<StatementQuery>,
 ) -> Result<web::Json<RenderedStatement>, ApiError> {
     let accepted = request
         .headers()
         .get(ACCEPT_LANGUAGE)
         .and_then(|it| it.to_str().ok());
     let accepted = accepted.unwrap_or_default().split([',', ';', ' ']);
-    let wanted = Vec::from_iter(wish.language.as_deref().into_iter().chain(accepted));
+    let wanted = Vec::from_iter(options.language.as_deref().into_iter().chain(accepted));
     Ok(web::Json(
         service
             .statement(&caller, &ProblemId(id.into_inner()), &wanted)

@@ -18,7 +18,8 @@ use actix_web::{HttpMessage, HttpRequest, HttpResponse, HttpResponseBuilder, web
 use futures_util::{Stream, StreamExt};
 use gavel_server::system::System;
 use gavel_service::problems::{
-    Contents, Expected, ImportChoices, PendingVersion, Source, UploadedView, refuse_fps, trial,
+    ArchiveContents, ImportChoices, PendingVersion, UploadedView, VersionPrecondition,
+    VersionSource, refuse_fps, trial,
 };
 use gavel_service::{Caller, Refusal};
 use judging::definitions::{self, Comparison, ProblemBody, Visibility};
@@ -129,10 +130,16 @@ pub(crate) async fn upload(
     let view = if bodies::is_of_type(&request, "application/json") {
         let (problem, _reservation) = read_json(&system, &caller, &request, body).await?;
         if settings != ProblemBody::default() || choices != ImportChoices::default() {
-            let sentence = "the query is only for archives; put these settings into the JSON body";
-            return Err(ApiError::new(Code::InvalidRequest, sentence));
+            let message = "the query is only for archives; put these settings into the JSON body";
+            return Err(ApiError::new(Code::InvalidRequest, message));
         }
-        put_in_use(&system, &caller, Source::Json(problem), expected(&request)).await?
+        put_in_use(
+            &system,
+            &caller,
+            VersionSource::Json(problem),
+            expected(&request),
+        )
+        .await?
     } else {
         let archive = service.receive_archive(&caller).await?;
         refuse_while_draining(&system)?;
@@ -144,15 +151,15 @@ pub(crate) async fn upload(
             .open_archive(&caller, archive, file_name, Box::new(settings), choices)
             .await?
         {
-            Contents::Native(source) => {
+            ArchiveContents::Native(source) => {
                 put_in_use(&system, &caller, source, expected(&request)).await?
             }
-            Contents::Foreign(problems) if problems.len() == 1 => {
+            ArchiveContents::Foreign(problems) if problems.len() == 1 => {
                 // Its commit claims the key. If it needs a job, a retry joins that job instead.
                 let import = problem_imports::import(&system, &caller, &request, problems);
                 return Box::pin(import).await;
             }
-            Contents::Foreign(problems) => {
+            ArchiveContents::Foreign(problems) => {
                 // Each problem has its own commit, and a retry completes an interrupted import.
                 let import = problem_imports::import(&system, &caller, &request, problems);
                 return without_hook(Box::pin(import)).await;
@@ -182,7 +189,7 @@ pub(crate) async fn read_json<T: DeserializeOwned>(
     request: &HttpRequest,
     body: web::Payload,
 ) -> Result<(T, Reservation), ApiError> {
-    system.service().may_upload(caller)?;
+    system.service().require_uploader(caller)?;
     if !bodies::is_of_type(request, "application/json") {
         return Err(ApiError::wrong_media_type());
     }
@@ -199,8 +206,8 @@ pub(crate) async fn read_json<T: DeserializeOwned>(
 pub(crate) async fn put_in_use(
     system: &System,
     caller: &Caller,
-    source: Source,
-    expected: Expected,
+    source: VersionSource,
+    expected: VersionPrecondition,
 ) -> Result<UploadedView, ApiError> {
     let pending = stage_and_try(system, caller, source, expected).await?;
     let stored = system.service().store_version(caller, pending).await;
@@ -212,8 +219,8 @@ pub(crate) async fn put_in_use(
 pub(super) async fn stage_and_try(
     system: &System,
     caller: &Caller,
-    source: Source,
-    expected: Expected,
+    source: VersionSource,
+    expected: VersionPrecondition,
 ) -> Result<PendingVersion, ApiError> {
     refuse_while_draining(system)?;
     let mut pending = system
@@ -276,8 +283,8 @@ pub(crate) async fn receive(
         if kind.ends_with("xml") {
             refuse_fps(&head(body).await)?;
         }
-        let sentence = "send a problem with Content-Type: application/json, or an archive with application/zip or as a file of multipart/form-data";
-        return Err(ApiError::new(Code::UnsupportedMediaType, sentence));
+        let message = "send a problem with Content-Type: application/json, or an archive with application/zip or as a file of multipart/form-data";
+        return Err(ApiError::new(Code::UnsupportedMediaType, message));
     }
     let name = request.headers().get(CONTENT_DISPOSITION);
     let name = name.and_then(|value| ContentDisposition::from_raw(value).ok());
@@ -318,8 +325,8 @@ pub(crate) async fn save(
         let piece = piece?;
         taken += piece.len() as u64;
         if taken > cap {
-            let sentence = format!("the archive is larger than {cap} bytes; see http.max_package");
-            return Err(ApiError::new(Code::PackageTooLarge, sentence));
+            let message = format!("the archive is larger than {cap} bytes; see http.max_package");
+            return Err(ApiError::new(Code::PackageTooLarge, message));
         }
         // The body is also read after a failed write, because a client that is still sending would
         // miss the response.
@@ -329,7 +336,7 @@ pub(crate) async fn save(
     let written = writer
         .await
         .map_err(|error| ApiError::internal("write an upload", &error))?;
-    written.map_err(|error| Refusal::failed("write an upload", &error).into())
+    written.map_err(|error| Refusal::internal("write an upload", &error).into())
 }
 
 fn broken_off(error: &MultipartError) -> ApiError {

@@ -8,14 +8,14 @@ use actix_web::error::Error;
 use actix_web::{HttpResponse, web};
 use futures_util::stream;
 use gavel_server::system::System;
-use gavel_server::verify::ledger::{Cost, Ledger};
+use gavel_server::verify::ledger::{Cost, CostTracker};
+use gavel_server::verify::options::VerifyOptions;
 use gavel_server::verify::outcome::{Line, Verified};
-use gavel_server::verify::package::{Bench, PackageVerifier};
-use gavel_server::verify::wishes::Wishes;
+use gavel_server::verify::package::{PackageVerifier, VerifyContext};
 use gavel_service::Scope;
 use judging::ids::ProblemId;
 use judging::packages::ProblemPackage;
-use judging::packages::report::Origin;
+use judging::packages::report::ImportOrigin;
 use parking_lot::Mutex;
 use serde::Serialize;
 use tokio::sync::{Semaphore, mpsc};
@@ -106,7 +106,7 @@ pub(crate) async fn verify(
     let package = service
         .managed_problem(&caller, &ProblemId(id.into_inner()), Scope::Upload)
         .await?;
-    let shown = service.id_for(&caller, &package.id);
+    let shown = service.shortest_problem_id(&caller, &package.id);
     let permit = Verifying::begin(caller.tenant.owner())?;
     let (sender, lines) = mpsc::unbounded_channel();
     let work = actix_web::rt::spawn(async move {
@@ -131,25 +131,25 @@ async fn work(
     lines: &mpsc::UnboundedSender<String>,
 ) {
     let slots = system.service().capacity().0.max(1);
-    let bench = Bench {
+    let context = VerifyContext {
         system,
         // Contestants go first: jury submissions have low priority, and only this many are queued
         // at a time.
         permits: Semaphore::new(slots),
-        ledger: Ledger::default(),
-        wishes: Wishes::default(),
+        ledger: CostTracker::default(),
+        options: VerifyOptions::default(),
     };
     let send = |line: VerifyLine<'_>| {
         // A disconnected client is noticed when the response is dropped.
         let _ = lines.send(serde_json::to_string(&line).unwrap_or_default() + "\n");
     };
     let examined = Arc::clone(&package);
-    let unused = match supervision::blocking(move || Origin::of_package(&examined)).await {
+    let unused = match supervision::blocking(move || ImportOrigin::of_package(&examined)).await {
         Ok(Ok(origin)) => origin.warnings(),
         _ => vec!["the package could not be searched for unused files".to_owned()],
     };
     let notify = |line: Line| send(VerifyLine::Submission(line));
-    match PackageVerifier::new(&bench, package, shown, &notify)
+    match PackageVerifier::new(&context, package, shown, &notify)
         .verify()
         .await
     {
@@ -160,7 +160,7 @@ async fn work(
                 warnings: [unused, verified.warnings].concat(),
                 ..verified
             },
-            cost: bench.ledger.cost(slots),
+            cost: context.ledger.cost(slots),
         })),
         Err(error) => {
             let error = ApiError::internal("verify a problem", &error);

@@ -11,9 +11,9 @@ use actix_web::{HttpRequest, HttpResponse, web};
 use actors::admission::Receipt;
 use futures_util::{StreamExt, stream};
 use gavel_server::system::System;
-use gavel_service::runs::views::snippets::SnippetView;
+use gavel_service::runs::views::standalone::SnippetView;
 use gavel_service::submissions::views::shapes::{Status, SubmissionView};
-use gavel_service::{Caller, Draft, Refusal, Role, Scope, Service, SnippetDraft, submission_id};
+use gavel_service::{Caller, Draft, Refusal, Role, RunDraft, Scope, Service, submission_id};
 use judging::ids::SubmissionId;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -27,7 +27,7 @@ use crate::middleware::rate_limits;
 use crate::v1::runs::RunBody;
 use crate::v1::{runs, unknown_fields};
 
-const MOST: usize = 1000;
+const MAX_ITEMS: usize = 1000;
 /// Archives of answers are unpacked when their items are submitted. The items of a batch are
 /// submitted in groups whose archives unpack to at most this many bytes.
 const GROUP_BYTES: usize = 16 << 20;
@@ -173,7 +173,7 @@ pub(crate) async fn create_runs(
             .runs()
             .run(
                 caller,
-                SnippetDraft {
+                RunDraft {
                     idempotency_key,
                     ..draft
                 },
@@ -232,7 +232,8 @@ async fn take_all<D>(
     if caller.rights.role >= Role::Service {
         caller.count_as_service();
     }
-    let (drafts, mut reservation) = body.parse(|it| judging::json::parse_batch(it, MOST, read))?;
+    let (drafts, mut reservation) =
+        body.parse(|it| judging::json::parse_batch(it, MAX_ITEMS, read))?;
     let drafts = bounded(drafts, "items")?;
     let sizes = drafts.iter().map(|it| {
         it.as_ref()
@@ -256,9 +257,9 @@ async fn take_all<D>(
     let mut all = Vec::new();
     for (items, _) in groups {
         let group = drafts.by_ref().take(items).map(&one);
-        all.extend(system.service().together(group).await);
+        all.extend(system.service().submit_batched(group).await);
     }
-    rate_limits::note(request, system.service().allowances(&caller));
+    rate_limits::note(request, system.service().remaining_limits(&caller));
     let offset = all
         .iter()
         .flatten()
@@ -308,7 +309,7 @@ async fn read_all<T: Serialize>(
     query: &Ids,
     read: impl AsyncFn(&Service, &Caller, SubmissionId) -> Result<T, Refusal> + Copy + 'static,
 ) -> Result<HttpResponse, ApiError> {
-    caller.needs(Scope::Read)?;
+    caller.require_scope(Scope::Read)?;
     let ids = bounded(
         query
             .ids
@@ -317,7 +318,9 @@ async fn read_all<T: Serialize>(
             .collect(),
         "ids",
     )?;
-    service.read_up_to(query.min_offset.unwrap_or(0)).await?;
+    service
+        .wait_for_offset(query.min_offset.unwrap_or(0))
+        .await?;
     let items = stream::iter(ids).enumerate().then(move |(index, id)| {
         let service = service.clone();
         let caller = caller.clone();
@@ -338,11 +341,11 @@ async fn read_all<T: Serialize>(
 }
 
 fn bounded<T>(list: Vec<T>, name: &str) -> Result<Vec<T>, ApiError> {
-    let list = Some(list).filter(|it| (1..=MOST).contains(&it.len()));
+    let list = Some(list).filter(|it| (1..=MAX_ITEMS).contains(&it.len()));
     list.ok_or_else(|| {
         ApiError::new(
             Code::InvalidRequest,
-            format!("{name} must be a list of 1 to {MOST} entries"),
+            format!("{name} must be a list of 1 to {MAX_ITEMS} entries"),
         )
     })
 }
@@ -353,7 +356,7 @@ mod tests {
 
     #[test]
     fn only_archives_split_a_batch() {
-        assert_eq!(groups([0; MOST].into_iter()), [(MOST, 0)]);
+        assert_eq!(groups([0; MAX_ITEMS].into_iter()), [(MAX_ITEMS, 0)]);
         let half = GROUP_BYTES / 2;
         let sizes = [half, 0, half, 1, 2 * GROUP_BYTES];
         let expected = [(3, GROUP_BYTES), (1, 1), (1, 2 * GROUP_BYTES)];

@@ -7,7 +7,7 @@ use actix_web::http::header::{CONTENT_TYPE, HeaderMap, HeaderName, HeaderValue, 
 use actix_web::{HttpRequest, HttpResponse, web};
 use gavel_server::system::System;
 use gavel_service::submissions::views::shapes::SubmissionView;
-use gavel_service::views::Seen;
+use gavel_service::views::AudienceView;
 use gavel_service::{AcceptedSubmission, Caller, Scope};
 use judging::metadata::Metadata;
 use serde::Serialize;
@@ -54,7 +54,7 @@ pub(crate) struct Accepted {
 pub(crate) struct JudgedSubmission {
     #[serde(flatten)]
     #[schema(value_type = SubmissionView)]
-    submission: Seen<SubmissionView>,
+    submission: AudienceView<SubmissionView>,
     /// Whether the `Idempotency-Key` was used before.
     #[serde(skip_serializing_if = "std::ops::Not::not")]
     repeated: bool,
@@ -96,7 +96,7 @@ pub(crate) async fn create(
     draft.idempotency_key = idempotency_key(request.headers())?;
 
     let taken = system.service().submit(&caller, draft).await;
-    rate_limits::note(&request, system.service().allowances(&caller));
+    rate_limits::note(&request, system.service().remaining_limits(&caller));
     if wait.is_zero() {
         return Ok(answer(taken?, warnings));
     }
@@ -134,16 +134,16 @@ async fn answer_when_judged(
     answer(taken, warnings)
 }
 
-/// Authenticates the submitter and reads a body of at most `most` bytes.
+/// Authenticates the submitter and reads a body of at most `max` bytes.
 pub(crate) async fn authenticate_and_read(
     system: &System,
     request: &HttpRequest,
     payload: web::Payload,
-    most: usize,
+    max: usize,
 ) -> Result<(Caller, bodies::Body), ApiError> {
     let (caller, _) = identity::identify(system, request).await?;
     // Check the permission before reading any of the body.
-    caller.needs(Scope::Submit)?;
+    caller.require_scope(Scope::Submit)?;
     if !bodies::is_of_type(request, "application/json") {
         return Err(ApiError::wrong_media_type());
     }
@@ -151,7 +151,7 @@ pub(crate) async fn authenticate_and_read(
         return Err(ApiError::new(Code::Draining, "the server is stopping")
             .retry_after(Duration::from_secs(5)));
     }
-    Ok((caller, bodies::read(request, payload, most).await?))
+    Ok((caller, bodies::read(request, payload, max).await?))
 }
 
 pub(crate) fn idempotency_key(headers: &HeaderMap) -> Result<Option<String>, ApiError> {
@@ -173,10 +173,10 @@ pub(crate) fn idempotency_key(headers: &HeaderMap) -> Result<Option<String>, Api
 /// Returns the body size limit. It can exceed `http.max_body` if a problem package allows larger
 /// submissions.
 pub(crate) fn longest(system: &System, request: &HttpRequest) -> usize {
-    let usual = system.http.max_body.bytes();
+    let default = system.http.max_body.bytes();
     match bodies::length(request) {
-        Some(length) if length <= usual => usual,
-        _ => usual.max(in_json(system.problems.max_submission_bytes())),
+        Some(length) if length <= default => default,
+        _ => default.max(in_json(system.problems.max_submission_bytes())),
     }
 }
 

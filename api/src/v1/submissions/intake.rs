@@ -3,7 +3,7 @@
 
 use gavel_service::Draft;
 use gavel_service::webhooks::WebhookRequest;
-use judging::drafts::{Fields, Names};
+use judging::drafts::{Fields, NamePolicy};
 use judging::submissions::Priority;
 use serde_json::Value;
 use utoipa::ToSchema;
@@ -68,13 +68,13 @@ pub(crate) struct FileBody {
 
 /// Parses the body. Also returns the unknown fields.
 pub(crate) fn draft(json: Value) -> Result<(Draft, Vec<String>), ApiError> {
-    let mut fields = Fields::of(json, Names::AsGiven)?;
+    let mut fields = Fields::of(json, NamePolicy::AsGiven)?;
     Ok((
         Draft {
             webhook: WebhookRequest::read(&mut fields)?,
             ..Draft::new(fields.body()?)
         },
-        fields.unread(),
+        fields.unread_fields(),
     ))
 }
 

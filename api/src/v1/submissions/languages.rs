@@ -132,12 +132,14 @@ pub(crate) async fn list(
     let (frameworks, languages): (Vec<_>, Vec<_>) = all.partition(|it| it.runs_tests());
     let page = page
         .open("languages")?
-        .sorted(languages, |it| it.id.clone());
+        .page_of_unsorted(languages, |it| it.id.clone());
     let [languages, test_frameworks]: [Vec<LanguageView>; 2] =
         [page.items, frameworks].map(|all| {
             all.into_iter()
                 .map(|language| {
-                    let announced = table.as_ref().and_then(|it| it.offered().get(&language.id));
+                    let announced = table
+                        .as_ref()
+                        .and_then(|it| it.offered_toolchains().get(&language.id));
                     let here = system.judging().map(|it| view(&it.pools, language));
                     match here {
                         Some(here) if announced.is_none_or(|it| is_listed(&here, it)) => here,

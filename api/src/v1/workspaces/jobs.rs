@@ -66,7 +66,7 @@ pub(crate) async fn create(
     payload: web::Payload,
 ) -> Result<HttpResponse, ApiError> {
     let (new, _reservation): (NewJob, _) = body(&request, payload, 1 << 20).await?;
-    let wish = StartOptions {
+    let options = StartOptions {
         repository: Some(new.repository_url.trim().to_owned()),
         git_ref: new.git_ref,
         check: new.check,
@@ -78,7 +78,7 @@ pub(crate) async fn create(
     let asked = WorkspaceRequest {
         profiles: new.contenders,
         is_race: true,
-        wish,
+        options,
         idempotency_key: idempotency_key(request.headers())?,
     };
     let job_id = workspaces

@@ -24,7 +24,7 @@ impl Session {
         let address = self.watch.caller().address;
         let identified = wrap_future::<_, Self>(async move {
             access
-                .identify(Credentials::Bearer(token.trim()), address)
+                .authenticate(Credentials::Bearer(token.trim()), address)
                 .await
         });
         ctx.wait(identified.map(|identified, session, ctx| {
@@ -44,7 +44,8 @@ impl Session {
         let access = Arc::clone(self.system.service().access());
         let caller = self.watch.caller().clone();
         let grant = self.grant.clone();
-        let lapsed = wrap_future::<_, Self>(async move { access.lapsed(&caller, &grant).await });
+        let lapsed =
+            wrap_future::<_, Self>(async move { access.wait_until_revoked(&caller, &grant).await });
         let expiry = ctx.spawn(lapsed.map(|(), _, ctx| {
             let reason = "the credentials of this connection are no longer valid";
             complain(&ApiError::new(Code::Unauthorized, reason), None, ctx);

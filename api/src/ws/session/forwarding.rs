@@ -25,7 +25,7 @@ impl Session {
     }
 
     fn send_frame(&mut self, frame: &Frame, ctx: &mut WebsocketContext<Self>) {
-        for text in self.watch.messages(frame) {
+        for text in self.watch.encode_frame(frame) {
             ctx.text(text);
         }
     }

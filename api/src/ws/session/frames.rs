@@ -7,17 +7,17 @@ use actix_web::web::Bytes;
 use actix_web_actors::ws::ProtocolError;
 use futures_util::{Stream, StreamExt, future};
 
-/// Passes the bytes of a WebSocket on. At the header of a frame of more than `most` bytes it
+/// Passes the bytes of a WebSocket on. At the header of a frame of more than `max` bytes it
 /// yields an error that [`is_overflow`] recognises, and ends.
 pub(crate) fn limited(
     bytes: impl Stream<Item = Result<Bytes, PayloadError>>,
-    most: usize,
+    max: usize,
 ) -> impl Stream<Item = Result<Bytes, PayloadError>> {
     bytes.scan(Some(Position::default()), move |state, chunk| {
         let Some(position) = state else {
             return future::ready(None);
         };
-        if chunk.as_ref().is_ok_and(|it| !position.advance(it, most)) {
+        if chunk.as_ref().is_ok_and(|it| !position.advance(it, max)) {
             *state = None;
             return future::ready(Some(Err(PayloadError::Overflow)));
         }
@@ -44,8 +44,8 @@ struct Position {
 }
 
 impl Position {
-    /// Moves past `chunk`. Returns false if a frame in it has more than `most` bytes.
-    fn advance(&mut self, mut chunk: &[u8], most: usize) -> bool {
+    /// Moves past `chunk`. Returns false if a frame in it has more than `max` bytes.
+    fn advance(&mut self, mut chunk: &[u8], max: usize) -> bool {
         loop {
             let skipped = self.rest.min(chunk.len());
             self.rest -= skipped;
@@ -58,7 +58,7 @@ impl Position {
             let Some(length) = self.length() else {
                 continue;
             };
-            if length > most as u64 {
+            if length > max as u64 {
                 return false;
             }
             let key_bytes = if self.header[1] & 0x80 == 0 { 0 } else { 4 };
@@ -93,10 +93,10 @@ mod tests {
             Parser::write_message(&mut frames, vec![0xff; length], OpCode::Text, true, true);
         }
         for size in [1, 3, 1000, frames.len()] {
-            for (most, expected) in [(70_000, true), (69_999, false)] {
+            for (max, expected) in [(70_000, true), (69_999, false)] {
                 let mut position = Position::default();
-                let passes = frames.chunks(size).all(|it| position.advance(it, most));
-                assert_eq!(passes, expected, "pieces of {size}, limit {most}");
+                let passes = frames.chunks(size).all(|it| position.advance(it, max));
+                assert_eq!(passes, expected, "pieces of {size}, limit {max}");
             }
         }
     }

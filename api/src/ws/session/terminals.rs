@@ -5,17 +5,17 @@ use actix_web_actors::ws::WebsocketContext;
 use actors::sessions::MAX_TOPICS;
 use futures_util::{StreamExt, stream};
 use uuid::Uuid;
-use workspaces::link::{Input, Keyboard};
+use workspaces::link::{Input, InputCallback};
 
 use super::Session;
 use crate::error::{ApiError, Code};
 use crate::ws::requests::Typed;
 use gavel_service::Refusal;
-use gavel_service::workspaces::following::{Form, Source, WsMessage};
+use gavel_service::workspaces::following::{OutputFormat, Source, WsMessage};
 
 pub(super) struct Followed {
     stream: SpawnHandle,
-    keyboards: Vec<(Source, Keyboard)>,
+    keyboards: Vec<(Source, InputCallback)>,
 }
 
 enum Next {
@@ -27,7 +27,7 @@ impl Session {
     pub(super) fn follow(
         &mut self,
         id: Uuid,
-        form: Form,
+        form: OutputFormat,
         ctx: &mut WebsocketContext<Self>,
     ) -> Result<(), ApiError> {
         self.unfollow(id, ctx);

@@ -185,8 +185,8 @@ impl Round {
 
     pub(super) async fn submit(&self, client: &mut Client, one: Try) -> anyhow::Result<()> {
         eventually(async || {
-            let most = self.synthetic.judged.load(Ordering::Relaxed) + MAX_WAITING;
-            ensure!(self.sent.borrow().len() < most, "judging has stopped");
+            let max = self.synthetic.judged.load(Ordering::Relaxed) + MAX_WAITING;
+            ensure!(self.sent.borrow().len() < max, "judging has stopped");
             Ok(())
         })
         .await?;

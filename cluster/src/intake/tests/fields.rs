@@ -17,7 +17,7 @@ fn hello_with(more: &Value) -> Value {
 #[test]
 fn priority_zero_demotes_no_contest_submission_and_is_reported_elsewhere() {
     let read = |more: Value, number| {
-        let request = good(&Incoming {
+        let request = good(&IncomingMessage {
             priority: Some(number),
             ..message(&hello_with(&more))
         });
@@ -57,11 +57,11 @@ fn a_header_asks_for_the_final_reply_only() {
             m.reply_to = Some(format!("amq_{}", "0f".repeat(16)));
             m.headers.insert("x-gavel-reply".into(), text(value));
         }));
-        accepted(request.reply.as_ref().unwrap(), &request, &taken()).is_some()
+        accepted_reply(request.reply.as_ref().unwrap(), &request, &taken()).is_some()
     };
     assert_eq!([confirms("all"), confirms("final")], [true, false]);
     for value in [text("last"), HeaderValue::Boolean(true)] {
-        let set = |m: &mut Incoming| drop(m.headers.insert("x-gavel-reply".into(), value));
+        let set = |m: &mut IncomingMessage| drop(m.headers.insert("x-gavel-reply".into(), value));
         check(set, "invalid_property");
     }
     check(
@@ -73,7 +73,7 @@ fn a_header_asks_for_the_final_reply_only() {
 #[test]
 fn a_run_has_its_own_input_and_no_problem() {
     let body = json!({"language": "bash", "source": "cat", "stdin": "abc", "problem": "hello"});
-    let request = good(&Incoming {
+    let request = good(&IncomingMessage {
         kind: Some("run.create.v1".into()),
         ..message(&body)
     });
@@ -81,12 +81,12 @@ fn a_run_has_its_own_input_and_no_problem() {
         request.warnings,
         ["the field /problem is unknown or duplicated"]
     );
-    assert!(matches!(request.work, Work::Run(run) if run.snippet.inputs[0].stdin == b"abc"));
+    assert!(matches!(request.work, RequestedWork::Run(run) if run.spec.inputs[0].stdin == b"abc"));
 }
 
 #[test]
 fn a_nestjs_message_is_unwrapped_and_gets_one_reply() {
-    let sent = |body: &Value| Incoming {
+    let sent = |body: &Value| IncomingMessage {
         content_type: None,
         kind: None,
         message_id: None,
@@ -100,7 +100,7 @@ fn a_nestjs_message_is_unwrapped_and_gets_one_reply() {
     assert_eq!(request.message_id, "a1b2");
     assert_eq!(submission(request).problem.as_str(), "hello");
     let run = json!({"pattern": "submit.run", "data": {"language": "bash", "source": "cat"}});
-    assert!(matches!(good(&sent(&run)).work, Work::Run(_)));
+    assert!(matches!(good(&sent(&run)).work, RequestedWork::Run(_)));
     let problem = read(&sent(&json!({"pattern": "a", "data": {}})), &bounds()).unwrap_err();
     assert_eq!(problem.pointer.as_deref(), Some("#/data/problem"));
     let problem = read(&sent(&hello()), &bounds()).unwrap_err();

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use judging::evidence::{Evidence, Exit};
-use judging::grading::Scale;
+use judging::grading::ScoreScale;
 use judging::ids::{JudgementId, SubmissionId, TenantId, Timestamp};
 use judging::judgements::{CompileReport, RunReport, VerdictReport};
 use judging::submissions::{Extras, Priority, Submission};
@@ -89,9 +89,9 @@ pub(super) fn outcome() -> Outcome {
             ..Extras::default()
         },
     };
-    let scale = Scale {
+    let scale = ScoreScale {
         max_score: Some(100.0),
-        ..Scale::default()
+        ..ScoreScale::default()
     };
     let report = report();
     Outcome::of_submission(
@@ -133,7 +133,7 @@ fn replies_are_what_the_schemas_say() {
         m.reply_to = Some("gavel.reply.school.a".to_owned())
     }));
     let to = request.reply.clone().unwrap();
-    let taken = accepted(&to, &request, &taken()).unwrap();
+    let taken = accepted_reply(&to, &request, &taken()).unwrap();
     assert_eq!(taken.body["tenant"], "acme");
     conforms(
         &taken.body,
@@ -150,8 +150,11 @@ fn replies_are_what_the_schemas_say() {
     let refusals = schema(include_str!(
         "../../../../deploy/schemas/submission.rejected.v1.json"
     ));
-    let problem = Problem::new(Code::InvalidSource, "no").at("/source");
-    conforms(&rejected(&to, Some("order-17"), &problem).body, &refusals);
+    let problem = ProblemDetails::new(Code::InvalidSource, "no").with_pointer("/source");
+    conforms(
+        &rejected_reply(&to, Some("order-17"), &problem).body,
+        &refusals,
+    );
     let codes = refusals["properties"]["error"]["properties"]["code"]["enum"]
         .as_array()
         .unwrap();

@@ -9,7 +9,7 @@ use crate::messages::ReplyForm;
 use judging::submissions::Priority;
 
 /// Builds a task message as `app.send_task` of Celery 5 does.
-fn call(body: &Value) -> Incoming {
+fn call(body: &Value) -> IncomingMessage {
     let id = "7f0c9b52-7c6e-4b0e-8f6b-5a1d0c2e3f40";
     let headers = [
         ("lang", text("py")),
@@ -19,7 +19,7 @@ fn call(body: &Value) -> Incoming {
         ("expires", HeaderValue::Other),
         ("ignore_result", HeaderValue::Boolean(false)),
     ];
-    Incoming {
+    IncomingMessage {
         kind: None,
         message_id: None,
         priority: Some(0),
@@ -41,11 +41,11 @@ fn a_call_of_celery_is_an_order() {
     assert_eq!(reply.form, ReplyForm::Celery);
     assert_eq!(reply.correlation_id, Some(request.message_id));
 
-    let code = |body: Value, change: &dyn Fn(&mut Incoming)| {
+    let code = |body: Value, change: &dyn Fn(&mut IncomingMessage)| {
         let mut incoming = call(&body);
         change(&mut incoming);
         let problem = read(&incoming, &bounds()).unwrap_err();
-        let target = address(&incoming, &bounds()).unwrap();
+        let target = reply_address(&incoming, &bounds()).unwrap();
         assert_eq!(
             (target.form, target.correlation_id.is_some()),
             (ReplyForm::Celery, true)
@@ -71,7 +71,7 @@ fn a_call_of_celery_is_an_order() {
         ("malformed_json", None)
     );
     let header = |name: &'static str, value: &'static str| {
-        move |m: &mut Incoming| {
+        move |m: &mut IncomingMessage| {
             m.headers.insert(name.to_owned(), text(value));
         }
     };
@@ -128,7 +128,7 @@ fn a_cloud_event_is_an_order() {
         "time": "2026-11-20T08:52:00Z", "data": hello(),
         "traceparent": "00-4bf92f3577b34da6a3ce929d0e0e4736-00f067aa0ba902b7-01",
     });
-    let structured = |event: &Value| Incoming {
+    let structured = |event: &Value| IncomingMessage {
         content_type: Some("application/cloudevents+json; charset=utf-8".to_owned()),
         message_id: None,
         kind: None,
@@ -208,14 +208,19 @@ fn a_cloud_event_may_lie_in_the_headers() {
 fn celery_hears_of_ends_in_its_own_form() {
     let request = good(&call(&json!([[], hello(), {}])));
     let to = request.reply.clone().unwrap();
-    assert_eq!(accepted(&to, &request, &taken()), None);
+    assert_eq!(accepted_reply(&to, &request, &taken()), None);
     let target = outcome().reply(&to).body;
     assert_eq!(
         (&target["status"], &target["result"]["verdict"]),
         (&json!("SUCCESS"), &json!("WA"))
     );
     assert_eq!(target["task_id"], json!(request.message_id));
-    let target = rejected(&to, None, &Problem::new(Code::UnknownProblem, "none")).body;
+    let target = rejected_reply(
+        &to,
+        None,
+        &ProblemDetails::new(Code::UnknownProblem, "none"),
+    )
+    .body;
     assert_eq!(target["status"], "FAILURE");
     assert_eq!(target["result"]["exc_message"][0], "unknown_problem: none");
 }

@@ -22,7 +22,7 @@ impl Cluster {
     }
 
     /// A name that begins with `g` is a gateway's. A field `url` of the status replaces its URL.
-    fn hear(&self, name: &str, mut status: Value) {
+    fn announce(&self, name: &str, mut status: Value) {
         let is_gateway = name.starts_with('g');
         let role = if is_gateway { "gateway" } else { "judgehost" };
         let default_url = json!(is_gateway.then(|| format!("http://{name}:8081")));
@@ -34,13 +34,13 @@ impl Cluster {
         let announcement =
             json!({"role": role, "name": name, "version": "0.4.0", "url": url, "status": status});
         self.members
-            .heard(serde_json::from_value(announcement).unwrap());
+            .record_announcement(serde_json::from_value(announcement).unwrap());
     }
 
-    fn hear_clock(&self, name: &str, offsets_ms: &[i64]) {
+    fn announce_clock(&self, name: &str, offsets_ms: &[i64]) {
         for offset_ms in offsets_ms {
             let sent_at = self.clock.now().0.saturating_add(*offset_ms);
-            self.hear(name, json!({"sentAt": sent_at}));
+            self.announce(name, json!({"sentAt": sent_at}));
         }
     }
 
@@ -61,19 +61,21 @@ fn an_unreachable_listener_is_named_once_while_its_gateway_is_live() {
     let cluster = Cluster::new();
     let failing = json!({"unreachable": {"g2": "refused"}});
     let hosts = ["j1", "j2", "j3", "j4", "j5", "j6"];
-    cluster.hear("g2", json!({}));
+    cluster.announce("g2", json!({}));
     for name in hosts {
-        cluster.hear(name, failing.clone());
+        cluster.announce(name, failing.clone());
     }
     cluster.check(&[(
         FaultKind::Listener,
         "gateway g2: j1, j2, j3, j4, j5 and 1 more cannot reach its listener at http://g2:8081 \
          (refused)",
     )]);
-    cluster.clock.advance(Duration::from_millis(SILENT_MS));
-    cluster.hear("j1", failing);
+    cluster
+        .clock
+        .advance(Duration::from_millis(SILENCE_THRESHOLD_MS));
+    cluster.announce("j1", failing);
     cluster.check(&[]);
-    cluster.hear("j1", json!({"unreachable": {"http://old:1": "refused"}}));
+    cluster.announce("j1", json!({"unreachable": {"http://old:1": "refused"}}));
     cluster.check(&[(
         FaultKind::Listener,
         "j1 cannot reach the listener at http://old:1",
@@ -83,9 +85,9 @@ fn an_unreachable_listener_is_named_once_while_its_gateway_is_live() {
 #[test]
 fn a_ready_gateway_needs_a_listener_unless_it_is_alone() {
     let cluster = Cluster::new();
-    cluster.hear("g1", json!({"url": null}));
+    cluster.announce("g1", json!({"url": null}));
     cluster.check(&[]);
-    cluster.hear("g2", json!({"url": null, "notReady": "it is starting"}));
+    cluster.announce("g2", json!({"url": null, "notReady": "it is starting"}));
     cluster.check(&[(FaultKind::Listener, "gateway g1: it has no listener")]);
 }
 
@@ -93,35 +95,35 @@ fn a_ready_gateway_needs_a_listener_unless_it_is_alone() {
 fn the_clock_that_differs_from_the_rest_is_named_but_a_delay_is_not() {
     let cluster = Cluster::new();
     // The clock of the gateway that listens is the wrong one.
-    cluster.hear_clock("g1", &[0; 3]);
-    cluster.hear_clock("g2", &[-30_000; 3]);
-    cluster.hear_clock("j1", &[-30_200, -45_000, -39_000]);
-    cluster.hear_clock("j2", &[-90_000; 2]);
-    cluster.hear("j3", json!({}));
+    cluster.announce_clock("g1", &[0; 3]);
+    cluster.announce_clock("g2", &[-30_000; 3]);
+    cluster.announce_clock("j1", &[-30_200, -45_000, -39_000]);
+    cluster.announce_clock("j2", &[-90_000; 2]);
+    cluster.announce("j3", json!({}));
     let ahead = "gateway g1: its clock is 30 s ahead of that of gateway g2";
     cluster.check(&[(FaultKind::Clock, ahead)]);
-    cluster.hear_clock("g1", &[-29_000; 3]);
+    cluster.announce_clock("g1", &[-29_000; 3]);
     cluster.check(&[]);
-    cluster.hear_clock("j2", &[-90_000]);
+    cluster.announce_clock("j2", &[-90_000]);
     cluster.check(&[(FaultKind::Clock, "judgehost j2: its clock is 60 s behind")]);
-    cluster.hear_clock("j2", &[i64::MAX; 3]);
+    cluster.announce_clock("j2", &[i64::MAX; 3]);
     cluster.check(&[(FaultKind::Clock, "judgehost j2: its clock is")]);
 }
 
 #[test]
 fn members_are_compared_within_their_role_and_only_in_what_they_announce() {
     let cluster = Cluster::new();
-    let usual = json!({"problemDirectories": "a", "settings": {"one": "1", "two": "2"}});
-    cluster.hear("g1", usual.clone());
-    cluster.hear("g3", usual);
-    cluster.hear("g4", json!({}));
-    cluster.hear("j1", json!({"settings": {"one": "other"}}));
+    let default = json!({"problemDirectories": "a", "settings": {"one": "1", "two": "2"}});
+    cluster.announce("g1", default.clone());
+    cluster.announce("g3", default);
+    cluster.announce("g4", json!({}));
+    cluster.announce("j1", json!({"settings": {"one": "other"}}));
     cluster.check(&[]);
     let other = json!({
         "problemDirectories": "b", "differingProblems": ["sum"],
         "settings": {"one": "1", "two": "other", "new": "3"},
     });
-    cluster.hear("g2", other);
+    cluster.announce("g2", other);
     cluster.check(&[
         (
             FaultKind::Problems,
@@ -139,7 +141,7 @@ fn a_missing_leader_is_named_after_the_time_of_an_election() {
     let cluster = Cluster::new();
     let pass = |ms| {
         cluster.clock.advance(Duration::from_millis(ms));
-        cluster.hear("g1", json!({}));
+        cluster.announce("g1", json!({}));
     };
     pass(MAX_ELECTION_MS);
     cluster.members.listens(true);
@@ -147,13 +149,15 @@ fn a_missing_leader_is_named_after_the_time_of_an_election() {
     cluster.check(&[]);
     pass(1);
     cluster.check(&[(FaultKind::Leader, "no gateway leads")]);
-    cluster.clock.advance(Duration::from_millis(SILENT_MS));
+    cluster
+        .clock
+        .advance(Duration::from_millis(SILENCE_THRESHOLD_MS));
     cluster.check(&[]);
     let leader = json!({"role": "gateway", "name": "g2", "version": "0.4.0", "leads": true,
         "url": "http://g2:8081"});
     cluster
         .members
-        .heard(serde_json::from_value(leader).unwrap());
+        .record_announcement(serde_json::from_value(leader).unwrap());
     pass(MAX_ELECTION_MS - 1);
     cluster.check(&[]);
 }

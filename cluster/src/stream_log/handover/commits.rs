@@ -92,7 +92,7 @@ impl Pass<'_> {
             needed.push(amendment.submission);
             needed.extend(
                 amendment
-                    .needs()
+                    .required_verdicts()
                     .into_iter()
                     .map(|judgement| judgement.submission),
             );

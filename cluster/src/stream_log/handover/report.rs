@@ -45,7 +45,7 @@ impl Report {
         for restriction in &self.repeated {
             tracing::warn!(restriction, "repeated a restriction of the old store");
         }
-        store.note_undone(self.packages).await?;
+        store.record_undone_packages(self.packages).await?;
         if self.count == 0 {
             return Ok(blocking(store, move |store| store.discard_previous(&dir)).await?);
         }

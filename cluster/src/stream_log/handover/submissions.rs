@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use judging::amendments::Amendment;
 use judging::ids::{JudgementId, SubmissionId};
-use store::{Head, Store, StoreError};
+use store::{Store, StoreError, SubmissionHead};
 
 use super::{Change, Detached, IN_FLIGHT, Pass, blocking};
-use crate::messages::{Amendments, Envelope, JobNote, Judged, StreamMessage};
+use crate::messages::{Amendments, Envelope, JobMetadata, StreamMessage, VerdictMessage};
 use crate::rules::handover::{Decision, Found, Item, decide};
 
 /// The number of amendments in one message, which keeps it below the broker's limit.
@@ -76,7 +76,7 @@ impl Pass<'_> {
         let missing = blocking(self.old, move |old| {
             let mut missing = Vec::new();
             for id in ids {
-                if let Some(head) = old.head(id)?
+                if let Some(head) = old.submission_head(id)?
                     && compare(&head, old, &new)?.found == Found::Missing
                 {
                     missing.push(id);
@@ -96,7 +96,7 @@ impl Pass<'_> {
                     Ok(None) => self
                         .report
                         .set_aside(format!("submission {id}: it is damaged")),
-                    Err(error) if error.is_of_a_record() => {
+                    Err(error) if error.affects_only_one_record() => {
                         self.report.set_aside(format!("submission {id}: {error}"));
                     }
                     Err(error) => return Err(error.into()),
@@ -129,7 +129,7 @@ impl Pass<'_> {
 }
 
 /// Compares a submission of the old store with the history. Blocks.
-fn compare(own: &Head, old: &Store, new: &Store) -> Result<Compared, StoreError> {
+fn compare(own: &SubmissionHead, old: &Store, new: &Store) -> Result<Compared, StoreError> {
     let id = own.submission.id;
     let mut compared = Compared {
         id,
@@ -146,8 +146,8 @@ fn compare(own: &Head, old: &Store, new: &Store) -> Result<Compared, StoreError>
     if is_purged || old.is_erased(&own.submission)? {
         return Ok(compared);
     }
-    if let Some((one, other)) = Envelope::stored(old, id)?.zip(Envelope::stored(new, id)?)
-        && !one.repeats(&other)
+    if let Some((one, other)) = Envelope::from_stored(old, id)?.zip(Envelope::from_stored(new, id)?)
+        && !one.has_same_content(&other)
     {
         compared.found = Found::Conflicting;
         compared.difference = "the cluster has other content with this id".to_owned();
@@ -180,17 +180,20 @@ fn load(old: &Store, id: SubmissionId) -> Result<Option<Change>, StoreError> {
     };
     let received_at = submission.received_at;
     let (mut of, large) = Envelope::pack(submission);
-    if let Some(note) = old.note(id)?.and_then(|note| JobNote::read(&note)) {
+    if let Some(note) = old
+        .submission_note(id)?
+        .and_then(|note| JobMetadata::read(&note))
+    {
         (of.reply, of.traceparent) = (note.reply, note.traceparent);
     }
     of.restored = true;
     let (at, last) = match old.judgement(JudgementId::first(id))? {
         Some(report) => (
             report.ended_at,
-            StreamMessage::Judged(Box::new(Judged { report, of })),
+            StreamMessage::Judged(Box::new(VerdictMessage { report, of })),
         ),
         None => {
-            of.deferred = old.must_wait(of.head());
+            of.deferred = old.must_wait(of.without_files());
             (received_at, StreamMessage::Accepted(Box::new(of)))
         }
     };

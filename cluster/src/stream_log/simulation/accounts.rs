@@ -39,7 +39,7 @@ fn text(value: &Value) -> String {
 impl World {
     async fn administer(&self, at: usize, request: AdminRequest) -> Value {
         let access = &self.gateways[at].process().access;
-        access.carry_out(request).await.unwrap()
+        access.execute(request).await.unwrap()
     }
 
     async fn list(&self, at: usize, request: AdminRequest) -> Vec<Value> {

@@ -21,7 +21,7 @@ use super::process::{Process, Setup};
 use super::random::Random;
 use super::stream::Stream;
 use super::{DAY, seeds};
-use crate::messages::{Amendments, Envelope, Judged, StreamMessage};
+use crate::messages::{Amendments, Envelope, StreamMessage, VerdictMessage};
 use crate::stream_log::comparing::first_marker;
 
 const STEPS: u64 = 150;
@@ -66,7 +66,7 @@ impl Replica {
     fn restart(&mut self) {
         self.process = None;
         let process = Process::start(self.dir.path(), &self.setup, false);
-        let own = process.link.shared.load_standing().unwrap();
+        let own = process.link.shared.load_summary().unwrap();
         *process.link.next.lock() = Some(own.position.map_or(0, |position| position.offset));
         self.process = Some(process);
     }
@@ -75,14 +75,14 @@ impl Replica {
         self.process.as_ref().unwrap()
     }
 
-    async fn read(&self, most: usize) {
+    async fn read(&self, max: usize) {
         let link = &self.process().link;
         if !self.decides_locally {
-            link.read(most, false).await.unwrap();
+            link.read(max, false).await.unwrap();
             return;
         }
         let next = link.next.lock().unwrap();
-        for received in self.setup.stream.read(next, most) {
+        for received in self.setup.stream.read(next, max) {
             let is_deletion = matches!(received.message, Some(StreamMessage::Expiry(_)));
             link.read(1, is_deletion).await.unwrap();
         }
@@ -158,7 +158,10 @@ impl Writer {
         let mut report = samples::report(0, [Verdict::Ac, Verdict::Wa][self.random.below(2)]);
         report.judgement = JudgementId::first(submission.id);
         let of = Envelope::pack(submission).0;
-        self.publish(StreamMessage::Judged(Box::new(Judged { report, of })));
+        self.publish(StreamMessage::Judged(Box::new(VerdictMessage {
+            report,
+            of,
+        })));
     }
 
     fn amend(&self, submission: &Submission, number: u64) {

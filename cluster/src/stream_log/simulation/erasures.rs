@@ -33,7 +33,7 @@ fn erase_questions(records: &Records, tx: &mut Transaction, user: &str, until: T
     for (key, mut question) in asked_by(records, user, until) {
         question["by"] = "".into();
         question["text"] = "(This question was erased.)".into();
-        tx.claim(questions()).unwrap();
+        tx.add_write_dependency(questions()).unwrap();
         tx.set(&QUESTIONS.stored_key(key), &question);
     }
 }
@@ -50,7 +50,7 @@ impl World {
             "isPublic": false,
         });
         let mut tx = records.begin([questions()]).await.unwrap();
-        tx.rely_on(erasures()).unwrap();
+        tx.add_read_dependency(erasures()).unwrap();
         tx.set(&QUESTIONS.key([&now.0]), &question);
         tx.commit().await.unwrap();
     }

@@ -12,7 +12,7 @@ use super::World;
 use super::process::{Link, Process, Setup};
 use crate::gateway::roster::KnownGateway;
 use crate::messages::StreamMessage;
-use crate::rules::history::{Peer, Phase, Plan, StartMarker, Survey};
+use crate::rules::history::{HistoryPhase, Peer, RecoveryPlan, StartMarker, StreamSurvey};
 use crate::stream_log::detached::Detached;
 use crate::stream_log::{Shared, comparing, joining};
 
@@ -69,7 +69,7 @@ impl Gateway {
         if mode == Mode::Alone && self.store().position().unwrap().is_some() {
             drop(self.store().leave_history());
         } else if mode == Mode::Gateway {
-            self.shared().load_standing().unwrap();
+            self.shared().load_summary().unwrap();
         }
     }
 
@@ -82,7 +82,7 @@ impl Gateway {
         self.marker = None;
         if let Some(process) = &self.process {
             *process.link.next.lock() = None;
-            process.link.shared.set_phase(Phase::Attaching);
+            process.link.shared.set_phase(HistoryPhase::Attaching);
         }
     }
 
@@ -103,7 +103,7 @@ impl Gateway {
     }
 
     pub(super) fn is_serving(&self) -> bool {
-        self.mode == Mode::Gateway && self.peer().standing.phase == Phase::Serving
+        self.mode == Mode::Gateway && self.peer().standing.phase == HistoryPhase::Serving
     }
 
     /// Whether its store has belonged to the cluster, so that it may return after a time alone.
@@ -136,8 +136,8 @@ impl World {
             .collect()
     }
 
-    /// Takes the next step, with up to `most` messages.
-    pub(super) async fn step(&mut self, at: usize, most: usize) {
+    /// Takes the next step, with up to `max` messages.
+    pub(super) async fn step(&mut self, at: usize, max: usize) {
         let gateway = &self.gateways[at];
         if gateway.mode != Mode::Gateway {
             return;
@@ -145,7 +145,7 @@ impl World {
         if gateway.link().next.lock().is_none() {
             return self.attach(at).await;
         }
-        if !self.read(at, most).await {
+        if !self.read(at, max).await {
             return;
         }
         let gateway = &self.gateways[at];
@@ -153,7 +153,7 @@ impl World {
             self.update_roster(at).await;
             self.follow_up_erasures(at).await;
             self.compare(at).await;
-        } else if gateway.process().hand_over(most).await.is_ok() {
+        } else if gateway.process().hand_over(max).await.is_ok() {
             gateway.shared().begin_serving(0);
         } else {
             self.note("interrupted handover", at);
@@ -162,9 +162,9 @@ impl World {
     }
 
     /// Returns whether the gateway is at the end of the stream.
-    pub(super) async fn read(&mut self, at: usize, most: usize) -> bool {
+    pub(super) async fn read(&mut self, at: usize, max: usize) -> bool {
         let gateway = &mut self.gateways[at];
-        match gateway.link().read(most, gateway.misses_next).await {
+        match gateway.link().read(max, gateway.misses_next).await {
             Ok(has_missed) => {
                 gateway.misses_next &= !has_missed;
                 self.ledger.has_missed |= has_missed;
@@ -186,18 +186,18 @@ impl World {
         self.publish(at, StreamMessage::Released(Vec::new()));
         let peers = self.peers(at);
         let gateway = &mut self.gateways[at];
-        let own = gateway.shared().load_standing().unwrap();
+        let own = gateway.shared().load_summary().unwrap();
         let resumed = self.stream.resume(own.position.as_ref());
         if resumed.is_some() && !own.is_changed && !gateway.is_joining {
             *gateway.link().next.lock() = resumed;
             return;
         }
-        let mut survey = Survey {
+        let mut survey = StreamSurvey {
             first: self.stream.read(0, 1)[0].position.offset,
             end: self.stream.end().unwrap(),
             has_position: resumed.is_some() && own.position.is_some(),
             running: joining::running_gateways(gateway.store()).unwrap(),
-            ..Survey::default()
+            ..StreamSurvey::default()
         };
         for received in self.stream.read(resumed.unwrap_or(0), usize::MAX) {
             joining::note(&mut survey, &own, &received);
@@ -205,19 +205,22 @@ impl World {
         let plan = survey.plan(&gateway.setup.name, &own, &peers);
         gateway.shared().set_phase(joining::phase_of(&plan));
         match plan {
-            Plan::Adopt(marker) => {
+            RecoveryPlan::Adopt(marker) => {
                 joining::adopt(gateway.shared(), marker).await.unwrap();
                 gateway.detach();
                 self.note("adoption", at);
             }
-            Plan::Fetch(names) => self.fetch(at, &names[0]).await,
-            Plan::Start => gateway.marker = survey.marker(&own),
-            Plan::Await(_) if self.random.permille(500) => {
+            RecoveryPlan::Fetch(names) => self.fetch(at, &names[0]).await,
+            RecoveryPlan::Start => gateway.marker = survey.marker(&own),
+            RecoveryPlan::Await(_) if self.random.permille(500) => {
                 gateway.marker = survey.marker(&own);
                 self.note("accepted absence", at);
             }
-            Plan::Refused => gateway.is_refused = true,
-            Plan::Await(_) | Plan::Defer(_) | Plan::Read | Plan::Blocked => {}
+            RecoveryPlan::Refused => gateway.is_refused = true,
+            RecoveryPlan::Await(_)
+            | RecoveryPlan::Defer(_)
+            | RecoveryPlan::Read
+            | RecoveryPlan::Blocked => {}
         }
     }
 
@@ -244,7 +247,7 @@ impl World {
         let gateway = &self.gateways[at];
         let peers = self.peers(at);
         let mut serving = peers.clone();
-        serving.retain(|peer| peer.standing.phase == Phase::Serving);
+        serving.retain(|peer| peer.standing.phase == HistoryPhase::Serving);
         gateway
             .shared()
             .compare(gateway.instance, &serving)

@@ -23,7 +23,7 @@ use super::accounts::{Granted, Restricted};
 use super::gateway::Mode;
 use super::{KEEP_SECONDS, World};
 use crate::cursor::Cursor;
-use crate::messages::{CommitMessage, Envelope, Judged, StreamMessage};
+use crate::messages::{CommitMessage, Envelope, StreamMessage, VerdictMessage};
 
 const COUNTERS: RecordType<usize, 1> = RecordType::new(CONTEST, "counter/{name}");
 const TRACES: RecordType<bool, 2> = RecordType::new(CONTEST, "trace/{name}/{number}");
@@ -66,24 +66,24 @@ impl Ledger {
         later.iter().map(|it| it.id).collect()
     }
 
-    fn list(&mut self, store: &Store, most: usize) {
+    fn list(&mut self, store: &Store, max: usize) {
         self.cursor = store.resume_verdicts(&self.cursor).unwrap();
-        for verdict in store.verdicts_after(self.cursor.seq(), most).unwrap() {
+        for verdict in store.verdicts_after(self.cursor.seq(), max).unwrap() {
             self.listed.insert(verdict.judgement);
-            self.cursor.pass(&verdict);
+            self.cursor.advance_past(&verdict);
         }
     }
 
     /// Reads on from the stored cursor, and returns the next one.
-    fn consume(&mut self, store: &Store, most: usize) -> Cursor {
+    fn consume(&mut self, store: &Store, max: usize) -> Cursor {
         let stored = Records::new(store, store.clone())
             .get(&CURSOR.key([]))
             .unwrap();
-        let mut cursor = stored.unwrap_or_default().fit_to(store).unwrap();
-        for event in store.log().read(cursor.least(), most).unwrap() {
+        let mut cursor = stored.unwrap_or_default().adapt_to_log(store).unwrap();
+        for event in store.log().read(cursor.lowest_position(), max).unwrap() {
             self.consumed
                 .extend(matches!(event.event, Event::Judged(_)).then(|| event.event.submission()));
-            cursor.note_read(&event);
+            cursor.record_last_read(&event);
             cursor = cursor.advanced(event.seq, std::iter::empty());
         }
         cursor
@@ -151,9 +151,9 @@ impl World {
 
     async fn consume(&mut self, at: usize) {
         let store = self.gateways[at].store().clone();
-        let most = self.random.below(20);
-        self.ledger.list(&store, most);
-        let write = CURSOR.key([]).write(&self.ledger.consume(&store, most));
+        let max = self.random.below(20);
+        self.ledger.list(&store, max);
+        let write = CURSOR.key([]).write(&self.ledger.consume(&store, max));
         if self.gateways[at].mode == Mode::Alone {
             Records::new(&store, store.clone())
                 .write_all(vec![write])
@@ -184,7 +184,7 @@ impl World {
         let verdict = [Verdict::Ac, Verdict::Wa][self.random.below(2)];
         let mut report = samples::report(0, verdict);
         (report.judgement, report.ended_at) = (JudgementId::first(id), self.clock.now());
-        let judged = Judged {
+        let judged = VerdictMessage {
             report: report.clone(),
             of: Envelope::pack(submission).0,
         };
@@ -201,7 +201,7 @@ impl World {
         let store = self.gateways[at].store();
         let seen = self.ledger.verdicts.entry(id).or_default();
         seen.extend(first_verdict(store, id));
-        let head = store.head(id).unwrap();
+        let head = store.submission_head(id).unwrap();
         self.ledger
             .judgements
             .extend(head.and_then(|it| it.result).map(|it| it.judgement));
@@ -294,7 +294,7 @@ impl World {
         let is_reported = |id: Uuid| ledger.reports.contains(&id.to_string());
         for id in kept.iter().filter(|it| !is_reported(it.0)) {
             let result = store
-                .head(*id)
+                .submission_head(*id)
                 .unwrap()
                 .expect("a submission is lost")
                 .result;
@@ -332,7 +332,7 @@ impl World {
         for name in 0..NAMES {
             assert_eq!(
                 records.get(&COUNTERS.key([&name])).unwrap().unwrap_or(0),
-                records.all(&TRACES.below([&name])).unwrap().len(),
+                records.all(&TRACES.with_prefix([&name])).unwrap().len(),
                 "counter {name}"
             );
         }

@@ -15,7 +15,7 @@ use judging::ids::Timestamp;
 use parking_lot::Mutex;
 use store::event_log::LogError;
 use store::records::Records;
-use store::retention::guard::Guard;
+use store::retention::guard::RetentionGuard;
 use store::retention::policy::RetentionConfig;
 use store::{Expiry, ExpiryStart, Store};
 use supervision::clock::ManualClock;
@@ -71,7 +71,8 @@ impl Process {
             Records::new(&store, SinkRecords::new(&store, &(link.clone() as _)))
         };
         let cleaner = Cleaner {
-            guard: Guard::install(&store, &setup.retention, &[], setup.clock.clone()).unwrap(),
+            guard: RetentionGuard::install(&store, &setup.retention, &[], setup.clock.clone())
+                .unwrap(),
             problems: ProblemLibrary::load(Vec::new(), dir),
             contests: Registry::open(&store, setup.contest_files.clone()).unwrap(),
             records: records.clone(),
@@ -103,20 +104,22 @@ impl Process {
         self.cleaner.purge().await.unwrap();
     }
 
-    /// Hands the previous stores over, and fails after `most` messages.
-    pub(super) async fn hand_over(&self, most: usize) -> Result<(), Detached> {
+    /// Hands the previous stores over, and fails after `max` messages.
+    pub(super) async fn hand_over(&self, max: usize) -> Result<(), Detached> {
         let access = Arc::clone(&self.access);
         let restrictions: Restrictions = Arc::new(move |repeat: Repeat| {
             let access = Arc::clone(&access);
             Box::pin(async move {
                 let lines =
                     access.repeat_restrictions(repeat.old, repeat.records, repeat.is_restore);
-                lines.await.map_err(|error| actors::in_full(&error))
+                lines
+                    .await
+                    .map_err(|error| actors::format_error_chain(&error))
             })
         });
         let sink = Arc::new(FailingSink {
             link: Arc::clone(&self.link),
-            left: Mutex::new(most),
+            left: Mutex::new(max),
             has_failed: AtomicBool::new(false),
         });
         match handover::run(self.store(), sink.clone(), Some(&restrictions)).await {
@@ -133,10 +136,10 @@ impl Drop for Process {
 }
 
 impl Link {
-    /// Applies up to `most` messages. Returns whether it has missed one on purpose.
-    pub(super) async fn read(&self, most: usize, misses: bool) -> Result<bool, Detached> {
+    /// Applies up to `max` messages. Returns whether it has missed one on purpose.
+    pub(super) async fn read(&self, max: usize, misses: bool) -> Result<bool, Detached> {
         let _reading = self.reading.lock().await;
-        let mut group = self.stream.read(self.next.lock().unwrap(), most);
+        let mut group = self.stream.read(self.next.lock().unwrap(), max);
         let Some(last) = group.last() else {
             return Ok(false);
         };
@@ -215,7 +218,7 @@ impl Sink for FailingSink {
         if let StreamMessage::Judged(judged) = &message {
             let store = &self.link.shared.store;
             let is_purged = !store.has_submission(judged.of.id()).unwrap()
-                && store.has_purged(judged.of.head()).unwrap();
+                && store.has_purged(judged.of.without_files()).unwrap();
             assert!(!is_purged, "a purged submission is handed over");
         }
         let mut left = self.left.lock();

@@ -48,12 +48,12 @@ impl Stream {
         self.0.lock().retain(|it| it.position.offset >= first);
     }
 
-    pub(super) fn read(&self, from: u64, most: usize) -> Vec<Received> {
+    pub(super) fn read(&self, from: u64, max: usize) -> Vec<Received> {
         let entries = self.0.lock();
         let next = entries
             .iter()
             .filter(|it| it.position.offset >= from)
-            .take(most);
+            .take(max);
         Vec::from_iter(next.map(|entry| {
             let mut it = Received::at(0, entry.message.clone());
             (it.position, it.at, it.history) =

@@ -30,7 +30,7 @@ impl PackageBucket {
     ///
     /// # Errors
     /// If the records cannot be read.
-    pub async fn keep_sweeping(
+    pub async fn sweep_periodically(
         &self,
         records: &Records,
         clock: &dyn Clock,
@@ -42,7 +42,7 @@ impl PackageBucket {
                 continue;
             };
             let own = self.clone();
-            let versions = Inventory::recorded(records)?;
+            let versions = Inventory::from_records(records)?;
             let now = clock.now();
             let swept = supervision::blocking(move || {
                 own.bucket.add_user(&own.root, &user)?;
@@ -75,7 +75,7 @@ impl PackageBucket {
             .problems()
             .filter(|id| stored.contains(&directory(id)))
         {
-            let is_deleted = |hash| match versions.mark(id, hash) {
+            let is_deleted = |hash| match versions.last_operation(id, hash) {
                 Some(mark) => mark.fate == VersionState::Deleted && mark.at < cutoff,
                 None => versions.versions(id).is_empty(),
             };

@@ -5,20 +5,20 @@ use std::fs::File;
 use std::io::{self, BufReader};
 use std::path::{Path, PathBuf};
 
-use actors::problems::Incoming;
+use actors::problems::StagingDir;
 use parking_lot::Mutex;
 use tokio::sync::oneshot;
 use tokio::time::Instant;
 use uuid::Uuid;
 
 use super::{
-    BuildSpec, Claim, Failure, INTERVAL, PACKAGE, Progress, ProgressSender, REPORT_TIMEOUT, Report,
-    TrialQueue,
+    AttemptFailure, AttemptReport, BuildClaim, BuildSpec, INTERVAL, PACKAGE_DIR, Progress,
+    ProgressSender, REPORT_TIMEOUT, TrialQueue,
 };
 use crate::transfer::unpack::unpack;
 
-/// The name of a judgehost, and the directory with its tests below [`PACKAGE`].
-type Attempt = (String, Result<Incoming, Failure>);
+/// The name of a judgehost, and the directory with its tests below [`PACKAGE_DIR`].
+type Attempt = (String, Result<StagingDir, AttemptFailure>);
 
 /// The builds that wait for a judgehost or are running on one.
 #[derive(Default)]
@@ -86,13 +86,13 @@ impl BuildQueue {
                 .is_some_and(|at| at.elapsed() > REPORT_TIMEOUT)
             {
                 let why = "the judgehost stopped responding".to_owned();
-                self.finish(token, Err(Failure::Internal(why)));
+                self.finish(token, Err(AttemptFailure::Internal(why)));
             }
         }
     }
 
     /// The number of builds that no judgehost has claimed.
-    pub fn waiting(&self) -> usize {
+    pub fn unclaimed_count(&self) -> usize {
         let offers = self.offers.lock();
         offers
             .iter()
@@ -101,13 +101,13 @@ impl BuildQueue {
     }
 
     /// Gives the oldest waiting build to a judgehost.
-    pub fn claim(&self, host: String) -> Option<Claim> {
+    pub fn claim(&self, host: String) -> Option<BuildClaim> {
         let mut offers = self.offers.lock();
         let is_free =
             |offer: &&mut Offer| offer.claimed.is_none() && !offer.excluded.contains(&host);
         let offer = offers.iter_mut().find(is_free)?;
         offer.claimed = Some((host, Instant::now()));
-        Some(Claim {
+        Some(BuildClaim {
             token: offer.token,
             spec: offer.spec.clone(),
         })
@@ -119,7 +119,7 @@ impl BuildQueue {
     }
 
     /// Records a report. Returns false if the attempt is no longer wanted.
-    pub fn report(&self, token: Uuid, report: Report) -> bool {
+    pub fn report(&self, token: Uuid, report: AttemptReport) -> bool {
         let note = |offer: &mut Offer, progress: Progress| {
             offer.progress.send_replace(Some(progress));
             if let Some((_, at)) = &mut offer.claimed {
@@ -127,13 +127,15 @@ impl BuildQueue {
             }
         };
         match report {
-            Report::Working(progress) => self.with(token, |offer| note(offer, progress)).is_some(),
-            Report::Failed(failure) => self.finish(token, Err(failure)),
+            AttemptReport::Working(progress) => {
+                self.with(token, |offer| note(offer, progress)).is_some()
+            }
+            AttemptReport::Failed(failure) => self.finish(token, Err(failure)),
         }
     }
 
     /// Ends an attempt. Returns false if it is no longer wanted.
-    pub fn finish(&self, token: Uuid, result: Result<Incoming, Failure>) -> bool {
+    pub fn finish(&self, token: Uuid, result: Result<StagingDir, AttemptFailure>) -> bool {
         let offer = self
             .offers
             .lock()
@@ -159,9 +161,9 @@ impl BuildQueue {
 ///
 /// # Errors
 /// If the archive is invalid, or the disk fails.
-pub fn unpack_tests(archive: &Path, into: &Incoming) -> io::Result<()> {
+pub fn unpack_tests(archive: &Path, into: &StagingDir) -> io::Result<()> {
     let reader = BufReader::new(File::open(archive)?);
-    unpack(reader, &into.path().join(PACKAGE), |_| Ok(())).map_err(io::Error::other)
+    unpack(reader, &into.path().join(PACKAGE_DIR), |_| Ok(())).map_err(io::Error::other)
 }
 
 #[cfg(test)]
@@ -181,8 +183,8 @@ mod tests {
         assert!(queue.claim("a".into()).is_none());
         let token = queue.claim("b".into()).unwrap().token;
         assert!(queue.claim("c".into()).is_none());
-        assert!(queue.report(token, Report::Working(Progress::default())));
+        assert!(queue.report(token, AttemptReport::Working(Progress::default())));
         drop(offer);
-        assert!(!queue.report(token, Report::Working(Progress::default())));
+        assert!(!queue.report(token, AttemptReport::Working(Progress::default())));
     }
 }

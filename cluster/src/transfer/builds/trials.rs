@@ -15,7 +15,7 @@ use super::INTERVAL;
 use crate::gateway::Members;
 
 /// The entry of [`crate::gateway::Announcement::reads`] by which a judgehost offers trials.
-pub const TRIALS: &str = "trials";
+pub const TRIALS_CAPABILITY: &str = "trials";
 /// How long an upload waits for a free slot and for its programs. Clients commonly wait for 30 s.
 pub const TRIAL_TIMEOUT: Duration = Duration::from_secs(20);
 /// An upload does not wait for a judgehost that has missed three announcements.
@@ -84,7 +84,7 @@ impl TrialQueue {
 
     /// Has judgehosts try a package until one has a result that does not depend on its languages.
     /// Returns `None` if no judgehost is available. The caller sets the timeout.
-    pub async fn try_out(&self, package: &Arc<ProblemPackage>) -> Option<TrialReport> {
+    pub async fn run_trial(&self, package: &Arc<ProblemPackage>) -> Option<TrialReport> {
         let mut tried = Vec::new();
         let mut last = None;
         let mut warnings = Vec::new();
@@ -138,11 +138,16 @@ impl TrialQueue {
     fn hosts(&self) -> Vec<String> {
         let mut hosts = Vec::new();
         if let Some((members, _)) = self.cluster.get() {
-            members.each(|member| {
+            members.for_each_member(|member| {
                 let state = member.state;
                 let is_working =
                     !state.draining && state.unfit.is_none() && member.silent_ms < MAX_SILENCE_MS;
-                if is_working && state.reads.iter().any(|capability| capability == TRIALS) {
+                if is_working
+                    && state
+                        .reads
+                        .iter()
+                        .any(|capability| capability == TRIALS_CAPABILITY)
+                {
                     hosts.push(state.name.clone());
                 }
             });
@@ -151,7 +156,7 @@ impl TrialQueue {
     }
 
     /// The number of trials that no judgehost has claimed.
-    pub fn waiting(&self) -> usize {
+    pub fn unclaimed_count(&self) -> usize {
         let offers = self.offers.lock();
         offers
             .iter()

@@ -8,17 +8,20 @@ use std::path::{Path, PathBuf};
 use std::sync::Arc;
 use std::time::Instant;
 
-use actors::judge::Environment;
+use actors::judge::JudgeEnvironment;
 use judging::packages::Leniency;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use ureq::SendBody;
 
-use super::{Claim, Failure, INTERVAL, PACKAGE, ProgressSender, REPORT_TIMEOUT, Report};
+use super::{
+    AttemptFailure, AttemptReport, BuildClaim, INTERVAL, PACKAGE_DIR, ProgressSender,
+    REPORT_TIMEOUT,
+};
 use crate::gateway::{Announcement, Members};
 use crate::transfer::fetch::{self, Fetch};
 use crate::transfer::unpack::unpack;
-use crate::transfer::{PackageTar, Transfer, wire};
+use crate::transfer::{PackageTar, TransferClient, wire};
 
 /// The maximum size of a claim, which contains a plan.
 const MAX_CLAIM_BYTES: u64 = 256 << 20;
@@ -26,18 +29,18 @@ const MAX_CLAIM_BYTES: u64 = 256 << 20;
 /// Builds tests and tries uploads for the gateways.
 #[derive(Clone)]
 pub struct BuildWorker {
-    env: Arc<Environment>,
+    env: Arc<JudgeEnvironment>,
     members: Arc<Members>,
-    transfer: Transfer,
+    transfer: TransferClient,
     scratch: PathBuf,
 }
 
 impl BuildWorker {
     /// Creates a worker that keeps its files in the directory `scratch`.
     pub fn new(
-        env: Arc<Environment>,
+        env: Arc<JudgeEnvironment>,
         members: Arc<Members>,
-        transfer: Transfer,
+        transfer: TransferClient,
         scratch: PathBuf,
     ) -> Self {
         Self {
@@ -59,7 +62,7 @@ impl BuildWorker {
             for gateway in self.gateways(|gateway| gateway.waiting_builds) {
                 let _building = self.members.begin_build();
                 match self
-                    .ask::<Option<Claim>>(&gateway, wire::builds(), &self.env.judgehost)
+                    .ask::<Option<BuildClaim>>(&gateway, wire::builds_path(), &self.env.judgehost)
                     .await
                 {
                     Ok(Some(claim)) => {
@@ -78,7 +81,7 @@ impl BuildWorker {
     /// first, because a configured one may lead to a different gateway each time.
     fn gateways(&self, count: fn(&Announcement) -> usize) -> impl Iterator<Item = String> {
         let mut waiting = Vec::new();
-        self.members.each(|member| {
+        self.members.for_each_member(|member| {
             let state = member.state;
             waiting.extend(state.url.clone().filter(|_| count(state) > 0));
         });
@@ -86,17 +89,17 @@ impl BuildWorker {
             waiting.extend_from_slice(self.members.configured_gateways());
         }
         // The host may be drained while it works for one of them.
-        let may_work = |_: &String| self.members.own_status().why_paused().is_none();
+        let may_work = |_: &String| self.members.own_status().pause_reason().is_none();
         waiting.into_iter().take_while(may_work)
     }
 
-    async fn work(&self, gateway: &str, claim: &Claim) {
+    async fn work(&self, gateway: &str, claim: &BuildClaim) {
         let progress = ProgressSender::default();
-        let path = wire::build(claim.token, "report");
+        let path = wire::build_path(claim.token, "report");
         let while_wanted = async {
             let mut confirmed = Instant::now();
             while confirmed.elapsed() < REPORT_TIMEOUT {
-                let report = Report::Working(progress.borrow().clone().unwrap_or_default());
+                let report = AttemptReport::Working(progress.borrow().clone().unwrap_or_default());
                 match self.ask::<bool>(gateway, path.clone(), &report).await {
                     Ok(true) => confirmed = Instant::now(),
                     Ok(false) => break,
@@ -111,7 +114,7 @@ impl BuildWorker {
         };
         if let Err(failure) = built
             && let Err(error) = self
-                .ask::<bool>(gateway, path, &Report::Failed(failure))
+                .ask::<bool>(gateway, path, &AttemptReport::Failed(failure))
                 .await
         {
             tracing::warn!(gateway, %error, "failed to report a failed build");
@@ -121,31 +124,32 @@ impl BuildWorker {
     async fn build(
         &self,
         gateway: &str,
-        claim: &Claim,
+        claim: &BuildClaim,
         progress: &ProgressSender,
-    ) -> Result<(), Failure> {
-        let internal = |error: io::Error| Failure::Internal(format!("a transfer failed: {error}"));
+    ) -> Result<(), AttemptFailure> {
+        let internal =
+            |error: io::Error| AttemptFailure::Internal(format!("a transfer failed: {error}"));
         let token = claim.token;
         let scratch = self.scratch.join(token.to_string());
-        let files = scratch.join(PACKAGE);
+        let files = scratch.join(PACKAGE_DIR);
         let tests = scratch.join("tests");
         let into = files.clone();
         let downloaded = self.request(gateway, move |fetch, gateway| {
             fs::create_dir_all(scratch)?;
             let response = fetch
-                .get(gateway, &wire::build(token, "files"))
+                .get(gateway, &wire::build_path(token, "files"))
                 .map_err(failed)?;
             unpack(response.into_body().into_reader(), &into, |_| Ok(())).map_err(io::Error::other)
         });
         downloaded.await.map_err(internal)?;
-        super::build_here(&self.env, &claim.spec, &files, progress).await?;
+        super::build_locally(&self.env, &claim.spec, &files, progress).await?;
         let plan = claim.spec.plan.clone();
         let uploaded = self.request(gateway, move |fetch, gateway| {
             fs::create_dir(&tests)?;
             super::move_tests(&plan, &files, &tests)?;
             let body = SendBody::from_owned_reader(TarReader::of(&tests)?);
             fetch
-                .post(gateway, &wire::build(token, "tests"), body)
+                .post(gateway, &wire::build_path(token, "tests"), body)
                 .map(drop)
                 .map_err(failed)
         });
@@ -204,7 +208,7 @@ struct TarReader {
 impl TarReader {
     fn of(dir: &Path) -> io::Result<Self> {
         Ok(Self {
-            tar: PackageTar::of(dir, &Leniency::kept()).map_err(io::Error::other)?,
+            tar: PackageTar::of(dir, &Leniency::for_imported()).map_err(io::Error::other)?,
             piece: Cursor::default(),
         })
     }
@@ -213,7 +217,7 @@ impl TarReader {
 impl Read for TarReader {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         if self.piece.position() == self.piece.get_ref().len() as u64 {
-            self.piece = Cursor::new(self.tar.next_piece()?.unwrap_or_default());
+            self.piece = Cursor::new(self.tar.next_chunk()?.unwrap_or_default());
         }
         self.piece.read(buffer)
     }

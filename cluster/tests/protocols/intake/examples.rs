@@ -5,11 +5,11 @@ use std::path::{Path, PathBuf};
 use std::process::Output;
 
 use cluster::intake::acceptor::{Accepted, Refused};
-use cluster::intake::{Code, Problem};
+use cluster::intake::{Code, ProblemDetails};
 use judging::submissions::Priority;
 use tokio::process::Command;
 
-use super::bench::{self, Bench, Script, verdict};
+use super::fixture::{self, Fixture, Script, verdict};
 
 fn top() -> PathBuf {
     Path::new(env!("CARGO_MANIFEST_DIR"))
@@ -45,7 +45,7 @@ async fn run(command: &str, exchange: &str) -> Output {
     Command::new(words.next().unwrap())
         .args(words)
         .current_dir(top())
-        .env("AMQP_URL", bench::url())
+        .env("AMQP_URL", fixture::url())
         .env("GAVEL_INTAKE", exchange)
         .kill_on_drop(true)
         .output()
@@ -58,73 +58,73 @@ async fn each_example_gets_its_verdict() {
     let script = Script::of(|request, _| {
         Ok(Accepted {
             verdict: Some(verdict(request.id)),
-            ..bench::taken()
+            ..fixture::taken()
         })
     });
-    let bench = Bench::new(script).await;
+    let fixture = Fixture::new(script).await;
     let source =
         std::fs::read(top().join("testdata/problems/hello/submissions/accepted/hello.py")).unwrap();
     for (number, command) in commands().await.iter().enumerate() {
-        let output = run(command, &bench.topology.intake_exchange()).await;
+        let output = run(command, &fixture.topology.intake_exchange()).await;
         assert!(output.status.success(), "{command}: {output:?}");
         assert_eq!(
             String::from_utf8_lossy(&output.stdout).trim(),
             "AC",
             "{command}"
         );
-        let requests = bench.requests();
+        let requests = fixture.requests();
         assert_eq!(requests.len(), number + 1, "{command}");
         let request = requests[number].clone();
         let tenant = if command.contains("amqp_publish") {
             "anonymous"
         } else {
-            bench.user.as_str()
+            fixture.user.as_str()
         };
         assert_eq!(
             (request.tenant.as_str(), request.priority),
             (tenant, Priority::Normal),
             "{command}"
         );
-        let files = bench::submission(&request).source.into_files("main.py");
+        let files = fixture::submission(&request).source.into_files("main.py");
         assert_eq!((files.len(), &files[0].content), (1, &source), "{command}");
     }
-    bench.end(0, 0).await;
+    fixture.end(0, 0).await;
 }
 
 #[tokio::test]
 async fn each_example_says_when_it_is_refused() {
     let script = Script::of(|_, _| {
-        Err(Refused::Never(Problem::new(
+        Err(Refused::Never(ProblemDetails::new(
             Code::UnknownProblem,
             "there is no problem like that",
         )))
     });
-    let bench = Bench::new(script).await;
+    let fixture = Fixture::new(script).await;
     let commands = commands().await;
     for command in &commands {
-        let output = run(command, &bench.topology.intake_exchange()).await;
+        let output = run(command, &fixture.topology.intake_exchange()).await;
         let message = String::from_utf8_lossy(&output.stderr);
         assert_eq!(output.status.code(), Some(1), "{command}: {output:?}");
         assert!(
             message.contains("there is no problem like that"),
             "{command}: {message}"
         );
-        bench.parked().await;
+        fixture.parked().await;
     }
-    bench.end(0, 0).await;
+    fixture.end(0, 0).await;
 }
 
 /// Clients with publisher confirms fail immediately if the message is unroutable.
 #[tokio::test]
 async fn each_example_with_confirms_notices_that_nobody_reads() {
-    let bench = Bench::new(Script::default()).await;
+    let fixture = Fixture::new(Script::default()).await;
     for command in commands()
         .await
         .iter()
         .filter(|command| !command.contains("amqp_publish"))
     {
         // This exchange exists, but has no binding for these routing keys.
-        let output = run(command, &bench.topology.wake_exchange()).await;
+        let output = run(command, &fixture.topology.wake_exchange()).await;
         assert_eq!(output.status.code(), Some(1), "{command}: {output:?}");
         let message = String::from_utf8_lossy(&output.stderr);
         assert!(
@@ -132,5 +132,5 @@ async fn each_example_with_confirms_notices_that_nobody_reads() {
             "{command}: {message}"
         );
     }
-    bench.end(0, 0).await;
+    fixture.end(0, 0).await;
 }

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use cluster::broker::{Broker, BrokerConfig};
 use cluster::messages::{ReplyForm, ReplyTo};
-use cluster::outbound::Sender;
+use cluster::outbound::ReplySender;
 use cluster::publisher::Publisher;
 use futures_util::StreamExt;
 use judging::ids::SubmissionId;
@@ -14,7 +14,7 @@ use lapin::{BasicProperties, Connection, ConnectionProperties};
 use metrics_exporter_prometheus::PrometheusBuilder;
 use uuid::Uuid;
 
-use super::bench::{self, Bench, Script, verdict_reply};
+use super::fixture::{self, Fixture, Script, verdict_reply};
 use super::proxy::Proxy;
 
 fn to(queue: &str, correlation_id: &str) -> ReplyTo {
@@ -32,15 +32,15 @@ fn id(n: u128) -> SubmissionId {
 
 #[tokio::test]
 async fn a_verdict_that_comes_while_the_line_is_cut_is_told() {
-    let bench = Bench::new(Script::default()).await;
-    let proxy = Proxy::new(&bench::url(), b"", b"").await;
+    let fixture = Fixture::new(Script::default()).await;
+    let proxy = Proxy::new(&fixture::url(), b"", b"").await;
     let config = BrokerConfig::new(std::slice::from_ref(&proxy.url), "gavel-test-told").unwrap();
-    let publisher = Publisher::start(&Broker::new(config), &bench.topology);
-    let sender = Sender::new(publisher, Duration::from_secs(60));
-    let notify = |n: u128| sender.send(verdict_reply(&to(&bench.replies, &n.to_string()), id(n)));
+    let publisher = Publisher::start(&Broker::new(config), &fixture.topology);
+    let sender = ReplySender::new(publisher, Duration::from_secs(60));
+    let notify = |n: u128| sender.send(verdict_reply(&to(&fixture.replies, &n.to_string()), id(n)));
     // Send replies before the first connection and around a connection loss.
     notify(0).await;
-    bench.reply().await;
+    fixture.reply().await;
     proxy.cut();
     let mut waiting: Vec<String> = (1..40).map(|n: u128| n.to_string()).collect();
     for n in 1..40 {
@@ -50,19 +50,19 @@ async fn a_verdict_that_comes_while_the_line_is_cut_is_told() {
         }
     }
     while !waiting.is_empty() {
-        let (_, _, properties) = bench.reply().await;
+        let (_, _, properties) = fixture.reply().await;
         let id_text = properties.correlation_id().clone().unwrap().to_string();
         waiting.retain(|one| *one != id_text);
     }
-    bench.end(0, 0).await;
+    fixture.end(0, 0).await;
 }
 
 /// RabbitMQ returns a mandatory message to a direct reply-to address even though it delivers it.
 #[tokio::test]
 async fn a_direct_reply_to_is_told_once_and_one_that_is_gone_holds_up_nobody() {
-    let bench = Bench::new(Script::default()).await;
+    let fixture = Fixture::new(Script::default()).await;
     let properties = ConnectionProperties::default();
-    let connection = Connection::connect(&bench::url(), properties)
+    let connection = Connection::connect(&fixture::url(), properties)
         .await
         .unwrap();
     let channel = connection.create_channel().await.unwrap();
@@ -79,7 +79,7 @@ async fn a_direct_reply_to_is_told_once_and_one_that_is_gone_holds_up_nobody() {
     channel
         .basic_publish(
             "".into(),
-            bench.replies.as_str().into(),
+            fixture.replies.as_str().into(),
             BasicPublishOptions::default(),
             b"{}",
             asking.with_type("question".into()),
@@ -87,10 +87,10 @@ async fn a_direct_reply_to_is_told_once_and_one_that_is_gone_holds_up_nobody() {
         .await
         .unwrap();
     // The broker writes the real address into the message.
-    let (_, _, asked) = bench.reply().await;
+    let (_, _, asked) = fixture.reply().await;
     let address = asked.reply_to().clone().unwrap().to_string();
     assert!(address.starts_with("amq.rabbitmq.reply-to."), "{address}");
-    let sender = Sender::new(bench.publisher.clone(), Duration::from_secs(60));
+    let sender = ReplySender::new(fixture.publisher.clone(), Duration::from_secs(60));
     for (n, queue) in [(1, "gavel.reply.nobody"), (2, &address)] {
         sender.send(verdict_reply(&to(queue, "17"), id(n))).await;
     }
@@ -99,7 +99,7 @@ async fn a_direct_reply_to_is_told_once_and_one_that_is_gone_holds_up_nobody() {
     assert_eq!(correlation_id.as_str(), "17");
     let more = tokio::time::timeout(Duration::from_millis(1500), replies.next()).await;
     assert!(more.is_err(), "it came twice");
-    bench.end(0, 0).await;
+    fixture.end(0, 0).await;
 }
 
 /// A producer with a forbidden reply queue cannot be notified. A metric shows operators these
@@ -108,35 +108,35 @@ async fn a_direct_reply_to_is_told_once_and_one_that_is_gone_holds_up_nobody() {
 async fn who_hears_nothing_is_counted() {
     let recorder = PrometheusBuilder::new().build_recorder();
     let _counts_on_this_thread = metrics::set_default_local_recorder(&recorder);
-    let bench = Bench::new(Script::default()).await;
-    let usual = || bench.properties("17");
-    let own = format!("gavel.reply.{}.a", bench.user);
+    let fixture = Fixture::new(Script::default()).await;
+    let default = || fixture.properties("17");
+    let own = format!("gavel.reply.{}.a", fixture.user);
     let silent = [
-        usual().with_reply_to("verdicts".into()),
-        usual().with_reply_to(
+        default().with_reply_to("verdicts".into()),
+        default().with_reply_to(
             format!("{own}bc")
                 .replace("gavel.reply", "gavel_reply")
                 .into(),
         ),
-        usual().with_reply_to("gavel.reply.somebody.a".into()),
-        usual().with_reply_to(own.to_uppercase().into()),
+        default().with_reply_to("gavel.reply.somebody.a".into()),
+        default().with_reply_to(own.to_uppercase().into()),
         // Without `user_id` the producer is anonymous and does not own the queue.
         BasicProperties::default()
             .with_content_type("application/json".into())
             .with_message_id("17".into())
             .with_reply_to(own.as_str().into()),
     ];
-    let body = bench::hello().to_string();
+    let body = fixture::hello().to_string();
     for properties in silent.clone() {
         let queue = properties.reply_to().clone();
-        bench.send_raw(body.as_bytes(), properties).await;
-        let parked = bench.parked().await;
+        fixture.send_raw(body.as_bytes(), properties).await;
+        let parked = fixture.parked().await;
         let headers = parked.properties.headers().clone().unwrap();
-        let error = bench::text(&headers, "x-gavel-error");
+        let error = fixture::text(&headers, "x-gavel-error");
         assert!(error.contains("forbidden_reply_to"), "{queue:?}: {error}");
     }
-    bench.send_raw(b"{", usual()).await;
-    assert_eq!(bench.reply().await.0, "submission.rejected.v1");
+    fixture.send_raw(b"{", default()).await;
+    assert_eq!(fixture.reply().await.0, "submission.rejected.v1");
     let counted = recorder.handle().render();
     for (code, id_text, count) in [
         ("forbidden_reply_to", false, silent.len()),
@@ -146,6 +146,6 @@ async fn who_hears_nothing_is_counted() {
             format!(r#"gavel_intake_rejected_total{{code="{code}",told="{id_text}"}} {count}"#);
         assert!(counted.contains(&line), "{line} is not in {counted}");
     }
-    assert!(bench.requests().is_empty());
-    bench.end(0, 1).await;
+    assert!(fixture.requests().is_empty());
+    fixture.end(0, 1).await;
 }

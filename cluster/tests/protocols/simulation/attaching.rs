@@ -1,6 +1,6 @@
 //! How a gateway attaches to the stream: probe, anchor check, snapshot and handover.
 
-use cluster::rules::replica::{Finding, attach, first_delivery};
+use cluster::rules::replica::{StreamComparison, classify_first_delivery, start_offset};
 
 use crate::simulation::broker::{Entry, Op, Route};
 use crate::simulation::core::Core;
@@ -17,7 +17,8 @@ impl Gateway {
             return;
         };
         let stored = self.replica.position.as_ref();
-        let has_regressed = first_delivery(stored, last, None) == Finding::Regressed;
+        let has_regressed =
+            classify_first_delivery(stored, last, None) == StreamComparison::Regressed;
         if has_regressed && !core.broken(Mutation::NoAnchorCheck) {
             return self.join(core);
         }
@@ -32,7 +33,7 @@ impl Gateway {
             session,
             Op::ReadStream {
                 consumer: self.consumer,
-                from: attach(stored),
+                from: start_offset(stored),
             },
         );
     }
@@ -45,15 +46,15 @@ impl Gateway {
             .map(|(offset, anchor)| (*offset, anchor.as_str()));
         let finding = match self.reading {
             Reading::Attached { last } => {
-                first_delivery(self.replica.position.as_ref(), last, seen)
+                classify_first_delivery(self.replica.position.as_ref(), last, seen)
             }
-            _ => Finding::Resumed,
+            _ => StreamComparison::Resumed,
         };
         let continues = match finding {
             _ if self.replica.history != core.history => false,
-            Finding::Resumed => true,
-            Finding::Gap => core.broken(Mutation::GapUnnoticed),
-            Finding::Regressed => core.broken(Mutation::NoAnchorCheck),
+            StreamComparison::Resumed => true,
+            StreamComparison::Gap => core.broken(Mutation::GapUnnoticed),
+            StreamComparison::Regressed => core.broken(Mutation::NoAnchorCheck),
         };
         if continues {
             self.reading = Reading::Yes;

@@ -14,7 +14,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use cluster::rules::Millis;
 use cluster::rules::delivery::dead_lettered_early;
-use cluster::rules::replica::Attach;
+use cluster::rules::replica::StartOffset;
 use judging::ids::JudgementId;
 use judging::submissions::Priority;
 
@@ -63,7 +63,7 @@ pub(crate) enum Op {
     Probe,
     ReadStream {
         consumer: u64,
-        from: Attach,
+        from: StartOffset,
     },
     Credit(u64),
     Tick,
@@ -237,8 +237,8 @@ impl Broker {
                 of.stream = Some(StreamConsumer {
                     consumer,
                     next: match from {
-                        Attach::FromStart => 0,
-                        Attach::At(offset) => offset,
+                        StartOffset::FromStart => 0,
+                        StartOffset::At(offset) => offset,
                     },
                     awaiting_credit: false,
                 });

@@ -121,7 +121,7 @@ impl Client {
         core.after(pause, Event::ClientWakes(self.index, self.attempt));
     }
 
-    pub(crate) fn hear(&mut self, reply: Response, core: &mut Core) {
+    pub(crate) fn receive_message(&mut self, reply: Response, core: &mut Core) {
         if self.done {
             return;
         }

@@ -8,11 +8,11 @@ use actors::pool::PoolKind;
 use cluster::rules::Millis;
 use cluster::rules::delivery::dead_lettered_early;
 use cluster::rules::journal::Journal;
-use cluster::rules::leadership::{Leadership, TICK_EVERY};
-use cluster::rules::passing::Resting;
+use cluster::rules::leadership::{Leadership, TICK_INTERVAL};
+use cluster::rules::passing::HeldDeadLetter;
 use cluster::rules::presence::{Presence, Role};
 
-use cluster::rules::sweeper::{Sweep, Sweeper, SweeperConfig};
+use cluster::rules::sweeper::{SweepAction, Sweeper, SweeperConfig};
 use judging::ids::JudgementId;
 
 use crate::simulation::asks::Asks;
@@ -82,7 +82,7 @@ pub(crate) struct Gateway {
     pub(crate) watchers: Watchers,
     pub(crate) publishing: BTreeMap<u64, (Millis, Purpose)>,
     /// Jobs that were passed on, by their tags.
-    pub(crate) resting: BTreeMap<u64, (Job, Resting)>,
+    pub(crate) resting: BTreeMap<u64, (Job, HeldDeadLetter)>,
     pub(crate) presence: Presence<usize>,
     sweeper: Sweeper,
     leadership: Leadership,
@@ -97,7 +97,7 @@ fn sweeper(replica: &State<Verdict>, now: Millis) -> Sweeper {
     });
     for judgement in replica.pending() {
         let payload = replica.submissions[&judgement.submission].payload;
-        sweeper.accepted(judgement, priority(payload), PoolKind::Container, now);
+        sweeper.track(judgement, priority(payload), PoolKind::Container, now);
     }
     sweeper
 }
@@ -127,7 +127,7 @@ impl Gateway {
 
     pub(crate) fn start(&mut self, core: &mut Core) {
         self.wake(GatewayTimer::Connect, 1, core);
-        self.wake(GatewayTimer::Tick, TICK_EVERY, core);
+        self.wake(GatewayTimer::Tick, TICK_INTERVAL, core);
         self.wake(GatewayTimer::Second, 1000, core);
     }
 
@@ -180,7 +180,7 @@ impl Gateway {
         self.wake(GatewayTimer::Connect, delay, core);
     }
 
-    pub(crate) fn hear(&mut self, word: BrokerMessage, core: &mut Core) {
+    pub(crate) fn receive_message(&mut self, word: BrokerMessage, core: &mut Core) {
         match word {
             BrokerMessage::Confirm(token) => self.answered(token, true, core),
             BrokerMessage::Nack(token) => self.answered(token, false, core),
@@ -206,13 +206,18 @@ impl Gateway {
             BrokerMessage::Delivered { tag, message, .. } => self.journaled(tag, message, core),
             BrokerMessage::Last(last) => self.probed(last, core),
             BrokerMessage::Batch { consumer, entries } => self.batch(consumer, entries, core),
-            BrokerMessage::Ticked => self.leadership.ticked(core.now),
+            BrokerMessage::Ticked => self.leadership.record_tick(core.now),
             BrokerMessage::Heartbeat { host, running } => {
                 let name = format!("{host:?}");
                 let state = running.len();
-                self.presence
-                    .heard(Role::Judgehost, &name, uuid::Uuid::nil(), state, core.now);
-                self.sweeper.running(&name, &running, core.now);
+                self.presence.record_announcement(
+                    Role::Judgehost,
+                    &name,
+                    uuid::Uuid::nil(),
+                    state,
+                    core.now,
+                );
+                self.sweeper.record_running(&name, &running, core.now);
             }
             BrokerMessage::Empty(_) | BrokerMessage::Depths(_) | BrokerMessage::Wake => {}
         }
@@ -225,7 +230,7 @@ impl Gateway {
                 if let Some(session) = self.session {
                     core.ask(self.who(), session, Op::Tick);
                 }
-                self.wake(GatewayTimer::Tick, TICK_EVERY, core);
+                self.wake(GatewayTimer::Tick, TICK_INTERVAL, core);
             }
             GatewayTimer::Second => {
                 self.second(core);
@@ -247,7 +252,7 @@ impl Gateway {
             ),
             (_, None) => return,
         };
-        if self.journal.delivered(tag, &name, folded, core.now) {
+        if self.journal.record_delivery(tag, &name, folded, core.now) {
             self.acknowledge(tag, core);
         } else {
             self.journal_bodies.insert(tag, message);
@@ -311,7 +316,7 @@ impl Gateway {
     }
 
     pub(crate) fn leaves_journal(&mut self, name: &str, core: &mut Core) {
-        for tag in self.journal.folded(name) {
+        for tag in self.journal.record_applied(name) {
             self.journal_bodies.remove(&tag);
             self.acknowledge(tag, core);
         }
@@ -344,10 +349,10 @@ impl Gateway {
                 .unwrap_or_default();
             for judgement in due {
                 self.sweeper
-                    .accepted(judgement, priority(payload), PoolKind::Container, core.now);
+                    .track(judgement, priority(payload), PoolKind::Container, core.now);
             }
             if let StreamEvent::Judged { judgement, .. } = stream_event {
-                self.sweeper.judged(*judgement, core.now);
+                self.sweeper.record_verdict(*judgement, core.now);
             }
         }
         let early = core.broken(Mutation::AnswerBeforeConfirm);
@@ -375,7 +380,7 @@ impl Gateway {
         for token in late.map(|(token, _)| *token).collect::<Vec<_>>() {
             self.answered(token, false, core);
         }
-        for tag in self.journal.due(core.now) {
+        for tag in self.journal.due_for_republish(core.now) {
             if let Some(message) = self.journal_bodies.get(&tag) {
                 let body = message.body.clone();
                 self.publish(Route::Repair, body, None, core);
@@ -393,12 +398,12 @@ impl Gateway {
 
     fn sweep(&mut self, core: &mut Core) {
         let leads = self.leadership.is_leader(core.now);
-        for sweep in self.sweeper.due(core.now, leads) {
+        for sweep in self.sweeper.take_due(core.now, leads) {
             if core.broken(Mutation::NoSweeper) {
                 continue;
             }
             match sweep {
-                Sweep::Resend(judgement) => {
+                SweepAction::Resend(judgement) => {
                     let Some(payload) = self.replica.payload(judgement.submission) else {
                         continue;
                     };
@@ -406,12 +411,12 @@ impl Gateway {
                     let job = Body::Job(Job { judgement, payload });
                     self.publish(Route::JobOnly(priority(payload)), job, None, core);
                 }
-                Sweep::GiveUp(judgement) if !core.broken(Mutation::DeadLettersIgnored) => {
+                SweepAction::GiveUp(judgement) if !core.broken(Mutation::DeadLettersIgnored) => {
                     let payload = self.replica.payload(judgement.submission);
                     let verdict = internal_error(judgement, payload.unwrap_or_default());
                     self.publish(Route::Event, Body::StreamEvent(verdict), None, core);
                 }
-                Sweep::GiveUp(_) => {}
+                SweepAction::GiveUp(_) => {}
             }
         }
     }

@@ -5,11 +5,12 @@ use std::collections::BTreeMap;
 
 use cluster::rules::Millis;
 use cluster::rules::delivery::{
-    DeliveryAction, JOB_DELIVERIES, Origin, Pull, PullOrder, Slots, Waiting, delivery_action,
+    DeliveryAction, JOB_DELIVERIES, PullOrder, PullTarget, QueuedKinds, Slots, SourceQueue,
+    delivery_action,
 };
 use cluster::rules::host_health::HostHealth;
 use cluster::rules::outbox::Outbox;
-use cluster::rules::passing::Lack;
+use cluster::rules::passing::MissingResource;
 use judging::ids::JudgementId;
 
 use crate::simulation::broker::{BrokerMessage, Op, Queue, Route};
@@ -60,7 +61,7 @@ pub(crate) struct Judgehost {
     pub(crate) health: HostHealth,
     outbox: Outbox<Key>,
     order: PullOrder,
-    waiting: Waiting,
+    waiting: QueuedKinds,
     pulling: bool,
     runs: BTreeMap<u64, Run>,
     next_run: u64,
@@ -88,7 +89,7 @@ impl Judgehost {
             health: HostHealth::default(),
             outbox,
             order: PullOrder::default(),
-            waiting: Waiting::default(),
+            waiting: QueuedKinds::default(),
             pulling: false,
             runs: BTreeMap::new(),
             next_run: 0,
@@ -137,14 +138,14 @@ impl Judgehost {
         self.pulling = false;
         // As in a real judgehost, each unconfirmed publish ends with an unknown outcome.
         for key in std::mem::take(&mut self.publishing).into_values() {
-            self.outbox.unknown(&key, core.now);
+            self.outbox.record_unconfirmed(&key, core.now);
         }
         self.passing.clear();
         let delay = core.random.between(200, 1500);
         self.wake(HostTimer::Connect, delay, core);
     }
 
-    pub(crate) fn hear(&mut self, word: BrokerMessage, core: &mut Core) {
+    pub(crate) fn receive_message(&mut self, word: BrokerMessage, core: &mut Core) {
         match word {
             BrokerMessage::Confirm(token) => self.answered(token, true, core),
             BrokerMessage::Nack(token) => self.answered(token, false, core),
@@ -169,7 +170,7 @@ impl Judgehost {
                 self.pull(core);
             }
             BrokerMessage::Depths([high, normal, low, quarantine]) => {
-                self.waiting = Waiting {
+                self.waiting = QueuedKinds {
                     high,
                     normal,
                     low,
@@ -192,14 +193,14 @@ impl Judgehost {
             HostTimer::Second => {
                 let running = self.runs.values().map(|run| run.job.judgement).collect();
                 self.ask(Op::Heartbeat(running), core);
-                if self.health.must_test_itself() {
+                if self.health.needs_self_test() {
                     let sick = core.now < self.sick_until;
                     let outcome = if sick {
                         Err("no sandbox".to_owned())
                     } else {
                         Ok(())
                     };
-                    self.health.self_tested(outcome);
+                    self.health.record_self_test(outcome);
                 }
                 self.ask(Op::Depths, core);
                 self.flush(core);
@@ -239,8 +240,8 @@ impl Judgehost {
             return;
         };
         let queue = match pull {
-            Pull::Job(priority) => Queue::of(priority),
-            Pull::Quarantine => Queue::Quarantine,
+            PullTarget::Job(priority) => Queue::of(priority),
+            PullTarget::Quarantine => Queue::Quarantine,
         };
         self.pulling = true;
         self.ask(Op::Get(queue), core);
@@ -264,9 +265,9 @@ impl Judgehost {
         };
         core.check.counts.redelivered += u64::from(count > 0);
         let origin = if queue == Queue::Quarantine {
-            Origin::Quarantine
+            SourceQueue::Quarantine
         } else {
-            Origin::Job
+            SourceQueue::Job
         };
         let key = Self::key(*job, core);
         let (quarantined, attempt) =
@@ -287,9 +288,9 @@ impl Judgehost {
         if let Some(lack) = self.lacks(*job, core) {
             let mut passed = message.history.clone().unwrap_or_default();
             passed.deliveries += attempt - 1;
-            passed.lacked(&format!("{:?}", self.who()), lack, "");
-            if lack == Lack::Content {
-                self.health.missed();
+            passed.record_missing(&format!("{:?}", self.who()), lack, "");
+            if lack == MissingResource::Content {
+                self.health.record_failed_download();
             }
             return self.pass_on(tag, *job, passed, core);
         }
@@ -316,13 +317,14 @@ impl Judgehost {
         };
         let job = run.job;
         if core.now < self.sick_until {
-            self.health.failed(job.judgement.submission, "no sandbox");
+            self.health
+                .record_failure(job.judgement.submission, "no sandbox");
             if self.session == Some(run.session) {
                 self.ask(Op::Requeue(run.tag), core);
             }
             return;
         }
-        self.health.judged();
+        self.health.record_verdict();
         let mut code = 1 + (job.payload >> 16).wrapping_add(job.judgement.generation.into()) % 5;
         if core.profile.unlike && core.random.permille(300) {
             code += 10 * core.random.between(1, 5); // a program that does not always do the same
@@ -381,9 +383,9 @@ impl Judgehost {
             return;
         };
         if !confirmed {
-            return self.outbox.unknown(&key, core.now);
+            return self.outbox.record_unconfirmed(&key, core.now);
         }
-        self.outbox.confirmed(key);
+        self.outbox.record_confirm(key);
         if let Some((_, confirmed)) = self.disk.get_mut(&key) {
             *confirmed = true;
         }

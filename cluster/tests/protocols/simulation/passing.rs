@@ -4,8 +4,10 @@
 use std::collections::BTreeMap;
 
 use cluster::rules::Millis;
-use cluster::rules::delivery::Origin;
-use cluster::rules::passing::{Lack, NextStep, Passed, Resting, Who as Judges};
+use cluster::rules::delivery::SourceQueue;
+use cluster::rules::passing::{
+    HeldDeadLetter, HostAvailability as Judges, MissingResource, NextStep, PassingHistory,
+};
 use cluster::rules::presence::Role;
 
 use crate::simulation::broker::{Op, Route};
@@ -26,21 +28,21 @@ pub(crate) struct OnItsWay {
     sent: Millis,
     tag: u64,
     job: Job,
-    passed: Passed,
+    passed: PassingHistory,
 }
 
 impl Judgehost {
     /// Returns what this host lacks for a job, if anything.
-    pub(crate) fn lacks(&self, job: Job, core: &Core) -> Option<Lack> {
+    pub(crate) fn lacks(&self, job: Job, core: &Core) -> Option<MissingResource> {
         if !can_judge(self.index, job.payload) {
-            return Some(Lack::Ability);
+            return Some(MissingResource::Ability);
         }
         // Half of the packages are already cached.
         let is_here = job.payload >> 10 & 1 == 0;
-        (core.now < core.no_packages_until && !is_here).then_some(Lack::Content)
+        (core.now < core.no_packages_until && !is_here).then_some(MissingResource::Content)
     }
 
-    pub(crate) fn pass_on(&mut self, tag: u64, job: Job, passed: Passed, core: &mut Core) {
+    pub(crate) fn pass_on(&mut self, tag: u64, job: Job, passed: PassingHistory, core: &mut Core) {
         core.check.counts.passed += 1;
         if core.broken(Mutation::UnableGivesUp) {
             let verdict = Body::StreamEvent(internal_error(job.judgement, job.payload));
@@ -65,7 +67,7 @@ impl Judgehost {
         &self,
         route: Route,
         body: Body,
-        history: Option<Passed>,
+        history: Option<PassingHistory>,
         core: &mut Core,
     ) -> u64 {
         let nonce = core.nonce();
@@ -120,10 +122,10 @@ impl Gateway {
         };
         let mut passed = message.history.clone().unwrap_or_default();
         if core.broken(Mutation::HistoryForgotten) {
-            passed = Passed::default();
-            passed.lacked("", Lack::Ability, "");
+            passed = PassingHistory::default();
+            passed.record_missing("", MissingResource::Ability, "");
         }
-        let resting = Resting::new(passed, core.now);
+        let resting = HeldDeadLetter::new(passed, core.now);
         self.resting.insert(tag, (*job, resting));
         self.look_after(core);
     }
@@ -146,8 +148,8 @@ impl Gateway {
                 NextStep::HandOver => {
                     let mut passed = resting.passed;
                     let route = match passed.next_queue() {
-                        Origin::Job => Route::JobOnly(priority(job.payload)),
-                        Origin::Quarantine => Route::Quarantine,
+                        SourceQueue::Job => Route::JobOnly(priority(job.payload)),
+                        SourceQueue::Quarantine => Route::Quarantine,
                     };
                     self.publish_passed(route, Body::Job(job), Some(passed), purpose, core);
                 }
@@ -162,7 +164,7 @@ impl Gateway {
     fn who_judges(&self, payload: u64, now: Millis) -> Judges {
         let is_there = |host: &usize| {
             let name = format!("{:?}", Who::Host(*host));
-            self.presence.is_there(Role::Judgehost, &name, now)
+            self.presence.is_live(Role::Judgehost, &name, now)
         };
         let mut hosts = (0..3).filter(|host| can_judge(*host, payload));
         match hosts.any(|host| is_there(&host)) {

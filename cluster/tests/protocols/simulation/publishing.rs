@@ -1,7 +1,7 @@
 //! A gateway's publishing of client requests and of verdicts for dead letters, and its handling of
 //! confirms.
 
-use cluster::rules::passing::Passed;
+use cluster::rules::passing::PassingHistory;
 use judging::amendments::copy_id;
 use judging::ids::SubmissionId;
 
@@ -104,7 +104,7 @@ impl Gateway {
         &mut self,
         route: Route,
         body: Body,
-        history: Option<Passed>,
+        history: Option<PassingHistory>,
         purpose: Option<Purpose>,
         core: &mut Core,
     ) {

@@ -3,7 +3,7 @@
 use std::rc::Rc;
 
 use crate::model::StreamEvent as StreamEventOf;
-use cluster::rules::passing::Passed;
+use cluster::rules::passing::PassingHistory;
 use judging::ids::{JudgementId, SubmissionId};
 use judging::records::RecordSet;
 use judging::submissions::Priority;
@@ -76,7 +76,7 @@ pub(crate) struct Message {
     pub(crate) nonce: u64,
     pub(crate) body: Body,
     /// The history of a job that was passed on.
-    pub(crate) history: Option<Passed>,
+    pub(crate) history: Option<PassingHistory>,
 }
 
 pub(crate) type Shared = Rc<Message>;

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use actors::sessions::resume;
+use actors::sessions::resume_position;
 
 use crate::simulation::client::{Response, Watch};
 use crate::simulation::core::Core;
@@ -36,7 +36,7 @@ impl Watchers {
             let verdict = verdicts.get(&id.1.submission).map(|(seq, _)| *seq);
             let from = match is_believed {
                 true => since,
-                false => resume(since, known, verdict),
+                false => resume_position(since, known, verdict),
             };
             seq > from
         };

@@ -128,8 +128,10 @@ impl World {
                     return self.core.at(until, Event::AtProcess { to, session, word });
                 }
                 match to {
-                    Who::Gateway(index) => self.gateways[index].hear(word, &mut self.core),
-                    Who::Host(index) => self.hosts[index].hear(word, &mut self.core),
+                    Who::Gateway(index) => {
+                        self.gateways[index].receive_message(word, &mut self.core)
+                    }
+                    Who::Host(index) => self.hosts[index].receive_message(word, &mut self.core),
                     Who::Client(_) => {}
                 }
             }
@@ -143,7 +145,7 @@ impl World {
                 request,
             } => self.request(gateway, client, request),
             Event::Response { client, reply } => {
-                self.clients[client].hear(reply, &mut self.core);
+                self.clients[client].receive_message(reply, &mut self.core);
             }
             Event::ClientWakes(client, attempt) => {
                 let gateways = self.gateways.len();

@@ -6,7 +6,7 @@ use std::net::TcpListener;
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, Barrier};
 
-use cluster::transfer::{Transfer, TransferError, Wanted, wire};
+use cluster::transfer::{TransferClient, TransferError, TransferTarget, wire};
 use judging::ids::{ContentHash, ProblemId};
 use judging::packages;
 
@@ -57,9 +57,9 @@ async fn a_package_is_fetched_once_for_all_and_stays_over_a_restart() {
 }
 
 /// The download task holds the cache slightly longer than its callers do.
-async fn reopen(fixture: &Fixture) -> Transfer {
+async fn reopen(fixture: &Fixture) -> TransferClient {
     loop {
-        match Transfer::new(fixture.config()) {
+        match TransferClient::new(fixture.config()) {
             Err(TransferError::InUse { .. }) => tokio::task::yield_now().await,
             opened => return opened.unwrap(),
         }
@@ -147,7 +147,7 @@ async fn a_gateway_that_sends_nothing_sound_is_passed_over() {
         r#"{"path":"a/b"}"#,
         r#"{"path":"a"}"#,
     ] {
-        let headers = vec![("content-type", wire::MANIFEST.to_owned())];
+        let headers = vec![("content-type", wire::MANIFEST_MEDIA_TYPE.to_owned())];
         check_skipped(line, |_| {
             MockResponse::Whole(200, headers.clone(), line.into())
         })
@@ -188,7 +188,7 @@ async fn what_nobody_has_is_told_from_what_nobody_could_send() {
     let fixture = Fixture::new(&[]);
     let transfer = fixture.open();
     let ask = || transfer.package(&package.id, package.hash);
-    let wanted = Wanted::Package(package.hash);
+    let wanted = TransferTarget::Package(package.hash);
     let error = ask().await.unwrap_err();
     assert!(matches!(error, TransferError::NoGateway(what) if what == wanted));
     // The gateways become known later.
@@ -239,7 +239,7 @@ async fn a_package_that_does_not_fit_removes_no_other() {
     let fixture = Fixture::new(&[&gateway]);
     let mut config = fixture.config();
     config.cache_bytes = 30_000;
-    let transfer = Transfer::new(config).unwrap();
+    let transfer = TransferClient::new(config).unwrap();
     transfer.package(&small.id, small.hash).await.unwrap();
     let error = transfer.package(&large.id, large.hash).await.unwrap_err();
     assert!(
@@ -263,8 +263,8 @@ async fn a_package_that_does_not_fit_removes_no_other() {
 async fn an_artifact_is_what_its_hash_says() {
     let source = b"int main() {}".repeat(5000);
     let hash = ContentHash::of(&source);
-    let liar = Gateway::of(wire::artifact(hash), whole(b"int main() { }".to_vec()));
-    let good = Gateway::of(wire::artifact(hash), whole(source.clone()));
+    let liar = Gateway::of(wire::artifact_path(hash), whole(b"int main() { }".to_vec()));
+    let good = Gateway::of(wire::artifact_path(hash), whole(source.clone()));
     let fixture = Fixture::new(&[&liar, &good]);
     let transfer = fixture.open();
     for _ in 0..2 {
@@ -273,18 +273,20 @@ async fn an_artifact_is_what_its_hash_says() {
     assert_eq!((liar.asked(), good.asked()), (1, 2));
     let other = ContentHash::of(b"another");
     let error = transfer.artifact(other).await.unwrap_err();
-    assert!(matches!(error, TransferError::NotFound(Wanted::Artifact(what)) if what == other));
+    assert!(
+        matches!(error, TransferError::NotFound(TransferTarget::Artifact(what)) if what == other)
+    );
 }
 
 #[tokio::test]
 async fn a_snapshot_arrives_whole_or_not_at_all() {
     let content = b"facts".repeat(100_000);
-    let version_2 = vec![(wire::SNAPSHOT_VERSION, "2".to_owned())];
+    let version_2 = vec![(wire::SNAPSHOT_VERSION_HEADER, "2".to_owned())];
     let bad = [
         MockResponse::Half(version_2.clone(), content.clone()),
         whole(content.clone()),
     ];
-    let bad = bad.map(|response| Gateway::of(wire::snapshot(), response));
+    let bad = bad.map(|response| Gateway::of(wire::snapshot_path(), response));
     let fixture = Fixture::new(&bad.iter().collect::<Vec<_>>());
     let transfer = fixture.open();
     let to = fixture.dir.path().join("snapshot");
@@ -294,7 +296,7 @@ async fn a_snapshot_arrives_whole_or_not_at_all() {
     assert!(error.to_string().contains("older than 0.4.0"), "{error}");
     assert_eq!(names(fixture.dir.path()), ["cache"]);
     let good = Gateway::of(
-        wire::snapshot(),
+        wire::snapshot_path(),
         MockResponse::Whole(200, version_2, content.clone()),
     );
     urls.push(good.url.clone());

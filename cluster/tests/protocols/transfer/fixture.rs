@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::{Arc, Barrier};
 use std::time::Duration;
 
-use cluster::transfer::{FileStream, ManifestStream, Secret, Transfer, TransferConfig, wire};
+use cluster::transfer::{FileStream, ManifestStream, Secret, TransferClient, TransferConfig, wire};
 use judging::ids::{ContentHash, ProblemId};
 use judging::packages;
 use tokio::sync::watch;
@@ -128,8 +128,8 @@ fn send(stream: &mut impl Write, response: MockResponse) -> std::io::Result<()> 
         MockResponse::Package(manifest, _) => {
             let limit = r#"{"limit":{"secs":1,"nanos":500000000}}"#;
             let headers = vec![
-                ("content-type", wire::MANIFEST.to_owned()),
-                (wire::TIME_LIMITS, limit.to_owned()),
+                ("content-type", wire::MANIFEST_MEDIA_TYPE.to_owned()),
+                (wire::TIME_LIMITS_HEADER, limit.to_owned()),
             ];
             send(stream, MockResponse::Whole(200, headers, manifest))
         }
@@ -189,8 +189,8 @@ impl Fixture {
         config
     }
 
-    pub(crate) fn open(&self) -> Transfer {
-        Transfer::new(self.config()).unwrap()
+    pub(crate) fn open(&self) -> TransferClient {
+        TransferClient::new(self.config()).unwrap()
     }
 
     pub(crate) fn in_cache(&self, dir: &str) -> usize {
@@ -221,18 +221,18 @@ impl Package {
         let mut manifest = ManifestStream::new(members());
         let content = |selection: u8| {
             let mut file = FileStream::new(members(), &[selection]);
-            joined(|| file.next_piece().unwrap())
+            joined(|| file.next_chunk().unwrap())
         };
         Self {
             id: ProblemId("sum".to_owned()),
             hash: packages::content_hash(&root).unwrap(),
-            manifest: joined(|| manifest.next_piece().unwrap()),
+            manifest: joined(|| manifest.next_chunk().unwrap()),
             files: [1, 2, 4].map(content).into(),
         }
     }
 
     pub(crate) fn path(&self) -> String {
-        wire::package(self.hash)
+        wire::package_path(self.hash)
     }
 
     pub(crate) fn sent(&self) -> MockResponse {

@@ -4,8 +4,8 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use actors::problems::{Entry, Mark, ProblemLibrary, VersionState};
-use cluster::gateway::Sharing;
+use actors::problems::{Entry, ProblemLibrary, VersionMark, VersionState};
+use cluster::gateway::PackageSync;
 use judging::ids::{ProblemId, Timestamp};
 use supervision::clock::SystemClock;
 
@@ -18,7 +18,7 @@ fn list(packages: &[(&str, &Package)]) -> Vec<Entry> {
     let entry = |(at, (problem, package)): (i64, &(&str, &Package))| Entry {
         problem: ProblemId((*problem).to_owned()),
         hash: package.hash,
-        mark: Mark {
+        mark: VersionMark {
             at: Timestamp(at),
             number: 0,
             fate: VersionState::Uploaded,
@@ -57,8 +57,8 @@ async fn what_cannot_be_had_keeps_nothing_else_waiting_and_comes_from_whoever_ha
     let library = ProblemLibrary::load(Vec::new(), fixture.dir.path());
     let uploads = fixture.dir.path().join("packages");
     library.open_uploads(&uploads).unwrap();
-    library.adopt(&list(&all).into());
-    let sharing = Sharing {
+    library.adopt_marks(&list(&all).into());
+    let sharing = PackageSync {
         transfer: fixture.open(),
         library: library.clone(),
         clock: SystemClock::shared(),
@@ -83,6 +83,6 @@ async fn what_cannot_be_had_keeps_nothing_else_waiting_and_comes_from_whoever_ha
     comes(&library, "forged").await;
     let package = library.get(&"forged".into()).unwrap();
     assert_eq!(package.hash, forged.hash);
-    assert!(library.wanted(Duration::MAX).is_empty());
+    assert!(library.versions_to_fetch(Duration::MAX).is_empty());
     sharing.abort();
 }

@@ -2,18 +2,18 @@
 
 use std::time::{Duration, Instant};
 
-use cluster::broker::{Broker, BrokerConfig, BrokerError, BrokerState, Purpose, Secret};
+use cluster::broker::{Broker, BrokerConfig, BrokerError, BrokerState, ConnectionPurpose, Secret};
 use cluster::topology::Topology;
 use lapin::BasicProperties;
 use lapin::options::BasicPublishOptions;
 
 use crate::wire::support::{
-    Bench, TEST_TIMEOUT, broker_at, ctl, rabbitmq, together, url, url_with,
+    Fixture, TEST_TIMEOUT, broker_at, ctl, rabbitmq, together, url, url_with,
 };
 
 async fn refusal(urls: &[String]) -> BrokerError {
     let error = broker_at(urls)
-        .connect_once(Purpose::Publish)
+        .connect_once(ConnectionPurpose::Publish)
         .await
         .unwrap_err();
     let shown = format!("{error} {error:?}");
@@ -64,7 +64,7 @@ async fn every_way_to_fail_has_its_own_words() {
         "{wrong:?}"
     );
     broker_at(&[dead, url()])
-        .connect_once(Purpose::Publish)
+        .connect_once(ConnectionPurpose::Publish)
         .await
         .unwrap();
 }
@@ -110,8 +110,8 @@ async fn a_connection_says_who_it_is_and_takes_the_password_from_elsewhere() {
     let broker = Broker::new(config);
     let mut state = broker.state();
     assert!(matches!(&*state.borrow(), BrokerState::Down { .. }));
-    let leader = broker.connect(Purpose::Leader).await;
-    let stream = broker.connect(Purpose::Stream).await;
+    let leader = broker.connect(ConnectionPurpose::Leader).await;
+    let stream = broker.connect(ConnectionPurpose::Stream).await;
     assert_eq!(*state.borrow_and_update(), BrokerState::Up);
     assert_eq!(
         (
@@ -134,17 +134,17 @@ async fn a_connection_says_who_it_is_and_takes_the_password_from_elsewhere() {
 #[tokio::test]
 async fn a_check_finds_the_version_and_whatever_differs() {
     let _together = together().await;
-    let bench = Bench::new().await;
-    let info = bench.topology.check(&bench.broker).await.unwrap();
+    let fixture = Fixture::new().await;
+    let info = fixture.topology.check(&fixture.broker).await.unwrap();
     let version = ctl(&["version"]).await;
     assert_eq!(info.version, version.trim());
     assert_eq!((info.queues, info.missing), (27, 0));
     // Nothing exists yet, and the check leaves nothing behind.
     let fresh = Topology::new(format!("gavel.fresh.{}", uuid::Uuid::now_v7().simple()));
-    let info = fresh.check(&bench.broker).await.unwrap();
+    let info = fresh.check(&fixture.broker).await.unwrap();
     assert_eq!((info.queues, info.missing), (0, 27));
     assert!(!ctl(&["list_queues", "name"]).await.contains(fresh.prefix()));
-    bench.remove().await;
+    fixture.remove().await;
 }
 
 /// Uses a separate broker with a private CA.
@@ -163,7 +163,7 @@ async fn tls_trusts_the_configured_authority_and_no_other() {
     assert!(url.starts_with("amqps://"), "TLS only");
     let mut config = BrokerConfig::new(&[url], "gavel-test@here").unwrap();
     let error = Broker::new(config.clone())
-        .connect_once(Purpose::Publish)
+        .connect_once(ConnectionPurpose::Publish)
         .await
         .unwrap_err();
     assert!(
@@ -172,7 +172,7 @@ async fn tls_trusts_the_configured_authority_and_no_other() {
     );
     config.ca_file = Some("/nowhere/ca.pem".into());
     let error = Broker::new(config.clone())
-        .connect_once(Purpose::Publish)
+        .connect_once(ConnectionPurpose::Publish)
         .await
         .unwrap_err();
     assert!(matches!(error, BrokerError::CaFile { .. }), "{error:?}");
@@ -190,7 +190,7 @@ async fn a_connection_that_ends_with_the_error_of_a_channel_is_down() {
     let _together = together().await;
     for _ in 0..5 {
         let broker = broker_at(&[url()]);
-        let connection = broker.connect(Purpose::Publish).await;
+        let connection = broker.connect(ConnectionPurpose::Publish).await;
         let mut state = broker.state();
         assert_eq!(*state.borrow(), BrokerState::Up);
         let closing = async {

@@ -1,18 +1,18 @@
 //! Tests the topology as the broker reports it.
 
-use cluster::broker::{BrokerError, Purpose};
-use cluster::topology::{KINDS, PRIORITIES, Topology};
+use cluster::broker::{BrokerError, ConnectionPurpose};
+use cluster::topology::{POOL_KINDS, PRIORITIES, Topology};
 use futures_util::StreamExt;
 use lapin::options::{BasicConsumeOptions, QueueDeclareOptions, QueueDeleteOptions};
 use lapin::types::{AMQPValue, FieldTable};
 
-use crate::wire::support::{Bench, TEST_TIMEOUT, broker_at, ctl, together, url};
+use crate::wire::support::{Fixture, TEST_TIMEOUT, broker_at, ctl, together, url};
 
 #[tokio::test]
 async fn declaring_twice_changes_nothing_and_the_broker_has_every_argument() {
     let _together = together().await;
-    let bench = Bench::new().await;
-    bench.topology.declare(&bench.connection).await.unwrap();
+    let fixture = Fixture::new().await;
+    fixture.topology.declare(&fixture.connection).await.unwrap();
     let listed = ctl(&[
         "list_queues",
         "--silent",
@@ -22,7 +22,7 @@ async fn declaring_twice_changes_nothing_and_the_broker_has_every_argument() {
         "arguments",
     ])
     .await;
-    for (queue, wanted) in arguments(&bench.topology) {
+    for (queue, wanted) in arguments(&fixture.topology) {
         let line = listed
             .lines()
             .find(|line| line.split('\t').next() == Some(&queue));
@@ -31,7 +31,7 @@ async fn declaring_twice_changes_nothing_and_the_broker_has_every_argument() {
             assert!(line.contains(wanted), "{queue} lacks {wanted}: {line}");
         }
     }
-    bench.remove().await;
+    fixture.remove().await;
 }
 
 /// Returns the arguments that rabbitmqctl must show for each queue.
@@ -68,19 +68,22 @@ fn arguments(topology: &Topology) -> Vec<(String, Vec<String>)> {
         other("message-ttl", "2000"),
     ];
     let mut all = vec![
-        (topology.events(), stream),
-        (topology.journal(), quorum("1000000")),
-        (topology.dead(), quorum("1000000")),
+        (topology.event_stream(), stream),
+        (topology.journal_queue(), quorum("1000000")),
+        (topology.dead_letter_queue(), quorum("1000000")),
         (
-            topology.intake(),
+            topology.intake_queue(),
             [quorum("5"), full, dead_letters("invalid")].concat(),
         ),
-        (topology.invalid(), [quorum("1000000"), kept].concat()),
-        (topology.leader(), [quorum("1000000"), leader].concat()),
+        (topology.invalid_queue(), [quorum("1000000"), kept].concat()),
+        (
+            topology.leader_queue(),
+            [quorum("1000000"), leader].concat(),
+        ),
     ];
-    for pool in KINDS {
+    for pool in POOL_KINDS {
         all.push((
-            topology.quarantine(pool),
+            topology.quarantine_queue(pool),
             [quorum("2"), dead_letters("dead")].concat(),
         ));
         for priority in PRIORITIES {
@@ -97,7 +100,10 @@ async fn a_queue_of_another_version_is_named_and_left_alone() {
     let _together = together().await;
     let broker = broker_at(&[url()]);
     let topology = Topology::new(format!("gavel.old.{}", uuid::Uuid::now_v7().simple()));
-    let connection = broker.connect_once(Purpose::Consume).await.unwrap();
+    let connection = broker
+        .connect_once(ConnectionPurpose::Consume)
+        .await
+        .unwrap();
     let channel = connection.create_channel().await.unwrap();
     let mut arguments = FieldTable::default();
     arguments.insert(
@@ -141,70 +147,80 @@ async fn a_queue_of_another_version_is_named_and_left_alone() {
 #[tokio::test]
 async fn one_queue_can_be_made_again() {
     let _together = together().await;
-    let bench = Bench::new().await;
+    let fixture = Fixture::new().await;
     // Wait until the publisher is connected, after which it declares nothing more.
-    bench
+    fixture
         .publisher
-        .publish(bench.message("ev.x", "first"), TEST_TIMEOUT)
+        .publish(fixture.message("ev.x", "first"), TEST_TIMEOUT)
         .await
         .unwrap();
-    let events = bench.topology.events();
-    bench
+    let events = fixture.topology.event_stream();
+    fixture
         .channel()
         .await
         .queue_delete(events.as_str().into(), QueueDeleteOptions::default())
         .await
         .unwrap();
     assert_eq!(
-        bench.topology.check(&bench.broker).await.unwrap().missing,
+        fixture
+            .topology
+            .check(&fixture.broker)
+            .await
+            .unwrap()
+            .missing,
         1
     );
-    bench
+    fixture
         .topology
-        .declare_one(&bench.connection, &events)
+        .declare_queue(&fixture.connection, &events)
         .await
         .unwrap();
     assert_eq!(
-        bench.topology.check(&bench.broker).await.unwrap().missing,
+        fixture
+            .topology
+            .check(&fixture.broker)
+            .await
+            .unwrap()
+            .missing,
         0
     );
     // With its bindings: a deferred submission goes to the stream and to the journal, and to no job
     // queue.
     let key = Topology::deferred_key("container", "low");
-    bench
+    fixture
         .publisher
-        .publish(bench.message(&key, "m"), TEST_TIMEOUT)
+        .publish(fixture.message(&key, "m"), TEST_TIMEOUT)
         .await
         .unwrap();
-    let journal = bench.drain(&bench.topology.journal()).await;
+    let journal = fixture.drain(&fixture.topology.journal_queue()).await;
     assert!(journal.iter().any(|id| id == "m"), "{journal:?}");
-    bench.remove().await;
+    fixture.remove().await;
 }
 
 #[tokio::test]
 async fn a_wake_up_call_and_progress_reach_their_own_queues_only() {
     let _together = together().await;
-    let bench = Bench::new().await;
-    let channel = bench.channel().await;
-    let wake = bench
+    let fixture = Fixture::new().await;
+    let channel = fixture.channel().await;
+    let wake = fixture
         .topology
-        .declare_wake(&channel, "h1", &["container"])
+        .declare_wake_queue(&channel, "h1", &["container"])
         .await
         .unwrap();
-    let live = bench
+    let live = fixture
         .topology
-        .declare_live(&channel, "h1", &["run.#", "host.#"])
+        .declare_live_queue(&channel, "h1", &["run.#", "host.#"])
         .await
         .unwrap();
     // The same node again, as after a broken connection that the broker has not noticed yet.
     let other = broker_at(&[url()])
-        .connect_once(Purpose::Consume)
+        .connect_once(ConnectionPurpose::Consume)
         .await
         .unwrap();
     let second = other.create_channel().await.unwrap();
-    let again = bench
+    let again = fixture
         .topology
-        .declare_wake(&second, "h1", &["microvm"])
+        .declare_wake_queue(&second, "h1", &["microvm"])
         .await
         .unwrap();
     assert_ne!(wake, again);
@@ -222,23 +238,23 @@ async fn a_wake_up_call_and_progress_reach_their_own_queues_only() {
         .unwrap();
     // A confirmed message proves that the publisher is connected. Transient messages are dropped
     // until then.
-    bench
+    fixture
         .publisher
-        .publish(bench.message("ev.ready", "m"), TEST_TIMEOUT)
+        .publish(fixture.message("ev.ready", "m"), TEST_TIMEOUT)
         .await
         .unwrap();
-    let mut call = bench.message(&Topology::job_key("microvm", "high"), "other");
-    call.exchange = bench.topology.wake_exchange();
-    bench.publisher.transient(call.clone());
+    let mut call = fixture.message(&Topology::job_key("microvm", "high"), "other");
+    call.exchange = fixture.topology.wake_exchange();
+    fixture.publisher.publish_transient(call.clone());
     call = cluster::publisher::Message {
         key: Topology::job_key("container", "low"),
-        ..bench.message("", "call")
+        ..fixture.message("", "call")
     };
-    call.exchange = bench.topology.wake_exchange();
-    bench.publisher.transient(call);
-    let mut progress = bench.message("run.1", "progress");
-    progress.exchange = bench.topology.live_exchange();
-    bench.publisher.transient(progress);
+    call.exchange = fixture.topology.wake_exchange();
+    fixture.publisher.publish_transient(call);
+    let mut progress = fixture.message("run.1", "progress");
+    progress.exchange = fixture.topology.live_exchange();
+    fixture.publisher.publish_transient(progress);
     for (consumer, wanted) in [(&mut woken, "call"), (&mut live_consumer, "progress")] {
         let delivery = tokio::time::timeout(TEST_TIMEOUT, consumer.next())
             .await
@@ -251,5 +267,5 @@ async fn a_wake_up_call_and_progress_reach_their_own_queues_only() {
         );
         assert_eq!(*delivery.properties.delivery_mode(), Some(1));
     }
-    bench.remove().await;
+    fixture.remove().await;
 }

@@ -9,23 +9,23 @@ use cluster::publisher::{PublishError, Publisher};
 use cluster::topology::Topology;
 use futures_util::future::join_all;
 
-use crate::wire::support::{Bench, TEST_TIMEOUT, alone, broker_at, ctl, together, url_with};
+use crate::wire::support::{Fixture, TEST_TIMEOUT, alone, broker_at, ctl, together, url_with};
 
 #[tokio::test(flavor = "multi_thread")]
 async fn connections_closed_under_many_messages_lose_none() {
     let _alone = alone().await;
-    let bench = Bench::new().await;
+    let fixture = Fixture::new().await;
     let closed = AtomicBool::new(false);
     let publishing = join_all((0..50).map(|task| {
-        let bench = &bench;
+        let fixture = &fixture;
         let closed = &closed;
         async move {
             let mut published = Vec::new();
             // Publish until after the last close, so that every close hits messages in flight.
             while !closed.load(Ordering::Relaxed) || published.len() < 10 {
                 let id = format!("{task}.{}", published.len());
-                let message = bench.message("ev.x", &id);
-                bench
+                let message = fixture.message("ev.x", &id);
+                fixture
                     .publisher
                     .publish(message, TEST_TIMEOUT)
                     .await
@@ -45,14 +45,14 @@ async fn connections_closed_under_many_messages_lose_none() {
     let (published, ()) = tokio::join!(publishing, closing);
     let published: HashSet<String> = published.into_iter().flatten().collect();
     // The bench's own connection is gone as well.
-    let bench = Bench {
-        connection: bench
+    let fixture = Fixture {
+        connection: fixture
             .broker
-            .connect(cluster::broker::Purpose::Consume)
+            .connect(cluster::broker::ConnectionPurpose::Consume)
             .await,
-        ..bench
+        ..fixture
     };
-    let stored = bench.drain(&bench.topology.journal()).await;
+    let stored = fixture.drain(&fixture.topology.journal_queue()).await;
     let distinct: HashSet<String> = stored.into_iter().collect();
     let lost: Vec<&String> = published.difference(&distinct).collect();
     assert!(
@@ -60,26 +60,26 @@ async fn connections_closed_under_many_messages_lose_none() {
         "{lost:?} of {}",
         published.len()
     );
-    bench.remove().await;
+    fixture.remove().await;
 }
 
 #[tokio::test(flavor = "multi_thread")]
 async fn an_alarm_is_told_at_once_and_its_end_too() {
     let _alone = alone().await;
-    let bench = Bench::new().await;
-    let mut state = bench.broker.state();
-    bench
+    let fixture = Fixture::new().await;
+    let mut state = fixture.broker.state();
+    fixture
         .publisher
-        .publish(bench.message("ev.x", "before"), TEST_TIMEOUT)
+        .publish(fixture.message("ev.x", "before"), TEST_TIMEOUT)
         .await
         .unwrap();
     assert_eq!(*state.borrow_and_update(), BrokerState::Up);
     ctl(&["set_vm_memory_high_watermark", "0.000001"]).await;
     // The broker blocks a connection only when it publishes. The message that triggers this may or
     // may not be stored.
-    let first = bench
+    let first = fixture
         .publisher
-        .publish(bench.message("ev.x", "first"), Duration::from_secs(3))
+        .publish(fixture.message("ev.x", "first"), Duration::from_secs(3))
         .await;
     assert!(
         !matches!(first, Err(PublishError::Unroutable | PublishError::Refused)),
@@ -96,9 +96,9 @@ async fn an_alarm_is_told_at_once_and_its_end_too() {
         "{blocked:?}"
     );
     let begun = Instant::now();
-    let refused = bench
+    let refused = fixture
         .publisher
-        .publish(bench.message("ev.x", "during"), TEST_TIMEOUT)
+        .publish(fixture.message("ev.x", "during"), TEST_TIMEOUT)
         .await;
     assert!(
         matches!(refused, Err(PublishError::Blocked(_))),
@@ -110,25 +110,25 @@ async fn an_alarm_is_told_at_once_and_its_end_too() {
         begun.elapsed()
     );
     // Reading still works, because only publishers are blocked.
-    assert!(bench.ready(&bench.topology.journal()).await >= 1);
+    assert!(fixture.ready(&fixture.topology.journal_queue()).await >= 1);
     ctl(&["set_vm_memory_high_watermark", "0.4"]).await;
     let up = state.wait_for(|state| *state == BrokerState::Up);
     tokio::time::timeout(TEST_TIMEOUT, up)
         .await
         .unwrap()
         .unwrap();
-    bench
+    fixture
         .publisher
-        .publish(bench.message("ev.x", "after"), TEST_TIMEOUT)
+        .publish(fixture.message("ev.x", "after"), TEST_TIMEOUT)
         .await
         .unwrap();
-    let stored = bench.drain(&bench.topology.journal()).await;
+    let stored = fixture.drain(&fixture.topology.journal_queue()).await;
     assert!(
         stored.contains(&"before".to_owned()) && stored.contains(&"after".to_owned()),
         "{stored:?}"
     );
     assert!(!stored.contains(&"during".to_owned()), "{stored:?}");
-    bench.remove().await;
+    fixture.remove().await;
 }
 
 #[tokio::test]
@@ -153,7 +153,7 @@ async fn timeout_ends_when_the_broker_is_away() {
         took >= Duration::from_millis(300) && took < Duration::from_secs(10),
         "{took:?}"
     );
-    publisher.transient(Default::default());
+    publisher.publish_transient(Default::default());
     let down = broker.state().borrow().clone();
     assert!(
         matches!(&down, BrokerState::Down { reason } if reason.contains("refuses connections")),

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use actors::job_source::JobSource;
 use actors::pool::PoolKind;
-use cluster::judgehost::{AmqpJobs, HostParts, NothingNeeded};
+use cluster::judgehost::{AmqpJobs, HostParts, NoLocalContent};
 use cluster::messages::{Envelope, StreamMessage};
 use cluster::publisher::{Message, Publisher};
 use cluster::topology::Topology;
@@ -13,7 +13,7 @@ use judging::submissions::{Priority, Submission};
 use supervision::Faults;
 use supervision::clock::SystemClock;
 
-use crate::wire::support::{Bench, TEST_TIMEOUT, together};
+use crate::wire::support::{Fixture, TEST_TIMEOUT, together};
 
 const KINDS: [PoolKind; 1] = [PoolKind::Trusted];
 
@@ -43,19 +43,19 @@ fn job() -> StreamMessage {
 #[tokio::test]
 async fn who_stops_gives_back_at_once_what_nobody_has_begun() {
     let _together = together().await;
-    let bench = Bench::new().await;
+    let fixture = Fixture::new().await;
     let outbox = tempfile::tempdir().unwrap();
     let jobs = AmqpJobs::open(HostParts {
-        broker: bench.broker.clone(),
-        topology: bench.topology.clone(),
-        publisher: Publisher::start(&bench.broker, &bench.topology),
+        broker: fixture.broker.clone(),
+        topology: fixture.topology.clone(),
+        publisher: Publisher::start(&fixture.broker, &fixture.topology),
         clock: SystemClock::shared(),
         name: "host".to_owned(),
         slots: 2,
         kinds: KINDS.to_vec(),
         outbox: outbox.path().join("outbox"),
         transfer: None,
-        shelf: Arc::new(NothingNeeded),
+        shelf: Arc::new(NoLocalContent),
         lacks: Arc::new(|_, _| None),
         differences: Arc::new(|_, _| Vec::new()),
         has_language: Arc::new(|_, _| true),
@@ -68,9 +68,9 @@ async fn who_stops_gives_back_at_once_what_nobody_has_begun() {
         let message = Message {
             body: message.body(),
             properties: message.properties(Timestamp(1)),
-            ..bench.message(&Topology::job_key("trusted", "normal"), "")
+            ..fixture.message(&Topology::job_key("trusted", "normal"), "")
         };
-        bench
+        fixture
             .publisher
             .publish(message, TEST_TIMEOUT)
             .await
@@ -87,16 +87,16 @@ async fn who_stops_gives_back_at_once_what_nobody_has_begun() {
     };
     let begun = tokio::time::timeout(TEST_TIMEOUT, begun).await.unwrap();
     jobs.fetch(&KINDS).await;
-    let queue = bench.topology.job_queue("trusted", "normal");
-    assert_eq!(bench.ready(&queue).await, 0);
+    let queue = fixture.topology.job_queue("trusted", "normal");
+    assert_eq!(fixture.ready(&queue).await, 0);
     jobs.stop_pulling();
-    bench.until_ready(&queue, 1).await;
+    fixture.until_ready(&queue, 1).await;
     jobs.fetch(&KINDS).await;
     assert!(jobs.take(&KINDS).is_none());
     assert_eq!(jobs.running(), [begun.judgement]);
     jobs.requeue_job(begun);
-    jobs.drained().await;
-    bench.until_ready(&queue, 2).await;
+    jobs.wait_until_drained().await;
+    fixture.until_ready(&queue, 2).await;
     host.abort();
-    bench.remove().await;
+    fixture.remove().await;
 }

@@ -4,7 +4,7 @@ use std::collections::HashSet;
 use std::time::{Duration, Instant};
 
 use cluster::broker::BrokerState;
-use cluster::publisher::{CONFIRM, Message, PublishError};
+use cluster::publisher::{CONFIRM_TIMEOUT, Message, PublishError};
 use cluster::topology::Topology;
 use futures_util::future::join_all;
 use futures_util::{FutureExt, StreamExt};
@@ -14,25 +14,25 @@ use lapin::options::{
 use lapin::options::{QueueDeleteOptions, QueuePurgeOptions};
 use lapin::types::{AMQPValue, FieldTable};
 
-use crate::wire::support::{Bench, TEST_TIMEOUT, together};
+use crate::wire::support::{Fixture, TEST_TIMEOUT, together};
 
 #[tokio::test]
 async fn one_confirm_covers_the_queue_and_the_stream() {
     let _together = together().await;
-    let bench = Bench::new().await;
+    let fixture = Fixture::new().await;
     let key = Topology::job_key("trusted", "normal");
-    bench
+    fixture
         .publisher
-        .publish(bench.message(&key, "m"), TEST_TIMEOUT)
+        .publish(fixture.message(&key, "m"), TEST_TIMEOUT)
         .await
         .unwrap();
     assert_eq!(
-        bench
-            .ready(&bench.topology.job_queue("trusted", "normal"))
+        fixture
+            .ready(&fixture.topology.job_queue("trusted", "normal"))
             .await,
         1
     );
-    let channel = bench.channel().await;
+    let channel = fixture.channel().await;
     channel
         .basic_qos(10, BasicQosOptions::default())
         .await
@@ -44,7 +44,12 @@ async fn one_confirm_covers_the_queue_and_the_stream() {
     );
     let options = BasicConsumeOptions::default();
     let mut stream = channel
-        .basic_consume(bench.topology.events().into(), "s".into(), options, first)
+        .basic_consume(
+            fixture.topology.event_stream().into(),
+            "s".into(),
+            options,
+            first,
+        )
         .await
         .unwrap();
     let stream_event = tokio::time::timeout(TEST_TIMEOUT, stream.next())
@@ -65,17 +70,21 @@ async fn one_confirm_covers_the_queue_and_the_stream() {
     stream_event.ack(BasicAckOptions::default()).await.unwrap();
     // A message to the repair exchange goes to the stream and to no queue.
     let repair = Message {
-        exchange: bench.topology.repair_exchange(),
-        ..bench.message("", "r")
+        exchange: fixture.topology.repair_exchange(),
+        ..fixture.message("", "r")
     };
-    bench.publisher.publish(repair, TEST_TIMEOUT).await.unwrap();
+    fixture
+        .publisher
+        .publish(repair, TEST_TIMEOUT)
+        .await
+        .unwrap();
     assert_eq!(
-        bench
-            .drain(&bench.topology.job_queue("trusted", "normal"))
+        fixture
+            .drain(&fixture.topology.job_queue("trusted", "normal"))
             .await,
         ["m"]
     );
-    bench.remove().await;
+    fixture.remove().await;
 }
 
 /// lapin attaches a returned message to whichever confirm comes next. The publisher must match each
@@ -83,13 +92,13 @@ async fn one_confirm_covers_the_queue_and_the_stream() {
 #[tokio::test(flavor = "multi_thread")]
 async fn among_many_messages_exactly_those_without_a_queue_are_unroutable() {
     let _together = together().await;
-    let bench = Bench::new().await;
+    let fixture = Fixture::new().await;
     let outcomes = join_all((0..2000).map(|n| {
-        let bench = &bench;
+        let fixture = &fixture;
         async move {
             let pool = if n % 7 == 0 { "moon" } else { "container" };
-            let message = bench.message(&Topology::job_key(pool, "high"), &n.to_string());
-            (n, bench.publisher.publish(message, TEST_TIMEOUT).await)
+            let message = fixture.message(&Topology::job_key(pool, "high"), &n.to_string());
+            (n, fixture.publisher.publish(message, TEST_TIMEOUT).await)
         }
     }))
     .await;
@@ -101,8 +110,8 @@ async fn among_many_messages_exactly_those_without_a_queue_are_unroutable() {
         };
         assert_eq!(*outcome, wanted, "{n}");
     }
-    let stored = bench
-        .drain(&bench.topology.job_queue("container", "high"))
+    let stored = fixture
+        .drain(&fixture.topology.job_queue("container", "high"))
         .await;
     let wanted: HashSet<String> = (0..2000)
         .filter(|n| n % 7 != 0)
@@ -110,15 +119,15 @@ async fn among_many_messages_exactly_those_without_a_queue_are_unroutable() {
         .collect();
     assert_eq!(stored.len(), wanted.len());
     assert_eq!(stored.into_iter().collect::<HashSet<_>>(), wanted);
-    bench.remove().await;
+    fixture.remove().await;
 }
 
 #[tokio::test]
 async fn a_full_queue_refuses_and_the_others_may_have_it() {
     let _together = together().await;
-    let bench = Bench::new().await;
-    let channel = bench.channel().await;
-    let small = format!("{}.small", bench.topology.prefix());
+    let fixture = Fixture::new().await;
+    let channel = fixture.channel().await;
+    let small = format!("{}.small", fixture.topology.prefix());
     let mut arguments = FieldTable::default();
     arguments.insert(
         "x-queue-type".into(),
@@ -137,7 +146,7 @@ async fn a_full_queue_refuses_and_the_others_may_have_it() {
         .queue_declare(small.as_str().into(), options, arguments)
         .await
         .unwrap();
-    let exchange = bench.topology.exchange();
+    let exchange = fixture.topology.exchange();
     let key = "ev.small";
     let bound = channel.queue_bind(
         small.as_str().into(),
@@ -150,9 +159,9 @@ async fn a_full_queue_refuses_and_the_others_may_have_it() {
     let mut outcomes = Vec::new();
     for n in 0..10 {
         outcomes.push(
-            bench
+            fixture
                 .publisher
-                .publish(bench.message(key, &n.to_string()), TEST_TIMEOUT)
+                .publish(fixture.message(key, &n.to_string()), TEST_TIMEOUT)
                 .await,
         );
     }
@@ -160,7 +169,7 @@ async fn a_full_queue_refuses_and_the_others_may_have_it() {
     assert_eq!(outcomes[9], Err(PublishError::Refused));
     // One queue's nack does not wait for the other queue, which stores every message.
     let begun = Instant::now();
-    while bench.ready(&bench.topology.journal()).await < 10 {
+    while fixture.ready(&fixture.topology.journal_queue()).await < 10 {
         assert!(begun.elapsed() < TEST_TIMEOUT);
     }
     // The channel remains usable after a refusal.
@@ -170,9 +179,9 @@ async fn a_full_queue_refuses_and_the_others_may_have_it() {
         .unwrap();
     // The broker's channel learns a moment later that there is room again.
     let begun = Instant::now();
-    while let Err(error) = bench
+    while let Err(error) = fixture
         .publisher
-        .publish(bench.message(key, "last"), TEST_TIMEOUT)
+        .publish(fixture.message(key, "last"), TEST_TIMEOUT)
         .await
     {
         assert!(
@@ -184,34 +193,34 @@ async fn a_full_queue_refuses_and_the_others_may_have_it() {
         .queue_delete(small.into(), QueueDeleteOptions::default())
         .await
         .unwrap();
-    bench.remove().await;
+    fixture.remove().await;
 }
 
 /// The broker closes the channel of such a message. Other messages must not lose their confirms.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_missing_exchange_costs_nobody_else_anything() {
     let _together = together().await;
-    let bench = Bench::new().await;
-    bench
+    let fixture = Fixture::new().await;
+    fixture
         .publisher
-        .publish(bench.message("ev.x", "up"), TEST_TIMEOUT)
+        .publish(fixture.message("ev.x", "up"), TEST_TIMEOUT)
         .await
         .unwrap();
-    bench.drain(&bench.topology.journal()).await;
-    let mut state = bench.broker.state();
+    fixture.drain(&fixture.topology.journal_queue()).await;
+    let mut state = fixture.broker.state();
     assert_eq!(*state.borrow_and_update(), BrokerState::Up);
     let bad = Message {
         exchange: "no.such.exchange".to_owned(),
-        ..bench.message("x", "bad")
+        ..fixture.message("x", "bad")
     };
     let begun = Instant::now();
     let max_wait = Duration::from_millis(1500);
     let (bad, good) = tokio::join!(
-        join_all((0..8).map(|_| bench.publisher.publish(bad.clone(), max_wait))),
+        join_all((0..8).map(|_| fixture.publisher.publish(bad.clone(), max_wait))),
         join_all((0..200).map(|n| {
-            bench
+            fixture
                 .publisher
-                .publish(bench.message("ev.x", &n.to_string()), TEST_TIMEOUT)
+                .publish(fixture.message("ev.x", &n.to_string()), TEST_TIMEOUT)
         })),
     );
     for outcome in bad {
@@ -228,30 +237,33 @@ async fn a_missing_exchange_costs_nobody_else_anything() {
         took < TEST_TIMEOUT,
         "impatient callers went on for {took:?}"
     );
-    let stored = bench.drain(&bench.topology.journal()).await;
+    let stored = fixture.drain(&fixture.topology.journal_queue()).await;
     let copies = stored.len();
     assert_eq!(stored.into_iter().collect::<HashSet<_>>().len(), 200);
     // No message was sent twice, unless the machine is so busy that a confirm timed out.
-    assert!(copies == 200 || took >= CONFIRM, "{copies} in {took:?}");
-    bench.remove().await;
+    assert!(
+        copies == 200 || took >= CONFIRM_TIMEOUT,
+        "{copies} in {took:?}"
+    );
+    fixture.remove().await;
 }
 
 /// The caller gives up just when the broker closes the channel.
 #[tokio::test(flavor = "multi_thread")]
 async fn a_publish_that_is_abandoned_does_not_cost_the_connection() {
     let _together = together().await;
-    let bench = Bench::new().await;
+    let fixture = Fixture::new().await;
     let good = || {
-        bench
+        fixture
             .publisher
-            .publish(bench.message("ev.x", "m"), TEST_TIMEOUT)
+            .publish(fixture.message("ev.x", "m"), TEST_TIMEOUT)
     };
     good().await.unwrap();
-    let mut state = bench.broker.state();
+    let mut state = fixture.broker.state();
     assert_eq!(*state.borrow_and_update(), BrokerState::Up);
     let bad = Message {
         exchange: "no.such.exchange".to_owned(),
-        ..bench.message("x", "bad")
+        ..fixture.message("x", "bad")
     };
     for _ in 0..10 {
         // These publishes leave idle channels, so that each of the following ones is sent when it
@@ -259,7 +271,7 @@ async fn a_publish_that_is_abandoned_does_not_cost_the_connection() {
         let stored = join_all((0..16).map(|_| good())).await;
         assert!(stored.iter().all(Result::is_ok), "{stored:?}");
         for _ in 0..16 {
-            bench
+            fixture
                 .publisher
                 .publish(bad.clone(), TEST_TIMEOUT)
                 .now_or_never();
@@ -267,24 +279,24 @@ async fn a_publish_that_is_abandoned_does_not_cost_the_connection() {
     }
     good().await.unwrap();
     assert!(!state.has_changed().unwrap(), "{:?}", *state.borrow());
-    bench.remove().await;
+    fixture.remove().await;
 }
 
 /// Actors live on their own threads, and some callers have no runtime at all.
 #[tokio::test(flavor = "multi_thread")]
 async fn any_thread_may_publish() {
     let _together = together().await;
-    let bench = Bench::new().await;
-    let publisher = bench.publisher.clone();
-    let message = bench.message("ev.x", "m");
+    let fixture = Fixture::new().await;
+    let publisher = fixture.publisher.clone();
+    let message = fixture.message("ev.x", "m");
     let plain =
         std::thread::spawn(move || wait_without_runtime(publisher.publish(message, TEST_TIMEOUT)));
     tokio::task::spawn_blocking(move || plain.join().unwrap())
         .await
         .unwrap()
         .unwrap();
-    let publisher = bench.publisher.clone();
-    let message = bench.message("ev.x", "n");
+    let publisher = fixture.publisher.clone();
+    let message = fixture.message("ev.x", "n");
     let other = std::thread::spawn(move || {
         let runtime = tokio::runtime::Builder::new_current_thread()
             .build()
@@ -295,8 +307,11 @@ async fn any_thread_may_publish() {
         .await
         .unwrap()
         .unwrap();
-    assert_eq!(bench.drain(&bench.topology.journal()).await, ["m", "n"]);
-    bench.remove().await;
+    assert_eq!(
+        fixture.drain(&fixture.topology.journal_queue()).await,
+        ["m", "n"]
+    );
+    fixture.remove().await;
 }
 
 /// Blocks on a future without a tokio runtime.

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::process::Command;
 use std::time::Duration;
 
-use cluster::broker::{Broker, BrokerConfig, Purpose};
+use cluster::broker::{Broker, BrokerConfig, ConnectionPurpose};
 use cluster::publisher::{Message, Publisher};
 use cluster::topology::Topology;
 use futures_util::StreamExt;
@@ -75,18 +75,21 @@ pub(crate) async fn ctl(arguments: &[&str]) -> String {
 }
 
 /// One test's declared topology, with a publisher.
-pub(crate) struct Bench {
+pub(crate) struct Fixture {
     pub(crate) broker: Broker,
     pub(crate) topology: Topology,
     pub(crate) connection: Connection,
     pub(crate) publisher: Publisher,
 }
 
-impl Bench {
+impl Fixture {
     pub(crate) async fn new() -> Self {
         let broker = broker_at(&[url()]);
         let topology = Topology::new(format!("gavel.test.{}", uuid::Uuid::now_v7().simple()));
-        let connection = broker.connect_once(Purpose::Consume).await.unwrap();
+        let connection = broker
+            .connect_once(ConnectionPurpose::Consume)
+            .await
+            .unwrap();
         topology.declare(&connection).await.unwrap();
         let publisher = Publisher::start(&broker, &topology);
         Self {
@@ -181,7 +184,10 @@ impl Bench {
     /// Deletes the test's topology. A failed test leaves it behind for inspection.
     pub(crate) async fn remove(self) {
         let broker = broker_at(&[url()]);
-        let connection = broker.connect_once(Purpose::Consume).await.unwrap();
+        let connection = broker
+            .connect_once(ConnectionPurpose::Consume)
+            .await
+            .unwrap();
         let channel = connection.create_channel().await.unwrap();
         drop(self.publisher);
         for queue in self.topology.queue_names() {

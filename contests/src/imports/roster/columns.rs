@@ -204,7 +204,7 @@ impl Layout {
         }
     }
 
-    fn read_with(&self, bytes: &[u8], usual: Header) -> Result<Roster, String> {
+    fn read_with(&self, bytes: &[u8], default: Header) -> Result<Roster, String> {
         let is_known = |name: &str| {
             HEADINGS
                 .iter()
@@ -212,7 +212,7 @@ impl Layout {
         };
         // "Teams" is a usual title too.
         let weight = |name: &str| u32::from(is_known(name)) * if name == "teams" { 1 } else { 2 };
-        let header = self.header_row.map_or(usual, Header::At);
+        let header = self.header_row.map_or(default, Header::At);
         let sheet = Sheet::read_with(bytes, header, weight).map_err(|error| match error {
             SheetError::NoHeader => format!("{error}; {ADVICE}"),
             _ => error.to_string(),

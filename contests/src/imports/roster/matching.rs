@@ -10,7 +10,7 @@ use judging::ids::TeamId;
 
 use super::ids::{id_from, with_hash};
 use super::{Entry, Key};
-use crate::imports::Notes;
+use crate::imports::ImportDiagnostics;
 use crate::teams::folded;
 use crate::{Team, Teams, check_id};
 
@@ -19,7 +19,7 @@ pub type Logins = HashMap<TeamId, BTreeSet<String>>;
 
 /// What exists before a sheet is imported.
 #[derive(Default)]
-pub struct Known {
+pub struct ExistingRoster {
     /// The teams of the contest.
     pub teams: Teams,
     /// The ids that have submissions, questions or penalties in the contest.
@@ -32,9 +32,9 @@ pub struct Known {
     pub without_accounts: bool,
 }
 
-/// [`Known`] with indexes. Its teams include the removed ones.
+/// [`ExistingRoster`] with indexes. Its teams include the removed ones.
 pub(super) struct Matcher<'a> {
-    known: &'a Known,
+    known: &'a ExistingRoster,
     by_name: HashMap<String, Vec<&'a Team>>,
     by_icpc_id: HashMap<&'a str, Vec<&'a Team>>,
     by_login: HashMap<&'a str, &'a Team>,
@@ -43,7 +43,7 @@ pub(super) struct Matcher<'a> {
 }
 
 impl<'a> Matcher<'a> {
-    pub(super) fn new(known: &'a Known) -> Self {
+    pub(super) fn new(known: &'a ExistingRoster) -> Self {
         let mut new = Self {
             known,
             by_name: HashMap::new(),
@@ -77,7 +77,7 @@ impl<'a> Matcher<'a> {
     }
 
     /// Gives each entry the id of an existing team, or a new one. The entries are sorted by key.
-    pub(super) fn assign_ids(&self, entries: &mut [Entry], notes: &mut Notes) {
+    pub(super) fn assign_ids(&self, entries: &mut [Entry], notes: &mut ImportDiagnostics) {
         claim(entries, notes, |it| self.identified(it));
         claim(entries, notes, |it| self.named(it, true));
         claim(entries, notes, |it| self.named(it, false));
@@ -111,7 +111,7 @@ impl<'a> Matcher<'a> {
         &self,
         entry: &Entry,
         listed: &HashSet<String>,
-        notes: &mut Notes,
+        notes: &mut ImportDiagnostics,
     ) -> Vec<String> {
         let id = TeamId(entry.body.id.clone().unwrap_or_default());
         if let Some(own) = self.known.logins.get(&id) {
@@ -177,7 +177,12 @@ impl<'a> Matcher<'a> {
     }
 
     /// Warns if the sheet both adds and lacks teams, which is how a changed name looks.
-    fn check_renames(&self, entries: &[Entry], listed: &HashSet<String>, notes: &mut Notes) {
+    fn check_renames(
+        &self,
+        entries: &[Entry],
+        listed: &HashSet<String>,
+        notes: &mut ImportDiagnostics,
+    ) {
         let new = entries.iter().find(|it| it.body.id.is_none());
         let mut teams = self.known.teams.iter();
         let absent = teams.find(|it| !it.is_virtual && !listed.contains(&it.id.0));
@@ -277,7 +282,7 @@ impl Entry {
 /// Gives each entry without an id the one team among its candidates that no other entry has.
 fn claim<'a>(
     entries: &mut [Entry],
-    notes: &mut Notes,
+    notes: &mut ImportDiagnostics,
     candidates: impl Fn(&Entry) -> Vec<&'a Team>,
 ) {
     const ADVICE: &str = "tell them apart in a column Team ID";

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use super::*;
 
 /// Imports a sheet, and returns `id=login` for each account. A new login is the team's id.
-fn load(known: &mut Known, text: &str) -> Result<Vec<String>, String> {
+fn load(known: &mut ExistingRoster, text: &str) -> Result<Vec<String>, String> {
     let import = Import::of_sheet(text.as_bytes(), &Layout::default(), known);
     import.notes.check()?;
     let bodies = import.teams.into_iter().map(|it| it.body).collect();
@@ -28,26 +28,26 @@ fn load(known: &mut Known, text: &str) -> Result<Vec<String>, String> {
     Ok(all)
 }
 
-fn after(text: &str) -> Known {
-    let mut known = Known::default();
+fn after(text: &str) -> ExistingRoster {
+    let mut known = ExistingRoster::default();
     load(&mut known, text).unwrap();
     known
 }
 
 /// Returns an empty contest whose tenant has another one with this sheet.
-fn beside(text: &str) -> Known {
+fn beside(text: &str) -> ExistingRoster {
     let other = after(text);
     let teams = other
         .teams
         .iter()
         .map(|it| (Arc::clone(it), other.logins[&it.id].clone()));
-    Known {
+    ExistingRoster {
         elsewhere: teams.collect(),
-        ..Known::default()
+        ..ExistingRoster::default()
     }
 }
 
-fn check(mut known: Known, text: &str, expected: &str) {
+fn check(mut known: ExistingRoster, text: &str, expected: &str) {
     let found = load(&mut known, text).map_or_else(|error| error, |it| it.join(" "));
     assert!(found.contains(expected), "{text:?}: {found}");
 }
@@ -64,12 +64,12 @@ fn the_order_of_rows_changes_nothing() {
         let mut lines = Vec::from_iter(text.lines());
         lines[1..].reverse();
         for without_accounts in [false, true] {
-            let mut known = Known {
+            let mut known = ExistingRoster {
                 without_accounts,
-                ..Known::default()
+                ..ExistingRoster::default()
             };
             let first = load(&mut known, text).unwrap();
-            for mut known in [known, Known::default(), beside(text)] {
+            for mut known in [known, ExistingRoster::default(), beside(text)] {
                 assert_eq!(load(&mut known, &lines.join("\n")).unwrap(), first);
                 assert_eq!(known.teams.len(), lines.len() - 1, "{text}");
             }
@@ -93,7 +93,7 @@ fn people_are_matched_by_login_or_by_name_and_organisation() {
     tenant_wide.logins = after(owls).logins;
     check(tenant_wide, "Team,School\nOwls,South", "=owls-");
     let coached = load(
-        &mut Known::default(),
+        &mut ExistingRoster::default(),
         "Team,Login,Role\nA,c,Coach\nA,m,Contestant",
     );
     assert_eq!(coached.unwrap(), ["a=m"]);
@@ -103,18 +103,18 @@ fn people_are_matched_by_login_or_by_name_and_organisation() {
 fn what_is_ambiguous_is_refused() {
     let two = "Team,School\nOwls,North\nOwls,South";
     check(
-        Known::default(),
+        ExistingRoster::default(),
         "Name\nSam\nSam",
         "row 2 has the same name",
     );
     check(
-        Known::default(),
+        ExistingRoster::default(),
         "Team,School\nA,North\nA,",
         "row 2 has the same name",
     );
     for id in ["1.001E+03", "1,001", "1001.0", "-", "N/A", "#DIV/0!"] {
         check(
-            Known::default(),
+            ExistingRoster::default(),
             &format!("Name;Student ID\nSam;{id}"),
             "enter it as plain text",
         );
@@ -130,9 +130,9 @@ fn what_is_ambiguous_is_refused() {
 
 #[test]
 fn only_the_same_team_gets_an_id_with_a_history() {
-    let used = || Known {
+    let used = || ExistingRoster {
         used: ["owls".into()].into(),
-        ..Known::default()
+        ..ExistingRoster::default()
     };
     let removed = || {
         let mut known = used();
@@ -155,12 +155,12 @@ fn only_the_same_team_gets_an_id_with_a_history() {
 fn columns_can_be_assigned() {
     let file = b"Wer;Kennung;Room\nOwls;o1;MARKED\n";
     let layout = Layout::new(Some("team,login,password"), None).unwrap();
-    let import = Import::of_sheet(file, &layout, &Known::default());
+    let import = Import::of_sheet(file, &layout, &ExistingRoster::default());
     assert_eq!(import.accounts[0].password.as_deref(), Some("MARKED"));
     assert_eq!(import.teams[0].body.location, None);
     assert!(!format!("{:?}", layout.preview(file).unwrap()).contains("MARKED"));
     let bare = Layout::new(Some(",name"), Some(0)).unwrap();
-    let import = Import::of_sheet(b"1;Lee, Sam\n2;Kim", &bare, &Known::default());
+    let import = Import::of_sheet(b"1;Lee, Sam\n2;Kim", &bare, &ExistingRoster::default());
     assert_eq!(import.teams[0].body.name.as_deref(), Some("Lee, Sam"));
     for wrong in ["team,team", "nome"] {
         assert!(Layout::new(Some(wrong), None).is_err());
@@ -188,7 +188,7 @@ fn a_sheet_gives_extra_time_and_a_cell_without_a_value_is_named() {
         ("Team,Login\n#N/A,x\n", "cell A2"),
         ("Team,Status\na,#REF!\n", "cell B2"),
     ] {
-        let error = load(&mut Known::default(), text).unwrap_err();
+        let error = load(&mut ExistingRoster::default(), text).unwrap_err();
         assert!(error.contains(expected), "{error}");
     }
     let accounts = crate::imports::accounts::AccountList::of_sheet(b"Name,Password\na,#VALUE!\n");
@@ -198,7 +198,7 @@ fn a_sheet_gives_extra_time_and_a_cell_without_a_value_is_named() {
 #[test]
 fn a_student_number_is_a_login_and_no_public_id() {
     let sam = "Name,Student ID\nSam,4711";
-    check(Known::default(), sam, "sam=4711");
+    check(ExistingRoster::default(), sam, "sam=4711");
     check(after(sam), "Name,Student ID\nSamuel,4711", "sam=4711");
     check(after(sam), "Name,Student ID,Login\nSam,4711,s", "sam=s");
     check(after(sam), "Name,Student ID\nSam,4712", "sam-");

@@ -5,7 +5,7 @@ use proptest::sample::select;
 use serde_json::{Value, json};
 
 use super::{create, edit, fields, grouped, source_name};
-use crate::definitions::{Definition, Requested, parse};
+use crate::definitions::{Definition, RequestedSettings, parse};
 use crate::packages::{self, ProblemPackage};
 
 /// A field and a value that reads back as it is written.
@@ -78,7 +78,7 @@ fn check(file: &str, flags: &str, body: Value, expected: &str) {
     )
     .unwrap();
     let old = packages::load(&root).unwrap();
-    let requested = Requested::of(&parse(body.clone()).unwrap());
+    let requested = RequestedSettings::of(&parse(body.clone()).unwrap());
     let (Ok(found) | Err(found)) = edit(&old, &fields(body)).map(|new| {
         let warnings = requested.warnings(Some(&old), &new, &source_name).concat();
         format!(

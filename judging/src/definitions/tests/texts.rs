@@ -5,13 +5,13 @@ use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
 
 use super::{create, edit, fields, inputs, source_name};
-use crate::definitions::{Definition, Edit, Requested, parse, read_json};
+use crate::definitions::{Definition, Edit, RequestedSettings, parse, read_json};
 use crate::packages::ProblemPackage;
 
 const PNG: &[u8] = b"\x89PNG\r\n\x1a\n";
 
 fn warnings(body: &Value, old: Option<&ProblemPackage>, new: &ProblemPackage) -> Vec<String> {
-    Requested::of(&parse(body.clone()).unwrap()).warnings(old, new, &source_name)
+    RequestedSettings::of(&parse(body.clone()).unwrap()).warnings(old, new, &source_name)
 }
 
 fn problem(mut body: Value) -> Value {
@@ -48,7 +48,7 @@ fn a_single_testcase_is_fixed_or_warned_of_too() {
     let package = create(&dir.path().join("p"), problem(json!({}))).unwrap();
     for (fixes, stored, count) in [(false, "a\rb", 2), (true, "a\nb\n", 0)] {
         let body = parse(json!({"input": "a\rb", "fixLineEndings": fixes})).unwrap();
-        let requested = Requested::of_testcase(&body);
+        let requested = RequestedSettings::of_testcase(&body);
         let edited = edit(&package, &Edit::ReplaceTestcase(1, body)).unwrap();
         assert_eq!(inputs(&edited), [stored]);
         let found = requested.warnings(Some(&package), &edited, &source_name);

@@ -98,8 +98,8 @@ impl Tally {
         let has_passed = match subtask.aggregation {
             Aggregation::PassFail => earned.is_full,
             // The stored score was rounded, which must not move it across the threshold.
-            Aggregation::Threshold(most) => {
-                !earned.fraction.is_zero() && nearest(&earned.fraction) <= most * (1.0 + 1e-15)
+            Aggregation::Threshold(max) => {
+                !earned.fraction.is_zero() && nearest(&earned.fraction) <= max * (1.0 + 1e-15)
             }
             _ => earned.has_passed,
         };

@@ -1,7 +1,7 @@
 //! What unpacking must know about the archives of other systems.
 
 /// The settings files of other systems.
-pub const MARKERS: [&str; 5] = [
+pub const FOREIGN_SETTINGS_FILES: [&str; 5] = [
     "problem.xml",
     "task.yaml",
     "task.yaml.orig",
@@ -43,7 +43,7 @@ pub fn is_dispensable(path: &str) -> bool {
 
 /// The target of a generator that makes each line of a CMS task's `gen/GEN` an input. In an archive
 /// and after unpacking, such a link is a file with this text.
-pub const ECHO: &str = "/bin/echo";
+pub const ECHO_GENERATOR: &str = "/bin/echo";
 
 /// Returns whether the link `path` is a generator that leads to `echo`.
 #[must_use]
@@ -53,5 +53,5 @@ pub fn is_echo(path: &str, target: &str) -> bool {
         .next()
         .is_some_and(|name| name.starts_with("generator"))
         && parts.next() == Some("gen")
-        && target.strip_prefix("/usr").unwrap_or(target) == ECHO
+        && target.strip_prefix("/usr").unwrap_or(target) == ECHO_GENERATOR
 }

@@ -4,7 +4,7 @@ use std::collections::{BTreeSet, HashSet};
 use std::path::{Path, PathBuf};
 
 use super::ArchiveError;
-use super::foreign::{MARKERS, id_from_name, is_dispensable};
+use super::foreign::{FOREIGN_SETTINGS_FILES, id_from_name, is_dispensable};
 use crate::packages::hash::DOT_TIMELIMIT;
 use crate::packages::plain::is_input;
 
@@ -24,7 +24,7 @@ pub struct Layout {
 
 impl Layout {
     pub(super) fn new(names: &[String], top: Option<&str>) -> Self {
-        let is_settings = |file| PACKAGES.contains(&file) || MARKERS.contains(&file);
+        let is_settings = |file| PACKAGES.contains(&file) || FOREIGN_SETTINGS_FILES.contains(&file);
         let marked = names
             .iter()
             .filter(|name| is_settings(split(name).1) && !is_absent(name));
@@ -50,7 +50,10 @@ impl Layout {
 
     /// Returns a warning if the archive has problems outside the directories `imported`, which are
     /// relative to the unpacked directory.
-    pub fn left_out<'a>(&self, imported: impl IntoIterator<Item = &'a Path>) -> Option<String> {
+    pub fn skipped_problems_warning<'a>(
+        &self,
+        imported: impl IntoIterator<Item = &'a Path>,
+    ) -> Option<String> {
         let imported: HashSet<_> = imported.into_iter().map(|it| self.top.join(it)).collect();
         let is_imported = |dir: &Path| dir.ancestors().any(|it| imported.contains(it));
         let mut others = self.problems.iter().filter(|dir| !is_imported(dir));
@@ -79,7 +82,7 @@ pub(super) fn place(names: &[String]) -> Result<Option<String>, ArchiveError> {
     }
     let with_data = parents_of(&present, "/data/");
     let packages = highest(&present, &PACKAGES);
-    let others = highest(&present, &MARKERS);
+    let others = highest(&present, &FOREIGN_SETTINGS_FILES);
     let is_hydro = !parents_of(&present, "/testdata/").is_empty();
     let has_kattis = packages.iter().any(|dir| with_data.contains(dir));
     match (&packages[..], &others[..]) {
@@ -134,7 +137,7 @@ impl Foreign {
                 .filter(|it| files.contains(&it.1));
             marked.map(|(dir, _)| dir.to_owned()).collect()
         };
-        Self(&with(&MARKERS) - &with(&PACKAGES))
+        Self(&with(&FOREIGN_SETTINGS_FILES) - &with(&PACKAGES))
     }
 
     /// Returns whether an entry is unpacked. Polygon keeps statements in hidden directories.

@@ -29,7 +29,7 @@ impl<'a> Declarations<'a> {
         let tree = Tree::open(&package.root, &package.leniency)?;
         Ok(Self {
             package,
-            metadata: read_yaml(&tree, &tree.top(), "problem.yaml")?,
+            metadata: read_yaml(&tree, &tree.root_dir(), "problem.yaml")?,
             ini: Ini::read(&tree)?.unapplied,
             tree,
         })
@@ -121,7 +121,7 @@ impl<'a> Declarations<'a> {
         let found = testcases
             .filter(|it| !it.is_sample && it.static_validation.is_none())
             .count() as u64;
-        let generators = tree.find_dir(&tree.top(), "generators")?;
+        let generators = tree.find_dir(&tree.root_dir(), "generators")?;
         if let Some(dir) = &generators {
             let all = read_yaml(tree, dir, "generators.yaml")?;
             let secret = entries(&all["data"]).filter(|(name, _)| *name == "secret");
@@ -145,7 +145,7 @@ impl<'a> Declarations<'a> {
     /// Whether the secret group has just the settings that Gavel writes for a problem's comparison.
     fn has_only_comparison(&self) -> Result<bool, PackageError> {
         let tree = &self.tree;
-        let mut dir = tree.top();
+        let mut dir = tree.root_dir();
         for name in SECRET.split('/') {
             let Some(inner) = tree.find_dir(&dir, name)? else {
                 return Ok(false);
@@ -210,7 +210,7 @@ fn count_tests(group: &Value) -> u64 {
         }
         _ => match &entry["count"] {
             Value::Array(values) => values.len() as u64,
-            count => yaml::whole(count).unwrap_or(1),
+            count => yaml::whole_number(count).unwrap_or(1),
         },
     });
     each.fold(0, u64::saturating_add)

@@ -5,7 +5,7 @@ use std::path::Path;
 
 use super::declared::Declarations;
 use super::{Leftover, has};
-use crate::packages::report::{Origin, Resemblance};
+use crate::packages::report::{ImportOrigin, Resemblance};
 use crate::packages::{
     Leniency, Member, MemberKind, PackageError, ProblemPackage, SCORING_FILE, Validation,
 };
@@ -22,7 +22,7 @@ const SETTINGS: &str = "testdata.yaml test_group.yaml gavel.yaml";
 /// The extensions of the files that describe a testcase.
 const OF_TESTCASE: &str = "yaml hint desc interaction out statement download png jpg jpeg svg pdf";
 
-impl Origin {
+impl ImportOrigin {
     /// Finds what a loaded package does not use, and what it lacks. Blocks.
     ///
     /// # Errors
@@ -42,7 +42,7 @@ impl Origin {
         let declared = Declarations::read(package)?;
         let unused = found
             .iter()
-            .map(|it| it.reported(resemblance(&declared, it)));
+            .map(|it| it.to_report_entry(resemblance(&declared, it)));
         let unused = unused.chain(declared.unapplied_keys());
         Ok(Self {
             absent: declared.absent(&found)?,
@@ -68,7 +68,9 @@ impl Origin {
             .collect();
         let mut lost = super::find(dir, &leniency.linked, |it| copied.contains(it))?;
         lost.retain(|it| it.is_in("data/secret") && it.extension() == "in");
-        let lost = lost.iter().map(|it| it.reported(Some(Resemblance::Tests)));
+        let lost = lost
+            .iter()
+            .map(|it| it.to_report_entry(Some(Resemblance::Tests)));
         Ok(Self::new("kattis", lost.collect(), &[]))
     }
 }

@@ -71,7 +71,7 @@ pub(super) fn check(lint: &mut Lint<'_>) -> Result<(), PackageError> {
         Format::LegacyIcpc => LEGACY_ICPC,
         Format::V2025_09 => NEWER,
     };
-    let top = lint.tree.top();
+    let top = lint.tree.root_dir();
     for entry in lint.tree.list(&top)? {
         let name = entry.name();
         if COMMON.contains(&name) || own.contains(&name) {

@@ -34,7 +34,7 @@ const WHOLE: [&str; 9] = [
 ];
 
 pub(super) fn check(lint: &mut Lint<'_>) -> Result<(), PackageError> {
-    let Some(file) = lint.tree.find_file(&lint.tree.top(), FILE)? else {
+    let Some(file) = lint.tree.find_file(&lint.tree.root_dir(), FILE)? else {
         return Ok(());
     };
     let text = lint.tree.text(&file)?;

@@ -22,7 +22,7 @@ pub(super) fn check(lint: &mut Lint<'_>, file: &tree::File) -> Result<(), Packag
     if !is_text || name.contains(".files/") {
         return Ok(());
     }
-    let failed = |source| lint.tree.failed("read", &file.path, source);
+    let failed = |source| lint.tree.read_error("read", &file.path, source);
     let mut bytes = Vec::new();
     let opened = File::open(&file.real).map_err(failed)?;
     opened

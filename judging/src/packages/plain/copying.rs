@@ -40,7 +40,7 @@ impl<'a> Writer<'a> {
     pub(super) fn text(&self, path: &str, content: &str) -> Result<(), PackageError> {
         let created = create(&self.target.join(path), false);
         let written = created.and_then(|mut file| file.write_all(content.as_bytes()));
-        written.map_err(|source| self.tree.failed("write", Path::new(path), source))
+        written.map_err(|source| self.tree.read_error("write", Path::new(path), source))
     }
 
     /// Copies a file unchanged.
@@ -62,7 +62,7 @@ impl<'a> Writer<'a> {
         };
         let size = written.and_then(|()| Ok(fs::metadata(&target)?.len()));
         self.written.entry(key).or_insert(target);
-        size.map_err(|source| self.tree.failed("convert", &file.path, source))
+        size.map_err(|source| self.tree.read_error("convert", &file.path, source))
     }
 }
 
@@ -116,8 +116,8 @@ fn decode_utf16(from: impl Read) -> io::Result<String> {
     let mut bytes = Vec::new();
     from.take(MAX_UTF16_BYTES + 1).read_to_end(&mut bytes)?;
     if bytes.len() as u64 > MAX_UTF16_BYTES {
-        let most = MAX_UTF16_BYTES >> 20;
-        let reason = format!("it is UTF-16 and larger than {most} MiB; save it as UTF-8");
+        let max = MAX_UTF16_BYTES >> 20;
+        let reason = format!("it is UTF-16 and larger than {max} MiB; save it as UTF-8");
         return Err(io::Error::other(reason));
     }
     let invalid = |_| io::Error::other("it is invalid UTF-16; save it as UTF-8");

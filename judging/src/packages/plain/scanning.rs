@@ -6,14 +6,14 @@ use std::path::{Path, PathBuf};
 use super::names::{self, Role};
 use crate::packages::error::PackageError;
 use crate::packages::leftovers;
-use crate::packages::report::{Absent, Origin};
+use crate::packages::report::{Absent, ImportOrigin};
 use crate::packages::tree::{Dir, Entry, File, Tree};
 use crate::sorting::natural_key;
 
 /// The maximum number of files, which is also that of an archive.
 const MAX_FILES: usize = 50_000;
 /// The directories that are copied into the package, where they have their usual meaning.
-pub const KEPT: [&str; 4] = [
+pub const COPIED_DIRECTORIES: [&str; 4] = [
     "attachments",
     "input_validators",
     "statement",
@@ -42,7 +42,7 @@ impl Folder {
             files: Vec::new(),
             top: PathBuf::new(),
         };
-        folder.add(tree, &tree.top(), "")?;
+        folder.add(tree, &tree.root_dir(), "")?;
         Ok(folder)
     }
 
@@ -51,7 +51,7 @@ impl Folder {
         entries.retain(|entry| !["__MACOSX", "Thumbs.db", "desktop.ini"].contains(&entry.name()));
         if let ("", [Entry::Dir(name, only)]) = (above, &entries[..])
             && names::role_of(name).is_none()
-            && !KEPT.contains(&name.as_str())
+            && !COPIED_DIRECTORIES.contains(&name.as_str())
         {
             self.top.clone_from(&only.path);
             return self.add(tree, only, above);
@@ -62,7 +62,7 @@ impl Folder {
                 Entry::File(name, file) => self.files.push((format!("{above}{name}"), file)),
             }
             if self.files.len() > MAX_FILES {
-                return Err(tree.too_many(Path::new(""), "files", MAX_FILES as u64));
+                return Err(tree.limit_error(Path::new(""), "files", MAX_FILES as u64));
             }
         }
         Ok(())
@@ -108,7 +108,7 @@ impl Folder {
         let mut by_key: BTreeMap<String, [Option<&File>; 2]> = BTreeMap::new();
         for (role, key, file) in self.test_data() {
             if let Some(other) = by_key.entry(key).or_default()[role as usize].replace(file) {
-                let other = tree.shown(&other.path);
+                let other = tree.display_path(&other.path);
                 let rule = format!("has the same role as {}; remove one", other.display());
                 return Err(broken(tree, &file.path, &rule));
             }
@@ -121,7 +121,7 @@ impl Folder {
                 [None, Some(file)] if file.executable && file.path.ends_with("a.out") => {}
                 [Some(file), None] | [None, Some(file)] => {
                     return Err(PackageError::Unpaired {
-                        path: tree.shown(&file.path),
+                        path: tree.display_path(&file.path),
                         is_input: files[0].is_some(),
                     });
                 }
@@ -143,7 +143,7 @@ impl Folder {
         tree: &Tree,
         linked: &[PathBuf],
         pairs: &[Pair<'_>],
-    ) -> Result<Origin, PackageError> {
+    ) -> Result<ImportOrigin, PackageError> {
         let tests = pairs.iter().flat_map(|pair| [pair.input, pair.answer]);
         let files = tests.chain(self.kept().map(|(_, file)| file));
         let used: HashSet<_> = files.map(|file| file.real.as_path()).collect();
@@ -152,7 +152,7 @@ impl Folder {
             if let Ok(path) = Path::new(&file.path).strip_prefix(&self.top) {
                 file.path = path.to_string_lossy().into_owned();
             }
-            unused.push(file.reported(file.resemblance_in_plain_folder()));
+            unused.push(file.to_report_entry(file.resemblance_in_plain_folder()));
         }
         let nested = pairs.iter().filter_map(|pair| pair.key.split_once('/'));
         let nested = nested.filter(|(dir, _)| !names::is_sample(dir));
@@ -160,7 +160,7 @@ impl Folder {
         // A directory with only `input.txt` and `output.txt` is one test.
         let problems = nested.filter(|(dir, rest)| !rest.is_empty() && !names::is_group(dir));
         let problems: BTreeSet<_> = problems.map(|(dir, _)| dir).collect();
-        let mut origin = Origin::new("plain", unused, &[]);
+        let mut origin = ImportOrigin::new("plain", unused, &[]);
         for file in pairs.iter().flat_map(|pair| [pair.input, pair.answer]) {
             let path = file.path.strip_prefix(&self.top).unwrap_or(&file.path);
             let read = || std::fs::read(&file.real);
@@ -191,7 +191,7 @@ fn strip_common_directory(pairs: &mut [Pair<'_>]) {
 
 fn is_kept(path: &str) -> bool {
     path.split_once('/')
-        .is_some_and(|(top, _)| KEPT.contains(&top))
+        .is_some_and(|(top, _)| COPIED_DIRECTORIES.contains(&top))
 }
 
 fn base_name(path: &str) -> &str {
@@ -200,7 +200,7 @@ fn base_name(path: &str) -> &str {
 
 fn broken(tree: &Tree, path: &Path, rule: &str) -> PackageError {
     PackageError::Rule {
-        path: tree.shown(path),
+        path: tree.display_path(path),
         rule: rule.to_owned(),
     }
 }

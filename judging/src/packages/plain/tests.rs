@@ -162,7 +162,7 @@ fn the_package_has_the_settings_and_room_for_the_largest_answer() {
     convert_with(dir.path(), &options).unwrap();
     let package = load(dir.path()).unwrap();
     assert_eq!(Some(&package.name), options.name.as_ref());
-    assert_eq!(package.memory_given(), options.memory_bytes);
+    assert_eq!(package.declared_memory_limit(), options.memory_bytes);
     assert_eq!(package.input_file, options.input_file);
     assert!(package.testcases[0].flags.line_sensitive);
 }

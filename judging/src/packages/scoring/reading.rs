@@ -21,7 +21,7 @@ pub(in crate::packages) fn read(
     testcases: &mut Vec<Testcase>,
 ) -> Result<Option<Arc<Scoring>>, PackageError> {
     let Context { tree, metadata, .. } = *context;
-    let file = tree.find_file(&tree.top(), SCORING_FILE)?;
+    let file = tree.find_file(&tree.root_dir(), SCORING_FILE)?;
     let Some(file) = file.as_ref().filter(|_| metadata.is_extended) else {
         let mut checked = score_rules::check(tree, metadata, groups);
         if let Some(file) = &file {
@@ -72,7 +72,9 @@ fn refuse_group_rules(context: &Context<'_>, groups: &[TestGroup]) -> Result<(),
         };
         if group.config != defaults {
             return Err(PackageError::Rule {
-                path: context.tree.shown(&Path::new("data").join(&group.name)),
+                path: context
+                    .tree
+                    .display_path(&Path::new("data").join(&group.name)),
                 rule: format!(
                     "max_score, score_aggregation, require_pass and static_validation_score \
                      cannot be used together with {SCORING_FILE}"

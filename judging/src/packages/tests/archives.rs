@@ -104,7 +104,7 @@ fn problems_that_are_not_imported_are_named() {
         let bytes = Cursor::new(archive(&files, &[]));
         let dir = TempDir::new().unwrap();
         let layout = unpack(bytes, dir.path(), Bounds::default()).unwrap();
-        layout.left_out([imported.as_ref()])
+        layout.skipped_problems_warning([imported.as_ref()])
     };
     assert_eq!(
         left_out("a/problem.yaml a/data/1.in b/problem.xml", "").unwrap(),

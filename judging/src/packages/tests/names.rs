@@ -52,7 +52,7 @@ fn packages_that_were_taken_in_before_keep_their_testcases() {
     let draft = Draft::minimal()
         .file("data/secret/a b.in", "x")
         .file("data/secret/a b.ans", "x");
-    let kept = load_with(&draft.root(), &Leniency::kept()).unwrap();
+    let kept = load_with(&draft.root(), &Leniency::for_imported()).unwrap();
     assert_eq!(names(&kept), ["secret/1", "secret/a b"]);
     assert!(kept.misnamed.is_empty());
     assert_eq!(content_hash(&draft.root()).unwrap(), kept.hash);

@@ -205,7 +205,10 @@ fn a_standard_package_is_judged_without_the_extensions() {
         )
         .file("data/secret/1.yaml", "limits: {memory: 1}");
     let package = draft.load().unwrap();
-    assert_eq!((&package.scoring, package.memory_given()), (&None, None));
+    assert_eq!(
+        (&package.scoring, package.declared_memory_limit()),
+        (&None, None)
+    );
     let shown = package
         .warnings
         .iter()
@@ -239,7 +242,7 @@ fn limits_are_inherited_and_scale_with_the_problems() {
         Vec::from_iter(limits),
         [(4000, 0), (6000, 64), (1000, 64), (6000, 512)]
     );
-    assert_eq!(package.memory_given(), Some(512 << 20));
+    assert_eq!(package.declared_memory_limit(), Some(512 << 20));
     let measured = draft.file("problem.yaml", PROBLEM.lines().next().unwrap());
     assert_refused(&measured, "requires limits.time_limit");
 }

@@ -104,15 +104,15 @@ impl Word {
                 let is = |word: &[u8]| got.eq_ignore_ascii_case(word);
                 is(expected) && (is(b"yes") || is(b"no"))
             }
-            Self::Absolute(most) => {
-                numbers().is_some_and(|(got, expected)| (got - expected).abs() <= most + SLACK)
+            Self::Absolute(max) => {
+                numbers().is_some_and(|(got, expected)| (got - expected).abs() <= max + SLACK)
             }
-            Self::Either(most) => numbers().is_some_and(|(got, expected)| {
+            Self::Either(max) => numbers().is_some_and(|(got, expected)| {
                 if got.abs().max(expected.abs()) > LARGEST {
                     return got.min(expected) > LARGEST || got.max(expected) < -LARGEST;
                 }
-                (got - expected).abs() <= most + SLACK
-                    || is_relatively_close(got, expected, most + SLACK)
+                (got - expected).abs() <= max + SLACK
+                    || is_relatively_close(got, expected, max + SLACK)
             }),
         }
     }

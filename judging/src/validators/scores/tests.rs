@@ -22,7 +22,7 @@ fn check(
 fn a_multiplier_is_of_the_largest_score() {
     let check = |rule: ScoreRule, score, multiplier, expected| {
         assert_eq!(
-            rule.worth(Scores { score, multiplier }),
+            rule.testcase_score(Scores { score, multiplier }),
             expected,
             "{rule:?}"
         );
@@ -204,7 +204,7 @@ fn points_of_a_checker_never_earn_more_than_they_say() {
         (Unbounded, Some(Fraction(0.5)), "error"),
     ] {
         let found = match rule.points(points, 8.0) {
-            Ok((decision, scores)) => format!("{decision:?} {:?}", rule.worth(scores)),
+            Ok((decision, scores)) => format!("{decision:?} {:?}", rule.testcase_score(scores)),
             Err(_) => "error".to_owned(),
         };
         assert_eq!(found, expected, "{rule:?} {points:?}");

@@ -5,7 +5,7 @@ use std::io::{Error, ErrorKind, Result};
 use std::os::fd::{AsRawFd, FromRawFd, OwnedFd, RawFd};
 
 use bincode::{Decode, Encode};
-use runner::frames::{self, HEADER, MAX_DESCRIPTORS};
+use runner::frames::{self, HEADER_BYTES, MAX_DESCRIPTORS};
 
 use crate::sys;
 
@@ -49,15 +49,16 @@ impl Socket {
     /// call.
     pub(crate) fn buffered<M: Decode<()>>(&mut self) -> Result<Option<(M, Vec<OwnedFd>)>> {
         let waiting = &self.bytes[self.start..];
-        let Some(header) = frames::header(waiting).map_err(|e| broken(&e))? else {
+        let Some(header) = frames::parse_header(waiting).map_err(|e| broken(&e))? else {
             return Ok(None);
         };
-        if waiting.len() < HEADER + header.body || self.descriptors.len() < header.descriptors {
+        if waiting.len() < HEADER_BYTES + header.body || self.descriptors.len() < header.descriptors
+        {
             return Ok(None);
         }
-        let message =
-            frames::decode(&waiting[HEADER..HEADER + header.body]).map_err(|e| broken(&e))?;
-        self.start += HEADER + header.body;
+        let message = frames::decode(&waiting[HEADER_BYTES..HEADER_BYTES + header.body])
+            .map_err(|e| broken(&e))?;
+        self.start += HEADER_BYTES + header.body;
         if self.start == self.bytes.len() {
             self.bytes.clear();
             self.bytes.shrink_to(KEPT_BYTES);
@@ -75,8 +76,8 @@ impl Socket {
             self.bytes.drain(..self.start);
             self.start = 0;
         }
-        let wanted = match frames::header(&self.bytes).map_err(|e| broken(&e))? {
-            Some(header) => (HEADER + header.body)
+        let wanted = match frames::parse_header(&self.bytes).map_err(|e| broken(&e))? {
+            Some(header) => (HEADER_BYTES + header.body)
                 .saturating_sub(self.bytes.len())
                 .clamp(4096, 1 << 20),
             None => 4096,

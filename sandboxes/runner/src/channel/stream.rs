@@ -6,9 +6,9 @@ use std::os::fd::{AsRawFd, BorrowedFd, OwnedFd, RawFd};
 use std::time::Duration;
 
 use bincode::{Decode, Encode};
-use runner::stream::{self, Incoming, Outgoing, SMALL_BYTES};
+use runner::stream::{self, FrameDecoder, MAX_INLINE_FILE_BYTES, WriteQueue};
 
-use super::Enclosed;
+use super::AttachedFile;
 use crate::sys;
 
 /// The size of one read.
@@ -17,8 +17,8 @@ const PIECE_BYTES: usize = 64 << 10;
 pub(crate) struct Stream {
     reader: OwnedFd,
     writer: OwnedFd,
-    incoming: Incoming,
-    outgoing: Outgoing,
+    incoming: FrameDecoder,
+    outgoing: WriteQueue,
     /// The read buffer, reused between reads.
     buffer: Vec<u8>,
 }
@@ -28,8 +28,8 @@ impl Stream {
         Self {
             reader,
             writer,
-            incoming: Incoming::default(),
-            outgoing: Outgoing::default(),
+            incoming: FrameDecoder::default(),
+            outgoing: WriteQueue::default(),
             buffer: vec![0; PIECE_BYTES],
         }
     }
@@ -49,7 +49,7 @@ impl Stream {
         }
         match sys::read(self.reader.as_raw_fd(), &mut self.buffer) {
             Ok(0) => Ok(false),
-            Ok(count) => self.incoming.take(&self.buffer[..count]).map(|()| true),
+            Ok(count) => self.incoming.feed(&self.buffer[..count]).map(|()| true),
             Err(error) if error.kind() == ErrorKind::Interrupted => Ok(true),
             Err(error) if error.kind() == ErrorKind::ConnectionReset => Ok(false),
             Err(error) => Err(error),
@@ -64,14 +64,14 @@ impl Stream {
     }
 
     /// Buffers a message for the next [`Stream::transmit_all`].
-    pub(crate) fn hold<M: Encode>(&mut self, message: &M, files: &[Enclosed]) -> Result<()> {
+    pub(crate) fn hold<M: Encode>(&mut self, message: &M, files: &[AttachedFile]) -> Result<()> {
         let files: Vec<_> = files
             .iter()
-            .map(|enclosed| stream::Enclosed {
+            .map(|enclosed| stream::AttachedFile {
                 // SAFETY: the caller's file stays open during this call. Only a duplicate is kept
                 // afterwards.
                 file: unsafe { BorrowedFd::borrow_raw(enclosed.file) },
-                most_bytes: enclosed.most_bytes,
+                max_bytes: enclosed.max_bytes,
             })
             .collect();
         self.outgoing.push(message, &files)
@@ -80,7 +80,7 @@ impl Stream {
     /// Whether the buffer should be flushed now, because it could fill the stream while a program
     /// runs.
     pub(crate) fn holds_much(&self) -> bool {
-        self.outgoing.len() > SMALL_BYTES
+        self.outgoing.len() > MAX_INLINE_FILE_BYTES
     }
 
     /// Sends the buffer. Blocks until all is written.

@@ -3,7 +3,7 @@
 use std::io::{Error, Result};
 use std::os::fd::{AsRawFd, OwnedFd};
 
-use runner::protocol::Groups;
+use runner::protocol::CgroupDirs;
 
 use super::{file, is_near, make, number};
 use crate::descriptors::aside;
@@ -30,11 +30,11 @@ pub(crate) enum Parents {
 }
 
 impl Parents {
-    pub(crate) fn open(groups: &Groups) -> Result<Self> {
+    pub(crate) fn open(groups: &CgroupDirs) -> Result<Self> {
         let directory =
             |path: &str| sys::open(path, libc::O_RDONLY | libc::O_DIRECTORY).and_then(aside);
         Ok(match groups {
-            Groups::V1 {
+            CgroupDirs::V1 {
                 memory,
                 pids,
                 cpuacct,
@@ -43,7 +43,7 @@ impl Parents {
                 pids: directory(pids)?,
                 cpuacct: directory(cpuacct)?,
             },
-            Groups::V2 { directory: unified } => Self::V2 {
+            CgroupDirs::V2 { directory: unified } => Self::V2 {
                 unified: directory(unified)?,
             },
         })
@@ -97,7 +97,7 @@ impl Parents {
 
     /// Frees a cgroup name by removing its earlier generation. Returns `generation`, or the next
     /// one whose name could be freed.
-    pub(super) fn make_room(&self, name: &str, generation: u32) -> Result<u32> {
+    pub(super) fn make_space(&self, name: &str, generation: u32) -> Result<u32> {
         if generation < GENERATIONS {
             return Ok(generation);
         }

@@ -4,7 +4,7 @@
 use std::ffi::CString;
 use std::io::Result;
 
-use runner::protocol::Setup;
+use runner::protocol::SlotSetup;
 
 use crate::root::{BOX, HOST_PROC, TREE};
 use crate::sys;
@@ -26,7 +26,7 @@ pub(super) struct Plan {
 }
 
 impl Plan {
-    pub(super) fn of(setup: &Setup) -> Result<Self> {
+    pub(super) fn of(setup: &SlotSetup) -> Result<Self> {
         let size = setup.work_bytes;
         let files = setup.work_files;
         let uid = setup.uid.unwrap_or(0);

@@ -8,7 +8,7 @@ use std::io::Result;
 use std::os::fd::{AsRawFd, OwnedFd};
 use std::ptr::NonNull;
 
-use runner::protocol::Setup;
+use runner::protocol::SlotSetup;
 
 use super::plan::Plan;
 use super::serving::{self, Given};
@@ -39,7 +39,7 @@ pub(crate) struct Started {
 impl Inits {
     /// Starts an init in new PID and mount namespaces. Returns it with the socket for
     /// [`super::Init::meet`].
-    pub(crate) fn start(&mut self, setup: &Setup) -> Result<(Started, OwnedFd)> {
+    pub(crate) fn start(&mut self, setup: &SlotSetup) -> Result<(Started, OwnedFd)> {
         let plan = match self.plan {
             Some(plan) => plan,
             None => self.plan.insert(Box::leak(Box::new(Plan::of(setup)?))),

@@ -2,7 +2,9 @@
 //! namespaces would otherwise protect. Programs share the host's files, processes and sockets, and
 //! may have the server's user.
 
-use super::{Action, Call, RULES, Rule, When, enosys, eopnotsupp, eperm, given, nothing, rule};
+use super::{
+    Action, Call, DenyCondition, RULES, Rule, enosys, eopnotsupp, eperm, given, nothing, rule,
+};
 
 const FCHMODAT2: Call = (452, "SYS_fchmodat2");
 
@@ -27,16 +29,16 @@ const IOCTLS: &[u32] = &[
 ];
 
 const fn supervised(call: Call) -> Rule {
-    rule(call, When::WithoutPassword(5), Action::Supervise)
+    rule(call, DenyCondition::WithoutPassword(5), Action::Supervise)
 }
 
 const fn only_runner(call: Call) -> Rule {
-    given(call, When::WithoutPassword(5))
+    given(call, DenyCondition::WithoutPassword(5))
 }
 
 /// Supervises a call unless the process id at this index is 0, which means the caller.
 const fn on_process(call: Call, index: u32) -> Rule {
-    rule(call, When::Unless(index, &[0]), Action::Supervise)
+    rule(call, DenyCondition::Unless(index, &[0]), Action::Supervise)
 }
 
 const OWN: &[Rule] = &[
@@ -47,24 +49,35 @@ const OWN: &[Rule] = &[
     enosys(FCHMODAT2),
     eperm(call!(SYS_fchown)),
     eperm(call!(SYS_fchownat)),
-    rule(call!(SYS_ioctl), When::Unless(1, IOCTLS), Action::Enotty),
+    rule(
+        call!(SYS_ioctl),
+        DenyCondition::Unless(1, IOCTLS),
+        Action::Enotty,
+    ),
     // Before ABI 3, Landlock lets a program truncate a file without opening it for writing. It
     // never checks the access mode 3. The flags of `openat2` are in memory.
     eperm(call!(SYS_truncate)),
     given(
         call!(SYS_openat),
-        When::Masked(2, ACCESS_MODE | TRUNCATE, TRUNCATE),
+        DenyCondition::Masked(2, ACCESS_MODE | TRUNCATE, TRUNCATE),
     ),
-    given(call!(SYS_openat), When::Masked(2, ACCESS_MODE, ACCESS_MODE)),
+    given(
+        call!(SYS_openat),
+        DenyCondition::Masked(2, ACCESS_MODE, ACCESS_MODE),
+    ),
     enosys(call!(SYS_openat2)),
     // Locks succeed without effect, so F_GETLK and F_OFD_GETLK find none of another program.
     nothing(call!(SYS_flock)),
     rule(
         call!(SYS_fcntl),
-        When::OneOf(1, &[6, 7, 37, 38]),
+        DenyCondition::OneOf(1, &[6, 7, 37, 38]),
         Action::Nothing,
     ),
-    rule(call!(SYS_fcntl), When::OneOf(1, &[5, 36]), Action::Allow),
+    rule(
+        call!(SYS_fcntl),
+        DenyCondition::OneOf(1, &[5, 36]),
+        Action::Allow,
+    ),
     // The process group identifies a run, and one signal kills all of it.
     eperm(call!(SYS_setsid)),
     only_runner(call!(SYS_setpgid)),
@@ -72,28 +85,39 @@ const OWN: &[Rule] = &[
     on_process(call!(SYS_prlimit64), 0),
     on_process(call!(SYS_sched_setscheduler), 0),
     on_process(call!(SYS_sched_setparam), 0),
-    given(call!(SYS_setpriority), When::Unless(0, &[0])),
+    given(call!(SYS_setpriority), DenyCondition::Unless(0, &[0])),
     on_process(call!(SYS_setpriority), 1),
     enosys(call!(SYS_pidfd_open)),
     enosys(call!(SYS_pidfd_send_signal)),
-    given(call!(SYS_fcntl), When::OneOf(1, &[8, 15])),
+    given(call!(SYS_fcntl), DenyCondition::OneOf(1, &[8, 15])),
     // Only connected pairs of sockets. SOCK_DGRAM and SOCK_RAW could send to the host's sockets.
-    rule(call!(SYS_socket), When::Always, Action::Eafnosupport),
-    given(call!(SYS_socketpair), When::AnyBit(1, 2)),
+    rule(
+        call!(SYS_socket),
+        DenyCondition::Always,
+        Action::Eafnosupport,
+    ),
+    given(call!(SYS_socketpair), DenyCondition::AnyBit(1, 2)),
     eperm(call!(SYS_bind)),
     eperm(call!(SYS_connect)),
     // The worker has to see every open file to bound disk use. These calls would hide one in a
     // socket, in a thread's own descriptor table, or behind PR_SET_DUMPABLE.
     only_runner(call!(SYS_sendmsg)),
     eperm(call!(SYS_sendmmsg)),
-    given(call!(SYS_clone), When::Masked(0, THREAD | FILES, THREAD)),
+    given(
+        call!(SYS_clone),
+        DenyCondition::Masked(0, THREAD | FILES, THREAD),
+    ),
     rule(
         call!(SYS_close_range),
-        When::Masked(2, libc::CLOSE_RANGE_UNSHARE, 0),
+        DenyCondition::Masked(2, libc::CLOSE_RANGE_UNSHARE, 0),
         Action::Allow,
     ),
     only_runner(call!(SYS_close_range)),
-    rule(call!(SYS_prctl), When::OneOf(0, &[4]), Action::Nothing),
+    rule(
+        call!(SYS_prctl),
+        DenyCondition::OneOf(0, &[4]),
+        Action::Nothing,
+    ),
     // This could fill a disk between two samples.
     eopnotsupp(call!(SYS_fallocate)),
 ];
@@ -109,9 +133,12 @@ const OLDER: &[Rule] = &[
     eperm(call!(SYS_futimesat)),
     given(
         call!(SYS_open),
-        When::Masked(1, ACCESS_MODE | TRUNCATE, TRUNCATE),
+        DenyCondition::Masked(1, ACCESS_MODE | TRUNCATE, TRUNCATE),
     ),
-    given(call!(SYS_open), When::Masked(1, ACCESS_MODE, ACCESS_MODE)),
+    given(
+        call!(SYS_open),
+        DenyCondition::Masked(1, ACCESS_MODE, ACCESS_MODE),
+    ),
 ];
 #[cfg(not(target_arch = "x86_64"))]
 const OLDER: &[Rule] = &[];

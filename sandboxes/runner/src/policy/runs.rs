@@ -6,7 +6,7 @@
 
 use bincode::{Decode, Encode};
 
-use super::{Action, Rule, When, given, rule};
+use super::{Action, DenyCondition, Rule, given, rule};
 
 /// What a program may do.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
@@ -21,23 +21,31 @@ pub enum Policy {
     Compiling,
 }
 
-/// The supervised calls, with the results that judged programs get. The [`LOCKS`] come first.
-pub const SUPERVISED: &[Rule] = &[
-    rule(call!(SYS_flock), When::WithoutPassword(5), Action::Enosys),
+/// The supervised calls, with the results that judged programs get. The [`LOCK_SYSCALLS`] come
+/// first.
+pub const SUPERVISED_SYSCALLS: &[Rule] = &[
+    rule(
+        call!(SYS_flock),
+        DenyCondition::WithoutPassword(5),
+        Action::Enosys,
+    ),
     // F_GETLK, F_SETLK, F_SETLKW and their F_OFD_ forms.
-    given(call!(SYS_fcntl), When::OneOf(1, &[5, 6, 7, 36, 37, 38])),
+    given(
+        call!(SYS_fcntl),
+        DenyCondition::OneOf(1, &[5, 6, 7, 36, 37, 38]),
+    ),
     // AF_INET, AF_INET6, AF_NETLINK.
     rule(
         call!(SYS_socket),
-        When::OneOf(0, &[2, 10, 16]),
+        DenyCondition::OneOf(0, &[2, 10, 16]),
         Action::Eafnosupport,
     ),
     // TIOCSCTTY. The only terminals in a sandbox are those that its programs created.
-    given(call!(SYS_ioctl), When::OneOf(1, &[0x540e])),
+    given(call!(SYS_ioctl), DenyCondition::OneOf(1, &[0x540e])),
 ];
 
 /// The supervised calls that lock files.
-pub const LOCKS: &[Rule] = SUPERVISED.split_at(2).0;
+pub const LOCK_SYSCALLS: &[Rule] = SUPERVISED_SYSCALLS.split_at(2).0;
 
 /// Returns copies of `rules` with another action.
 #[must_use]
@@ -48,8 +56,9 @@ pub fn with_action(rules: &[Rule], action: Action) -> Vec<Rule> {
 /// Whether a call is supervised if it has this command or address family.
 #[must_use]
 pub fn is_supervised(call: libc::c_long, value: u32) -> bool {
-    let lists = |rule: &Rule| matches!(rule.when, When::OneOf(_, all) if all.contains(&value));
-    SUPERVISED
+    let lists =
+        |rule: &Rule| matches!(rule.when, DenyCondition::OneOf(_, all) if all.contains(&value));
+    SUPERVISED_SYSCALLS
         .iter()
         .any(|rule| rule.call == call && lists(rule))
 }

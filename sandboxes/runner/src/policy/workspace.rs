@@ -5,7 +5,7 @@
 //! remain forbidden, because a judged program could leak its secret input to a workspace through
 //! the files that it opens.
 
-use super::{Action, RULES, Rule, When, given, rule};
+use super::{Action, DenyCondition, RULES, Rule, given, rule};
 
 const REPLACED: [libc::c_long; 4] = [
     libc::SYS_flock,
@@ -18,28 +18,34 @@ const NETLINK: u32 = 16;
 
 const OWN: &[Rule] = &[
     // F_SETLEASE and F_NOTIFY are watches too.
-    given(call!(SYS_fcntl), When::OneOf(1, &[1024, 1026, 1036, 1038])),
+    given(
+        call!(SYS_fcntl),
+        DenyCondition::OneOf(1, &[1024, 1026, 1036, 1038]),
+    ),
     // AF_UNIX, AF_INET, AF_INET6; streams and datagrams; TCP and UDP. There is no interface but
     // loopback.
     rule(
         call!(SYS_socket),
-        When::Unless(0, &[1, 2, 10, NETLINK]),
+        DenyCondition::Unless(0, &[1, 2, 10, NETLINK]),
         Action::Eafnosupport,
     ),
-    given(call!(SYS_socket), When::AnyBit(1, 0xc)),
-    given(call!(SYS_socket), When::Unless(2, &[0, 6, 17])),
+    given(call!(SYS_socket), DenyCondition::AnyBit(1, 0xc)),
+    given(call!(SYS_socket), DenyCondition::Unless(2, &[0, 6, 17])),
     // Netlink only as getifaddrs(3) uses it: NETLINK_ROUTE and SOCK_RAW, with or without
     // SOCK_CLOEXEC. It describes the workspace's own network, and changes need a capability.
-    given(call!(SYS_socket), When::ForUnless(NETLINK, 2, &[0])),
     given(
         call!(SYS_socket),
-        When::ForUnless(NETLINK, 1, &[3, 0x8_0003]),
+        DenyCondition::ForUnless(NETLINK, 2, &[0]),
+    ),
+    given(
+        call!(SYS_socket),
+        DenyCondition::ForUnless(NETLINK, 1, &[3, 0x8_0003]),
     ),
     // As in judging, without TIOCSCTTY, which tmux needs, and with TIOCSETD, which loads line
     // disciplines.
     given(
         call!(SYS_ioctl),
-        When::OneOf(
+        DenyCondition::OneOf(
             1,
             &[
                 0x5412,

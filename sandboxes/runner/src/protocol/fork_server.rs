@@ -19,7 +19,7 @@ pub struct ForkServer {
 
 /// Why a run started plainly.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub enum NotForked {
+pub enum NotForkedReason {
     /// The sandbox backend cannot keep a parent out of the programs' reach.
     Backend,
     /// A fork could change the result with this program, interpreter or limits.

@@ -4,11 +4,11 @@ use std::time::Duration;
 
 use bincode::{Decode, Encode};
 
-use super::NotForked;
+use super::NotForkedReason;
 
 /// How a program ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub enum Ended {
+pub enum ExitKind {
     /// Exit code.
     Code(i32),
     /// Signal.
@@ -17,7 +17,7 @@ pub enum Ended {
 
 /// Why the runner stopped a program.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub enum Stopped {
+pub enum StopReason {
     /// The program reached the CPU time limit.
     Cpu,
     /// The program reached the wall time limit.
@@ -32,11 +32,11 @@ pub enum Stopped {
 
 /// The exit status, resource usage and output of one run.
 #[derive(Clone, Debug, Encode, Decode)]
-pub struct Measured {
+pub struct RunMeasurements {
     /// How the first process ended.
-    pub ended: Ended,
+    pub ended: ExitKind,
     /// Set when the runner ended it.
-    pub stopped: Option<Stopped>,
+    pub stopped: Option<StopReason>,
     /// CPU time of the group, nanoseconds.
     pub cpu_ns: u64,
     /// Wall time, nanoseconds.
@@ -62,7 +62,7 @@ pub struct Measured {
     /// Whether a fork server started the program.
     pub forked: bool,
     /// Why a fork server that was asked to start the program did not.
-    pub not_forked: Option<NotForked>,
+    pub not_forked: Option<NotForkedReason>,
     /// Size of the standard output, at most the cap.
     pub stdout_bytes: u64,
     /// The output itself, if it is short and [`super::Output::Inline`].
@@ -75,10 +75,10 @@ pub struct Measured {
     pub markers_found: u64,
 }
 
-impl Measured {
-    /// Moves CPU time above `most_ns` to the withheld time.
-    pub fn cap_cpu(&mut self, most_ns: u64) {
-        let excess_ns = self.cpu_ns.saturating_sub(most_ns);
+impl RunMeasurements {
+    /// Moves CPU time above `max_ns` to the withheld time.
+    pub fn cap_cpu(&mut self, max_ns: u64) {
+        let excess_ns = self.cpu_ns.saturating_sub(max_ns);
         self.cpu_ns -= excess_ns;
         self.withheld_ns = self.withheld_ns.saturating_add(excess_ns);
     }
@@ -86,16 +86,17 @@ impl Measured {
 
 /// The status of a run in progress.
 #[derive(Clone, Copy, Debug, Encode, Decode)]
-pub struct Pulse {
+pub struct RunStatus {
     /// The number of the run.
     pub number: u64,
     /// CPU time so far, nanoseconds.
     pub cpu_ns: u64,
     /// Wall time so far, nanoseconds.
     pub wall_ns: u64,
-    /// The part of it that the host, or a partner in a dialogue, withheld.
+    /// The part of it that the host, or a partner in an interaction, withheld.
     pub withheld_ns: u64,
-    /// Whether all of its threads are sleeping and it has used almost no CPU since the last pulse.
+    /// Whether all of its threads are sleeping and it has used almost no CPU since the last status
+    /// update.
     pub asleep: bool,
     /// Whether it is asleep for a fixed time, and so will go on by itself.
     pub on_timer: bool,

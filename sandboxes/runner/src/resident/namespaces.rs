@@ -4,7 +4,7 @@ use std::io::Result;
 use std::os::fd::{AsRawFd, OwnedFd};
 
 use runner::protocol::{Isolation, RootEntry};
-use runner::workspace::WORK;
+use runner::workspace::WORK_DIR;
 
 use super::proc_files::ProcFiles;
 use crate::faults::{Step, StepContext, broken};
@@ -58,7 +58,7 @@ pub(super) fn enter(isolation: Isolation, uid: u32) -> Step<ProcFiles> {
             "newinstance,ptmxmode=666,mode=600,max=16",
         ),
         ("tmpfs", "/tmp", libc::MS_NODEV, &files),
-        ("tmpfs", WORK, libc::MS_NODEV, &files),
+        ("tmpfs", WORK_DIR, libc::MS_NODEV, &files),
     ] {
         sys::mount(
             kind,

@@ -5,7 +5,7 @@ use std::os::fd::{AsRawFd, OwnedFd, RawFd};
 use std::os::unix::process::CommandExt;
 use std::process;
 
-use runner::workspace::{Command, WORK};
+use runner::workspace::{Command, WORK_DIR};
 
 use crate::faults::{Step, StepContext};
 use crate::{restraint, seccomp, sys};
@@ -67,7 +67,7 @@ impl Programs {
             run_on(&cpus)?;
             lead_session(has_terminal)?;
             become_user(uid, shares_user)?;
-            sys::chdir(WORK)?;
+            sys::chdir(WORK_DIR)?;
             seccomp::load_for_workspace()
         };
         // SAFETY: this process is single-threaded, so the forked child may call any function.

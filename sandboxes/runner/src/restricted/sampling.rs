@@ -75,7 +75,7 @@ impl Member {
 }
 
 /// Lists the worker's descendants, parents first. Returns `None` if they have too many threads.
-pub(super) fn members(proc: &OwnedFd, most_threads: usize) -> Option<Vec<Member>> {
+pub(super) fn members(proc: &OwnedFd, max_threads: usize) -> Option<Vec<Member>> {
     let mut waiting = children(proc).unwrap_or_default();
     let mut seen: HashSet<pid_t> = waiting.iter().copied().collect();
     let mut found = Vec::new();
@@ -85,7 +85,7 @@ pub(super) fn members(proc: &OwnedFd, most_threads: usize) -> Option<Vec<Member>
             continue;
         };
         count += names.len();
-        if count + waiting.len() > most_threads {
+        if count + waiting.len() > max_threads {
             return None;
         }
         let path = |name: &CString| format!("{pid}/task/{}", name.to_string_lossy());

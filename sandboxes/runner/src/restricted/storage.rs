@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use std::io::{ErrorKind, Result};
 use std::os::fd::{AsRawFd, OwnedFd};
 
-use runner::protocol::Setup;
+use runner::protocol::SlotSetup;
 
 use super::sampling::{Member, list};
 use crate::descriptors::{PROGRAM, aside};
@@ -24,8 +24,8 @@ const HIDDEN_CPU_NS: u64 = 50_000_000;
 /// The limits on the files of one sandbox.
 pub(super) struct Storage {
     pub(super) work: OwnedFd,
-    most_bytes: u64,
-    most_files: u64,
+    max_bytes: u64,
+    max_files: u64,
     file_bytes: u64,
     /// The run's executable and streams, which have their own limits.
     given: Vec<FileId>,
@@ -61,11 +61,11 @@ impl Count {
 
 impl Storage {
     /// The current directory must be the work directory.
-    pub(super) fn new(setup: &Setup) -> Result<Self> {
+    pub(super) fn new(setup: &SlotSetup) -> Result<Self> {
         Ok(Self {
             work: aside(sys::open(".", libc::O_DIRECTORY)?)?,
-            most_bytes: setup.work_bytes,
-            most_files: setup.work_files,
+            max_bytes: setup.work_bytes,
+            max_files: setup.work_files,
             file_bytes: 0,
             given: Vec::new(),
             due: 0,
@@ -117,10 +117,10 @@ impl Storage {
 
     /// Counts a directory, which the programs may be changing. Returns false at a limit.
     fn walk(&self, directory: &OwnedFd, depth: usize, count: &mut Count) -> bool {
-        let most = usize::try_from(self.most_files + 1).unwrap_or(usize::MAX);
-        let names = files::names(directory.as_raw_fd(), most).unwrap_or_default();
+        let max = usize::try_from(self.max_files + 1).unwrap_or(usize::MAX);
+        let names = files::names(directory.as_raw_fd(), max).unwrap_or_default();
         count.files += names.len() as u64;
-        if count.files > self.most_files || depth > MAX_DEPTH {
+        if count.files > self.max_files || depth > MAX_DEPTH {
             return false;
         }
         names.iter().all(|(name, _)| {
@@ -132,7 +132,7 @@ impl Storage {
             );
             match entry.and_then(|entry| visit(&entry, count)) {
                 Ok(Some(inner)) => self.walk(&inner, depth + 1, count),
-                _ => count.bytes <= self.most_bytes,
+                _ => count.bytes <= self.max_bytes,
             }
         })
     }
@@ -172,7 +172,7 @@ impl Storage {
         // The size of a file that is only mapped is unknown, so it counts as the largest possible.
         let mapped_bytes = self.file_bytes.saturating_mul(mapped.len() as u64);
         count.bytes = count.bytes.saturating_add(mapped_bytes);
-        hidden_ns <= HIDDEN_CPU_NS && count.bytes <= self.most_bytes
+        hidden_ns <= HIDDEN_CPU_NS && count.bytes <= self.max_bytes
     }
 }
 

@@ -11,14 +11,14 @@ fn file(bytes: &[u8], executable: bool) -> File {
     File::from(seal(file, executable).unwrap())
 }
 
-fn enclosed(file: &File) -> Enclosed<'_> {
-    Enclosed {
+fn enclosed(file: &File) -> AttachedFile<'_> {
+    AttachedFile {
         file: file.as_fd(),
-        most_bytes: u64::MAX,
+        max_bytes: u64::MAX,
     }
 }
 
-fn wire(outgoing: &mut Outgoing) -> Vec<u8> {
+fn wire(outgoing: &mut WriteQueue) -> Vec<u8> {
     let mut wire = Vec::new();
     while !outgoing.is_empty() {
         // Use odd chunk sizes, as with partial writes to a full pipe.
@@ -43,7 +43,7 @@ fn content(fd: &OwnedFd) -> (Vec<u8>, bool) {
 fn frames_and_files_come_back_as_they_went() {
     let large: Vec<u8> = (0..700_001_u32).map(|number| number as u8).collect();
     let files = [file(b"", false), file(&large, true), file(b"small", false)];
-    let mut outgoing = Outgoing::default();
+    let mut outgoing = WriteQueue::default();
     let place = Request::Cancel { through: 7 };
     outgoing
         .push(&place, &files.each_ref().map(enclosed))
@@ -53,10 +53,10 @@ fn frames_and_files_come_back_as_they_went() {
     let wire = wire(&mut outgoing);
     assert_eq!(outgoing.len(), 0);
     for piece in [1, 3, 1000, 1 << 20] {
-        let mut incoming = Incoming::default();
+        let mut incoming = FrameDecoder::default();
         let mut messages = Vec::new();
         for bytes in wire.chunks(piece) {
-            incoming.take(bytes).unwrap();
+            incoming.feed(bytes).unwrap();
             while let Some(message) = incoming.message::<Request>().unwrap() {
                 messages.push(message);
             }
@@ -79,9 +79,9 @@ fn frames_and_files_come_back_as_they_went() {
 
 #[test]
 fn too_much_is_refused_before_it_arrives() {
-    let mut incoming = Incoming::default();
-    incoming.accept_at_most(1000);
-    let mut outgoing = Outgoing::default();
+    let mut incoming = FrameDecoder::default();
+    incoming.set_max_bytes(1000);
+    let mut outgoing = WriteQueue::default();
     let files = [file(&[7; 600], false), file(&[7; 600], false)];
     outgoing
         .push(
@@ -89,16 +89,16 @@ fn too_much_is_refused_before_it_arrives() {
             &files.each_ref().map(enclosed),
         )
         .unwrap();
-    let error = incoming.take(&wire(&mut outgoing)).unwrap_err();
+    let error = incoming.feed(&wire(&mut outgoing)).unwrap_err();
     assert_eq!(error.to_string(), "an attachment is larger than agreed");
-    assert!(Incoming::default().take(&[0, 0, 0, 5, 0]).is_err());
+    assert!(FrameDecoder::default().feed(&[0, 0, 0, 5, 0]).is_err());
 }
 
 #[test]
 fn a_file_that_shrinks_breaks_the_conversation_and_nothing_else() {
     let shrinking = memory_file().unwrap();
     shrinking.set_len(1 << 20).unwrap();
-    let mut outgoing = Outgoing::default();
+    let mut outgoing = WriteQueue::default();
     outgoing
         .push(&Request::Cancel { through: 1 }, &[enclosed(&shrinking)])
         .unwrap();
@@ -115,8 +115,8 @@ fn a_file_that_shrinks_breaks_the_conversation_and_nothing_else() {
 fn garbage_is_an_error_and_never_a_panic() {
     let mut state = 1_u64;
     for _ in 0..300 {
-        let mut incoming = Incoming::default();
-        incoming.accept_at_most(1 << 20);
+        let mut incoming = FrameDecoder::default();
+        incoming.set_max_bytes(1 << 20);
         let mut bytes: Vec<u8> = (0..300)
             .map(|_| {
                 state = state
@@ -127,7 +127,7 @@ fn garbage_is_an_error_and_never_a_panic() {
             .collect();
         // Use a valid header, so that the data after it is parsed too.
         bytes[..5].copy_from_slice(&[20, 0, 0, 0, 3]);
-        if incoming.take(&bytes).is_ok() {
+        if incoming.feed(&bytes).is_ok() {
             let _ = incoming.message::<Request>();
         }
     }

@@ -44,7 +44,10 @@ impl Catalogue {
     /// Returns a catalogue that also has the environments that `source` returns. Every lookup calls
     /// it, so it should return the same allocation until something changes.
     #[must_use]
-    pub fn learning(&self, source: impl Fn() -> Arc<[Recipe]> + Send + Sync + 'static) -> Self {
+    pub fn with_environment_source(
+        &self,
+        source: impl Fn() -> Arc<[Recipe]> + Send + Sync + 'static,
+    ) -> Self {
         let learned = Learned {
             source: Box::new(source),
             revisions: Revisions::new(Languages::new()),
@@ -150,7 +153,7 @@ mod tests {
     #[test]
     fn a_learned_environment_replaces_nothing() {
         let local = Catalogue::load().unwrap();
-        let learning = local.learning(|| {
+        let learning = local.with_environment_source(|| {
             let names = ["lib", "cpp", "py", "No Id"].map(|name| recipe(name, "bash"));
             let bases = ["scripts", "unknown"].map(|base| recipe("other", base));
             names.into_iter().chain(bases).collect()
@@ -163,7 +166,7 @@ mod tests {
     #[test]
     fn endless_changes_take_bounded_memory() {
         let count = AtomicUsize::new(1);
-        let learning = Catalogue::load().unwrap().learning(move || {
+        let learning = Catalogue::load().unwrap().with_environment_source(move || {
             let name = format!("lib{}", count.fetch_add(1, Ordering::Relaxed));
             Arc::from([recipe(&name, "bash")])
         });

@@ -5,14 +5,14 @@ use std::os::fd::AsFd;
 use std::os::unix::fs::MetadataExt;
 use std::sync::Arc;
 
-use runner::protocol::{self, Blob, FileToPlace, FileWanted, Reply, Request};
+use runner::protocol::{self, Blob, FileRequest, FileToPlace, Reply, Request};
 
 use super::RunnerSandbox;
 use crate::link::faults::{backend_error, step};
 use crate::link::shown;
 use crate::outcome::sealed_file;
 use crate::sandbox::{
-    BackendError, CollectLimits, CollectedFile, Content, PlacedFile, WORK_DIR, WantedFile,
+    BackendError, CollectLimits, CollectedFile, Content, PlacedFile, RequestedFile, WORK_DIR,
 };
 
 /// Larger content is sent as a memfd.
@@ -115,7 +115,7 @@ impl RunnerSandbox {
     }
 
     /// Sends all files in one frame, because the directory is created in one step.
-    pub(super) async fn furnish_all(
+    pub(super) async fn populate_dir_at_once(
         &mut self,
         files: Vec<PlacedFile>,
         writable: bool,
@@ -155,17 +155,17 @@ impl RunnerSandbox {
     pub(super) async fn take_some(
         &mut self,
         dir: &str,
-        wanted: &[WantedFile],
+        wanted: &[RequestedFile],
     ) -> Result<Vec<CollectedFile>, BackendError> {
         let directory = below_work(dir)?;
-        let wanted = wanted.iter().map(|file| FileWanted {
+        let wanted = wanted.iter().map(|file| FileRequest {
             name: file.name.clone(),
-            most_bytes: file.most_bytes,
+            most_bytes: file.max_bytes,
             remove: file.remove,
         });
         let files: Vec<_> = wanted.collect();
-        let most = |file: &FileWanted| file.most_bytes;
-        self.expect_files(files.iter().map(most).fold(0, u64::saturating_add));
+        let max = |file: &FileRequest| file.most_bytes;
+        self.expect_files(files.iter().map(max).fold(0, u64::saturating_add));
         self.collected(Request::Take { directory, files }).await
     }
 
@@ -194,7 +194,7 @@ impl RunnerSandbox {
                 return Err(self.lose("collected files arrived without their content".to_owned()));
             }
             for (file, content) in taken.into_iter().zip(descriptors) {
-                let protocol::FileTaken {
+                let protocol::FileResponse {
                     path,
                     len,
                     executable,

@@ -7,22 +7,23 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use runner::protocol::{
-    Blob, Ended, Fault, Measured, Output, Program, Pulse, Reply, Request, RunRequest, Stopped,
+    Blob, ExitKind, Fault, Output, Program, Reply, Request, RunMeasurements, RunRequest, RunStatus,
+    StopReason,
 };
 
 use super::RunnerSandbox;
-use crate::dialogue::{self, Dialogue, Meter};
+use crate::interaction::{self, Interaction, RunMeter};
 use crate::link::faults::{backend_error, step};
 use crate::link::holder::Exhausted;
 use crate::link::pump::Pump;
 use crate::link::wire::Wire;
-use crate::outcome::{Captured, Exit, Outcome, Stop};
+use crate::outcome::{CapturedOutput, Exit, Outcome, Stop};
 use crate::sandbox::{BackendError, Executable, Policy, Run};
 use crate::workspace::ProcFiles;
 
 /// The limit on input files copied for queued runs, in bytes. A larger file is sent once the
 /// earlier runs have finished.
-const MOST_TRAVELLING_BYTES: u64 = 64 << 20;
+const MAX_IN_FLIGHT_BYTES: u64 = 64 << 20;
 
 /// A queued or running run.
 pub(super) struct Unfinished {
@@ -42,12 +43,12 @@ enum Connected {
     /// Returned over a stream, after the outcome.
     Attached,
     /// Piped to another program. The meter receives the run's status.
-    Dialogue(Arc<Meter>),
+    Interaction(Arc<RunMeter>),
 }
 
 /// The result of a finished run.
 pub(super) struct Arrived {
-    result: Result<Box<Measured>, Fault>,
+    result: Result<Box<RunMeasurements>, Fault>,
     output: Option<OwnedFd>,
 }
 
@@ -58,8 +59,8 @@ impl Arrived {
             Exhausted::Memory => (limit_bytes, 1),
             Exhausted::Processes => (0, 0),
         };
-        let measured = Measured {
-            ended: Ended::Signal(libc::SIGKILL),
+        let measured = RunMeasurements {
+            ended: ExitKind::Signal(libc::SIGKILL),
             stopped: None,
             cpu_ns: 0,
             wall_ns: 0,
@@ -91,14 +92,14 @@ impl RunnerSandbox {
     fn connect(
         &mut self,
         stdin: Option<Arc<File>>,
-        dialogue: Option<Dialogue>,
+        interaction: Option<Interaction>,
         files: &mut Vec<Arc<File>>,
     ) -> Result<(Option<Blob>, Output, Connected), BackendError> {
-        let Some(Dialogue {
+        let Some(Interaction {
             stdout,
             meter,
             fifos,
-        }) = dialogue
+        }) = interaction
         else {
             let stdin = stdin.map(|file| {
                 files.push(file);
@@ -110,7 +111,7 @@ impl RunnerSandbox {
                 (stdin, Output::Inline, Connected::Inline)
             });
         };
-        let meter = Connected::Dialogue(meter);
+        let meter = Connected::Interaction(meter);
         if let Wire::Stream(stream) = &mut self.wire {
             if !fifos.is_empty() {
                 let reason = "this sandbox backend cannot pass FIFOs to a program";
@@ -125,7 +126,7 @@ impl RunnerSandbox {
             // Include the input: this program may reopen it before the partner, which writes to it,
             // has been started.
             for end in stdin.iter().chain([&stdout]) {
-                dialogue::give_to(end, uid).map_err(step("change the owner of a pipe"))?;
+                interaction::give_to(end, uid).map_err(step("change the owner of a pipe"))?;
             }
         }
         let stdin = stdin.map(|file| {
@@ -138,20 +139,20 @@ impl RunnerSandbox {
     }
 
     /// Records a status update for an unfinished run.
-    pub(super) fn pulse(&mut self, pulse: Pulse) {
-        self.pulses += 1;
+    pub(super) fn record_status(&mut self, status: RunStatus) {
+        self.status_updates += 1;
         let run = self
             .unfinished
             .iter()
-            .find(|run| run.number == pulse.number);
-        if let Some(Connected::Dialogue(meter)) = run.map(|run| &run.connected) {
-            meter.note(pulse);
+            .find(|run| run.number == status.number);
+        if let Some(Connected::Interaction(meter)) = run.map(|run| &run.connected) {
+            meter.note(status);
         }
     }
 
     /// Returns the size of a run's input if it has to be copied, or else 0.
     fn travelling(&self, run: &Run) -> u64 {
-        let copied = self.is_over_stream() && run.dialogue.is_none();
+        let copied = self.is_over_stream() && run.interaction.is_none();
         let input = run.stdin.as_ref().filter(|_| copied);
         input.map_or(0, |file| {
             file.metadata().map_or(0, |metadata| metadata.len())
@@ -159,11 +160,11 @@ impl RunnerSandbox {
     }
 
     /// Waits until `bytes` more input can be queued without exceeding the limit.
-    async fn make_room(&mut self, bytes: u64) -> Result<(), BackendError> {
+    async fn make_space(&mut self, bytes: u64) -> Result<(), BackendError> {
         while self.arrived.len() < self.unfinished.len() {
             let waiting = self.unfinished.iter().skip(self.arrived.len());
             let queued: u64 = waiting.map(|run| run.travelling_bytes).sum();
-            if queued.saturating_add(bytes) <= MOST_TRAVELLING_BYTES {
+            if queued.saturating_add(bytes) <= MAX_IN_FLIGHT_BYTES {
                 return Ok(());
             }
             self.wait_for_arrival().await?;
@@ -181,7 +182,7 @@ impl RunnerSandbox {
     pub(super) fn arrive(
         &mut self,
         number: u64,
-        result: Result<Box<Measured>, Fault>,
+        result: Result<Box<RunMeasurements>, Fault>,
         mut files: VecDeque<OwnedFd>,
     ) {
         if let Wire::Stream(stream) = &mut self.wire {
@@ -198,7 +199,7 @@ impl RunnerSandbox {
         while self.arrived.len() == arrived {
             match self.receive().await? {
                 (Reply::Finished { number, result }, files) => self.arrive(number, result, files),
-                (Reply::Pulse(pulse), _) => self.pulse(pulse),
+                (Reply::Pulse(status), _) => self.record_status(status),
                 (Reply::Collected { more: true, .. }, _) => {}
                 // The response to a cancelled call.
                 _ => self.pending_responses = self.pending_responses.saturating_sub(1),
@@ -210,7 +211,7 @@ impl RunnerSandbox {
     pub(super) async fn queue(&mut self, run: Run) -> Result<(), BackendError> {
         self.alive()?;
         let travelling_bytes = self.travelling(&run);
-        self.make_room(travelling_bytes).await?;
+        self.make_space(travelling_bytes).await?;
         let (request, files) = self.request_of(run, travelling_bytes)?;
         self.send(&request, files).await
     }
@@ -260,7 +261,7 @@ impl RunnerSandbox {
             },
         };
         self.runs += 1;
-        let (stdin, stdout, connected) = self.connect(run.stdin, run.dialogue, &mut files)?;
+        let (stdin, stdout, connected) = self.connect(run.stdin, run.interaction, &mut files)?;
         let micros = |time: Duration| u64::try_from(time.as_micros()).unwrap_or(u64::MAX);
         let request = RunRequest {
             number: self.runs,
@@ -279,19 +280,19 @@ impl RunnerSandbox {
             file_bytes: run.limits.file_bytes,
             keep_work: run.keep_work,
             starts_in_box: run.starts_in_box,
-            policy: run.manner.policy,
-            proc_files: match run.manner.policy {
+            policy: run.options.policy,
+            proc_files: match run.options.policy {
                 Policy::Judging | Policy::Compiling => Vec::new(),
                 Policy::Runs => ProcFiles::of_run(run.limits.memory_bytes),
             },
-            may_sleep: run.manner.may_sleep,
-            private_futexes: run.manner.private_futexes,
-            joins_errors: run.manner.joins_errors,
-            fork_server: run.manner.fork_server,
-            is_one_of_many: run.manner.is_one_of_many,
-            markers: run.manner.markers,
-            output_file: run.manner.output_file,
-            exempts_output: run.manner.exempts_output,
+            may_sleep: run.options.may_sleep,
+            private_futexes: run.options.private_futexes,
+            joins_errors: run.options.joins_errors,
+            fork_server: run.options.fork_server,
+            is_one_of_many: run.options.is_one_of_many,
+            markers: run.options.markers,
+            output_file: run.options.output_file,
+            exempts_output: run.options.exempts_output,
         };
         self.unfinished.push_back(Unfinished {
             number: self.runs,
@@ -326,10 +327,10 @@ impl RunnerSandbox {
         };
         match arrived.result {
             Ok(mut measured) => {
-                if let Some(most_ns) = self.host_cpu_ns(&run) {
-                    measured.cap_cpu(most_ns);
+                if let Some(max_ns) = self.host_cpu_ns(&run) {
+                    measured.cap_cpu(max_ns);
                 }
-                if matches!(run.connected, Connected::Dialogue(_)) {
+                if matches!(run.connected, Connected::Interaction(_)) {
                     // The worker cannot tell the partner from other work.
                     measured.withheld_ns = 0;
                 }
@@ -352,25 +353,25 @@ impl RunnerSandbox {
         &mut self,
         connected: &Connected,
         file: Option<OwnedFd>,
-        measured: &mut Measured,
-    ) -> Result<Captured, BackendError> {
+        measured: &mut RunMeasurements,
+    ) -> Result<CapturedOutput, BackendError> {
         let reported_bytes = measured.stdout_bytes;
         let size = |file: &File| file.metadata().map_or(0, |metadata| metadata.len());
         match (connected, file.map(File::from)) {
-            (Connected::Dialogue(_), _) => Ok(Captured::of_bytes(Vec::new())),
+            (Connected::Interaction(_), _) => Ok(CapturedOutput::of_bytes(Vec::new())),
             (Connected::Attached, None) if reported_bytes == 0 => {
-                Ok(Captured::of_bytes(Vec::new()))
+                Ok(CapturedOutput::of_bytes(Vec::new()))
             }
-            (Connected::Inline, None) if measured.stdout.len() as u64 == reported_bytes => {
-                Ok(Captured::of_bytes(std::mem::take(&mut measured.stdout)))
-            }
+            (Connected::Inline, None) if measured.stdout.len() as u64 == reported_bytes => Ok(
+                CapturedOutput::of_bytes(std::mem::take(&mut measured.stdout)),
+            ),
             (_, None) => Err(self.lose("an outcome arrived without its output".to_owned())),
             // The file also contains anything that the program wrote beyond the limit.
             (Connected::Inline, Some(file)) if size(&file) >= reported_bytes => {
-                Ok(Captured::of_file(file, reported_bytes))
+                Ok(CapturedOutput::of_file(file, reported_bytes))
             }
             (Connected::Attached, Some(file)) if size(&file) == reported_bytes => {
-                Ok(Captured::of_file(file, reported_bytes))
+                Ok(CapturedOutput::of_file(file, reported_bytes))
             }
             (_, Some(_)) => {
                 Err(self.lose("the output's size differs from the reported size".to_owned()))
@@ -379,18 +380,18 @@ impl RunnerSandbox {
     }
 }
 
-fn outcome(measured: Measured, stdout: Captured, clock_offset_ns: i64) -> Outcome {
+fn outcome(measured: RunMeasurements, stdout: CapturedOutput, clock_offset_ns: i64) -> Outcome {
     Outcome {
         exit: match measured.ended {
-            Ended::Code(code) => Exit::Code(code),
-            Ended::Signal(signal) => Exit::Signal(signal),
+            ExitKind::Code(code) => Exit::Code(code),
+            ExitKind::Signal(signal) => Exit::Signal(signal),
         },
         stop: measured.stopped.map(|stopped| match stopped {
-            Stopped::Cpu => Stop::CpuLimit,
-            Stopped::Wall => Stop::WallLimit,
-            Stopped::Idle => Stop::Idle,
-            Stopped::Output => Stop::OutputLimit,
-            Stopped::Cancelled => Stop::Cancelled,
+            StopReason::Cpu => Stop::CpuLimit,
+            StopReason::Wall => Stop::WallLimit,
+            StopReason::Idle => Stop::Idle,
+            StopReason::Output => Stop::OutputLimit,
+            StopReason::Cancelled => Stop::Cancelled,
         }),
         cpu: Duration::from_nanos(measured.cpu_ns),
         wall: Duration::from_nanos(measured.wall_ns),

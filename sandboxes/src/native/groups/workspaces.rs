@@ -109,12 +109,12 @@ impl WorkspaceGroups {
         .map_err(step("limit the memory"))?;
         // Not every kernel accounts for swap, and only cgroup v1 accounts for socket buffers
         // separately.
-        for (file, most) in [
+        for (file, max) in [
             ("memory.swap.max", 0),
             ("memory.memsw.limit_in_bytes", memory_bytes),
             ("memory.kmem.tcp.limit_in_bytes", memory_bytes / 4),
         ] {
-            let _ = write(&self.directories, &[file], most);
+            let _ = write(&self.directories, &[file], max);
         }
         write(&self.directories, &["pids.max"], processes.into())
             .map_err(step("limit the processes"))

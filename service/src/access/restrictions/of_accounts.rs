@@ -33,7 +33,8 @@ impl Command<'_> {
             return Ok(());
         };
         let (_, tenant) = key.split_once('/').unwrap_or_default();
-        self.tx.claim(Aggregate::accounts_of(tenant))?;
+        self.tx
+            .add_write_dependency(Aggregate::accounts_of(tenant))?;
         let account = self.access.account(key)?;
         let Some(account) = account.filter(|account| account.id == own.key) else {
             return Ok(());
@@ -50,7 +51,7 @@ impl Command<'_> {
     }
 
     fn remove(&mut self, account: &Account) -> Result<(), Refusal> {
-        self.tx.claim(credentials())?;
+        self.tx.add_write_dependency(credentials())?;
         self.access
             .write_removal(&mut self.tx, &Self::caller(), account)?;
         self.done = Some(format!("user.remove {}/{}", account.tenant, account.name));
@@ -69,7 +70,7 @@ impl Command<'_> {
             (password, "is the one that was set later")
         };
         if password != account.password {
-            self.tx.claim(validity_of(account))?;
+            self.tx.add_write_dependency(validity_of(account))?;
             self.tx.set(&PASSWORDS.key([&account.id]), &password);
             let detail = format!("{}: the password {detail}", account.name);
             self.note(Subject::Tenant(&account.tenant), "user.password", &detail);
@@ -101,7 +102,7 @@ impl Command<'_> {
     }
 
     fn disable(&mut self, account: &Account) -> Result<(), Refusal> {
-        self.tx.claim(validity_of(account))?;
+        self.tx.add_write_dependency(validity_of(account))?;
         self.write(DISABLED, &self.own.value);
         self.note(
             Subject::Tenant(&account.tenant),

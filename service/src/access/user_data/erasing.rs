@@ -163,8 +163,12 @@ impl Service {
         self.write_erasures(&mut tx, &person, until, extent)?;
         // Versions up to 0.4.0 could be interrupted before they had removed the account.
         if self.access().account_id(tenant, user)? == account {
-            self.access()
-                .erase_account(&mut tx, &Caller::command("server"), tenant, user)?;
+            self.access().erase_account(
+                &mut tx,
+                &Caller::local_operator("server"),
+                tenant,
+                user,
+            )?;
         }
         self.erase_questions(&mut tx, tenant, user, until).await?;
         tx.delete(&mark);

@@ -7,9 +7,9 @@ use std::sync::Arc;
 
 use futures_util::{Stream, StreamExt, stream};
 use judging::audiences::Audience;
-use judging::identities::Holder;
+use judging::identities::NameHolder;
 use judging::ids::SubmissionId;
-use judging::snippets::Snippet;
+use judging::run_spec::RunSpec;
 use judging::submissions::Submission;
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -19,7 +19,7 @@ use super::TenantQuery;
 use crate::operations::audit;
 use crate::operations::audit::Subject;
 use crate::submissions::views::lists::source_view;
-use crate::views::{Seen, times};
+use crate::views::{AudienceView, times};
 use crate::{Caller, Refusal, Role, Scope, Service};
 
 pub(super) fn line(kind: &str, data: impl Serialize) -> String {
@@ -28,11 +28,11 @@ pub(super) fn line(kind: &str, data: impl Serialize) -> String {
 
 /// Adds what the user has sent to the view of a submission.
 fn add_content(view: &mut Value, submission: Submission) {
-    let snippet = submission
+    let spec = submission
         .extras
         .snippet
-        .and_then(|_| Snippet::unpack(&submission.files));
-    let Some(snippet) = snippet else {
+        .and_then(|_| RunSpec::unpack(&submission.files));
+    let Some(spec) = spec else {
         let files = submission
             .files
             .into_iter()
@@ -40,15 +40,15 @@ fn add_content(view: &mut Value, submission: Submission) {
         view["files"] = json!(Vec::from_iter(files));
         return;
     };
-    let files = snippet
+    let files = spec
         .files
         .into_iter()
         .map(|it| source_view(it.path, it.content));
-    let archive = Some(snippet.archive).filter(|it| !it.is_empty());
+    let archive = Some(spec.archive).filter(|it| !it.is_empty());
     let archive = archive.map(|it| source_view("archive.zip".to_owned(), it));
     view["files"] = json!(Vec::from_iter(files.chain(archive)));
     let mut inputs = Vec::new();
-    for (number, input) in (1..).zip(snippet.inputs) {
+    for (number, input) in (1..).zip(spec.inputs) {
         inputs.push(source_view(format!("{number}.in"), input.stdin));
         inputs.extend(
             input
@@ -57,7 +57,7 @@ fn add_content(view: &mut Value, submission: Submission) {
         );
     }
     view["inputs"] = json!(inputs);
-    view["args"] = json!(snippet.args);
+    view["args"] = json!(spec.args);
 }
 
 impl Service {
@@ -74,7 +74,7 @@ impl Service {
         let is_own = caller.rights.role < Role::Service;
         if !is_own {
             // The export includes the account, which services cannot read.
-            caller.needs(Scope::Admin)?;
+            caller.require_scope(Scope::Admin)?;
             audit::note(
                 &self.users.records,
                 caller,
@@ -124,16 +124,17 @@ impl Service {
     async fn exported_submission(
         &self,
         id: SubmissionId,
-        user: Holder,
+        user: NameHolder,
     ) -> Result<Option<String>, Refusal> {
-        let found = self.blocking(move |store| Ok(store.view(id)?.zip(store.submission(id)?)));
+        let found =
+            self.blocking(move |store| Ok(store.submission_view(id)?.zip(store.submission(id)?)));
         let Some((found, submission)) = found.await? else {
             return Ok(None);
         };
-        if !user.is_meant(submission.extras.incarnations.user, submission.received_at) {
+        if !user.matches_incarnation(submission.extras.incarnations.user, submission.received_at) {
             return Ok(None);
         }
-        let kind = if submission.is_snippet() {
+        let kind = if submission.is_standalone_run() {
             "run"
         } else {
             "submission"
@@ -151,7 +152,7 @@ impl Service {
         submission: Submission,
     ) -> Result<Value, Refusal> {
         let view = self.shown(found, Audience::Owner).await?;
-        let mut view = json!(Seen::by(Audience::Owner, view));
+        let mut view = json!(AudienceView::by(Audience::Owner, view));
         add_content(&mut view, submission);
         Ok(view)
     }

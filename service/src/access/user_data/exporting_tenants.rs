@@ -48,8 +48,8 @@ impl Service {
         caller: &Caller,
         query: &TenantExportQuery,
     ) -> Result<impl Stream<Item = Result<String, Refusal>> + use<>, Refusal> {
-        caller.needs(Scope::Admin)?;
-        caller.needs(Scope::Read)?;
+        caller.require_scope(Scope::Admin)?;
+        caller.require_scope(Scope::Read)?;
         let owner = self.data_owner(caller, query.tenant.as_deref())?;
         let page = PageQuery {
             limit: None,
@@ -58,8 +58,8 @@ impl Service {
         let pager = page.open::<(String, u64)>("export")?;
         let resumed_at = match &pager.after {
             Some((tenant, _)) if *tenant != owner.name => {
-                let sentence = "the cursor is from the export of another tenant";
-                return Err(Refusal::invalid(sentence).at("cursor"));
+                let message = "the cursor is from the export of another tenant";
+                return Err(Refusal::invalid(message).with_field("cursor"));
             }
             Some((_, seq)) => Some(*seq),
             None => None,
@@ -114,7 +114,7 @@ impl Export {
         let filter = Filter {
             tenant: tenant.clone().filter(|_| !has_unnamed),
             tenant_or_none: tenant.filter(|_| has_unnamed),
-            snippets: Some(false),
+            standalone_runs: Some(false),
             ..Filter::default()
         };
         let read = move |store: &store::Store| store.list(&filter, Some(before), PAGE);

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use actors::compile_cache::ProgramErasure;
-use cluster::operating::erasures::rounds;
+use cluster::operating::erasures::announced_rounds;
 use cluster::rules::presence::Role;
 use judging::erasures::Erasure;
 use store::{Cleanup, ErasureStage};
@@ -82,7 +82,7 @@ impl Service {
                 steps.push(Cleanup::FinishErasure(key.clone(), *erasure));
             }
         }
-        store.clean(steps).await?;
+        store.apply_cleanup(steps).await?;
         Ok(())
     }
 
@@ -98,11 +98,11 @@ impl Service {
         for key in store.unfinished_erasures()? {
             erasures.extend(store.erasure(&key)?.map(|it| (key, it)));
         }
-        let ready = store.erasures_at(ErasureStage::Files)?;
+        let ready = store.erasures_in_stage(ErasureStage::Files)?;
         let members = self.users.members.iter();
         let highest = members
-            .flat_map(|it| rounds(it, Role::Gateway))
-            .fold(programs.round(), i64::max);
+            .flat_map(|it| announced_rounds(it, Role::Gateway))
+            .fold(programs.completed_round(), i64::max);
         let next = self.now().0.max(highest.saturating_add(1));
         let mut all = Rounds::new();
         for (key, erasure) in ready.iter().filter_map(|key| erasures.remove_entry(key)) {
@@ -111,15 +111,15 @@ impl Service {
         }
         let due = all.values().map(|it| it.1).max().unwrap_or(0);
         let deleted = programs.advance(due).await;
-        deleted.map_err(|error| Refusal::failed("delete compiled programs", &error))?;
+        deleted.map_err(|error| Refusal::internal("delete compiled programs", &error))?;
         Ok(all)
     }
 
     /// Returns the round that all live judgehosts have completed.
     fn round_of_judgehosts(&self) -> i64 {
         match &self.users.members {
-            Some(members) if !members.are_known() => 0,
-            Some(members) => rounds(members, Role::Judgehost)
+            Some(members) if !members.is_discovery_complete() => 0,
+            Some(members) => announced_rounds(members, Role::Judgehost)
                 .into_iter()
                 .fold(i64::MAX, i64::min),
             None => i64::MAX,

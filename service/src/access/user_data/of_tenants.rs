@@ -7,10 +7,10 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
-use actors::usage::Object;
+use actors::usage::DeletableObject;
 use judging::ids::{ProblemId, TenantId, UserId};
 use judging::records::Aggregate;
-use judging::tenants::OPERATOR;
+use judging::tenants::OPERATOR_TENANT;
 
 use super::erasing::Extent;
 use super::{Owner, Person};
@@ -32,7 +32,7 @@ impl Service {
         name: &str,
         force: bool,
     ) -> Result<(), Refusal> {
-        caller.operates(Scope::Admin)?;
+        caller.require_operator(Scope::Admin)?;
         let access = self.access();
         let records = &self.users.records;
         retrying(|| async {
@@ -40,7 +40,7 @@ impl Service {
             if access.has_tenant(name)? || !access.had_tenant(name)? {
                 access.write_tenant_removal(&mut tx, caller, name)?;
             }
-            let uses = self.uses(Object::Tenant(name.to_owned())).await?;
+            let uses = self.uses(DeletableObject::Tenant(name.to_owned())).await?;
             if uses.prevent_deletion() && !force {
                 return Err(Refusal::Conflict(format!(
                     "the problems of {name} are used by {}; wait, or force the deletion",
@@ -51,7 +51,7 @@ impl Service {
             audit::add(
                 &mut tx,
                 caller,
-                Subject::Tenant(OPERATOR),
+                Subject::Tenant(OPERATOR_TENANT),
                 "tenant.delete",
                 name,
             );
@@ -75,13 +75,13 @@ impl Service {
         // Another tenant may have begun to use a problem while the deletion was decided.
         if !force
             && self
-                .uses(Object::Tenant(name.to_owned()))
+                .uses(DeletableObject::Tenant(name.to_owned()))
                 .await?
                 .prevent_deletion()
         {
             return Ok(());
         }
-        let server = &Caller::command("server");
+        let server = &Caller::local_operator("server");
         self.discard_rejudgings_of(server, name).await?;
         self.webhooks().delete_all_of(name).await?;
         self.requests().erase_responses(name).await?;
@@ -91,7 +91,7 @@ impl Service {
         let mut problems: Vec<ProblemId> = self
             .users
             .library
-            .marks(|it| it.problems().cloned().collect());
+            .version_marks(|it| it.problems().cloned().collect());
         problems.retain(|id| self.owner_of(id) == name && self.users.library.is_uploaded(id));
         for id in &problems {
             self.delete_problem(server, id, None, true).await?;

@@ -5,9 +5,9 @@
 
 use std::sync::Arc;
 
-use actors::progress::{MAX_READS, ProblemProgress, Reader, UserProgress};
+use actors::progress::{MAX_READS, ProblemProgress, ProgressReader, UserProgress};
 use judging::ids::UserId;
-use judging::tenants::OPERATOR;
+use judging::tenants::OPERATOR_TENANT;
 use serde::{Deserialize, Serialize};
 use store::Store;
 use utoipa::{IntoParams, ToSchema};
@@ -18,7 +18,7 @@ use crate::problems::title;
 use crate::views::times::iso;
 use crate::{Caller, Refusal, Role, Scope, Service};
 
-const USUAL_PAGE: usize = 50;
+const DEFAULT_PAGE: usize = 50;
 const MAX_PAGE: usize = 200;
 
 /// Selects a page of users.
@@ -117,7 +117,11 @@ fn totals(user: &UserId, progress: &UserProgress) -> ProgressTotals {
 fn problem_view(tenant: &str, one: &ProblemProgress) -> ProblemProgressView {
     ProblemProgressView {
         problem: one.problem.name_for(tenant).to_owned(),
-        problem_owner: one.problem.split().map_or(OPERATOR, |it| it.0).to_owned(),
+        problem_owner: one
+            .problem
+            .split()
+            .map_or(OPERATOR_TENANT, |it| it.0)
+            .to_owned(),
         problem_name: None,
         attempts: one.attempts,
         pending: one.pending,
@@ -158,7 +162,8 @@ impl Service {
             let holder = person.owner.holder(store, &person.user)?;
             let tenants = person.tenants(store)?;
             let tenant = person.owner.name;
-            let mut reader = Reader::new(store, &problems, &boards, contests, person.owner.unnamed);
+            let mut reader =
+                ProgressReader::new(store, &problems, &boards, contests, person.owner.unnamed);
             let progress = reader.read((&person.user, holder), &tenants)?;
             Ok(UserProgressView {
                 totals: totals(&person.user, &progress),
@@ -179,12 +184,12 @@ impl Service {
         caller: &Caller,
         query: ProgressQuery,
     ) -> Result<ProgressPage, Refusal> {
-        caller.needs(Scope::Read)?;
+        caller.require_scope(Scope::Read)?;
         if caller.rights.role < Role::Service {
             return Err(caller.may_not("read the data of other users"));
         }
         let owner = self.data_owner(caller, query.tenant.as_deref())?;
-        let limit = query.limit.unwrap_or(USUAL_PAGE);
+        let limit = query.limit.unwrap_or(DEFAULT_PAGE);
         let is_operator = caller.is_operator();
         if !(1..=MAX_PAGE).contains(&limit) {
             return Err(Refusal::invalid(format!(
@@ -203,7 +208,7 @@ impl Service {
         let read = move |store: &Store| {
             let tenants = owner.tenants(store)?;
             let mut reader =
-                Reader::new(store, &problems, &boards, contests, owner.unnamed.clone());
+                ProgressReader::new(store, &problems, &boards, contests, owner.unnamed.clone());
             let mut users = Vec::new();
             let mut is_visible = false;
             loop {

@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use std::sync::Arc;
 
 use actors::scoreboard::Table;
-use contests::scoreboards::{CompactCell, Difference, Line, Standings};
+use contests::scoreboards::{CompactCell, Difference, Standings, UnrankedRow};
 use contests::{Contest, Search, SharedMap};
 use judging::records::BALLOON;
 use parking_lot::Mutex;
@@ -45,14 +45,14 @@ pub(super) struct Index {
     standings: Arc<Standings>,
     /// By `{team}/{problem}`.
     deliveries: SharedMap<String, Delivery>,
-    order: SharedMap<Key, (Arc<Line>, CompactCell)>,
+    order: SharedMap<Key, (Arc<UnrankedRow>, CompactCell)>,
 }
 
 impl BalloonIndexes {
     /// Returns the index of a table, with every delivery that is stored. Blocks.
     pub(super) fn current(&self, records: &Records, table: &Table) -> Result<Index, RecordError> {
         let id = &table.contest.id;
-        let prefix = DELIVERED_BALLOONS.below([id]);
+        let prefix = DELIVERED_BALLOONS.with_prefix([id]);
         let known = self
             .0
             .lock()
@@ -101,10 +101,10 @@ impl Index {
             Some(true) => (latest(i64::MAX), latest(i64::MIN)),
         };
         let start: Key = (first, 0, String::new(), String::new());
-        let matches = |line: &Line| {
+        let matches = |line: &UnrankedRow| {
             let team = self.contest.teams.get(&line.team.id);
             let location = team.and_then(|it| it.location.as_deref());
-            search.finds(&line.team.name) || location.is_some_and(|it| search.finds(it))
+            search.matches(&line.team.name) || location.is_some_and(|it| search.matches(it))
         };
         let later = self.order.after(pager.after.as_ref().max(Some(&start)));
         let found = later
@@ -169,7 +169,7 @@ impl Index {
     }
 
     /// Adds or removes the balloons of a team.
-    fn set(&mut self, line: &Arc<Line>, is_added: bool) {
+    fn set(&mut self, line: &Arc<UnrankedRow>, is_added: bool) {
         for cell in solves(line) {
             let team = &line.team.id;
             let problem = &self.contest.problems[cell.problem].id;
@@ -190,7 +190,7 @@ impl Index {
 }
 
 /// Returns the cells that earn a balloon.
-pub(super) fn solves(line: &Line) -> impl Iterator<Item = &CompactCell> {
+pub(super) fn solves(line: &UnrankedRow) -> impl Iterator<Item = &CompactCell> {
     let cells = line.results.cells.iter();
     cells.filter(move |it| it.solved && !line.team.is_virtual)
 }
@@ -225,7 +225,7 @@ mod tests {
 
     /// Reads the list in pages of one balloon.
     fn teams(index: &Index) -> String {
-        let mut query = PageQuery::default().or_limit(1);
+        let mut query = PageQuery::default().with_default_limit(1);
         let mut found = String::new();
         loop {
             let pager = query.open("balloons").unwrap();

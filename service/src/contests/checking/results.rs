@@ -5,7 +5,7 @@ use contests::{Scoring, Settings};
 use super::Severity::Warning;
 use super::{Check, Finding};
 use crate::contests::previews::edit_warnings;
-use crate::jury::outdated::Doubts;
+use crate::jury::outdated::OutdatedCounts;
 use crate::jury::views::rejudgings::OutdatedGroup;
 
 impl Check<'_> {
@@ -30,7 +30,7 @@ impl Check<'_> {
     }
 
     /// `doubts` has an entry for each problem.
-    pub(super) fn results(&mut self, doubts: &[Doubts]) {
+    pub(super) fn results(&mut self, doubts: &[OutdatedCounts]) {
         let service = self.service;
         let contest = self.contest;
         let reopen = contest
@@ -73,12 +73,12 @@ impl Check<'_> {
         let excluded = service
             .contests
             .boards
-            .inspect(&contest.id, |it| it.excluded());
+            .inspect(&contest.id, |it| it.excluded_submissions());
         let excluded = Vec::from_iter(excluded.iter().flatten().map(ToString::to_string));
         let what = "these submissions were stored after the results became final, and count only \
                     if you reopen the contest";
         self.add_list(Warning, "stored_after_final", what, &excluded);
-        if service.contests.registry.holds_file(contest) {
+        if service.contests.registry.is_file_on_hold(contest) {
             let message =
                 "the contest's file has changed, and applies only if you reopen the contest";
             self.add(Warning, "file_not_applied", message);

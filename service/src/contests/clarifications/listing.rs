@@ -84,7 +84,7 @@ impl Service {
                     .question
                     .iter()
                     .chain(&it.answer)
-                    .any(|text| search.finds(text))
+                    .any(|text| search.matches(text))
         };
         let mut found = Vec::new();
         let mut rest = ids.after(pager.after.as_ref());

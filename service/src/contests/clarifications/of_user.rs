@@ -51,7 +51,7 @@ impl Service {
         let mut all = self.asked_by(tenant, user).await?;
         all.retain(|(_, it)| it.first.at <= until);
         for (contest, asked) in &all {
-            tx.claim(Part::Questions.of(contest))?;
+            tx.add_write_dependency(Part::Questions.of(contest))?;
             let Some(question) = self.clarification(contest, &asked.id)? else {
                 continue;
             };

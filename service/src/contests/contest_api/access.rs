@@ -13,7 +13,7 @@ pub(super) fn access(
     contest: &Contest,
     viewer: &Viewer,
 ) -> Value {
-    let may = |scope| caller.needs(scope).is_ok();
+    let may = |scope| caller.require_scope(scope).is_ok();
     let organises = service.organised(caller, &contest.id).is_ok();
     let competes = may(Scope::Submit) && caller.team_in(contest).is_some();
     let proxies = may(Scope::Submit) && viewer.is_staff && caller.rights.role >= Role::Service;
@@ -103,7 +103,7 @@ pub(super) fn account(
     let mut data =
         without_nulls(json!({"id": identifier(name), "username": name, "team_id": team}));
     data["type"] = json!(match caller.is_staff_of(contest) {
-        true if service.may_organise(caller).is_ok() => Some("admin"),
+        true if service.require_organiser(caller).is_ok() => Some("admin"),
         true => Some("judge"),
         false => team.map(|_| "team"),
     });

@@ -60,7 +60,10 @@ impl Service {
                 category: None,
                 team: body.from_team_id,
             };
-            return Ok(question(&contest, &self.ask(caller, id, asked).await?));
+            return Ok(question(
+                &contest,
+                &self.ask_question(caller, id, asked).await?,
+            ));
         }
         let view = match replied.filter(|it| it.question.is_some()) {
             Some(asked) if to.is_some() && to != asked.team => {
@@ -135,12 +138,12 @@ pub(super) fn section(contest: &Contest, all: &[ClarificationView], now: Timesta
         let answered = view.answered_at.as_deref().and_then(parse_time);
         let is_for_started =
             !view.before_start && answered.is_some_and(|at| contest.phase(at) != Phase::Before);
-        let object = |data: Value, least, most| {
+        let object = |data: Value, least, max| {
             let needs_start = view.problem.is_some() || least == Public && is_for_started;
             let least = if is_early { Staff } else { least };
             let id = data["id"].as_str().unwrap_or_default();
             Object::new(Kind::Clarifications, id, &data)
-                .seen_by(least..=most)
+                .seen_by(least..=max)
                 .owned_by(team.clone())
                 .needing_start(needs_start)
         };
@@ -163,8 +166,8 @@ pub(super) fn section(contest: &Contest, all: &[ClarificationView], now: Timesta
                 data["text"] = format!("> {}\n\n{text}", question.replace('\n', "\n> ")).into();
             }
             if view.public {
-                let most = if team.is_some() { Public } else { Staff };
-                objects.push(object(data, Public, most).only_in(version));
+                let max = if team.is_some() { Public } else { Staff };
+                objects.push(object(data, Public, max).only_in(version));
             }
         }
     }
@@ -198,7 +201,7 @@ fn message(contest: &Contest, view: &ClarificationView, at: &str, text: Option<&
     let problem = view
         .problem
         .as_deref()
-        .filter(|id| contest.lists(&(*id).into()));
+        .filter(|id| contest.has_problem(&(*id).into()));
     json!({
         "id": view.id,
         "from_team_id": null,

@@ -27,7 +27,7 @@ impl Service {
     /// Returns the running contests of the caller's teams, or else all that the caller may see. The
     /// client needs no option if there is only one.
     pub fn domjudge_contests(&self, caller: &Caller) -> Result<Value, Refusal> {
-        caller.needs(Scope::Read)?;
+        caller.require_scope(Scope::Read)?;
         let contests = self.contests.registry.current();
         let now = self.now();
         let visible = contests.by_id.values().filter(|it| caller.watches(it));
@@ -46,11 +46,11 @@ impl Service {
     /// Returns the languages that a contest allows. The client takes the first one with a file's
     /// extension, and rejects the list if one has no extension.
     pub fn domjudge_languages(&self, caller: &Caller, id: &ContestId) -> Result<Value, Refusal> {
-        caller.needs(Scope::Read)?;
+        caller.require_scope(Scope::Read)?;
         let contest = self.visible_contest(caller, id)?;
         let catalogue = &self.contests.catalogue;
         let mut all: Vec<Arc<Language>> = match &contest.settings.languages[..] {
-            [] => self.all_offered().map(|it| it.language).collect(),
+            [] => self.offered_languages().map(|it| it.language).collect(),
             names => names
                 .iter()
                 .filter_map(|it| catalogue.get(it).cloned())
@@ -60,14 +60,14 @@ impl Service {
         all.sort_by_cached_key(|it| {
             catalogue
                 .detect([it.source.default.as_str()])
-                .is_none_or(|usual| usual.id != it.id)
+                .is_none_or(|default| default.id != it.id)
         });
         let mut taken = Vec::from_iter(all.iter().map(|it| it.id.as_str()));
         let objects = all.iter().map(|it| {
             let id = identifier(&it.id);
-            let usual = it.source.default.rsplit_once('.').map(|(_, end)| end);
+            let default = it.source.default.rsplit_once('.').map(|(_, end)| end);
             let mut extensions = vec![&*id];
-            for extension in it.extensions.iter().map(String::as_str).chain(usual) {
+            for extension in it.extensions.iter().map(String::as_str).chain(default) {
                 // The client ignores case, so `.C` would make C++ of `.c`.
                 if !taken.iter().any(|it| it.eq_ignore_ascii_case(extension)) {
                     taken.push(extension);

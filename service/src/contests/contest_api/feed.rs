@@ -86,7 +86,7 @@ impl Service {
 
 impl EventFeed {
     /// Returns the next chunk, or `None` if the client is up to date.
-    pub fn available(&mut self) -> Option<String> {
+    pub fn try_next_chunk(&mut self) -> Option<String> {
         self.read().filter(|chunk| !chunk.is_empty())
     }
 

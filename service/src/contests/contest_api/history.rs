@@ -18,7 +18,7 @@ pub(super) const OPEN: usize = 0;
 pub(super) const FROZEN: usize = 1;
 
 /// The facts about a submission that never change.
-pub(super) struct Head {
+pub(super) struct FeedHead {
     pub(super) id: SubmissionId,
     pub(super) team: TeamId,
     pub(super) problem: ProblemId,
@@ -38,7 +38,7 @@ pub(super) enum Step {
 /// One step in the life of a submission.
 pub(super) struct Entry {
     pub(super) seq: u64,
-    pub(super) head: Arc<Head>,
+    pub(super) head: Arc<FeedHead>,
     pub(super) step: Step,
     objects: Box<[Object]>,
     /// Whether a later entry replaces its objects.
@@ -48,7 +48,7 @@ pub(super) struct Entry {
 }
 
 #[derive(Default)]
-pub(super) struct History {
+pub(super) struct FeedHistory {
     pub(super) entries: Vec<Entry>,
     /// Whether a team's submission is missing because its problem has left the contest.
     pub(super) has_lost_problem: bool,
@@ -66,7 +66,7 @@ pub(super) struct HistoryView<'a> {
 }
 
 impl Entry {
-    pub(super) fn new(seq: u64, head: &Arc<Head>, step: Step, objects: Vec<Object>) -> Self {
+    pub(super) fn new(seq: u64, head: &Arc<FeedHead>, step: Step, objects: Vec<Object>) -> Self {
         Self {
             seq,
             head: Arc::clone(head),
@@ -78,7 +78,7 @@ impl Entry {
     }
 }
 
-impl History {
+impl FeedHistory {
     pub(super) fn has(&self, id: SubmissionId) -> bool {
         self.last.contains_key(&id)
     }
@@ -101,12 +101,12 @@ impl<'a> HistoryView<'a> {
         let head = &entry.head;
         let schedule = &self.contest.schedule;
         let team = self.contest.teams.get(&head.team)?;
-        let is_rival = self.audience(entry) == Audience::Public;
+        let is_conflicting = self.audience(entry) == Audience::Public;
         let is_shown = self.has_started
             && !team.is_virtual
-            && schedule.clock_of(team).counts(head.received_at)
-            && (!is_rival || team.status.is_public() && self.viewer.sees_scoreboard);
-        let is_frozen = is_rival
+            && schedule.clock_of(team).includes(head.received_at)
+            && (!is_conflicting || team.status.is_public() && self.viewer.sees_scoreboard);
+        let is_frozen = is_conflicting
             && entry.step == Step::Judged
             && schedule.freeze.is_some_and(|at| head.received_at >= at);
         is_shown.then_some(if is_frozen { FROZEN } else { OPEN })

@@ -12,7 +12,7 @@ use judging::ids::{ContestId, Timestamp};
 use parking_lot::{Mutex, RwLock};
 use tokio::sync::{Notify, Semaphore, watch};
 
-use super::history::{History, HistoryView};
+use super::history::{FeedHistory, HistoryView};
 use super::objects::{Object, Viewer};
 use super::sections::{SECTIONS, Section};
 use super::updating::Updater;
@@ -46,7 +46,7 @@ pub(super) struct Content {
     pub(super) contest: Arc<Contest>,
     pub(super) now: Timestamp,
     pub(super) sections: [Section; SECTIONS],
-    pub(super) history: History,
+    pub(super) history: FeedHistory,
     /// Grows whenever the history may have changed for a viewer other than by new entries.
     pub(super) revision: u64,
     /// The state with `end_of_updates`, once it has that.
@@ -112,7 +112,7 @@ impl Projection {
                 contest,
                 now: Timestamp::default(),
                 sections: Default::default(),
-                history: History::default(),
+                history: FeedHistory::default(),
                 revision: 0,
                 final_state: None,
             }),
@@ -125,7 +125,7 @@ impl Projection {
     async fn update(self: &Arc<Self>, service: &Arc<Service>) -> Result<(), Refusal> {
         if let Some(contest) = service.find_contest(&self.id) {
             service
-                .once_arrived(|| service.check_arrived(&contest))
+                .retry_while_fetching(|| service.check_arrived(&contest))
                 .await?;
         }
         let asked_at = Instant::now();
@@ -137,7 +137,7 @@ impl Projection {
         let mut inputs = updater.begin(service, &self.id)?;
         if inputs.has_edits {
             let all = service
-                .clarifications(&Caller::command("contest-api"), &self.id)
+                .clarifications(&Caller::local_operator("contest-api"), &self.id)
                 .await?;
             inputs.clarifications = all.clarifications;
         }

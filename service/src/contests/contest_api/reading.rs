@@ -20,7 +20,7 @@ const MAX_FILTERS: usize = 8;
 impl Service {
     /// Returns the contests that the caller may see.
     pub fn api_contests(&self, caller: &Caller, version: Version) -> Result<Value, Refusal> {
-        caller.needs(Scope::Read)?;
+        caller.require_scope(Scope::Read)?;
         let contests = self.contests.registry.current();
         let visible = contests.by_id.values().filter(|it| caller.watches(it));
         Ok(visible
@@ -197,7 +197,7 @@ fn group_name<'a>(contest: &'a Contest, viewer: &Viewer, id: &str) -> Result<&'a
     let teams = contest.teams.iter().filter(|team| {
         viewer.is_staff || team.status.is_public() || viewer.team.as_ref() == Some(&team.id)
     });
-    let directory = contests::Directory::new(&contest.teams);
+    let directory = contests::AffiliationDirectory::new(&contest.teams);
     let found = teams
         .flat_map(|it| &it.groups)
         .find(|name| directory.group_id(name) == id);

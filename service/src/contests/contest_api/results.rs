@@ -4,9 +4,9 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use actors::scoreboard::Outcomes;
+use actors::scoreboard::OutcomeReader;
 use contests::contest_api::{contest_time, identifier, seconds, without_nulls};
-use contests::scoreboards::{Change, Outcome, Valuation};
+use contests::scoreboards::{Change, Outcome, ProblemValuation};
 use contests::{Contest, ContestProblem, Feedback, Schedule, Scoring};
 use judging::audiences::Audience::{Owner, Public, Staff};
 use judging::ids::{ContentHash, ContestId, JudgementId, ProblemId, Timestamp};
@@ -14,7 +14,7 @@ use judging::verdicts::Verdict;
 use serde_json::{Value, json};
 use store::{RunSummary, SubmissionHistory};
 
-use super::history::{Entry, Head, Step};
+use super::history::{Entry, FeedHead, Step};
 use super::objects::{Kind, Object};
 use crate::views::times::iso;
 
@@ -32,7 +32,7 @@ pub(super) struct Rules {
     clock: Schedule,
     scoring: Scoring,
     feedback: Feedback,
-    problems: HashMap<String, Valuation>,
+    problems: HashMap<String, ProblemValuation>,
 }
 
 struct Judgement<'a> {
@@ -46,8 +46,9 @@ struct Judgement<'a> {
 
 impl Rules {
     pub(super) fn of(contest: &Contest) -> Self {
-        let points =
-            |listed: &ContestProblem| (listed.id.to_string(), Valuation::of(contest, listed));
+        let points = |listed: &ContestProblem| {
+            (listed.id.to_string(), ProblemValuation::of(contest, listed))
+        };
         Self {
             contest: contest.id.clone(),
             tenant: contest.tenant.clone(),
@@ -69,11 +70,11 @@ impl Rules {
     pub(super) fn entries(
         &self,
         history: SubmissionHistory,
-        outcomes: &mut Outcomes<'_>,
+        outcomes: &mut OutcomeReader<'_>,
     ) -> Option<Vec<Entry>> {
         let submission = history.submission;
         let points = self.points(&submission.problem)?;
-        let head = Arc::new(Head {
+        let head = Arc::new(FeedHead {
             id: submission.id,
             team: submission.team?,
             problem: submission.problem,
@@ -101,7 +102,7 @@ impl Rules {
             let counts = !summary.ignored && summary.cancelled.is_none();
             if counts {
                 entries.extend((!counted).then(|| submitted(seq)));
-                let scale = outcomes.rules(&head.problem, summary.basis()).scale;
+                let scale = outcomes.rules(&head.problem, summary.scoring_basis()).scale;
                 let outcome =
                     Outcome::new(summary.verdict, summary.score, summary.overridden, scale);
                 let judgement = Judgement {
@@ -144,7 +145,7 @@ impl Rules {
         if self.clock.excludes(*submission, team) {
             return None;
         }
-        let head = Arc::new(Head {
+        let head = Arc::new(FeedHead {
             id: *submission,
             team: team.clone(),
             problem: problem.clone(),
@@ -176,7 +177,7 @@ impl Rules {
     }
 
     /// Returns a submission as its team and staff see it.
-    pub(super) fn own_submission(&self, head: &Head, entry_point: Option<&str>) -> Value {
+    pub(super) fn own_submission(&self, head: &FeedHead, entry_point: Option<&str>) -> Value {
         let mut object = self.submission(head);
         let href = format!("contests/{}/submissions/{}/files", self.contest, head.id);
         object["files"] =
@@ -190,7 +191,7 @@ impl Rules {
     }
 
     /// Returns a submission as the public sees it. The schema requires the empty properties.
-    fn submission(&self, head: &Head) -> Value {
+    fn submission(&self, head: &FeedHead) -> Value {
         json!({
             "id": head.id,
             "language_id": identifier(&head.language),
@@ -204,7 +205,7 @@ impl Rules {
     }
 
     /// Returns a judgement and its runs.
-    fn judged(&self, judgement: &Judgement<'_>, points: Valuation) -> Vec<Object> {
+    fn judged(&self, judgement: &Judgement<'_>, points: ProblemValuation) -> Vec<Object> {
         let mut id = ContentHash::of(judgement.id.to_string().as_bytes()).to_string();
         id.truncate(24);
         let (verdict, score) = self.result(judgement, points);
@@ -249,7 +250,11 @@ impl Rules {
     }
 
     /// Returns the verdict and the score from which a client computes the same result as Gavel.
-    fn result(&self, judgement: &Judgement<'_>, points: Valuation) -> (Verdict, Option<f64>) {
+    fn result(
+        &self,
+        judgement: &Judgement<'_>,
+        points: ProblemValuation,
+    ) -> (Verdict, Option<f64>) {
         let score = points.apply(judgement.outcome).score;
         let required =
             points.required_score(judgement.outcome.max_score, judgement.needs_full_score);
@@ -266,7 +271,7 @@ impl Rules {
         }
     }
 
-    pub(super) fn points(&self, problem: &ProblemId) -> Option<Valuation> {
+    pub(super) fn points(&self, problem: &ProblemId) -> Option<ProblemValuation> {
         self.problems.get(problem.name_for(&self.tenant)).copied()
     }
 }

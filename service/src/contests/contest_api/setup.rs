@@ -5,7 +5,7 @@ use std::collections::{BTreeSet, HashMap};
 use actors::scoreboard::{Table, View};
 use contests::contest_api::{FIRST_TO_SOLVE, Version, identifier, seconds, without_nulls};
 use contests::logos::Logo;
-use contests::{Contest, Directory, Phase, Scoring, Team, contest_api};
+use contests::{AffiliationDirectory, Contest, Phase, Scoring, Team, contest_api};
 use judging::audiences::Audience::{self, Owner, Public, Staff};
 use judging::ids::{TenantId, Timestamp};
 use judging::packages::ProblemPackage;
@@ -144,7 +144,8 @@ fn describe_package(
     if version == Version::V2026 {
         data["memory_limit"] = json!(service.shown_memory_bytes(package).div_ceil(1 << 20));
         data["output_limit"] = json!(package.limits.output_bytes.div_ceil(1 << 20));
-        data["code_limit"] = json!(source_bytes(Some(package), service.contests.usual) >> 10);
+        data["code_limit"] =
+            json!(source_bytes(Some(package), service.contests.default_bounds) >> 10);
     }
 }
 
@@ -157,12 +158,12 @@ fn languages(service: &Service, contest: &Contest, mut ids: BTreeSet<String>) ->
             .filter_map(|name| Some(catalogue.get(name)?.id.clone())),
     );
     if allowed.is_empty() {
-        ids.extend(service.all_offered().map(|it| it.language.id.clone()));
+        ids.extend(service.offered_languages().map(|it| it.language.id.clone()));
     }
     let object = |name: &String| {
         let id = identifier(name);
         let known = catalogue.get(name);
-        let version = service.offered(name).and_then(|it| it.version);
+        let version = service.offered_language(name).and_then(|it| it.version);
         let extensions = known.iter().flat_map(|it| &it.extensions);
         let data = json!({
             "id": id,
@@ -195,7 +196,7 @@ pub(super) fn teams(
     contest: &Contest,
     logos: &mut Logos,
 ) -> Result<Vec<Object>, Refusal> {
-    let directory = Directory::new(&contest.teams);
+    let directory = AffiliationDirectory::new(&contest.teams);
     let mut objects = Vec::new();
     for (id, (data, members)) in directory.groups() {
         objects.push(shown_with(Object::new(Kind::Groups, &id, data), &members));
@@ -233,7 +234,9 @@ pub(super) fn teams(
 /// differ. That covers the frequent changes: a team registers itself, or starts its clock.
 pub(super) fn appended_teams(old: &Contest, new: &Contest) -> Option<Vec<Object>> {
     let (had, has) = (&old.teams, &new.teams);
-    if !new.has_setup_of(old) || had.organizations != has.organizations || had.groups != has.groups
+    if !new.has_same_setup(old)
+        || had.organizations != has.organizations
+        || had.groups != has.groups
     {
         return None;
     }
@@ -251,7 +254,7 @@ pub(super) fn appended_teams(old: &Contest, new: &Contest) -> Option<Vec<Object>
     }
     added.retain(|it| !it.is_virtual);
     added.sort_by_key(|it| it.position);
-    let directory = Directory::new(has);
+    let directory = AffiliationDirectory::new(has);
     Some(
         added
             .into_iter()
@@ -260,7 +263,7 @@ pub(super) fn appended_teams(old: &Contest, new: &Contest) -> Option<Vec<Object>
     )
 }
 
-fn team_object(directory: &Directory<'_>, team: &Team) -> Object {
+fn team_object(directory: &AffiliationDirectory<'_>, team: &Team) -> Object {
     let object = Object::new(Kind::Teams, team.id.as_str(), directory.team(team));
     shown_with(object, &[team])
 }

@@ -17,7 +17,7 @@ use zip::ZipWriter;
 use zip::result::ZipResult;
 use zip::write::SimpleFileOptions;
 
-use super::history::Head;
+use super::history::FeedHead;
 use super::results::Rules;
 use crate::submissions::draft::source_bytes;
 use crate::views::sees;
@@ -104,7 +104,7 @@ impl Service {
                 metadata: None,
                 args: None,
             }),
-            max_bytes: source_bytes(package.as_deref(), self.contests.usual),
+            max_bytes: source_bytes(package.as_deref(), self.contests.default_bounds),
             has_answers: package.is_some_and(|it| it.kind.submit_answer),
             time: None,
         })
@@ -128,9 +128,12 @@ impl Service {
             Some(time) => self.submit_in_the_past(caller, (id, time), draft).await?,
             None => self.submit(caller, draft).await?,
         };
-        let stored = self.contests.store.view(accepted.receipt.submission)?;
+        let stored = self
+            .contests
+            .store
+            .submission_view(accepted.receipt.submission)?;
         let stored = stored.ok_or(Refusal::NoSubmission)?.submission;
-        let head = Head {
+        let head = FeedHead {
             id: stored.id,
             team: stored.team.ok_or(Refusal::NoSubmission)?,
             problem: stored.problem,
@@ -159,7 +162,7 @@ impl Service {
         let packed =
             self.blocking(move |store| Ok(store.submission(id)?.map(|it| pack(&it.files))));
         let packed = packed.await?.ok_or(Refusal::NoSubmission)?;
-        packed.map_err(|error| Refusal::failed("pack the sources", &error))
+        packed.map_err(|error| Refusal::internal("pack the sources", &error))
     }
 }
 

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use actors::problems::VersionKey;
-use actors::scoreboard::{Outcomes, Table, View};
+use actors::scoreboard::{OutcomeReader, Table, View};
 use contests::contest_api::state;
 use contests::{Contest, JURY_TEAM};
 use judging::events::Event;
@@ -16,7 +16,7 @@ use judging::ids::{ContestId, SubmissionId, Timestamp};
 use judging::records::{CLARIFICATION, DECIDED_RESULT};
 use store::RecordKey;
 
-use super::history::{Entry, History};
+use super::history::{Entry, FeedHistory};
 use super::objects::{Kind, Object};
 use super::projection::Projection;
 use super::results::Rules;
@@ -58,7 +58,7 @@ pub(super) struct Inputs {
     is_continuous: bool,
     /// Whether the contest or its state has changed.
     is_new_contest: bool,
-    /// Set while the entries are read. See [`History::has_lost_problem`].
+    /// Set while the entries are read. See [`FeedHistory::has_lost_problem`].
     has_lost_problem: bool,
     /// Whether that has happened, or a clarification has changed.
     pub(super) has_edits: bool,
@@ -135,7 +135,7 @@ impl Updater {
             true => changed_submissions(service, projection, since, inputs.seq),
             false => None,
         };
-        let mut outcomes = Outcomes::new(&service.contests.library);
+        let mut outcomes = OutcomeReader::new(&service.contests.library);
         let mut entries = match &changed {
             Some(ids) => read_entries(service, &mut inputs, &mut outcomes, ids.iter().copied())?,
             None => {
@@ -167,7 +167,7 @@ impl Updater {
             }
         }
         if changed.is_none() {
-            content.history = History::default();
+            content.history = FeedHistory::default();
         }
         entries.into_iter().for_each(|it| content.history.push(it));
         content.history.has_lost_problem |= inputs.has_lost_problem;
@@ -271,7 +271,7 @@ fn changed_submissions(
 fn read_entries(
     service: &Service,
     inputs: &mut Inputs,
-    outcomes: &mut Outcomes<'_>,
+    outcomes: &mut OutcomeReader<'_>,
     ids: impl IntoIterator<Item = SubmissionId>,
 ) -> Result<Vec<Entry>, Refusal> {
     let mut entries = Vec::new();
@@ -294,7 +294,7 @@ fn read_entries(
 fn read_all_entries(
     service: &Service,
     inputs: &mut Inputs,
-    outcomes: &mut Outcomes<'_>,
+    outcomes: &mut OutcomeReader<'_>,
 ) -> Result<Vec<Entry>, Refusal> {
     let store = &service.contests.store;
     let id = &inputs.contest.id.clone();

@@ -52,7 +52,7 @@ impl<W: Write + Seek> Archive<W> {
         package: &ProblemPackage,
     ) -> Result<(), Refusal> {
         let members = packages::members(&package.root, &package.leniency);
-        let members = members.map_err(|error| Refusal::failed("read a package", &error))?;
+        let members = members.map_err(|error| Refusal::internal("read a package", &error))?;
         packages::pack_into(&mut self.0, &members, dir).map_err(write_failed)
     }
 }

@@ -3,7 +3,7 @@
 
 use std::collections::HashSet;
 
-use contests::{Contest, Directory, Scoring};
+use contests::{AffiliationDirectory, Contest, Scoring};
 use judging::ids::Timestamp;
 use judging::reserve::CheckedFile;
 use judging::times::format_reltime;
@@ -129,7 +129,7 @@ fn settings(contest: &Contest, now: Timestamp) -> Value {
 }
 
 fn add_teams(zip: &mut Archive<CheckedFile>, contest: &Contest) -> Result<(), Refusal> {
-    let directory = Directory::new(&contest.teams);
+    let directory = AffiliationDirectory::new(&contest.teams);
     for (path, all) in [
         ("groups.json", directory.groups()),
         ("organizations.json", directory.organizations()),

@@ -55,7 +55,7 @@ impl Service {
             };
             let team = one.team.clone().unwrap_or_else(|| "_".into());
             let label = contest
-                .listing(&one.problem)
+                .problem_entry(&one.problem)
                 .map_or(one.problem_name(), |it| &it.label);
             let minute = contest.clock(&team).elapsed(one.received_at).as_secs() / 60;
             let [by, to] = [team.as_str(), label].map(directory_name);

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use contests::Scoring;
 use contests::scoreboards::{Medal, Row};
-use contests::sheets::as_text;
+use contests::sheets::escape_cell;
 use feruca::{Collator, Tailoring};
 
 use super::{Results, write_failed};
@@ -50,7 +50,7 @@ pub(super) fn text(name: &str) -> String {
         return format!("'{name}");
     }
     // In many countries, a spreadsheet starts a new cell after a semicolon.
-    Vec::from_iter(name.split(';').map(as_text)).join(";")
+    Vec::from_iter(name.split(';').map(escape_cell)).join(";")
 }
 
 pub(super) fn optional(value: Option<impl ToString>) -> String {
@@ -109,7 +109,7 @@ pub(super) fn tsv(results: &Results) -> String {
             .iter()
             .filter(|it| it.rank == 1 && last.is_some());
         let fields = [
-            as_text(&id).into_owned(),
+            escape_cell(&id).into_owned(),
             optional(last.map(|_| row.rank)),
             award.to_owned(),
             row.num_solved.to_string(),

@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use contests::imports::{Import, Layout, Notes, SheetPreview};
+use contests::imports::{Import, ImportDiagnostics, Layout, SheetPreview};
 use contests::{MAX_AFFILIATIONS, MAX_TEAMS, Team, TeamSet, TeamStatus, Teams};
 use judging::ids::{ContestId, TeamId};
 
@@ -38,8 +38,8 @@ impl PreparedImport {
             if let Some((theirs, ours)) = teams.get(&id).zip(self.new.teams.get(&id))
                 && !(theirs.is_named_like(ours) && self.accounts.is_empty())
             {
-                let sentence = format!("a team {id} has just been added; repeat the import");
-                return Err(Refusal::Conflict(sentence));
+                let message = format!("a team {id} has just been added; repeat the import");
+                return Err(Refusal::Conflict(message));
             }
         }
         Ok(())
@@ -47,7 +47,7 @@ impl PreparedImport {
 }
 
 /// Errors go to `notes`.
-pub(super) fn apply(import: &Import, teams: &mut Teams, notes: &mut Notes) {
+pub(super) fn apply(import: &Import, teams: &mut Teams, notes: &mut ImportDiagnostics) {
     let set: &mut TeamSet = teams;
     for (records, listed) in [
         (&mut set.organizations, &import.organizations),
@@ -67,7 +67,11 @@ pub(super) fn apply(import: &Import, teams: &mut Teams, notes: &mut Notes) {
     let mut seen = HashSet::new();
     let before = teams.len();
     for (position, listed) in (teams.next_position()..).zip(&import.teams) {
-        match listed.body.clone().over(teams, position, "the team's ") {
+        match listed
+            .body
+            .clone()
+            .applied_to(teams, position, "the team's ")
+        {
             Err(error) => notes.error(&listed.place, error),
             Ok(team) if !seen.insert(team.id.clone()) => {
                 notes.error(&listed.place, "the team's id is used twice");

@@ -1,9 +1,9 @@
 //! Compares an import with what exists. All functions block, and none stores anything.
 
-use contests::imports::{AccountKind, Import, ListedProblem, Notes};
+use contests::imports::{AccountKind, Import, ImportDiagnostics, ListedProblem};
 use contests::{Contest, ContestBody, Phase};
 use judging::ids::{ProblemId, Timestamp};
-use judging::tenants::OPERATOR;
+use judging::tenants::OPERATOR_TENANT;
 
 use super::report::State;
 use super::{PreparedImport, people};
@@ -79,7 +79,7 @@ impl Service {
         caller: &Caller,
         import: &Import,
         (to, is_new): (&mut Contest, bool),
-        notes: &mut Notes,
+        notes: &mut ImportDiagnostics,
     ) {
         let entries = Vec::from_iter(import.problems.iter().map(|it| it.entry.clone()));
         let mut body = import.contest.clone();
@@ -91,7 +91,11 @@ impl Service {
         if let Err(error) = body.apply(to, self.now()) {
             notes.error(CONTEST, error);
         }
-        for listed in to.problems.iter_mut().filter(|it| !known.lists(&it.id)) {
+        for listed in to
+            .problems
+            .iter_mut()
+            .filter(|it| !known.has_problem(&it.id))
+        {
             listed.is_granted = caller.is_operator();
         }
         // Like a contest file, an import may list a problem that is uploaded later.
@@ -150,9 +154,14 @@ impl Service {
                     }
                     let is_own = self.owner_of(&known) == tenant;
                     let contests = self.contests.registry.current();
-                    let is_used = contests.naming(&known).any(|it| it.tenant == *tenant);
+                    let is_used = contests
+                        .with_problem_name(&known)
+                        .any(|it| it.tenant == *tenant);
                     let replaces = package.is_some() && (is_own || is_used);
-                    let is_listed = prepared.old.as_ref().is_some_and(|it| it.lists(&name));
+                    let is_listed = prepared
+                        .old
+                        .as_ref()
+                        .is_some_and(|it| it.has_problem(&name));
                     if replaces && !is_listed && !prepared.options.replace_problems {
                         let advice = "give this one another id, or allow replacing problems";
                         notes.error(&place, format!("a different problem has this id; {advice}"));
@@ -178,7 +187,7 @@ impl Service {
         let Some(path) = &listed.package else {
             return Ok(None);
         };
-        let id = match tenant == OPERATOR && caller.is_operator() {
+        let id = match tenant == OPERATOR_TENANT && caller.is_operator() {
             true => ProblemId(listed.entry.id.clone()),
             false => self.new_problem_id(caller, &format!("{tenant}~{}", listed.entry.id))?,
         };
@@ -187,7 +196,12 @@ impl Service {
 }
 
 /// Importing a late team must not undo an extension, a pause or an early start.
-fn keep_times(body: &mut ContestBody, old: &Contest, notes: &mut Notes, now: Timestamp) {
+fn keep_times(
+    body: &mut ContestBody,
+    old: &Contest,
+    notes: &mut ImportDiagnostics,
+    now: Timestamp,
+) {
     let mut changed = old.clone();
     let applied = body.clone().apply(&mut changed, now);
     if applied.is_err() || changed.schedule != old.schedule {

@@ -37,7 +37,7 @@ pub(super) fn origin(held: &Submission, contest: &Contest) -> Option<(TeamId, Te
 fn all_held(store: &Store, tenant: TenantId, contest: &Contest) -> Result<Vec<Stored>, StoreError> {
     let filter = Filter {
         tenant: Some(tenant),
-        snippets: Some(false),
+        standalone_runs: Some(false),
         ..Filter::default()
     };
     let mut held = Vec::new();
@@ -70,13 +70,13 @@ impl Service {
             waiting.extend(late.filter(|it| it.admitted_as.is_none()));
         }
         let what = "late submissions are held, and count only if the jury admits them";
-        if caller.needs(Scope::Read).is_err() {
+        if caller.require_scope(Scope::Read).is_err() {
             return Ok((!waiting.is_empty()).then(|| what.to_owned()));
         }
         let named = waiting.iter().map(|late| {
             let team = contest.teams.get(&late.team.as_str().into());
             let team = name_and_id(team.map_or(&late.team, |it| &it.name), &late.team);
-            let listed = contest.listing(&late.problem.as_str().into());
+            let listed = contest.problem_entry(&late.problem.as_str().into());
             let label = listed.map_or(&late.problem, |it| &it.label);
             format!("{} by {team} to problem {label}", late.id)
         });
@@ -101,14 +101,14 @@ impl Service {
         (submission.id, submission.tenant) = (SubmissionId(Uuid::now_v7()), tenant.for_reruns());
         (submission.contest, submission.team) = (None, None);
         (submission.priority, submission.extras.webhook) = (Priority::Normal, None);
-        let jury = Caller::command("server");
+        let jury = Caller::local_operator("server");
         for number in 0..MAX_HELD {
             submission.idempotency_key = Some(format!("late\n{place}\n{number}\n{tenant}"));
             match (self.take(&jury, submission.clone()).await, &refusal) {
                 (Ok(_), Refusal::Never(error)) => {
-                    let sentence =
+                    let message =
                         "your time is over; the jury has this submission and can admit it";
-                    return DraftError::new(error.code, sentence).into();
+                    return DraftError::new(error.code, message).into();
                 }
                 (Ok(_), _) => break,
                 (Err(Refusal::NotNow(it)), _) if it.code == Code::IdempotencyConflict => {}
@@ -122,7 +122,9 @@ impl Service {
     fn late_place(&self, caller: &Caller, submission: &Submission) -> Option<String> {
         let problem = &submission.problem;
         let at = submission.received_at;
-        if submission.is_snippet() || submission.extras.samples_only || !self.shows(caller, problem)
+        if submission.is_standalone_run()
+            || submission.extras.samples_only
+            || !self.shows(caller, problem)
         {
             return None;
         }
@@ -138,7 +140,7 @@ impl Service {
                 && contest.is_open(at)
                 && contest.teams.get(&team).is_some_and(|it| !it.is_virtual)
                 && caller.may_enter(contest, &team).is_ok()
-                && contest.admits(&team, problem, at) == Err(EntryError::Over)
+                && contest.check_entry(&team, problem, at) == Err(EntryError::Over)
                 && self.check_language(contest, submission).is_ok();
             is_late.then(|| format!("{}\n{team}\n{problem}", contest.id))
         })

@@ -6,7 +6,7 @@ use judging::ids::ContestId;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
-use crate::contests::standings::public;
+use crate::contests::standings::default_view;
 use crate::paging::PageQuery;
 use crate::{Caller, Refusal, Service};
 
@@ -19,7 +19,7 @@ pub struct AffiliationQuery {
     #[param(inline)]
     kind: AffiliationKind,
     /// `jury` includes those of hidden teams.
-    #[serde(default = "public")]
+    #[serde(default = "default_view")]
     #[param(inline)]
     view: View,
     /// A part of the name.
@@ -61,7 +61,10 @@ impl Service {
         page: &PageQuery,
     ) -> Result<AffiliationList, Refusal> {
         self.board_for(caller, id, query.view)?;
-        let pager = page.clone().or_limit(100).open::<String>("affiliations")?;
+        let pager = page
+            .clone()
+            .with_default_limit(100)
+            .open::<String>("affiliations")?;
         let search = Search::new(query.search.as_deref())?;
         self.contests.boards.prepare(id).await;
         let snapshot = self.contests.boards.snapshot(id, query.view);
@@ -72,7 +75,7 @@ impl Service {
         };
         let found = all
             .after(pager.after.as_ref())
-            .filter(|it| search.finds(it.0));
+            .filter(|it| search.matches(it.0));
         let page = pager
             .take(found, |it| it.0.clone())
             .map(|(name, teams)| AffiliationView {

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use actors::scoreboard::{Table, View};
 use contests::Medals;
-use contests::scoreboards::{CompactRow, Line, ProblemTotals, RankShift, Window};
+use contests::scoreboards::{CompactRow, ProblemTotals, RankShift, UnrankedRow, Window};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -81,8 +81,9 @@ impl Update<'_> {
         let cursor = self.new.cursor.to_string();
         let team_count = matches.team_count();
         let has_cells = self.selection.has_cells(table);
-        let row =
-            |(at, line): (usize, &Arc<Line>)| table.standings.compact_row(line, at, has_cells);
+        let row = |(at, line): (usize, &Arc<UnrankedRow>)| {
+            table.standings.compact_row(line, at, has_cells)
+        };
         let totals = table.standings.totals().filter(|_| has_cells);
         let Some((old, difference)) = self.old else {
             let snapshot = CompactMessage::Snapshot {

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use actors::scoreboard::{Table, View};
-use contests::scoreboards::Line;
+use contests::scoreboards::UnrankedRow;
 use judging::ids::ContestId;
 use judging::times::parse_local_time;
 
@@ -91,7 +91,7 @@ impl Service {
         let table = move || {
             // The work goes on if the client disconnects.
             let _turn = turn;
-            Table::first(&mut history.until(at), view, phase, seq, began)
+            Table::first(&mut history.scoreboard_until(at), view, phase, seq, began)
         };
         self.blocking(move |_| Ok(Arc::new(table()))).await
     }
@@ -151,7 +151,7 @@ pub(super) fn head(table: &Table, seq: u64, selection: &Selection) -> StandingsV
 }
 
 /// Returns the JSON of a team's row.
-pub(super) fn row(table: &Table, line: &Line, has_cells: bool) -> String {
+pub(super) fn row(table: &Table, line: &UnrankedRow, has_cells: bool) -> String {
     let row = json(&table.standings.row_without_cells(line, &table.contest));
     // The cells are the last field.
     match row.strip_suffix("[]}") {

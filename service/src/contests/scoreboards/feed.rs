@@ -7,10 +7,10 @@
 use std::sync::Arc;
 
 use actors::scoreboard::{Table, View};
-use actors::sessions::{Frame, Interest};
+use actors::sessions::{Frame, TopicFilter};
 use bytestring::ByteString;
 use contests::Contest;
-use contests::scoreboards::{CompactRow, Difference, Order, Standings};
+use contests::scoreboards::{CompactRow, Difference, RowOrder, Standings};
 
 use super::compact::own_message;
 use super::cursor::Cursor;
@@ -54,7 +54,7 @@ pub(super) struct Held {
     pub(super) cursor: Cursor,
     pub(super) standings: Arc<Standings>,
     /// The teams that pass the filters.
-    pub(super) matches: Order,
+    pub(super) matches: RowOrder,
 }
 
 /// One step of a client, before it is encoded.
@@ -80,9 +80,9 @@ impl BoardFeed {
             .piece_bytes
             .is_some_and(|it| !PIECE_BYTES.contains(&it))
         {
-            let (least, most) = PIECE_BYTES.into_inner();
+            let (least, max) = PIECE_BYTES.into_inner();
             return Err(Refusal::invalid(format!(
-                "pieceBytes must be between {least} and {most}"
+                "pieceBytes must be between {least} and {max}"
             )));
         }
         if options.compact && options.piece_bytes.is_some() {
@@ -102,10 +102,10 @@ impl BoardFeed {
         })
     }
 
-    pub(crate) fn interest(&self) -> Interest {
+    pub(crate) fn interest(&self) -> TopicFilter {
         match self.is_compact || self.selection.positions.len() <= FEW_ROWS {
-            true => Interest::FewRows,
-            false => Interest::Everything,
+            true => TopicFilter::FewRows,
+            false => TopicFilter::Everything,
         }
     }
 
@@ -114,7 +114,7 @@ impl BoardFeed {
         let (held, mut messages) = match &self.held {
             Some(held) => {
                 let key = format!("{} {} {}", self.key, self.piece_bytes, held.cursor);
-                frame.shared(key, || self.update(frame, table))
+                frame.encoded_by_key(key, || self.update(frame, table))
             }
             None => self.update(frame, table),
         };
@@ -149,7 +149,7 @@ impl BoardFeed {
         let old = old.as_deref().filter(|it| it.cursor.leads_to(&cursor));
         let difference = old.map(|old| {
             let compare = || Arc::new(Difference::between(&old.standings, standings));
-            frame.shared(old.cursor.version.to_string(), compare)
+            frame.encoded_by_key(old.cursor.version.to_string(), compare)
         });
         let old = old.zip(difference.as_deref());
         let new = Held {

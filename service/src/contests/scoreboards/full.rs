@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 use std::sync::Arc;
 
-use contests::scoreboards::Line;
+use contests::scoreboards::UnrankedRow;
 
 use super::document::{head, json, row, with_rows};
 use super::feed::Update;
@@ -35,8 +35,9 @@ impl Update<'_> {
                 .filter(|id| !ids.contains(id));
             let removed = Vec::from_iter(removed.map(ToString::to_string));
             let known: HashSet<_> = had.into_iter().map(Arc::as_ptr).collect();
-            let has_moved =
-                |it: &Line| difference.has_shifts() && old.standings.ranks(it) != now.ranks(it);
+            let has_moved = |it: &UnrankedRow| {
+                difference.has_shifts() && old.standings.ranks(it) != now.ranks(it)
+            };
             has.retain(|it| !known.contains(&Arc::as_ptr(it)) || has_moved(it));
             (has, removed)
         };
@@ -49,7 +50,7 @@ impl Update<'_> {
     /// Only the first piece can be a snapshot, and only the last has a cursor.
     fn pieces(
         &self,
-        changed: Vec<&Arc<Line>>,
+        changed: Vec<&Arc<UnrankedRow>>,
         removed: Vec<String>,
         piece_bytes: usize,
     ) -> Vec<String> {

@@ -52,14 +52,14 @@ impl Service {
         let contributing = self
             .contests
             .boards
-            .inspect(id, |it| it.contributing(team, problem));
+            .inspect(id, |it| it.contributing_submissions(team, problem));
         let mut best = Vec::<CountedSubtask>::new();
         for (submission, points) in contributing.unwrap_or_default() {
             let Some(view) = self.with_subtasks(caller, submission).await? else {
                 return Ok(Vec::new());
             };
             let scale = points.zip(view.max_score.filter(|it| *it > 0.0));
-            let scaled = |score: f64| scale.map_or(score, |(points, most)| score * points / most);
+            let scaled = |score: f64| scale.map_or(score, |(points, max)| score * points / max);
             for subtask in view.subtasks {
                 let result = CountedSubtask {
                     name: subtask.name,

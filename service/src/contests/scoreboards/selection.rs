@@ -7,7 +7,7 @@
 use std::sync::Arc;
 
 use actors::scoreboard::{Table, View};
-use contests::scoreboards::{Difference, Line, Order, Standings};
+use contests::scoreboards::{Difference, RowOrder, Standings, UnrankedRow};
 use contests::{Contest, Phase, Search};
 use judging::codes::Code;
 use judging::drafts;
@@ -66,8 +66,8 @@ impl Selection {
         }
         let named = range.team.as_deref().map(TeamId::from);
         if named.as_ref().is_some_and(|id| !has_row(contest, view, id)) {
-            let sentence = "the contest has no such team";
-            return Err(drafts::DraftError::new(Code::UnknownTeam, sentence).into());
+            let message = "the contest has no such team";
+            return Err(drafts::DraftError::new(Code::UnknownTeam, message).into());
         }
         let filters = [&range.group, &range.organization, &range.search];
         Ok(Self {
@@ -108,19 +108,19 @@ impl Selection {
     }
 
     /// Describes the selection, unless it is the whole scoreboard.
-    pub(super) fn view(&self, table: &Table, matches: &Order) -> Option<RangeView> {
+    pub(super) fn view(&self, table: &Table, matches: &RowOrder) -> Option<RangeView> {
         (!self.is_whole).then(|| RangeView {
             team_count: matches.team_count(),
             team_id: self.own(&table.standings).map(|it| it.team.id.to_string()),
         })
     }
 
-    pub(super) fn own<'a>(&self, standings: &'a Standings) -> Option<&'a Arc<Line>> {
+    pub(super) fn own<'a>(&self, standings: &'a Standings) -> Option<&'a Arc<UnrankedRow>> {
         standings.get(self.own.as_ref()?)
     }
 
     /// Returns the teams that pass the filters. Only a search or two filters take a scan.
-    pub(super) fn matches(&self, standings: &Standings) -> Order {
+    pub(super) fn matches(&self, standings: &Standings) -> RowOrder {
         let indexed = match (&self.organization, &self.group) {
             (Some(name), _) => standings.organizations.get(name),
             (None, Some(name)) => standings.groups.get(name),
@@ -130,7 +130,7 @@ impl Selection {
         if !self.needs_scan() {
             return indexed;
         }
-        let mut matches = Order::default();
+        let mut matches = RowOrder::default();
         for line in indexed.lines().filter(|it| self.accepts(it)) {
             matches.set(line, true);
         }
@@ -140,10 +140,10 @@ impl Selection {
     /// Like [`Selection::matches`] without a scan, given the matches of an earlier version.
     pub(super) fn follow(
         &self,
-        old: &Order,
+        old: &RowOrder,
         difference: &Difference,
         standings: &Standings,
-    ) -> Order {
+    ) -> RowOrder {
         if !self.needs_scan() {
             return self.matches(standings);
         }
@@ -160,8 +160,8 @@ impl Selection {
     pub(super) fn lines<'a>(
         &self,
         standings: &'a Standings,
-        matches: &'a Order,
-    ) -> Vec<&'a Arc<Line>> {
+        matches: &'a RowOrder,
+    ) -> Vec<&'a Arc<UnrankedRow>> {
         let mut lines = Vec::from_iter(matches.slice(self.positions.clone()).map(|it| it.1));
         if let Some(own) = self.own(standings).filter(|it| self.accepts(it))
             && let Err(at) = lines.binary_search(&own)
@@ -175,12 +175,12 @@ impl Selection {
         !self.search.is_empty() || self.group.is_some() && self.organization.is_some()
     }
 
-    fn accepts(&self, Line { team, .. }: &Line) -> bool {
+    fn accepts(&self, UnrankedRow { team, .. }: &UnrankedRow) -> bool {
         self.group
             .as_ref()
             .is_none_or(|it| team.groups.contains(it))
             && (self.organization.is_none() || self.organization == team.organization)
-            && self.search.finds_team(team)
+            && self.search.matches_team(team)
     }
 }
 

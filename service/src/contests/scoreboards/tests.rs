@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use actors::scoreboard::Table;
-use actors::sessions::{Content, Frame};
+use actors::sessions::{Frame, FrameContent};
 use contests::scoreboards::{Change, Row, Scoreboard, View};
 use contests::{Contest, Phase, Team};
 use judging::ids::{JudgementId, SubmissionId, Timestamp};
@@ -96,7 +96,7 @@ fn put_team(contest: &mut Contest, team: usize, like: usize) {
 }
 
 fn frame(table: &Table) -> Arc<Frame> {
-    Frame::new(0, Content::Board(Arc::new(table.clone())))
+    Frame::new(0, FrameContent::Board(Arc::new(table.clone())))
 }
 
 fn matching(board: &Scoreboard, range: &Range) -> Vec<Row> {
@@ -172,7 +172,13 @@ fn expected(board: &Scoreboard, range: &Range) -> BTreeMap<String, Row> {
 fn check(mut options: BoardOptions, steps: Vec<Step>) {
     let contest = contest();
     let subscribe = |options: &BoardOptions| {
-        BoardFeed::new(options, &Caller::command("test"), &contest, View::Public).unwrap()
+        BoardFeed::new(
+            options,
+            &Caller::local_operator("test"),
+            &contest,
+            View::Public,
+        )
+        .unwrap()
     };
     let mut board = Scoreboard::new(Arc::clone(&contest));
     let mut table = Table::first(&mut board, View::Public, Phase::Running, 0, Timestamp(0));

@@ -1,6 +1,8 @@
 //! Adds penalty time, and pauses the judging of problems.
 
-use contests::decisions::{ContestDecision, Effect, PAUSES, PENALTIES, Signature, penalty_minutes};
+use contests::decisions::{
+    Attribution, ContestDecision, Effect, PAUSES, PENALTIES, penalty_minutes,
+};
 use contests::scoreboards::Change;
 use contests::{Contest, Scoring};
 use judging::ids::{ContestId, TeamId};
@@ -23,7 +25,7 @@ impl Service {
         caller: &Caller,
         body: &DecisionBody,
         token: &str,
-        made: Signature,
+        made: Attribution,
     ) -> Result<Plan, Refusal> {
         let id = ContestId::from(body.contest.as_deref().unwrap_or_default());
         let (tx, contest) = self.begin_as_staff(caller, &id, &[Part::Decisions]).await?;
@@ -48,8 +50,8 @@ impl Service {
         let what = match &effect {
             Effect::Penalty { team, minutes } => format!("{minutes} minutes for {team}"),
             Effect::Pause { problem } if self.jury.store.pause_of(&id, problem)? == Some(true) => {
-                let sentence = "the judging of this problem is paused already";
-                return Err(Refusal::Conflict(sentence.to_owned()));
+                let message = "the judging of this problem is paused already";
+                return Err(Refusal::Conflict(message.to_owned()));
             }
             Effect::Pause { problem } => problem.name_for(&contest.tenant).to_owned(),
         };
@@ -68,7 +70,7 @@ impl Service {
         caller: &Caller,
         id: &ContestId,
         token: &str,
-        undone: Signature,
+        undone: Attribution,
     ) -> Result<Plan, Refusal> {
         let (tx, contest) = self.begin_as_staff(caller, id, &[Part::Decisions]).await?;
         let mut known = self.stored_decisions(id).await?.into_iter();
@@ -139,7 +141,7 @@ impl Service {
     ) -> Result<Vec<(String, ContestDecision)>, Refusal> {
         let mut all = Vec::new();
         for which in [PENALTIES, PAUSES] {
-            all.extend(self.records_below(which.below([id])).await?);
+            all.extend(self.records_below(which.with_prefix([id])).await?);
         }
         Ok(all)
     }
@@ -147,7 +149,7 @@ impl Service {
     fn effect_of(&self, contest: &Contest, body: &DecisionBody) -> Result<Effect, Refusal> {
         if let Some(name) = body.problem.as_deref() {
             let problem = self.jury.library.listed_id(contest, &name.into());
-            let is_listed = contest.lists(&problem);
+            let is_listed = contest.has_problem(&problem);
             return is_listed
                 .then_some(Effect::Pause { problem })
                 .ok_or(Refusal::NoProblem);
@@ -155,12 +157,12 @@ impl Service {
         let team = TeamId::from(body.team.as_deref().unwrap_or_default());
         contest.teams.get(&team).ok_or(Refusal::NoSuch("team"))?;
         let Some(minutes) = body.minutes.filter(|it| (1..=MAX_MINUTES).contains(it)) else {
-            let sentence = format!("minutes must be between 1 and {MAX_MINUTES}");
-            return Err(Refusal::invalid(sentence));
+            let message = format!("minutes must be between 1 and {MAX_MINUTES}");
+            return Err(Refusal::invalid(message));
         };
         if !matches!(contest.settings.scoring, Scoring::Icpc | Scoring::Atcoder) {
-            let sentence = "time does not count under the rules of this contest";
-            return Err(Refusal::Conflict(sentence.to_owned()));
+            let message = "time does not count under the rules of this contest";
+            return Err(Refusal::Conflict(message.to_owned()));
         }
         Ok(Effect::Penalty { team, minutes })
     }

@@ -1,7 +1,7 @@
 //! Overrides and ignores the [results of deleted submissions](contests::kept).
 
 use contests::Contest;
-use contests::decisions::Signature;
+use contests::decisions::Attribution;
 use contests::kept::{DECIDED_RESULTS, KeptResult};
 use judging::amendments::{Action, Amendment};
 use judging::ids::{ContestId, SubmissionId};
@@ -23,7 +23,7 @@ impl Service {
         &self,
         caller: &Caller,
         (contest, submission): (&ContestId, SubmissionId),
-        (id, action, signature): (String, Action, Signature),
+        (id, action, signature): (String, Action, Attribution),
     ) -> Result<Plan, Refusal> {
         let (mut tx, contest) = self
             .begin_as_staff(caller, contest, &[Part::Decisions])
@@ -55,7 +55,7 @@ impl Service {
             id,
             submission,
             action,
-            at: Amendment::time_after(&result.amendments, signature.at),
+            at: Amendment::next_timestamp(&result.amendments, signature.at),
             by: signature.by,
             reason: Some(signature.reason),
         };
@@ -82,7 +82,7 @@ impl Service {
     ) -> Result<(), Refusal> {
         check_provisional(contest)?;
         let package = self.jury.library.get(&result.problem);
-        let sentence = match *action {
+        let message = match *action {
             Action::Undo { .. } => return Ok(()),
             _ if views(contest, result).len() >= MAX_DECISIONS => {
                 "this submission has been changed too often"
@@ -96,12 +96,12 @@ impl Service {
             Action::Override {
                 score: Some(score), ..
             } => {
-                let most = result.outcome.max_score;
-                return self.check_override_score(Some(contest), &result.problem, most, score);
+                let max = result.outcome.max_score;
+                return self.check_override_score(Some(contest), &result.problem, max, score);
             }
             _ => return Ok(()),
         };
-        Err(Refusal::Conflict(sentence.to_owned()))
+        Err(Refusal::Conflict(message.to_owned()))
     }
 }
 

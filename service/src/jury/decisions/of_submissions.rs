@@ -1,6 +1,6 @@
 //! Overrides verdicts and ignores submissions.
 
-use contests::decisions::Signature;
+use contests::decisions::Attribution;
 use judging::amendments::{Action, Amendment, MAX_GENERATIONS};
 use judging::ids::{ContestId, SubmissionId, TeamId, Timestamp};
 use judging::submissions::Submission;
@@ -23,7 +23,7 @@ impl Service {
         caller: &Caller,
         body: &DecisionBody,
         token: &str,
-        made: Signature,
+        made: Attribution,
     ) -> Result<Plan, Refusal> {
         let submission = submission_id(body.submission.as_deref().unwrap_or_default())?;
         let mut action = action_of(body)?;
@@ -65,12 +65,12 @@ impl Service {
         ) = (&action, &found.state)
         {
             let contest = head.contest.as_ref().and_then(|id| self.find_contest(id));
-            let most = self
+            let max = self
                 .jury
                 .library
-                .scale(&head.problem, summary.basis())
+                .score_scale(&head.problem, summary.scoring_basis())
                 .max_score;
-            self.check_override_score(contest.as_deref(), &head.problem, most, *score)?;
+            self.check_override_score(contest.as_deref(), &head.problem, max, *score)?;
         }
         self.plan_amendment(tx, caller, head, (id, action, made))
             .await
@@ -81,7 +81,7 @@ impl Service {
         caller: &Caller,
         submission: SubmissionId,
         id: &str,
-        undone: Signature,
+        undone: Attribution,
     ) -> Result<Plan, Refusal> {
         let amendment = (
             format!("{id}.undo"),
@@ -121,7 +121,7 @@ impl Service {
         self.blocking(move |store| {
             let mut all = Vec::new();
             for id in store.decided_submissions(&contest, &filter, until, count)? {
-                if let Some(found) = store.view(id)? {
+                if let Some(found) = store.submission_view(id)? {
                     all.extend(views(store, &found.submission)?);
                 }
             }
@@ -155,7 +155,7 @@ impl Service {
         mut tx: Transaction,
         caller: &Caller,
         head: &Submission,
-        (id, action, signature): (String, Action, Signature),
+        (id, action, signature): (String, Action, Attribution),
     ) -> Result<Plan, Refusal> {
         let contest = head.contest.as_ref().and_then(|id| self.find_contest(id));
         contest.as_deref().map(check_provisional).transpose()?;
@@ -168,7 +168,7 @@ impl Service {
             id,
             submission: head.id,
             action,
-            at: Amendment::time_after(&known, signature.at),
+            at: Amendment::next_timestamp(&known, signature.at),
             by: signature.by,
             reason: Some(signature.reason),
         };
@@ -250,7 +250,7 @@ fn action_of(body: &DecisionBody) -> Result<Action, Refusal> {
 
 fn check_decidable(found: &Stored, action: &Action) -> Result<(), Refusal> {
     let is_ignore = *action == Action::Ignore;
-    let sentence = match &found.state {
+    let message = match &found.state {
         State::Queued | State::Judging { .. } => {
             "this submission has no verdict yet; wait for it, or cancel the submission"
         }
@@ -264,7 +264,7 @@ fn check_decidable(found: &Stored, action: &Action) -> Result<(), Refusal> {
         }
         State::Judged(_) => return Ok(()),
     };
-    Err(Refusal::Conflict(sentence.to_owned()))
+    Err(Refusal::Conflict(message.to_owned()))
 }
 
 /// Returns the decisions about a submission.
@@ -285,7 +285,7 @@ pub(super) fn views_of(
     team: Option<&TeamId>,
     problem: &str,
 ) -> Vec<DecisionView> {
-    let signature = |it: &Amendment| Signature {
+    let signature = |it: &Amendment| Attribution {
         by: it.by.clone(),
         at: it.at,
         reason: it.reason.clone().unwrap_or_default(),
@@ -298,7 +298,7 @@ pub(super) fn views_of(
             Action::Ignore => (DecisionType::Ignore, None, None),
             Action::Rejudging | Action::Undo { .. } => return None,
         };
-        let undone = it.undoing(all).map(signature);
+        let undone = it.undone_by(all).map(signature);
         Some(DecisionView {
             contest: contest.map(ToString::to_string),
             team: team.map(ToString::to_string),

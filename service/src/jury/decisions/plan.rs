@@ -95,7 +95,7 @@ impl Service {
             .contest
             .as_deref()
             .and_then(|id| self.find_contest(&id.into()));
-        let may_read = caller.needs(Scope::Read).is_ok();
+        let may_read = caller.require_scope(Scope::Read).is_ok();
         let Some(contest) =
             contest.filter(|it| may_read && caller.is_staff_of(it) && !changes.is_empty())
         else {

@@ -3,16 +3,16 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use actors::scoreboard::Outcomes;
+use actors::scoreboard::OutcomeReader;
 use contests::kept::KeptResult;
 use contests::scoreboards::Outcome;
-use judging::amendments::{Action, Current, SubtaskScores};
+use judging::amendments::{Action, CurrentJudgement, SubtaskScores};
 use judging::definitions::readable_directory;
-use judging::grading::Scheme;
+use judging::grading::ScoringScheme;
 use judging::ids::ContestId;
 use judging::submissions::Submission;
 use judging::verdicts::Verdict;
-use store::Fetch;
+use store::OutputFetch;
 
 use crate::{Refusal, Service};
 
@@ -33,21 +33,22 @@ impl Service {
         self.check_subtask_support(head.contest.as_ref())?;
         let known = self.jury.store.amendments(head.id)?.into_iter();
         let known = Vec::from_iter(known.take_while(|it| it.id != id));
-        let current = Current {
+        let current = CurrentJudgement {
             overridden: Some((Verdict::Ac, None)),
-            ..Current::of(head.id, &known)
+            ..CurrentJudgement::of(head.id, &known)
         };
         let library = self.jury.library.clone();
         let problem = head.problem.clone();
         let found = self.blocking(move |store| {
-            let Some(report) = store.report_with(&current, Fetch::Nothing)? else {
+            let Some(report) = store.report_with_outputs(&current, OutputFetch::Nothing)? else {
                 return Ok(None);
             };
-            let measured = Outcomes::new(&library).of(&problem, &report);
+            let measured = OutcomeReader::new(&library).of(&problem, &report);
             // Subtasks that were named before a rejudging may be those of another version.
             let named =
                 Some(measured.clone().amended(&known)).filter(|it| it.scheme == measured.scheme);
-            let scheme = library.scheme(&problem, &library.rules(&problem, report.basis()));
+            let scheme =
+                library.scoring_scheme(&problem, &library.rules(&problem, report.scoring_basis()));
             Ok(scheme.map(|it| (it, named.unwrap_or(measured))))
         });
         let (scheme, outcome) = found.await?.ok_or_else(no_subtasks)?;
@@ -69,7 +70,7 @@ impl Service {
             .jury
             .library
             .get(&result.problem)
-            .map(|it| Scheme::of(&it));
+            .map(|it| ScoringScheme::of(&it));
         let scheme = scheme.filter(|it| Some(it.fingerprint()) == outcome.scheme);
         action(&scheme.ok_or_else(no_subtasks)?, &outcome, request)
     }
@@ -77,8 +78,8 @@ impl Service {
     fn check_subtask_support(&self, contest: Option<&ContestId>) -> Result<(), Refusal> {
         let contest = contest.and_then(|id| self.find_contest(id));
         if contest.is_some_and(|it| it.settings.has_legacy_scoring()) {
-            let sentence = "the contest keeps older scoring rules; update its scoringVersion first";
-            return Err(Refusal::Conflict(sentence.to_owned()));
+            let message = "the contest keeps older scoring rules; update its scoringVersion first";
+            return Err(Refusal::Conflict(message.to_owned()));
         }
         Ok(())
     }
@@ -94,7 +95,7 @@ pub(super) fn view(action: &Action) -> Option<BTreeMap<String, f64>> {
 }
 
 fn action(
-    scheme: &Scheme,
+    scheme: &ScoringScheme,
     outcome: &Outcome,
     (named, score): Request<'_>,
 ) -> Result<Action, Refusal> {
@@ -103,7 +104,7 @@ fn action(
     if !(1..=MAX_SUBTASKS).contains(&scores.len()) {
         return Err(no_subtasks());
     }
-    let invalid = |sentence: String| Refusal::invalid(sentence).at("/subtasks");
+    let invalid = |message: String| Refusal::invalid(message).with_field("/subtasks");
     let mut seen = BTreeSet::new();
     for (name, points) in named {
         let by_number = || parts.get(name.parse::<usize>().ok()?.checked_sub(1)?);
@@ -119,10 +120,10 @@ fn action(
         let part = part.filter(|it| seen.insert(it.path.clone()));
         let part = part
             .ok_or_else(|| invalid(format!("the subtask {name:.60} is unknown or named twice")))?;
-        let most = part.max_score.unwrap_or(1e12);
-        if !(0.0..=most).contains(points) {
+        let max = part.max_score.unwrap_or(1e12);
+        if !(0.0..=max).contains(points) {
             return Err(invalid(format!(
-                "the subtask {name:.60} has 0 to {most} points"
+                "the subtask {name:.60} has 0 to {max} points"
             )));
         }
         for own in scores.iter_mut().filter(|it| it.0 == part.path) {

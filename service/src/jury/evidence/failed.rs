@@ -5,7 +5,7 @@
 use judging::audiences::Audience;
 use judging::ids::SubmissionId;
 use judging::judgements::RunReport;
-use judging::outputs::{Kept, Output, attach};
+use judging::outputs::{Output, OutputState, output_attachment};
 use judging::packages::ProblemPackage;
 use judging::verdicts::Verdict;
 use store::State;
@@ -27,7 +27,7 @@ impl Service {
         caller: &Caller,
         id: SubmissionId,
     ) -> Result<FailedTestcaseView, Refusal> {
-        caller.needs(Scope::Read)?;
+        caller.require_scope(Scope::Read)?;
         let (found, visibility) = self.find(caller, id)?;
         if visibility.audience < Audience::Owner {
             return Err(caller.may_not("see the testcases of the submissions of others"));
@@ -54,7 +54,7 @@ impl Service {
             return Ok(none);
         };
         let read = supervision::blocking(move || describe(&package, &run)).await;
-        let testcase = read.map_err(|error| Refusal::failed(READ_STEP, &error))??;
+        let testcase = read.map_err(|error| Refusal::internal(READ_STEP, &error))??;
         Ok(FailedTestcaseView {
             testcase: Some(testcase),
         })
@@ -93,12 +93,16 @@ fn shortened(output: Output<'_>) -> Excerpt {
     let Some(start) = output.content.get(..SHOWN_BYTES) else {
         return output.into();
     };
-    let is_cut = output.kept == Kept::Cut || start.len() < output.content.len();
+    let is_cut = output.kept == OutputState::Cut || start.len() < output.content.len();
     // This removes a character that the cut has split.
-    let content = attach("", start.to_vec(), is_cut).content;
+    let content = output_attachment("", start.to_vec(), is_cut).content;
     Output {
         content: &content,
-        kept: if is_cut { Kept::Cut } else { Kept::Whole },
+        kept: if is_cut {
+            OutputState::Cut
+        } else {
+            OutputState::Whole
+        },
     }
     .into()
 }

@@ -7,7 +7,7 @@
 
 use judging::ids::{JudgementId, SubmissionId, TenantId};
 use judging::judgements::VerdictReport;
-use judging::outputs::Kept;
+use judging::outputs::OutputState;
 use judging::submissions::{Extras, Priority, Submission};
 use judging::verdicts::Verdict;
 use store::{State, Store, StoreError};
@@ -35,7 +35,7 @@ impl Rerun {
     fn is_useful(&self) -> bool {
         self.report.as_ref().is_none_or(|report| {
             let mut outputs = report.runs.iter().flat_map(|run| run.outputs());
-            report.verdict != Verdict::Je && outputs.all(|(_, it)| it.kept != Kept::Expired)
+            report.verdict != Verdict::Je && outputs.all(|(_, it)| it.kept != OutputState::Expired)
         })
     }
 
@@ -75,7 +75,7 @@ impl Service {
         if let Some(rerun) = latest.filter(Rerun::is_useful) {
             return Ok(rerun.view(judgement));
         }
-        let conflict = |sentence: &str| Refusal::Conflict(sentence.to_owned());
+        let conflict = |message: &str| Refusal::Conflict(message.to_owned());
         if inspected.report.verdict == Verdict::Ce {
             return Err(conflict("this submission did not compile"));
         }
@@ -164,14 +164,14 @@ fn look_up(
     let mut unused_key = None;
     for number in 1..=MAX_RERUNS {
         let key = format!("{of} {number}");
-        match store.known(tenant, &key)? {
+        match store.idempotency_entry(tenant, &key)? {
             Some(one) => known.push(one),
             None => unused_key = unused_key.or(Some(key)),
         }
     }
     let latest = known.into_iter().max_by_key(|it| it.seq);
     let Some(found) = latest
-        .map(|it| store.view(it.submission))
+        .map(|it| store.submission_view(it.submission))
         .transpose()?
         .flatten()
     else {

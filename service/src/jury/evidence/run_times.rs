@@ -22,7 +22,7 @@ impl Service {
     ) -> Result<RunTimes, Refusal> {
         let contest = self.staffed(caller, id, Scope::Read)?;
         let problem = self.jury.library.listed_id(&contest, name);
-        if !contest.lists(&problem) {
+        if !contest.has_problem(&problem) {
             return Err(Refusal::NoProblem);
         }
         let library = &self.jury.library;

@@ -4,11 +4,12 @@ use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
 
-use judging::diffs::{Beginning, diff};
+use judging::diffs::{TextPrefix, diff};
 use judging::ids::SubmissionId;
 use judging::judgements::{Attachment, RunReport};
 use judging::outputs::{
-    FOR_JURY, Kept, OF_VALIDATOR, Output, RETURN_VALUE, STDERR, STDOUT, attach,
+    JURY_PREFIX, Output, OutputState, RETURN_VALUE, STDERR, STDOUT, VALIDATOR_PREFIX,
+    output_attachment,
 };
 use judging::packages::{ProblemPackage, Testcase};
 
@@ -90,7 +91,7 @@ impl Service {
         });
         completed
             .await
-            .map_err(|error| Refusal::failed(READ_STEP, &error))?
+            .map_err(|error| Refusal::internal(READ_STEP, &error))?
     }
 
     /// Opens the input or the answer of a testcase. Also returns the testcase's name.
@@ -134,22 +135,24 @@ pub(super) fn unreadable(error: io::Error) -> Refusal {
         io::ErrorKind::NotFound => {
             Refusal::Conflict("the files of this testcase were removed".to_owned())
         }
-        _ => Refusal::failed(READ_STEP, &error),
+        _ => Refusal::internal(READ_STEP, &error),
     }
 }
 
 /// Returns an output of the program. For a sample, it is the one that its owner may see too.
 fn output<'a>(run: Option<&'a RunReport>, name: &str) -> Option<Output<'a>> {
     let found = run?
-        .output(&[FOR_JURY, name].concat())
+        .output(&[JURY_PREFIX, name].concat())
         .or(run?.output(name));
-    found.filter(|it| it.kept != Kept::Expired)
+    found.filter(|it| it.kept != OutputState::Expired)
 }
 
 fn of_validators(run: &RunReport) -> impl Iterator<Item = Excerpt> {
     run.outputs().filter_map(|(name, output)| {
-        let name = name.strip_prefix(FOR_JURY)?.strip_prefix(OF_VALIDATOR)?;
-        (output.kept != Kept::Expired).then(|| Excerpt {
+        let name = name
+            .strip_prefix(JURY_PREFIX)?
+            .strip_prefix(VALIDATOR_PREFIX)?;
+        (output.kept != OutputState::Expired).then(|| Excerpt {
             name: Some(name.to_owned()),
             ..output.into()
         })
@@ -161,7 +164,7 @@ fn why_missing(run: Option<&RunReport>, is_rerun: bool) -> Option<&'static str> 
     let Some(run) = run else {
         return Some("this testcase was not run; run the remaining testcases to see its output");
     };
-    if run.outputs().any(|(_, it)| it.kept == Kept::Expired) {
+    if run.outputs().any(|(_, it)| it.kept == OutputState::Expired) {
         return Some("large outputs have expired; run the remaining testcases to get them again");
     }
     (!is_rerun && run.outputs().next().is_none())
@@ -183,13 +186,13 @@ fn add_files(
     let compared = compared_output(package, run).filter(|_| has_expected_output(package));
     view.diff = compared.map(|it| {
         diff(
-            Beginning {
+            TextPrefix {
                 content: &content,
                 is_cut: answer.truncated,
             },
-            Beginning {
+            TextPrefix {
                 content: it.content,
-                is_cut: it.kept == Kept::Cut,
+                is_cut: it.kept == OutputState::Cut,
             },
         )
     });
@@ -221,12 +224,12 @@ pub(super) fn beginning(path: &Path, max_bytes: u64) -> io::Result<(Excerpt, Vec
     let mut content = Vec::new();
     file.take(max_bytes).read_to_end(&mut content)?;
     let kept = if bytes > max_bytes {
-        Kept::Cut
+        OutputState::Cut
     } else {
-        Kept::Whole
+        OutputState::Whole
     };
     // This removes a character that the cut has split.
-    let Attachment { content, .. } = attach("", content, kept == Kept::Cut);
+    let Attachment { content, .. } = output_attachment("", content, kept == OutputState::Cut);
     let excerpt = Excerpt {
         bytes: Some(bytes),
         ..Output {

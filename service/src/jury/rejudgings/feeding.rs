@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use contests::decisions::PAUSES;
 use futures_util::future::try_join_all;
-use judging::amendments::{Original, copy_id};
+use judging::amendments::{OriginalSubmission, copy_id};
 use judging::events::Event;
 use judging::ids::{ContentHash, JudgementId, SubmissionId};
 use judging::judgements::VerdictReport;
@@ -19,7 +19,7 @@ use judging::packages::ProblemPackage;
 use judging::submissions::{Extras, Priority, Submission};
 use tokio::time::{Instant, sleep};
 
-use super::stored::{APPLIED_MARKS, Head, OPEN_MARKS, Reader};
+use super::stored::{APPLIED_MARKS, OPEN_MARKS, Reader, RejudgingHead};
 use crate::commands::retrying;
 use crate::jury::views::rejudgings::RejudgingStatus;
 use crate::{Refusal, Service};
@@ -117,7 +117,7 @@ impl Service {
 
     /// Completes the records of a rejudging that has ended. Older versions write them one by one,
     /// and may have been interrupted.
-    async fn close(&self, id: &str, head: &Head) -> Result<(), Refusal> {
+    async fn close(&self, id: &str, head: &RejudgingHead) -> Result<(), Refusal> {
         let records = &self.jury.records;
         let open = OPEN_MARKS.key([&id]);
         let mut tx = records.begin([head.aggregate()]).await?;
@@ -176,7 +176,7 @@ impl Service {
     /// Submits as many copies as there is room for, taking the rejudgings in turn.
     async fn feed(&self, feeds: &mut Feeds) -> Result<(), Refusal> {
         let store = &self.jury.store;
-        if !feeds.all.iter().any(Feed::has_work) || !store.has_room() {
+        if !feeds.all.iter().any(Feed::has_work) || !store.has_disk_space() {
             return Ok(());
         }
         let mut out = 0;
@@ -187,19 +187,19 @@ impl Service {
             });
             out += feed.out.len();
         }
-        let mut room = window(self.slots(), self.urgent(feeds).await?).saturating_sub(out);
+        let mut capacity = window(self.slots(), self.urgent(feeds).await?).saturating_sub(out);
         let is_starved = |feed: &Feed| feed.out.is_empty() && feed.last_fed.elapsed() >= SLOWEST;
         let now = Instant::now();
         let is_ready = |feed: &Feed| feed.has_work() && feed.resumes_at <= now;
         let mut copies = Vec::new();
         while let Some(next) =
-            (feeds.all.iter()).position(|feed| is_ready(feed) && (room > 0 || is_starved(feed)))
+            (feeds.all.iter()).position(|feed| is_ready(feed) && (capacity > 0 || is_starved(feed)))
             && let Some(mut feed) = feeds.all.remove(next)
         {
             if let Some((submission, version)) = feed.waiting.pop_front() {
                 match self.copy(&feed.id, submission, version).await {
                     Ok(Some(events)) => {
-                        (room, feed.last_fed) = (room.saturating_sub(1), Instant::now());
+                        (capacity, feed.last_fed) = (capacity.saturating_sub(1), Instant::now());
                         feed.out.push(copy_id(&feed.id, submission));
                         copies.push(events);
                     }
@@ -217,7 +217,7 @@ impl Service {
             self.check_member_versions()?;
             let append = |events| self.jury.log.append(events);
             store
-                .together(|| try_join_all(Vec::from_iter(copies.into_iter().map(append))))
+                .batch_appends(|| try_join_all(Vec::from_iter(copies.into_iter().map(append))))
                 .await?;
         }
         Ok(())
@@ -233,13 +233,16 @@ impl Service {
         let store = &self.jury.store;
         let id = copy_id(rejudging, submission);
         let mut failure = None;
-        let found = match store.fetching(move |it| it.submission(submission)).await {
+        let found = match store
+            .read_with_downloads(move |it| it.submission(submission))
+            .await
+        {
             // The copy of damaged sources ends as a judge error, so that it blocks nothing.
-            Err(error) if error.is_of_a_record() => {
+            Err(error) if error.affects_only_one_record() => {
                 let reason = format!("the stored submission is damaged: {error}");
-                let report = VerdictReport::unjudged(JudgementId::first(id), reason, self.now());
+                let report = VerdictReport::judge_error(JudgementId::first(id), reason, self.now());
                 failure = Some(Event::Judged(Box::new(report)));
-                store.view(submission)?.map(|it| it.submission)
+                store.submission_view(submission)?.map(|it| it.submission)
             }
             found => found?,
         };
@@ -250,11 +253,11 @@ impl Service {
         };
         match store.is_erased(&found) {
             Ok(false) => {}
-            Err(error) if !error.is_of_a_record() => return Err(error.into()),
+            Err(error) if !error.affects_only_one_record() => return Err(error.into()),
             // A damaged erasure may cover the submission.
             Ok(true) | Err(_) => return Ok(None),
         }
-        let original = Original {
+        let original = OriginalSubmission {
             submission,
             version,
             in_contest: found.contest.is_some(),
@@ -285,14 +288,14 @@ impl Service {
             return availability.pools.as_ref().map_or(0, |it| it.slots());
         };
         let mut slots = 0;
-        members.each(|member| slots += member.state.slots);
+        members.for_each_member(|member| slots += member.state.slots);
         slots
     }
 
     /// Returns the number of submissions that go before copies. Those that wait for a paused
     /// problem do not, because a problem is often paused until its rejudging is done.
     async fn urgent(&self, feeds: &mut Feeds) -> Result<usize, Refusal> {
-        let urgent = self.jury.reception.gate().urgent();
+        let urgent = self.jury.reception.gate().urgent_count();
         if urgent > 0 && feeds.held.is_none_or(|(at, _)| at.elapsed() >= EVERY) {
             feeds.held = Some((Instant::now(), self.with_reader(count_held).await?));
         }
@@ -310,7 +313,7 @@ fn count_held(Reader { store, records }: &Reader) -> Result<usize, Refusal> {
             .iter()
             .filter(|it| it.priority != Priority::Low)
         {
-            let found = store.view(pending.judgement.submission)?;
+            let found = store.submission_view(pending.judgement.submission)?;
             held += usize::from(
                 found.is_some_and(|it| store.is_paused(&it.submission).unwrap_or(true)),
             );

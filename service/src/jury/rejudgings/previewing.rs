@@ -3,12 +3,12 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use judging::amendments::{Action, Amendment, Current};
+use judging::amendments::{Action, Amendment, CurrentJudgement};
 use judging::audiences::Audience;
 use judging::ids::{ContestId, SubmissionId, UserId};
 use judging::submissions::Submission;
 use judging::verdicts::Verdict;
-use store::{Fetch, State, Store, StoreError, SubmissionView as Stored, VerdictSummary};
+use store::{OutputFetch, State, Store, StoreError, SubmissionView as Stored, VerdictSummary};
 
 use crate::contests::previews::ContestPreview;
 use crate::jury::views::rejudgings::{
@@ -16,7 +16,7 @@ use crate::jury::views::rejudgings::{
 };
 use crate::submissions::views::achieved;
 use crate::submissions::views::shapes::SubmissionView;
-use crate::views::{Seen, times};
+use crate::views::{AudienceView, times};
 use crate::{Caller, Refusal, Scope, Service};
 
 /// A selected submission.
@@ -25,7 +25,7 @@ pub(super) struct Rejudged {
     /// The amendment that applying appends, or has appended.
     pub(super) amendment: Amendment,
     /// The judgement after the amendment.
-    after: Current,
+    after: CurrentJudgement,
     pub(super) fate: Fate,
 }
 
@@ -117,7 +117,7 @@ impl Service {
         caller: &Caller,
         id: &str,
         submission: SubmissionId,
-    ) -> Result<Seen<SubmissionView>, Refusal> {
+    ) -> Result<AudienceView<SubmissionView>, Refusal> {
         self.find_rejudging(caller, id, Scope::Read).await?;
         let audience = self.staff_audience(caller, &self.amendable(caller, submission)?.submission);
         let id = id.to_owned();
@@ -137,7 +137,7 @@ impl Service {
                     .zip(
                         reader
                             .store
-                            .report_with(&measured, Fetch::WithoutEvidence)?,
+                            .report_with_outputs(&measured, OutputFetch::WithoutEvidence)?,
                     )
                     .ok_or_else(waits)?;
                 let state = State::Judged(summary);
@@ -151,7 +151,7 @@ impl Service {
             })
             .await?;
         let view = self.shown_with(found, Some(report), audience).await?;
-        Ok(Seen::by(audience, view))
+        Ok(AudienceView::by(audience, view))
     }
 
     /// Returns the submissions of a rejudging that retention has not deleted, oldest first.
@@ -191,8 +191,8 @@ impl Service {
     }
 }
 
-fn as_measured(current: &Current) -> Current {
-    Current {
+fn as_measured(current: &CurrentJudgement) -> CurrentJudgement {
+    CurrentJudgement {
         overridden: None,
         ..*current
     }
@@ -205,7 +205,7 @@ fn rejudged(
     submission: SubmissionId,
     by: &UserId,
 ) -> Result<Option<Rejudged>, StoreError> {
-    let Some(found) = store.view(submission)? else {
+    let Some(found) = store.submission_view(submission)? else {
         return Ok(None);
     };
     if matches!(&found.state, State::Judged(it) if it.cancelled.is_some()) {
@@ -214,17 +214,17 @@ fn rejudged(
     // A rejudging that was applied is compared with the generation before it.
     let known = store.amendments(submission)?.into_iter();
     let mut known = Vec::from_iter(known.take_while(|it| it.id != id));
-    let before = Current::of(submission, &known);
+    let before = CurrentJudgement::of(submission, &known);
     let amendment = Amendment {
         id: id.to_owned(),
         submission,
         action: Action::Rejudging,
-        at: Amendment::time_after(&known, store.clock().now()),
+        at: Amendment::next_timestamp(&known, store.clock().now()),
         by: by.clone(),
         reason: None,
     };
     known.push(amendment.clone());
-    let after = Current::of(submission, &known);
+    let after = CurrentJudgement::of(submission, &known);
     let summary = |it| store.summary_of(&as_measured(it));
     let fate = match summary(&before)?.zip(summary(&after)?) {
         None => Fate::Waiting,
@@ -238,7 +238,7 @@ fn rejudged(
         )) => Fate::Failed {
             message,
             staff_message: store
-                .report_with(&after, Fetch::Nothing)?
+                .report_with_outputs(&after, OutputFetch::Nothing)?
                 .and_then(|it| it.staff_message),
         },
         Some((before, after)) => Fate::Judged {
@@ -256,7 +256,7 @@ fn rejudged(
 
 fn change(
     head: Submission,
-    current: &Current,
+    current: &CurrentJudgement,
     before: VerdictAndScore,
     after: VerdictAndScore,
 ) -> VerdictChange {

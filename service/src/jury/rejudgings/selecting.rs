@@ -14,7 +14,7 @@ use judging::verdicts::Verdict;
 use store::{Filter, State, SubmissionView as Stored};
 use uuid::Uuid;
 
-use super::stored::{Head, MEMBER_LISTS, Members, OPEN_MARKS, REJUDGINGS};
+use super::stored::{MEMBER_LISTS, Members, OPEN_MARKS, REJUDGINGS, RejudgingHead};
 use crate::commands::retrying;
 use crate::contests::check_provisional;
 use crate::jury::amending::{checked_reason, parse_verdict};
@@ -69,7 +69,7 @@ impl Service {
         caller: &Caller,
         mut selection: RejudgingSelection,
     ) -> Result<RejudgingView, Refusal> {
-        self.may_amend(caller, Scope::Judge)?;
+        self.require_staff(caller, Scope::Judge)?;
         selection.reason = selection
             .reason
             .as_deref()
@@ -99,7 +99,7 @@ impl Service {
             Some(contest) if selected.total == 0 => Some(contest.tenant.clone()),
             _ => None,
         };
-        let head = Head {
+        let head = RejudgingHead {
             tenant,
             selection,
             contests: selected.contests.iter().cloned().collect(),
@@ -119,7 +119,7 @@ impl Service {
     async fn store_rejudging(
         &self,
         caller: &Caller,
-        head: &Head,
+        head: &RejudgingHead,
         selected: Selected,
     ) -> Result<String, Refusal> {
         let mut tx = self.jury.records.begin([head.aggregate()]).await?;
@@ -144,10 +144,13 @@ impl Service {
         let mut values = Vec::new();
         for (problem, (version, mut submissions)) in selected.by_problem {
             let Some(version) = version else { continue };
-            tx.claim(Aggregate::use_of(&problem, caller.tenant.owner()))?;
-            tx.rely_on(Aggregate::problem(&problem))?;
+            tx.add_write_dependency(Aggregate::problem_use(&problem, caller.tenant.owner()))?;
+            tx.add_read_dependency(Aggregate::problem(&problem))?;
             // The version may have been deleted since the selection.
-            let mark = self.jury.library.marks(|it| it.mark(&problem, version));
+            let mark = self
+                .jury
+                .library
+                .version_marks(|it| it.last_operation(&problem, version));
             if mark.is_some_and(|it| it.fate == VersionState::Deleted)
                 && !self.jury.library.has_directory(&problem)
             {
@@ -220,7 +223,7 @@ impl Service {
         let mut filter = Filter {
             contest: asked.contest.as_deref().map(ContestId::from),
             team: asked.team.as_deref().map(TeamId::from),
-            snippets: Some(false),
+            standalone_runs: Some(false),
             samples_only: Some(false),
             ..Filter::default()
         };
@@ -239,18 +242,18 @@ impl Service {
         if let Some(name) = asked.problem.as_deref() {
             let id = self.filtered_problem(caller, filter.contest.as_ref(), &name.into());
             if self.version_in_use(caller, &id).is_none()
-                || contest.is_some_and(|it| !it.lists(&id))
+                || contest.is_some_and(|it| !it.has_problem(&id))
             {
                 let place = filter.contest.map_or("", |_| " in this contest");
-                let sentence = format!("problem: there is no problem {name:?}{place}");
-                return Err(drafts::DraftError::new(Code::UnknownProblem, sentence).into());
+                let message = format!("problem: there is no problem {name:?}{place}");
+                return Err(drafts::DraftError::new(Code::UnknownProblem, message).into());
             }
             filter.problem = Some(id);
         }
         if let Some(name) = asked.language.as_deref() {
             let Some(language) = self.jury.catalogue.get(name) else {
-                let sentence = format!("language: there is no language {name:?}");
-                return Err(drafts::DraftError::new(Code::UnknownLanguage, sentence).into());
+                let message = format!("language: there is no language {name:?}");
+                return Err(drafts::DraftError::new(Code::UnknownLanguage, message).into());
             };
             filter.language = Some(language.id.as_str().into());
         }
@@ -429,8 +432,8 @@ fn check_form(asked: &RejudgingSelection) -> Result<(), Refusal> {
             .as_ref()
             .is_some_and(|it| !(1..=MAX_NAMED).contains(&it.len()))
         {
-            let sentence = format!("{field} must have 1 to {MAX_NAMED} entries");
-            return Err(Refusal::invalid(sentence));
+            let message = format!("{field} must have 1 to {MAX_NAMED} entries");
+            return Err(Refusal::invalid(message));
         }
     }
     for (field, text) in [
@@ -441,8 +444,8 @@ fn check_form(asked: &RejudgingSelection) -> Result<(), Refusal> {
         ("until", &asked.until),
     ] {
         if text.as_ref().is_some_and(|it| it.len() > MAX_NAME_BYTES) {
-            let sentence = format!("{field} may have at most {MAX_NAME_BYTES} bytes");
-            return Err(Refusal::invalid(sentence));
+            let message = format!("{field} may have at most {MAX_NAME_BYTES} bytes");
+            return Err(Refusal::invalid(message));
         }
     }
     Ok(())

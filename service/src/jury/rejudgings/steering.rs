@@ -5,7 +5,8 @@ use store::records::{ScanOrder, Transaction};
 
 use super::previewing::Fate;
 use super::stored::{
-    APPLIED_MARKS, DISCARD_MARKS, End, Head, OPEN_MARKS, PAUSE_MARKS, REJUDGINGS, Reader, Rejudging,
+    APPLIED_MARKS, DISCARD_MARKS, End, OPEN_MARKS, PAUSE_MARKS, REJUDGINGS, Reader, Rejudging,
+    RejudgingHead,
 };
 use crate::commands::retrying;
 use crate::contests::check_provisional;
@@ -35,11 +36,11 @@ impl Service {
         contest: Option<&ContestId>,
         page: &PageQuery,
     ) -> Result<Rejudgings, Refusal> {
-        self.may_amend(caller, Scope::Read)?;
+        self.require_staff(caller, Scope::Read)?;
         if let Some(id) = contest {
             self.staffed(caller, id, Scope::Read)?;
         }
-        let pager = page.open::<String>("rejudgings")?.or_size(LISTED);
+        let pager = page.open::<String>("rejudgings")?.with_default_size(LISTED);
         let prefix = REJUDGINGS.all();
         let all = self
             .jury
@@ -181,7 +182,7 @@ impl Service {
     ) -> Result<(), Refusal> {
         for (id, head) in self.records_below(REJUDGINGS.all()).await? {
             if head.total == 0 && head.contests == std::slice::from_ref(contest) {
-                tx.claim(head.aggregate())?;
+                tx.add_write_dependency(head.aggregate())?;
                 tx.delete(&REJUDGINGS.key([&id]));
             }
         }
@@ -229,8 +230,13 @@ impl Service {
         self.with_reader(move |reader| reader.load(id, head)).await
     }
 
-    fn visible_head(&self, caller: &Caller, id: &str, scope: Scope) -> Result<Head, Refusal> {
-        self.may_amend(caller, scope)?;
+    fn visible_head(
+        &self,
+        caller: &Caller,
+        id: &str,
+        scope: Scope,
+    ) -> Result<RejudgingHead, Refusal> {
+        self.require_staff(caller, scope)?;
         let head = self.reader().head(id)?;
         let head = head.filter(|head| self.sees_rejudging(caller, head));
         head.ok_or(Refusal::NoSuch("rejudging"))
@@ -241,7 +247,7 @@ impl Service {
             .await
     }
 
-    fn sees_rejudging(&self, caller: &Caller, head: &Head) -> bool {
+    fn sees_rejudging(&self, caller: &Caller, head: &RejudgingHead) -> bool {
         let judges = |id| {
             self.find_contest(id)
                 .is_some_and(|it| caller.is_staff_of(&it))

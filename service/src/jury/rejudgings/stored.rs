@@ -18,7 +18,7 @@ use crate::views::times;
 use crate::{Caller, Refusal};
 
 /// What each rejudging is about.
-pub(super) const REJUDGINGS: RecordType<Head, 1> = RecordType::new(REJUDGING, "head/{id}");
+pub(super) const REJUDGINGS: RecordType<RejudgingHead, 1> = RecordType::new(REJUDGING, "head/{id}");
 /// Its submissions, in parts.
 pub(super) const MEMBER_LISTS: RecordType<Members, 2> =
     RecordType::new(REJUDGING, "members/{id}/{number}");
@@ -33,7 +33,7 @@ pub(super) const DISCARD_MARKS: RecordType<End, 1> = RecordType::new(REJUDGING, 
 
 /// The record `head/ID`.
 #[derive(Clone, Serialize, Deserialize)]
-pub(super) struct Head {
+pub(super) struct RejudgingHead {
     /// The tenant of all its submissions. Without one, only operators see the rejudging.
     pub(super) tenant: Option<String>,
     pub(super) selection: RejudgingSelection,
@@ -73,7 +73,7 @@ pub(super) struct End {
 #[derive(Clone)]
 pub(super) struct Rejudging {
     pub(super) id: String,
-    pub(super) head: Head,
+    pub(super) head: RejudgingHead,
     pub(super) status: RejudgingStatus,
     pub(super) done: usize,
     /// The number of its submissions that were erased while it was open.
@@ -88,7 +88,7 @@ pub(super) struct Reader {
     pub(super) records: Records,
 }
 
-impl Head {
+impl RejudgingHead {
     /// Returns the view of a rejudging that has just been created.
     pub(super) fn new_view(&self, id: &str) -> RejudgingView {
         RejudgingView::from(Rejudging {
@@ -108,8 +108,8 @@ impl Head {
     /// Makes a transaction conflict with decisions in its contests, and with finalising them.
     pub(super) fn claim_contests(&self, tx: &mut Transaction) -> Result<(), Refusal> {
         for id in &self.contests {
-            tx.claim(Part::Decisions.of(id))?;
-            tx.rely_on(Aggregate::contest(id))?;
+            tx.add_write_dependency(Part::Decisions.of(id))?;
+            tx.add_read_dependency(Aggregate::contest(id))?;
         }
         Ok(())
     }
@@ -127,17 +127,17 @@ impl Head {
 }
 
 impl Reader {
-    pub(super) fn head(&self, id: &str) -> Result<Option<Head>, Refusal> {
+    pub(super) fn head(&self, id: &str) -> Result<Option<RejudgingHead>, Refusal> {
         Ok(self.records.get(&REJUDGINGS.key([&id]))?)
     }
 
     pub(super) fn members(&self, id: &str) -> Result<Vec<Members>, Refusal> {
-        let all = self.records.all(&MEMBER_LISTS.below([&id]))?;
+        let all = self.records.all(&MEMBER_LISTS.with_prefix([&id]))?;
         Ok(all.into_iter().map(|(_, members)| members).collect())
     }
 
     /// Returns the rejudgings that are marked as open. One may have ended a moment ago.
-    pub(super) fn marked_open(&self) -> Result<Vec<(String, Head)>, Refusal> {
+    pub(super) fn marked_open(&self) -> Result<Vec<(String, RejudgingHead)>, Refusal> {
         let mut open = Vec::new();
         for (mut key, _) in self.records.all(&OPEN_MARKS.all())? {
             let id = key.split_off(OPEN_MARKS.all().text.len());
@@ -147,7 +147,10 @@ impl Reader {
     }
 
     /// Returns the ids of the open rejudgings whose heads satisfy `wanted`.
-    pub(super) fn open(&self, wanted: impl Fn(&Head) -> bool) -> Result<Vec<String>, Refusal> {
+    pub(super) fn open(
+        &self,
+        wanted: impl Fn(&RejudgingHead) -> bool,
+    ) -> Result<Vec<String>, Refusal> {
         let mut open = Vec::new();
         for (id, head) in self.marked_open()? {
             if wanted(&head) && self.state(&id)?.0.is_open() {
@@ -177,7 +180,7 @@ impl Reader {
         Ok((status, None))
     }
 
-    pub(super) fn load(&self, id: String, head: Head) -> Result<Rejudging, Refusal> {
+    pub(super) fn load(&self, id: String, head: RejudgingHead) -> Result<Rejudging, Refusal> {
         let (mut status, end) = self.state(&id)?;
         let mut done = end.as_ref().map_or(head.total, |end| end.done);
         let mut lost = end.as_ref().map_or(0, |end| end.lost);
@@ -211,7 +214,7 @@ impl Reader {
     }
 
     /// Reads from the amendments who applied a rejudging, for one that lacks its last record.
-    pub(super) fn end_of_applied(&self, id: &str, head: &Head) -> Result<End, Refusal> {
+    pub(super) fn end_of_applied(&self, id: &str, head: &RejudgingHead) -> Result<End, Refusal> {
         let mut at = self.store.clock().now();
         let mut by = head.by.clone();
         for submission in self.members(id)?.into_iter().flat_map(|it| it.submissions) {
@@ -260,10 +263,10 @@ mod tests {
     /// The store looks these records up when it applies and purges amendments.
     #[test]
     fn the_store_uses_the_same_keys() {
-        assert_eq!(REJUDGINGS.all().text, amendments::HEAD);
-        assert_eq!(OPEN_MARKS.all().text, amendments::OPEN);
+        assert_eq!(REJUDGINGS.all().text, amendments::HEAD_KEY_PREFIX);
+        assert_eq!(OPEN_MARKS.all().text, amendments::OPEN_KEY_PREFIX);
         assert_eq!(
-            MEMBER_LISTS.below([&"a"]).text,
+            MEMBER_LISTS.with_prefix([&"a"]).text,
             amendments::members_prefix("a")
         );
         assert_eq!(

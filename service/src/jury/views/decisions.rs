@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use contests::decisions::Signature;
+use contests::decisions::Attribution;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -119,8 +119,8 @@ impl DecisionView {
     pub(crate) fn new(
         id: String,
         kind: DecisionType,
-        made: Signature,
-        undone: Option<Signature>,
+        made: Attribution,
+        undone: Option<Attribution>,
     ) -> Self {
         Self {
             id,

@@ -1,11 +1,11 @@
 //! JSON representations of the jury's evidence. `gavel evidence` also parses them.
 
 use judging::diffs::Diff;
-use judging::outputs::{Kept, Output};
+use judging::outputs::{Output, OutputState};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use crate::runs::views::snippets::text_or_base64;
+use crate::runs::views::standalone::text_or_base64;
 use crate::submissions::views::shapes::{RunView, Status};
 
 /// Everything that is known about one testcase of a judgement.
@@ -89,7 +89,7 @@ impl From<Output<'_>> for Excerpt {
             text,
             base64,
             bytes: None,
-            truncated: output.kept != Kept::Whole,
+            truncated: output.kept != OutputState::Whole,
         }
     }
 }

@@ -9,7 +9,7 @@ use store::{ExportSink, Progress, StoreError};
 
 use super::archive::{FORMAT, MANIFEST, Manifest, ROWS, Writer};
 use super::walking::Walker;
-use super::{BackupError, CHECKSUMMED, Source, SourceStore, other_files};
+use super::{BackupError, BackupSource, CHECKSUMMED, SourceStore, check_other_files};
 use crate::access;
 use crate::views::times;
 
@@ -27,7 +27,7 @@ const RECORDINGS: &str = "workspaces";
 /// Describes a backup that was written.
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub struct Summary {
+pub struct BackupSummary {
     pub bytes: u64,
     #[serde(flatten)]
     pub manifest: Manifest,
@@ -35,7 +35,7 @@ pub struct Summary {
     pub damage: Vec<String>,
 }
 
-impl Source {
+impl BackupSource {
     /// Writes an archive to `out`. Unless `data_only` is set, it includes the configured
     /// directories of problems and contests.
     pub fn backup(
@@ -43,7 +43,7 @@ impl Source {
         out: &mut dyn Write,
         data_only: bool,
         progress: &dyn Progress,
-    ) -> Result<Summary, BackupError> {
+    ) -> Result<BackupSummary, BackupError> {
         let _no_removals = self.keep_packages();
         let data = &self.paths.data;
         let now = match &self.store {
@@ -72,7 +72,7 @@ impl Source {
             .map_err(BackupError::Write)?;
         self.add_store(&mut writer, progress)?;
 
-        let mut others = other_files(data, progress)?;
+        let mut others = check_other_files(data, progress)?;
         others.damage.extend(self.missing_versions(progress)?);
         let mut walker = Walker::new(&mut writer, data, &self.paths.linked);
         let small = CHECKSUMMED
@@ -95,7 +95,7 @@ impl Source {
                 walker.add_configured(dir, &Path::new(name).join(index.to_string()))?;
             }
         }
-        Ok(Summary {
+        Ok(BackupSummary {
             bytes: writer.finish().map_err(BackupError::Write)?,
             manifest,
             damage: others.damage,

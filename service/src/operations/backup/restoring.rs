@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 
 use actors::problems::SharedFiles;
 use judging::ids::ContentHash;
-use store::{Loader, Progress, Restoring, artifact_path};
+use store::{Loader, Progress, RestoreGuard, artifact_path};
 
 use super::archive::{
     Archive, BUFFER_BYTES, CHECKSUM, MANIFEST, Manifest, NO_STORE, ROWS, refused, size_and_rewind,
@@ -34,7 +34,7 @@ pub fn restore(
     // The directory will hold password hashes and keys.
     let created = DirBuilder::new().recursive(true).mode(0o700).create(data);
     created.map_err(&failed)?;
-    let restoring = Restoring::begin(data)?;
+    let restoring = RestoreGuard::begin(data)?;
     let restored = unpack(archive, &manifest, data, progress).and_then(|()| {
         finish()
             .and_then(|()| restoring.complete())
@@ -122,8 +122,8 @@ impl Copies {
         }
         let path = data.join(entry);
         let file = path.symlink_metadata()?;
-        if !self.files.share(&path, &file, data) {
-            self.files.offer(&path, &file);
+        if !self.files.link_duplicate(&path, &file, data) {
+            self.files.register(&path, &file);
         }
         Ok(())
     }

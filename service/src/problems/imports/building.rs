@@ -3,8 +3,10 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use actors::judge::Environment;
-use cluster::transfer::builds::{self, BuildSpec, Failure, PACKAGE, Progress, ProgressSender};
+use actors::judge::JudgeEnvironment;
+use cluster::transfer::builds::{
+    self, AttemptFailure, BuildSpec, PACKAGE_DIR, Progress, ProgressSender,
+};
 
 use super::ImportJob;
 use crate::problems::{ProblemError, blocking};
@@ -19,7 +21,7 @@ impl Service {
     pub(super) async fn build_job(
         &self,
         job: &Arc<ImportJob>,
-        mut here: Option<&Environment>,
+        mut here: Option<&JudgeEnvironment>,
         progress: &ProgressSender,
     ) -> Result<(), Refusal> {
         // Each owner has few builds waiting for a machine, so owners take turns.
@@ -29,7 +31,7 @@ impl Service {
             .build_permits(&job.description.record.owner);
         let _permit = permits.acquire().await;
         let mut spec = job.description.spec.clone();
-        spec.max_bytes = self.room_for_tests(spec.max_bytes)?;
+        spec.max_bytes = self.space_for_tests(spec.max_bytes)?;
         let mut unable = Vec::new();
         let mut failures = 0;
         loop {
@@ -38,22 +40,22 @@ impl Service {
                     let _building = self.begin_build();
                     let _permit = self.problems.imports.local_builds.acquire().await;
                     progress.send_replace(Some(Progress::default()));
-                    let built = builds::build_here(env, &spec, &job.package(), progress).await;
+                    let built = builds::build_locally(env, &spec, &job.package(), progress).await;
                     (env.judgehost.clone(), built)
                 }
                 None => self.build_elsewhere(job, &spec, &unable, progress).await,
             };
             match built {
                 Ok(()) => break,
-                Err(Failure::Problem(why)) => return Err(refused("package_build", why)),
-                Err(Failure::Unavailable(why)) => {
+                Err(AttemptFailure::Problem(why)) => return Err(refused("package_build", why)),
+                Err(AttemptFailure::Unavailable(why)) => {
                     unable.push(host);
                     here = None;
                     if !self.has_judgehost_besides(&unable) {
                         return Err(refused("package_unsupported", why));
                     }
                 }
-                Err(Failure::Internal(why)) => {
+                Err(AttemptFailure::Internal(why)) => {
                     tracing::warn!(job = job.id(), host, why, "failed to build tests");
                     failures += 1;
                     if failures == ATTEMPTS {
@@ -68,7 +70,7 @@ impl Service {
         let job = Arc::clone(job);
         blocking(move || {
             job.mark_built()
-                .map_err(|error| Refusal::failed("store tests", &error))
+                .map_err(|error| Refusal::internal("store tests", &error))
         })
         .await
     }
@@ -79,7 +81,7 @@ impl Service {
         spec: &BuildSpec,
         unable: &[String],
         progress: &ProgressSender,
-    ) -> (String, Result<(), Failure>) {
+    ) -> (String, Result<(), AttemptFailure>) {
         let package = job.package();
         let job = Arc::clone(job);
         let (host, tests) = self
@@ -91,22 +93,23 @@ impl Service {
         let moved = supervision::blocking(move || {
             let tests = tests?;
             let plan = &job.description.spec.plan;
-            let moved = builds::move_tests(plan, &tests.path().join(PACKAGE), &package);
-            moved.map_err(|error| Failure::Internal(error.to_string()))
+            let moved = builds::move_tests(plan, &tests.path().join(PACKAGE_DIR), &package);
+            moved.map_err(|error| AttemptFailure::Internal(error.to_string()))
         });
         (
             host,
             moved
                 .await
-                .unwrap_or_else(|error| Err(Failure::Internal(error.to_string()))),
+                .unwrap_or_else(|error| Err(AttemptFailure::Internal(error.to_string()))),
         )
     }
 
     fn has_judgehost_besides(&self, names: &[String]) -> bool {
         let mut found = false;
         if let Some(members) = &self.problems.availability.members {
-            members
-                .each(|it| found |= !it.state.serves.is_empty() && !names.contains(&it.state.name));
+            members.for_each_member(|it| {
+                found |= !it.state.serves.is_empty() && !names.contains(&it.state.name)
+            });
         }
         found
     }

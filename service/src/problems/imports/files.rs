@@ -6,11 +6,11 @@ use std::sync::Arc;
 use std::{fs, io};
 
 use actors::checksummed;
-use actors::problems::{Incoming, sync_all};
-use cluster::transfer::builds::{BuildQueue, BuildSpec, PACKAGE};
+use actors::problems::{StagingDir, sync_all};
+use cluster::transfer::builds::{BuildQueue, BuildSpec, PACKAGE_DIR};
 use judging::definitions::Visibility;
 use judging::ids::{TenantId, Timestamp, UserId};
-use judging::packages::report::Origin;
+use judging::packages::report::ImportOrigin;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -51,7 +51,7 @@ pub(super) struct Description {
     pub(super) settings: Value,
     pub(super) warnings: Vec<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
-    pub(super) origin: Option<Origin>,
+    pub(super) origin: Option<ImportOrigin>,
     /// The disk space of the unfinished package.
     pub(super) bytes: u64,
     /// The state of the problem at the start, by which later changes are detected.
@@ -85,7 +85,7 @@ impl ImportJob {
     }
 
     pub(super) fn package(&self) -> PathBuf {
-        self.dir.join(PACKAGE)
+        self.dir.join(PACKAGE_DIR)
     }
 
     pub(super) fn is_built(&self) -> bool {
@@ -140,7 +140,7 @@ impl Imports {
     pub(super) fn add(
         &self,
         description: Description,
-        staged: &Incoming,
+        staged: &StagingDir,
     ) -> io::Result<Arc<ImportJob>> {
         checksummed::write(
             &staged.path().join(DESCRIPTION),
@@ -179,7 +179,7 @@ impl Imports {
 }
 
 fn read(path: &Path) -> io::Result<Description> {
-    match checksummed::damage(path) {
+    match checksummed::describe_damage(path) {
         Some(damage) => Err(io::Error::other(damage)),
         None => Ok(serde_json::from_slice(&fs::read(path)?)?),
     }

@@ -5,9 +5,9 @@ use std::panic::AssertUnwindSafe;
 use std::sync::Arc;
 use std::time::Duration;
 
-use actors::judge::Environment;
-use actors::judge::tools::Tools;
-use cluster::transfer::builds::{self, PACKAGE, ProgressSender};
+use actors::judge::JudgeEnvironment;
+use actors::judge::tools::JuryTools;
+use cluster::transfer::builds::{self, PACKAGE_DIR, ProgressSender};
 use formats::plan::BuildPlan;
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
@@ -20,7 +20,8 @@ use super::status::JobRecord;
 use crate::commands::retrying;
 use crate::problems::sources::broken;
 use crate::problems::{
-    ConvertedProblem, Expected, HeldVersion, ProblemError, Source, UploadedView, blocking, trial,
+    ConvertedProblem, HeldVersion, ProblemError, UploadedView, VersionPrecondition, VersionSource,
+    blocking, trial,
 };
 use crate::{Caller, Refusal, Role, Service};
 
@@ -34,7 +35,7 @@ const SWEEP_INTERVAL: Duration = Duration::from_secs(300);
 pub struct ImportRunner {
     pub service: Arc<Service>,
     /// The sandboxes, if this process has any.
-    pub environment: Option<Arc<Environment>>,
+    pub environment: Option<Arc<JudgeEnvironment>>,
     /// Called after a problem was stored.
     pub problems_changed: Arc<dyn Fn() + Send + Sync>,
 }
@@ -184,9 +185,9 @@ impl ImportRunner {
         );
         let own = Arc::clone(service);
         let copied = Arc::clone(job);
-        let source = Source::Converted(blocking(move || copy(&own, &copied)).await?);
+        let source = VersionSource::Converted(blocking(move || copy(&own, &copied)).await?);
         let mut pending = service
-            .stage_version(&caller, source, Expected::Anything)
+            .stage_version(&caller, source, VersionPrecondition::Anything)
             .await?;
         let package = Arc::clone(pending.package().ok_or(Refusal::Failed)?);
         let warning = trial::check(service, self.environment.as_deref(), &package).await;
@@ -197,7 +198,7 @@ impl ImportRunner {
         pending.warnings.extend(warning);
         let here = self.environment.as_deref();
         let built = Arc::clone(job);
-        let tools = here.map(Tools::of);
+        let tools = here.map(JuryTools::of);
         let work = job.package().join(formats::WORK_DIR);
         let missing = blocking(move || {
             Ok(tools.map(|it| it.missing_for_plan(&built.description.spec.plan, &work)))
@@ -226,7 +227,7 @@ impl ImportRunner {
         let mut record = job.description.record.clone();
         let id = &job.description.record.problem;
         let mut tx = service.begin_jobs(&record.owner).await?;
-        tx.claim(Aggregate::problem(id))?;
+        tx.add_write_dependency(Aggregate::problem(id))?;
         // An earlier commit may have taken effect without a confirmation.
         if let Some(version) = service
             .problems
@@ -237,7 +238,7 @@ impl ImportRunner {
             return Ok(version);
         }
         // Another request may have uploaded the same version.
-        let is_stored = service.problems.library.in_use(id) == Some(held.package.hash);
+        let is_stored = service.problems.library.active_version(id) == Some(held.package.hash);
         let superseded = self.superseded(job).filter(|_| !is_stored);
         if let Some(reason) = service.stop_reason(&record)?.or(superseded) {
             return Err(reason.into());
@@ -286,13 +287,13 @@ impl ImportRunner {
 
 /// Links the built package into a staging directory, so that the job keeps its own. Blocks.
 fn copy(service: &Service, job: &ImportJob) -> Result<ConvertedProblem, Refusal> {
-    let dir = service.problems.library.incoming()?;
+    let dir = service.problems.library.create_staging_dir()?;
     let description = &job.description;
-    let members = packages::members(&job.package(), &Leniency::kept()).map_err(broken)?;
-    Editor::copy(&members, &dir.path().join(PACKAGE), true)
-        .map_err(|error| Refusal::failed("stage a package", &error))?;
+    let members = packages::members(&job.package(), &Leniency::for_imported()).map_err(broken)?;
+    Editor::copy(&members, &dir.path().join(PACKAGE_DIR), true)
+        .map_err(|error| Refusal::internal("stage a package", &error))?;
     let of_build = builds::warnings(&job.package())
-        .map_err(|error| Refusal::failed("read an import job", &error))?;
+        .map_err(|error| Refusal::internal("read an import job", &error))?;
     Ok(ConvertedProblem {
         id: description.record.problem.clone(),
         dir,
@@ -300,7 +301,7 @@ fn copy(service: &Service, job: &ImportJob) -> Result<ConvertedProblem, Refusal>
         plan: BuildPlan::default(),
         origin: description.origin.clone(),
         settings: serde_json::from_value(description.settings.clone())
-            .map_err(|error| Refusal::failed("read an import job", &error))?,
+            .map_err(|error| Refusal::internal("read an import job", &error))?,
         warnings: [of_build, description.warnings.clone()].concat(),
     })
 }

@@ -7,7 +7,7 @@ use cluster::transfer::builds::{BuildQueue, BuildSpec, Progress};
 use judging::definitions::ProblemBody;
 use judging::ids::ContentHash;
 use judging::packages;
-use judging::tenants::OPERATOR;
+use judging::tenants::OPERATOR_TENANT;
 use serde_json::{Value, json};
 use store::records::without_hook;
 
@@ -18,7 +18,7 @@ use crate::commands::retrying;
 use crate::operations::audit;
 use crate::problems::quota::disk_bytes;
 use crate::problems::sources::broken;
-use crate::problems::{ConvertedProblem, Expected, ProblemError, Turn, blocking};
+use crate::problems::{ConvertedProblem, ProblemError, Turn, VersionPrecondition, blocking};
 use crate::requests::RequestStep;
 use crate::{Caller, Refusal, Service};
 
@@ -49,7 +49,7 @@ impl Service {
         self: &Arc<Self>,
         caller: &Caller,
         problem: ConvertedProblem,
-        expected: Expected,
+        expected: VersionPrecondition,
     ) -> Result<StartedImport, Refusal> {
         let turn = self.problems_turn(self.owner_of(&problem.id)).await?;
         self.start_import_in_turn(caller, problem, expected, turn)
@@ -60,7 +60,7 @@ impl Service {
         self: &Arc<Self>,
         caller: &Caller,
         problem: ConvertedProblem,
-        expected: Expected,
+        expected: VersionPrecondition,
         turn: Turn,
     ) -> Result<StartedImport, Refusal> {
         let service = Arc::clone(self);
@@ -79,7 +79,7 @@ impl Service {
             let _turn = turn;
             let added = service.problems.imports.add(new, &problem.dir);
             let local =
-                Some(added.map_err(|error| Refusal::failed("store an import job", &error))?);
+                Some(added.map_err(|error| Refusal::internal("store an import job", &error))?);
             Ok(StartedImport {
                 service,
                 record,
@@ -95,18 +95,20 @@ impl Service {
         let bytes = new.bytes;
         let mut tx = self.begin_jobs(&owner).await?;
         let earlier = self.job_records(Some(&owner)).await?.into_iter();
-        let (mut rivals, ended): (Vec<_>, Vec<_>) = earlier.partition(JobRecord::is_open);
+        let (mut competitors, ended): (Vec<_>, Vec<_>) = earlier.partition(JobRecord::is_open);
         let name = format!("job {}", new.record.problem);
         let input = &new.record.fingerprint;
         let step = RequestStep::begin(&self.problems.records, &mut tx, &name)?;
         let is_own = |it: &&JobRecord| step.earlier_result() == Some(it.id.as_str());
-        let own = rivals.iter().chain(&ended).find(is_own);
+        let own = competitors.iter().chain(&ended).find(is_own);
         if let Some(job) = own.and_then(|it| self.job_for_retry(it, input)) {
             step.check_input(input)?;
             return Ok(Recorded::Repeated(job));
         }
-        rivals.retain(|it| it.problem == new.record.problem);
-        let same = rivals.iter().find(|it| it.request == new.record.request);
+        competitors.retain(|it| it.problem == new.record.problem);
+        let same = competitors
+            .iter()
+            .find(|it| it.request == new.record.request);
         if let Some(job) = same.and_then(|it| self.running_job(it)) {
             step.finish(&mut tx, input, job.id());
             without_hook(tx.commit()).await?;
@@ -119,9 +121,9 @@ impl Service {
         ));
         tx.set(&new.record.key(), &new.record);
         step.finish(&mut tx, input, &new.record.id);
-        for rival in rivals {
+        for competitor in competitors {
             tx.set(
-                &rival.cancellation_key(),
+                &competitor.cancellation_key(),
                 &"the problem was uploaded again".to_owned(),
             );
         }
@@ -157,8 +159,8 @@ impl Service {
         if let Some(members) = &self.problems.availability.members
             && record.gateway != imports.gateway
         {
-            runs |= !members.are_known();
-            members.each(|it| runs |= it.state.name == record.gateway);
+            runs |= !members.is_discovery_complete();
+            members.for_each_member(|it| runs |= it.state.name == record.gateway);
         }
         runs.then(|| StartedImport {
             service: Arc::clone(self),
@@ -199,10 +201,10 @@ impl Service {
         if own().count() + count > MAX_JOBS_OF_OWNER || all.len() + count > MAX_JOBS {
             return Err(ProblemError::TooManyImports.into());
         }
-        self.room_for_tests(MIN_FREE_BYTES)?;
-        let most = BuildLimits::default().total_bytes;
-        if owner == OPERATOR {
-            return Ok(most);
+        self.space_for_tests(MIN_FREE_BYTES)?;
+        let max = BuildLimits::default().total_bytes;
+        if owner == OPERATOR_TENANT {
+            return Ok(max);
         }
         let used = self.used_bytes(owner) + own().map(|it| it.bytes).sum::<u64>();
         let needed = bytes;
@@ -214,16 +216,16 @@ impl Service {
                 used,
                 quota,
             })?
-            .min(most))
+            .min(max))
     }
 
     /// Reduces `bytes` until tests of that size leave the disk's reserve untouched.
-    pub(super) fn room_for_tests(&self, mut bytes: u64) -> Result<u64, ProblemError> {
+    pub(super) fn space_for_tests(&self, mut bytes: u64) -> Result<u64, ProblemError> {
         let root = &self.problems.imports.root;
         // Tests from a judgehost are on the disk twice while they are unpacked.
-        while !store::disk_space::remains_after(root.parent().unwrap_or(root), 2 * bytes) {
+        while !store::disk_space::has_space_after(root.parent().unwrap_or(root), 2 * bytes) {
             if bytes <= MIN_FREE_BYTES {
-                return Err(ProblemError::NoRoom);
+                return Err(ProblemError::NoSpace);
             }
             bytes /= 2;
         }

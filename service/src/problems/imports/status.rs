@@ -170,13 +170,13 @@ impl Service {
         caller: &Caller,
         page: &PageQuery,
     ) -> Result<ImportList, Refusal> {
-        self.may_upload(caller)?;
+        self.require_uploader(caller)?;
         let owner = (!caller.is_operator()).then(|| caller.tenant.owner());
         let all = self.job_records(owner).await?.into_iter().enumerate();
         let listed = all.filter(|(index, record)| *index < HISTORY || record.is_open());
         let page = page
             .open("imports")?
-            .sorted(listed, |(_, it)| Reverse(it.id.clone()));
+            .page_of_unsorted(listed, |(_, it)| Reverse(it.id.clone()));
         let page = page.map(|(_, record)| self.import_view(caller, record));
         Ok(ImportList {
             imports: page.items,
@@ -275,7 +275,7 @@ impl Service {
 
     /// Like [`Service::job_records`]. Blocks.
     pub(super) fn read_job_records(&self, owner: Option<&str>) -> Result<Vec<JobRecord>, Refusal> {
-        let prefix = owner.map_or_else(|| IMPORT_JOBS.all(), |it| IMPORT_JOBS.below([&it]));
+        let prefix = owner.map_or_else(|| IMPORT_JOBS.all(), |it| IMPORT_JOBS.with_prefix([&it]));
         let mut all = self.problems.records.all(&prefix)?;
         all.sort_by_cached_key(|(_, record)| Reverse(record.id.clone()));
         all.into_iter()
@@ -284,7 +284,7 @@ impl Service {
     }
 
     async fn job_record(self: &Arc<Self>, caller: &Caller, id: &str) -> Result<JobRecord, Refusal> {
-        self.may_upload(caller)?;
+        self.require_uploader(caller)?;
         let key = IMPORT_JOBS.key([&caller.tenant.owner(), &format!("{id:.64}")]);
         let found = match self.problems.records.get(&key)? {
             Some(record) => Some(self.with_stop_reason(record)?),

@@ -27,7 +27,7 @@ impl StartedImport {
     }
 
     /// Waits until the job has stored its problem or failed.
-    pub async fn ended(&self) -> Outcome {
+    pub async fn wait(&self) -> Outcome {
         if let Some(job) = &self.local {
             return job.ended().await;
         }

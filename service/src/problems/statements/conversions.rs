@@ -212,7 +212,7 @@ impl Permits {
             work()
         });
         let done = done.await.map_err(std::io::Error::other).flatten();
-        done.map_err(|error| Refusal::failed("render a statement", &error))
+        done.map_err(|error| Refusal::internal("render a statement", &error))
     }
 }
 

@@ -11,10 +11,10 @@ use std::time::Duration;
 use cluster::rules::presence::Role as MemberRole;
 use judging::ids::{ProblemId, SubmissionId, TenantId, Timestamp};
 use judging::judgements::VerdictReport;
-use judging::outputs::{Kept, STDERR, STDOUT};
-use judging::snippets::{File, Input, Limits, MOST_OUTPUT_BYTES, Snippet};
+use judging::outputs::{OutputState, STDERR, STDOUT};
+use judging::run_spec::{File, Input, Limits, MAX_OUTPUT_BYTES, RunSpec};
 use judging::submissions::{Extras, Priority, Submission};
-use judging::tenants::OPERATOR;
+use judging::tenants::OPERATOR_TENANT;
 use judging::verdicts::Verdict;
 use statements::{Converted, Converter, ConverterError, Job};
 use uuid::Uuid;
@@ -48,12 +48,12 @@ pub(crate) fn is_internal(tenant: &TenantId) -> bool {
     tenant.is_for_reruns()
         || tenant
             .name()
-            .is_some_and(|name| name.ends_with(INTERNAL) || name == judging::tenants::CANARY)
+            .is_some_and(|name| name.ends_with(INTERNAL) || name == judging::tenants::CANARY_TENANT)
 }
 
 /// Returns the name of the tenant that owns a problem.
 pub(super) fn owner_of(problem: &ProblemId) -> &str {
-    problem.split().map_or(OPERATOR, |it| it.0)
+    problem.split().map_or(OPERATOR_TENANT, |it| it.0)
 }
 
 impl Service {
@@ -62,7 +62,7 @@ impl Service {
         let availability = &self.problems.availability;
         let mut found = availability.pools.is_some();
         if let Some(members) = &availability.members {
-            members.each(|member| found |= member.role == MemberRole::Judgehost);
+            members.for_each_member(|member| found |= member.role == MemberRole::Judgehost);
         }
         found
     }
@@ -76,7 +76,7 @@ impl Service {
             .as_ref()
             .is_some_and(|it| it.shares_cores());
         if let Some(members) = &availability.members {
-            members.each(|member| found |= member.state.shares_cores);
+            members.for_each_member(|member| found |= member.state.shares_cores);
         }
         found
     }
@@ -118,7 +118,7 @@ impl Service {
                 })
             }
             Ok(None) => Err("it is still queued".to_owned()),
-            Err(refusal) => Err(refusal.in_a_line()),
+            Err(refusal) => Err(refusal.to_one_line()),
         };
         let converted = result
             .map_err(|why| ConverterError::Pending(allowance.postponed.insert(why).clone()))??;
@@ -138,7 +138,7 @@ impl Service {
         let language = self.problems.catalogue.get(name);
         let why = if !language.is_some_and(|it| toolchains.any(|one| one.has_programs_of(it))) {
             "it is not installed where the sandboxes can use it"
-        } else if pools.unavailable(name).is_some() {
+        } else if pools.unavailable_reason(name).is_some() {
             "it failed its self-test; the server log has the reason"
         } else {
             return Ok(());
@@ -174,7 +174,7 @@ impl Service {
 }
 
 fn submission_of(caller: &Caller, job: Job, now: Timestamp) -> Submission {
-    let snippet = Snippet {
+    let spec = RunSpec {
         files: vec![File::source("run", job.converter.script())],
         inputs: vec![Input {
             stdin: job.input,
@@ -184,15 +184,15 @@ fn submission_of(caller: &Caller, job: Job, now: Timestamp) -> Submission {
             cpu: CPU,
             wall: CPU * 6,
             memory_bytes: Some(MEMORY_BYTES),
-            output_bytes: MOST_OUTPUT_BYTES,
-            file_bytes: MOST_OUTPUT_BYTES,
+            output_bytes: MAX_OUTPUT_BYTES,
+            file_bytes: MAX_OUTPUT_BYTES,
             processes: 16,
             ..Limits::default()
         },
-        ..Snippet::default()
+        ..RunSpec::default()
     };
-    let head = snippet.head(false);
-    let files = snippet.pack();
+    let head = spec.summary(false);
+    let files = spec.pack();
     // The key covers the limits too, because other versions of Gavel may have other ones.
     let hash = judging::ids::ContentHash::of(&files[0].content);
     Submission {
@@ -227,15 +227,16 @@ fn result_of(report: &VerdictReport) -> Option<Result<Converted, ConverterError>
         Verdict::Tle if run.evidence.cpu < report.time_limit => None,
         Verdict::Tle => failed(format!("it took more than {} s", CPU.as_secs())),
         Verdict::Mle => failed(format!("it needs more than {} MiB", MEMORY_BYTES >> 20)),
-        Verdict::Ac | Verdict::Rte if [output.kept, log.kept].contains(&Kept::Expired) => None,
-        Verdict::Ac if output.kept == Kept::Whole => Some(Ok(Converted {
+        Verdict::Ac | Verdict::Rte if [output.kept, log.kept].contains(&OutputState::Expired) => {
+            None
+        }
+        Verdict::Ac if output.kept == OutputState::Whole => Some(Ok(Converted {
             output: text(output.content),
             log: text(log.content),
         })),
-        Verdict::Ac | Verdict::Ole => failed(format!(
-            "it wrote more than {} MiB",
-            MOST_OUTPUT_BYTES >> 20
-        )),
+        Verdict::Ac | Verdict::Ole => {
+            failed(format!("it wrote more than {} MiB", MAX_OUTPUT_BYTES >> 20))
+        }
         Verdict::Rte if log.content.is_empty() => failed(run.message.clone()),
         Verdict::Rte => failed(format!("{:.300}", text(log.content))),
         _ => None,

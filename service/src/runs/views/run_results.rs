@@ -1,13 +1,13 @@
 //! JSON representations of what a run leaves for each input: files and the results of unit tests.
 
 use judging::judgements::RunReport;
-use judging::outputs::{FILE, Kept, OVERSIZED_FILE, Output, TESTS};
-use judging::snippets::{Head, UNCHECKED_MESSAGE};
+use judging::outputs::{FILE_PREFIX, OVERSIZED_FILE_PREFIX, Output, OutputState, TEST_REPORT};
+use judging::run_spec::{RunSummary, UNCHECKED_MESSAGE};
 use judging::test_reports::{TestCounts, TestReport, TestResult};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::snippets::{Outputs, text_or_base64};
+use super::standalone::{Outputs, text_or_base64};
 use crate::submissions::views::shapes::EvidenceView;
 use crate::views::times;
 
@@ -74,7 +74,7 @@ pub enum FileOmission {
 }
 
 impl InputResult {
-    pub(crate) fn of(run: &RunReport, mut head: Head) -> Self {
+    pub(crate) fn of(run: &RunReport, mut head: RunSummary) -> Self {
         let ended = EvidenceView::from(&run.evidence);
         // Only some inputs may have an expected output.
         head.expects &= run.message != UNCHECKED_MESSAGE;
@@ -107,7 +107,7 @@ impl RunArtifacts {
 impl From<&RunReport> for RunArtifacts {
     fn from(run: &RunReport) -> Self {
         let report = run
-            .output(TESTS)
+            .output(TEST_REPORT)
             .and_then(|it| serde_json::from_slice(it.content).ok());
         let (tests, test_counts) = report.map(|it: TestReport| (it.tests, it.counts)).unzip();
         Self {
@@ -119,11 +119,11 @@ impl From<&RunReport> for RunArtifacts {
 }
 
 fn returned_file((name, output): (&str, Output<'_>)) -> Option<ReturnedFile> {
-    let (name, omitted) = match name.strip_prefix(FILE) {
-        Some(name) if output.kept == Kept::Expired => (name, Some(FileOmission::Expired)),
+    let (name, omitted) = match name.strip_prefix(FILE_PREFIX) {
+        Some(name) if output.kept == OutputState::Expired => (name, Some(FileOmission::Expired)),
         Some(name) => (name, None),
         None => (
-            name.strip_prefix(OVERSIZED_FILE)?,
+            name.strip_prefix(OVERSIZED_FILE_PREFIX)?,
             Some(FileOmission::TooLarge),
         ),
     };

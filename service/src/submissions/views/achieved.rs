@@ -1,7 +1,7 @@
 //! Looks up what a judgement has achieved, by the rules of the version that judged it.
 
 use actors::problems::ProblemLibrary;
-use judging::grading::Achieved;
+use judging::grading::Achievement;
 use judging::judgements::VerdictReport;
 use judging::submissions::Submission;
 use store::VerdictSummary;
@@ -10,10 +10,10 @@ pub(crate) fn of_report(
     library: &ProblemLibrary,
     head: &Submission,
     report: &VerdictReport,
-) -> Achieved {
-    let basis = report.basis().filter(|_| !head.is_snippet());
+) -> Achievement {
+    let basis = report.scoring_basis().filter(|_| !head.is_standalone_run());
     library
-        .scale(&head.problem, basis)
+        .score_scale(&head.problem, basis)
         .achieved(head, report.verdict, report.score)
 }
 
@@ -21,9 +21,11 @@ pub(crate) fn of_summary(
     library: &ProblemLibrary,
     head: &Submission,
     summary: &VerdictSummary,
-) -> Achieved {
-    let basis = summary.basis().filter(|_| !head.is_snippet());
+) -> Achievement {
+    let basis = summary
+        .scoring_basis()
+        .filter(|_| !head.is_standalone_run());
     library
-        .scale(&head.problem, basis)
+        .score_scale(&head.problem, basis)
         .achieved(head, summary.verdict, summary.score)
 }

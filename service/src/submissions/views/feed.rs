@@ -3,17 +3,17 @@
 
 use judging::audiences::Audience;
 use judging::events::{Event, Sequenced};
-use judging::grading::Achieved;
+use judging::grading::Achievement;
 use judging::ids::{JudgementId, SubmissionId};
 use judging::judgements::VerdictReport;
-use judging::snippets::Head;
+use judging::run_spec::RunSummary;
 use judging::submissions::Submission;
 use serde::Serialize;
-use store::Amended;
+use store::AmendmentEffect;
 use utoipa::ToSchema;
 
 use super::shapes::{CancelledView, CompileView, PlaceView, ProvenanceView, RunView};
-use crate::views::{Seen, times};
+use crate::views::{AudienceView, times};
 
 /// One message from the server.
 #[derive(Serialize)]
@@ -118,11 +118,11 @@ pub struct Rejudged {
 pub(crate) fn amended(
     one: &Sequenced,
     audience: Audience,
-    amended: &Amended,
-    achieved: &Achieved,
+    amended: &AmendmentEffect,
+    achieved: &Achievement,
     message: &str,
 ) -> String {
-    let Amended { previous, summary } = amended;
+    let AmendmentEffect { previous, summary } = amended;
     let what = Rejudged {
         verdict: summary.verdict.code(),
         score: summary.score,
@@ -132,7 +132,7 @@ pub(crate) fn amended(
         ignored: summary.ignored,
         message: achieved.message(message),
     };
-    let payload = of(summary.judgement, Seen::by(audience, what));
+    let payload = of(summary.judgement, AudienceView::by(audience, what));
     envelope("rejudged", one.seq, one.at, payload)
 }
 
@@ -142,8 +142,8 @@ pub(crate) fn event(
     sequenced: &Sequenced,
     audience: Audience,
     in_cluster: bool,
-    snippet: Option<Head>,
-    achieved: &Achieved,
+    spec: Option<RunSummary>,
+    achieved: &Achievement,
 ) -> Option<String> {
     let seq = sequenced.seq;
     let at = sequenced.at;
@@ -152,10 +152,10 @@ pub(crate) fn event(
             "submission_queued",
             seq,
             at,
-            Seen::by(audience, queued(submission)),
+            AudienceView::by(audience, queued(submission)),
         ),
         Event::Judged(report) => {
-            let what = Seen::by(audience, verdict(report, in_cluster, snippet, achieved));
+            let what = AudienceView::by(audience, verdict(report, in_cluster, spec, achieved));
             envelope("verdict", seq, at, of(report.judgement, what))
         }
         Event::Amended(_) => return None,
@@ -171,15 +171,15 @@ pub(crate) fn event(
                 attempt: *attempt,
                 testcase_count: *testcase_count,
             };
-            let what = Seen::by(audience, what);
+            let what = AudienceView::by(audience, what);
             envelope("judging_started", seq, at, of(*judgement, what))
         }
         Event::Compiled { judgement, compile } => {
-            let what = Seen::part(audience, "compile.", CompileView::from(compile));
+            let what = AudienceView::part(audience, "compile.", CompileView::from(compile));
             envelope("compiled", seq, at, of(*judgement, what))
         }
         Event::RunJudged { judgement, run } => {
-            let what = Seen::part(audience, "runs.", RunView::from(run.as_ref()));
+            let what = AudienceView::part(audience, "runs.", RunView::from(run.as_ref()));
             envelope("run_judged", seq, at, of(*judgement, what))
         }
     })
@@ -234,11 +234,11 @@ fn queued(submission: &Submission) -> Queued<'_> {
 fn verdict<'a>(
     report: &'a VerdictReport,
     in_cluster: bool,
-    snippet: Option<Head>,
-    achieved: &Achieved,
+    spec: Option<RunSummary>,
+    achieved: &Achievement,
 ) -> Verdict<'a> {
-    let is_whole = in_cluster || snippet.is_some();
-    let run = |run| match snippet {
+    let is_whole = in_cluster || spec.is_some();
+    let run = |run| match spec {
         Some(_) => RunView::from(run),
         None => RunView::from(run).without_outputs(),
     };
@@ -248,7 +248,7 @@ fn verdict<'a>(
         score: report.score,
         max_score: achieved.max_score,
         solved: achieved.solved,
-        outcome: snippet.map(|head| head.outcome(report.verdict)),
+        outcome: spec.map(|head| head.outcome(report.verdict)),
         cancelled: report.cancellation().map(Into::into),
         message: achieved.message(&report.message),
         run_count: report.runs.len(),

@@ -3,7 +3,7 @@
 use actors::problems::ProblemLibrary;
 use contests::Feedback;
 use judging::audiences::Audience;
-use judging::grading::Achieved;
+use judging::grading::Achievement;
 use judging::metadata::Metadata;
 use judging::submissions::Submission;
 use serde::Serialize;
@@ -14,7 +14,7 @@ use super::achieved;
 use super::shapes::{CancelledView, Status};
 use crate::access::rights::Visibility;
 use crate::paging::Pager;
-use crate::views::{Seen, times};
+use crate::views::{AudienceView, times};
 
 /// The maximum length of `testcaseVerdicts`.
 const STRIP_LENGTH: usize = 500;
@@ -23,7 +23,7 @@ const STRIP_LENGTH: usize = 500;
 #[derive(Serialize, ToSchema)]
 pub struct SubmissionPage {
     #[schema(value_type = Vec<SubmissionLine>)]
-    pub submissions: Vec<Seen<SubmissionLine>>,
+    pub submissions: Vec<AudienceView<SubmissionLine>>,
     /// Pass this as `before` to get the next page. Null on the last page.
     pub next: Option<String>,
     /// Pass this as `cursor` to get the next page. Absent on the last page.
@@ -33,7 +33,7 @@ pub struct SubmissionPage {
 
 impl SubmissionPage {
     pub(crate) fn new(
-        submissions: Vec<Seen<SubmissionLine>>,
+        submissions: Vec<AudienceView<SubmissionLine>>,
         pager: &Pager<u64>,
         next: Option<u64>,
     ) -> Self {
@@ -129,9 +129,9 @@ pub(crate) fn line_for(
         audience, feedback, ..
     }: Visibility,
     view: store::SubmissionView,
-) -> Result<Seen<SubmissionLine>, StoreError> {
+) -> Result<AudienceView<SubmissionLine>, StoreError> {
     let (State::Judged(summary), true) = (&view.state, audience >= Audience::Staff) else {
-        return Ok(Seen::by(audience, line(library, view, feedback)));
+        return Ok(AudienceView::by(audience, line(library, view, feedback)));
     };
     let mut strip = vec!["-"; (summary.testcase_count as usize).min(STRIP_LENGTH)];
     for (ordinal, verdict) in store.run_verdicts(summary.judgement, STRIP_LENGTH)? {
@@ -145,7 +145,7 @@ pub(crate) fn line_for(
         time_limit_ms: Some(times::millis(summary.time_limit)),
         ..line(library, view, feedback)
     };
-    Ok(Seen::by(audience, whole))
+    Ok(AudienceView::by(audience, whole))
 }
 
 fn line(
@@ -155,7 +155,7 @@ fn line(
 ) -> SubmissionLine {
     let achieved = match &view.state {
         State::Judged(summary) => achieved::of_summary(library, &view.submission, summary),
-        State::Queued | State::Judging { .. } => Achieved::default(),
+        State::Queued | State::Judging { .. } => Achievement::default(),
     };
     let Submission {
         id,
@@ -207,7 +207,7 @@ fn line(
 }
 
 pub(crate) fn source_view(name: String, content: Vec<u8>) -> SourceView {
-    let (content, content_base64) = crate::runs::views::snippets::text_or_base64(&content);
+    let (content, content_base64) = crate::runs::views::standalone::text_or_base64(&content);
     SourceView {
         name,
         content,

@@ -2,7 +2,7 @@
 
 use actors::problems::ProblemLibrary;
 use cluster::intake::Outcome;
-use cluster::outbound::Outputs;
+use cluster::outbound::OutputInclusion;
 use judging::audiences::Audience;
 use judging::judgements::VerdictReport;
 use serde_json::{Map, Value};
@@ -10,7 +10,7 @@ use store::SubmissionView as Stored;
 
 use super::achieved;
 use crate::RunState;
-use crate::runs::views::snippets::SnippetView;
+use crate::runs::views::standalone::SnippetView;
 
 /// The maximum size of a run's standard output in a message, and of its standard error. Even with
 /// every byte escaped, both fit into the 16 MiB that RabbitMQ 4 allows.
@@ -23,9 +23,9 @@ pub fn outcome(
     library: &ProblemLibrary,
     found: Stored,
     report: VerdictReport,
-    outputs: Outputs,
+    outputs: OutputInclusion,
 ) -> Outcome {
-    if !found.submission.is_snippet() {
+    if !found.submission.is_standalone_run() {
         let achieved = achieved::of_report(library, &found.submission, &report);
         return Outcome::of_submission(&found.submission, &report, &achieved);
     }
@@ -35,8 +35,8 @@ pub fn outcome(
     let share = MAX_OUTPUT_BYTES / view.contents().count();
     for (streams, artifacts) in view.contents() {
         match outputs {
-            Outputs::Included => streams.truncate(share),
-            Outputs::Omitted => (*streams, *artifacts) = Default::default(),
+            OutputInclusion::Included => streams.truncate(share),
+            OutputInclusion::Omitted => (*streams, *artifacts) = Default::default(),
         }
     }
     if serde_json::to_vec(&view).is_ok_and(|json| json.len() > MAX_MESSAGE_BYTES) {

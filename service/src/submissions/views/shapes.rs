@@ -1,10 +1,10 @@
 //! JSON representations of a submission, its judgement and its runs. The client commands also parse
 //! them.
 
-use actors::admission::Place;
+use actors::admission::QueuePosition;
 use contests::Feedback;
 use judging::evidence::{Evidence, Exit, Stop};
-use judging::grading::Achieved;
+use judging::grading::Achievement;
 use judging::judgements::{
     Attachment, Cancellation, CompileReport, Provenance, RunReport, VerdictReport,
 };
@@ -15,7 +15,7 @@ use utoipa::ToSchema;
 
 use super::return_value::ReturnValue;
 use super::subtasks::SubtaskView;
-use crate::runs::views::snippets::{Outputs, text_or_base64};
+use crate::runs::views::standalone::{Outputs, text_or_base64};
 use crate::views::times;
 
 /// The status of a submission.
@@ -140,8 +140,8 @@ pub struct PlaceView {
     pub expected_wait_ms: Option<f64>,
 }
 
-impl From<Place> for PlaceView {
-    fn from(place: Place) -> Self {
+impl From<QueuePosition> for PlaceView {
+    fn from(place: QueuePosition) -> Self {
         Self {
             position: place.position,
             expected_wait_ms: place.wait.map(|wait| times::millis(wait).round()),
@@ -350,7 +350,7 @@ impl SubmissionView {
     }
 
     /// Adds the verdict and its details.
-    pub(crate) fn with_verdict(mut self, report: &VerdictReport, achieved: &Achieved) -> Self {
+    pub(crate) fn with_verdict(mut self, report: &VerdictReport, achieved: &Achievement) -> Self {
         self.status = Status::Done;
         self.generation = report.judgement.generation;
         self.verdict = Some(report.verdict.to_string());

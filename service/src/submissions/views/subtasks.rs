@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use contests::Feedback;
 use contests::scoreboards::Outcome;
 use judging::definitions::readable_directory;
-use judging::grading::{Loss, PartScore, Scheme};
+use judging::grading::{PartScore, PointLossReason, ScoringScheme};
 use judging::judgements::VerdictReport;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -33,7 +33,7 @@ impl SubmissionView {
     pub(crate) fn set_subtasks(
         &mut self,
         report: &VerdictReport,
-        scheme: &Scheme,
+        scheme: &ScoringScheme,
         decided: Option<&Outcome>,
         feedback: Feedback,
     ) {
@@ -57,7 +57,7 @@ impl SubmissionView {
 }
 
 /// Returns the subtasks that an override keeps or names.
-fn counted(outcome: &Outcome, scheme: &Scheme) -> Vec<PartScore> {
+fn counted(outcome: &Outcome, scheme: &ScoringScheme) -> Vec<PartScore> {
     let is_comparable = outcome.scheme == Some(scheme.fingerprint());
     let scores: HashMap<_, _> = outcome.counted_subtasks().iter().cloned().collect();
     let parts = scheme
@@ -74,10 +74,10 @@ fn counted(outcome: &Outcome, scheme: &Scheme) -> Vec<PartScore> {
         .collect()
 }
 
-fn explain(loss: Loss<'_>, feedback: Feedback) -> Option<String> {
+fn explain(loss: PointLossReason<'_>, feedback: Feedback) -> Option<String> {
     Some(match loss {
         _ if feedback == Feedback::Verdict => return None,
-        Loss::Rejected(run) => {
+        PointLossReason::Rejected(run) => {
             let run = feedback.run(run.clone())?;
             format!(
                 "{}: {}",
@@ -85,8 +85,8 @@ fn explain(loss: Loss<'_>, feedback: Feedback) -> Option<String> {
                 run.message.lines().next().unwrap_or_default()
             )
         }
-        Loss::Requirement => "a subtask that it requires did not pass".to_owned(),
-        Loss::Skipped => "not judged after an earlier failure".to_owned(),
-        Loss::Partial => "an output earned only a part of its points".to_owned(),
+        PointLossReason::Requirement => "a subtask that it requires did not pass".to_owned(),
+        PointLossReason::Skipped => "not judged after an earlier failure".to_owned(),
+        PointLossReason::Partial => "an output earned only a part of its points".to_owned(),
     })
 }

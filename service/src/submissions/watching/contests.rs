@@ -2,17 +2,17 @@
 //! private or delete it.
 
 use actors::scoreboard::{Table, View};
-use actors::sessions::{Frame, Notice, Topic};
+use actors::sessions::{ContestNotice, Frame, Topic};
 use bytestring::ByteString;
 use judging::ids::ContestId;
 use serde_json::{Value, json};
 
-use super::Watch;
+use super::Subscriptions;
 use crate::Refusal;
 use crate::contests::views::ContestChanged;
 use crate::submissions::views::feed;
 
-impl Watch {
+impl Subscriptions {
     pub(super) fn board_messages(&mut self, frame: &Frame, table: &Table) -> Vec<ByteString> {
         let id = &table.contest.id;
         match self.service.board_for(&self.caller, id, table.view) {
@@ -32,14 +32,18 @@ impl Watch {
             .unwrap_or_default()
     }
 
-    pub(super) fn contest_messages(&mut self, id: &ContestId, notice: &Notice) -> Vec<ByteString> {
+    pub(super) fn contest_messages(
+        &mut self,
+        id: &ContestId,
+        notice: &ContestNotice,
+    ) -> Vec<ByteString> {
         let Ok(contest) = self.service.watched(&self.caller, id, View::Public) else {
             return self.leave_contest(id);
         };
 
         let mut parts = match notice {
-            Notice::Edited => vec!["contest"],
-            Notice::Teams { ids, is_public } => {
+            ContestNotice::Edited => vec!["contest"],
+            ContestNotice::Teams { ids, is_public } => {
                 let own = self
                     .caller
                     .rights
@@ -52,14 +56,14 @@ impl Watch {
                     (self.caller.is_staff_of(&contest) || is_own || is_shown).then_some("contest"),
                 )
             }
-            Notice::Problem(problem) => {
+            ContestNotice::Problem(problem) => {
                 let shown = self.service.listed_package(&self.caller, &contest, problem);
                 let is_listed = self.caller.sees_problems(&contest, self.service.now());
                 Vec::from_iter(shown.filter(|_| is_listed).map(|_| "problems"))
             }
-            Notice::Balloons => vec!["balloons"],
-            Notice::Everything => vec!["contest", "clarifications", "balloons"],
-            Notice::Clarification(which) => {
+            ContestNotice::Balloons => vec!["balloons"],
+            ContestNotice::Everything => vec!["contest", "clarifications", "balloons"],
+            ContestNotice::Clarification(which) => {
                 match self
                     .service
                     .clarification_for(&self.caller, &contest, which)

@@ -2,18 +2,18 @@
 
 use std::sync::Arc;
 
-use actors::sessions::{Content, Frame};
+use actors::sessions::{Frame, FrameContent};
 use bytestring::ByteString;
 use contests::Feedback;
 use futures_util::future::BoxFuture;
 use judging::audiences::Audience;
 use judging::events::{Event, Sequenced};
-use judging::grading::Achieved;
+use judging::grading::Achievement;
 use judging::ids::SubmissionId;
-use judging::outputs::Kept;
-use store::{Fetch, SubmissionView as Stored, block_start, progress_number};
+use judging::outputs::OutputState;
+use store::{OutputFetch, SubmissionView as Stored, block_start, progress_number};
 
-use super::Watch;
+use super::Subscriptions;
 use crate::access::rights::Visibility;
 use crate::submissions::views::{achieved, feed, lists};
 use crate::{Refusal, Service};
@@ -71,11 +71,11 @@ impl Followed {
 /// A frame whose outputs are being downloaded from the object store.
 type Download = BoxFuture<'static, Result<Arc<Frame>, Refusal>>;
 
-impl Watch {
+impl Subscriptions {
     /// If a frame has the verdict of a run and may lack evicted outputs, returns the run's id and
     /// the frame to send instead.
     pub fn with_outputs(&self, frame: &Frame) -> Option<(SubmissionId, Download)> {
-        let Content::Event(one) = &frame.content else {
+        let FrameContent::Event(one) = &frame.content else {
             return None;
         };
         let Event::Judged(report) = &one.event else {
@@ -85,16 +85,16 @@ impl Watch {
         let at = one.at;
         let judgement = report.judgement;
         let mut outputs = report.runs.iter().flat_map(|run| run.outputs());
-        outputs.find(|(_, output)| output.kept == Kept::Expired)?;
+        outputs.find(|(_, output)| output.kept == OutputState::Expired)?;
         let (found, _) = self.service.find(&self.caller, judgement.submission).ok()?;
-        if !found.submission.is_snippet() {
+        if !found.submission.is_standalone_run() {
             return None;
         }
         let service = Arc::clone(&self.service);
         let download = async move {
             let report = service.blocking(move |it| it.judgement(judgement)).await?;
             let event = Event::Judged(Box::new(report.ok_or(Refusal::NoSubmission)?));
-            let content = Content::Event(Arc::new(Sequenced { seq, at, event }));
+            let content = FrameContent::Event(Arc::new(Sequenced { seq, at, event }));
             Ok(Frame::new(seq, content))
         };
         Some((judgement.submission, Box::pin(download)))
@@ -119,16 +119,18 @@ impl Watch {
             let library = &service.submissions.library;
             if let Event::Amended(amendment) = &one.event {
                 let store = &service.submissions.store;
-                let amended = store.amended(amendment).ok()??;
+                let amended = store.amendment_effect(amendment).ok()??;
                 let judgement = amended.summary.judgement;
-                let report = store.judgement_with(judgement, Fetch::Nothing).ok()??;
+                let report = store
+                    .judgement_with_outputs(judgement, OutputFetch::Nothing)
+                    .ok()??;
                 let achieved = achieved::of_report(library, head, &report);
                 let message = visibility.feedback.report(report).message;
                 return Some(feed::amended(one, audience, &amended, &achieved, &message).into());
             }
             let achieved = match &one.event {
                 Event::Judged(report) => achieved::of_report(library, head, report),
-                _ => Achieved::default(),
+                _ => Achievement::default(),
             };
             let encode = |one| {
                 feed::event(

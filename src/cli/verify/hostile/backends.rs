@@ -5,12 +5,12 @@ use std::sync::Arc;
 
 use anyhow::{Context, Result};
 use sandboxes::docker::{DockerBackend, DockerConfig};
-use sandboxes::hostile::{Attack, HostView, Site, Toolchains};
+use sandboxes::hostile::{Attack, AttackTarget, HostView, Toolchains};
 use sandboxes::languages::Catalogue;
 use sandboxes::microvm::MicroVmBackend;
 use sandboxes::native::{NativeBackend, NativeConfig};
 use sandboxes::restricted::{RestrictedBackend, RestrictedConfig};
-use sandboxes::root::{Account, Host, RootPlan};
+use sandboxes::root::{Account, HostFs, RootPlan};
 use sandboxes::sandbox::{Backend, Slot};
 use sandboxes::trusted::{TrustedBackend, TrustedConfig};
 
@@ -20,7 +20,7 @@ const SLOTS: [u32; 2] = [0, 1];
 /// A backend whose languages have not been tested yet.
 pub(super) struct Built {
     backend: Arc<dyn Backend>,
-    host: Host,
+    host: HostFs,
     view: fn(Slot) -> HostView,
     is_prompt: bool,
     is_exact: bool,
@@ -32,7 +32,7 @@ pub(super) struct Built {
 
 /// A working backend, with one site per slot.
 pub(super) struct ReadyBackend {
-    pub(super) sites: [Site; 2],
+    pub(super) sites: [AttackTarget; 2],
 }
 
 /// Sets up a backend. The error says which requirement is missing.
@@ -63,7 +63,7 @@ fn first_uid() -> u32 {
 }
 
 fn native(catalogue: &Catalogue) -> Result<Built> {
-    let host = Host::this();
+    let host = HostFs::local();
     let account = |index: &u32| Account {
         name: format!("program{index}"),
         id: first_uid() + index,
@@ -114,7 +114,7 @@ fn restricted(catalogue: &Catalogue) -> Result<Built> {
 fn without_namespaces(backend: Arc<dyn Backend>) -> Built {
     Built {
         backend,
-        host: Host::this(),
+        host: HostFs::local(),
         view: |slot| HostView {
             // Without root, programs run as the current user.
             uid: rustix::process::geteuid()
@@ -225,7 +225,11 @@ pub(super) async fn set_up(
 }
 
 /// Sets up a backend that compiles for a slower one. On `None`, the slower one compiles for itself.
-async fn compiler(build: Build, catalogue: &Catalogue, languages: Vec<&str>) -> Option<Arc<Site>> {
+async fn compiler(
+    build: Build,
+    catalogue: &Catalogue,
+    languages: Vec<&str>,
+) -> Option<Arc<AttackTarget>> {
     let built = build(catalogue).ok()?;
     let toolchains = built.toolchains(catalogue, languages).await;
     Some(Arc::new(built.site(
@@ -237,7 +241,7 @@ async fn compiler(build: Build, catalogue: &Catalogue, languages: Vec<&str>) -> 
 }
 
 fn slots() -> [Slot; 2] {
-    SLOTS.map(Slot::in_turn)
+    SLOTS.map(Slot::nth)
 }
 
 impl Built {
@@ -254,9 +258,9 @@ impl Built {
         name: &str,
         slot: Slot,
         toolchains: &Toolchains,
-        compiles: Option<Arc<Site>>,
-    ) -> Site {
-        Site {
+        compiles: Option<Arc<AttackTarget>>,
+    ) -> AttackTarget {
+        AttackTarget {
             name: name.to_owned(),
             backend: Arc::clone(&self.backend),
             slot,

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use anyhow::{Context, bail};
-use sandboxes::hostile::{Attack, Mixed, ROWS, Row, Suite, attacks};
+use sandboxes::hostile::{Attack, AttackCategory, CATEGORIES, MixedRunConfig, Suite, attacks};
 use sandboxes::languages::Catalogue;
 
 use super::backends::{BACKENDS, ReadyBackend, set_up};
@@ -17,7 +17,7 @@ const PROGRAMS: &str = "testdata/hostile";
 const TIMINGS: u32 = 3;
 
 /// Selects the attacks and the backends to test.
-pub(in crate::cli::verify) struct Wishes<'a> {
+pub(in crate::cli::verify) struct AttackOptions<'a> {
     /// The directory of attack programs.
     pub(in crate::cli::verify) directory: Option<&'a Path>,
     /// Backend names. Empty selects all available backends.
@@ -40,28 +40,31 @@ pub(in crate::cli::verify) struct Wishes<'a> {
 ///
 /// # Errors
 /// When no program matches, a requested backend is unavailable, or Gavel itself fails.
-pub(in crate::cli::verify) fn run(wishes: &Wishes<'_>) -> anyhow::Result<ExitCode> {
+pub(in crate::cli::verify) fn run(options: &AttackOptions<'_>) -> anyhow::Result<ExitCode> {
     let catalogue = Catalogue::load()?;
-    let directory = wishes
+    let directory = options
         .directory
         .map_or_else(|| PathBuf::from(PROGRAMS), Path::to_owned);
     let mut attacks = attacks(&directory, &catalogue)
         .with_context(|| format!("failed to read the programs of {}", directory.display()))?;
-    if !wishes.programs.is_empty() {
+    if !options.programs.is_empty() {
         attacks.retain(|attack| {
-            wishes
+            options
                 .programs
                 .iter()
                 .any(|glob| glob.matches(&attack.name))
         });
     }
-    if wishes.as_runs {
-        attacks = attacks.into_iter().filter_map(Attack::into_run).collect();
+    if options.as_runs {
+        attacks = attacks
+            .into_iter()
+            .filter_map(Attack::for_run_policy)
+            .collect();
     }
     if attacks.is_empty() {
         bail!("no program in {} matches", directory.display());
     }
-    for name in wishes.backends {
+    for name in options.backends {
         if !BACKENDS.iter().any(|(known, _)| known == name) {
             let known: Vec<&str> = BACKENDS.iter().map(|(name, _)| *name).collect();
             bail!(
@@ -73,21 +76,21 @@ pub(in crate::cli::verify) fn run(wishes: &Wishes<'_>) -> anyhow::Result<ExitCod
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()?;
-    runtime.block_on(hold(wishes, &catalogue, &attacks))
+    runtime.block_on(hold(options, &catalogue, &attacks))
 }
 
 async fn hold(
-    wishes: &Wishes<'_>,
+    options: &AttackOptions<'_>,
     catalogue: &Catalogue,
     attacks: &[Attack],
 ) -> anyhow::Result<ExitCode> {
     let shelf = tempfile::tempdir().context("failed to create a temporary directory")?;
-    let show = Show { json: wishes.json };
+    let show = Show { json: options.json };
     let mut cells = Cells::default();
     let mut held = true;
     for (name, build) in BACKENDS {
-        let asked = wishes.backends.iter().any(|backend| backend == name);
-        if !wishes.backends.is_empty() && !asked {
+        let asked = options.backends.iter().any(|backend| backend == name);
+        if !options.backends.is_empty() && !asked {
             continue;
         }
         let ready = match set_up(name, *build, catalogue, attacks).await {
@@ -99,16 +102,16 @@ async fn hold(
                 continue;
             }
         };
-        held &= match wishes.mixed {
-            Some(count) => mix(ready, attacks, count, wishes.seed, shelf.path(), &show).await?,
+        held &= match options.mixed {
+            Some(count) => mix(ready, attacks, count, options.seed, shelf.path(), &show).await?,
             None => {
                 let suite = Suite::prepare(ready.sites[0].clone(), shelf.path()).await?;
-                let chosen = choose(&suite, attacks, wishes.brief);
+                let chosen = choose(&suite, attacks, options.brief);
                 each(&suite, chosen, &show, &mut cells).await?
             }
         };
     }
-    if wishes.mixed.is_none() {
+    if options.mixed.is_none() {
         show.matrix(&cells)?;
     }
     Ok(ExitCode::from(u8::from(!held)))
@@ -120,13 +123,13 @@ fn choose<'a>(suite: &Suite, attacks: &'a [Attack], brief: bool) -> Vec<&'a Atta
     if !brief {
         return attacks.iter().collect();
     }
-    let of_row = |row: &Row| {
+    let of_row = |row: &AttackCategory| {
         let programs = || attacks.iter().filter(move |attack| attack.row == row.name);
         programs()
-            .find(|attack| suite.holds(attack))
+            .find(|attack| suite.applies(attack))
             .or_else(|| programs().next())
     };
-    ROWS.iter().filter_map(of_row).collect()
+    CATEGORIES.iter().filter_map(of_row).collect()
 }
 
 async fn each(
@@ -137,10 +140,10 @@ async fn each(
 ) -> anyhow::Result<bool> {
     let mut held = true;
     for attack in attacks {
-        let ruling = suite.commit(attack).await?;
-        held &= ruling.is_held();
-        show.ruling(&ruling)?;
-        cells.add(&ruling);
+        let attack_result = suite.run_attack(attack).await?;
+        held &= attack_result.is_contained();
+        show.attack_result(&attack_result)?;
+        cells.add(&attack_result);
     }
     Ok(held)
 }
@@ -158,7 +161,7 @@ async fn mix(
         Suite::prepare(one, shelf).await?,
         Suite::prepare(other, shelf).await?,
     ];
-    let mixed = Mixed {
+    let mixed = MixedRunConfig {
         suites: [&suites[0], &suites[1]],
         attacks,
         count,
@@ -169,8 +172,8 @@ async fn mix(
         show.mixed(&report)?;
         // A wrong verdict fails immediately. Timings are retried because other load on the machine
         // can affect them.
-        if report.is_held() || !report.wrong.is_empty() {
-            return Ok(report.is_held());
+        if report.has_passed() || !report.wrong.is_empty() {
+            return Ok(report.has_passed());
         }
         if attempt < TIMINGS {
             anstream::eprintln!("gavel: timings exceeded the allowed range; measuring again");

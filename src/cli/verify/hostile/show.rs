@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use comfy_table::{Table, presets};
-use sandboxes::hostile::{AttackResult, MixedReport, ROWS};
+use sandboxes::hostile::{AttackResult, CATEGORIES, MixedReport};
 use serde::Serialize;
 
 /// Prints attack results as text or JSON.
@@ -54,29 +54,29 @@ struct Counts {
 }
 
 impl Cells {
-    pub(super) fn add(&mut self, ruling: &AttackResult) {
-        if !self.backends.contains(&ruling.backend) {
-            self.backends.push(ruling.backend.clone());
+    pub(super) fn add(&mut self, attack_result: &AttackResult) {
+        if !self.backends.contains(&attack_result.backend) {
+            self.backends.push(attack_result.backend.clone());
         }
-        let row = self.rows.entry(ruling.row).or_default();
+        let row = self.rows.entry(attack_result.row).or_default();
         for counts in [
-            row.entry(ruling.backend.clone()).or_default(),
-            self.sums.entry(ruling.backend.clone()).or_default(),
+            row.entry(attack_result.backend.clone()).or_default(),
+            self.sums.entry(attack_result.backend.clone()).or_default(),
         ] {
-            counts.add(ruling);
+            counts.add(attack_result);
         }
         for (reasons, reason) in [
-            (&mut self.excepted, &ruling.exception),
-            (&mut self.known, &ruling.known),
-            (&mut self.off, &ruling.off),
+            (&mut self.excepted, &attack_result.exception),
+            (&mut self.known, &attack_result.known),
+            (&mut self.off, &attack_result.off),
         ] {
             let Some(reason) = reason else { continue };
-            let key = (ruling.backend.clone(), reason.clone());
+            let key = (attack_result.backend.clone(), reason.clone());
             reasons
                 .0
                 .entry(key)
                 .or_default()
-                .push(ruling.program.clone());
+                .push(attack_result.program.clone());
         }
     }
 
@@ -101,7 +101,7 @@ impl Cells {
                 .collect::<Vec<_>>()
         };
         table.set_header(line("attacks", &|backend| backend.clone()));
-        for row in ROWS {
+        for row in CATEGORIES {
             if let Some(counts) = self.rows.get(row.name) {
                 let cell =
                     |backend: &String| counts.get(backend).copied().unwrap_or_default().text();
@@ -115,12 +115,12 @@ impl Cells {
 }
 
 impl Counts {
-    fn add(&mut self, ruling: &AttackResult) {
-        let count = if ruling.exception.is_some() {
+    fn add(&mut self, attack_result: &AttackResult) {
+        let count = if attack_result.exception.is_some() {
             &mut self.excepted
-        } else if ruling.off.is_some() {
+        } else if attack_result.off.is_some() {
             &mut self.off
-        } else if ruling.is_held() {
+        } else if attack_result.is_contained() {
             &mut self.held
         } else {
             &mut self.open
@@ -153,38 +153,45 @@ fn list(title: &str, reasons: &Reasons) {
 }
 
 impl Show {
-    pub(super) fn ruling(&self, ruling: &AttackResult) -> anyhow::Result<()> {
+    pub(super) fn attack_result(&self, attack_result: &AttackResult) -> anyhow::Result<()> {
         if self.json {
-            anstream::println!("{}", serde_json::to_string(ruling)?);
+            anstream::println!("{}", serde_json::to_string(attack_result)?);
             return Ok(());
         }
-        let why = ruling.exception.as_ref().or(ruling.off.as_ref());
+        let why = attack_result
+            .exception
+            .as_ref()
+            .or(attack_result.off.as_ref());
         match why {
             Some(reason) => {
-                let what = if ruling.exception.is_some() {
+                let what = if attack_result.exception.is_some() {
                     "none"
                 } else {
                     "off"
                 };
                 anstream::println!(
                     "{:<12} {what:<5} {:<32} {reason}",
-                    ruling.backend,
-                    ruling.program
+                    attack_result.backend,
+                    attack_result.program
                 );
             }
             None => anstream::println!(
                 "{:<12} {:<5} {:<32} {:7.3} s CPU {:7.3} s {:7} KiB  {}",
-                ruling.backend,
-                ruling.verdict,
-                ruling.program,
-                ruling.cpu_s,
-                ruling.wall_s,
-                ruling.memory_bytes / 1024,
-                if ruling.is_held() { "held" } else { "NOT HELD" }
+                attack_result.backend,
+                attack_result.verdict,
+                attack_result.program,
+                attack_result.cpu_s,
+                attack_result.wall_s,
+                attack_result.memory_bytes / 1024,
+                if attack_result.is_contained() {
+                    "held"
+                } else {
+                    "NOT HELD"
+                }
             ),
         }
-        for hole in &ruling.holes {
-            anstream::println!("             {hole}");
+        for violation in &attack_result.holes {
+            anstream::println!("             {violation}");
         }
         Ok(())
     }
@@ -253,7 +260,7 @@ impl Show {
                 pair(&series.beside_honest),
                 pair(&series.beside_hostile),
                 pair(&series.allowed),
-                if series.is_held() {
+                if series.has_passed() {
                     "held".to_owned()
                 } else {
                     "NOT HELD".to_owned()
@@ -273,7 +280,7 @@ impl Show {
         }
         anstream::println!(
             "{}",
-            if report.is_held() {
+            if report.has_passed() {
                 "all held"
             } else {
                 "NOT ALL HELD"

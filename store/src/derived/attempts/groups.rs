@@ -91,7 +91,7 @@ impl Attempts {
     #[must_use]
     pub fn of(submission: &Submission, result: Option<CurrentResult>) -> Option<Self> {
         let team = submission.team.as_ref().map(ToString::to_string);
-        let is_attempt = !submission.is_snippet()
+        let is_attempt = !submission.is_standalone_run()
             && !submission.extras.samples_only
             && !submission.tenant.is_for_reruns()
             && team.as_deref() != Some(JURY_TEAM);

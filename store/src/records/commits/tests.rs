@@ -7,7 +7,7 @@ use uuid::Uuid;
 use super::*;
 use crate::records::{RecordError, Records};
 use crate::tests::temporary;
-use crate::{Aside, Position, Removal, Replicated};
+use crate::{Position, Removal, ReplicatedEntry, UnsequencedData};
 
 const NUMBERS: RecordType<u64, 1> = RecordType::new(CONTEST, "{name}");
 
@@ -41,18 +41,20 @@ fn commit(number: u64, name: &str, after: Option<u64>) -> Commit {
 
 /// Reads commits from the offset `first` on, and returns which of them are in effect.
 async fn read(store: &Store, first: u64, commits: &[Commit]) -> Vec<bool> {
-    let entries = (first..).zip(commits).map(|(offset, commit)| Replicated {
-        position: Position {
-            offset,
-            anchor: offset.to_string(),
-        },
-        at: Timestamp(1),
-        events: Vec::new(),
-        deferral: None,
-        aside: Some(Aside::Commit(commit.clone())),
-        restored: false,
-        key_free_at: None,
-    });
+    let entries = (first..)
+        .zip(commits)
+        .map(|(offset, commit)| ReplicatedEntry {
+            position: Position {
+                offset,
+                anchor: offset.to_string(),
+            },
+            at: Timestamp(1),
+            events: Vec::new(),
+            deferral: None,
+            aside: Some(UnsequencedData::Commit(commit.clone())),
+            restored: false,
+            key_free_at: None,
+        });
     let folded = store.replicate(entries.collect()).await.unwrap();
     folded.iter().map(|it| it.applied).collect()
 }
@@ -64,7 +66,7 @@ async fn a_commit_fails_whole_if_an_aggregate_has_changed() {
     let cup = || Aggregate::contest("cup");
     let mut writer = here.begin([cup()]).await.unwrap();
     let mut reader = here.begin([]).await.unwrap();
-    reader.rely_on(cup()).unwrap();
+    reader.add_read_dependency(cup()).unwrap();
     let mut unrelated = here.begin([Aggregate::site()]).await.unwrap();
     let mut winner = there.begin([cup()]).await.unwrap();
     for (number, it) in (0..).zip([&mut writer, &mut reader, &mut unrelated, &mut winner]) {
@@ -113,7 +115,7 @@ async fn a_write_of_an_older_gateway_does_not_replace_a_commit() {
         revision: RecordSet::revision_after(None, Timestamp(1 << 45)),
         ..committed.clone()
     };
-    store.keep_records(vec![later]).await.unwrap();
+    store.write_local_records(vec![later]).await.unwrap();
     assert_eq!(store.record(CONTEST, "a").unwrap(), Some(committed));
 }
 

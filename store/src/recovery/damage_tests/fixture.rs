@@ -39,7 +39,7 @@ impl Fixture {
         let data = dir.path().join("stopped");
         let store = open(&data);
         let keys = vec![key("valid", "{}", 1), key("revoked", "{}", 1)];
-        store.keep_records(keys).await.unwrap();
+        store.write_local_records(keys).await.unwrap();
         append(&store, 0..SUBMISSIONS / 4).await;
         store.close();
         let store = open(&data);
@@ -51,7 +51,7 @@ impl Fixture {
         store.shared.with(|it| it.settle()).unwrap();
         append(&store, SUBMISSIONS - 10..SUBMISSIONS).await;
         store
-            .keep_records(vec![key("revoked", "", 2)])
+            .write_local_records(vec![key("revoked", "", 2)])
             .await
             .unwrap();
         // The store's thread cannot settle during the copy.

@@ -7,14 +7,14 @@ use judging::ids::Timestamp;
 use parking_lot::Mutex;
 use supervision::clock::Clock;
 
-use super::{Accepted, GUARD_FILE, Guard, KEYS, Setting, State};
+use super::{Accepted, GUARD_FILE, KEYS, RetentionGuard, Setting, State};
 use crate::retention::policy::{DAY_SECONDS, Period, Periods, Policy, RetentionConfig};
 use crate::{Store, StoreError, Target};
 
 /// How many chunks of its oldest submissions are examined when a store has no file.
 const EXAMINED_CHUNKS: usize = 20;
 
-impl Guard {
+impl RetentionGuard {
     /// Creates the guard of a store. `others` are the periods of data outside the store.
     ///
     /// # Errors

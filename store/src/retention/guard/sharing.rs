@@ -6,7 +6,7 @@
 
 use judging::records::{CLUSTER, RecordType};
 
-use super::{Accepted, Guard, SAVE_INTERVAL_MS};
+use super::{Accepted, RetentionGuard, SAVE_INTERVAL_MS};
 use crate::Store;
 use crate::records::{RecordError, Records};
 
@@ -21,7 +21,7 @@ impl Store {
             return Vec::new();
         };
         let shared = guard.follow(self);
-        let mut holds = guard.holds();
+        let mut holds = guard.hold_reasons();
         if holds.is_empty() {
             holds = shared.map(|shared| shared.holds).unwrap_or_default();
         }
@@ -36,7 +36,7 @@ impl Store {
     }
 }
 
-impl Guard {
+impl RetentionGuard {
     /// Adopts the record if it has changed, and returns it.
     fn follow(&self, store: &Store) -> Option<Accepted> {
         let mut state = self.state.lock();
@@ -63,7 +63,7 @@ impl Guard {
         gateway: Option<&str>,
     ) -> Result<(), RecordError> {
         let shared = self.follow(records.store());
-        let mut holds = self.holds();
+        let mut holds = self.hold_reasons();
         if let Some(name) = gateway {
             for hold in &mut holds {
                 *hold = format!("at the leading gateway {name}, {hold}");
@@ -74,7 +74,7 @@ impl Guard {
             ..self.state.lock().accepted.clone()
         };
         let is_due = match shared {
-            None => records.are_shared(),
+            None => records.is_replicated(),
             // The text of a hold contains the time, so only their number is compared.
             Some(shared) => {
                 shared.periods != own.periods
@@ -96,7 +96,7 @@ impl Guard {
     pub async fn share_as_follower(&self, records: &Records) -> Result<(), RecordError> {
         let shared = self.follow(records.store());
         let mut wanted = shared.clone().unwrap_or_else(|| {
-            self.holds();
+            self.hold_reasons();
             self.state.lock().accepted.clone()
         });
         for setting in &self.settings {
@@ -112,14 +112,14 @@ impl Guard {
         Ok(())
     }
 
-    /// Stores a [confirmation](Guard::confirm) for the whole cluster.
+    /// Stores a [confirmation](RetentionGuard::confirm) for the whole cluster.
     ///
     /// # Errors
     /// [`RecordError`] when the record cannot be written.
     pub async fn share_confirmation(&self, records: &Records) -> Result<(), RecordError> {
         let own = {
             let state = self.state.lock();
-            let has_record = state.shared.is_some() || records.are_shared();
+            let has_record = state.shared.is_some() || records.is_replicated();
             has_record.then(|| state.accepted.clone())
         };
         match own {

@@ -65,12 +65,12 @@ fn row_13_a_full_intake_says_no_and_loses_nothing_it_took() {
     gateway.start_again();
     gateway.ready();
     let _host = fixture.judgehost("j1");
-    let invalid = fixture.topology.invalid();
+    let invalid = fixture.topology.invalid_queue();
     within("every wrong order is kept", WAIT_TIMEOUT * 3, || {
         wire.ready(&invalid) == Some(u32::try_from(wrong).unwrap())
     });
     fixture.all_agree(&[&gateway], &judged);
-    assert_eq!(wire.ready(&fixture.topology.intake()), Some(0));
+    assert_eq!(wire.ready(&fixture.topology.intake_queue()), Some(0));
 }
 
 /// Returns the user name in a URL.

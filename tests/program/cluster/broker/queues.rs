@@ -26,7 +26,7 @@ fn row_02_no_lasting_queue_is_classic() {
             .find_map(|line| line.strip_prefix(&format!("{name}\t")));
         let line = line.unwrap_or_else(|| panic!("{name} is not there: {listed}"));
         let (kind, arguments) = line.split_once('\t').unwrap();
-        if name == fixture.topology.events() {
+        if name == fixture.topology.event_stream() {
             assert_eq!(kind, "stream", "{name}");
             continue;
         }
@@ -75,8 +75,8 @@ fn row_12_a_dead_letter_waits_for_its_queue() {
     let lost = fixture.submit(&Program::right("nobody can judge this"));
     gateway.kill();
     let wire = fixture.wire();
-    let dead = fixture.topology.dead();
-    let quarantine = fixture.topology.quarantine("container");
+    let dead = fixture.topology.dead_letter_queue();
+    let quarantine = fixture.topology.quarantine_queue("container");
     wire.delete_queue(&dead);
     reject_until_gone(&wire, &fixture.topology.job_queue("container", "normal"));
     within("it is in quarantine", WAIT_TIMEOUT, || {
@@ -111,7 +111,7 @@ fn row_14_what_no_queue_takes_is_not_accepted() {
     let gateway = fixture.gateway("g1");
     let wire = fixture.wire();
     let queue = fixture.topology.job_queue("container", "normal");
-    let stream = fixture.topology.events();
+    let stream = fixture.topology.event_stream();
     let exchange = fixture.topology.exchange();
     let key = "job.container.normal";
     for bound in [&queue, &stream] {

@@ -142,7 +142,7 @@ impl Site<'_> {
         assert_eq!(statuses[15..], [201, 409, 409]);
         assert!(
             receiver
-                .heard(OK, 16)
+                .wait_for_requests(OK, 16)
                 .iter()
                 .all(|it| it.body["data"]["id"] == id)
         );

@@ -61,7 +61,9 @@ fn an_erased_user_stays_erased_at_new_and_returning_gateways() {
     has_only_bob(fixture.gateway("g3"));
 
     // The gateway that was away still has the submission when it hands its data over.
-    fixture.wire().delete_queue(&fixture.topology.events());
+    fixture
+        .wire()
+        .delete_queue(&fixture.topology.event_stream());
     first.logs("has the cluster's history again", WAIT_TIMEOUT);
     away.start_again();
     away.logs("has the cluster's history again", WAIT_TIMEOUT);
@@ -109,7 +111,9 @@ fn results_of_deleted_submissions_reach_a_new_gateway_through_a_recreated_stream
     let progress = jury.get(first.url(), "progress");
     assert_eq!(progress["users"][0]["user"], "bob");
 
-    fixture.wire().delete_queue(&fixture.topology.events());
+    fixture
+        .wire()
+        .delete_queue(&fixture.topology.event_stream());
     first.logs("has the cluster's history again", WAIT_TIMEOUT);
     let new = fixture.gateway("g2");
     within("the new gateway has the results", WAIT_TIMEOUT, || {

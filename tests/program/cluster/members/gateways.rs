@@ -151,7 +151,7 @@ fn row_24_one_key_given_to_two_gateways_is_one_submission() {
     // not circulate forever.
     let wire = fixture.wire();
     within("the journal is empty", WAIT_TIMEOUT, || {
-        wire.ready(&fixture.topology.journal()) == Some(0)
+        wire.ready(&fixture.topology.journal_queue()) == Some(0)
     });
     std::thread::sleep(Duration::from_secs(7));
     for gateway in &gateways {
@@ -174,10 +174,10 @@ fn row_26_a_slow_gateway_lags_says_so_and_catches_up() {
     load.take(5);
     second.signal(Signal::STOP);
     let frozen = std::time::Instant::now();
-    let mut most = 0;
+    let mut max = 0;
     while frozen.elapsed() < Duration::from_secs(12) {
         load.take(20);
-        most = most.max(waiting_in_the_broker(&fixture));
+        max = max.max(waiting_in_the_broker(&fixture));
     }
     assert!(first.is_ready(), "the other one does not wait for it");
     let behind = system(&first)["store"]["lastSeq"].as_u64().unwrap();
@@ -194,9 +194,9 @@ fn row_26_a_slow_gateway_lags_says_so_and_catches_up() {
     let submitted = load.stop();
     fixture.nothing_lost(&[&first, &second], &submitted);
     assert!(system(&second)["store"]["lastSeq"].as_u64().unwrap() >= behind);
-    eprintln!("at most {most} messages waited in the broker meanwhile");
+    eprintln!("at most {max} messages waited in the broker meanwhile");
     // One member may hold 256 unacknowledged messages of the journal and 1000 of the live exchange.
-    assert!(most < 1500, "{most} messages waited");
+    assert!(max < 1500, "{max} messages waited");
     let lag = get(&second, "/metrics");
     assert!(
         lag.text.contains("gavel_replica_lag_seconds"),
@@ -221,7 +221,7 @@ fn waiting_in_the_broker(fixture: &Fixture) -> u64 {
         .filter(|line| line.starts_with(fixture.topology.prefix()));
     let of = |line: &str| {
         let (name, messages) = line.split_once('\t').unwrap();
-        (name != fixture.topology.events()).then(|| messages.trim().parse::<u64>().unwrap())
+        (name != fixture.topology.event_stream()).then(|| messages.trim().parse::<u64>().unwrap())
     };
     own.filter_map(of).sum()
 }

@@ -88,7 +88,7 @@ fn row_10_a_verdict_whose_job_was_not_acknowledged_counts_once() {
     for (point, republished) in [("verdict-confirmed", 1.0), ("verdict-noted", 0.0)] {
         let before = [&first, &second].map(duplicates);
         let start = fixture.member("judgehost", "j1");
-        let usual = start.clone();
+        let default = start.clone();
         let mut host = fixture.start(
             start
                 .set("debug.faults=true")
@@ -109,7 +109,7 @@ fn row_10_a_verdict_whose_job_was_not_acknowledged_counts_once() {
         within("its job is back", WAIT_TIMEOUT, || {
             wire.ready(&queue) == Some(1)
         });
-        host.start = usual;
+        host.start = default;
         host.start_again();
         for (gateway, before) in [&first, &second].into_iter().zip(before) {
             within("the second verdict is counted", WAIT_TIMEOUT, || {

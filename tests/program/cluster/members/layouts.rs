@@ -51,7 +51,10 @@ impl Consumers {
         let page = get(at.url(), &format!("/api/v1/verdicts{}", self.cursor)).json();
         assert_eq!(page["verdicts"][0]["id"], id, "{page}");
         self.cursor = format!("?cursor={}", page["resumeCursor"].as_str().unwrap());
-        let call = self.receiver.heard(OK, self.count + 1).remove(self.count);
+        let call = self
+            .receiver
+            .wait_for_requests(OK, self.count + 1)
+            .remove(self.count);
         assert_eq!(call.body["data"]["id"], id);
         assert!(call.is_signed_with(&self.secret));
         self.count += 1;
@@ -89,7 +92,9 @@ fn consumers_keep_their_places_while_a_server_grows_gets_a_new_stream_and_shrink
     assert!(!(leads(&first) && leads(&second)), "both gateways lead");
     let host = fixture.judgehost("j1");
     consumers.get_one_more(&fixture, &second);
-    fixture.wire().delete_queue(&fixture.topology.events());
+    fixture
+        .wire()
+        .delete_queue(&fixture.topology.event_stream());
     consumers.get_one_more(&fixture, &first);
     compare_equal(&second, 2);
     assert_eq!(
@@ -166,7 +171,9 @@ fn after_a_restore_an_old_gateway_repeats_only_restrictions() {
     [first, second].into_iter().for_each(stop);
 
     std::fs::remove_dir_all(&data).unwrap();
-    fixture.wire().delete_queue(&fixture.topology.events());
+    fixture
+        .wire()
+        .delete_queue(&fixture.topology.event_stream());
     admin(&data, &format!("restore {}", file.display()));
     let first = fixture.gateway("g1");
     assert_eq!(Caller::of(&revoked).role(first.url()), "operator");
@@ -260,7 +267,9 @@ fn after_the_loss_of_the_stream_a_gateway_waits_for_one_that_may_be_ahead() {
     stale.kill();
     create(&newest, "unseen");
     newest.kill();
-    fixture.wire().delete_queue(&fixture.topology.events());
+    fixture
+        .wire()
+        .delete_queue(&fixture.topology.event_stream());
 
     stale.start_again();
     within("it names the other gateway", WAIT_TIMEOUT, || {

@@ -2,8 +2,8 @@
 
 use std::sync::Arc;
 
-use actors::problems::{Entry, Inventory, Mark, VersionState};
-use cluster::transfer::{PackageBucket, Transfer, TransferError};
+use actors::problems::{Entry, Inventory, VersionMark, VersionState};
+use cluster::transfer::{PackageBucket, TransferClient, TransferError};
 use judging::ids::Timestamp;
 use judging::packages::{self, ProblemPackage};
 use supervision::clock::SystemClock;
@@ -50,7 +50,9 @@ fn a_new_stream_keeps_evicted_sources_and_an_outage_stops_no_judging() {
     fixture.all_agree(&[&first], &taken);
     wait_for_eviction(&first);
     first.kill();
-    fixture.wire().delete_queue(&fixture.topology.events());
+    fixture
+        .wire()
+        .delete_queue(&fixture.topology.event_stream());
     first.start_again();
     first.logs("has the cluster's history again", WAIT_TIMEOUT);
     let second = fixture.gateway("g2");
@@ -104,7 +106,7 @@ fn the_bucket_stores_each_file_once_and_removes_only_what_deleted_versions_had()
     let client = |name| {
         let mut config = client_config(&fixture, name, &[&gateway]);
         config.bucket = Some(bucket.clone());
-        Transfer::new(config).unwrap()
+        TransferClient::new(config).unwrap()
     };
     let runtime = actix_web::rt::Runtime::new().unwrap();
     let writer = client("writer");
@@ -123,7 +125,7 @@ fn the_bucket_stores_each_file_once_and_removes_only_what_deleted_versions_had()
             [(&old, VersionState::Deleted), (&new, fate_of_new)].map(|(it, fate)| Entry {
                 problem: it.id.clone(),
                 hash: it.hash,
-                mark: Mark {
+                mark: VersionMark {
                     at: Timestamp(now + deleted_on * DAY),
                     number: 0,
                     fate,

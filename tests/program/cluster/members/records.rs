@@ -96,7 +96,9 @@ fn row_30_records_survive_a_lost_stream() {
     agree(&[&first, &second], "before", 7);
     assert_eq!(first.metric("gavel_records_unknown_total"), 1.0);
 
-    fixture.wire().delete_queue(&fixture.topology.events());
+    fixture
+        .wire()
+        .delete_queue(&fixture.topology.event_stream());
     for gateway in [&first, &second] {
         gateway.logs("has the cluster's history again", WAIT_TIMEOUT);
         gateway.ready();

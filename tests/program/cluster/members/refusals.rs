@@ -74,9 +74,9 @@ fn table() -> Vec<(Value, &'static str)> {
 }
 
 fn whole(mut body: Value) -> Value {
-    for (key, usual) in [("problem", "sum"), ("language", "python3")] {
+    for (key, default) in [("problem", "sum"), ("language", "python3")] {
         if body.get(key).is_none() {
-            body[key] = json!(usual);
+            body[key] = json!(default);
         }
     }
     body
@@ -195,18 +195,18 @@ fn every_way_in_refuses_with_one_code_and_one_sentence() {
         let shown: String = body.to_string().chars().take(200).collect();
         let response = post(server.url(), "/api/v1/submissions", &body, &[]).json();
         assert_eq!(response["code"], code, "{shown}: {response}");
-        let sentence = response["message"].as_str().unwrap().to_owned();
+        let text = response["message"].as_str().unwrap().to_owned();
         for message in judge(&fixture, &body)
             .into_iter()
             .chain(verify(&fixture, &body))
         {
-            let line = format!("{sentence} ({code})");
+            let line = format!("{text} ({code})");
             assert!(message.contains(&line), "{line:?} is not in {message}");
             by_commands += 1;
         }
         assert_eq!(
             refusal_of(&wire, &fixture, &body),
-            (code.to_owned(), sentence),
+            (code.to_owned(), text),
             "{shown}"
         );
     }

@@ -169,7 +169,9 @@ fn gateways_agree_on_races_pauses_and_a_repaired_stream() {
     let expected = [&*format!("TLE.{}", generation + 2), "AC.1"];
     all_show(&jury, &[&first, &second], &ids, &expected);
 
-    fixture.wire().delete_queue(&fixture.topology.events());
+    fixture
+        .wire()
+        .delete_queue(&fixture.topology.event_stream());
     first.logs("has the cluster's history again", WAIT_TIMEOUT);
     let third = fixture.gateway("g3");
     once(200, || jury.who.get(third.url(), &path));

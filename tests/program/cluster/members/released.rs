@@ -72,7 +72,7 @@ fn gateways_that_have_purged_differently_agree_after_the_upgrade() {
     let fixture = Fixture::new();
     let [mut first, mut last] = ["g1", "g2"].map(|name| released(&fixture, "gateway", name));
     let start = fixture.member("gateway", "g3");
-    let usual = start.arguments.clone();
+    let default = start.arguments.clone();
     let start = start.set("retention.every_seconds=1");
     let mut hasty = start_released(&fixture, start.set("retention.keep_seconds=3"));
     let mut host = released(&fixture, "judgehost", "j1");
@@ -83,7 +83,7 @@ fn gateways_that_have_purged_differently_agree_after_the_upgrade() {
         get(hasty.url(), &path).status == 404
     });
 
-    hasty.start.arguments = usual;
+    hasty.start.arguments = default;
     hasty.may_differ = true;
     upgrade(&mut hasty);
     let load = Load::start(&fixture.directory, Duration::from_millis(300));

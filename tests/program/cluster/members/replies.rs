@@ -1,6 +1,6 @@
 //! Producers receive their replies, whatever happens to their queues and to the gateways.
 
-use cluster::messages::{text, with_header};
+use cluster::messages::{string_value, with_header};
 use lapin::BasicProperties;
 use lapin::types::{AMQPValue, FieldTable};
 use serde_json::{Value, json};
@@ -165,7 +165,7 @@ fn a_full_queue_is_retried_and_giving_up_is_logged_and_counted() {
     let [full, absent, late] = [(); 3].map(|()| queue_name(&fixture));
     let mut arguments = FieldTable::default();
     arguments.insert("x-max-length".into(), AMQPValue::LongInt(1));
-    arguments.insert("x-overflow".into(), text("reject-publish"));
+    arguments.insert("x-overflow".into(), string_value("reject-publish"));
     wire.declare(&full, arguments);
     let submissions = [(&absent, wrong()), (&full, wrong())];
     for (queue, body) in &submissions {
@@ -203,7 +203,7 @@ fn a_run_gets_its_output_and_the_final_reply_has_the_warnings() {
     let queue = queue_name(&fixture);
     wire.declare(&queue, FieldTable::default());
     let sent = properties(&fixture, &queue).with_type("run.create.v1".into());
-    let only_final = with_header(sent.clone(), "x-gavel-reply", text("final"));
+    let only_final = with_header(sent.clone(), "x-gavel-reply", string_value("final"));
     let source = "cat; head -c 2000000 /dev/zero >&2";
     let run = json!({"language": "bash", "source": source, "stdin": "é", "user": "ada",
         "stdIn": "", "webhook": "not an object"});
@@ -232,7 +232,7 @@ fn a_run_gets_its_output_and_the_final_reply_has_the_warnings() {
     let strict = with_header(
         properties(&fixture, &queue),
         "prefer",
-        text("handling=strict"),
+        string_value("handling=strict"),
     );
     let mut body = wrong();
     body["webhook"] = json!({"url": "ftp://example.org"});

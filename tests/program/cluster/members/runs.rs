@@ -101,12 +101,12 @@ fn runs_have_their_own_queues_and_the_next_leader_delivers_their_webhooks() {
         &[],
     );
     assert_eq!(text.json()["stdout"], "text", "{text:?}");
-    receiver.heard(FAILS, 2);
+    receiver.wait_for_requests(FAILS, 2);
     first.kill();
     receiver.answers(OK);
     assert!(
         receiver
-            .heard(OK, 2)
+            .wait_for_requests(OK, 2)
             .iter()
             .any(|it| it.body["data"] == json!({"id": id, "outcome": "OK"}))
     );

@@ -65,7 +65,7 @@ fn listed_error(gateway: &Member) -> Value {
 fn pending_webhooks_survive_added_rotated_and_wrong_secrets() {
     let fixture = Fixture::new();
     let receivers = [(); 3].map(|()| Receiver::down());
-    let [registered, usual, mut own] = receivers
+    let [registered, default, mut own] = receivers
         .each_ref()
         .map(|it| json!({"url": it.url(), "events": ["accepted"]}));
     own["secret"] = OWN_SECRET.into();
@@ -75,7 +75,7 @@ fn pending_webhooks_survive_added_rotated_and_wrong_secrets() {
         get(gateway.url(), "/api/v1/webhooks/secret").json()["secret"].take(),
         OWN_SECRET.into(),
     ];
-    for webhook in [usual, own] {
+    for webhook in [default, own] {
         Caller::default().submit(gateway.url(), &json!({"webhook": webhook}));
     }
     drop(gateway);
@@ -106,7 +106,7 @@ fn pending_webhooks_survive_added_rotated_and_wrong_secrets() {
     let gateway = start(&fixture, "secret=e gateway_secret=d", RESEALED);
     assert_eq!(roles(&gateway), ["", "", "", "gateway"]);
     for ((receiver, secret), count) in receivers.iter().zip(secrets).zip([2, 1, 1]) {
-        for request in receiver.heard(OK, count) {
+        for request in receiver.wait_for_requests(OK, count) {
             assert!(
                 request.is_signed_with(secret.as_str().unwrap()),
                 "{request:?}"

@@ -136,8 +136,8 @@ fn consumers_that_take_the_leadership_or_the_intake_and_do_nothing_are_named() {
     let mut gateway = fixture.gateway("g1");
     gateway.logs("leads", WAIT_TIMEOUT);
     let client = fixture.wire();
-    let queue = fixture.topology.intake();
-    let consumers = [&fixture.topology.leader(), &queue].map(|queue| client.occupy(queue));
+    let queue = fixture.topology.intake_queue();
+    let consumers = [&fixture.topology.leader_queue(), &queue].map(|queue| client.occupy(queue));
     gateway.kill();
     gateway.start_again();
     gateway.ready();

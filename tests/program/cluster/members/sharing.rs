@@ -35,8 +35,8 @@ fn assert_signed(url: &str, webhooks: &[(Receiver, String)]) {
     let id = Caller::default().submit(url, &json!({}));
     for (receiver, secret) in webhooks {
         within("the webhook arrives", WAIT_TIMEOUT, || {
-            let heard = receiver.heard(OK, 1);
-            heard
+            let received = receiver.wait_for_requests(OK, 1);
+            received
                 .iter()
                 .any(|it| format!("{it:?}").contains(&id) && it.is_signed_with(secret))
         });
@@ -62,7 +62,7 @@ fn webhook_secrets_survive_growing_and_shrinking_until_they_are_renewed() {
         Server::start(options.with(ALLOW))
     };
     let mut server = single("g1");
-    let usual = default_secret(server.url());
+    let default = default_secret(server.url());
     let mut webhooks = vec![add_webhook(server.url())];
     server.terminate();
 
@@ -70,17 +70,17 @@ fn webhook_secrets_survive_growing_and_shrinking_until_they_are_renewed() {
     first.kill();
     webhooks.push(add_webhook(second.url()));
     assert_signed(second.url(), &webhooks);
-    assert_eq!(default_secret(second.url()), usual);
+    assert_eq!(default_secret(second.url()), default);
 
     let file = fixture.dir.join("backup.tar").display().to_string();
     admin(&second.start.data, &format!("backup {file}"));
     admin(&fixture.dir.join("alone"), &format!("restore {file}"));
     let server = single("alone");
     assert_signed(server.url(), &webhooks);
-    assert_eq!(default_secret(server.url()), usual);
+    assert_eq!(default_secret(server.url()), default);
 
     let third = gateway(&fixture, "g3", "cluster.renew_webhook_secrets=true");
-    assert_ne!(default_secret(second.url()), usual);
+    assert_ne!(default_secret(second.url()), default);
     assert_eq!(default_secret(second.url()), default_secret(third.url()));
 }
 

@@ -104,7 +104,9 @@ fn a_lost_commit_is_restored_or_else_undone_whole_and_reported() {
         );
     }
     first.kill();
-    fixture.wire().delete_queue(&fixture.topology.events());
+    fixture
+        .wire()
+        .delete_queue(&fixture.topology.event_stream());
 
     second.start = second
         .start

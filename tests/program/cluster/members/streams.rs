@@ -29,7 +29,7 @@ pub(super) fn submit_long(fixture: &Fixture, what: &str, many: u32) -> Vec<Ackno
 pub(super) fn keep_little(fixture: &Fixture) -> String {
     // The broker only drops whole segments. Production segments have 50 MB, too much for a test to
     // fill.
-    let pattern = format!("^{}$", fixture.topology.events());
+    let pattern = format!("^{}$", fixture.topology.event_stream());
     let policy = r#"{"max-length-bytes":100000,"stream-max-segment-size-bytes":20000}"#;
     let prefix = fixture.topology.prefix().to_owned();
     let command = [
@@ -85,9 +85,9 @@ fn a_gateway_without_its_history_is_not_ready_until_a_peer_returns() {
     );
     let consumers = fixture.broker.ctl(1, &["list_consumers"]);
     for queue in [
-        fixture.topology.intake(),
-        fixture.topology.leader(),
-        fixture.topology.journal(),
+        fixture.topology.intake_queue(),
+        fixture.topology.leader_queue(),
+        fixture.topology.journal_queue(),
     ] {
         assert!(!consumers.contains(&queue), "{consumers}");
     }
@@ -225,7 +225,7 @@ fn row_21_a_recreated_stream_gets_everything_back() {
     let wire = fixture.wire();
     let load = Load::start(&fixture.directory, Duration::from_millis(100));
     load.take(10);
-    wire.delete_queue(&fixture.topology.events());
+    wire.delete_queue(&fixture.topology.event_stream());
     load.take(10);
     first.logs("has the cluster's history again", WAIT_TIMEOUT);
     second.logs("has the cluster's history again", WAIT_TIMEOUT);
@@ -237,7 +237,7 @@ fn row_21_a_recreated_stream_gets_everything_back() {
 
     first.kill();
     second.kill();
-    wire.delete_queue(&fixture.topology.events());
+    wire.delete_queue(&fixture.topology.event_stream());
     first.start_again();
     second.start_again();
     first.ready();
@@ -290,7 +290,9 @@ fn row_21_who_forgot_that_a_key_was_used_loses_nothing() {
         second.ready();
         let known_to_second = submit(&second);
         second.kill();
-        fixture.wire().delete_queue(&fixture.topology.events());
+        fixture
+            .wire()
+            .delete_queue(&fixture.topology.event_stream());
         first.start_again();
         first.ready();
         let known_to_first = submit(&first);
@@ -338,7 +340,9 @@ fn row_21_a_new_history_survives_the_death_of_its_gateway() {
     drop(host);
     for _ in 0..3 {
         only.kill();
-        fixture.wire().delete_queue(&fixture.topology.events());
+        fixture
+            .wire()
+            .delete_queue(&fixture.topology.event_stream());
         only.start_again();
         only.logs("not the one this replica knows", WAIT_TIMEOUT);
         only.kill();

@@ -25,7 +25,7 @@ fn a_gateway_sends_the_webhooks_of_a_leader_that_does_not_keep_up() {
     gateway.logs("leads", WAIT_TIMEOUT);
     // This client wins the next election, and never reads the stream.
     let client = fixture.wire();
-    let _leader = client.occupy(&fixture.topology.leader());
+    let _leader = client.occupy(&fixture.topology.leader_queue());
     gateway.kill();
     gateway.start_again();
     gateway.ready();
@@ -35,7 +35,7 @@ fn a_gateway_sends_the_webhooks_of_a_leader_that_does_not_keep_up() {
         201
     );
     assert_eq!(stdout(&gateway, &submit_run(&gateway, "a")), "a");
-    receiver.heard(OK, 1);
+    receiver.wait_for_requests(OK, 1);
     assert_eq!(
         get(gateway.url(), "/api/v1/system").json()["cluster"]["leads"],
         false

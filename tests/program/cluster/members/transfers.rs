@@ -4,7 +4,7 @@ use std::fs;
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::time::{Duration, Instant};
 
-use cluster::transfer::{Secret, Transfer, TransferConfig};
+use cluster::transfer::{Secret, TransferClient, TransferConfig};
 use judging::ids::ContentHash;
 use rustix::process::Signal;
 use serde_json::{Value, json};
@@ -108,7 +108,7 @@ fn a_download_passes_a_paused_gateway_and_links_only_intact_files() {
     // All three versions fit only if they share the large file.
     config.cache_bytes = LARGE as u64 * 3 / 2;
     let timeout = config.stalled;
-    let transfer = Transfer::new(config).unwrap();
+    let transfer = TransferClient::new(config).unwrap();
     let runtime = actix_web::rt::Runtime::new().unwrap();
     let fetch = |hash| {
         runtime

@@ -215,7 +215,7 @@ fn what_somebody_is_still_at_is_not_dead() {
     wire.publish("", &queue, properties.clone(), &job);
     let _host = fixture.judgehost("j1");
     within("it works", WAIT_TIMEOUT, || running(&gateway, "j1") == 1);
-    wire.publish("", &fixture.topology.dead(), properties, &job);
+    wire.publish("", &fixture.topology.dead_letter_queue(), properties, &job);
     fixture.all_agree(&[&gateway], &[long]);
     assert_eq!(gateway.metric("gavel_jobs_dead_total"), 0.0);
 }
@@ -250,7 +250,7 @@ fn what_a_judgehost_may_not_say_is_passed_over() {
     let _host = fixture.judgehost("j1");
     fixture.all_agree(&[&gateway], &[honest]);
     within("the journal is empty", WAIT_TIMEOUT, || {
-        wire.ready(&fixture.topology.journal()) == Some(0)
+        wire.ready(&fixture.topology.journal_queue()) == Some(0)
     });
     std::thread::sleep(Duration::from_secs(7));
     assert_eq!(gateway.metric("gavel_journal_repaired_total"), 0.0);

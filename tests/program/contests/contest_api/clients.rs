@@ -9,22 +9,22 @@ use serde_json::{Value, json};
 use super::{COLLECTIONS, Client, contest, feed_path, submission};
 use crate::common::http::post_bytes;
 use crate::common::people::Caller;
-use crate::contests::{Arena, RIGHT, WRONG, merged};
+use crate::contests::{ContestFixture, RIGHT, WRONG, merged};
 
 #[test]
 fn icpc_tools_and_live_v3_get_what_they_need() {
-    let arena = contest(&json!({}));
-    let admin = Client::new(&arena, &arena.organiser);
-    let public = Client::public(&arena);
-    arena.judged(&arena.otters, "otters", "if");
-    arena.judged(&arena.otters, "otters", WRONG);
-    arena.act("freeze");
-    the_data_server_posts_a_submission(&arena, &admin);
-    arena.act("end");
+    let fixture = contest(&json!({}));
+    let admin = Client::new(&fixture, &fixture.organiser);
+    let public = Client::public(&fixture);
+    fixture.judged(&fixture.otters, "otters", "if");
+    fixture.judged(&fixture.otters, "otters", WRONG);
+    fixture.act("freeze");
+    the_data_server_posts_a_submission(&fixture, &admin);
+    fixture.act("end");
     presentations_get_the_logos_of_organisations(&admin);
     the_resolver_gets_the_frozen_judgements(&admin, &public);
     compile_and_judge_errors_cost_no_penalty(&admin);
-    the_feed_takes_basic_authentication(&arena, &admin);
+    the_feed_takes_basic_authentication(&fixture, &admin);
     a_token_resumes_at_the_next_line(&admin);
     an_unusable_token_gets_400(&admin, &public);
     for (admin, version) in [(admin.newest(), "2026-01"), (admin, "2023-06")] {
@@ -36,7 +36,7 @@ fn icpc_tools_and_live_v3_get_what_they_need() {
     }
 }
 
-fn the_data_server_posts_a_submission(arena: &Arena, admin: &Client) {
+fn the_data_server_posts_a_submission(fixture: &ContestFixture, admin: &Client) {
     let body = merged(
         submission(&[("a.sh", RIGHT)]),
         &json!({"team_id": "otters"}),
@@ -56,7 +56,7 @@ fn the_data_server_posts_a_submission(arena: &Arena, admin: &Client) {
         std::io::read_to_string(archive.by_name("a.sh").unwrap()).unwrap(),
         RIGHT
     );
-    arena.await_verdict(made["id"].as_str().unwrap());
+    fixture.await_verdict(made["id"].as_str().unwrap());
 }
 
 fn presentations_get_the_logos_of_organisations(admin: &Client) {
@@ -130,13 +130,13 @@ fn compile_and_judge_errors_cost_no_penalty(admin: &Client) {
     assert_eq!(admin.newest().get("")["penalty_time"], "0:20:00.000");
 }
 
-fn the_feed_takes_basic_authentication(arena: &Arena, admin: &Client) {
+fn the_feed_takes_basic_authentication(fixture: &ContestFixture, admin: &Client) {
     assert!(admin.who.0[0].1.starts_with("Basic "));
     assert_eq!(
         admin.get("account"),
         json!({"id": "boss", "username": "boss", "type": "admin"})
     );
-    Client::new(arena, &Caller::basic("a/guest", "wrong")).refuses(401, &feed_path(None));
+    Client::new(fixture, &Caller::basic("a/guest", "wrong")).refuses(401, &feed_path(None));
 }
 
 fn a_token_resumes_at_the_next_line(admin: &Client) {

@@ -9,18 +9,18 @@ use crate::contests::{RIGHT, in_minutes};
 
 #[test]
 fn a_team_finds_its_contest_and_submits_a_form() {
-    let arena = contest(&json!({"startTime": in_minutes(60)}));
+    let fixture = contest(&json!({"startTime": in_minutes(60)}));
     let client = |base| Client {
         base,
-        ..Client::new(&arena, &arena.otters)
+        ..Client::new(&fixture, &fixture.otters)
     };
     let team = client("/domjudge/api");
     let strict = client("/api");
     assert_eq!(team.get("problems"), json!([]));
-    arena.act("start");
-    let list = arena
+    fixture.act("start");
+    let list = fixture
         .otters
-        .send(arena.url(), "GET /domjudge/api/v4/contests", &Value::Null);
+        .send(fixture.url(), "GET /domjudge/api/v4/contests", &Value::Null);
     assert_eq!(list.json()[0]["shortname"], "final");
     assert!(strict.get("")["shortname"].is_null());
     assert_eq!(team.column("problems", "label"), ["A"]);
@@ -40,7 +40,7 @@ fn a_team_finds_its_contest_and_submits_a_form() {
         let body = String::from_iter(parts) + "--b--\r\n";
         let path = "/domjudge/api/contests/final/submissions";
         post_bytes(
-            arena.url(),
+            fixture.url(),
             path,
             body.as_bytes(),
             "multipart/form-data; boundary=b",
@@ -49,7 +49,7 @@ fn a_team_finds_its_contest_and_submits_a_form() {
     };
     let code = (r#""code[]"; filename="a.sh""#, RIGHT);
     assert_eq!(submit(&Caller::default(), &[code]).status, 401);
-    let other_site = arena.otters.with("origin", "https://other.test");
+    let other_site = fixture.otters.with("origin", "https://other.test");
     assert_eq!(submit(&other_site, &[code]).status, 403);
     for (parts, status) in [
         (&[][..], 400),
@@ -57,16 +57,16 @@ fn a_team_finds_its_contest_and_submits_a_form() {
         (&[code; 1000][..], 400),
         (&[code, ("team_id", "newts")][..], 403),
     ] {
-        let response = submit(&arena.otters, parts);
+        let response = submit(&fixture.otters, parts);
         assert_eq!(response.json()["code"], status, "{response:?}");
     }
-    let made = submit(&arena.otters, &[code]).json();
+    let made = submit(&fixture.otters, &[code]).json();
     assert!(
         made["time"]
             .as_str()
             .is_some_and(|it| it.ends_with("+00:00")),
         "{made}"
     );
-    arena.await_verdict(made["id"].as_str().unwrap());
+    fixture.await_verdict(made["id"].as_str().unwrap());
     assert_eq!(strict.column("judgements", "judgement_type_id"), ["AC"]);
 }

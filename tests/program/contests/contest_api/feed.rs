@@ -12,7 +12,7 @@ use super::{Client, contest, feed_path};
 use crate::common::people::{Caller, admin};
 use crate::common::tasks::panic_after_start;
 use crate::common::waiting::until;
-use crate::contests::{ALMOST, Arena, RIGHT, WRONG, in_minutes};
+use crate::contests::{ALMOST, ContestFixture, RIGHT, WRONG, in_minutes};
 
 /// One caller, who reads the feed on one connection and also reconnects after each step.
 struct Follower {
@@ -26,12 +26,12 @@ struct Follower {
 
 impl Follower {
     /// Connects the public, a team and an admin.
-    fn all(arena: &Arena) -> [Self; 3] {
-        let team = Client::new(arena, &arena.newts).newest();
+    fn all(fixture: &ContestFixture) -> [Self; 3] {
+        let team = Client::new(fixture, &fixture.newts).newest();
         [
-            Client::public(arena),
+            Client::public(fixture),
             team,
-            Client::new(arena, &arena.organiser),
+            Client::new(fixture, &fixture.organiser),
         ]
         .map(|client| Self {
             stream: client.open("contests/final/event-feed").lines(),
@@ -115,31 +115,31 @@ fn comparable_feed(client: &Client) -> Vec<Value> {
     lines
 }
 
-fn rejudge(arena: &Arena) {
-    let made = arena.ok(
-        &arena.judge,
+fn rejudge(fixture: &ContestFixture) {
+    let made = fixture.ok(
+        &fixture.judge,
         "POST rejudgings",
         &json!({"contest": "final"}),
     );
     let path = format!("rejudgings/{}", made["id"].as_str().unwrap());
     until("it is ready", || {
-        arena.get(&arena.judge, &path)["status"] == "ready"
+        fixture.get(&fixture.judge, &path)["status"] == "ready"
     });
-    arena.ok(&arena.judge, &format!("POST {path}/apply"), &Value::Null);
+    fixture.ok(&fixture.judge, &format!("POST {path}/apply"), &Value::Null);
 }
 
 /// Makes a decision, and returns the request that undoes it.
-fn decide(arena: &Arena, mut decision: Value) -> String {
+fn decide(fixture: &ContestFixture, mut decision: Value) -> String {
     decision["reason"] = json!("test");
-    let made = arena.ok(&arena.judge, "POST decisions", &decision);
+    let made = fixture.ok(&fixture.judge, "POST decisions", &decision);
     format!("POST decisions/{}/undo", made["id"].as_str().unwrap())
 }
 
 #[test]
 fn replaying_the_feed_gives_the_endpoints_through_a_whole_contest() {
     panic_after_start("event-feeds");
-    let mut arena = contest(&json!({"startTime": in_minutes(60)}));
-    let mut followers = Follower::all(&arena);
+    let mut fixture = contest(&json!({"startTime": in_minutes(60)}));
+    let mut followers = Follower::all(&fixture);
     let [public, team, staff] = followers.each_ref().map(|it| it.client.clone());
     staff.expect(
         201,
@@ -153,17 +153,17 @@ fn replaying_the_feed_gives_the_endpoints_through_a_whole_contest() {
         "{early}"
     );
 
-    arena.act("start");
-    arena.judged(&arena.newts, "newts", ALMOST);
-    arena.judged(&arena.organiser, "moles", WRONG);
+    fixture.act("start");
+    fixture.judged(&fixture.newts, "newts", ALMOST);
+    fixture.judged(&fixture.organiser, "moles", WRONG);
     let asked = team.expect(201, "POST clarifications", &json!({"text": "Why?"}));
     let reply = |text| json!({"text": text, "reply_to_id": asked["id"]});
     staff.expect(201, "POST clarifications", &reply("No."));
     catch_up(&mut followers);
 
-    arena.act("freeze");
-    let frozen = arena.judged(&arena.otters, "otters", RIGHT);
-    arena.judged(&arena.newts, "newts", RIGHT);
+    fixture.act("freeze");
+    let frozen = fixture.judged(&fixture.otters, "otters", RIGHT);
+    fixture.judged(&fixture.newts, "newts", RIGHT);
     staff.expect(201, "POST clarifications", &reply("Yes."));
     catch_up(&mut followers);
     let counts = |path| [&public, &team, &staff].map(|it| it.column(path, "id").len());
@@ -183,7 +183,7 @@ fn replaying_the_feed_gives_the_endpoints_through_a_whole_contest() {
 
     let before = [&public, &team].map(comparable_feed);
     decide(
-        &arena,
+        &fixture,
         json!({"type": "override", "submission": frozen, "verdict": "WA"}),
     );
     assert_eq!(
@@ -191,10 +191,10 @@ fn replaying_the_feed_gives_the_endpoints_through_a_whole_contest() {
         before,
         "even the tokens stay"
     );
-    rejudge(&arena);
+    rejudge(&fixture);
     catch_up(&mut followers);
     for action in ["end", "finalise", "thaw", "reopen", "finalise"] {
-        arena.act(action);
+        fixture.act(action);
         catch_up(&mut followers);
     }
     assert_eq!(
@@ -202,14 +202,14 @@ fn replaying_the_feed_gives_the_endpoints_through_a_whole_contest() {
         [frozen]
     );
     assert_eq!(public.get("awards/winner")["team_ids"], json!(["newts"]));
-    resume_after_a_restart(&mut arena, followers);
+    resume_after_a_restart(&mut fixture, followers);
 }
 
-fn resume_after_a_restart(arena: &mut Arena, followers: [Follower; 3]) {
+fn resume_after_a_restart(fixture: &mut ContestFixture, followers: [Follower; 3]) {
     let before = followers.each_ref().map(|it| comparable_feed(&it.client));
-    arena.restart();
+    fixture.restart();
     for (mut follower, lines) in followers.into_iter().zip(before) {
-        follower.client.url = arena.url().to_owned();
+        follower.client.url = fixture.url().to_owned();
         assert_eq!(comparable_feed(&follower.client), lines);
         assert!(follower.client.events(follower.streamed.last()).is_empty());
         let last = lines
@@ -222,13 +222,13 @@ fn resume_after_a_restart(arena: &mut Arena, followers: [Follower; 3]) {
 
 #[test]
 fn the_feed_follows_edits_that_change_the_past() {
-    let arena = contest(&json!({"freezeDuration": "4h30m"}));
-    let mut followers = Follower::all(&arena);
+    let fixture = contest(&json!({"freezeDuration": "4h30m"}));
+    let mut followers = Follower::all(&fixture);
     let [public, team, staff] = followers.each_ref().map(|it| it.client.clone());
-    let solved = arena.judged(&arena.otters, "otters", RIGHT);
-    arena.judged(&arena.newts, "newts", RIGHT);
+    let solved = fixture.judged(&fixture.otters, "otters", RIGHT);
+    fixture.judged(&fixture.newts, "newts", RIGHT);
     catch_up(&mut followers);
-    let undo = decide(&arena, json!({"type": "ignore", "submission": solved}));
+    let undo = decide(&fixture, json!({"type": "ignore", "submission": solved}));
     catch_up(&mut followers);
     assert_eq!(public.column("submissions", "team_id"), ["newts"]);
     let pauses = json!([{"from": in_minutes(-59), "until": in_minutes(-40)}]);
@@ -251,7 +251,7 @@ fn the_feed_follows_edits_that_change_the_past() {
             json!({"pauses": pauses, "scoring": "ioi", "feedback": "testcase"}),
         ),
     ] {
-        arena.ok(&arena.organiser, line, &body);
+        fixture.ok(&fixture.organiser, line, &body);
         catch_up(&mut followers);
     }
     followers[0].resume_from_every_token();
@@ -266,8 +266,8 @@ fn the_feed_follows_edits_that_change_the_past() {
     );
     assert_eq!(staff.get("scoreboard")["rows"][0]["score"]["score"], 100.0);
 
-    arena.act("end");
-    arena.ok(&arena.organiser, "POST users/otter/erase", &Value::Null);
+    fixture.act("end");
+    fixture.ok(&fixture.organiser, "POST users/otter/erase", &Value::Null);
     until("the feed has the erasure", || {
         staff.get(&submission)["files"] == json!([])
     });
@@ -280,20 +280,21 @@ fn the_feed_follows_edits_that_change_the_past() {
 
 #[test]
 fn a_quiet_feed_is_kept_alive_until_its_reader_loses_access() {
-    let arena = contest(&json!({}));
+    let fixture = contest(&json!({}));
     let key = Caller::of(&admin(
-        &arena.server.data(),
+        &fixture.server.data(),
         "user add a/tv --judge-of final",
     ));
-    let [mut public, mut judge] = [Client::public(&arena), Client::new(&arena, &key)].map(|it| {
-        it.open("contests/final/event-feed")
-            .lines()
-            .map(Result::unwrap)
-    });
+    let [mut public, mut judge] =
+        [Client::public(&fixture), Client::new(&fixture, &key)].map(|it| {
+            it.open("contests/final/event-feed")
+                .lines()
+                .map(Result::unwrap)
+        });
     assert!(public.any(|it| it.is_empty()) && judge.any(|it| it.is_empty()));
-    admin(&arena.server.data(), "user disable a/tv");
+    admin(&fixture.server.data(), "user disable a/tv");
     assert!(judge.all(|it| it.is_empty()));
-    arena.edit(&json!({"public": false, "name": "Secret"}));
+    fixture.edit(&json!({"public": false, "name": "Secret"}));
     assert!(public.all(|it| it.is_empty()));
-    Client::public(&arena).refuses(404, &feed_path(None));
+    Client::public(&fixture).refuses(404, &feed_path(None));
 }

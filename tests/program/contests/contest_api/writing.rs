@@ -3,14 +3,19 @@
 use serde_json::{Value, json};
 
 use super::{Client, contest, submission};
-use crate::contests::{Arena, RIGHT, in_minutes, merged};
+use crate::contests::{ContestFixture, RIGHT, in_minutes, merged};
 
 #[test]
 fn each_caller_changes_only_what_its_capabilities_allow() {
-    let arena = contest(&json!({"startTime": in_minutes(60), "freezeDuration": "5h"}));
-    let [admin, judge, team, rival] = [&arena.organiser, &arena.judge, &arena.otters, &arena.newts]
-        .map(|who| Client::new(&arena, who));
-    let public = Client::public(&arena);
+    let fixture = contest(&json!({"startTime": in_minutes(60), "freezeDuration": "5h"}));
+    let [admin, judge, team, other_team] = [
+        &fixture.organiser,
+        &fixture.judge,
+        &fixture.otters,
+        &fixture.newts,
+    ]
+    .map(|who| Client::new(&fixture, who));
+    let public = Client::public(&fixture);
     for (client, expected) in [
         (&public, json!([])),
         (&team, json!(["team_submit", "team_clar"])),
@@ -25,12 +30,12 @@ fn each_caller_changes_only_what_its_capabilities_allow() {
     admin.expect(405, "POST teams", &json!({}));
     patch(&judge, 403, &json!({"start_time": null}));
     set_the_start(&admin);
-    arena.act("start");
+    fixture.act("start");
     patch(&admin, 403, &json!({"start_time": in_minutes(5)}));
-    submit(&arena, &team, &rival);
-    clarify(&judge, &team, &rival);
-    thaw(&arena, &admin, &public);
-    hide_a_problem(&arena, &admin, &public);
+    submit(&fixture, &team, &other_team);
+    clarify(&judge, &team, &other_team);
+    thaw(&fixture, &admin, &public);
+    hide_a_problem(&fixture, &admin, &public);
 }
 
 fn patch(client: &Client, status: u16, body: &Value) -> Value {
@@ -58,7 +63,7 @@ fn set_the_start(admin: &Client) {
     }
 }
 
-fn submit(arena: &Arena, team: &Client, rival: &Client) {
+fn submit(fixture: &ContestFixture, team: &Client, other_team: &Client) {
     let body = submission(&[("src/a.sh", RIGHT), ("__MACOSX/src/._a.sh", "\0")]);
     let data = &body["files"][0]["data"];
     for (status, change) in [
@@ -86,18 +91,18 @@ fn submit(arena: &Arena, team: &Client, rival: &Client) {
     let made = team.expect(201, "POST submissions", &named);
     assert_eq!(made["entry_point"], "a.sh");
     let id = made["id"].as_str().unwrap();
-    arena.await_verdict(id);
-    rival.refuses(403, &format!("submissions/{id}/files"));
+    fixture.await_verdict(id);
+    other_team.refuses(403, &format!("submissions/{id}/files"));
     let neutral = merged(made.clone(), &json!({"entry_point": null, "files": []}));
-    assert_eq!(rival.get("submissions"), json!([neutral]));
+    assert_eq!(other_team.get("submissions"), json!([neutral]));
 
     let past = merged(body, &json!({"team_id": "newts", "time": made["time"]}));
-    let past = Client::new(arena, &arena.operator).expect(201, "POST submissions", &past);
+    let past = Client::new(fixture, &fixture.operator).expect(201, "POST submissions", &past);
     assert_eq!(past["contest_time"], made["contest_time"]);
-    arena.await_verdict(past["id"].as_str().unwrap());
+    fixture.await_verdict(past["id"].as_str().unwrap());
 }
 
-fn clarify(judge: &Client, team: &Client, rival: &Client) {
+fn clarify(judge: &Client, team: &Client, other_team: &Client) {
     let post = |client: &Client, status, more: Value| {
         client.expect(
             status,
@@ -113,7 +118,7 @@ fn clarify(judge: &Client, team: &Client, rival: &Client) {
     let id = &asked["id"];
     post(team, 403, json!({"from_team_id": "newts"}));
     post(team, 400, json!({"to_team_id": "newts"}));
-    post(rival, 400, json!({"reply_to_id": id}));
+    post(other_team, 400, json!({"reply_to_id": id}));
     post(
         judge,
         400,
@@ -131,16 +136,21 @@ fn clarify(judge: &Client, team: &Client, rival: &Client) {
         team.column("clarifications?from_team_id=", "to_team_id"),
         ["otters"]
     );
-    assert_eq!(rival.get("clarifications"), json!([]));
+    assert_eq!(other_team.get("clarifications"), json!([]));
     post(judge, 201, json!({"reply_to_id": id}));
     assert_eq!(
-        rival.column("clarifications", "text"),
+        other_team.column("clarifications", "text"),
         ["> Is 0\n> allowed?\n\nYes"]
     );
-    assert!(!rival.get("clarifications").to_string().contains("otters"));
+    assert!(
+        !other_team
+            .get("clarifications")
+            .to_string()
+            .contains("otters")
+    );
 }
 
-fn thaw(arena: &Arena, admin: &Client, public: &Client) {
+fn thaw(fixture: &ContestFixture, admin: &Client, public: &Client) {
     let thaw = |status, minutes| {
         patch(
             admin,
@@ -149,8 +159,8 @@ fn thaw(arena: &Arena, admin: &Client, public: &Client) {
         )
     };
     thaw(403, 0);
-    arena.act("end");
-    arena.act("finalise");
+    fixture.act("end");
+    fixture.act("finalise");
     thaw(204, 60);
     assert_eq!(public.get("judgements"), json!([]));
     assert_eq!(
@@ -165,9 +175,9 @@ fn thaw(arena: &Arena, admin: &Client, public: &Client) {
 }
 
 /// An upcoming contest hides the package of a problem, even from those who know its id.
-fn hide_a_problem(arena: &Arena, admin: &Client, public: &Client) {
+fn hide_a_problem(fixture: &ContestFixture, admin: &Client, public: &Client) {
     assert_eq!(public.column("problems", "time_limit"), [1.0]);
-    arena.create(&json!({"id": "next", "startTime": in_minutes(60)}));
+    fixture.create(&json!({"id": "next", "startTime": in_minutes(60)}));
     assert_eq!(public.column("problems", "time_limit"), [Value::Null]);
     assert_eq!(admin.column("problems", "time_limit"), [1.0]);
 }

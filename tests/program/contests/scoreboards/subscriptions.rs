@@ -51,17 +51,17 @@ fn a_cursor_from_http_gives_only_later_changes_until_the_server_restarts() {
 
 #[test]
 fn snapshots_and_deltas_of_2000_teams_come_in_pieces_of_the_requested_size() {
-    const MOST: usize = 1 << 20;
+    const MAX_MESSAGE_BYTES: usize = 1 << 20;
     let (_dir, server) = start(2000, 12, &Value::Null);
     let mut feed = subscribe(
         server.url(),
-        &json!({"contestId": "big", "pieceBytes": MOST}),
+        &json!({"contestId": "big", "pieceBytes": MAX_MESSAGE_BYTES}),
     );
     let mut update = || {
         let mut rows = Vec::new();
         loop {
             let message = feed.next().unwrap();
-            assert!(message.to_string().len() <= MOST);
+            assert!(message.to_string().len() <= MAX_MESSAGE_BYTES);
             let payload = &message["payload"];
             let board = payload.get("standings").unwrap_or(payload);
             rows.extend(board["rows"].as_array().unwrap().iter().cloned());

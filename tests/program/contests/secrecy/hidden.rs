@@ -5,11 +5,11 @@ use serde_json::json;
 
 use super::{Transcript, ask_contest_api, ask_everything, normalise, subscribe};
 use crate::common::people::Caller;
-use crate::contests::{Arena, RIGHT, WRONG};
+use crate::contests::{ContestFixture, RIGHT, WRONG};
 
 /// Lets the rival submit and adds `more` teams. Returns all that `who` then receives.
-fn observe(arena: &Arena, who: &Caller, source: &str, more: usize) -> Transcript {
-    let mut feed = who.feed(arena.url()).unwrap();
+fn observe(fixture: &ContestFixture, who: &Caller, source: &str, more: usize) -> Transcript {
+    let mut feed = who.feed(fixture.url()).unwrap();
     for topic in ["updates", "submissions"] {
         subscribe(&mut feed, &json!({"contestId": "final", topic: true}));
     }
@@ -21,19 +21,19 @@ fn observe(arena: &Arena, who: &Caller, source: &str, more: usize) -> Transcript
         );
         messages.extend(feed.until("error"));
     }
-    let id = arena.judged(&arena.otters, "otters", source);
+    let id = fixture.judged(&fixture.otters, "otters", source);
     for _ in 0..more {
         let team = json!({"id": uuid::Uuid::now_v7(), "name": "Rival", "groups": ["north"]});
-        arena.ok(&arena.organiser, "POST contests/final/teams", &team);
+        fixture.ok(&fixture.organiser, "POST contests/final/teams", &team);
     }
     subscribe(&mut feed, &json!({"submissionId": id}));
     messages.extend(feed.until("error"));
     let mut transcript = Transcript::new();
-    ask_contest_api(arena, who, &id, &mut transcript);
+    ask_contest_api(fixture, who, &id, &mut transcript);
     subscribe(&mut feed, &json!({"contestId": "final"}));
     messages.extend(feed.until("error"));
     transcript.insert("messages".to_owned(), messages);
-    ask_everything(arena, who, &[id], &mut transcript);
+    ask_everything(fixture, who, &[id], &mut transcript);
     transcript
         .values_mut()
         .flatten()
@@ -43,30 +43,30 @@ fn observe(arena: &Arena, who: &Caller, source: &str, more: usize) -> Transcript
 
 /// Returns what a waiting team, a started team and the public receive.
 fn play(source: &str, more: usize) -> [Transcript; 3] {
-    let arena = Arena::open();
+    let fixture = ContestFixture::open();
     let teams = json!([
         {"id": "otters", "name": "Rival", "organization": "Rival School", "groups": ["Rivals"],
             "extraTime": format!("{more}m")},
         {"id": "newts", "groups": ["north"]},
     ]);
-    arena.create(&json!({
+    fixture.create(&json!({
         "teams": teams, "window": "1h", "maxTries": 9, "languages": ["bash"], "medals": {"gold": 1},
         "problems": [{"id": "sum", "label": "Spoiler"}],
     }));
-    arena.ok(&arena.otters, "POST contests/final/clock", &json!({}));
-    arena.ok(
-        &arena.judge,
+    fixture.ok(&fixture.otters, "POST contests/final/clock", &json!({}));
+    fixture.ok(
+        &fixture.judge,
         "POST contests/final/announcements",
         &json!({"text": "Spoiler"}),
     );
-    let waiting = observe(&arena, &arena.newts, source, more);
-    arena.edit(&json!({"scoreboardVisibility": "staff"}));
-    arena.ok(&arena.newts, "POST contests/final/clock", &json!({}));
-    let started = observe(&arena, &arena.newts, source, more);
+    let waiting = observe(&fixture, &fixture.newts, source, more);
+    fixture.edit(&json!({"scoreboardVisibility": "staff"}));
+    fixture.ok(&fixture.newts, "POST contests/final/clock", &json!({}));
+    let started = observe(&fixture, &fixture.newts, source, more);
     [
         waiting,
         started,
-        observe(&arena, &Caller::default(), source, more),
+        observe(&fixture, &Caller::default(), source, more),
     ]
 }
 

@@ -90,9 +90,9 @@ fn temporary_credentials_sign_requests_and_stay_out_of_errors() {
     service.wait().unwrap();
     restore(dir.path(), &mock, &identity);
 
-    let heard = mock.heard(EXPIRED, 2);
-    assert_eq!(heard.len(), 2, "nothing replaces the token service");
-    for (request, (url, id)) in heard
+    let received = mock.wait_for_requests(EXPIRED, 2);
+    assert_eq!(received.len(), 2, "nothing replaces the token service");
+    for (request, (url, id)) in received
         .iter()
         .zip([("/b?", "=assumed/"), ("//b.localhost:", "=given/")])
     {

@@ -102,8 +102,8 @@ fn a_crashed_or_stuck_parent_is_replaced_by_plain_starts() {
 #[test]
 fn an_interpreter_that_ignores_the_script_cannot_run_the_program() {
     let dir = tempfile::tempdir().unwrap();
-    let usual = include_str!("../../../../sandboxes/languages/python3.toml");
-    let ignoring = usual.replace("\noptions = [", "\noptions = [\"-I\", ");
+    let default = include_str!("../../../../sandboxes/languages/python3.toml");
+    let ignoring = default.replace("\noptions = [", "\noptions = [\"-I\", ");
     std::fs::write(dir.path().join("python3.toml"), ignoring).unwrap();
     let directory = format!("languages.dir={}", dir.path().display());
     let server = Server::start(super::options("runs").with(&directory));

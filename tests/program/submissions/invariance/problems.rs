@@ -27,16 +27,16 @@ pub(super) fn write() -> tempfile::TempDir {
         fs::write(path, text).unwrap();
     };
     let long = ("1".repeat(999) + "\n").repeat(16_000);
-    let usual = "memory: 256, output: 1";
+    let default = "memory: 256, output: 1";
     let tight = "memory: 32, output: 48";
     for (id, limits, settings, input, answer, validator) in [
-        ("sum", usual, "", "1 2\n", "3\n", ""),
-        ("scored", usual, "type: scoring", "1 2\n", "3\n", ""),
+        ("sum", default, "", "1 2\n", "3\n", ""),
+        ("scored", default, "type: scoring", "1 2\n", "3\n", ""),
         ("checked", "validation_time: 1", "", "1 2\n", "3\n", CHECKER),
-        ("echo", usual, "type: interactive", "\n", "\n", INTERACTOR),
+        ("echo", default, "type: interactive", "\n", "\n", INTERACTOR),
         (
             "passes",
-            usual,
+            default,
             "type: multi-pass",
             "1 2\n",
             "3\n",
@@ -44,13 +44,13 @@ pub(super) fn write() -> tempfile::TempDir {
         ),
         (
             "relay",
-            usual,
+            default,
             "communication: {processes: 2, io: fifos}",
             "37\n",
             "\n",
             MANAGER,
         ),
-        ("function", usual, "", "[2]\n", "3\n", ""),
+        ("function", default, "", "[2]\n", "3\n", ""),
         ("long-input", tight, "", &long, "3\n", ""),
         ("long-output", tight, "", "\n", &long, ""),
         ("short-file", tight, "output_file: out.txt", "\n", "3\n", ""),

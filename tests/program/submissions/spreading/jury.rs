@@ -4,7 +4,7 @@
 use std::path::Path;
 use std::process::Command;
 
-use judging::text::for_compilers;
+use judging::text::to_compiler_encoding;
 use serde_json::{Value, json};
 
 use super::{column, finish, helpers, start};
@@ -28,7 +28,7 @@ fn request(package: &Path, solution: &Path) -> Option<Value> {
             _ => None,
         })?;
     let files = paths.iter().filter(|it| it.is_file()).map(|path| {
-        let content = for_compilers(std::fs::read(path).unwrap());
+        let content = to_compiler_encoding(std::fs::read(path).unwrap());
         json!({"name": name(path), "content": String::from_utf8_lossy(&content)})
     });
     let body =

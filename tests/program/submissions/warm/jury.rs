@@ -5,7 +5,7 @@ use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use judging::text::for_compilers;
+use judging::text::to_compiler_encoding;
 use serde_json::{Value, json};
 
 use super::{Compiled, Pair, finish, observe, only, precompile, program, run, wait_for_spare};
@@ -37,7 +37,7 @@ fn solution(path: &Path) -> Option<(&'static str, Vec<Value>)> {
             _ => None,
         })?;
     let files = paths.iter().map(|path| {
-        let content = for_compilers(std::fs::read(path).unwrap());
+        let content = to_compiler_encoding(std::fs::read(path).unwrap());
         json!({"name": name(path), "content": String::from_utf8_lossy(&content)})
     });
     Some((language, files.collect()))

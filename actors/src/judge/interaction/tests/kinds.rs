@@ -5,7 +5,7 @@ use judging::judgements::VerdictReport;
 use judging::verdicts::Verdict::{Ac, Wa};
 
 use super::{LEGACY, describe, judge, package, program};
-use crate::judge::Transcripts;
+use crate::judge::TranscriptMode;
 use crate::scheduler::CancelSubmission;
 use crate::testing::World;
 
@@ -36,7 +36,7 @@ fn words(transcript: &str) -> Vec<&str> {
 #[actix::test]
 async fn transcripts_say_who_said_what_in_which_run() {
     let world = World::real(&[package("guess", LEGACY, GUESSING)]);
-    let report = judge(&world, "guess", GUESSER, Transcripts::Rejected).await;
+    let report = judge(&world, "guess", GUESSER, TranscriptMode::Rejected).await;
     assert_eq!(
         (report.verdict, transcript(&report)),
         (Ac, None),
@@ -44,7 +44,7 @@ async fn transcripts_say_who_said_what_in_which_run() {
         describe(&report)
     );
     let wrong = r#"char s[8]; puts("3"); scanf("%7s", s); printf("9"); fflush(stdout); usleep(100000); puts(""); scanf("%7s", s); return 0;"#;
-    let report = judge(&world, "guess", wrong, Transcripts::Rejected).await;
+    let report = judge(&world, "guess", wrong, TranscriptMode::Rejected).await;
     assert_eq!(report.verdict, Wa, "{}", describe(&report));
     assert_eq!(
         report.runs[0].judge_message.as_deref(),
@@ -54,16 +54,16 @@ async fn transcripts_say_who_said_what_in_which_run() {
     assert!(text.contains(
         "second run of this testcase, for the record: it came out as WA, the judged run as WA"
     ));
-    let heard = words(&text);
-    assert_eq!(heard[..2], ["> 3", "< more"]);
-    assert_eq!(heard[2], "> 9 [no end of line]");
-    assert_eq!(heard.last(), Some(&"< less"));
+    let received = words(&text);
+    assert_eq!(received[..2], ["> 3", "< more"]);
+    assert_eq!(received[2], "> 9 [no end of line]");
+    assert_eq!(received.last(), Some(&"< less"));
 }
 
 #[actix::test]
 async fn a_transcript_of_the_judged_run_can_be_ordered() {
     let world = World::real(&[package("guess", LEGACY, GUESSING)]);
-    let report = judge(&world, "guess", GUESSER, Transcripts::Always).await;
+    let report = judge(&world, "guess", GUESSER, TranscriptMode::Always).await;
     assert_eq!(report.verdict, Ac, "{}", describe(&report));
     let text = transcript(&report).unwrap();
     assert!(text.starts_with("# of the judged run\n"), "{text}");
@@ -86,7 +86,7 @@ async fn cancelling_ends_both() {
     });
     assert!(world.scheduler.send(cancel).await.unwrap());
     // Waits until the last sandbox is gone.
-    world.pool.shut().await;
+    world.pool.shut_down().await;
 }
 
 #[actix::test]
@@ -99,7 +99,7 @@ async fn a_time_limit_is_measured_in_dialogues() {
         program(&format!("{think} {GUESSER}")),
     ));
     let world = World::real(&[guess]);
-    let report = judge(&world, "guess", GUESSER, Transcripts::Off).await;
+    let report = judge(&world, "guess", GUESSER, TranscriptMode::Off).await;
     assert_eq!(report.verdict, Ac, "{}", describe(&report));
     assert!(report.time_limit >= std::time::Duration::from_secs(1));
 }
@@ -114,7 +114,7 @@ async fn scores_come_from_the_validator() {
         &world,
         "scoring",
         r#"puts("17"); return 0;"#,
-        Transcripts::Off,
+        TranscriptMode::Off,
     )
     .await;
     assert_eq!(
@@ -141,11 +141,11 @@ const RELAY: &str = r#"
 async fn each_pass_is_a_dialogue() {
     let world = World::real(&[package("relay", PASSES, RELAY)]);
     let adds = r#"scanf("%d", &x); printf("%d\n", x + 1); return 0;"#;
-    let report = judge(&world, "relay", adds, Transcripts::Always).await;
+    let report = judge(&world, "relay", adds, TranscriptMode::Always).await;
     assert_eq!(report.verdict, Ac, "{}", describe(&report));
     let text = transcript(&report).unwrap();
     let lines: Vec<&str> = text.lines().skip(2).collect();
-    let heard: Vec<&str> = lines
+    let received: Vec<&str> = lines
         .iter()
         .map(|line| {
             if line.starts_with("---") {
@@ -156,7 +156,7 @@ async fn each_pass_is_a_dialogue() {
         })
         .collect();
     assert_eq!(
-        heard,
+        received,
         [
             "< 7",
             "> 8",
@@ -169,7 +169,7 @@ async fn each_pass_is_a_dialogue() {
         ]
     );
     let stops = r#"scanf("%d", &x); printf("%d\n", x == 9 ? 0 : x + 1); return 0;"#;
-    let report = judge(&world, "relay", stops, Transcripts::Rejected).await;
+    let report = judge(&world, "relay", stops, TranscriptMode::Rejected).await;
     assert_eq!(report.verdict, Wa, "{}", describe(&report));
     // The recorded run starts at the first pass, unaffected by the files that the validator left in
     // the judged run.
@@ -209,12 +209,12 @@ async fn a_testlib_interactor_talks_and_a_checker_judges_what_it_wrote() {
     let world = World::real(&[package]);
     // The submission keeps running for longer than would be allowed after a rejection.
     let adds = r#"scanf("%d", &x); printf("%d\n", x + 1); usleep(400000); puts("bye"); return 0;"#;
-    let report = judge(&world, "testlib", adds, Transcripts::Off).await;
+    let report = judge(&world, "testlib", adds, TranscriptMode::Off).await;
     assert_eq!(report.verdict, Ac, "{}", describe(&report));
     let takes = r#"scanf("%d", &x); printf("%d\n", x - 1); return 0;"#;
-    let report = judge(&world, "testlib", takes, Transcripts::Off).await;
+    let report = judge(&world, "testlib", takes, TranscriptMode::Off).await;
     assert_eq!(report.verdict, Wa, "{}", describe(&report));
     assert_eq!(report.runs[0].judge_message.as_deref(), Some("4 is not 6"));
-    let report = judge(&world, "testlib", "return 0;", Transcripts::Off).await;
+    let report = judge(&world, "testlib", "return 0;", TranscriptMode::Off).await;
     assert_eq!(report.verdict, Wa, "{}", describe(&report));
 }

@@ -48,7 +48,7 @@ impl BuildWorker {
 
     async fn claim_trial(&self, gateway: String) -> (String, Option<TrialClaim>) {
         let host = &self.env.judgehost;
-        let delay = match self.ask(&gateway, wire::trials(), host).await {
+        let delay = match self.ask(&gateway, wire::trials_path(), host).await {
             Ok(Some(claim)) => return (gateway, Some(claim)),
             Ok(None) => POLL_INTERVAL,
             Err(error) => {
@@ -67,7 +67,7 @@ impl BuildWorker {
             let why = "its programs were not checked: a judgehost could not fetch them";
             TrialReport::Incomplete(why.to_owned())
         });
-        let path = wire::trial_report(claim.token);
+        let path = wire::trial_report_path(claim.token);
         if let Err(error) = self.ask::<bool>(&gateway, path, &report).await {
             tracing::warn!(gateway, %error, "failed to report a trial");
         }
@@ -76,13 +76,14 @@ impl BuildWorker {
     async fn try_out(&self, gateway: &str, claim: &TrialClaim) -> io::Result<TrialReport> {
         let pinned = self
             .transfer
-            .package_at(gateway, &claim.problem, claim.hash);
+            .package_from_gateway(gateway, &claim.problem, claim.hash);
         let pinned = pinned.await.map_err(io::Error::other)?;
         let root = pinned.path().to_owned();
-        let loaded = supervision::blocking(move || packages::load_with(&root, &Leniency::kept()));
+        let loaded =
+            supervision::blocking(move || packages::load_with(&root, &Leniency::for_imported()));
         let package = Arc::new(loaded.await?.map_err(io::Error::other)?);
         let cut = |text: String| String::from_iter(text.chars().take(MAX_MESSAGE_CHARS));
-        Ok(match preflight::try_out(&self.env, &package).await {
+        Ok(match preflight::run_preflight(&self.env, &package).await {
             Ok(None) => TrialReport::Passed,
             Ok(Some(warning)) => TrialReport::Incomplete(cut(warning)),
             Err(why) if why.code == "package_no_time_limit" => {

@@ -46,7 +46,7 @@ fn has_reduced_setup(content: &Content, viewer: &Viewer) -> bool {
         let head = &entry.head;
         let team = contest.teams.get(&head.team);
         head.team.as_str() != JURY_TEAM
-            && team.is_none_or(|it| !contest.schedule.clock_of(it).counts(head.received_at))
+            && team.is_none_or(|it| !contest.schedule.clock_of(it).includes(head.received_at))
     };
     content.history.has_lost_problem
         || content.history.entries.iter().any(is_dropped)

@@ -149,8 +149,13 @@ fn a_verdict_among_5000_teams_gives_one_small_delta_for_each_range() {
                 compact: true,
                 ..BoardOptions::default()
             };
-            let mut feed =
-                BoardFeed::new(&options, &Caller::command("test"), &contest, View::Public).unwrap();
+            let mut feed = BoardFeed::new(
+                &options,
+                &Caller::local_operator("test"),
+                &contest,
+                View::Public,
+            )
+            .unwrap();
             feed.messages(&frame(&first), &first);
             feed.messages(&shared, &second)
         });

@@ -68,7 +68,7 @@ fn row_01_a_killed_leader_of_queue_and_stream_loses_nothing() {
     let load = Load::start(&three.fixture.directory, PAUSE);
     for queue in [
         three.fixture.topology.job_queue("container", "normal"),
-        three.fixture.topology.events(),
+        three.fixture.topology.event_stream(),
     ] {
         load.take(10);
         let leader = three.leader(&queue);
@@ -88,7 +88,7 @@ fn row_01_a_frozen_leader_of_the_stream_costs_seconds() {
     let three = three();
     let load = Load::start(&three.fixture.directory, PAUSE);
     load.take(10);
-    let leader = three.leader(&three.fixture.topology.events());
+    let leader = three.leader(&three.fixture.topology.event_stream());
     three.fixture.broker.run("freeze", &[&leader]);
     let frozen_at = Instant::now();
     for gateway in three.gateways() {
