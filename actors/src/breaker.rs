@@ -131,7 +131,7 @@ mod tests {
     }
 
     #[test]
-    fn opens_after_five_probes_after_thirty_and_closes_on_success() {
+    fn breaker_opens_after_five_failures_and_closes_after_a_successful_probe() {
         let mut breaker = Breaker::new(BreakerConfig::default());
         (0..4).for_each(|_| breaker.record_failure(s(1)));
         breaker.record_success();
@@ -165,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn a_probe_that_never_reports_does_not_shut_it_for_ever() {
+    fn unreported_probe_does_not_keep_the_breaker_open_forever() {
         let mut breaker = Breaker::new(BreakerConfig {
             failures: 1,
             open_seconds: 30,
@@ -182,7 +182,7 @@ mod tests {
         /// The breaker refuses only after enough consecutive failures, reports an accurate wait,
         /// and allows at most one unreported probe at a time.
         #[test]
-        fn holds_its_promises(steps in prop::collection::vec((0u64..20, 0u8..3), 1..200)) {
+        fn breaker_reports_exact_waits_and_allows_one_probe_at_a_time(steps in prop::collection::vec((0u64..20, 0u8..3), 1..200)) {
             let mut breaker = Breaker::new(BreakerConfig::default());
             let mut now = Duration::ZERO;
             let mut in_a_row = 0;

@@ -481,7 +481,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_looks_like_a_package_and_is_none_is_told() {
+    fn misnamed_nested_and_packed_packages_are_reported() {
         let dir = tempfile::tempdir().unwrap();
         let place = |path: &str, content: &[u8]| {
             let path = dir.path().join(path);

@@ -111,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn nobody_is_answered_before_somebody_listens() {
+    fn bound_address_refuses_connections_until_it_listens() {
         let bound = BoundAddress::bind(on(0), "--listen").unwrap();
         let address = bound.socket.local_addr().unwrap();
         assert!(std::net::TcpStream::connect(address).is_err());

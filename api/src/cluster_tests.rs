@@ -119,7 +119,7 @@ fn submission(source: Vec<u8>) -> Submission {
 }
 
 #[actix_web::test]
-async fn nothing_is_answered_without_the_secret() {
+async fn requests_without_the_cluster_secret_are_refused() {
     let fixture = Fixture::new();
     let routes = |app: &mut web::ServiceConfig| configure(app, fixture.state.clone());
     let app = init_service(App::new().wrap(from_fn(guard::guard)).configure(routes)).await;
@@ -149,7 +149,7 @@ async fn nothing_is_answered_without_the_secret() {
 }
 
 #[actix_web::test]
-async fn a_judgehosts_secret_opens_no_snapshot() {
+async fn judgehost_secret_cannot_download_a_snapshot() {
     let mut fixture = Fixture::new();
     let own = secret(SECRET).with_gateway_secret(&secret("what-only-gateways-know"));
     let problems = fixture.state.problems.clone();
@@ -222,7 +222,7 @@ async fn a_judgehost_fetches_what_it_needs() {
 }
 
 #[actix_web::test]
-async fn a_member_learns_what_there_is_and_what_it_asked_wrongly() {
+async fn member_can_list_problems_and_gets_error_codes_for_bad_requests() {
     let fixture = Fixture::new();
     let (status, _, body) = fixture.ask("/cluster/v1/problems").await;
     let current = fixture.state.problems.list();
@@ -287,7 +287,7 @@ async fn only_a_gateway_may_ask_for_a_copy() {
 }
 
 #[actix_web::test]
-async fn a_large_package_leaves_in_small_pieces() {
+async fn large_package_is_streamed_in_small_chunks() {
     let dir = tempfile::tempdir().unwrap();
     let root = dir.path().join("large");
     std::fs::create_dir_all(root.join("data/secret")).unwrap();

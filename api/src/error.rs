@@ -269,7 +269,7 @@ mod tests {
     }
 
     #[test]
-    fn statuses_of_others_get_a_code_too() {
+    fn framework_errors_get_an_error_code() {
         let code = |status| ApiError::new(code_of_status(status), "").code();
         assert_eq!(code(StatusCode::NOT_FOUND), "not_found");
         assert_eq!(code(StatusCode::IM_A_TEAPOT), "invalid_request");

@@ -131,7 +131,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_gateway_stands_in_only_while_the_leader_is_far_behind_or_missing() {
+    fn gateway_takes_over_a_duty_only_while_the_leader_lags_or_is_missing() {
         let mut mark = Mark { seq: 0, since: 0 };
         assert!(!mark.is_overdue(Some(90), 100, 1000));
         assert!(!mark.is_overdue(Some(99), 200, 15_999));

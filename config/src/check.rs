@@ -256,12 +256,12 @@ mod tests {
     }
 
     #[test]
-    fn the_defaults_are_sound() {
+    fn defaults_pass_validation() {
         check(|_| (), &[]);
     }
 
     #[test]
-    fn what_faces_the_network_is_checked() {
+    fn invalid_public_url_proxies_and_tls_settings_are_refused() {
         check(
             |config| config.http.public_url = "https://a.example/".into(),
             &[],

@@ -329,7 +329,7 @@ mod tests {
     }
 
     #[test]
-    fn a_backend_needs_what_it_is_made_of() {
+    fn invalid_backend_settings_are_refused() {
         check(|_| (), &[]);
         check(
             |pools| {

@@ -306,7 +306,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_producers_may_do_is_read_and_nothing_lets_them_write_among_the_jobs() {
+    fn producer_priorities_and_reply_prefixes_are_validated() {
         let list = |entries: &[&str]| entries.iter().map(|entry| (*entry).to_owned()).collect();
         let check = |priorities: &[&str], replies: &[&str], expected: &[&str]| {
             let amqp = Amqp {
@@ -351,7 +351,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_shown_has_no_secret() {
+    fn displayed_amqp_settings_hide_passwords() {
         let amqp = Amqp {
             urls: vec![
                 "amqp://me:hush@rabbit:5672/vhost".to_owned(),

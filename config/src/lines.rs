@@ -56,7 +56,7 @@ mod tests {
     const TEXT: &str = "# a.b = 1\ntop = 1\n\n[pools]\n judging=true\ncontainer.min = 3\n[pools . \"microvm\"] # x\nkernel = '/a = b'\n[http]\nlimits = { a = 1 }\n";
 
     #[test]
-    fn a_key_has_its_line_and_an_unknown_one_that_of_its_table() {
+    fn line_of_a_key_falls_back_to_the_line_of_its_table() {
         for (key, line) in [
             ("top", Some(2)),
             ("pools.judging", Some(5)),

@@ -81,7 +81,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_part_of_the_memory_is_not_for_programs() {
+    fn part_of_the_memory_is_reserved_for_the_server() {
         const GIB: u64 = 1 << 30;
         assert_eq!(Machine::of(8 * GIB, 1).memory_for_programs(), 7 * GIB);
         assert_eq!(Machine::of(64 * GIB, 1).memory_for_programs(), 62 * GIB);

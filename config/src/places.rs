@@ -91,7 +91,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_refusal_names_the_lines_it_speaks_of() {
+    fn error_names_the_file_and_line_of_each_key_it_mentions() {
         let places = KeySources(BTreeMap::from([
             ("pools.container.wall".to_owned(), "gavel.toml:2".to_owned()),
             (

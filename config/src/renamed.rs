@@ -94,7 +94,7 @@ mod tests {
     }
 
     #[test]
-    fn the_new_name_is_said() {
+    fn renamed_setting_reports_its_new_name() {
         let message = unknown("pool.slots", str::to_owned).unwrap();
         assert_eq!(message, "is called pools.container.max_concurrent now");
         let message = unknown("GAVEL_POOL_JUDGING", env_variable_name).unwrap();

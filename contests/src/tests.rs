@@ -70,7 +70,7 @@ fn all_errors_are_reported_at_once() {
 }
 
 #[test]
-fn a_submission_belongs_from_the_start_to_before_the_end() {
+fn submission_is_admitted_from_the_start_until_before_the_end() {
     let contest = Contest::parse(&demo("now"), NOW).unwrap();
     let check = |team: &str, problem: &str, after_ms: i64, expected: Result<(), EntryError>| {
         let at = Timestamp(NOW.0 + after_ms);
@@ -99,7 +99,7 @@ fn a_submission_belongs_from_the_start_to_before_the_end() {
 }
 
 #[test]
-fn labels_go_on_after_z() {
+fn labels_continue_with_aa_after_z() {
     assert_eq!(
         [0, 25, 26, 27, 52, 702].map(default_label),
         ["A", "Z", "AA", "AB", "BA", "AAA"]
@@ -239,7 +239,7 @@ fn an_invalid_request_names_its_field() {
 }
 
 #[test]
-fn records_give_the_contest_back_and_an_edit_writes_only_what_changed() {
+fn contest_round_trips_through_records_and_edits_write_only_changes() {
     let old = Contest::parse(&demo("now"), NOW).unwrap();
     let mut assembly = ContestAssembler::default();
     let body = json!({"duration": "6h", "teams": [{"id": "t2"}, {"id": "new"}]});

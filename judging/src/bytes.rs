@@ -70,7 +70,7 @@ mod tests {
     use crate::submissions::SourceFile;
 
     #[test]
-    fn bytes_survive_json() {
+    fn binary_content_round_trips_through_json() {
         for content in [
             &b"int main() {}\n"[..],
             b"",

@@ -195,7 +195,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_the_sender_chose_makes_a_difference() {
+    fn fingerprint_covers_only_fields_that_the_sender_chose() {
         let plain = with("extras", json!({})).fingerprint();
         for (field, value, is_same) in [
             ("receivedAt", json!(2), true),

@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cut_is_no_difference() {
+    fn truncation_is_not_shown_as_a_difference() {
         check("1 2 3\n4\n", "1 2…", "", false);
         check("1\n2\n", "1\n…", "", false);
         check("1 2 3…", "1 5 3 4\n6", "1:3 1 2 3|1 5 3 4", false);
@@ -183,7 +183,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn whole_texts_differ_unless_they_are_as_expected(answer in "[ab \n]{0,8}", output in "[ab \n]{0,8}") {
+        fn diff_is_empty_exactly_when_the_output_is_as_expected(answer in "[ab \n]{0,8}", output in "[ab \n]{0,8}") {
             let is_expected = crate::outputs::is_expected(output.as_bytes(), answer.as_bytes());
             prop_assert_eq!(of(&answer, &output).lines.is_empty(), is_expected);
         }

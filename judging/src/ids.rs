@@ -213,7 +213,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_hash_survives_its_own_spelling() {
+    fn hash_round_trips_through_its_text_form() {
         let hash = ContentHash::of(b"gavel");
         assert_eq!(hash.to_string().parse(), Ok(hash));
         assert_eq!("xyz".parse::<ContentHash>(), Err(InvalidHash));

@@ -90,7 +90,7 @@ mod tests {
     }
 
     #[test]
-    fn ordinary_text_and_what_both_have_are_not() {
+    fn ordinary_and_shared_characters_are_not_reported() {
         check("größe\t1\r\n".as_bytes(), b"2", None);
         check(b"\xef\xbb\xbf3", b"\xef\xbb\xbf4", None);
     }

@@ -230,7 +230,7 @@ mod tests {
     }
 
     #[test]
-    fn each_piece_of_evidence_has_its_verdict() {
+    fn each_kind_of_run_evidence_gives_its_verdict() {
         check(|_| (), None);
         check(|e| e.cpu = LIMITS.cpu, None);
         check(
@@ -339,7 +339,7 @@ mod tests {
     }
 
     #[test]
-    fn borderline_is_a_tenth_to_either_side() {
+    fn borderline_means_within_ten_percent_of_the_limit() {
         let limit = Duration::from_secs(1);
         for (cpu_ms, expected) in [
             (899, false),

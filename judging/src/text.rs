@@ -117,7 +117,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn every_text_comes_back_however_it_was_saved(text in "[^\u{feff}]{0,20}") {
+        fn text_is_decoded_from_utf8_and_utf16_with_or_without_bom(text in "[^\u{feff}]{0,20}") {
             for (bytes, encoding) in [
                 (text.clone().into_bytes(), Encoding::Utf8),
                 (format!("\u{feff}{text}").into_bytes(), Encoding::Utf8),
@@ -130,13 +130,13 @@ mod tests {
         }
 
         #[test]
-        fn no_bytes_are_too_strange(bytes: Vec<u8>) {
+        fn arbitrary_bytes_never_panic_the_decoder(bytes: Vec<u8>) {
             let _ = decode(&bytes);
         }
     }
 
     #[test]
-    fn files_say_how_they_are_to_be_read() {
+    fn files_are_decoded_by_their_bom_or_refused_with_advice() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("file");
         fs::write(&path, utf16("a = 'ä'\r\n", u16::to_le_bytes)).unwrap();
@@ -147,7 +147,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_text_is_named_by_its_line() {
+    fn invalid_encoding_is_reported_with_its_line() {
         assert_eq!(
             decode(b"a\nb\nM\xfcller\n"),
             Err(InvalidEncoding { line: 3 })

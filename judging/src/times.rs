@@ -228,7 +228,7 @@ mod tests {
     }
 
     #[test]
-    fn lengths_are_read() {
+    fn durations_are_parsed() {
         for (text, expected) in [
             ("5:00:00", Some(18_000_000)),
             ("0:30:00.5", Some(1_800_500)),
@@ -278,7 +278,7 @@ mod tests {
     }
 
     #[test]
-    fn lengths_may_have_units() {
+    fn durations_may_have_units() {
         let minutes = |text| parse_length(text).map(|it| it.as_secs() / 60);
         let valid = ["5h", "1h30m", "1 hour 30 min", "90M", "2d", "0:45:00"];
         assert_eq!(valid.map(minutes), [300, 90, 90, 90, 2880, 45].map(Some));
@@ -288,7 +288,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn what_is_written_is_read_again(ms in -62_135_596_800_000i64..253_402_300_799_999, length in 0u64..1_000_000_000) {
+        fn times_and_durations_round_trip_through_text(ms in -62_135_596_800_000i64..253_402_300_799_999, length in 0u64..1_000_000_000) {
             prop_assert_eq!(parse_time(&format_time(Timestamp(ms))), Some(Timestamp(ms)));
             let length = Duration::from_millis(length);
             prop_assert_eq!(parse_reltime(&format_reltime(length)), Some(length));

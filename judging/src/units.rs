@@ -157,7 +157,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_printed_is_read_back() {
+    fn printed_quantities_parse_back() {
         for text in ["0ms", "250ms", "30s", "5m", "12h", "7d"] {
             assert_eq!(
                 parse_span(text).map(|span| span.to_string()),

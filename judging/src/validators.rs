@@ -200,7 +200,7 @@ mod tests {
     }
 
     #[test]
-    fn only_42_and_43_are_answers() {
+    fn exit_codes_other_than_42_and_43_are_judge_errors() {
         check(Exit::Code(42), None, 0, "accept");
         check(Exit::Code(43), None, 0, "reject");
         for code in [0, 1, 41, 44, 127] {
@@ -236,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn another_pass_goes_with_acceptance_only() {
+    fn another_pass_is_allowed_only_after_acceptance() {
         use Decision::{Accept, Reject};
         let fault = |after| matches!(after, AfterPass::Fault(_));
         assert_eq!(after_pass(&Accept, true, 1, Some(2)), AfterPass::Again);

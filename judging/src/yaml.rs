@@ -348,7 +348,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn bombs_are_errors() {
+    fn deep_nesting_and_alias_bombs_are_refused() {
         for depth in [100, 1000, 2000, 100_000] {
             let text = format!("a: {}{}", "[".repeat(depth), "]".repeat(depth));
             assert!(depth == 100 || parse(&text).is_err(), "{depth} levels");
@@ -374,7 +374,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn no_text_makes_it_panic(text in "[a-z:{}\\[\\]&*!|>'\"%@`,#?\n\t -]{0,80}") {
+        fn arbitrary_text_never_panics_the_parser(text in "[a-z:{}\\[\\]&*!|>'\"%@`,#?\n\t -]{0,80}") {
             let typed = parse_typed(&text);
             let spelled = parse(&text);
             prop_assert_eq!(typed.is_ok(), spelled.is_ok());
@@ -397,7 +397,7 @@ mod tests {
     }
 
     #[test]
-    fn generous_and_exact_at_once() {
+    fn parser_tolerates_duplicate_keys_but_requires_a_map() {
         assert_eq!(parse("# nothing\n").unwrap(), Map::new());
         assert_eq!(parse("a: 1\na: 2").unwrap()["a"], 2);
         assert!(parse("- 1").unwrap_err().contains("expected a map"));
@@ -452,7 +452,7 @@ mod tests {
     }
 
     #[test]
-    fn who_asks_for_a_number_or_a_flag_gets_one() {
+    fn numbers_and_booleans_are_converted_on_request() {
         let found = parse("a: 0010\nb: 1.50\nc: 0x10\nd: Yes\ne: 'off'\nf: 1e3\ng: maybe").unwrap();
         assert_eq!(number(&found["a"]), Some(10.0));
         assert_eq!(whole_number(&found["a"]), Some(10));

@@ -190,7 +190,7 @@ fn check(root: &Path, code: &str, message: &str) {
 }
 
 #[test]
-fn each_is_refused_with_the_file_and_the_rule() {
+fn each_bad_package_is_refused_with_its_file_and_rule() {
     for (name, code, message) in REFUSED {
         check(&bad_packages().join(name), code, message);
     }
@@ -198,7 +198,7 @@ fn each_is_refused_with_the_file_and_the_rule() {
 
 /// Every package in the directory must be covered by a test.
 #[test]
-fn every_package_is_in_a_table() {
+fn every_bad_package_is_covered_by_a_test() {
     let judged =
         fs::read_to_string(bad_packages().join("../../tests/program/problems/bad_packages.rs"))
             .unwrap();
@@ -216,7 +216,7 @@ fn every_package_is_in_a_table() {
 
 /// Tests cases that cannot be committed: link loops, links out of the package, and devices.
 #[test]
-fn links_and_devices() {
+fn link_loops_escaping_links_and_devices_are_refused() {
     let dir = tempfile::tempdir().unwrap();
     for (name, link, target, code, rule) in [
         (

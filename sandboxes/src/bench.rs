@@ -346,7 +346,7 @@ mod tests {
     use super::percentile;
 
     #[test]
-    fn percentiles_are_of_the_sorted_values() {
+    fn percentiles_are_computed_from_sorted_values() {
         let values: Vec<u64> = (1..=100).rev().collect();
         assert_eq!(
             [50, 99, 100].map(|percent| percentile(&values, percent)),

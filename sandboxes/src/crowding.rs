@@ -119,7 +119,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn it_is_crowded_at_once_when_half_of_the_cpus_are_busy_and_over_short_gaps() {
+    async fn host_is_crowded_from_half_of_its_cpus_until_a_long_idle_gap() {
         static OWN: Crowding = Crowding::new();
         let after = watched(&OWN, || Duration::ZERO);
         let _first = OWN.busy();
@@ -140,7 +140,7 @@ mod tests {
     }
 
     #[tokio::test(start_paused = true)]
-    async fn what_other_processes_judge_counts_too() {
+    async fn load_of_other_processes_counts_towards_crowding() {
         static OWN: Crowding = Crowding::new();
         let began = Instant::now();
         // Half a CPU at first, then almost none.

@@ -48,7 +48,7 @@ mod tests {
         use super::*;
 
         #[test]
-        fn what_a_thread_with_precedence_starts_has_none() {
+        fn raised_priority_is_not_inherited_by_child_threads() {
             let ahead = spawn(|| {
                 raise_priority().unwrap();
                 // A second call happens when a supervisor restarts the caller.

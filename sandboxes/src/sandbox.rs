@@ -386,7 +386,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_cause_is_named_once() {
+    fn error_message_names_its_cause_once() {
         let cause = || std::io::Error::other("no room");
         let named = BackendError::NotExecutable { cause: cause() };
         assert_eq!(
@@ -402,7 +402,7 @@ mod tests {
 
     /// A service may not be allowed to use the first CPU.
     #[test]
-    fn slots_are_on_processors_that_may_be_used() {
+    fn slots_use_only_permitted_cpus() {
         let allowed = sched_getaffinity(None).unwrap();
         let last = (0..CpuSet::MAX_CPU).rfind(|cpu| allowed.is_set(*cpu));
         let last = last.unwrap();

@@ -84,7 +84,7 @@ mod tests {
     }
 
     #[test]
-    fn the_watchdog_is_told_where_it_waits_for_this_process() {
+    fn watchdog_is_notified_only_if_it_watches_this_process() {
         let own = std::process::id().to_string();
         assert!(waits(Some("30000000"), Some(&own)));
         assert!(waits(Some("30000000"), None));
@@ -93,7 +93,7 @@ mod tests {
     }
 
     #[test]
-    fn an_absent_manager_is_an_error_and_no_more() {
+    fn missing_notify_socket_is_an_error() {
         assert!(send(OsStr::new("/nonexistent/notify"), "READY=1").is_err());
     }
 }

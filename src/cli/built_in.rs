@@ -235,7 +235,7 @@ mod tests {
     }
 
     #[test]
-    fn a_path_that_exists_stands_before_an_id() {
+    fn existing_path_takes_precedence_over_a_built_in_id() {
         let dir = tempfile::tempdir().unwrap();
         let check = |given: &str, expected: &Path| {
             let resolved = resolve(Path::new(given), dir.path()).unwrap();
@@ -250,7 +250,7 @@ mod tests {
     }
 
     #[test]
-    fn directories_that_are_there_or_were_named_are_served() {
+    fn existing_or_configured_directories_are_not_replaced() {
         let default = Paths::default();
         let check = |change: fn(&mut Paths)| {
             let mut paths = default.clone();

@@ -159,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn terminals_obey_no_stranger() {
+    fn terminal_control_characters_are_escaped() {
         assert_eq!(plain("Überläufer\tund\nCo."), "Überläufer\tund\nCo.");
         assert_eq!(
             plain("\u{1b}[31mRed\u{7f}\u{9b}2J\r\n\rx"),

@@ -29,7 +29,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_resting_thread_has_freed_is_returned() {
+    fn memory_freed_by_an_idle_thread_returns_to_the_system() {
         return_memory_at_rest();
         let before = anonymous_mib();
         let blocks: Vec<_> = (0..1024).map(|_| vec![1_u8; 64 << 10]).collect();

@@ -101,7 +101,7 @@ fn faults(name: &str, made: &RenderedContent, parts: &str) -> Option<String> {
 }
 
 #[test]
-fn every_construct_comes_out_whole() {
+fn every_construct_is_converted_without_loss() {
     let mut found = Vec::new();
     for path in files("tests/written") {
         let source = fs::read_to_string(&path).unwrap();
@@ -125,7 +125,7 @@ fn every_construct_comes_out_whole() {
 }
 
 #[test]
-fn bundled_statements_come_out_whole() {
+fn bundled_statements_are_converted_without_loss() {
     let mut found = String::new();
     for root in files("../testdata/problems").filter(|it| it.is_dir()) {
         for (language, made) in of(&root).by_language {
@@ -140,7 +140,7 @@ fn bundled_statements_come_out_whole() {
 }
 
 #[test]
-fn what_is_lost_is_named_and_nothing_leaks() {
+fn unconvertible_content_is_reported_and_secrets_do_not_leak() {
     let deep = |times| format!("${}x$", "{".repeat(times));
     for (extension, source, named) in [
         (

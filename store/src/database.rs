@@ -331,7 +331,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_table_ends_where_the_next_begins() {
+    fn scans_stay_within_their_table() {
         let dir = tempfile::tempdir().expect("a directory");
         let database = Database::open(&dir.path().join("store"), 1 << 20).expect("it opens");
         let mut writes = Writes::new();
@@ -382,7 +382,7 @@ mod tests {
     }
 
     #[test]
-    fn what_sled_never_took_over_is_there_at_the_next_start() {
+    fn commits_that_never_reached_sled_are_replayed_on_open() {
         let dir = tempfile::tempdir().expect("a directory");
         let path = dir.path().join("store");
         let open = || Database::open(&path, 1 << 20).expect("it opens");
@@ -410,7 +410,7 @@ mod tests {
     }
 
     #[test]
-    fn commits_go_on_while_sled_takes_over_what_was_before() {
+    fn commits_continue_while_earlier_ones_are_flushed_to_sled() {
         let dir = tempfile::tempdir().expect("a directory");
         let path = dir.path().join("store");
         let open = || Database::open(&path, 1 << 20).expect("it opens");
@@ -443,7 +443,7 @@ mod tests {
 
     /// Losing such a page in a power cut would corrupt the database.
     #[test]
-    fn pages_in_files_of_their_own_are_synced_too() {
+    fn blob_files_are_synced() {
         let dir = tempfile::tempdir().expect("a directory");
         let path = dir.path().join("store");
         let opened = Database::open(&path, 1 << 20).expect("it opens");
@@ -458,7 +458,7 @@ mod tests {
     }
 
     #[test]
-    fn what_sled_did_not_write_to_its_end_costs_nothing() {
+    fn unfinished_sled_snapshot_loses_no_data() {
         let dir = tempfile::tempdir().expect("a directory");
         let path = dir.path().join("store");
         let opened = Database::open(&path, 1 << 20).expect("it opens");

@@ -333,7 +333,7 @@ mod tests {
 
     /// Otherwise the verdict would remain forever without its submission.
     #[test]
-    fn who_is_judged_in_a_commit_is_not_deleted_in_the_same_one() {
+    fn submission_is_not_deleted_in_the_commit_that_judges_it() {
         let dir = tempfile::tempdir().expect("a directory");
         let database = Database::open(&dir.path().join("store"), 1 << 20).expect("it opens");
         let all = || vec![deletion(submission(1, "user"), 1)];

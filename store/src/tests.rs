@@ -298,7 +298,7 @@ async fn ids_that_tell_no_time_hinder_neither_lists_nor_retention() {
 }
 
 #[tokio::test]
-async fn a_view_follows_the_judgement() {
+async fn view_shows_each_state_of_a_judgement() {
     let (_dir, store) = temporary();
     let state = || {
         store

@@ -39,7 +39,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn returns_the_result() {
+    async fn blocking_call_returns_its_result() {
         assert_eq!(blocking(|| 7).await.unwrap(), 7);
     }
 

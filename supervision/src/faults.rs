@@ -155,7 +155,7 @@ mod tests {
     use std::panic::{AssertUnwindSafe, catch_unwind};
 
     #[test]
-    fn an_armed_point_panics_as_often_as_told() {
+    fn armed_fault_point_panics_the_requested_number_of_times() {
         let faults = Faults::on();
         assert!(faults.arm("here", 2));
         let hits = (0..4)
@@ -165,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn nothing_can_be_armed_when_off() {
+    fn fault_points_cannot_be_armed_when_disabled() {
         let faults = Faults::off();
         assert!(!faults.arm("here", 1));
         faults.panic_point("here");

@@ -87,12 +87,12 @@ mod tests {
     }
 
     #[test]
-    fn three_in_five_seconds_are_granted_with_a_growing_delay() {
+    fn three_restarts_in_five_seconds_are_allowed_with_growing_delay() {
         check(&[0, 100, 200, 300], "10 20 40 x");
     }
 
     #[test]
-    fn panics_that_are_far_apart_never_give_up() {
+    fn widely_spaced_panics_never_exhaust_the_restart_limit() {
         check(&[0, 6_000, 12_000, 18_000, 24_000], "10 10 10 10 10");
     }
 

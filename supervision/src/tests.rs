@@ -325,7 +325,7 @@ async fn the_root_escalates_a_thread_whose_beat_stops() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_thread_that_answers_wakes_once_for_each_look_and_is_missed_when_it_stops() {
+async fn heartbeat_ticks_once_per_check_and_its_absence_escalates() {
     let (tree, escalations) = tree();
     let beat = tree.inner.beats.add("apps");
     let config = ROOT;
@@ -400,7 +400,7 @@ fn an_adopted_actor_is_counted_while_it_lives() {
 }
 
 #[test]
-fn signs_of_life_end_when_the_root_gives_up() {
+fn liveness_signals_stop_after_the_root_escalates() {
     let tree = Supervision::new(Faults::off(), |_| {});
     let (release, held) = std::sync::mpsc::channel::<()>();
     let hangs = move |_: &Heartbeat| assert!(held.recv().is_err());

@@ -94,7 +94,7 @@ fn a_program_of_many_classes_is_judged_under_the_soft_limit_of_a_shell() {
 
 /// `nohup` and scripts that start background jobs make the child ignore some signals.
 #[test]
-fn programs_are_born_with_signals_that_work() {
+fn programs_do_not_inherit_ignored_signals() {
     let dir = workshop();
     let source = "import signal as s\n\
         ignored = [n for n in (s.SIGHUP, s.SIGINT, s.SIGQUIT) if s.getsignal(n) == s.SIG_IGN]\n\
@@ -108,7 +108,7 @@ fn programs_are_born_with_signals_that_work() {
 }
 
 #[test]
-fn serve_sends_everything_to_the_named_backend() {
+fn serve_uses_the_named_backend_for_all_pools() {
     let dir = workshop();
     for (backend, fallback) in [
         ("restricted", "trusted -> container"),

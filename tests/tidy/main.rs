@@ -83,7 +83,7 @@ fn retired_words_do_not_come_back() {
 }
 
 #[test]
-fn files_begin_with_what_they_own() {
+fn files_begin_with_a_module_comment() {
     let sources = sources();
     let silent = sources
         .iter()
@@ -130,7 +130,7 @@ fn no_unwrap_outside_tests() {
 }
 
 #[test]
-fn no_message_past_a_full_mailbox() {
+fn do_send_is_not_used() {
     no_line(
         "do_send ignores the capacity of a mailbox: use send or try_send",
         |_, line| line.contains("do_send("),
@@ -168,7 +168,7 @@ fn crates_outside_sandboxes_forbid_unsafe_code() {
 }
 
 #[test]
-fn nothing_is_left_to_do_or_ignored() {
+fn no_todo_markers_or_ignored_tests_remain() {
     let mut breaches = Vec::new();
     for source in sources().iter().filter(|source| source.is_ours()) {
         let marked = source.lines().filter(|(_, line)| {
@@ -184,7 +184,7 @@ fn nothing_is_left_to_do_or_ignored() {
 }
 
 #[test]
-fn names_say_what_a_thing_is() {
+fn type_names_have_no_vague_suffixes() {
     no_line("no *Manager, *Util, *Helper", |_, line| {
         let declared = ["struct ", "enum ", "trait ", "type "]
             .iter()
@@ -200,7 +200,7 @@ fn names_say_what_a_thing_is() {
 }
 
 #[test]
-fn no_word_needs_a_legend() {
+fn project_specific_jargon_is_not_used() {
     let vague = ["keeper", "stub", "lane", "undertaker"];
     no_line("the field's words", |source, line| {
         // In tasks of CMS and TPS, a stub is a file of that name.

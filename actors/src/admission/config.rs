@@ -61,7 +61,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn defaults_fill_what_is_not_said_and_errors_are_refused() {
+    fn missing_keys_get_defaults_and_unknown_keys_are_refused() {
         let partly: AdmissionConfig =
             serde_json::from_str(r#"{"shedding":{"high_water":10}}"#).expect("it parses");
         assert_eq!(

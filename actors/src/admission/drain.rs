@@ -68,7 +68,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn idle_time_does_not_count() {
+    fn idle_time_does_not_lower_the_drain_rate() {
         let mut rate = DrainRate::default();
         assert_eq!(rate.estimated_time_for(5), None);
         for n in 0..20 {
@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn follows_a_change_of_speed() {
+    fn drain_rate_follows_a_change_of_speed() {
         let mut rate = DrainRate::default();
         rate.set_outstanding(100, Duration::ZERO);
         for n in 1..=600 {

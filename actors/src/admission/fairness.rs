@@ -72,7 +72,7 @@ mod tests {
     use proptest::prelude::*;
 
     #[test]
-    fn a_flooding_tenant_is_over_its_share_and_a_new_one_never() {
+    fn flooding_tenant_exceeds_its_share_but_a_new_tenant_does_not() {
         let config = FairnessConfig::default();
         assert!(is_within_fair_share(&config, 40, 500));
         assert!(!is_within_fair_share(&config, 60, 500));
@@ -80,7 +80,7 @@ mod tests {
     }
 
     #[test]
-    fn small_demands_are_met_and_the_rest_divided() {
+    fn small_demands_are_met_and_the_rest_is_divided_equally() {
         assert_eq!(max_min_shares(&[100, 1, 3], 10), [6, 1, 3]);
         assert_eq!(max_min_shares(&[5, 5, 5], 10), [3, 3, 4]);
         assert_eq!(max_min_shares(&[], 10), Vec::<usize>::new());
@@ -88,7 +88,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn is_max_min_fair(demands in prop::collection::vec(0usize..50, 1..12), capacity in 0usize..200) {
+        fn shares_are_max_min_fair(demands in prop::collection::vec(0usize..50, 1..12), capacity in 0usize..200) {
             let shares = max_min_shares(&demands, capacity);
             let given: usize = shares.iter().sum();
             prop_assert_eq!(given, capacity.min(demands.iter().sum()), "work is conserved");
@@ -101,7 +101,7 @@ mod tests {
         }
 
         #[test]
-        fn more_outstanding_never_helps(outstanding in 1usize..500, total in 0usize..2000) {
+        fn more_outstanding_jobs_never_lift_a_deferral(outstanding in 1usize..500, total in 0usize..2000) {
             let config = FairnessConfig::default();
             prop_assert!(is_within_fair_share(&config, outstanding - 1, total) || !is_within_fair_share(&config, outstanding, total));
         }

@@ -124,7 +124,7 @@ mod tests {
     use store::samples::id;
 
     #[test]
-    fn five_per_minute_then_the_oldest_must_leave() {
+    fn full_minute_quota_frees_up_when_its_oldest_entry_expires() {
         let limits = QuotaLimits::default();
         let mut log = QuotaLog::default();
         for n in 0..5 {
@@ -151,7 +151,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn no_window_ever_holds_more_and_every_wait_is_honest(gaps in prop::collection::vec(0i64..4_000_000, 1..300)) {
+        fn quota_is_never_exceeded_and_reported_waits_are_exact(gaps in prop::collection::vec(0i64..4_000_000, 1..300)) {
             let limits = QuotaLimits::default();
             let mut log = QuotaLog::default();
             let mut now = 0;

@@ -113,7 +113,7 @@ mod tests {
     }
 
     #[test]
-    fn hysteresis_between_the_marks() {
+    fn shedding_starts_above_high_water_and_stops_below_low_water() {
         let config = SheddingConfig::default();
         let mut shedding = LoadShedder::default();
         let results: Vec<bool> = [1000, 1001, 1000, 500, 499, 1000, 1001]
@@ -123,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn low_goes_first_then_normal_never_high() {
+    fn low_priority_is_shed_before_normal_and_high_is_never_shed() {
         let mixed = WaitingCounts {
             total: 1100,
             low: 600,
@@ -151,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn a_flood_sheds_itself_and_not_its_victims() {
+    fn flooding_tenant_is_shed_before_other_tenants() {
         let flood = WaitingCounts {
             total: 1100,
             low: 0,
@@ -180,7 +180,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn keeps_its_order(total in 0usize..4000, low in 0usize..4000, of_tenant in 0usize..4000, tenants in 1usize..50, on: bool) {
+        fn shedding_respects_priority_and_queue_length(total in 0usize..4000, low in 0usize..4000, of_tenant in 0usize..4000, tenants in 1usize..50, on: bool) {
             let low = low.min(total);
             let of_tenant = of_tenant.min(total);
             let waiting = WaitingCounts { total, low, of_tenant, tenants };
@@ -196,7 +196,7 @@ mod tests {
         }
 
         #[test]
-        fn the_state_changes_only_at_the_marks(totals in prop::collection::vec(0usize..1500, 1..200)) {
+        fn shedding_toggles_only_at_the_water_marks(totals in prop::collection::vec(0usize..1500, 1..200)) {
             let config = SheddingConfig::default();
             let mut shedding = LoadShedder::default();
             for total in totals {

@@ -70,7 +70,7 @@ impl Fixture {
 }
 
 #[tokio::test]
-async fn a_flood_is_limited_honestly_and_others_pass() {
+async fn flooding_user_is_rate_limited_while_others_are_admitted() {
     let fixture = fixture(AdmissionConfig::default());
     for n in 0..10 {
         fixture
@@ -101,7 +101,7 @@ async fn a_flood_is_limited_honestly_and_others_pass() {
 }
 
 #[tokio::test]
-async fn known_clients_go_on_when_the_table_is_full() {
+async fn known_clients_are_admitted_when_the_client_table_is_full() {
     let fixture = fixture(AdmissionConfig {
         remembered_clients: 2,
         ..AdmissionConfig::default()
@@ -129,7 +129,7 @@ async fn known_clients_go_on_when_the_table_is_full() {
 }
 
 #[tokio::test]
-async fn a_broker_that_loses_submissions_is_left_alone_until_a_probe_comes_back() {
+async fn broker_failures_open_the_breaker_until_a_probe_succeeds() {
     let fixture = fixture(AdmissionConfig::default());
     let gate = fixture.reception.gate();
     gate.set_broker_outage(None);
@@ -182,7 +182,7 @@ async fn the_quota_is_counted_from_the_store_after_a_restart() {
 }
 
 #[tokio::test]
-async fn a_refusal_costs_nothing_and_names_the_longest_wait() {
+async fn refused_request_uses_no_rate_limit_token() {
     let fixture = fixture(AdmissionConfig::default());
     let client = Client::default();
     for n in 0..5 {
@@ -267,7 +267,7 @@ async fn of_concurrent_requests_with_one_key_one_wins_and_all_get_its_receipt() 
 }
 
 #[tokio::test]
-async fn load_is_shed_from_the_longest_tenant_and_never_from_high() {
+async fn shedding_hits_the_tenant_with_most_jobs_and_spares_high_priority() {
     let marks = SheddingConfig {
         high_water: 20,
         low_water: 10,
@@ -320,7 +320,7 @@ async fn load_is_shed_from_the_longest_tenant_and_never_from_high() {
 }
 
 #[tokio::test]
-async fn a_run_is_refused_when_its_wait_is_longer_than_it_is_worth() {
+async fn run_is_refused_when_its_expected_wait_is_too_long() {
     let fixture = fixture(AdmissionConfig::default());
     let run = Client {
         is_run: true,
@@ -441,7 +441,7 @@ async fn the_actor_follows_the_log_and_heals_after_a_panic() {
 }
 
 #[tokio::test]
-async fn gateways_share_a_bucket_and_a_replay_does_not_empty_it() {
+async fn gateways_share_a_token_bucket_and_a_replay_does_not_empty_it() {
     let fixture = fixture(AdmissionConfig::default());
     let client = bucket_only();
     let gateways = [(); 3].map(|()| {

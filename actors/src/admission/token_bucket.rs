@@ -106,7 +106,7 @@ mod tests {
     use proptest::prelude::*;
 
     #[test]
-    fn ten_at_once_then_two_per_second() {
+    fn bucket_allows_a_burst_of_ten_then_two_per_second() {
         let limits = BucketLimits::default();
         let mut bucket = TokenBucket::default();
         let now = Duration::from_secs(100);
@@ -133,7 +133,7 @@ mod tests {
         /// Compares with a textbook token bucket: the same decisions, exact waits, and never more
         /// than burst + rate x time.
         #[test]
-        fn agrees_with_a_counting_bucket(burst in 1u32..20, rate in 1u32..8, gaps in prop::collection::vec(0u64..2000, 1..200)) {
+        fn bucket_agrees_with_a_textbook_token_bucket(burst in 1u32..20, rate in 1u32..8, gaps in prop::collection::vec(0u64..2000, 1..200)) {
             // Intervals in whole milliseconds, so that the model is exact.
             let interval_ms = 1000 / u64::from(rate);
             let limits = BucketLimits { burst, refill_per_second: 1000.0 / interval_ms as f64 };

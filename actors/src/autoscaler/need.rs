@@ -184,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn the_formula() {
+    fn needed_slots_follow_arrival_rate_and_backlog() {
         // 6 jobs per second of 1 s each at 75% utilisation, and 60 queued jobs drained within 30 s.
         let mut need = need(1, 100);
         let busy = Sample {
@@ -204,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn up_at_once_and_down_one_step_in_five_minutes() {
+    fn scales_up_at_once_and_down_by_one_slot_every_five_minutes() {
         let mut need = need(1, 8);
         let burst = Sample {
             ready: 240,
@@ -226,7 +226,7 @@ mod tests {
     }
 
     #[test]
-    fn long_waits_ask_for_a_quarter_more_at_the_second_sample() {
+    fn two_samples_with_long_waits_add_a_quarter_more_slots() {
         let mut need = need(4, 20);
         let slow = Sample {
             p95_wait: 6 * S,
@@ -240,7 +240,7 @@ mod tests {
     }
 
     #[test]
-    fn spares_are_kept_beyond_what_runs() {
+    fn spare_slots_are_kept_in_addition_to_busy_slots() {
         let bounds = SlotBounds {
             min: 1,
             max: 4,
@@ -257,7 +257,7 @@ mod tests {
         /// The result stays within the bounds, is never below the running jobs, and never falls
         /// twice within `SCALE_DOWN_DELAY`.
         #[test]
-        fn holds_its_promises(
+        fn advice_stays_within_bounds_and_scales_down_slowly(
             min in 0usize..6, max in 1usize..12, spare in 0usize..3,
             samples in prop::collection::vec((0u64..200, 0usize..100, 0usize..12, 0u64..20, 1u64..200), 1..200),
         ) {

@@ -19,7 +19,7 @@ fn start(world: &World, mode: AutoscaleMode) -> Addr<Autoscaler> {
 }
 
 #[actix::test]
-async fn slots_come_with_the_work_and_the_work_is_done() {
+async fn autoscaler_adds_slots_while_jobs_are_waiting() {
     let world = World::warm(4, 1, &[Package::echo("echo", 1)]);
     let _autoscaler = start(&world, AutoscaleMode::Local);
     assert_eq!(world.pool.live_slots(), 1);
@@ -38,7 +38,7 @@ async fn slots_come_with_the_work_and_the_work_is_done() {
 }
 
 #[actix::test]
-async fn it_only_reckons_where_somebody_else_decides() {
+async fn external_and_off_modes_do_not_resize_the_pool() {
     let world = World::warm(4, 1, &[Package::echo("echo", 1)]);
     for mode in [AutoscaleMode::External, AutoscaleMode::Off] {
         let autoscaler = start(&world, mode);

@@ -329,7 +329,7 @@ mod tests {
     }
 
     #[test]
-    fn the_least_recently_used_goes_first() {
+    fn least_recently_used_entry_is_evicted_first() {
         let dir = tempfile::tempdir().unwrap();
         let cache = DiskCache::open(dir.path(), 30_000).unwrap();
         insert(&cache, "a", &[1; 1000]);
@@ -345,7 +345,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_crash_left_is_removed() {
+    fn partial_entries_are_removed_on_open() {
         let dir = tempfile::tempdir().unwrap();
         let partial = dir.path().join("aa").join("aa.partial-1-1");
         fs::create_dir_all(&partial).unwrap();
@@ -376,7 +376,7 @@ mod tests {
     }
 
     #[test]
-    fn unused_programs_expire_unless_they_are_the_jurys() {
+    fn unused_programs_expire_except_jury_programs() {
         let dir = tempfile::tempdir().unwrap();
         let cache = DiskCache::open(dir.path(), 1 << 20).unwrap();
         let letters = ["j", "a", "b"];

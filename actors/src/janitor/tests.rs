@@ -45,7 +45,7 @@ fn files(dir: &std::path::Path) -> usize {
 }
 
 #[actix::test]
-async fn what_is_past_its_time_goes_with_everything_that_hangs_on_it() {
+async fn expired_submissions_are_deleted_with_their_dependent_data() {
     let dir = tempfile::tempdir().expect("a directory");
     let tree = Supervision::new(Faults::off(), |_| {});
     let clock = Arc::new(ManualClock::new(Timestamp(10 * DAY_MS)));

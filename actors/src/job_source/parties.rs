@@ -97,7 +97,7 @@ mod tests {
     }
 
     #[test]
-    fn only_its_own_tenant_is_overtaken_and_keeps_its_order() {
+    fn urgent_job_overtakes_only_jobs_of_its_own_tenant() {
         check(
             ["ax1", "bx1", "ax2", "ax!", "ax3"],
             ["ax!", "bx1", "ax1", "ax2", "ax3"],
@@ -105,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn parties_share_the_turns_of_their_tenant() {
+    fn teams_and_users_share_the_turns_of_their_tenant() {
         check(
             ["ax1", "ax2", "bx1", "ax3", "ay1", "ay2"],
             ["ax1", "ay1", "bx1", "ax2", "ay2", "ax3"],

@@ -110,7 +110,7 @@ mod tests {
     }
 
     #[test]
-    fn one_submission_passes_a_thousand_of_another() {
+    fn single_submission_overtakes_the_backlog_of_another_tenant() {
         let mut shares = Shares::default();
         let mut waiting = Vec::new();
         for _ in 0..1000 {
@@ -127,7 +127,7 @@ mod tests {
     }
 
     #[test]
-    fn who_is_put_back_goes_first_and_suspects_last() {
+    fn requeued_jobs_go_first_and_suspect_jobs_go_last() {
         let mut shares = Shares::default();
         let suspect = shares.behind_all();
         let plain: Vec<Turn> = (0..3).map(|_| shares.arrive(&tenant("a"), 0)).collect();
@@ -138,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_remembered_of_tenants_is_bounded() {
+    fn state_per_tenant_is_bounded() {
         let mut shares = Shares::default();
         for number in 0..10_000 {
             let turn = shares.arrive(&tenant(number), 1);
@@ -153,7 +153,7 @@ mod tests {
         /// While two tenants both have jobs waiting, they are served almost equally often, from any
         /// starting point.
         #[test]
-        fn those_who_wait_take_turns(arrivals in prop::collection::vec(0usize..3, 1..60), served in 0usize..40) {
+        fn waiting_tenants_are_served_equally_often(arrivals in prop::collection::vec(0usize..3, 1..60), served in 0usize..40) {
             let mut shares = Shares::default();
             let mut waiting = Vec::new();
             let mut left = [0usize; 3];

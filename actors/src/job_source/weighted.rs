@@ -90,7 +90,7 @@ mod tests {
     }
 
     #[test]
-    fn ten_picks_of_full_queues_are_six_three_one() {
+    fn full_queues_are_picked_in_the_ratio_6_3_1() {
         let mut choice = WeightedRoundRobin::new(Weights::default());
         let picks: Vec<Priority> = (0..10).filter_map(|_| choice.next([true; 3])).collect();
         assert_eq!(CLASSES.map(|class| count(&picks, class)), [6, 3, 1]);
@@ -100,7 +100,7 @@ mod tests {
     /// If a class lost its negative credit by being idle for a moment, `low` would wait for 16
     /// picks in a round of 15.
     #[test]
-    fn who_comes_and_goes_keeps_its_debts() {
+    fn briefly_idle_priority_class_keeps_its_negative_credit() {
         let mut choice = WeightedRoundRobin::new(Weights {
             high: 3,
             normal: 11,
@@ -121,7 +121,7 @@ mod tests {
     /// If `high` kept its negative credit while `low` is served alone on one slot, every seventh
     /// urgent submission would wait for two low-priority jobs.
     #[test]
-    fn what_is_urgent_and_rare_is_always_next() {
+    fn occasional_high_priority_job_is_always_picked_next() {
         let mut choice = WeightedRoundRobin::new(Weights::default());
         for turn in 0..100 {
             assert_eq!(
@@ -137,7 +137,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn whoever_waits_is_served_within_two_rounds(
+        fn low_priority_is_served_within_two_rounds(
             weights in (1u32..20, 1u32..20, 1u32..20),
             waits in prop::collection::vec(any::<(bool, bool)>(), 1..400),
         ) {
@@ -169,7 +169,7 @@ mod tests {
         }
 
         #[test]
-        fn work_is_conserved(waits in prop::collection::vec(any::<[bool; 3]>(), 1..100)) {
+        fn a_job_is_picked_whenever_one_is_waiting(waits in prop::collection::vec(any::<[bool; 3]>(), 1..100)) {
             let mut choice = WeightedRoundRobin::new(Weights::default());
             for waits in waits {
                 prop_assert_eq!(choice.next(waits).is_some(), waits.contains(&true));

@@ -115,7 +115,7 @@ mod tests {
     }
 
     #[test]
-    fn files_answer_the_testcases_they_are_called_after() {
+    fn answer_files_are_matched_to_testcases_by_name() {
         let testcases = ["sample/1", "secret/a/1", "secret/a/2", "secret/b/3"];
         check(
             &testcases,

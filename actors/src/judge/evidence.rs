@@ -150,7 +150,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn runs_are_stopped_a_tenth_above_their_limit() {
+    fn runs_are_stopped_ten_percent_above_their_limit() {
         let limits = RunLimits {
             cpu: Duration::from_secs(3),
             memory_bytes: 256 << 20,

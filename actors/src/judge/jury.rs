@@ -379,7 +379,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_configured_testlib_has_to_be_there() {
+    fn configured_testlib_must_exist() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("elsewhere.h");
         let refused = locate_testlib(Some(&path)).unwrap_err();
@@ -389,7 +389,7 @@ mod tests {
     }
 
     #[test]
-    fn testlib_is_the_packages_own_or_the_configured_one() {
+    fn testlib_of_the_package_is_preferred_to_the_configured_one() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("elsewhere.h");
         let check = |own: &[&str], configured: Option<&Path>| {

@@ -85,7 +85,7 @@ mod tests {
     use uuid::Uuid;
 
     #[test]
-    fn options_hold_for_their_submission_until_they_are_dropped() {
+    fn options_apply_to_one_submission_until_their_guard_is_dropped() {
         let all = OptionsBySubmission::default();
         let [one, other] = [1, 2].map(|id| SubmissionId(Uuid::from_u128(id)));
         let options = JudgingOptions {

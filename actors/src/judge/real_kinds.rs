@@ -64,7 +64,7 @@ sys.exit(42)
 "#;
 
 #[actix::test]
-async fn passes_follow_each_other() {
+async fn multi_pass_problem_runs_until_the_validator_stops_or_the_limit_is_reached() {
     let mut passes = package(
         "passes",
         MULTI_PASS,
@@ -118,7 +118,7 @@ async fn passes_follow_each_other() {
 }
 
 #[actix::test]
-async fn legacy_passes_are_those_of_domjudge() {
+async fn legacy_multi_pass_problems_behave_as_in_domjudge() {
     let yaml = "name: Passes\nvalidation: custom multi-pass\nlimits:\n  validation_passes: 4\n";
     let counting = "#!/usr/bin/env python3\nimport sys\nnumber = int(open(sys.argv[1]).read())\nif int(input()) != number + 1: sys.exit(43)\nif number < 4: open(sys.argv[3] + 'nextpass.in', 'w').write(str(number + 1))\nsys.exit(42)\n";
     let rejecting = "#!/usr/bin/env python3\nimport sys\nopen(sys.argv[3] + 'nextpass.in', 'w').write('1')\nsys.exit(43)\n";
@@ -144,7 +144,7 @@ const PASS_FAIL_SCORES: &str = "name: Scores\ntype: scoring\n";
 pub(super) const ECHO: &str = "print(input())";
 
 #[actix::test]
-async fn answers_are_judged_without_running_anything() {
+async fn submitted_answers_are_judged_without_running_a_program() {
     let yaml = "name: Answers\nproblem_format_version: 2025-09\ntype: [submit-answer, scoring]\nlimits:\n  output: 1\n";
     let validator = "import sys\nsaid = sys.stdin.read().split()\nif said != open(sys.argv[2]).read().split(): sys.exit(43)\nopen(sys.argv[3] + 'score_multiplier.txt', 'w').write('0.5' if said == ['2'] else '1')\nsys.exit(42)\n";
     let world = World::real(&[
@@ -230,7 +230,7 @@ fn graded(id: &'static str, grader: &str) -> Package {
 }
 
 #[actix::test]
-async fn graders_add_groups_up() {
+async fn custom_graders_score_groups_and_their_failures_are_judge_errors() {
     let world = World::real(&[
         graded("graded", GRADER),
         graded("crashes", "import sys\nsys.exit('no idea')\n"),
@@ -304,7 +304,7 @@ sys.exit(42)
 }
 
 #[actix::test]
-async fn files_of_a_testcase_lie_where_the_program_starts() {
+async fn testcase_files_appear_in_the_working_directory() {
     let with_files = |id, writing: &str| {
         let yaml: &'static str = match writing {
             "true" => "name: Files\nproblem_format_version: 2025-09\nallow_file_writing: true\n",
@@ -331,7 +331,7 @@ async fn files_of_a_testcase_lie_where_the_program_starts() {
 }
 
 #[actix::test]
-async fn inputs_are_held_against_their_validators() {
+async fn input_validators_reject_invalid_inputs() {
     let strict = "import sys\nassert sys.argv[1:] == ['strict'], sys.argv\nn = sys.stdin.read()\nif n != '1': sys.exit('not one')\nsys.exit(42)\n";
     let files = [
         ("input_validators/strict.py", strict),
@@ -371,7 +371,7 @@ fn peak_memory_bytes() -> u64 {
 }
 
 #[actix::test]
-async fn large_testcases_cost_no_memory() {
+async fn large_testcases_are_not_loaded_into_memory() {
     // Larger than a sandbox's file system, so a copy would not fit.
     const LARGE: u64 = 520 << 20;
     let counting = "import mmap, os, sys\nwith open(sys.argv[1], 'rb') as f:\n    n = len(mmap.mmap(f.fileno(), 0, prot=mmap.PROT_READ))\nassert os.path.getsize(sys.argv[2]) == n\nsys.exit(42 if int(input()) == n else 43)\n";
@@ -442,7 +442,7 @@ async fn large_testcases_cost_no_memory() {
 
 /// 2025-09, "Allow file writing" and "Limits"; the legacy formats forbid neither.
 #[actix::test]
-async fn newer_packages_forbid_writing_and_count_all_output() {
+async fn format_2025_09_forbids_writing_files_and_counts_stderr_as_output() {
     let newer = "name: Strict\nproblem_format_version: 2025-09\nlimits: {output: 1}\n";
     let writing = "name: Writing\nproblem_format_version: 2025-09\nallow_file_writing: true\n";
     let legacy = "name: Legacy\nlimits: {output: 1}\n";

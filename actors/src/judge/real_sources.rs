@@ -54,7 +54,7 @@ async fn compiled_programs_start_beside_included_data() {
 
 /// Otherwise a package's broken validator would be compiled for every submission.
 #[actix::test]
-async fn what_the_compiler_refused_is_not_compiled_again_at_once() {
+async fn compile_errors_are_cached() {
     let world = World::real(&[package("refused", "name: Refused\n", &[])]);
     let judge = async || {
         let source = "int main(void) { return missing; }";
@@ -68,7 +68,7 @@ async fn what_the_compiler_refused_is_not_compiled_again_at_once() {
 
 /// Sources written for older C++ standards still compile.
 #[actix::test]
-async fn sources_of_their_time_compile() {
+async fn sources_for_older_cpp_standards_compile() {
     let world = World::real(&[package("old", "name: Old\n", &[])]);
     let judge = async |globals: &str, read: &str| {
         let source = format!(
@@ -106,7 +106,7 @@ async fn sources_of_their_time_compile() {
 }
 
 #[actix::test]
-async fn large_programs_run_and_larger_ones_are_named() {
+async fn large_executable_runs_and_an_oversized_one_is_a_compile_error() {
     let world = World::real(&[package("large", "name: Large\n", &[])]);
     let judge = async |mebibytes: u32| {
         let source = format!(

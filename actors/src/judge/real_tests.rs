@@ -119,7 +119,7 @@ int main(int argc, char **argv) {
 "#;
 
 #[actix::test]
-async fn validators_of_several_files_and_scripts_judge() {
+async fn multi_file_and_script_validators_give_verdicts() {
     let world = World::real(&[
         custom(
             "cxx",
@@ -206,7 +206,7 @@ async fn a_time_limit_is_inferred_from_accepted_submissions() {
 }
 
 #[actix::test]
-async fn juries_measure_python_with_pypy_and_cpython_gets_what_it_needs() {
+async fn time_limit_is_inferred_with_pypy_and_extended_for_cpython() {
     let slow = "n = input()\nfor i in range(20_000_000): pass\nprint(n)\n";
     let c = "#include <stdio.h>\nint main(void) { int n; scanf(\"%d\", &n); printf(\"%d\", n); }";
     let world = World::real(&[Package {
@@ -230,7 +230,7 @@ fn own_cpu() -> Duration {
 }
 
 #[actix::test]
-async fn ten_trivial_testcases_cost_us_little() {
+async fn ten_trivial_testcases_have_little_cpu_overhead() {
     const JUDGEMENTS: u32 = 40;
     let world = World::real(&[Package::echo("echo", 10)]);
     let source =

@@ -239,7 +239,7 @@ int main(int count, char **values) {
 "#;
 
 #[actix::test]
-async fn testlib_checkers_speak_their_own_contract() {
+async fn testlib_checkers_give_verdicts_and_points() {
     let plain = "name: Checked\nvalidation: custom\n";
     let scoring = "name: Checked\ntype: scoring\nvalidation: custom score\n";
     let files = [
@@ -323,7 +323,7 @@ async fn scores_are_those_the_validator_writes() {
 }
 
 #[actix::test]
-async fn programs_of_packages_come_in_many_forms() {
+async fn validators_are_built_from_scripts_makefiles_and_modules() {
     let compare = "[ \"$(cat)\" = \"$(cat \"$2\")\" ] && exit 42; exit 43\n";
     let shell = "#!/bin/sh\n".to_owned() + compare;
     let compiled = "#include <stdio.h>\n#include \"codes.h\"\nint main(int c, char **v) { int a, b; FILE *f = fopen(v[2], \"r\"); return fscanf(f, \"%d\", &a) == 1 && scanf(\"%d\", &b) == 1 && a == b ? RIGHT : WRONG; }\n";

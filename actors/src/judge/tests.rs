@@ -24,7 +24,7 @@ async fn check(program: &str, verdict: Verdict, made: usize) -> VerdictReport {
 }
 
 #[actix::test]
-async fn each_ending_has_its_verdict() {
+async fn each_kind_of_exit_gives_its_verdict() {
     use Verdict::{Ac, Ce, Mle, Ole, Rte, Tle, Wa};
     check("sum", Ac, 5).await;
     check("sum\n3? say 0", Wa, 3).await;
@@ -43,7 +43,7 @@ async fn each_ending_has_its_verdict() {
 }
 
 #[actix::test]
-async fn a_verdict_tells_where_it_came_from() {
+async fn verdict_records_its_judgehost_backend_and_language_version() {
     let world = World::new(1, &[Package::echo("echo", 2)]);
     let id = world.submit("echo", "sum");
     let report = world.verdict(id).await;
@@ -154,7 +154,7 @@ async fn a_narrow_miss_is_repeated_while_its_sibling_is_idle() {
 }
 
 #[actix::test]
-async fn a_starved_host_is_not_the_programs_fault() {
+async fn cpu_starvation_of_the_host_does_not_cause_tle() {
     let world = World::new(1, &[Package::echo("echo", 3)]);
     // The backend cannot see the host, so the run is repeated with more wall time.
     let report = world
@@ -314,7 +314,7 @@ async fn a_time_limit_is_measured_once_and_remembered() {
 }
 
 #[actix::test]
-async fn a_limit_nobody_can_measure_is_a_judge_error() {
+async fn unmeasurable_time_limit_is_a_judge_error() {
     let package = Package {
         time_limit: None,
         files: vec![("submissions/accepted/broken.py", "exit 1".to_owned())],
@@ -368,7 +368,7 @@ async fn a_busy_log_delays_a_verdict_and_loses_nothing() {
 }
 
 #[actix::test]
-async fn what_cannot_be_judged_is_a_judge_error_at_once() {
+async fn unknown_problem_or_language_is_an_immediate_judge_error() {
     let world = World::new(1, &[Package::echo("echo", 1)]);
     for (problem, language, reason) in [
         ("gone", "toy", "problem gone no longer exists"),

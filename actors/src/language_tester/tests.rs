@@ -40,7 +40,7 @@ async fn languages_are_tested_in_the_background() {
 }
 
 #[actix::test]
-async fn a_panic_of_the_tester_is_made_good() {
+async fn language_tester_restarts_after_a_panic() {
     let world = world(2);
     let tester = LanguageTester::start(vec![world.pool.clone()], &world.supervision);
     assert!(
@@ -62,7 +62,7 @@ async fn a_panic_of_the_tester_is_made_good() {
 }
 
 #[actix::test]
-async fn a_backend_that_fails_is_not_the_languages_fault() {
+async fn backend_failure_does_not_disable_a_language() {
     let world = world(1);
     *world.script.unprepared.lock() = 2;
     let lease = world.pool.lease(Urgency::Foreground).await.unwrap();
@@ -95,7 +95,7 @@ async fn a_self_test_that_the_backend_broke_is_done_again() {
 }
 
 #[actix::test]
-async fn a_language_that_always_breaks_the_backend_is_off_until_it_does_not() {
+async fn language_that_breaks_the_backend_is_disabled_until_it_passes() {
     let world = world(1);
     *world.script.brittle.lock() = TRIES * MAX_SANDBOX_FAILURES;
     tokio::time::pause();
@@ -114,7 +114,7 @@ async fn a_language_that_always_breaks_the_backend_is_off_until_it_does_not() {
 }
 
 #[actix::test]
-async fn a_language_that_is_off_says_why_and_can_come_back() {
+async fn disabled_language_reports_its_reason_and_can_recover() {
     let world = world(1);
     let program = world.dir.path().join("host/usr/bin/toy");
     std::fs::remove_file(&program).unwrap();
@@ -149,7 +149,7 @@ async fn a_changed_toolchain_is_noticed_at_once_and_tested_again() {
 }
 
 #[actix::test]
-async fn a_language_that_is_installed_later_comes_on_by_itself() {
+async fn language_that_is_installed_later_is_enabled_automatically() {
     let world = world(1);
     let program = world.dir.path().join("host/usr/bin/toy");
     std::fs::remove_file(&program).unwrap();

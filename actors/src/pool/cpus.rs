@@ -17,7 +17,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_cpu_has_one_slot() {
+    fn each_cpu_gets_only_one_slot() {
         let cpus = |slots: Vec<Slot>| slots.iter().map(|slot| slot.cpu).collect::<Vec<_>>();
         assert_eq!(cpus(slots(&[2, 5], 1)), [2]);
         assert_eq!(cpus(slots(&[2, 5], 8)), [2, 5]);

@@ -284,7 +284,7 @@ mod tests {
     }
 
     #[test]
-    fn separate_cores_are_filled_first_and_the_quota_bounds_all_pools() {
+    fn separate_cores_are_filled_first_and_the_cpu_quota_bounds_all_pools() {
         let mut ledger = two_cores(3);
         let taken = Vec::from_iter(std::iter::from_fn(|| {
             let cpu = (0..4).find(|it| ledger.is_best(*it, 0..4, Urgency::Foreground))?;
@@ -296,7 +296,7 @@ mod tests {
     }
 
     #[test]
-    fn siblings_get_their_core_in_turn() {
+    fn hyperthread_siblings_get_the_whole_core_in_turn() {
         let mut ledger = two_cores(4);
         (0..3).for_each(|cpu| ledger.take_cpu(cpu, Urgency::Foreground));
         ledger.set_claim(1, true);
@@ -312,7 +312,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cpu_is_held_once_and_background_leaves_one() {
+    fn cpu_is_taken_once_and_background_work_leaves_one_free() {
         let mut ledger: Ledger<()> = Ledger::new(100);
         ledger.open(0, [0, 1]);
         ledger.open(0, [1]);
@@ -326,7 +326,7 @@ mod tests {
     }
 
     #[test]
-    fn a_big_run_waits_and_those_behind_it_do_not_starve_it() {
+    fn large_memory_request_is_not_starved_by_later_small_ones() {
         let mut ledger = Ledger::new(100);
         let big = ledger.open(0, []);
         let small = ledger.open(40, []);
@@ -341,7 +341,7 @@ mod tests {
     }
 
     #[test]
-    fn a_pool_that_used_up_its_budget_holds_up_nobody_else() {
+    fn pool_with_an_exhausted_budget_does_not_block_other_pools() {
         let mut ledger = Ledger::new(100);
         let (one, other) = (ledger.open(20, []), ledger.open(0, []));
         ledger.ask_memory(one, 20, 1);
@@ -359,7 +359,7 @@ mod tests {
         /// For any order of requests and releases, the budgets hold and every request is eventually
         /// granted.
         #[test]
-        fn never_more_than_there_is_and_nobody_is_forgotten(
+        fn memory_budgets_hold_and_every_request_is_eventually_granted(
             steps in prop::collection::vec((0usize..3, 1u64..200, any::<bool>()), 1..200),
         ) {
             let mut ledger = Ledger::new(100);

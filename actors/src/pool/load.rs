@@ -77,7 +77,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn waits_are_of_the_interval_and_the_service_time_is_a_mean() {
+    fn sample_reports_p95_wait_of_the_interval_and_mean_service_time() {
         let ms = Duration::from_millis;
         let mut load = Load::default();
         (1..=100).for_each(|wait| load.started(ms(wait)));

@@ -138,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn a_shortfall_names_the_limit_that_binds() {
+    fn memory_shortfall_names_the_limit_that_was_reached() {
         check(768, 768, 1, None);
         check(768, 384, 2, None);
         let budget = "a program only 768 MiB, because the cgroup is small";

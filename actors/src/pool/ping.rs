@@ -112,7 +112,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn this_machine_runs_it() {
+    fn ping_program_runs_on_this_machine() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("ping");
         std::fs::write(&path, program()).unwrap();

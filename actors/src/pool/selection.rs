@@ -202,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn the_rule_of_the_design() {
+    fn pool_is_selected_by_trust_language_and_limits() {
         use PoolKind::{Container, Microvm, Trusted};
         check(true, "python3", 1025, 100, Trusted);
         check(true, "cpp", 1025, 100, Trusted);
@@ -231,7 +231,7 @@ mod tests {
     }
 
     #[test]
-    fn a_missing_pool_is_replaced_only_along_the_chain() {
+    fn missing_pool_falls_back_only_along_the_chain() {
         use PoolKind::{Container, Microvm, Trusted};
         let chain = Fallbacks::default();
         let resolve = |wanted, working: &[PoolKind]| served(&chain, wanted, working, &[]);
@@ -244,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn a_broken_pool_is_passed_over_while_another_works() {
+    fn broken_pool_is_skipped_while_another_works() {
         use PoolKind::{Container, Microvm, Trusted};
         let chain = Fallbacks::default();
         let resolve = |wanted, working: &[PoolKind], broken: &[PoolKind]| {
@@ -279,7 +279,7 @@ mod tests {
         /// For any steps, a path starts with the wanted pool, has no duplicates and follows the
         /// steps.
         #[test]
-        fn paths_end(steps in prop::collection::vec((0usize..3, 0usize..3), 0..6), wanted in 0usize..3) {
+        fn fallback_paths_are_finite_and_have_no_duplicates(steps in prop::collection::vec((0usize..3, 0usize..3), 0..6), wanted in 0usize..3) {
             let kinds = [PoolKind::Container, PoolKind::Microvm, PoolKind::Trusted];
             let steps: Vec<FallbackStep> = steps.into_iter().map(|(from, to)| FallbackStep { from: kinds[from], to: kinds[to] }).collect();
             let path = Fallbacks(steps.clone()).path(kinds[wanted]);

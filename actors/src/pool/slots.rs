@@ -243,7 +243,7 @@ mod tests {
     }
 
     #[test]
-    fn slots_that_are_not_live_only_end_what_they_have() {
+    fn scaling_down_lets_busy_slots_finish_but_grants_no_more() {
         let mut table = SlotTable::new(3, 3);
         for n in 0..5 {
             table.ask(Urgency::Foreground, n, n).unwrap();
@@ -264,7 +264,7 @@ mod tests {
     }
 
     #[test]
-    fn a_single_live_slot_is_whichever_has_an_idle_cpu() {
+    fn single_live_slot_can_be_any_slot_with_an_idle_cpu() {
         let mut table = SlotTable::new(4, 2);
         table.set_live(1);
         for n in 0..4 {
@@ -280,7 +280,7 @@ mod tests {
     }
 
     #[test]
-    fn who_gave_a_slot_back_for_a_while_comes_first() {
+    fn job_that_yielded_its_slot_is_served_first() {
         let mut table = SlotTable::new(1, 1);
         table.ask(Urgency::Foreground, 7, "new").unwrap();
         table.ask_again(Urgency::Foreground, "back").unwrap();
@@ -290,7 +290,7 @@ mod tests {
     }
 
     #[test]
-    fn a_closed_table_gives_everybody_back() {
+    fn closing_the_table_returns_all_waiting_requests() {
         let mut table = SlotTable::new(1, 1);
         table.ask(Urgency::Background, 1, 1).unwrap();
         table.ask(Urgency::Foreground, 1, 2).unwrap();
@@ -301,7 +301,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn no_slot_is_granted_twice_and_nobody_is_forgotten(
+        fn no_slot_is_granted_twice_and_every_request_is_served(
             slots in 1usize..4,
             steps in prop::collection::vec(0u8..5, 1..200),
         ) {

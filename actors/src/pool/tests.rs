@@ -9,7 +9,7 @@ fn world(slots: u32) -> World {
 }
 
 #[actix::test]
-async fn a_spare_is_ready_before_it_is_asked_for() {
+async fn spare_sandbox_is_ready_before_it_is_requested() {
     let world = world(2);
     world.script.until("prepare").await;
     let lease = world.pool.lease(Urgency::Foreground).await.unwrap();
@@ -68,7 +68,7 @@ async fn work_waits_while_the_breaker_is_open() {
 }
 
 #[actix::test]
-async fn a_pool_that_is_shut_leaves_no_sandbox_behind() {
+async fn shutting_down_a_pool_destroys_all_its_sandboxes() {
     let world = world(2);
     let lease = world.pool.lease(Urgency::Foreground).await.unwrap();
     let sandbox = lease.sandbox().await.unwrap();
@@ -86,7 +86,7 @@ async fn a_pool_that_is_shut_leaves_no_sandbox_behind() {
 }
 
 #[actix::test]
-async fn a_spare_that_does_not_answer_is_replaced() {
+async fn unresponsive_spare_sandbox_is_replaced() {
     let world = world(2);
     while world.pool.report().spares < 2 {
         tokio::task::yield_now().await;
@@ -105,7 +105,7 @@ async fn a_spare_that_does_not_answer_is_replaced() {
 }
 
 #[actix::test]
-async fn a_broken_backend_is_tried_by_the_pool_and_by_no_submission() {
+async fn broken_backend_is_probed_by_the_pool_and_gets_no_submissions() {
     let world = world(1);
     assert_eq!(world.judge("echo", "sum").await.runs.len(), 1);
     *world.script.unprepared.lock() = 8;
@@ -124,7 +124,7 @@ async fn a_broken_backend_is_tried_by_the_pool_and_by_no_submission() {
 }
 
 #[actix::test]
-async fn memory_waits_for_memory_and_never_for_itself() {
+async fn memory_request_waits_for_other_leases_without_deadlocking_itself() {
     let world = world(2);
     let first = world.pool.lease(Urgency::Foreground).await.unwrap();
     let second = world.pool.lease(Urgency::Foreground).await.unwrap();
@@ -149,7 +149,7 @@ async fn memory_waits_for_memory_and_never_for_itself() {
 }
 
 #[actix::test]
-async fn a_lease_set_aside_lets_others_work_and_comes_back_first() {
+async fn yielded_lease_lets_others_run_and_resumes_first() {
     let world = world(1);
     let lease = world.pool.lease(Urgency::Foreground).await.unwrap();
     let others = async {
@@ -214,7 +214,7 @@ async fn a_pool_does_not_wait_for_a_busy_cpu_while_another_is_idle() {
 }
 
 #[actix::test]
-async fn a_machine_says_what_it_cannot_judge() {
+async fn host_reports_which_languages_and_problems_it_cannot_judge() {
     let with = |id, yaml| Package {
         yaml,
         ..Package::echo(id, 1)
@@ -243,7 +243,7 @@ async fn a_machine_says_what_it_cannot_judge() {
 }
 
 #[actix::test]
-async fn a_pool_without_the_language_of_the_validator_is_passed_over() {
+async fn pool_without_the_language_of_the_validator_is_skipped() {
     let answers = Package {
         yaml: "problem_format_version: 2025-09\nname: Answers\ntype: submit-answer\n",
         files: vec![("output_validator/check.py", "judge".to_owned())],
@@ -284,7 +284,7 @@ mod privileged {
     use super::*;
 
     #[actix::test]
-    async fn a_health_check_is_answered_behind_the_native_backend() {
+    async fn health_check_succeeds_on_the_native_backend() {
         let world = World::real(&[Package::echo("echo", 1)]);
         let lease = world.pool.lease(Urgency::Foreground).await.unwrap();
         let mut sandbox = lease.sandbox().await.unwrap();

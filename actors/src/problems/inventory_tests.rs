@@ -29,7 +29,7 @@ fn merged(own: &Inventory, other: &Inventory) -> Inventory {
 }
 
 #[test]
-fn the_latest_upload_is_judged_with_until_it_is_deleted() {
+fn latest_upload_is_active_until_it_is_deleted() {
     use VersionState::{Deleted, Uploaded};
     let check = |entries: &[Entry], expected: &[u8]| {
         let versions = inventory(entries).versions(&"p0".into());
@@ -54,7 +54,7 @@ fn the_latest_upload_is_judged_with_until_it_is_deleted() {
 }
 
 #[test]
-fn the_latest_deletions_are_remembered_and_every_upload() {
+fn inventory_keeps_all_uploads_and_only_recent_deletions() {
     let mut known = inventory(&[
         entry(0, 1, 5, VersionState::Deleted),
         entry(0, 2, 1, VersionState::Uploaded),
@@ -73,7 +73,7 @@ fn the_latest_deletions_are_remembered_and_every_upload() {
 }
 
 #[test]
-fn an_inventory_travels_as_a_list() {
+fn inventory_is_serialized_as_a_list() {
     let known = inventory(&[
         entry(0, 1, 5, VersionState::Deleted),
         entry(1, 2, 7, VersionState::Uploaded),
@@ -102,7 +102,7 @@ fn anything() -> impl Strategy<Value = Inventory> {
 
 proptest! {
     #[test]
-    fn who_heard_the_same_knows_the_same(a in anything(), b in anything(), c in anything()) {
+    fn merging_inventories_is_commutative_associative_and_idempotent(a in anything(), b in anything(), c in anything()) {
         let all = merged(&merged(&a, &b), &c);
         prop_assert_eq!(&all, &merged(&a, &merged(&b, &c)), "in other company");
         prop_assert_eq!(&all, &merged(&merged(&c, &b), &a), "in another order");
@@ -115,7 +115,7 @@ proptest! {
     }
 
     #[test]
-    fn all_forget_the_same_deletions(a in anything(), b in anything(), max in 0..4usize) {
+    fn merged_inventories_prune_the_same_deletions(a in anything(), b in anything(), max in 0..4usize) {
         let bounded = |mut known: Inventory| {
             known.forget_deletions(max);
             known

@@ -140,7 +140,7 @@ impl Fixture {
 }
 
 #[tokio::test]
-async fn the_latest_record_counts_and_files_stay_while_they_are_used() {
+async fn latest_record_selects_the_version_and_files_in_use_are_kept() {
     let mut fixture = Fixture::new();
     let configured = fixture.active();
     let first = fixture.hold("3");
@@ -270,7 +270,7 @@ async fn an_older_list_does_not_restore_a_deleted_version() {
 
 /// Every program that reads the package later sees the same files, including older Gavel versions.
 #[tokio::test]
-async fn what_counts_as_absent_goes_and_what_was_stored_with_it_stays() {
+async fn ignored_files_are_removed_from_new_uploads_but_kept_in_old_versions() {
     let mut fixture = Fixture::new();
     let [new, old] = ["3", "4"].map(|answer| {
         let incoming = fixture.incoming(answer);
@@ -311,7 +311,7 @@ async fn what_counts_as_absent_goes_and_what_was_stored_with_it_stays() {
 }
 
 #[tokio::test]
-async fn a_limit_that_nobody_could_use_is_refused() {
+async fn unusable_limit_is_refused() {
     let fixture = Fixture::new();
     let upload = |yaml: &str| {
         let incoming = fixture.incoming("3");

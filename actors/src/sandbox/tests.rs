@@ -25,7 +25,7 @@ async fn a_submission_whose_worker_is_frozen_is_judged_in_another_sandbox() {
 }
 
 #[actix::test]
-async fn whatever_a_frozen_worker_is_asked_has_an_end() {
+async fn every_request_to_a_frozen_worker_times_out() {
     let world = world();
     let lease = world.pool.lease(Urgency::Foreground).await.unwrap();
     tokio::time::pause();

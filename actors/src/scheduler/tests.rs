@@ -103,7 +103,7 @@ async fn as_many_judgements_run_as_there_are_slots() {
 }
 
 #[actix::test]
-async fn a_drain_waits_for_what_ends_and_gives_back_the_rest() {
+async fn drain_waits_for_short_jobs_and_requeues_the_rest() {
     let world = world(2);
     world.judge("echo", "sum").await;
     let ends = world.submit("echo", "sum\n1? gate soon");
@@ -180,7 +180,7 @@ async fn long_runs_spread_over_idle_slots_and_are_reported_in_order() {
 }
 
 #[actix::test]
-async fn what_only_a_broken_pool_can_run_waits_for_it_and_holds_nobody_up() {
+async fn job_for_a_broken_pool_waits_without_blocking_other_jobs() {
     let answers = Package {
         yaml: "name: Answers\nproblem_format_version: 2025-09\ntype: submit-answer\n",
         ..Package::echo("answers", 1)
@@ -211,7 +211,7 @@ async fn what_only_a_broken_pool_can_run_waits_for_it_and_holds_nobody_up() {
 }
 
 #[actix::test]
-async fn who_goes_to_another_pool_keeps_the_place_in_the_first() {
+async fn fallback_to_another_pool_keeps_the_place_in_the_first_pool() {
     let world = World::with_a_mute_first_pool(1, &[Package::echo("echo", 1)]);
     let went = world.judge("echo", "sum").await.provenance.unwrap();
     assert!(went.fallback.is_some());

@@ -225,7 +225,7 @@ async fn a_board_that_is_ahead_of_the_hub_waits_for_the_events_of_a_submission()
 }
 
 #[actix::test]
-async fn the_freeze_hides_from_the_public_until_the_thaw() {
+async fn freeze_hides_results_from_the_public_until_the_thaw() {
     let fixture = fixture(vec![]).await;
     let (mut session, mut inbox) = fixture.hub.open();
     session

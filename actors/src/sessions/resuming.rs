@@ -20,7 +20,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_verdict_is_never_behind_the_place_to_go_on_from() {
+    fn resume_position_never_skips_the_verdict() {
         assert_eq!(resume_position(7, 9, None), 7);
         assert_eq!(resume_position(12, 9, None), 9, "it counted more elsewhere");
         assert_eq!(resume_position(5, 9, Some(8)), 5);

@@ -77,7 +77,7 @@ fn drain(inbox: &mut Inbox) -> Vec<i64> {
 }
 
 #[actix::test]
-async fn a_session_gets_what_it_listens_to_and_nothing_else() {
+async fn session_receives_only_subscribed_topics() {
     let fixture = fixture();
     let (mut session, mut inbox) = fixture.hub.open();
     session
@@ -93,7 +93,7 @@ async fn a_session_gets_what_it_listens_to_and_nothing_else() {
 }
 
 #[actix::test]
-async fn since_replays_and_goes_live_without_gap_or_duplicate() {
+async fn subscription_replays_from_its_cursor_without_gaps_or_duplicates() {
     let fixture = fixture();
     let mut events = vec![accepted(1), accepted(2), started(1, 1)];
     events.extend(runs(1, 200));
@@ -174,7 +174,7 @@ async fn replays_and_live_events_of_several_submissions_arrive_in_log_order() {
 
 /// A client may come from a gateway that counts differently, as replicas of a repaired log do.
 #[actix::test]
-async fn who_comes_with_a_number_from_elsewhere_gets_his_verdict() {
+async fn client_with_a_cursor_from_another_gateway_gets_its_verdict() {
     let fixture = fixture();
     fixture
         .append(vec![accepted(1), accepted(2), judged(1, Verdict::Ac)])
@@ -215,7 +215,7 @@ async fn a_slow_session_is_told_to_resync_and_goes_on() {
 }
 
 #[actix::test]
-async fn a_panic_of_the_feeder_is_noticed_by_no_session() {
+async fn sessions_survive_a_panic_of_the_feeder() {
     let fixture = fixture();
     let (mut session, mut inbox) = fixture.hub.open();
     session

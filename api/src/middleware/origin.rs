@@ -82,7 +82,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn who_may_call_an_open_server_and_one_with_accounts() {
+    fn allowed_origins_depend_on_public_url_and_accounts() {
         let bare = Http {
             allowed_origins: vec!["https://contest.example".to_owned()],
             ..Http::default()

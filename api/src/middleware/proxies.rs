@@ -89,7 +89,7 @@ mod tests {
     }
 
     #[test]
-    fn only_what_trusted_proxies_wrote_counts() {
+    fn forwarded_address_is_believed_only_from_trusted_proxies() {
         let default = "x-forwarded-for";
         let standard = "forwarded";
         check("192.0.2.9", &[(default, "192.0.2.1")], "192.0.2.9");

@@ -392,7 +392,7 @@ mod tests {
     }
 
     #[test]
-    fn an_allowance_comes_back_with_time() {
+    fn message_allowance_refills_over_time() {
         let start = Instant::now();
         let mut allowance = Allowance::new(2, 1, start);
         let taken: Vec<bool> = [0, 0, 0, 999, 1_999, 60_000, 60_000, 60_000]

@@ -118,7 +118,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_shell_gets_the_arguments_with_its_own_places() {
+    fn shell_command_maps_sandbox_paths_to_local_directories() {
         let catalogue = Catalogue::load().unwrap();
         let args = ["sh", "-c", r#"printf '%s|' "$HOME" "$@""#, "sh"];
         let more = ["-I/box", "it's $x", "/box:/tmp/out", ""];

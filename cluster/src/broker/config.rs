@@ -176,7 +176,7 @@ mod tests {
     }
 
     #[test]
-    fn urls_are_read_and_shown_without_who_and_secret() {
+    fn urls_are_parsed_and_displayed_without_credentials() {
         check(
             "amqp://u:hunter2@mq.example",
             "amqp://mq.example:5672/",

@@ -127,7 +127,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn who_avoids_a_node_moves_on_once() {
+    fn avoiding_a_node_advances_to_the_next_node_only_once() {
         let nodes = Nodes::new(3);
         nodes.arrived(ConnectionPurpose::Publish, &nodes.line(2));
         nodes.arrived(ConnectionPurpose::Stream, &nodes.line(2));

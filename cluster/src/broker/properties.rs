@@ -71,7 +71,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn properties_are_found_in_the_first_frame_and_nowhere_else() {
+    fn server_properties_are_parsed_from_the_first_frame() {
         let frame = b"\x00\x0a\x00\x0a\x00\x09\x00\x00\x00\x20\x07productS\x00\x00\x00\x08RabbitMQ\x07versionS\x00\x00\x00\x063.10.8\x00";
         assert_eq!(property_in(frame, "version").as_deref(), Some("3.10.8"));
         assert_eq!(property_in(frame, "product").as_deref(), Some("RabbitMQ"));

@@ -182,7 +182,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_worst_connection_is_what_is_seen() {
+    fn broker_state_is_that_of_the_worst_connection() {
         let health = Health::default();
         let seen = health.subscribe();
         let down = |reason: &str| BrokerState::Down {
@@ -235,7 +235,7 @@ mod tests {
 
     /// A message that lapin cannot decode closes the intake connection repeatedly.
     #[test]
-    fn who_loses_the_intake_or_the_lead_still_takes_submissions() {
+    fn losing_the_intake_or_leader_connection_keeps_the_broker_up() {
         let health = Health::default();
         let seen = health.subscribe();
         for vital in [

@@ -215,7 +215,7 @@ mod tests {
         \x00\x53\x75\xb0\x00\x00\x00\x02{}";
 
     #[test]
-    fn what_a_message_says_is_found_in_its_sections() {
+    fn key_type_id_headers_and_body_are_read_from_a_stored_message() {
         let message = stored(MESSAGE);
         assert_eq!(message.key(), Some("ev.judged"));
         assert_eq!(message.kind(), Some("kind"));
@@ -229,7 +229,7 @@ mod tests {
 
     /// If a body claims to be AMQP 1.0, newer brokers store it as additional sections.
     #[test]
-    fn a_publisher_does_not_say_what_the_broker_says() {
+    fn publisher_cannot_forge_the_routing_key_annotation() {
         let other = b"\x00\x53\x72\xc1\x18\x02\xa3\x0dx-routing-key\xa1\x06job.c1";
         let before = [other, MESSAGE].concat();
         let after = [MESSAGE, other].concat();
@@ -240,7 +240,7 @@ mod tests {
     }
 
     #[test]
-    fn values_within_values_take_no_stack() {
+    fn deeply_nested_values_do_not_overflow_the_stack() {
         let mut deep = vec![0; 1 << 20];
         deep.extend([0x40; 8]);
         assert_eq!(stored(&deep).body(), b"");
@@ -249,7 +249,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn any_bytes_can_be_asked(bytes in prop::collection::vec(any::<u8>(), 0..60), cut in 0..MESSAGE.len()) {
+        fn arbitrary_bytes_never_panic_the_accessors(bytes in prop::collection::vec(any::<u8>(), 0..60), cut in 0..MESSAGE.len()) {
             let mixed = [&MESSAGE[..cut], &bytes].concat();
             for message in [stored(&bytes), stored(&mixed)] {
                 let _ = (message.key(), message.id(), message.kind(), message.number("n"), message.body().len());

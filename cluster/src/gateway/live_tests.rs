@@ -46,7 +46,7 @@ fn announcement(role: Role, name: &str) -> Announcement {
 
 /// A judgehost that posed as a gateway would receive the cluster secret and snapshot requests.
 #[test]
-fn a_judgehost_is_not_believed_to_be_a_gateway() {
+fn judgehost_cannot_announce_itself_as_a_gateway() {
     let check = |role, under: &str, expected: Option<bool>| {
         let believed = believed(announcement(role, "one"), under);
         assert_eq!(
@@ -63,7 +63,7 @@ fn a_judgehost_is_not_believed_to_be_a_gateway() {
 }
 
 #[test]
-fn who_can_judge_is_told_from_who_may_later() {
+fn availability_distinguishes_judging_now_from_judging_later() {
     let members = Members::new(SystemClock::shared(), Vec::new());
     let unable = BTreeSet::from(["small".to_owned()]);
     let check = |language: &str, expected| {
@@ -93,7 +93,7 @@ fn who_can_judge_is_told_from_who_may_later() {
 }
 
 #[test]
-fn what_rests_with_a_gateway_is_no_judgement_and_not_lost() {
+fn job_held_by_a_gateway_is_neither_running_nor_lost() {
     let members = Members::new(SystemClock::shared(), Vec::new());
     let judgement = JudgementId {
         submission: SubmissionId(Uuid::from_u128(1)),
@@ -119,7 +119,7 @@ fn what_rests_with_a_gateway_is_no_judgement_and_not_lost() {
 }
 
 #[test]
-fn members_before_0_4_are_outdated() {
+fn members_before_version_0_4_are_outdated() {
     for (version, is_outdated) in [
         ("", true),
         ("0.1.0", true),

@@ -431,7 +431,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn read_error_is_not_taken_for_nothing_pending() {
+    async fn read_error_is_not_treated_as_an_empty_pending_list() {
         let dir = tempfile::tempdir().unwrap();
         let supervision = Supervision::new(Faults::off(), |_| {});
         let config = StoreConfig::new(dir.path());

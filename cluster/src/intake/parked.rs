@@ -178,7 +178,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_handed_in_again_is_as_it_was_and_for_whom_it_was() {
+    fn resubmitted_message_keeps_its_headers_and_original_sender() {
         let original = BasicProperties::default().with_message_id("m1".into());
         let original = with_header(original, "mine", string_value("kept"));
         let original = with_header(original, "x-gavel-error", string_value("{}"));

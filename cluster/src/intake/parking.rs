@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn a_copy_goes_nowhere_else_and_does_not_vanish() {
+    fn parked_copy_drops_its_cc_headers_and_expiration() {
         let key = AMQPValue::FieldArray(vec![AMQPValue::LongString("dead".into())].into());
         let headers = [
             ("CC", key.clone()),
@@ -195,7 +195,7 @@ mod tests {
     }
 
     #[test]
-    fn a_copy_is_bounded() {
+    fn parked_copy_is_limited_in_size() {
         let large = AMQPValue::FieldArray(
             vec![AMQPValue::LongString("x".repeat(HEADER_BYTES).into())].into(),
         );

@@ -105,7 +105,7 @@ fn every_counterexample_is_refused_where_it_is_wrong() {
 }
 
 #[test]
-fn a_lone_source_gets_its_name_later() {
+fn single_source_is_named_after_its_language_is_known() {
     let request = good(&message(&hello()));
     assert_eq!(request.tenant.as_str(), "school");
     assert_eq!(request.user.as_str(), "school");
@@ -137,7 +137,7 @@ fn a_message_sent_again_is_the_same_submission() {
 
 /// Any producer can compute the id that another producer's next message will get.
 #[test]
-fn no_producer_takes_the_id_of_a_message_of_others() {
+fn producer_cannot_take_the_submission_id_of_another_producer() {
     let expected = good(&message(&hello())).id;
     for id in [
         expected.to_string(),
@@ -197,7 +197,7 @@ fn properties_that_are_wrong_have_stable_codes() {
 }
 
 #[test]
-fn a_tenant_is_who_the_broker_says() {
+fn tenant_comes_from_the_user_that_the_broker_authenticated() {
     let tenant = |user: Option<&str>, header: Option<&str>| {
         let incoming = with(|m| {
             m.user_id = user.map(ToOwned::to_owned);
@@ -224,7 +224,7 @@ fn a_tenant_is_who_the_broker_says() {
 }
 
 #[test]
-fn nobody_is_made_to_write_into_a_foreign_queue() {
+fn reply_queue_of_another_producer_is_refused() {
     let queue = |user: &str, queue: &str| {
         let incoming = with(|m| {
             m.user_id = Some(user.to_owned());
@@ -279,7 +279,7 @@ fn priorities_are_read_and_lowered() {
 }
 
 #[test]
-fn time_to_give_up_counts_from_sending() {
+fn expiration_counts_from_the_message_timestamp() {
     let expires = |sent: Option<u64>, expiration: &str| {
         good(&with(|m| {
             m.timestamp = sent;
@@ -299,7 +299,7 @@ fn time_to_give_up_counts_from_sending() {
 }
 
 #[test]
-fn in_a_contest_it_counts_when_it_was_sent() {
+fn contest_submission_is_timed_by_the_message_timestamp() {
     let received = |sent: Option<u64>, contest: bool| {
         let mut body = hello();
         if contest {
@@ -320,7 +320,7 @@ fn in_a_contest_it_counts_when_it_was_sent() {
 }
 
 #[test]
-fn names_of_answers_are_understood_and_empty_ones_are_none() {
+fn field_aliases_are_accepted_and_empty_values_are_ignored() {
     let mut body = hello();
     body["contestId"] = json!("a");
     body["team_id"] = json!("b");
@@ -331,7 +331,7 @@ fn names_of_answers_are_understood_and_empty_ones_are_none() {
 }
 
 #[test]
-fn a_broken_trace_context_hinders_nothing() {
+fn invalid_traceparent_is_ignored() {
     let trace = |header: &str| {
         let insert = |m: &mut IncomingMessage| {
             m.headers.insert("traceparent".to_owned(), text(header));
@@ -359,7 +359,7 @@ fn a_broken_trace_context_hinders_nothing() {
 
 proptest::proptest! {
     #[test]
-    fn no_message_is_too_strange(
+    fn arbitrary_messages_never_panic_the_reader(
         body: Vec<u8>,
         properties: [Option<String>; 6],
         numbers: (Option<u8>, Option<u8>, Option<u64>),
@@ -386,7 +386,7 @@ proptest::proptest! {
     }
 
     #[test]
-    fn no_fields_are_too_strange(
+    fn arbitrary_fields_never_panic_the_reader(
         names in proptest::collection::vec("id|user|problem|language|source|files|entryPoint|contest|team|priority|name|content", 0..8),
         leaves: Vec<Option<String>>,
         wrapped: bool,

@@ -220,7 +220,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_not_confirmed_comes_back_after_a_kill() {
+    fn unconfirmed_verdicts_are_recovered_after_a_kill() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("host/outbox");
         let (mut file, open) = OutboxFile::open(&path).unwrap();
@@ -241,7 +241,7 @@ mod tests {
     }
 
     #[test]
-    fn a_torn_or_spoilt_record_ends_the_file() {
+    fn reading_stops_at_a_torn_or_corrupt_record() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("outbox");
         let (mut file, _) = OutboxFile::open(&path).unwrap();
@@ -259,7 +259,7 @@ mod tests {
     }
 
     #[test]
-    fn it_does_not_grow_without_end() {
+    fn outbox_file_stays_bounded() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("outbox");
         let (mut file, _) = OutboxFile::open(&path).unwrap();

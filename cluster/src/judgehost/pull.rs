@@ -182,7 +182,7 @@ mod tests {
     /// A pull's response can report an empty queue although a job arrived in the meantime. That job
     /// must not wait a second for the next poll.
     #[test]
-    fn a_job_that_comes_while_a_pull_is_under_way_is_not_forgotten() {
+    fn job_that_arrives_during_a_pull_is_not_missed() {
         let mut state = State::default();
         state.note_wake(QUEUE);
         let before = state.begin_pull(PLACE, PULL);
@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_second_report_of_an_empty_queue_outweighs_a_wake() {
+    fn wake_is_cleared_only_by_the_second_report_of_an_empty_queue() {
         let mut state = State::default();
         state.note_wake(QUEUE);
         for expected in [1, 0] {
@@ -203,7 +203,7 @@ mod tests {
     }
 
     #[test]
-    fn a_pull_under_way_has_its_slot() {
+    fn pull_in_flight_occupies_a_slot() {
         let mut state = State::default();
         state.begin_pull(Place::Quarantine(POOL), PullTarget::Quarantine);
         let slots = state.slots(2);

@@ -44,7 +44,7 @@ fn check(message: &StreamMessage) {
 }
 
 #[test]
-fn large_files_are_left_behind_and_found_again() {
+fn large_files_are_replaced_by_hashes_and_restored_on_unpacking() {
     let large = vec![b'x'; MAX_INLINE_BYTES + 1];
     let original = submission(&[b"int main(){}", &large, b"\xff\xfe"]);
     let (envelope, behind) = Envelope::pack(original.clone());
@@ -60,7 +60,7 @@ fn large_files_are_left_behind_and_found_again() {
 }
 
 #[test]
-fn the_content_is_what_a_repetition_repeats() {
+fn repetition_is_detected_by_content_not_by_id_or_time() {
     let pack = |submission: &Submission| Envelope::pack(submission.clone()).0;
     let same = |one: &Submission, other: &Submission| {
         let (one, other) = (pack(one), pack(other));
@@ -115,7 +115,7 @@ fn a_verdict_carries_its_submission() {
 
 /// Judgehosts may use the verdict key, and could publish any message type with it.
 #[test]
-fn under_the_key_of_verdicts_only_verdicts_are_believed() {
+fn verdict_routing_key_accepts_only_verdicts() {
     let (of, _) = Envelope::pack(submission(&[b"x"]));
     for message in [
         StreamMessage::Released(vec![of.id()]),
@@ -137,7 +137,7 @@ fn under_the_key_of_verdicts_only_verdicts_are_believed() {
 }
 
 #[test]
-fn what_makes_no_sense_is_said() {
+fn unknown_type_and_invalid_body_are_errors() {
     assert!(matches!(
         StreamMessage::read("x", b""),
         Err(UnreadableMessage::Type(_))

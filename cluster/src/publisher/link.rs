@@ -275,7 +275,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_tries_without_any_answer_make_a_silence() {
+    fn silence_counts_only_attempts_without_any_response() {
         let ago = |seconds| {
             Instant::now()
                 .checked_sub(Duration::from_secs(seconds))

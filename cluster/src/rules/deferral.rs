@@ -319,7 +319,7 @@ mod tests {
     }
 
     #[test]
-    fn who_has_the_fewest_jobs_comes_first_and_each_comes_once() {
+    fn tenant_with_fewest_jobs_is_released_first_and_each_job_once() {
         let mut deferral = DeferredJobs::default();
         for number in 0..4 {
             deferral.record_queued(id(number), &tenant("flood"));
@@ -386,7 +386,7 @@ mod tests {
         /// After any sequence of calls, the tenants' counts match the unfinished jobs, and each
         /// waiting submission is in exactly one queue.
         #[test]
-        fn the_books_agree(steps in prop::collection::vec((0u8..6, 0u128..8, 0u8..2), 0..80)) {
+        fn tenant_counts_match_the_unfinished_jobs(steps in prop::collection::vec((0u8..6, 0u128..8, 0u8..2), 0..80)) {
             let mut deferral = DeferredJobs::default();
             for (step, number, queue) in steps {
                 let whose = tenant(if number % 2 == 0 { "even" } else { "odd" });

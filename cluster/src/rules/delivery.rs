@@ -204,7 +204,7 @@ mod tests {
     }
 
     #[test]
-    fn a_stored_verdict_is_never_made_again() {
+    fn stored_verdict_is_republished_instead_of_judged_again() {
         assert_eq!(
             delivery_action(SourceQueue::Job, Some(1), false),
             DeliveryAction::Judge { attempt: 2 }
@@ -222,7 +222,7 @@ mod tests {
     }
 
     #[test]
-    fn an_inherited_count_is_no_count_of_the_quarantine() {
+    fn delivery_count_from_the_job_queue_is_not_a_quarantine_attempt() {
         let quarantined = |count| delivery_action(SourceQueue::Quarantine, Some(count), false);
         assert_eq!(quarantined(2), DeliveryAction::Quarantined { attempt: 7 });
         assert_eq!(quarantined(4), DeliveryAction::ReenterQuarantine);
@@ -238,7 +238,7 @@ mod tests {
     }
 
     #[test]
-    fn pulls_six_three_one_and_only_with_a_free_slot() {
+    fn pulls_follow_the_ratio_6_3_1_and_need_a_free_slot() {
         let mut order = PullOrder::default();
         let pulls: Vec<_> = (0..10).map(|_| order.next(slots(4, 0), ALL, 0)).collect();
         let of = |priority| {
@@ -253,7 +253,7 @@ mod tests {
     }
 
     #[test]
-    fn the_last_free_slot_is_out_of_reach_of_low() {
+    fn low_priority_cannot_take_the_last_free_slot() {
         let low = QueuedKinds {
             low: true,
             ..QueuedKinds::default()

@@ -123,7 +123,7 @@ mod tests {
     }
 
     #[test]
-    fn three_different_failures_in_a_row_take_it_out() {
+    fn three_consecutive_failed_submissions_mark_the_host_unfit() {
         assert_eq!(health(&[1, 2]).unfit_reason(), None);
         let out = health(&[1, 2, 3]);
         assert_eq!(
@@ -133,7 +133,7 @@ mod tests {
     }
 
     #[test]
-    fn a_verdict_between_them_resets_and_one_submission_counts_once() {
+    fn verdict_resets_the_failure_count_and_each_submission_counts_once() {
         assert_eq!(health(&[1, 2, 0, 3, 4]).unfit_reason(), None);
         assert_eq!(health(&[1, 1, 1, 1]).unfit_reason(), None);
         assert_eq!(health(&[1, 2, 1, 2]).unfit_reason(), None);
@@ -141,7 +141,7 @@ mod tests {
     }
 
     #[test]
-    fn a_failed_self_test_takes_it_out_until_one_passes() {
+    fn failed_self_test_marks_the_host_unfit_until_one_passes() {
         let mut health = HostHealth::default();
         health.record_self_test(Err("no user namespaces".to_owned()));
         assert_eq!(
@@ -157,7 +157,7 @@ mod tests {
     /// Otherwise a broken host would requeue the only job and immediately pull it again, seven
     /// times.
     #[test]
-    fn after_a_failure_it_takes_no_work_before_its_self_test_passed() {
+    fn host_pulls_no_job_after_a_failure_until_a_self_test_passes() {
         let mut health = health(&[1]);
         assert!(health.needs_self_test() && !health.may_pull());
         assert_eq!(health.unfit_reason(), None, "suspect, not out");
@@ -173,7 +173,7 @@ mod tests {
     /// Otherwise, while gateways serve no packages, every judgehost would pause for a minute after
     /// every three jobs that need one.
     #[test]
-    fn what_cannot_be_fetched_lets_others_go_first_and_takes_nobody_out() {
+    fn failed_download_pauses_pulling_but_does_not_mark_the_host_unfit() {
         let mut health = HostHealth::default();
         for _ in 0..10 {
             health.record_failed_download();
@@ -184,7 +184,7 @@ mod tests {
     }
 
     #[test]
-    fn self_tests_that_pass_do_not_interrupt_a_row_of_failures() {
+    fn passing_self_tests_do_not_reset_the_failure_count() {
         let mut health = HostHealth::default();
         for id in 1..=3 {
             health.record_failure(SubmissionId(Uuid::from_u128(id)), "no cgroup");
@@ -194,7 +194,7 @@ mod tests {
     }
 
     #[test]
-    fn a_passing_self_test_does_not_outvote_failed_judgements() {
+    fn passing_self_test_does_not_clear_failed_judgements() {
         let mut out = health(&[1, 2, 3]);
         out.record_self_test(Ok(()));
         assert!(out.unfit_reason().is_some());

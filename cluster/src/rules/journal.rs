@@ -82,7 +82,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_folded_is_acknowledged_at_once_or_when_it_is() {
+    fn journal_entry_is_acknowledged_once_its_event_is_applied() {
         let mut journal = Journal::default();
         assert!(journal.record_delivery(1, "a", true, 0));
         assert!(!journal.record_delivery(2, "b", false, 0));
@@ -96,7 +96,7 @@ mod tests {
     }
 
     #[test]
-    fn what_does_not_show_is_published_again_every_five_seconds() {
+    fn unapplied_event_is_republished_every_five_seconds() {
         let mut journal = Journal::default();
         assert!(!journal.record_delivery(2, "b", false, 1000));
         assert!(!journal.record_delivery(3, "c", false, 2000));

@@ -44,7 +44,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_tick_leads_for_three_seconds() {
+    fn leadership_lasts_three_seconds_after_a_tick() {
         let mut leadership = Leadership::default();
         assert!(!leadership.is_leader(0));
         leadership.record_tick(1000);

@@ -150,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn publishes_once_until_the_answer_is_known_to_be_lost() {
+    fn verdict_is_republished_only_when_its_confirm_is_lost() {
         let mut outbox = outbox(1..=3);
         assert_eq!(outbox.publish(0), [1, 2, 3]);
         assert!(outbox.publish(100).is_empty());
@@ -171,7 +171,7 @@ mod tests {
     }
 
     #[test]
-    fn remembers_what_it_judged_after_the_confirm() {
+    fn confirmed_verdicts_are_remembered_and_can_be_republished() {
         let mut outbox = outbox(1..=1);
         outbox.record_confirm(1);
         assert!(outbox.is_empty() && outbox.has(&1) && !outbox.has(&2));
@@ -186,7 +186,7 @@ mod tests {
     }
 
     #[test]
-    fn the_memory_is_bounded() {
+    fn remembered_verdicts_are_bounded() {
         let mut outbox = outbox(0..=MAX_REMEMBERED_VERDICTS);
         let forgotten: Vec<_> = (0..=MAX_REMEMBERED_VERDICTS)
             .filter_map(|number| outbox.record_confirm(number))

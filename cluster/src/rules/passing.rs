@@ -290,7 +290,7 @@ mod tests {
     }
 
     #[test]
-    fn what_one_cannot_judge_goes_to_another_at_once() {
+    fn job_that_a_host_cannot_judge_is_handed_over_at_once() {
         let now = |_| HostAvailability::Now;
         assert_eq!(
             rest(passed(&[MissingResource::Ability]), now),
@@ -301,7 +301,7 @@ mod tests {
     }
 
     #[test]
-    fn what_nobody_can_judge_ends_when_nobody_came_for_a_minute() {
+    fn job_that_no_host_can_judge_fails_after_a_minute() {
         let one = || passed(&[MissingResource::Ability]);
         assert_eq!(
             rest(one(), |_| HostAvailability::Nobody),
@@ -336,7 +336,7 @@ mod tests {
 
     /// A package that is unavailable for 20 s must not turn valid submissions into judge errors.
     #[test]
-    fn what_could_not_be_fetched_is_asked_for_again_for_long_and_then_ends() {
+    fn failed_download_is_retried_for_minutes_before_the_job_fails() {
         let last = |lack| {
             let mut passed = PassingHistory::default();
             let mut waited = 0;
@@ -353,7 +353,7 @@ mod tests {
     }
 
     #[test]
-    fn two_hosts_that_lack_different_things_do_not_keep_it_for_ever() {
+    fn job_does_not_bounce_forever_between_two_unable_hosts() {
         let mut passed = PassingHistory::default();
         for turn in 0.. {
             assert!(turn < 2 * MISSED_MAX, "for ever");

@@ -201,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn the_silent_are_forgotten_and_the_latest_word_counts() {
+    fn silent_members_expire_and_the_latest_announcement_wins() {
         let mut presence = Presence::new(15_000);
         presence.record_announcement(Role::Judgehost, "b", Uuid::nil(), 1, 0);
         presence.record_announcement(Role::Judgehost, "b", Uuid::nil(), 2, 5_000);
@@ -231,7 +231,7 @@ mod tests {
     }
 
     #[test]
-    fn the_table_is_bounded_and_the_quietest_makes_room() {
+    fn full_member_table_evicts_the_longest_silent_member() {
         let mut presence = Presence::new(1_000_000);
         for host in 0..=MAX_MEMBERS as u64 {
             presence.record_announcement(

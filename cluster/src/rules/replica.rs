@@ -103,13 +103,13 @@ mod tests {
     }
 
     #[test]
-    fn reads_from_its_own_offset_inclusive() {
+    fn replica_attaches_at_its_own_last_offset() {
         assert_eq!(start_offset(None), StartOffset::FromStart);
         assert_eq!(start_offset(Some(&at(7))), StartOffset::At(7));
     }
 
     #[test]
-    fn the_anchor_tells_the_same_stream_from_another() {
+    fn anchor_message_distinguishes_a_recreated_stream() {
         check(Some(7), Some(7), Some((7, "m7")), StreamComparison::Resumed);
         check(Some(7), Some(9), Some((7, "m7")), StreamComparison::Resumed);
         check(
@@ -127,7 +127,7 @@ mod tests {
     }
 
     #[test]
-    fn ahead_of_the_end_is_found_without_any_delivery() {
+    fn position_past_the_end_is_detected_without_a_delivery() {
         check(Some(7), Some(6), None, StreamComparison::Regressed);
         check(Some(7), None, None, StreamComparison::Regressed);
         check(Some(0), None, None, StreamComparison::Regressed);
@@ -135,7 +135,7 @@ mod tests {
     }
 
     #[test]
-    fn behind_retention_is_a_gap() {
+    fn position_before_the_retained_messages_is_a_gap() {
         check(
             Some(5),
             Some(9000),
@@ -151,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn a_fresh_replica_takes_an_empty_or_a_whole_stream() {
+    fn fresh_replica_accepts_an_empty_or_complete_stream() {
         check(None, None, None, StreamComparison::Resumed);
         check(None, Some(3), None, StreamComparison::Resumed);
         check(None, Some(3), Some((0, "m0")), StreamComparison::Resumed);

@@ -341,7 +341,7 @@ mod tests {
     }
 
     #[test]
-    fn resends_once_per_interval_and_gives_up_after_five() {
+    fn lost_job_is_resent_once_per_interval_and_given_up_after_five_tries() {
         let mut sweeper = owing(&[1]);
         assert_eq!(sweeper.take_due(59_999, true), []);
         let mut sweeps = Vec::new();
@@ -371,7 +371,7 @@ mod tests {
     }
 
     #[test]
-    fn only_a_leader_acts_and_a_verdict_ends_it() {
+    fn only_the_leader_resends_and_a_verdict_stops_resending() {
         let mut sweeper = owing(&[1, 2]);
         assert_eq!(sweeper.take_due(70_000, false), []);
         sweeper.record_verdict(id(1), 70_000);
@@ -385,7 +385,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_live_host_runs_is_left_alone_until_the_host_falls_silent() {
+    fn running_job_is_not_resent_until_its_host_falls_silent() {
         let mut sweeper = owing(&[1]);
         sweeper.record_running("h", &[id(1)], 55_000);
         assert_eq!(sweeper.take_due(69_999, true), []);
@@ -404,7 +404,7 @@ mod tests {
     /// A job that judgehosts keep passing on is briefly held by no member. It must not count as
     /// lost each time.
     #[test]
-    fn what_changes_hands_is_not_lost_in_between() {
+    fn job_that_is_passed_between_hosts_is_not_treated_as_lost() {
         let mut sweeper = owing(&[1]);
         for minute in 1..=60 {
             let now = minute * 60_000;
@@ -419,7 +419,7 @@ mod tests {
     }
 
     #[test]
-    fn long_waits_of_the_same_queue_make_it_patient() {
+    fn long_queue_waits_extend_the_resend_timeout() {
         let mut sweeper = owing(&[1, 2]);
         sweeper.record_running("h", &[id(1)], 50_000);
         sweeper.record_running("h", &[id(1)], 58_000);
@@ -477,7 +477,7 @@ mod tests {
     }
 
     #[test]
-    fn what_waits_for_its_turn_is_queued_from_then_on() {
+    fn resend_timeout_of_a_deferred_job_starts_at_its_release() {
         let mut sweeper = owing(&[1]);
         sweeper.forget(id(1));
         assert_eq!(

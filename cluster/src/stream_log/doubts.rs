@@ -50,7 +50,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_doubt_ages_from_the_first_try_until_it_is_settled() {
+    fn unconfirmed_submission_ages_from_its_first_attempt_until_settled() {
         let doubts = UnconfirmedSubmissions::default();
         let id = SubmissionId(uuid::Uuid::from_u128(7));
         doubts.begin(id, 1_000);

@@ -78,7 +78,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn all_who_wait_are_told_and_nobody_is_kept() {
+    async fn all_waiters_are_notified_and_dropped_waiters_are_removed() {
         let echoes = Echoes::default();
         let first = echoes.expect("a".to_owned());
         let second = echoes.expect("a".to_owned());

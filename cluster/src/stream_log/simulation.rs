@@ -309,7 +309,7 @@ fn seeds() -> std::ops::Range<u64> {
 }
 
 #[tokio::test]
-async fn gateways_agree_and_lose_nothing_whatever_the_operator_does() {
+async fn gateways_agree_and_lose_nothing_under_random_operator_actions() {
     let mut counts = BTreeMap::new();
     for seed in seeds() {
         println!("seed {seed}");

@@ -72,7 +72,7 @@ pub(super) fn named_log(dir: &std::path::Path, name: &str, clock: Arc<dyn Clock>
 /// Otherwise the journal would republish such an event every five seconds, until it was full of
 /// them.
 #[tokio::test]
-async fn what_only_repeated_an_idempotency_key_is_known() {
+async fn submission_that_repeats_an_idempotency_key_counts_as_applied() {
     let dir = tempfile::tempdir().unwrap();
     let log = log(dir.path());
     let first = submission(1, "once");
@@ -147,7 +147,7 @@ async fn a_verdict_finds_its_submission_in_the_group_before() {
 
 /// The broker lacks the stream plugin, or a firewall blocks its port.
 #[tokio::test]
-async fn who_can_read_no_chunks_reads_over_amqp_and_does_not_ask_again_at_once() {
+async fn failed_chunk_reading_falls_back_to_amqp_and_backs_off() {
     let dir = tempfile::tempdir().unwrap();
     let log = log(dir.path());
     let shared = &log.shared;
@@ -161,7 +161,7 @@ async fn who_can_read_no_chunks_reads_over_amqp_and_does_not_ask_again_at_once()
 
 /// Gateways differed if one read the two messages together and the other did not.
 #[tokio::test]
-async fn a_verdict_brings_the_submission_that_its_history_begins_after() {
+async fn verdict_restores_its_submission_regardless_of_batch_size() {
     for group_size in [1, 2] {
         let dir = tempfile::tempdir().unwrap();
         let shared = log(dir.path()).shared;

@@ -227,12 +227,12 @@ mod tests {
     }
 
     #[test]
-    fn the_topology_is_the_one_that_was_measured() {
+    fn topology_matches_its_snapshot() {
         insta::assert_snapshot!(shown());
     }
 
     #[test]
-    fn every_quorum_queue_names_its_limit_and_no_key_takes_unknown_pools() {
+    fn quorum_queues_have_delivery_limits_and_no_catch_all_bindings() {
         for queue in Topology::default().queues() {
             let has = |name: &str| queue.arguments.inner().contains_key(name);
             assert!(

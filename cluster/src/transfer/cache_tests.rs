@@ -46,7 +46,7 @@ fn id(name: &str) -> ProblemId {
 }
 
 #[test]
-fn what_was_not_used_for_longest_goes_and_what_is_held_stays() {
+fn least_recently_used_package_is_evicted_unless_pinned() {
     let fixture = Fixture::new();
     let cache = fixture.open(3);
     let hash = |name| fixture.add(&cache, name).unwrap().hash;
@@ -96,7 +96,7 @@ fn what_was_not_used_for_longest_goes_and_what_is_held_stays() {
 }
 
 #[test]
-fn a_package_is_called_by_every_name_it_is_asked_for_by() {
+fn cached_package_can_be_pinned_under_any_valid_name() {
     let fixture = Fixture::new();
     let cache = fixture.open(1);
     let entry = fixture.add(&cache, "name: Sum\n").unwrap();
@@ -115,7 +115,7 @@ fn a_package_is_called_by_every_name_it_is_asked_for_by() {
 }
 
 #[test]
-fn what_was_not_committed_leaves_nothing() {
+fn uncommitted_reservation_leaves_no_files_and_frees_its_space() {
     let fixture = Fixture::new();
     let cache = fixture.open(2);
     let kept = fixture.add(&cache, "a").unwrap().hash;
@@ -129,7 +129,7 @@ fn what_was_not_committed_leaves_nothing() {
 }
 
 #[test]
-fn a_restart_finds_what_was_whole_and_checks_it_before_use() {
+fn restart_keeps_complete_entries_and_verifies_them_before_use() {
     let fixture = Fixture::new();
     let cache = fixture.open(4);
     let [a, b, c] = ["a", "b", "c"].map(|name| fixture.add(&cache, name).unwrap());

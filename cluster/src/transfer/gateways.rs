@@ -73,7 +73,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_has_its_turn_and_who_failed_comes_last() {
+    fn gateways_rotate_and_a_failed_one_is_tried_last() {
         let all = ["http://a", "http://b", "http://c"].map(str::to_owned);
         let (known, receiver) = watch::channel(all.to_vec());
         let gateways = Gateways::new(receiver);

@@ -180,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn a_package_gives_the_same_archive_whenever_and_wherever() {
+    fn packing_is_deterministic() {
         let one = tempfile::tempdir().unwrap();
         let other = tempfile::tempdir().unwrap();
         let first = pack(&package(one.path()));
@@ -218,7 +218,7 @@ mod tests {
     }
 
     #[test]
-    fn a_file_that_became_shorter_breaks_the_archive_off() {
+    fn file_that_shrinks_during_packing_aborts_the_archive() {
         let dir = tempfile::tempdir().unwrap();
         let root = package(dir.path());
         let mut tar = PackageTar::of(&root, &Leniency::default()).unwrap();

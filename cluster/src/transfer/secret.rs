@@ -224,7 +224,7 @@ mod tests {
     const TEXT: &str = "0123456789abcdef";
 
     #[test]
-    fn a_secret_proves_itself_and_shows_nothing() {
+    fn secret_authenticates_and_is_hidden_from_debug_output() {
         let secret = Secret::parse(&format!(" {TEXT}\n"), "here").unwrap();
         let check = |header: &str, expected| {
             assert_eq!(
@@ -248,7 +248,7 @@ mod tests {
     }
 
     #[test]
-    fn what_judgehosts_know_is_no_credential_of_a_gateway() {
+    fn judgehost_secret_does_not_authenticate_a_gateway() {
         let one = Secret::parse(TEXT, "here").unwrap();
         assert!(
             one.authenticates_gateway(one.bearer().as_bytes()),
@@ -266,7 +266,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_secret_is_refused_with_its_place_and_without_its_text() {
+    fn invalid_secret_is_refused_without_revealing_its_text() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("secret");
         let check = |content: &[u8], expected: &str| {

@@ -67,7 +67,7 @@ fn check_refused(entries: &[Entry], expected: &str) {
 }
 
 #[test]
-fn what_is_no_part_of_a_package_is_refused() {
+fn escaping_paths_and_special_files_are_refused() {
     let file_at = |name| [file(name, "x")];
     check_refused(&file_at("../evil"), "leads out of the package");
     check_refused(&file_at("data/../../evil"), "leads out of the package");
@@ -124,7 +124,7 @@ fn a_long_name_is_bounded_and_checked_like_others() {
 }
 
 #[test]
-fn room_is_asked_for_before_it_is_used() {
+fn disk_space_is_reserved_before_a_file_is_written() {
     let dir = tempfile::tempdir().unwrap();
     let into = dir.path().join("files");
     let mut header = Header::new_gnu();
@@ -144,7 +144,7 @@ fn room_is_asked_for_before_it_is_used() {
 }
 
 #[test]
-fn what_breaks_off_or_is_no_archive_is_the_senders_fault() {
+fn truncated_or_invalid_archive_is_a_stream_error() {
     let whole = archive(&[file("problem.yaml", &"name: x\n".repeat(1000))]);
     for bytes in [&whole[..600], &whole[..4000], &[7u8; 2048]] {
         let (result, _) = try_unpack(bytes);
@@ -153,7 +153,7 @@ fn what_breaks_off_or_is_no_archive_is_the_senders_fault() {
 }
 
 #[test]
-fn a_bundled_package_arrives_as_it_was() {
+fn bundled_package_survives_packing_and_unpacking() {
     let root = Path::new(concat!(
         env!("CARGO_MANIFEST_DIR"),
         "/../testdata/problems/quiz"

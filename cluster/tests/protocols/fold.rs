@@ -262,7 +262,7 @@ fn check(steps: Vec<Step>) {
 }
 
 #[test]
-fn a_verdict_first_then_its_submission_then_all_again() {
+fn verdict_before_its_submission_survives_a_replay() {
     check(vec![
         Step::Judged(1, Verdict::Wa),
         Step::Accepted(1),
@@ -279,7 +279,7 @@ proptest! {
     #![proptest_config(ProptestConfig { cases: 40, failure_persistence: None, ..ProptestConfig::default() })]
 
     #[test]
-    fn the_store_folds_as_the_rules_say(steps in steps()) {
+    fn store_applies_events_like_the_reference_model(steps in steps()) {
         check(steps);
     }
 }

@@ -19,7 +19,7 @@ use lapin::types::{AMQPValue, FieldArray, FieldTable};
 use serde_json::{Value, json};
 
 #[tokio::test]
-async fn an_order_is_taken_answered_and_gone() {
+async fn submission_message_is_accepted_answered_and_acknowledged() {
     let fixture = Fixture::new(Script::default()).await;
     fixture.send("17", &hello()).await;
     let (kind, reply, properties) = fixture.reply().await;
@@ -68,7 +68,7 @@ async fn a_message_sent_again_is_answered_with_the_verdict() {
 }
 
 #[tokio::test]
-async fn what_can_never_be_judged_is_set_aside_and_answered_once() {
+async fn invalid_message_is_parked_and_rejected_once() {
     let fixture = Fixture::new(Script::default()).await;
     let bodies: [(&[u8], &str); 4] = [
         (b"{", "malformed_json"),
@@ -103,7 +103,7 @@ async fn what_can_never_be_judged_is_set_aside_and_answered_once() {
 }
 
 #[tokio::test]
-async fn headers_of_a_bad_message_carry_no_copy_elsewhere() {
+async fn parked_message_is_not_routed_by_its_cc_header() {
     let fixture = Fixture::new(Script::default()).await;
     let mut headers = FieldTable::default();
     let keys = FieldArray::from(vec![AMQPValue::LongString("dead".into())]);
@@ -123,7 +123,7 @@ async fn headers_of_a_bad_message_carry_no_copy_elsewhere() {
 }
 
 #[tokio::test]
-async fn what_names_nothing_is_refused_by_whoever_takes_it() {
+async fn submission_for_an_unknown_problem_is_rejected_and_parked() {
     let script = Script::of(|request, _| {
         let message = format!("there is no problem {}", submission(request).problem);
         Err(Refused::Never(
@@ -142,7 +142,7 @@ async fn what_names_nothing_is_refused_by_whoever_takes_it() {
 }
 
 #[tokio::test]
-async fn what_must_wait_holds_its_place_and_nobody_else() {
+async fn deferred_message_does_not_block_later_messages() {
     let may_pass = Arc::new(AtomicBool::new(false));
     let asked = Arc::clone(&may_pass);
     let script = Script::of(move |request, _| {
@@ -172,7 +172,7 @@ async fn what_must_wait_holds_its_place_and_nobody_else() {
 
 /// More messages are deferred than the prefetch count, as happens to low priority under load.
 #[tokio::test]
-async fn urgent_orders_pass_those_that_have_to_wait() {
+async fn urgent_submission_overtakes_deferred_ones() {
     let later = Refused::Later {
         retry_after: Duration::from_secs(30),
     };
@@ -193,7 +193,7 @@ async fn urgent_orders_pass_those_that_have_to_wait() {
 }
 
 #[tokio::test]
-async fn what_waits_goes_back_when_the_gateway_stops() {
+async fn deferred_messages_are_requeued_when_the_gateway_stops() {
     let later = Refused::Later {
         retry_after: Duration::from_secs(30),
     };
@@ -206,7 +206,7 @@ async fn what_waits_goes_back_when_the_gateway_stops() {
 }
 
 #[tokio::test]
-async fn who_can_take_nothing_leaves_it_to_others() {
+async fn gateway_that_cannot_accept_leaves_messages_in_the_queue() {
     let fixture = Fixture::new(Script::default()).await;
     fixture.is_open.store(false, Ordering::SeqCst);
     fixture.send("1", &hello()).await;
@@ -220,7 +220,7 @@ async fn who_can_take_nothing_leaves_it_to_others() {
 }
 
 #[tokio::test]
-async fn what_expired_while_it_waited_is_refused() {
+async fn message_that_expires_while_deferred_is_rejected() {
     let later = Refused::Later {
         retry_after: Duration::from_millis(50),
     };
@@ -236,7 +236,7 @@ async fn what_expired_while_it_waited_is_refused() {
 
 /// The broker silently dead-letters a message that is requeued too often.
 #[tokio::test]
-async fn who_waits_until_the_broker_would_give_up_is_told() {
+async fn message_deferred_for_too_long_is_rejected_as_overloaded() {
     let later = Refused::Later {
         retry_after: Duration::from_millis(50),
     };
@@ -253,7 +253,7 @@ async fn who_waits_until_the_broker_would_give_up_is_told() {
 }
 
 #[tokio::test]
-async fn a_call_of_celery_is_answered_in_its_form() {
+async fn celery_task_gets_a_celery_result() {
     let fixture = Fixture::new(Script::default()).await;
     let mut headers = FieldTable::default();
     let id = "7f0c9b52-7c6e-4b0e-8f6b-5a1d0c2e3f40";
@@ -306,7 +306,7 @@ async fn a_backlog_is_read_to_its_end() {
 }
 
 #[test]
-fn headers_are_read_as_they_are_written() {
+fn amqp_header_types_are_converted() {
     let mut table = FieldTable::default();
     table.insert("text".into(), AMQPValue::LongString("x".into()));
     table.insert("bytes".into(), AMQPValue::LongString(vec![0xff].into()));

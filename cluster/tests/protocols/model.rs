@@ -236,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn the_first_of_each_wins() {
+    fn first_submission_and_first_verdict_win_over_duplicates() {
         let mut state = State::default();
         assert_eq!(state.fold(&accepted(1, 7)), Folded::Applied);
         assert_eq!(state.fold(&accepted(1, 7)), Folded::Duplicate);
@@ -248,7 +248,7 @@ mod tests {
     }
 
     #[test]
-    fn a_verdict_brings_its_submission_along() {
+    fn verdict_creates_its_missing_submission() {
         let mut state = State::default();
         assert_eq!(state.fold(&judged(1, 1, 3)), Folded::Applied);
         assert_eq!(state.fold(&accepted(1, 7)), Folded::Duplicate);
@@ -256,7 +256,7 @@ mod tests {
     }
 
     #[test]
-    fn a_verdict_about_other_content_is_none() {
+    fn verdict_for_different_content_is_a_conflict() {
         let mut state = State::default();
         state.fold(&accepted(1, 8));
         assert_eq!(state.fold(&judged(1, 1, 3)), Folded::Conflict);
@@ -287,7 +287,7 @@ mod tests {
     proptest! {
         /// Folding a stream a second time changes nothing that a client can see.
         #[test]
-        fn folding_twice_is_folding_once(
+        fn applying_a_stream_twice_changes_nothing(
             stream_events in prop::collection::vec((0u8..3, 0u8..4, 1u32..3, any::<u8>()), 0..40),
         ) {
             let mut state = State::default();

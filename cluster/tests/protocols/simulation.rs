@@ -110,7 +110,7 @@ fn run_all(
 }
 
 #[test]
-fn no_seed_breaks_a_rule() {
+fn no_simulation_seed_violates_an_invariant() {
     if let Some(seed) = from_environment("GAVEL_SIMULATION_SEED") {
         let outcome = run(seed, None);
         println!("seed {seed}: {outcome:?}");
@@ -134,7 +134,7 @@ fn no_seed_breaks_a_rule() {
 
 /// A seed must always produce the same run, so that failures can be replayed.
 #[test]
-fn a_seed_is_a_run() {
+fn same_seed_gives_the_same_run() {
     for seed in 0..10 {
         let [first, second] = [(); 2].map(|()| run(seed, None).map(|(_, events)| events));
         assert_eq!(first, second, "seed {seed}");
@@ -150,7 +150,7 @@ mod sensitivity {
 
     /// Checks that the harness can fail, by breaking each rule in turn.
     #[test]
-    fn every_broken_rule_is_noticed() {
+    fn every_planted_fault_violates_an_invariant() {
         let mut unnoticed = Vec::new();
         let seeds = from_environment("GAVEL_SIMULATION_SEEDS").unwrap_or(SEEDS_PER_MUTATION);
         for mutation in mutation::ALL {

@@ -44,7 +44,7 @@ fn later_layers_win() {
 }
 
 #[test]
-fn names_of_digits_are_names() {
+fn numeric_looking_names_and_paths_stay_strings() {
     let environment = [("GAVEL_CONTESTS", "007"), ("GAVEL_HTTP_WORKERS", "2")];
     let flags = [
         ("--name", "cluster.name", "0012"),
@@ -64,7 +64,7 @@ fn names_of_digits_are_names() {
 }
 
 #[test]
-fn localhost_is_an_address_and_what_is_none_says_what_to_write() {
+fn listen_accepts_localhost_and_explains_invalid_addresses() {
     let listen = |address| {
         let (_dir, sources) = sources("", &[], &[("--listen", "http.listen", address)]);
         load(&sources).map(|config| config.http.listen.to_string())

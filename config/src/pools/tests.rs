@@ -15,7 +15,7 @@ fn chain(fallback: &[&str]) -> Result<Vec<(&'static str, &'static str)>, String>
 }
 
 #[test]
-fn chains_are_read_and_errors_in_them_named() {
+fn fallback_chains_are_parsed_and_invalid_ones_refused() {
     assert_eq!(chain(&[]), Ok(vec![]));
     assert_eq!(
         chain(&["trusted -> microvm->container", "microvm -> container"]),
@@ -40,7 +40,7 @@ fn chains_are_read_and_errors_in_them_named() {
 }
 
 #[test]
-fn a_backend_chosen_by_hand_serves_everything() {
+fn explicitly_chosen_backend_serves_all_pools() {
     for backend in [
         BackendKind::Native,
         BackendKind::Microvm,
@@ -56,7 +56,7 @@ fn a_backend_chosen_by_hand_serves_everything() {
 }
 
 #[test]
-fn demands_are_read() {
+fn cpu_demand_per_language_is_parsed() {
     let of = |texts: &[&str]| {
         let cpu_demand = texts.iter().map(|text| (*text).to_owned()).collect();
         let pools = Pools {

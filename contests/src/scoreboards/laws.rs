@@ -300,7 +300,7 @@ impl Game {
 
 /// Shows that the laws can fail.
 #[test]
-fn the_laws_find_the_faults_of_version_1() {
+fn property_checks_detect_the_faults_of_scoring_version_1() {
     for (scoring, is_raised) in [
         (Scoring::Icpc, false),
         (Scoring::Ioi, false),

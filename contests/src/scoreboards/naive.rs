@@ -431,7 +431,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(100))]
 
     #[test]
-    fn any_history_gives_the_board_of_the_rules(steps in prop::collection::vec(step(), 0..70)) {
+    fn scoreboard_matches_the_naive_model_for_any_history(steps in prop::collection::vec(step(), 0..70)) {
         for scoring in RULES {
             check(scoring, steps.clone());
         }

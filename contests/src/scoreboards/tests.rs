@@ -235,7 +235,7 @@ fn the_freeze_hides_verdicts_until_the_thaw() {
 }
 
 #[test]
-fn rows_travel_as_camel_case() {
+fn rows_are_serialized_in_camel_case() {
     let board = board(&[submitted(1, "a", "p", MINUTE), judged(1, 1, Verdict::Ac)]);
     insta::assert_json_snapshot!(board.rows(View::Public)[0]);
 }

@@ -151,7 +151,7 @@ fn a_cms_checker_prints_its_score() {
 }
 
 #[test]
-fn one_that_was_stopped_decided_nothing() {
+fn checker_that_exceeds_a_limit_is_a_judge_error() {
     let stdout = "1";
     let stderr = "ok";
     for (convention, code) in [(GUESSED, 0), (Convention::Cms, 0), (GUESSED, 42)] {

@@ -303,7 +303,7 @@ fn submissions_yaml_adds_requirements_and_replaces_those_of_a_directory() {
 }
 
 #[test]
-fn scores_are_promised_too() {
+fn expected_scores_are_checked() {
     let yaml = format!("{NEWER}type: scoring\n");
     let files = |yaml: &'static str| {
         [

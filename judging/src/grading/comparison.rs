@@ -160,7 +160,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(1000))]
 
     #[test]
-    fn legacy_groups_grade_as_the_text_says(
+    fn legacy_groups_are_graded_as_the_specification_says(
         configs in (legacy_config(false), legacy_config(false), legacy_config(false)),
         groups in prop::collection::vec((legacy_config(true), 0usize..5), 0..5),
         samples in 0usize..3,
@@ -171,7 +171,7 @@ proptest! {
     }
 
     #[test]
-    fn newer_groups_grade_as_the_text_says(
+    fn format_2025_09_groups_are_graded_as_the_specification_says(
         groups in prop::collection::vec((newer_config(), 1usize..6), 0..5),
         whole in prop::sample::select(vec![ScoreAggregation::Sum, ScoreAggregation::Min]),
         samples in 0usize..3,
@@ -195,7 +195,7 @@ proptest! {
 }
 
 #[test]
-fn a_custom_grader_is_asked_when_all_its_items_are_there() {
+fn custom_grader_is_called_once_all_its_items_have_results() {
     let custom = GroupConfig {
         grader: Grader::Custom {
             flags: vec!["min".to_owned()],

@@ -91,7 +91,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_line_is_an_answer_and_nothing_else() {
+    fn grader_reply_must_be_one_line_with_verdict_and_score() {
         let read = |text: &str| GraderReply::read(text.as_bytes());
         let reply = |verdict, score| Ok(GraderReply { verdict, score });
         assert_eq!(read("AC 12.5\n"), reply(Verdict::Ac, 12.5));

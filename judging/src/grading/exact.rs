@@ -86,7 +86,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_score_is_the_decimal_it_was_written_as() {
+    fn decimal_scores_add_up_exactly() {
         let tenth = exact(0.1);
         assert_eq!(nearest(&(0..10).map(|_| tenth.clone()).sum()), 1.0);
         let third = exact(100.0) / whole(3);
@@ -98,13 +98,13 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_rounded_share_is_recovered(points in 0usize..10_000, shares in 1usize..100_000) {
+        fn exact_fraction_is_recovered_from_its_rounded_value(points in 0usize..10_000, shares in 1usize..100_000) {
             let share = whole(points) / whole(shares);
             prop_assert_eq!(simplest(nearest(&share)), share);
         }
 
         #[test]
-        fn nothing_is_lost_on_the_way(number in prop::num::f64::NORMAL | prop::num::f64::SUBNORMAL | prop::num::f64::ZERO) {
+        fn floats_round_trip_through_exact_numbers(number in prop::num::f64::NORMAL | prop::num::f64::SUBNORMAL | prop::num::f64::ZERO) {
             prop_assert_eq!(nearest(&exact(number)), number);
             prop_assert_eq!(nearest(&simplest(number)), number);
         }

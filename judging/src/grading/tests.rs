@@ -98,7 +98,7 @@ fn config(on_reject: OnReject, grader: DefaultGrader) -> GroupConfig {
 }
 
 #[test]
-fn pass_fail_stops_at_the_first_rejected() {
+fn pass_fail_stops_at_the_first_rejected_testcase() {
     let plain = || {
         [
             GroupConfig::default(),
@@ -130,7 +130,7 @@ fn pass_fail_stops_at_the_first_rejected() {
 }
 
 #[test]
-fn continuing_gives_the_worst_or_the_first_error() {
+fn on_reject_continue_gives_the_worst_or_the_first_error() {
     let go_on = |mode| {
         let grader = DefaultGrader {
             verdict: mode,
@@ -185,7 +185,7 @@ fn continuing_gives_the_worst_or_the_first_error() {
 }
 
 #[test]
-fn legacy_scores_add_up() {
+fn legacy_scores_are_aggregated_by_the_grader_flags() {
     let grader = |score, accept_if_any_accepted, ignore_sample| DefaultGrader {
         verdict: VerdictMode::FirstError,
         score,
@@ -234,7 +234,7 @@ fn legacy_scores_add_up() {
 }
 
 #[test]
-fn newer_scores_are_parts_of_the_largest() {
+fn format_2025_09_scores_are_shares_of_the_maximum_score() {
     let scored = |aggregation, largest, on_reject| GroupConfig {
         aggregation: Some(aggregation),
         range: (0.0, largest),
@@ -286,7 +286,7 @@ fn newer_scores_are_parts_of_the_largest() {
 }
 
 #[test]
-fn judging_all_changes_the_runs_and_not_the_grade() {
+fn judging_all_testcases_does_not_change_the_grade() {
     let flat = tree(
         [
             GroupConfig::default(),
@@ -307,7 +307,7 @@ fn judging_all_changes_the_runs_and_not_the_grade() {
 }
 
 #[test]
-fn what_is_given_back_is_handed_out_again() {
+fn returned_testcase_is_handed_out_again() {
     let flat = tree(
         [
             GroupConfig::default(),

@@ -263,7 +263,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn annotations_are_words_with_commas() {
+    fn expected_result_annotations_are_parsed_as_comma_separated_lists() {
         let verdicts = |text: &str| {
             annotation_in(text).map(|found| match found {
                 Some(Annotated::Expected(expectation_of)) => Some(expectation_of.final_verdicts),
@@ -319,7 +319,7 @@ mod tests {
     }
 
     #[test]
-    fn directories_promise_verdicts() {
+    fn submission_directories_imply_expected_verdicts() {
         let verdicts = |directory, format| {
             of_directory(directory, format, ProblemKind::default()).map(|found| found.verdicts())
         };
@@ -346,7 +346,7 @@ mod tests {
     }
 
     #[test]
-    fn only_some_bound_the_time_limit() {
+    fn only_some_submission_directories_bound_the_time_limit() {
         let bounds = |directory, format| {
             let found = of_directory(directory, format, ProblemKind::default()).unwrap();
             let bounds = found.bounds("secret/1");

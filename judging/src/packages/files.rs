@@ -93,7 +93,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn members_are_what_the_hash_covers_and_links_are_what_they_lead_to() {
+    fn member_list_matches_the_hashed_files_and_resolves_links() {
         let dir = tempfile::tempdir().unwrap();
         let root = dir.path().join("sum");
         fs::create_dir_all(root.join("data/secret")).unwrap();
@@ -139,7 +139,7 @@ mod tests {
     }
 
     #[test]
-    fn the_hash_is_the_one_of_loading() {
+    fn content_hash_equals_the_hash_of_the_loaded_package() {
         let package = Path::new(concat!(
             env!("CARGO_MANIFEST_DIR"),
             "/../testdata/problems/hello"

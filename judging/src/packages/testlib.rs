@@ -142,7 +142,7 @@ mod tests {
     }
 
     #[test]
-    fn a_role_is_seen_in_the_call_that_registers_it() {
+    fn testlib_role_is_detected_from_the_register_call() {
         let source = |call: &str| {
             format!("#include \"testlib.h\"\nint main(int c, char** v) {{ {call}(c, v); }}\n")
         };
@@ -165,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn comments_and_strings_say_nothing() {
+    fn comments_and_strings_do_not_affect_the_detected_role() {
         let checker = "#include \"testlib.h\"\nint main() { registerTestlibCmd(); }\n";
         for other in [
             "// no registerInteraction here\n",
@@ -179,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn a_testlib_of_42_and_43_is_an_ordinary_validator() {
+    fn testlib_with_exit_codes_42_and_43_is_an_ordinary_validator() {
         let source =
             "#include <testlib.h>\nint main(int c, char** v) { registerTestlibCmd(c, v); }\n";
         let plain = "#ifndef OK_EXIT_CODE\n#   define OK_EXIT_CODE 0\n#endif\nvoid registerInteraction();\n";

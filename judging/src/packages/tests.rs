@@ -188,18 +188,18 @@ fn program(program: &ProgramSource) -> String {
 }
 
 #[test]
-fn a_minimal_package() {
+fn minimal_package_loads_with_defaults() {
     insta::assert_snapshot!(Draft::minimal().print());
 }
 
 #[test]
-fn nothing_but_data() {
+fn package_with_only_test_data_loads() {
     let draft = Draft::new().files(&["data/secret/1.in", "data/secret/1.ans"]);
     insta::assert_snapshot!(draft.print());
 }
 
 #[test]
-fn testcases_go_by_base_name_at_each_level() {
+fn testcases_are_sorted_by_base_name_at_each_level() {
     let draft = Draft::minimal().files(&[
         "data/sample/2.in",
         "data/sample/2.ans",
@@ -242,7 +242,7 @@ fn testcases_go_by_base_name_at_each_level() {
 }
 
 #[test]
-fn groups_inherit_key_by_key() {
+fn groups_inherit_each_setting_separately() {
     let draft = Draft::minimal()
         .file("problem.yaml", "name: Groups\ntype: scoring\nvalidator_flags: case_sensitive\ngrading:\n  objective: min\n")
         .file("data/testdata.yaml", "on_reject: continue\ngrader_flags: ignore_sample first_error accept_if_any_accepted\nrange: 0 100\n")
@@ -254,7 +254,7 @@ fn groups_inherit_key_by_key() {
 }
 
 #[test]
-fn custom_validators_and_dirt() {
+fn package_with_custom_validators_and_stray_files_loads() {
     let draft = Draft::minimal()
         .file("problem.yaml", "name:\n  sv: Hej\n  en: Hello\ntype: pass-fail\nvalidation: custom\nvalidator_flags: -x 1\nlicence: cc by\nlimits:\n  memory: '512'\n  time_multiplier: 3\n  cpu: 1\n")
         .file("domjudge-problem.ini", "timelimit='1.5' ; seconds\nname='Other'\n")
@@ -271,7 +271,7 @@ fn custom_validators_and_dirt() {
 }
 
 #[test]
-fn a_legacy_package_may_say_by_its_type_that_it_has_a_validator() {
+fn legacy_type_can_declare_an_interactive_validator() {
     let interactive = |files: &[&str]| {
         let draft = Draft::minimal().file("problem.yaml", "name: x\ntype: pass-fail interactive\n");
         draft.files(files).load()
@@ -303,7 +303,7 @@ fn a_directory_built_by_scripts_is_one_validator() {
 }
 
 #[test]
-fn a_package_of_2025_09() {
+fn package_in_format_2025_09_loads() {
     let draft = Draft::minimal()
         .file(
             "problem.yaml",
@@ -326,7 +326,7 @@ fn a_package_of_2025_09() {
 }
 
 #[test]
-fn the_time_limit_comes_from_the_first_place_that_has_one() {
+fn time_limit_comes_from_the_first_source_that_sets_one() {
     let check = |draft: Draft, expected: &str| {
         assert_eq!(format!("{:?}", draft.load().unwrap().time_limit), expected)
     };
@@ -371,7 +371,7 @@ fn the_time_limit_comes_from_the_first_place_that_has_one() {
 }
 
 #[test]
-fn the_name_is_found_where_it_is() {
+fn problem_name_falls_back_through_yaml_statement_and_directory() {
     let check = |yaml: &str, expected: &str| {
         assert_eq!(
             Draft::minimal()

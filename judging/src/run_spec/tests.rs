@@ -54,7 +54,7 @@ fn dos_names_are_decoded_and_hidden_files_are_kept() {
 }
 
 #[test]
-fn what_version_1_stored_is_read() {
+fn version_1_encoding_is_still_read() {
     let content = b"[[1,2,3,0],{\"files\":[{\"path\":\"a\",\"isSource\":true}],\"inputs\":[{\"expected\":[]}]}]\nxyyzzz".to_vec();
     let read = RunSpec::unpack(&[SourceFile {
         name: "run.1".into(),
@@ -83,7 +83,7 @@ fn newer_fields_are_packed_only_if_they_are_set() {
 
 proptest! {
     #[test]
-    fn it_is_unpacked_as_it_was(path: String, content: Vec<u8>, stdin: Vec<u8>, expected: Option<Vec<u8>>, archive: Vec<u8>) {
+    fn run_spec_round_trips_through_packing(path: String, content: Vec<u8>, stdin: Vec<u8>, expected: Option<Vec<u8>>, archive: Vec<u8>) {
         let files = vec![File::source(&path, content)];
         let inputs = vec![Input { stdin, expected }; 2];
         let spec = RunSpec { files, archive, inputs, args: vec!["\n".into()], ..RunSpec::default() };

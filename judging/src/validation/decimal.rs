@@ -162,7 +162,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn arithmetic_is_that_of_integers(a in -99_999i64..99_999, b in -99_999i64..99_999, c in 0i64..200_000, shift in 0usize..4) {
+        fn decimal_arithmetic_agrees_with_integers(a in -99_999i64..99_999, b in -99_999i64..99_999, c in 0i64..200_000, shift in 0usize..4) {
             let (x, y) = (decimal(a, 2), decimal(b, 2 + shift));
             let scale = 10i64.pow(shift as u32);
             let distance = x.distance(&y).unwrap();

@@ -231,7 +231,7 @@ mod tests {
     }
 
     #[test]
-    fn the_last_one_counts_in_legacy() {
+    fn last_repeated_flag_wins_in_the_legacy_format() {
         let flags = Flags::parse_repeating(&[
             "float_tolerance",
             "1e-6",

@@ -84,7 +84,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_grammar_decides_what_is_a_number() {
+    fn valid_float_syntax_is_parsed() {
         for (token, expected) in [
             ("0", 0.0),
             ("007", 7.0),
@@ -106,7 +106,7 @@ mod tests {
     }
 
     #[test]
-    fn everything_else_is_no_number() {
+    fn invalid_float_syntax_is_rejected() {
         for token in [
             "", "+", "-", ".", "+.", "e5", ".e5", "1e", "1e+", "1e1.0", "1.2.3", "--1", "+-1",
             "0x10", "inf", "nan", "Infinity", "1f", "1_000", "1,5", "1e5x", "\u{661}",

@@ -156,12 +156,12 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(2000))]
 
     #[test]
-    fn agrees_with_the_naive_one_on_tokens(output in tokens(), answer in tokens(), flags in flags()) {
+    fn agrees_with_the_naive_validator_on_tokens(output in tokens(), answer in tokens(), flags in flags()) {
         prop_assert_eq!(compare(&output, &answer, &flags).is_accepted(), naive(&output, &answer, &flags));
     }
 
     #[test]
-    fn agrees_with_the_naive_one_on_small_edits(text in tokens(), at in any::<prop::sample::Index>(), byte in any::<u8>(), flags in flags()) {
+    fn agrees_with_the_naive_validator_on_small_edits(text in tokens(), at in any::<prop::sample::Index>(), byte in any::<u8>(), flags in flags()) {
         let mut output = text.clone();
         if !output.is_empty() {
             let at = at.index(output.len());
@@ -174,7 +174,7 @@ proptest! {
     }
 
     #[test]
-    fn never_panics(output: Vec<u8>, answer: Vec<u8>, flags in flags()) {
+    fn arbitrary_input_never_panics_the_validator(output: Vec<u8>, answer: Vec<u8>, flags in flags()) {
         if let Comparison::Rejected(difference) = compare(&output, &answer, &flags) {
             prop_assert!(!difference.to_string().contains(char::is_control));
         }

@@ -144,7 +144,7 @@ mod tests {
     use crate::protocol::{Reply, Request, ShimRequest};
 
     #[test]
-    fn a_frame_comes_back_as_it_went() {
+    fn frame_round_trips_through_encoding() {
         let mut wire = Vec::new();
         let message = Request::Collect {
             directory: "out".into(),

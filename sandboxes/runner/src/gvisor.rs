@@ -293,7 +293,7 @@ mod tests {
     }
 
     #[test]
-    fn whole_pieces_count_only_as_far_as_there_was_time() {
+    fn memory_estimate_is_bounded_by_what_the_elapsed_time_allows() {
         // A program that ended before the first sample.
         assert_eq!(estimate_peak_memory(0, 1 << 20, 5_000_000), 1 << 20);
         // A program that touches one page per block: 300 MB in blocks, but 80 MB in use.

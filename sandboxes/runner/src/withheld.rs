@@ -472,7 +472,7 @@ mod tests {
     }
 
     #[test]
-    fn the_idle_time_is_that_of_one_cpu() {
+    fn idle_time_is_parsed_for_the_requested_cpu() {
         let stat = "cpu  9 9 9 9 9\ncpu10 1 2 3 4 5\ncpu1 1 2 3 7 5\n";
         let idle_ns = |cpu| Some(CpuReading::parse(stat, cpu, 0)?.idle_ns);
         assert_eq!(idle_ns(1), Some(7 * TICK_NS));

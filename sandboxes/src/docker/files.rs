@@ -35,7 +35,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_file_comes_back_as_it_went() {
+    fn file_round_trips_through_a_tar_archive() {
         let archive = archive("listing", b"f /usr/bin/python3\t\n").unwrap();
         assert_eq!(text(&archive).unwrap(), "f /usr/bin/python3\t\n");
         assert!(text(b"").is_err());

@@ -307,7 +307,7 @@ mod tests {
     /// `gavel doctor` must not remove the containers of a running service that has a private
     /// `/tmp`.
     #[test]
-    fn a_lock_that_cannot_be_seen_is_held() {
+    fn instance_with_an_invisible_lock_counts_as_alive() {
         let [ours, theirs] = [(); 2].map(|()| tempfile::tempdir().unwrap());
         let elsewhere = Home::of(theirs.path()).unwrap();
         check(ours.path(), &elsewhere, true, false);
@@ -327,7 +327,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lock_that_can_be_taken_is_nobodys() {
+    fn instance_with_a_free_lock_counts_as_dead() {
         let directory = tempfile::tempdir().unwrap();
         let home = Home::of(directory.path()).unwrap();
         let lock = directory.path().join("7-a");

@@ -103,7 +103,7 @@ mod tests {
     }
 
     #[test]
-    fn the_profile_says_what_the_policy_says() {
+    fn docker_seccomp_profile_matches_the_policy() {
         let profile: Value = serde_json::from_str(&profile()).unwrap();
         for (call, index, value, expected) in [
             ("mount", 0, 0, true),

@@ -379,7 +379,7 @@ mod tests {
     }
 
     #[test]
-    fn slower_neighbours_are_seen() {
+    fn slowdown_of_neighbouring_runs_is_detected() {
         check([100, 101, 102, 104], true);
         check([100, 120, 125, 150], true);
         check([100, 130, 140, 150], false);
@@ -387,13 +387,13 @@ mod tests {
     }
 
     #[test]
-    fn no_run_at_all_is_not_held() {
+    fn series_without_runs_does_not_pass() {
         let quiet = vec![Duration::from_millis(1)];
         assert!(!series("sum", [&quiet, &quiet, &Vec::new()]).has_passed());
     }
 
     #[test]
-    fn an_order_depends_on_its_seed_only() {
+    fn random_order_depends_only_on_its_seed() {
         let order = |seed| {
             let mut random = Random(seed);
             (0..20).map(|_| random.below(1000)).collect::<Vec<_>>()

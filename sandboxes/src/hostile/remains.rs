@@ -395,7 +395,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_file_of_the_user_is_seen_and_only_that() {
+    fn leftover_files_are_found_only_for_the_given_user() {
         let home = tempfile::Builder::new()
             .prefix("gavel-remains-")
             .tempdir()
@@ -412,14 +412,14 @@ mod tests {
     }
 
     #[test]
-    fn this_process_is_seen() {
+    fn processes_are_found_only_for_the_given_user() {
         let uid = rustix::process::getuid().as_raw();
         assert!(!processes(uid).is_empty());
         assert!(processes(u32::MAX - 7).is_empty());
     }
 
     #[test]
-    fn memory_that_another_process_holds_is_not_lost() {
+    fn memory_of_another_process_is_not_reported_as_leaked() {
         let before = HostSnapshot::look(HostView::default());
         let mut other = std::process::Command::new("python3")
             .args([
@@ -440,7 +440,7 @@ mod tests {
     }
 
     #[test]
-    fn lost_memory_is_seen() {
+    fn leaked_memory_is_detected() {
         let before = HostSnapshot::look(HostView::default());
         assert_eq!(HostSnapshot::memory_lost_since(&before), None);
         let richer = HostSnapshot {

@@ -185,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn only_computing_and_sleeping_count() {
+    fn clock_counts_computing_and_sleeping_but_not_starvation() {
         for (case, readings, expected) in [
             ("both sleep", [[50, 0, 0], [50, 0, 0]], Some(50)),
             ("both compute", [[50, 25, 25], [50, 25, 25]], Some(50)),

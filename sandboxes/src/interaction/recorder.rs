@@ -258,7 +258,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_is_said_is_passed_on_and_noted() {
+    async fn recorder_forwards_and_records_both_directions() {
         let (ends, recorder) = Recorder::start(Slot { index: 0, cpu: 0 }, 1 << 16).unwrap();
         let (first_in, first_out) = ends.first;
         let (second_in, second_out) = ends.second;

@@ -385,7 +385,7 @@ mod tests {
     }
 
     #[test]
-    fn comes_back_as_it_was_written() {
+    fn artifact_round_trips_through_its_directory() {
         let home = tempfile::tempdir().unwrap();
         let directory = home.path().join("entry");
         let written = Artifact::write(&directory, &compiled(ArtifactRule::Files)).unwrap();
@@ -414,7 +414,7 @@ mod tests {
     }
 
     #[test]
-    fn damage_is_found() {
+    fn damaged_artifact_is_detected_on_open() {
         let home = tempfile::tempdir().unwrap();
         let directory = home.path().join("entry");
         let artifact = Artifact::write(&directory, &compiled(ArtifactRule::Executable)).unwrap();

@@ -390,7 +390,7 @@ mod tests {
     }
 
     #[test]
-    fn holds_the_first_eight_under_their_contest_api_ids() {
+    fn core_languages_use_their_contest_api_ids() {
         let catalogue = Catalogue::load().unwrap();
         let ids: Vec<_> = catalogue
             .languages()
@@ -412,7 +412,7 @@ mod tests {
     }
 
     #[test]
-    fn answers_to_aliases_in_any_case() {
+    fn aliases_are_found_case_insensitively() {
         let catalogue = Catalogue::load().unwrap();
         for (name, id) in [
             ("C++", "cpp"),

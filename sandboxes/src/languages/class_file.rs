@@ -253,7 +253,7 @@ mod tests {
     }
 
     #[test]
-    fn finds_main() {
+    fn class_with_a_public_static_main_is_found() {
         let good = class("main", "([Ljava/lang/String;)V", 0x0009);
         assert_eq!(main_class_name(&good).as_deref(), Some("p.Toy"));
         for other in [
@@ -266,7 +266,7 @@ mod tests {
     }
 
     #[test]
-    fn survives_every_truncation_and_flip() {
+    fn truncated_or_corrupt_class_files_never_panic() {
         let good = class("main", "([Ljava/lang/String;)V", 0x0009);
         for length in 0..good.len() - 2 {
             assert_eq!(main_class_name(&good[..length]), None, "{length} bytes");

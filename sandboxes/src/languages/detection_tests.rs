@@ -23,7 +23,7 @@ fn check_content(files: &[(&str, &str)], expected: Option<&str>) {
 }
 
 #[test]
-fn by_extension() {
+fn language_is_detected_by_extension() {
     for (name, id) in [
         ("a.c", "c"),
         ("a.C", "cpp"),
@@ -46,7 +46,7 @@ fn by_extension() {
 }
 
 #[test]
-fn the_most_files_win_then_the_priority() {
+fn language_with_most_files_wins_and_priority_breaks_ties() {
     check(&["a.py", "b.java"], Some("python3"));
     check(&["a.py", "b.java", "c.java"], Some("java"));
     check(&["solution.cpp", "generator.py"], Some("cpp"));
@@ -54,7 +54,7 @@ fn the_most_files_win_then_the_priority() {
 }
 
 #[test]
-fn does_not_guess() {
+fn unknown_files_and_lone_headers_give_no_language() {
     check(&["Makefile", "noextension", ".py.swp", "notes.txt"], None);
     check(&["only.h", "only.hpp"], None);
     check(&[], None);
@@ -68,7 +68,7 @@ fn scripts_win_over_sources_but_not_in_a_submission() {
 }
 
 #[test]
-fn a_shebang_speaks_for_a_file_without_extension() {
+fn shebang_selects_the_language_of_a_file_without_extension() {
     check_content(
         &[("solve", "#!/usr/bin/env python3\nprint(1)\n")],
         Some("python3"),
@@ -78,7 +78,7 @@ fn a_shebang_speaks_for_a_file_without_extension() {
 }
 
 #[test]
-fn by_extension_for_every_code_of_the_format() {
+fn every_language_of_the_package_format_is_detected_by_extension() {
     for (name, id) in [
         ("a.adb", "ada"),
         ("a.a68", "algol68"),
@@ -118,7 +118,7 @@ fn by_extension_for_every_code_of_the_format() {
 }
 
 #[test]
-fn shared_extensions_by_content() {
+fn shared_extensions_are_resolved_by_content() {
     let prolog = ":- initialization(main).\nmain :- read(X), Y is X + 1, print(Y).\n";
     check_content(&[("a.pl", prolog)], Some("prolog"));
     check_content(&[("a.pl", "main :- foo(X), X = [1|T].\n")], Some("prolog"));
@@ -186,7 +186,7 @@ fn python_3_stays_python_3() {
 }
 
 #[test]
-fn comments_and_strings_speak_for_nobody() {
+fn comments_and_strings_do_not_affect_detection() {
     for source in [
         "'''Accepts the sum. If it is wrong,\nprint nothing, and exit.\n'''\n",
         "\"\"\"\nimport numpy\nprint \\\"\"\"\nprint x\n\"\"\"\n",
@@ -212,7 +212,7 @@ fn comments_and_strings_speak_for_nobody() {
 }
 
 #[test]
-fn helpers_speak_for_nobody() {
+fn headers_and_data_files_do_not_affect_detection() {
     check(
         &["solution.cpp", "a.h", "b.hpp", "data.txt", "Makefile"],
         Some("cpp"),

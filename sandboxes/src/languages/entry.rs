@@ -229,7 +229,7 @@ mod tests {
     }
 
     #[test]
-    fn finds_the_public_class() {
+    fn public_class_is_found() {
         check("public class Main {}", Some("Main"));
         check(
             "import java.util.*;\n@Deprecated\npublic final class A<T> extends B {}",
@@ -245,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn is_not_fooled_by_comments_and_literals() {
+    fn class_names_in_comments_and_literals_are_ignored() {
         check(
             "// public class No\n/* public class No {} */ public class Yes {}",
             Some("Yes"),
@@ -262,7 +262,7 @@ mod tests {
     }
 
     #[test]
-    fn survives_garbage() {
+    fn malformed_source_never_panics() {
         for garbage in [
             "",
             "public",

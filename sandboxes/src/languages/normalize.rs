@@ -292,7 +292,7 @@ mod tests {
     }
 
     #[test]
-    fn files_still_find_each_other() {
+    fn files_that_others_import_keep_their_names() {
         let python = [("main (1).py", "import größe"), ("größe.py", "")];
         check("python3", &python, "main.py,größe.py|");
         let node = [("main.js", "require('./my lib')"), ("my lib.js", "")];

@@ -12,7 +12,7 @@ fn check(change: impl Fn(&str) -> String, expected: &[&str]) {
 }
 
 #[test]
-fn takes_a_small_definition() {
+fn minimal_definition_is_accepted() {
     check(str::to_owned, &[]);
 }
 

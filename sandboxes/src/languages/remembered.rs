@@ -179,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn a_restart_recalls_and_a_change_does_not() {
+    fn self_test_result_survives_a_restart_but_not_a_change() {
         let fixture = Fixture::new();
         let definition = toy("toy", "toy");
         assert!(!fixture.recalls("native", &definition), "nothing yet");
@@ -213,7 +213,7 @@ mod tests {
     }
 
     #[test]
-    fn a_damaged_record_is_no_record() {
+    fn damaged_self_test_record_is_ignored() {
         let fixture = Fixture::new();
         let definition = toy("toy", "toy");
         std::fs::create_dir_all(fixture.home.path().join("cache/languages")).unwrap();

@@ -111,7 +111,7 @@ mod tests {
     }
 
     #[test]
-    fn fills_values_and_lists() {
+    fn template_substitutes_values_and_lists() {
         check("-Xmx{heap_mib}m", &["-Xmx192m"]);
         check("{heap_mib}{heap_mib}", &["192192"]);
         check("{sources}", &["/box/a.c", "/box/b.c"]);

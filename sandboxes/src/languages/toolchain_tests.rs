@@ -110,7 +110,7 @@ fn run(id: &str, entry: &str) -> String {
 }
 
 #[test]
-fn compile_commands() {
+fn compile_commands_match_their_snapshot() {
     insta::assert_snapshot!(
         "compile_commands",
         [
@@ -129,7 +129,7 @@ fn compile_commands() {
 }
 
 #[test]
-fn run_commands() {
+fn run_commands_match_their_snapshot() {
     insta::assert_snapshot!(
         "run_commands",
         [
@@ -165,7 +165,7 @@ fn variants_change_the_commands() {
 }
 
 #[test]
-fn entry_files() {
+fn entry_file_is_chosen_by_entry_point_or_by_name() {
     let check = |names: &[&str], entry_point: Option<&str>, expected: Result<&str, SourceError>| {
         let plan = toolchain("python3")
             .compile_plan(&sources(names, entry_point), &CompileBounds::default());
@@ -192,7 +192,7 @@ fn entry_files() {
 }
 
 #[test]
-fn a_part_is_not_where_a_program_starts() {
+fn library_file_is_not_chosen_as_the_entry_file() {
     let check = |id: &str, files: &[(&str, &str)], expected: &str| {
         let files = files.iter();
         let sources = Sources {
@@ -282,7 +282,7 @@ fn the_cache_key_covers_what_the_result_depends_on() {
 }
 
 #[test]
-fn what_is_not_installed_is_named() {
+fn missing_toolchain_error_names_the_searched_paths() {
     let empty = tempfile::tempdir().unwrap();
     let catalogue = Catalogue::load().unwrap();
     let absent = Toolchain::locate(
@@ -346,7 +346,7 @@ fn objective_c_is_found_in_any_version_of_gcc() {
 }
 
 #[test]
-fn needs_raise_bounds_and_never_lower_them() {
+fn language_requirements_raise_compile_limits_but_never_lower_them() {
     let small = CompileBounds {
         memory_bytes: 16 * MIB,
         ..CompileBounds::default()

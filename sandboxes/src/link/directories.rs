@@ -266,7 +266,7 @@ mod tests {
     }
 
     #[test]
-    fn what_dead_instances_left_goes_at_the_next_start() {
+    fn directories_of_dead_instances_are_removed_at_the_next_start() {
         let parent = tempfile::tempdir().unwrap();
         let make = |name: String| {
             let path = parent.path().join(name);
@@ -291,7 +291,7 @@ mod tests {
     }
 
     #[test]
-    fn the_seams_directories_become_the_sandboxs_own() {
+    fn standard_paths_are_mapped_to_the_sandbox_directories() {
         check("/box/main.py", "/x/7/box/main.py");
         check("-Djava.io.tmpdir=/tmp", "-Djava.io.tmpdir=/x/7/work");
         check("/box:/tmp/classes", "/x/7/box:/x/7/work/classes");

@@ -259,7 +259,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn room_to_write_is_watched_only_once_it_was_lacking() {
+    async fn socket_is_polled_for_writing_only_after_it_was_full() {
         let (ours, theirs) = UnixStream::pair().unwrap();
         let [mut ours, mut theirs] = [ours, theirs].map(|end| Socket::new(end.into()).unwrap());
         for (bytes, is_watched) in [(10, false), (900_000, true), (10, true)] {

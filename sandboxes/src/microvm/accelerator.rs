@@ -172,7 +172,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_success_holds_for_one_boot_of_the_host() {
+    fn successful_probe_is_cached_until_the_host_reboots() {
         let works = to_remember(&Ok(()), "boot-1", 0);
         assert_eq!(remembered(&works, "boot-1", 1 << 40), Some(Ok(())));
         assert_eq!(remembered(&works, "boot-2", 0), None);
@@ -182,7 +182,7 @@ mod tests {
 
     /// One slow guest on a busy host must not force emulation until the next reboot.
     #[test]
-    fn a_failure_holds_for_minutes() {
+    fn failed_probe_is_cached_for_ten_minutes() {
         let hangs = Err("it hangs,\nsaid QEMU".to_owned());
         let text = to_remember(&hangs, "boot-1", 1000);
         assert_eq!(remembered(&text, "boot-1", 1000), Some(hangs.clone()));

@@ -228,7 +228,7 @@ mod tests {
     }
 
     #[test]
-    fn what_was_built_is_accepted_and_what_was_changed_is_not() {
+    fn modified_image_is_refused() {
         let directory = tempfile::tempdir().unwrap();
         let config = built(directory.path());
         let state = State::open(&config).unwrap();
@@ -244,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_missing_is_named_with_its_key() {
+    fn missing_image_error_names_its_configuration_key() {
         for (name, key) in [
             ("kernel", "pools.microvm.kernel"),
             ("initramfs", "pools.microvm.initramfs"),
@@ -262,7 +262,7 @@ mod tests {
     }
 
     #[test]
-    fn a_manifest_of_another_age_is_refused() {
+    fn manifest_of_another_version_is_refused() {
         let directory = tempfile::tempdir().unwrap();
         let config = built(directory.path());
         let text = std::fs::read_to_string(&config.manifest).unwrap();

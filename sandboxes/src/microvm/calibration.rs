@@ -156,7 +156,7 @@ mod tests {
     }
 
     #[test]
-    fn only_whole_results_are_believed() {
+    fn incomplete_calibration_output_is_refused() {
         assert_eq!(parse("cafe 1000000\n").unwrap(), result("cafe", 1));
         for text in ["", "cafe", "cafe x", "1000000"] {
             parse(text).unwrap_err();

@@ -181,7 +181,7 @@ mod tests {
     }
 
     #[test]
-    fn a_machine_has_room_for_more_than_its_programs() {
+    fn machine_has_more_memory_than_its_programs_may_use() {
         let config = MicroVmConfig::new(Path::new("/nowhere"), RootPlan::default());
         assert_eq!(config.machine_bytes(), (1 << 30) + (192 << 20));
         config.check_memory().unwrap();

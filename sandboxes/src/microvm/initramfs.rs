@@ -37,7 +37,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_archive_is_as_the_kernel_wants_it() {
+    fn archive_has_the_cpio_newc_layout() {
         let mut archive = b"odd".to_vec();
         append_first_process(&mut archive, b"\x7fELF!");
         let text: Vec<u8> = archive[4..].to_vec();

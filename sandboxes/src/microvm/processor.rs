@@ -82,7 +82,7 @@ pub(crate) fn model() -> String {
 #[cfg(target_arch = "x86_64")]
 mod tests {
     #[test]
-    fn the_counter_is_as_fast_as_processors_are() {
+    fn counter_frequency_is_plausible_and_stable() {
         let first = super::counter_khz();
         let second = super::counter_khz();
         assert!((400_000..10_000_000).contains(&first), "{first} kHz");

@@ -117,13 +117,13 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn greetings_and_events_are_no_answers() {
+    async fn greetings_and_events_are_skipped_before_the_response() {
         let lines = "{\"QMP\": {}}\n{\"event\": \"STOP\"}\n{\"return\": {\"running\": false}}\n";
         assert_eq!(asked(lines).await.unwrap(), json!({"running": false}));
     }
 
     #[tokio::test]
-    async fn errors_silence_and_nonsense_are_errors() {
+    async fn error_responses_eof_and_invalid_json_are_errors() {
         let error = asked("{\"error\": {\"desc\": \"no such thing\"}}\n").await;
         assert_eq!(
             error.unwrap_err().to_string(),

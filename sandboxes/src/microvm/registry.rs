@@ -183,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_dead_judgehost_left_is_ended_and_nothing_else() {
+    fn only_machines_of_a_dead_judgehost_are_killed() {
         let base = tempfile::tempdir().unwrap();
         let mut orphan = sleeper();
         let mut reused = sleeper();
@@ -203,7 +203,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_living_judgehost_has_is_left_alone() {
+    fn machines_of_a_live_judgehost_are_left_running() {
         let base = tempfile::tempdir().unwrap();
         let registry = Registry::open_below(base.path()).unwrap();
         let mut machine = sleeper();

@@ -252,7 +252,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_saved_machine_comes_back_as_it_was_kept() {
+    fn saved_machine_round_trips_and_damage_is_detected() {
         let directory = tempfile::tempdir().unwrap();
         let path = directory.path().join("machine");
         let memory = memory_file("memory", 8 << 20).unwrap();

@@ -151,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn a_user_works_in_the_group_that_is_his() {
+    fn unprivileged_user_gets_its_delegated_cgroup() {
         let unit = "/system.slice/gavel.service";
         assert_eq!(check(SERVICE, "/", false, true), at(unit));
         let aside = format!("0::{unit}/gavel-host\n");
@@ -167,7 +167,7 @@ mod tests {
     }
 
     #[test]
-    fn a_group_of_others_is_refused_with_what_mends_it() {
+    fn undelegated_cgroup_is_refused_with_advice() {
         let error = check(SERVICE, "/", false, false).unwrap_err();
         assert!(
             error.starts_with("delegated control group is not available"),
@@ -189,7 +189,7 @@ mod tests {
     }
 
     #[test]
-    fn root_stays_inside_the_limits_of_its_pod() {
+    fn root_stays_inside_the_cgroup_of_its_pod() {
         let host_info = HostInfo {
             point: Path::new(POINT),
             root: "/",
@@ -202,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn root_works_at_the_root_unless_its_service_has_a_group_of_its_own() {
+    fn root_uses_the_root_cgroup_unless_its_service_has_its_own() {
         assert_eq!(check(SERVICE, "/", true, false), at(""));
         assert_eq!(
             check(SERVICE, "/", true, true),

@@ -463,7 +463,7 @@ mod tests {
 
         /// An instance that shuts down may remove the parent cgroup while another one is starting.
         #[test]
-        fn instances_begin_while_others_end() {
+        fn instances_can_start_while_others_shut_down() {
             let churn = || {
                 for _ in 0..100 {
                     drop(InstanceGroups::make().expect("it begins"));

@@ -166,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn an_empty_version_2_beside_version_1_is_version_1() {
+    fn empty_cgroup_v2_beside_v1_selects_v1() {
         let found = Hierarchy::choose(HYBRID, |_| String::new(), at_the_root).unwrap();
         assert_eq!(
             found,
@@ -179,7 +179,7 @@ mod tests {
     }
 
     #[test]
-    fn version_2_with_its_controllers_is_preferred() {
+    fn cgroup_v2_with_controllers_is_preferred() {
         let table = "30 23 0:26 / /sys/fs/cgroup rw,nosuid - cgroup2 cgroup2 rw,nsdelegate";
         let controllers = |_: &Path| "cpuset cpu io memory hugetlb pids rdma\n".to_owned();
         let found = Hierarchy::choose(table, controllers, at_the_root).unwrap();
@@ -192,7 +192,7 @@ mod tests {
     }
 
     #[test]
-    fn a_missing_controller_is_named_with_what_mends_it() {
+    fn missing_controller_is_reported_with_advice() {
         let table = HYBRID
             .lines()
             .filter(|line| !line.contains("pids"))

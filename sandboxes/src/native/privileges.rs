@@ -178,7 +178,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn low_ports_need_one_capability_more() {
+    fn low_port_keeps_the_bind_capability() {
         let base = kept(8080);
         assert_eq!(
             base.bits().count_ones() as usize,

@@ -249,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn root_needs_nothing_else() {
+    fn root_needs_no_subordinate_ids() {
         let host_info = HostInfo {
             uid: 0,
             ..typical_host()
@@ -276,7 +276,7 @@ mod tests {
     }
 
     #[test]
-    fn without_them_the_reason_says_what_is_missing() {
+    fn missing_subordinate_ids_are_explained() {
         assert!(reason(|host_info| host_info.newgidmap = None).contains("apt-get install uidmap"));
         assert!(reason(|host_info| host_info.no_new_privileges = true).contains("NoNewPrivileges"));
         assert!(

@@ -73,7 +73,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn copies_what_everybody_may_read() {
+    fn only_world_readable_files_are_copied() {
         let home = tempfile::tempdir().unwrap();
         let at = |path: &str| home.path().join(path);
         create_dir_all(at("etc/toy/deep")).unwrap();

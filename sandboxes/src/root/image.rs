@@ -62,7 +62,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_toolchains_are_shown_and_the_system_is_not() {
+    fn image_plan_binds_toolchain_directories_only() {
         let image = tempfile::tempdir().unwrap();
         for directory in [
             "usr/bin",

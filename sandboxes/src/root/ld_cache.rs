@@ -103,7 +103,7 @@ mod tests {
     }
 
     #[test]
-    fn keeps_only_what_is_shown() {
+    fn cache_keeps_only_visible_libraries() {
         let all = cache(&[
             ("libc.so.6", "/usr/lib/libc.so.6"),
             ("libx.so", "/opt/secret/libx.so"),
@@ -116,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn refuses_what_it_does_not_understand() {
+    fn malformed_cache_is_refused() {
         assert_eq!(keep_only(b"", |_| true), None);
         assert_eq!(keep_only(b"glibc-ld.so.cache1.2 and more", |_| true), None);
         let good = cache(&[("libc.so.6", "/usr/lib/libc.so.6")]);
@@ -131,7 +131,7 @@ mod tests {
 
     /// The loader of this machine must still find libraries: `ldconfig` reads the rewritten cache.
     #[test]
-    fn this_hosts_cache_survives() {
+    fn rewritten_host_cache_is_readable_by_ldconfig() {
         let host = std::fs::read("/etc/ld.so.cache").unwrap();
         let rewritten = keep_only(&host, |_| true).unwrap();
         let file = tempfile::NamedTempFile::new().unwrap();

@@ -73,7 +73,7 @@ broken line
 ";
 
     #[test]
-    fn a_listing_is_looked_at_like_a_file_system() {
+    fn listing_resolves_paths_like_a_file_system() {
         let host = HostFs::of_listing(LISTING, "sha256:7");
         assert_eq!(
             host.resolve("/bin/c++").unwrap(),

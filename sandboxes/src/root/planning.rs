@@ -270,7 +270,7 @@ mod tests {
     }
 
     #[test]
-    fn merged_usr_with_alternatives_and_rustup() {
+    fn plan_handles_merged_usr_alternatives_and_rustup() {
         let shown = show(&plan(&[
             ("bin", "usr/bin"),
             ("lib", "usr/lib"),
@@ -325,7 +325,7 @@ mod tests {
     }
 
     #[test]
-    fn unmerged_usr() {
+    fn plan_binds_bin_and_lib_on_unmerged_usr() {
         let shown = show(&plan(&[
             ("bin/bash", ""),
             ("lib/x86_64-linux-gnu/libc.so.6", ""),
@@ -344,7 +344,7 @@ mod tests {
     }
 
     #[test]
-    fn accounts_are_the_only_users() {
+    fn passwd_lists_only_sandbox_accounts() {
         let plan = plan(&[("usr/bin/true", "")]);
         let passwd = plan
             .files

@@ -116,7 +116,7 @@ pub(crate) async fn signals_cannot_be_ignored(test_backend: Arc<TestBackend>) {
 }
 
 /// A failed `exec` is reported as such, and the sandbox remains usable.
-pub(crate) async fn what_cannot_be_executed_is_said(test_backend: Arc<TestBackend>) {
+pub(crate) async fn failed_exec_is_reported(test_backend: Arc<TestBackend>) {
     let mut sandbox = test_backend.sandbox().await;
     sandbox.start(by_path("/box/nothing")).await.unwrap();
     let error = sandbox.finish().await.unwrap_err();

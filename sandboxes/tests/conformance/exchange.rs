@@ -36,7 +36,7 @@ fn keeping(mut run: Run) -> Run {
 }
 
 /// Named files are returned up to the requested size, regardless of other files in the directory.
-pub(crate) async fn known_files_are_taken(test_backend: Arc<TestBackend>) {
+pub(crate) async fn named_files_are_read_from_the_sandbox(test_backend: Arc<TestBackend>) {
     let mut sandbox = test_backend.sandbox().await;
     for kind in ["tree", "symlink"] {
         one(&mut *sandbox, keeping(action(&["make", kind]))).await;
@@ -71,7 +71,7 @@ pub(crate) async fn known_files_are_taken(test_backend: Arc<TestBackend>) {
 
 /// Programs start in a prepared directory, which is writable or read-only. The next run starts in
 /// the work directory again.
-pub(crate) async fn programs_start_in_a_furnished_directory(test_backend: Arc<TestBackend>) {
+pub(crate) async fn programs_start_in_a_populated_directory(test_backend: Arc<TestBackend>) {
     let mut sandbox = test_backend.sandbox().await;
     for writable in [false, true] {
         let files = vec![
@@ -101,7 +101,7 @@ pub(crate) async fn programs_start_in_a_furnished_directory(test_backend: Arc<Te
 }
 
 /// Large host files are mounted, can together exceed the box's capacity and can be replaced.
-pub(crate) async fn large_files_are_shown(test_backend: Arc<TestBackend>) {
+pub(crate) async fn large_files_are_mounted_read_only(test_backend: Arc<TestBackend>) {
     let mut sandbox = test_backend.sandbox().await;
     // Prefer the target directory, which does not exist in a virtual machine.
     let built = std::path::Path::new(env!("CARGO_TARGET_TMPDIR"));

@@ -84,12 +84,12 @@ async fn a_dead_shim_is_replaced(test_backend: Arc<TestBackend>) {
 }
 
 #[test]
-fn dead_workers() {
+fn dead_worker_gives_a_backend_error() {
     Fixture::native("a_dead_worker_is_a_backend_error").run_case(a_dead_worker_is_a_backend_error);
 }
 
 #[test]
-fn dead_shims() {
+fn dead_shim_is_replaced() {
     Fixture::native("a_dead_shim_is_replaced").run_case(a_dead_shim_is_replaced);
 }
 
@@ -169,13 +169,13 @@ fn below(group: &Path) -> usize {
 }
 
 #[test]
-fn hosts_without_memory() {
+fn host_without_memory_gives_a_backend_error() {
     Fixture::native("a_host_without_memory_is_a_backend_error")
         .run_case(a_host_without_memory_is_a_backend_error);
 }
 
 #[test]
-fn long_submissions() {
+fn long_submissions_use_few_cgroups() {
     Fixture::native("long_submissions_have_few_groups").run_case(long_submissions_have_few_groups);
 }
 

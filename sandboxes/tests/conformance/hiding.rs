@@ -35,7 +35,7 @@ pub(crate) async fn programs_share_no_files_with_the_host(test_backend: Arc<Test
 }
 
 /// Programs cannot read the host's load, memory, devices or settings.
-pub(crate) async fn the_host_says_nothing_of_itself(test_backend: Arc<TestBackend>) {
+pub(crate) async fn host_load_memory_and_devices_are_hidden(test_backend: Arc<TestBackend>) {
     if test_backend.backend.name() == "docker/runsc" {
         return another_kernel_answers(&test_backend).await;
     }
@@ -139,7 +139,7 @@ pub(crate) async fn unreviewed_calls_do_not_exist(test_backend: Arc<TestBackend>
 }
 
 /// A system call of another architecture kills the program.
-pub(crate) async fn foreign_call_tables_kill(test_backend: Arc<TestBackend>) {
+pub(crate) async fn system_call_of_another_architecture_kills(test_backend: Arc<TestBackend>) {
     let x32 = test_backend.outcome(escape(&["x32"])).await;
     assert_eq!(x32.exit, Exit::Signal(libc::SIGSYS));
     // A 64-bit ARM program has no instruction for 32-bit calls.

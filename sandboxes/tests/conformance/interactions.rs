@@ -64,7 +64,7 @@ impl Pair {
 }
 
 /// Measurements of one interaction do not affect the next one in the same sandboxes.
-pub(crate) async fn dialogues_do_not_mix(test_backend: Arc<TestBackend>) {
+pub(crate) async fn concurrent_interactive_runs_do_not_mix(test_backend: Arc<TestBackend>) {
     let mut one = test_backend.sandbox().await;
     let mut other = test_backend.sandbox().await;
     for _ in 0..5 {
@@ -85,7 +85,7 @@ pub(crate) async fn dialogues_do_not_mix(test_backend: Arc<TestBackend>) {
 }
 
 /// Each program reads the other's output. They are measured separately, and no output is captured.
-pub(crate) async fn two_programs_talk(test_backend: Arc<TestBackend>) {
+pub(crate) async fn two_programs_exchange_data_through_pipes(test_backend: Arc<TestBackend>) {
     let (first, second) = pair(&["ask", "1000"], &["answer"])
         .succeeds(&test_backend)
         .await;
@@ -97,7 +97,7 @@ pub(crate) async fn two_programs_talk(test_backend: Arc<TestBackend>) {
 
 /// The reported order of exits is correct, because the partner sees end of file only after the
 /// first exit is recorded.
-pub(crate) async fn the_first_to_end_is_known(test_backend: Arc<TestBackend>) {
+pub(crate) async fn exit_order_of_two_programs_is_reported(test_backend: Arc<TestBackend>) {
     for _ in 0..20 {
         let (first, second) = pair(&["leave"], &["wait-for-the-end"])
             .succeeds(&test_backend)
@@ -131,7 +131,7 @@ pub(crate) async fn a_closed_output_is_noticed(test_backend: Arc<TestBackend>) {
 }
 
 /// If a program closes its input and keeps running, its partner can still write.
-pub(crate) async fn a_closed_input_swallows(test_backend: Arc<TestBackend>) {
+pub(crate) async fn writing_to_a_closed_input_does_not_block(test_backend: Arc<TestBackend>) {
     // Sleep long enough for the partner to finish writing.
     let nap = within_ms(600).as_millis().to_string();
     let mut pair = pair(
@@ -143,7 +143,7 @@ pub(crate) async fn a_closed_input_swallows(test_backend: Arc<TestBackend>) {
 }
 
 /// Idle detection does not apply to programs in an interaction.
-pub(crate) async fn talkers_may_wait(test_backend: Arc<TestBackend>) {
+pub(crate) async fn interactive_programs_are_not_stopped_as_idle(test_backend: Arc<TestBackend>) {
     let mut pair = pair(&["nap-and-tell", "2500"], &["hear-one"]);
     pair.first.limits.cpu = within_ms(200);
     pair.second.limits.cpu = within_ms(200);
@@ -151,7 +151,7 @@ pub(crate) async fn talkers_may_wait(test_backend: Arc<TestBackend>) {
 }
 
 /// A meter reports since when a program has been sleeping.
-pub(crate) async fn meters_tell_sleepers(test_backend: Arc<TestBackend>) {
+pub(crate) async fn meters_report_how_long_a_program_sleeps(test_backend: Arc<TestBackend>) {
     let pair = pair(&["nap-and-tell", "700"], &["hear-one"]);
     let meters = pair.meters.clone();
     let watch = async {
@@ -172,7 +172,7 @@ pub(crate) async fn meters_tell_sleepers(test_backend: Arc<TestBackend>) {
 }
 
 /// The output limit applies exactly to a program in an interaction.
-pub(crate) async fn floods_of_talkers_are_stopped(test_backend: Arc<TestBackend>) {
+pub(crate) async fn interactive_output_floods_are_stopped(test_backend: Arc<TestBackend>) {
     let programs = |bytes: &str| {
         let mut pair = pair(&["flood", bytes], &["swallow"]);
         pair.first.limits.output_bytes = 1_000_000;
@@ -191,7 +191,7 @@ pub(crate) async fn floods_of_talkers_are_stopped(test_backend: Arc<TestBackend>
 }
 
 /// The wall time limit stops a program in an interaction, and its partner then sees end of file.
-pub(crate) async fn talkers_have_wall_limits(test_backend: Arc<TestBackend>) {
+pub(crate) async fn interactive_programs_have_wall_limits(test_backend: Arc<TestBackend>) {
     let mut pair = pair(&["nap-and-tell", "60000"], &["wait-for-the-end"]);
     pair.first.limits.wall = Duration::from_millis(300);
     let (first, second) = pair.run(&test_backend).await;

@@ -14,7 +14,7 @@ async fn exit_of(sandbox: &WorkspaceSandbox, script: &str) -> i32 {
 }
 
 #[tokio::test]
-async fn has_a_terminal_files_ports_and_limits() {
+async fn workspace_has_a_terminal_files_ports_and_limits() {
     let config = WorkspaceFactoryConfig {
         root: RootPlan::default(),
         memory_bytes: 256 << 20,

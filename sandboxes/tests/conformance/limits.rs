@@ -217,7 +217,7 @@ pub(crate) async fn session_bomb_is_bounded(test_backend: Arc<TestBackend>) {
 }
 
 /// Measurements exclude the overhead of the sandbox backend.
-pub(crate) async fn small_programs_measure_small(test_backend: Arc<TestBackend>) {
+pub(crate) async fn small_programs_are_measured_without_overhead(test_backend: Arc<TestBackend>) {
     let mut sandbox = test_backend.sandbox().await;
     let is_emulated = test_backend.backend.time_factor() > 1.0;
     for run in 0..20 {

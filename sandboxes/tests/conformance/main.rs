@@ -64,7 +64,7 @@ const NOT_TRUSTED: &[(&str, &str)] = &[
         "trusted programs can see the host's files",
     ),
     (
-        "the_host_says_nothing_of_itself",
+        "host_load_memory_and_devices_are_hidden",
         "trusted programs can see the host's files",
     ),
     (
@@ -81,7 +81,10 @@ const NOT_TRUSTED: &[(&str, &str)] = &[
         "there is no filter; the user is unprivileged",
     ),
     ("dangerous_calls_are_denied", "there is no filter"),
-    ("foreign_call_tables_kill", "there is no filter"),
+    (
+        "system_call_of_another_architecture_kills",
+        "there is no filter",
+    ),
     ("unreviewed_calls_do_not_exist", "there is no filter"),
     (
         "programs_have_no_privileges",
@@ -108,7 +111,7 @@ const NOT_RESTRICTED: &[(&str, &str)] = &[
     ("fork_bomb_is_bounded", KILLED),
     ("session_bomb_is_bounded", KILLED),
     ("programs_share_no_files_with_the_host", AIMS_AT_HOST),
-    ("the_host_says_nothing_of_itself", AIMS_AT_HOST),
+    ("host_load_memory_and_devices_are_hidden", AIMS_AT_HOST),
     ("programs_see_only_their_own_processes", AIMS_AT_HOST),
     ("programs_write_only_in_the_work_directory", AIMS_AT_HOST),
     ("dangerous_calls_are_denied", AIMS_AT_HOST),
@@ -127,7 +130,7 @@ const NOT_DOCKER_RUNC: &[(&str, &str)] = &[
     (
         "programs_share_no_files_with_the_host",
         "an image has an /etc/passwd and a /var of its own, and what is masked can be opened and is empty; \
-         the_host_says_nothing_of_itself holds, and paths of the host lead nowhere",
+         host_load_memory_and_devices_are_hidden holds, and paths of the host lead nowhere",
     ),
     (
         "programs_see_only_their_own_processes",
@@ -143,7 +146,7 @@ const NOT_DOCKER_RUNSC: &[(&str, &str)] = &[
     ),
     (
         "programs_share_no_files_with_the_host",
-        "an image has an /etc/passwd and a /var of its own, and /proc and /sys are gVisor's; the_host_says_nothing_of_itself holds, \
+        "an image has an /etc/passwd and a /var of its own, and /proc and /sys are gVisor's; host_load_memory_and_devices_are_hidden holds, \
          and paths of the host lead nowhere",
     ),
     (
@@ -199,16 +202,16 @@ conformance! {
         daemons_are_dead_before_the_outcome
         stopped_programs_are_ended
         signals_cannot_be_ignored
-        what_cannot_be_executed_is_said
+        failed_exec_is_reported
         runs_can_be_cancelled
         five_hundred_runs_leak_nothing
         slots_do_not_disturb_each_other
         dropping_a_sandbox_destroys_it
         a_faked_kill_is_only_a_signal;
     streams:
-        ten_megabytes_go_through
+        ten_megabytes_pass_through_unchanged
         input_has_a_private_offset
-        outcomes_may_arrive_early
+        outcome_that_arrives_during_the_next_request_is_complete
         output_at_the_cap_is_whole
         output_above_the_cap_stops_the_program
         ignoring_the_file_limit_does_not_help
@@ -216,7 +219,7 @@ conformance! {
         error_floods_neither_block_nor_kill
         arguments_and_variables_arrive
         no_descriptors_leak
-        outputs_stay_while_held;
+        outputs_do_not_change_while_held;
     limits:
         cpu_limit_is_enforced_promptly
         sleepers_are_stopped_as_idle
@@ -232,7 +235,7 @@ conformance! {
         cpu_of_spinning_children_is_counted
         fork_bomb_is_bounded
         session_bomb_is_bounded
-        small_programs_measure_small
+        small_programs_are_measured_without_overhead
         big_output_is_not_charged_to_the_next_run
         programs_cannot_change_processor;
     files:
@@ -251,32 +254,32 @@ conformance! {
         work_file_count_is_capped
         many_files_are_wiped;
     exchange:
-        known_files_are_taken
-        programs_start_in_a_furnished_directory
-        large_files_are_shown;
+        named_files_are_read_from_the_sandbox
+        programs_start_in_a_populated_directory
+        large_files_are_mounted_read_only;
     hiding:
         programs_share_no_files_with_the_host
-        the_host_says_nothing_of_itself
+        host_load_memory_and_devices_are_hidden
         programs_see_only_their_own_processes
         programs_write_only_in_the_work_directory
         network_is_denied
         new_namespaces_are_denied
         dangerous_calls_are_denied
         unreviewed_calls_do_not_exist
-        foreign_call_tables_kill
+        system_call_of_another_architecture_kills
         programs_have_no_privileges
         programs_run_as_the_slots_user;
     interactions:
-        two_programs_talk
-        dialogues_do_not_mix
-        the_first_to_end_is_known
+        two_programs_exchange_data_through_pipes
+        concurrent_interactive_runs_do_not_mix
+        exit_order_of_two_programs_is_reported
         pipes_close_with_their_program
         a_closed_output_is_noticed
-        a_closed_input_swallows
-        talkers_may_wait
-        meters_tell_sleepers
-        floods_of_talkers_are_stopped
-        talkers_have_wall_limits
+        writing_to_a_closed_input_does_not_block
+        interactive_programs_are_not_stopped_as_idle
+        meters_report_how_long_a_program_sleeps
+        interactive_output_floods_are_stopped
+        interactive_programs_have_wall_limits
         pipes_can_be_opened_again
         neighbours_cannot_reach_each_other;
 }

@@ -9,7 +9,7 @@ use sandboxes::outcome::{Exit, Stop};
 use crate::fixture::{TestBackend, action, bytes, file, one, text, within_ms};
 
 /// Large binary input and output pass through unchanged.
-pub(crate) async fn ten_megabytes_go_through(test_backend: Arc<TestBackend>) {
+pub(crate) async fn ten_megabytes_pass_through_unchanged(test_backend: Arc<TestBackend>) {
     let content: Vec<u8> = (0..10_u32 << 20)
         .map(|index| (index.wrapping_mul(2_654_435_761) >> 24) as u8)
         .collect();
@@ -43,7 +43,9 @@ pub(crate) async fn input_has_a_private_offset(test_backend: Arc<TestBackend>) {
 }
 
 /// An outcome that arrives while another run is being sent is complete.
-pub(crate) async fn outcomes_may_arrive_early(test_backend: Arc<TestBackend>) {
+pub(crate) async fn outcome_that_arrives_during_the_next_request_is_complete(
+    test_backend: Arc<TestBackend>,
+) {
     let mut sandbox = test_backend.sandbox().await;
     for _ in 0..3 {
         sandbox.start(action(&["print", "5000"])).await.unwrap();
@@ -166,7 +168,7 @@ pub(crate) async fn no_descriptors_leak(test_backend: Arc<TestBackend>) {
 }
 
 /// A captured output does not change while it is held.
-pub(crate) async fn outputs_stay_while_held(test_backend: Arc<TestBackend>) {
+pub(crate) async fn outputs_do_not_change_while_held(test_backend: Arc<TestBackend>) {
     let mut sandbox = test_backend.sandbox().await;
     let mut held = Vec::new();
     // These lengths are around the limit for inline output.

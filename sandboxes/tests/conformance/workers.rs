@@ -121,28 +121,28 @@ async fn inits_share_nothing_and_leave_nothing(test_backend: Arc<TestBackend>) {
 }
 
 #[test]
-fn inits_in_one_memory() {
+fn inits_that_share_memory_are_isolated() {
     Fixture::native("inits_share_nothing_and_leave_nothing")
         .run_case(inits_share_nothing_and_leave_nothing);
 }
 
 #[test]
-fn workers_that_stay() {
+fn reused_worker_retains_nothing() {
     Fixture::native("a_worker_stays_and_holds_nothing").run_case(a_worker_stays_and_holds_nothing);
 }
 
 #[test]
-fn workers_that_grow() {
+fn grown_worker_is_replaced() {
     Fixture::native("a_worker_that_grew_is_replaced").run_case(a_worker_that_grew_is_replaced);
 }
 
 #[test]
-fn left_sockets() {
+fn worker_with_left_sockets_is_replaced() {
     Fixture::native("a_worker_with_a_left_socket_is_replaced")
         .run_case(a_worker_with_a_left_socket_is_replaced);
 }
 
 #[test]
-fn dead_idle_workers() {
+fn dead_idle_worker_is_replaced() {
     Fixture::native("a_dead_idle_worker_is_replaced").run_case(a_dead_idle_worker_is_replaced);
 }

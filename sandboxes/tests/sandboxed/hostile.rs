@@ -115,12 +115,12 @@ async fn hold(backend: Arc<dyn Backend>, is_native: bool, attacks: Vec<Attack>) 
 }
 
 #[test]
-fn native_backend_holds() {
+fn native_backend_contains_all_attacks() {
     behind(|| hold(native_backend(), true, all_attacks()));
 }
 
 #[test]
-fn the_policy_for_runs_holds() {
+fn run_policy_contains_all_attacks() {
     let attacks = all_attacks().into_iter().filter_map(Attack::for_run_policy);
     behind(|| hold(native_backend(), true, attacks.collect()));
 }
@@ -128,7 +128,7 @@ fn the_policy_for_runs_holds() {
 /// The table in `testdata/hostile/README.md` lists every row in order, and every program exactly
 /// once.
 #[test]
-fn the_table_lists_every_program() {
+fn attack_table_lists_every_program() {
     let mut programs: BTreeMap<&str, Vec<String>> = BTreeMap::new();
     for attack in &all_attacks() {
         programs
@@ -159,7 +159,7 @@ mod trusted {
     use super::*;
 
     #[test]
-    fn trusted_backend_holds() {
+    fn trusted_backend_contains_applicable_attacks() {
         behind(|| hold(trusted_backend(), false, all_attacks()));
     }
 }
@@ -187,12 +187,12 @@ mod restricted {
     }
 
     #[test]
-    fn restricted_backend_holds() {
+    fn restricted_backend_contains_attacks() {
         check(u32::MAX);
     }
 
     #[test]
-    fn the_oldest_landlock_holds() {
+    fn oldest_landlock_contains_attacks() {
         check(OLDEST_LANDLOCK_ABI);
     }
 }

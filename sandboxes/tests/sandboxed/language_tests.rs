@@ -277,7 +277,7 @@ mod rare_languages {
 /// Exactly the languages that Debian packages are tested above. The others are disabled unless
 /// installed manually.
 #[test]
-fn every_packaged_language_is_proved() {
+fn every_packaged_language_has_a_test() {
     let catalogue = Catalogue::load().unwrap();
     let packaged: Vec<&str> = catalogue
         .languages()

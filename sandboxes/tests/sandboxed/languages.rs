@@ -174,47 +174,47 @@ fn check(id: &'static str, compile_error: &'static [&'static str]) {
 }
 
 #[test]
-fn c() {
+fn c_programs_get_expected_verdicts() {
     check("c", &["ce.c:4", "undeclared_number"]);
 }
 
 #[test]
-fn cpp() {
+fn cpp_programs_get_expected_verdicts() {
     check("cpp", &["ce.cpp:4", "std::string"]);
 }
 
 #[test]
-fn python3() {
+fn python3_programs_get_expected_verdicts() {
     check("python3", &["ce.py\", line 1", "SyntaxError"]);
 }
 
 #[test]
-fn java() {
+fn java_programs_get_expected_verdicts() {
     check("java", &["Main.java:3", "incompatible types"]);
 }
 
 #[test]
-fn javascript() {
+fn javascript_programs_get_expected_verdicts() {
     check("javascript", &["ce.js:1", "SyntaxError"]);
 }
 
 #[test]
-fn go() {
+fn go_programs_get_expected_verdicts() {
     check("go", &["ce.go:6", "declared"]);
 }
 
 #[test]
-fn rust() {
+fn rust_programs_get_expected_verdicts() {
     check("rust", &["ce.rs:2", "mismatched types"]);
 }
 
 #[test]
-fn bash() {
+fn bash_programs_get_expected_verdicts() {
     check("bash", &["ce.sh: line", "syntax error"]);
 }
 
 #[test]
-fn programs_with_build_and_run_scripts() {
+fn build_and_run_scripts_are_executed() {
     with_native_backend(|backend| async move {
         let toolchain = toolchain(&*backend, "scripts").await;
         check_accepted(&*backend, &toolchain, "scripts").await;
@@ -253,7 +253,7 @@ fn java_without_main_is_a_compile_error() {
 }
 
 #[test]
-fn java_takes_the_class_it_is_told() {
+fn java_starts_the_requested_main_class() {
     with_native_backend(|backend| async move {
         let toolchain = toolchain(&*backend, "java").await;
         let text = "class A { public static void main(String[] a) { System.out.print(1); } }\n\
@@ -271,7 +271,7 @@ fn java_takes_the_class_it_is_told() {
 
 /// Hostile sources must quickly result in a compile error with a message of bounded size.
 #[test]
-fn compile_bombs() {
+fn compile_bombs_give_a_bounded_compile_error() {
     with_native_backend(|backend| async move {
         let c = toolchain(&*backend, "c").await;
         for (attack, source) in [

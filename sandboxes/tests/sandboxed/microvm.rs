@@ -219,7 +219,7 @@ fn a_starved_machine_gives_a_program_its_whole_cpu_limit() {
 
 /// Two machines restored from one snapshot have different random numbers and the correct time.
 #[test]
-fn continued_machines_differ_and_know_the_time() {
+fn restored_machines_have_fresh_randomness_and_the_right_time() {
     let _turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
     let directory = tempfile::tempdir().unwrap();
     let backend = MicroVmBackend::new(&config()).unwrap();
@@ -316,7 +316,7 @@ fn a_killed_machine_is_lost_at_once() {
 }
 
 #[test]
-fn a_killed_launcher_takes_its_machine_along() {
+fn killing_the_launcher_kills_its_machine() {
     lost_when_killed(|pids| *pids.iter().find(|pid| is_launcher(**pid)).unwrap());
 }
 
@@ -457,7 +457,7 @@ fn spoil(machine: &Path) {
 
 /// If a snapshot cannot be restored, a machine is booted instead.
 #[test]
-fn a_saved_machine_that_does_not_go_on_is_replaced_by_a_booted_one() {
+fn failed_snapshot_restore_falls_back_to_booting() {
     let _turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
     let directory = tempfile::tempdir().unwrap();
     let cache = directory.path().join("cache");

@@ -67,7 +67,7 @@ fn names(directory: &Path) -> Vec<String> {
 }
 
 #[test]
-fn programs_use_what_is_prepared_and_cannot_change_it() {
+fn programs_can_read_but_not_change_precompiled_files() {
     let home = tempfile::tempdir().unwrap();
     let prepared = PrecompiledCache::new(home.path().join("prepared")).unwrap();
     with_native_backend_and_binds(vec![prepared.bind()], |backend| async move {
@@ -130,7 +130,7 @@ fn a_changed_definition_is_prepared_again() {
 
 /// g++ crashes like this if a precompiled header is corrupted on disk.
 #[test]
-fn a_compiler_that_dies_is_tried_without_what_is_prepared() {
+fn crashed_compiler_is_retried_without_precompiled_files() {
     let home = tempfile::tempdir().unwrap();
     let prepared = PrecompiledCache::new(home.path().join("prepared")).unwrap();
     let deadly = DEFINITION.replace(
@@ -178,7 +178,7 @@ impl Drop for SmallDisk {
 }
 
 #[test]
-fn a_full_disk_switches_it_off_and_nothing_else() {
+fn full_disk_disables_only_precompilation() {
     let disk = SmallDisk::new();
     let directory = disk.0.path().join("prepared");
     let prepared = PrecompiledCache::new(&directory).unwrap();
@@ -252,12 +252,12 @@ int main() { std::cout << std::max(1, 2); }",
 }
 
 #[test]
-fn cpp_is_the_same() {
+fn precompilation_does_not_change_cpp_results() {
     is_the_same_prepared("cpp");
 }
 
 #[test]
-fn java_is_the_same() {
+fn precompilation_does_not_change_java_results() {
     is_the_same_prepared("java");
 }
 
@@ -265,27 +265,27 @@ mod rare_languages {
     use super::*;
 
     #[test]
-    fn kotlin_is_the_same() {
+    fn precompilation_does_not_change_kotlin_results() {
         is_the_same_prepared("kotlin");
     }
 
     #[test]
-    fn scala_is_the_same() {
+    fn precompilation_does_not_change_scala_results() {
         is_the_same_prepared("scala");
     }
 
     #[test]
-    fn clojure_is_the_same() {
+    fn precompilation_does_not_change_clojure_results() {
         is_the_same_prepared("clojure");
     }
 
     #[test]
-    fn groovy_is_the_same() {
+    fn precompilation_does_not_change_groovy_results() {
         is_the_same_prepared("groovy");
     }
 
     #[test]
-    fn elixir_is_the_same() {
+    fn precompilation_does_not_change_elixir_results() {
         is_the_same_prepared("elixir");
     }
 }

@@ -63,7 +63,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn connections_fit_into_what_judging_leaves() {
+    fn connection_limit_leaves_descriptors_for_judging() {
         let mut config = Config::default();
         config.http.workers = 2;
         for limit in [1024, 4096, 20_000, 65_536, usize::MAX].map(DescriptorLimit) {

@@ -99,7 +99,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn nothing_costs_nothing() {
+    fn empty_ledger_has_no_overhead_ratio() {
         let cost = CostTracker::default().cost(2);
         assert_eq!((cost.judgements, cost.overhead_ratio), (0, None));
     }

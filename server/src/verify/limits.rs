@@ -159,7 +159,7 @@ mod tests {
     }
 
     #[test]
-    fn the_extremes_are_those_nearest_to_the_limit() {
+    fn margins_pick_the_submissions_nearest_to_the_limit() {
         let mut margins = Margins {
             accepted: vec![measured("a", 100, false), measured("b", 700, false)],
             too_slow: vec![measured("c", 1_500, true), measured("d", 1_020, false)],

@@ -49,7 +49,7 @@ fn walk(schema: &Value, at: &str, named: &Value, paths: &mut BTreeSet<String>) {
 }
 
 #[test]
-fn each_field_has_a_line_and_each_line_a_field() {
+fn audience_table_lists_exactly_the_fields_of_the_views() {
     let all = [
         paths_of::<SubmissionView>(),
         paths_of::<SubmissionLine>(),
@@ -67,7 +67,7 @@ fn each_field_has_a_line_and_each_line_a_field() {
 
 /// The manual lists a field for all of its subfields, unless another row overrides that.
 #[test]
-fn the_manual_has_the_table() {
+fn manual_contains_the_audience_table() {
     let manual = include_str!("../../../docs/integrate/http.md");
     for (audience, name) in Audience::ALL
         .into_iter()
@@ -129,7 +129,7 @@ fn report() -> VerdictReport {
 }
 
 #[test]
-fn one_submission_has_four_views() {
+fn each_audience_sees_only_its_fields_of_a_submission() {
     let report = report();
     let submission = json!({
         "id": report.judgement.submission, "problem": "PUBLIC", "language": "c", "files": [], "tenant": "STAFF/", "user": "OWNER",

@@ -127,7 +127,7 @@ mod tests {
     }
 
     #[test]
-    fn of_a_name_only_admitted_addresses_are_used() {
+    fn only_permitted_addresses_of_a_host_name_are_used() {
         let check = |allowed: &str, found| {
             let timeout = NextTimeout {
                 after: Duration::NotHappening,

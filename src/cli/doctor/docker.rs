@@ -88,7 +88,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_not_there_comes_with_what_mends_it() {
+    fn missing_runtime_or_image_is_reported_with_a_fix() {
         check(&["runc", "runsc"], Ok("sha256:7"), &[]);
         check(&["runc"], Ok("sha256:7"), &["docker runtime runsc"]);
         check(&["runc", "runsc"], Err("is not there"), &["docker image"]);

@@ -40,7 +40,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_no_pool_needs_is_off_and_what_one_needs_is_missing() {
+    fn missing_images_are_an_error_only_if_a_pool_needs_them() {
         let nowhere = tempfile::tempdir().unwrap();
         let config = MicroVmConfig::new(nowhere.path(), RootPlan::default());
         let images = |findings: Vec<Finding>| {

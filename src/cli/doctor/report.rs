@@ -104,7 +104,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_what_is_needed_makes_a_machine_unfit() {
+    fn only_missing_requirements_make_the_report_unhealthy() {
         let with = |health| Report::new(vec![Finding::new("x", health, "y")]).healthy;
         assert!(with(Health::Ok) && with(Health::Warning) && with(Health::Off));
         assert!(!with(Health::Missing));

@@ -356,7 +356,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_not_typeset_is_removed() {
+    fn comments_and_excluded_text_are_removed() {
         for (source, expected) in [
             ("a % x\n  % x\r\nb\\\\% x", "a %\nb\\\\"),
             ("a % x\rb", "a %\rb"),
@@ -393,7 +393,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_typeset_is_kept() {
+    fn typeset_text_is_kept() {
         for source in [
             r"5\% of \ä \verb|%| \verb*+\iffalse+ \lstinline[a]{a%b} \mintinline{c}|%| \",
             r"\href{https://example.org/a%20b}{a} \ifthenelse{a}{b}{c}",

@@ -141,7 +141,7 @@ fn tildes_delimit_formulas_in_the_notation_of_dmoj() {
 }
 
 #[test]
-fn what_is_dropped_is_named() {
+fn dropped_content_gives_a_warning() {
     check_warning("| a |\n|---|\n| 1 | $x$ |", "loses the last: | 1 | $x$ |");
     check_warning("a\n\n[Note]: important", "[Note]: important");
     check_warning("```1 2\n3\n```", "\"1 2\" is not shown");

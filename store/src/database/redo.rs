@@ -357,7 +357,7 @@ mod tests {
 
     /// A power cut leaves any part of the last entry.
     #[test]
-    fn half_an_entry_is_none() {
+    fn partly_written_entry_is_ignored() {
         let dir = tempfile::tempdir().expect("a directory");
         let all = [writes(1, Some(b"kept")), writes(2, Some(&[7; 2 * BLOCK]))];
         let (_, path) = written(dir.path(), &all);
@@ -386,7 +386,7 @@ mod tests {
     }
 
     #[test]
-    fn what_a_newer_program_wrote_is_refused() {
+    fn file_of_a_newer_version_is_refused() {
         let dir = tempfile::tempdir().expect("a directory");
         let (_, path) = written(dir.path(), &[]);
         let mut bytes = std::fs::read(&path).expect("it reads");

@@ -114,7 +114,7 @@ mod tests {
     /// An actor that follows such a log must still respond to pings, or the server considers itself
     /// hung.
     #[tokio::test]
-    async fn others_have_their_turn_however_fast_a_log_grows() {
+    async fn fast_growing_log_does_not_starve_other_tasks() {
         let log: Arc<dyn EventLog> = Arc::new(Endless(watch::Sender::new(0)));
         let turns = Arc::new(AtomicUsize::new(0));
         let counted = Arc::clone(&turns);

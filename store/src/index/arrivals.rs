@@ -255,7 +255,7 @@ mod tests {
     /// An event row can continue with verdicts after the newest submission. Its submissions must
     /// not be listed again, which would overwrite the existing list row.
     #[test]
-    fn a_verdict_behind_the_newest_one_hides_no_other() {
+    fn verdict_after_the_newest_submission_does_not_overwrite_the_list() {
         use crate::samples::{accepted, id, judged, started};
         use judging::verdicts::Verdict;
 
@@ -331,7 +331,7 @@ mod tests {
     }
 
     #[test]
-    fn what_an_earlier_version_went_on_with_is_listed() {
+    fn submissions_added_by_an_older_version_are_indexed() {
         let dir = tempfile::tempdir().expect("a directory");
         let database = database(dir.path());
         let seq = commit(&database, 0, &[1, 2, 3]);

@@ -74,7 +74,7 @@ mod tests {
 
     /// Over HTTP each user is a tenant, and other services can have users with the same names.
     #[tokio::test]
-    async fn a_users_list_is_short_whatever_others_hand_in() {
+    async fn listing_a_user_reads_few_rows_however_many_others_submit() {
         let (_dir, store) = temporary();
         let by = |n: u64, tenant: &str, user: &str| {
             let mut one = submission(n, user);

@@ -99,7 +99,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn who_waits_for_a_turn_is_remembered_until_it_came() {
+    async fn deferred_submission_is_stored_until_it_is_released_or_judged() {
         let dir = tempfile::tempdir().expect("a directory");
         let store = open(dir.path());
         let deferred = |offset, n| ReplicatedEntry {

@@ -224,7 +224,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_peer_becomes_what_the_other_one_is() {
+    async fn imported_snapshot_reproduces_the_store() {
         let here = tempfile::tempdir().unwrap();
         let there = tempfile::tempdir().unwrap();
         let store = open(here.path());
@@ -280,7 +280,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_is_no_snapshot_changes_nothing() {
+    async fn invalid_snapshot_leaves_the_store_unchanged() {
         let dir = tempfile::tempdir().unwrap();
         let store = open(dir.path());
         store.replicate(vec![entry(1, accepted(1))]).await.unwrap();

@@ -113,7 +113,7 @@ async fn the_time_of_a_purge_changes_neither_numbers_nor_the_digest() {
 }
 
 #[tokio::test]
-async fn a_key_has_one_submission_unless_the_log_forgot_who_was_first() {
+async fn idempotency_key_keeps_its_first_submission_after_a_restore() {
     let dir = tempfile::tempdir().expect("a directory");
     let store = open(dir.path());
     let with_key = |n| {
@@ -150,7 +150,7 @@ async fn a_key_has_one_submission_unless_the_log_forgot_who_was_first() {
 }
 
 #[tokio::test]
-async fn content_outlives_a_restart_until_what_names_it_comes() {
+async fn artifact_survives_a_restart_before_its_submission_arrives() {
     let dir = tempfile::tempdir().expect("a directory");
     let store = open(dir.path());
     let content = store.put_artifact(vec![7; 9000]).expect("it keeps");
@@ -164,7 +164,7 @@ async fn content_outlives_a_restart_until_what_names_it_comes() {
 }
 
 #[tokio::test]
-async fn a_store_that_was_filled_alone_is_ahead_of_any_log() {
+async fn locally_written_store_is_marked_as_changed() {
     let dir = tempfile::tempdir().expect("a directory");
     let store = open(dir.path());
     assert!(!store.replica_state().unwrap().is_changed);
@@ -174,7 +174,7 @@ async fn a_store_that_was_filled_alone_is_ahead_of_any_log() {
 }
 
 #[tokio::test]
-async fn a_verdict_brings_its_submission_along() {
+async fn verdict_stores_its_missing_submission() {
     let dir = tempfile::tempdir().expect("a directory");
     let store = open(dir.path());
     let both = vec![accepted(1), judged(1, Verdict::Wa)];
@@ -188,7 +188,7 @@ async fn a_verdict_brings_its_submission_along() {
 }
 
 #[tokio::test]
-async fn what_is_under_way_elsewhere_is_seen_until_its_verdict() {
+async fn judging_on_another_host_is_shown_until_the_verdict() {
     let dir = tempfile::tempdir().expect("a directory");
     let store = open(dir.path());
     let state = |store: &Store| {

@@ -105,7 +105,7 @@ mod tests {
     use crate::tests::temporary;
 
     #[tokio::test]
-    async fn a_withdrawal_goes_with_its_run_and_a_repetition_with_age() {
+    async fn withdrawals_are_purged_with_their_run_and_repetitions_by_age() {
         let (_dir, store) = temporary();
         let run = |n| {
             let mut one = submission(n, "user");

@@ -166,7 +166,7 @@ mod tests {
     }
 
     #[test]
-    fn ids_made_in_a_row_share_rows_which_go_with_the_last_of_them() {
+    fn consecutive_ids_share_rows_that_are_removed_with_the_last_id() {
         let (tree, rows) = open();
         let ids = Vec::from_iter((0..800).map(|_| uuid::Uuid::now_v7()));
         let all = |value: Option<Vec<u8>>| {

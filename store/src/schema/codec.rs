@@ -180,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn an_older_version_is_lifted_and_a_newer_one_refused() {
+    fn older_version_is_upgraded_and_newer_version_is_refused() {
         let old = encode(&V1 {
             name: "a".to_owned(),
         })
@@ -201,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn a_length_that_lies_is_an_error_and_no_allocation() {
+    fn oversized_length_is_refused_without_allocating() {
         let payload = [0xfd, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0xff, 0x7f];
         assert!(matches!(
             decode_payload::<V1>(&payload),
@@ -210,7 +210,7 @@ mod tests {
     }
 
     #[test]
-    fn a_tail_is_refused() {
+    fn trailing_bytes_are_refused() {
         let mut payload = vec![1, b'a'];
         payload.push(0);
         assert!(matches!(

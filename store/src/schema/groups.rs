@@ -207,7 +207,7 @@ mod tests {
     }
 
     #[test]
-    fn a_group_commit_is_one_row_of_events_and_one_of_what_is_queued() {
+    fn group_commit_writes_one_event_row_and_one_queue_row() {
         let dir = tempfile::tempdir().expect("a directory");
         let database = database(dir.path());
         let seq = commit(&database, 0, &(1..=5).map(accepted).collect::<Vec<_>>());
@@ -226,7 +226,7 @@ mod tests {
     }
 
     #[test]
-    fn what_begins_or_ends_leaves_its_row_and_the_row_goes_with_the_last() {
+    fn queue_row_is_removed_when_its_last_submission_starts_or_ends() {
         let dir = tempfile::tempdir().expect("a directory");
         let database = database(dir.path());
         let mut seq = commit(&database, 0, &[accepted(1), accepted(2), accepted(3)]);
@@ -251,7 +251,7 @@ mod tests {
     }
 
     #[test]
-    fn what_an_older_version_queued_is_judged() {
+    fn submission_queued_by_an_older_version_can_be_judged() {
         let dir = tempfile::tempdir().expect("a directory");
         let database = database(dir.path());
         let seq = commit(&database, 0, &[accepted(1)]);

@@ -51,7 +51,7 @@ mod tests {
     }
 
     #[test]
-    fn only_in_a_rush_half_of_the_clients_are_waited_for() {
+    fn writer_waits_for_half_of_the_clients_only_under_high_concurrency() {
         assert_eq!(
             [1, 15, 16, 40, 1000].map(|concurrent| after(concurrent).wanted()),
             [None, None, Some(8), Some(20), Some(32)]
@@ -69,7 +69,7 @@ mod tests {
     }
 
     #[test]
-    fn a_count_that_is_not_seen_again_is_forgotten() {
+    fn concurrency_estimate_decays() {
         let mut rush = after(64);
         rush.saw(20);
         assert_eq!(rush.wanted(), Some(32));

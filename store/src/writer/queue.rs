@@ -186,7 +186,7 @@ mod tests {
     }
 
     #[test]
-    fn waiting_for_many_ends_with_the_last_of_them_or_with_its_timeout() {
+    fn waiting_for_a_batch_ends_when_it_is_full_or_times_out() {
         let intake = Intake::default();
         std::thread::scope(|scope| {
             scope.spawn(|| assert!((0..3).all(|_| push(&intake, 1))));

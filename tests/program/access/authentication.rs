@@ -182,7 +182,7 @@ fn basic_credentials_that_a_browser_remembers_do_not_outrank_its_session() {
 }
 
 #[test]
-fn of_a_thousand_passwords_a_handful_are_looked_at() {
+fn password_guessing_is_throttled_after_a_few_attempts() {
     let site = Site::proxied(&[]);
     let url = site.url();
     let ada = site.who("user add a/ada");

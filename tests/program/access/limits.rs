@@ -11,7 +11,7 @@ use crate::common::people::{Caller, gavel};
 use crate::common::waiting::until;
 
 #[test]
-fn an_address_is_limited_for_strangers_only() {
+fn address_limit_applies_only_to_anonymous_callers() {
     let few = [
         "admission.address_bucket.burst=3",
         "admission.address_bucket.refill_per_second=0.01",
@@ -71,7 +71,7 @@ fn an_address_gets_half_of_the_connections() {
 }
 
 #[test]
-fn answers_say_what_is_left_and_a_quota_survives_a_restart() {
+fn responses_show_the_remaining_quota_and_it_survives_a_restart() {
     let mut site = Site::open(&[
         "http.quotas=true",
         "pools.judging=false",
@@ -117,7 +117,7 @@ fn unknown_fields_are_named_or_refused() {
 }
 
 #[test]
-fn who_waits_is_told_its_position() {
+fn queued_submission_shows_its_position() {
     let site = Site::open(&["pools.judging=false"]);
     let url = site.url();
     let anybody = Caller::default();
@@ -159,7 +159,7 @@ fn who_waits_is_told_its_position() {
 }
 
 #[test]
-fn what_no_pool_can_judge_is_refused_until_a_probe_works() {
+fn submissions_for_a_broken_pool_are_refused_until_a_probe_succeeds() {
     let site = Site::open(&["debug.faults=true", "admission.breaker.open_seconds=3"]);
     crate::common::backends::break_and_restore_pool(site.url(), site.url());
 }

@@ -12,7 +12,7 @@ fn refusal(site: &Site, line: &str) -> String {
 }
 
 #[test]
-fn what_could_mean_something_else_is_refused() {
+fn ambiguous_account_commands_are_refused() {
     let site = Site::open(&[]).closed();
     site.admin("user add a/zed");
     site.admin("user add b/zed");

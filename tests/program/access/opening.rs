@@ -9,7 +9,7 @@ use crate::common::server::{Options, Server};
 use crate::common::waiting::until;
 
 #[test]
-fn the_network_is_served_after_the_first_account_by_tls_that_is_renewed() {
+fn public_listener_needs_an_account_and_reloads_its_certificate() {
     let dir = tempfile::tempdir().unwrap();
     // This path is too long for a Unix socket address.
     let (dir, data) = (dir.path(), dir.path().join("d".repeat(120)));

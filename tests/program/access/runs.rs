@@ -127,7 +127,7 @@ fn a_key_works_from_any_page_and_for_its_own_tenant() {
 }
 
 #[test]
-fn a_port_of_its_own_has_nothing_else_and_an_account_may_stand_in() {
+fn dedicated_port_serves_only_its_api_and_can_use_a_default_account() {
     let site = Site::open(&[
         "judge0.listen=127.0.0.1:0",
         "judge0.account=admin",

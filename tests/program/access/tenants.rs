@@ -63,7 +63,7 @@ fn feed_messages(site: &Site, who: &Caller, submission: &str, contest: &str) -> 
 }
 
 #[test]
-fn to_another_tenant_it_is_as_if_nothing_were_there() {
+fn data_of_one_tenant_is_invisible_to_another() {
     let site = Site::open(&[]).closed();
     let url = site.url();
     let [a, b] = ["a", "b"].map(|it| site.who(&format!("key add --role admin --tenant {it}")));
@@ -106,7 +106,7 @@ fn to_another_tenant_it_is_as_if_nothing_were_there() {
 }
 
 #[test]
-fn the_public_a_team_and_a_judge_see_one_submission_each_in_its_way() {
+fn public_team_and_judge_see_different_views_of_a_submission() {
     let site = Site::open(&[]).closed();
     let url = site.url();
     let public = Caller::default();
@@ -166,7 +166,7 @@ fn the_public_a_team_and_a_judge_see_one_submission_each_in_its_way() {
 }
 
 #[test]
-fn what_was_stored_before_belongs_to_no_tenant_until_one_adopts_it() {
+fn data_from_before_accounts_has_no_tenant_until_one_adopts_it() {
     let site = Site::open(&["http.behind_access_control=true"]);
     let anybody = Caller::bearer("meant for a proxy").with("x-gavel-user", "a");
     let old = anybody.submit(site.url(), &json!({}));

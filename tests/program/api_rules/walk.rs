@@ -300,7 +300,7 @@ fn checked_document(site: &Site, who: &Caller) -> Value {
 }
 
 #[test]
-fn every_operation_follows_the_rules() {
+fn every_operation_follows_the_api_conventions() {
     let mut walk = Walk::start();
     let document = walk.document.clone();
     walk.fill();

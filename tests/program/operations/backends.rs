@@ -166,7 +166,7 @@ fn kill_daemon(_: &Server) -> Vec<u32> {
 }
 
 #[test]
-fn the_native_backend_survives_its_processes() {
+fn native_backend_recovers_from_killed_processes() {
     survives(
         "native",
         &[
@@ -179,7 +179,7 @@ fn the_native_backend_survives_its_processes() {
 }
 
 #[test]
-fn the_trusted_backend_survives_its_processes() {
+fn trusted_backend_recovers_from_killed_processes() {
     survives(
         "trusted",
         &[
@@ -190,17 +190,17 @@ fn the_trusted_backend_survives_its_processes() {
 }
 
 #[test]
-fn the_native_backend_survives_the_server() {
+fn native_backend_recovers_from_a_killed_server() {
     survives_the_server("native");
 }
 
 #[test]
-fn the_trusted_backend_survives_the_server() {
+fn trusted_backend_recovers_from_a_killed_server() {
     survives_the_server("trusted");
 }
 
 #[test]
-fn the_restricted_backend_survives_the_server() {
+fn restricted_backend_recovers_from_a_killed_server() {
     survives_the_server("restricted");
 }
 
@@ -208,7 +208,7 @@ mod on_docker {
     use super::*;
 
     #[test]
-    fn docker_survives_the_first_process_of_its_containers() {
+    fn docker_recovers_from_a_killed_container_init() {
         survives(
             "docker/runc",
             &[("first process", |server| {
@@ -218,7 +218,7 @@ mod on_docker {
     }
 
     #[test]
-    fn docker_survives_the_shims_of_its_containers() {
+    fn docker_recovers_from_killed_container_shims() {
         survives(
             "docker/runc",
             &[("shim", |server| {
@@ -228,17 +228,17 @@ mod on_docker {
     }
 
     #[test]
-    fn docker_survives_containerd() {
+    fn docker_recovers_from_a_killed_containerd() {
         survives("docker/runc", &[("containerd", kill_containerd)]);
     }
 
     #[test]
-    fn docker_survives_its_daemon() {
+    fn docker_recovers_from_a_killed_daemon() {
         survives("docker/runc", &[("dockerd", kill_daemon)]);
     }
 
     #[test]
-    fn docker_survives_the_server() {
+    fn docker_recovers_from_a_killed_server() {
         survives_the_server("docker/runc");
     }
 }
@@ -247,7 +247,7 @@ mod on_microvm {
     use super::*;
 
     #[test]
-    fn microvm_survives_its_machines() {
+    fn microvm_recovers_from_killed_machines() {
         survives(
             "microvm",
             &[("machine", |server| kill_below(server, "qemu-system"))],
@@ -255,7 +255,7 @@ mod on_microvm {
     }
 
     #[test]
-    fn microvm_survives_its_launchers() {
+    fn microvm_recovers_from_killed_launchers() {
         survives(
             "microvm",
             &[("launcher", |server| kill_below(server, "gavel-launcher"))],
@@ -263,7 +263,7 @@ mod on_microvm {
     }
 
     #[test]
-    fn microvm_survives_the_server() {
+    fn microvm_recovers_from_a_killed_server() {
         survives_the_server("microvm");
     }
 }

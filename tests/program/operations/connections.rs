@@ -44,7 +44,7 @@ fn answer(mut stream: TcpStream) -> String {
 }
 
 #[test]
-fn half_a_request_is_answered_and_closed() {
+fn incomplete_request_gets_408_and_is_closed() {
     let server = impatient();
     let halves = [0, 30].map(|length| connect(&server, &REQUEST[..length]));
     // A connection that has sent a request may stay idle for longer.
@@ -61,7 +61,7 @@ fn half_a_request_is_answered_and_closed() {
 }
 
 #[test]
-fn what_stops_half_way_holds_no_connection() {
+fn stalled_body_does_not_hold_its_connection() {
     let server = impatient();
     let head =
         "POST /api/v1/submissions HTTP/1.1\r\nhost: gavel\r\ncontent-type: application/json\r\n";
@@ -83,7 +83,7 @@ fn what_stops_half_way_holds_no_connection() {
 
 /// The bodies of pipelined requests are first polled when there is nothing left to read.
 #[test]
-fn requests_behind_each_other_are_answered_and_the_last_is_not_awaited_for_ever() {
+fn pipelined_requests_are_answered_and_a_stalled_one_times_out() {
     let dir = tempfile::tempdir().unwrap();
     packages::sum(dir.path());
     let server = impatient_with(Options {
@@ -104,7 +104,7 @@ fn requests_behind_each_other_are_answered_and_the_last_is_not_awaited_for_ever(
 
 /// The body takes twice as long as the timeout for a silent request.
 #[test]
-fn a_body_that_keeps_coming_is_taken() {
+fn slow_but_steady_body_is_accepted() {
     let server = impatient();
     let head = "POST /api/v1/submissions HTTP/1.1\r\nhost: gavel\r\nconnection: close\r\ncontent-type: application/json\r\n";
     let mut slow = connect(&server, &format!("{head}content-length: 65536\r\n\r\n"));
@@ -117,7 +117,7 @@ fn a_body_that_keeps_coming_is_taken() {
 }
 
 #[test]
-fn a_pause_of_the_server_ends_no_session() {
+fn websocket_session_survives_a_server_pause() {
     let server = impatient();
     let mut feed = Feed::connect(server.url());
     std::thread::sleep(Duration::from_millis(200));
@@ -130,7 +130,7 @@ fn a_pause_of_the_server_ends_no_session() {
 }
 
 #[test]
-fn a_pause_of_the_server_costs_nobody_the_request() {
+fn requests_are_answered_after_a_server_pause() {
     let server = impatient();
     let mut streams: Vec<TcpStream> = (0..8).map(|_| connect(&server, "")).collect();
     std::thread::sleep(Duration::from_millis(200));

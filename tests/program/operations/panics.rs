@@ -99,7 +99,7 @@ fn status(server: &Server, id: &str) -> String {
 }
 
 #[test]
-fn every_actor_may_panic_and_the_work_is_done() {
+fn judging_continues_after_a_panic_of_any_actor() {
     let (_dir, server) = server();
     let id = submit(&server);
     assert_eq!(verdict(&server, &id), "AC");

@@ -91,7 +91,7 @@ fn pool(server: &Server, kind: &str) -> Value {
 }
 
 #[test]
-fn every_submission_goes_where_the_rule_says_and_the_verdict_tells() {
+fn submission_runs_in_the_selected_pool_and_its_verdict_names_it() {
     let (_dir, server) = server(&[]);
     let check = |user, problem, language, expected: [&str; 3], fallback: &str| {
         let [verdict, pool, backend, why] = place(&server, user, problem, language);
@@ -241,7 +241,7 @@ fn refused(dir: &std::path::Path, text: &str) -> String {
 }
 
 #[test]
-fn what_a_backend_refuses_names_the_line_to_change() {
+fn backend_error_names_the_configuration_line_to_change() {
     let dir = tempfile::tempdir().unwrap();
     let image = format!("sha256:{}", "0".repeat(64));
     let message = refused(

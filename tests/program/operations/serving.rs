@@ -57,7 +57,7 @@ fn threads_with_niceness(pid: u32) -> Vec<String> {
 }
 
 #[test]
-fn the_thread_of_the_store_has_precedence_and_no_other_nor_a_program() {
+fn only_the_store_thread_has_raised_priority() {
     let (_dir, server) = with_sum();
     let source =
         "import os\nprint(sum(map(int, input().split())) + os.getpriority(os.PRIO_PROCESS, 0))\n";
@@ -70,7 +70,7 @@ fn the_thread_of_the_store_has_precedence_and_no_other_nor_a_program() {
 }
 
 #[test]
-fn unknown_paths_are_refused_in_the_one_form() {
+fn unknown_paths_get_the_standard_error_body() {
     let server = Server::start(Options::default());
     get(server.url(), "/api/v1/nothing").refused(404, "not_found");
     let response = post_bytes(
@@ -84,7 +84,7 @@ fn unknown_paths_are_refused_in_the_one_form() {
 }
 
 #[test]
-fn what_is_under_way_at_sigterm_is_done_or_comes_back() {
+fn submissions_in_flight_at_sigterm_are_judged_after_a_restart() {
     let (_dir, mut server) = with_sum();
     let source = "import time\ntime.sleep(0.2)\nprint(sum(map(int, input().split())))\n";
     let ids: Vec<String> = (0..8)
@@ -105,7 +105,7 @@ fn what_is_under_way_at_sigterm_is_done_or_comes_back() {
 }
 
 #[test]
-fn a_second_signal_does_not_wait() {
+fn second_signal_exits_without_draining() {
     let (_dir, mut server) = with_sum();
     let endless = body("while True: pass\n");
     let id = id_of(&post(server.url(), SUBMISSIONS, &endless, &[]));
@@ -125,7 +125,7 @@ fn a_second_signal_does_not_wait() {
 }
 
 #[test]
-fn a_repeated_request_with_one_key_is_one_submission() {
+fn repeated_idempotency_key_creates_one_submission() {
     let (_dir, server) = with_sum();
     let send = |source: &str, user: &str| {
         let headers = [("idempotency-key", "once"), ("x-gavel-user", user)];
@@ -146,7 +146,7 @@ fn a_repeated_request_with_one_key_is_one_submission() {
 }
 
 #[test]
-fn what_a_contest_took_in_time_is_repeated_after_its_end() {
+fn contest_submission_can_be_retried_after_the_contest_ends() {
     let dir = tempfile::tempdir().unwrap();
     packages::sum(dir.path());
     let lasts = |duration: &str| {
@@ -182,7 +182,7 @@ fn what_a_contest_took_in_time_is_repeated_after_its_end() {
 }
 
 #[test]
-fn methods_and_pages_get_what_http_promises_them() {
+fn allow_and_cors_headers_follow_http() {
     let server = Server::start(
         Options::default().with("http.allowed_origins=[\"https://contest.example.org\"]"),
     );
@@ -272,7 +272,7 @@ fn submissions_are_listed_newest_first_page_by_page() {
 }
 
 #[test]
-fn the_interface_describes_itself() {
+fn openapi_metrics_and_readiness_are_served() {
     let (_dir, server) = with_sum();
     let document = get(server.url(), "/api/openapi.json").json();
     for path in [

@@ -121,7 +121,7 @@ fn greeter(message: &str) -> Child {
 }
 
 #[test]
-fn the_greeting_has_the_address_that_the_server_took() {
+fn greeting_shows_the_bound_address() {
     let server = Server::start(Options::default());
     let mut greeter = greeter(&format!("listening on {}", server.url()));
     let lines = BufReader::new(greeter.stdout.take().unwrap()).lines();
@@ -134,7 +134,7 @@ fn the_greeting_has_the_address_that_the_server_took() {
 }
 
 #[test]
-fn a_server_that_ends_first_is_not_called_ready() {
+fn server_that_exits_early_is_not_announced_as_ready() {
     let mut server = Server::start(Options::default());
     server.kill();
     for message in ["[paths]", &format!("listening on {}", server.url())] {

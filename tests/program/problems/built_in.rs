@@ -54,7 +54,7 @@ fn an_empty_directory_has_the_built_in_problems_and_their_contest() {
 }
 
 #[test]
-fn whoever_names_directories_or_has_the_usual_ones_gets_these() {
+fn configured_or_default_directories_replace_the_built_in_problems() {
     let check = |prepare: fn(&Path), env: &[(&str, &str)], problems: &[&str], contests: &[&str]| {
         let directory = tempfile::tempdir().unwrap();
         prepare(directory.path());

@@ -140,7 +140,7 @@ fn an_archive_names_its_problem_by_query_file_or_directory() {
 }
 
 #[test]
-fn what_is_no_package_is_refused_with_file_and_rule_and_the_server_goes_on() {
+fn invalid_upload_is_refused_with_file_and_rule() {
     let dir = tempfile::tempdir().unwrap();
     packages::sum(&dir.path().join("configured"));
     let server = Server::start(
@@ -185,7 +185,7 @@ fn what_is_no_package_is_refused_with_file_and_rule_and_the_server_goes_on() {
 }
 
 #[test]
-fn a_problem_that_somebody_waits_for_is_not_deleted() {
+fn problem_with_pending_submissions_is_not_deleted() {
     let dir = tempfile::tempdir().unwrap();
     let server = Server::start(Options::default().with("pools.judging=false"));
     assert_eq!(

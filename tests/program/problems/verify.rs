@@ -90,7 +90,7 @@ fn check(line: &Value, verdict: &str, ok: bool, reason: &str) {
 }
 
 #[test]
-fn every_kept_promise_is_a_line_and_the_sums_come_last() {
+fn verify_prints_a_line_per_submission_and_then_a_summary() {
     let shop = VerifyFixture::new();
     shop.submit("wrong_answer/three.py", WRONG);
     shop.submit("time_limit_exceeded/endless.py", SLOW);
@@ -158,7 +158,7 @@ fn every_kept_promise_is_a_line_and_the_sums_come_last() {
 }
 
 #[test]
-fn a_broken_promise_is_told_with_its_reason_and_exits_with_one() {
+fn violated_expectation_is_explained_and_exits_with_1() {
     let shop = VerifyFixture::new();
     shop.submit("accepted/three.py", WRONG);
     shop.submit("wrong_answer/sum.py", RIGHT);
@@ -190,7 +190,7 @@ fn a_broken_promise_is_told_with_its_reason_and_exits_with_one() {
 }
 
 #[test]
-fn what_cannot_run_here_is_skipped_loudly_and_never_ok() {
+fn unsupported_submissions_are_reported_as_skipped() {
     let shop = VerifyFixture::new();
     shop.submit(
         "accepted/old.py2",
@@ -222,7 +222,7 @@ fn what_cannot_run_here_is_skipped_loudly_and_never_ok() {
 }
 
 #[test]
-fn a_broken_package_is_one_message_and_the_others_go_on() {
+fn broken_package_is_reported_and_the_others_are_verified() {
     let shop = VerifyFixture::new();
     for id in ["before", "after", "noanswer"] {
         let package = packages::Package::new(shop.path(), id, 64);
@@ -244,7 +244,7 @@ fn a_broken_package_is_one_message_and_the_others_go_on() {
 }
 
 #[test]
-fn two_packages_of_one_name_are_two() {
+fn packages_with_the_same_name_are_verified_separately() {
     let shop = VerifyFixture::new();
     let other = shop.path().join("other");
     fs::create_dir(&other).unwrap();
@@ -263,7 +263,7 @@ fn two_packages_of_one_name_are_two() {
 }
 
 #[test]
-fn a_time_limit_that_is_left_open_is_found_first() {
+fn missing_time_limit_is_inferred_first() {
     let shop = VerifyFixture::new();
     fs::remove_file(shop.path().join("sum/.timelimit")).unwrap();
     let busy =
@@ -286,7 +286,7 @@ fn a_time_limit_that_is_left_open_is_found_first() {
 }
 
 #[test]
-fn time_factors_languages_and_globs_are_obeyed() {
+fn time_factor_language_and_glob_options_are_applied() {
     let shop = VerifyFixture::new();
     shop.submit("wrong_answer/three.py", WRONG);
     shop.submit("accepted/sum.sh", "read a b\necho $((a + b))\n");
@@ -306,7 +306,7 @@ fn time_factors_languages_and_globs_are_obeyed() {
 }
 
 #[test]
-fn an_interrupt_ends_it_soon_and_leaves_nothing() {
+fn interrupt_stops_verify_quickly_and_cleans_up() {
     let shop = VerifyFixture::new();
     fs::write(shop.path().join("sum/.timelimit"), "100\n").unwrap();
     shop.submit("time_limit_exceeded/endless.py", SLOW);
@@ -330,7 +330,7 @@ fn an_interrupt_ends_it_soon_and_leaves_nothing() {
 }
 
 #[test]
-fn archives_are_packages_too_and_what_is_unpacked_goes_away() {
+fn archives_are_verified_and_their_unpacked_files_removed() {
     let shop = VerifyFixture::new();
     for (name, prefix) in [("flat.zip", ""), ("deep.kpp", "sum/")] {
         fs::write(
@@ -358,7 +358,7 @@ fn archives_are_packages_too_and_what_is_unpacked_goes_away() {
 }
 
 #[test]
-fn what_may_change_a_verdict_is_said_beside_it() {
+fn package_warnings_are_shown_with_the_verdict() {
     let shop = VerifyFixture::new();
     let secret = shop.path().join("sum/data/secret");
     fs::write(secret.join("a b.in"), "1 2\n").unwrap();
@@ -392,7 +392,7 @@ fn what_may_change_a_verdict_is_said_beside_it() {
 
 /// Judging no submissions must not exit with 0, which would look like a valid package.
 #[test]
-fn nothing_judged_is_no_success() {
+fn verify_fails_if_nothing_was_judged() {
     let shop = VerifyFixture::new();
     let sum = shop.path().join("sum/submissions/accepted/sum.py");
     fs::rename(&sum, sum.with_extension("klingon")).unwrap();
@@ -404,7 +404,7 @@ fn nothing_judged_is_no_success() {
 /// Python submissions are timed with PyPy if it is available. Its self-test is still running when
 /// the first one is judged.
 #[test]
-fn a_missing_pypy_hides_no_broken_promise() {
+fn missing_pypy_does_not_hide_a_violated_expectation() {
     let shop = VerifyFixture::new();
     let definition = r#"
 id = "pypy3"

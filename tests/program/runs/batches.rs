@@ -46,7 +46,7 @@ fn each_item_has_its_answer_in_order() {
 }
 
 #[test]
-fn a_thousand_are_stored_in_few_groups() {
+fn batch_of_a_thousand_is_stored_in_few_commits() {
     let open = RunsFixture::without_accounts(&["pools.judging=false"]);
     let before = waited_ms(open.server.pid());
     let ids = open.batch(

@@ -41,7 +41,7 @@ fn waited(open: &RunsFixture, body: &Value) -> Value {
 }
 
 #[test]
-fn each_status_is_reached() {
+fn every_judge0_status_can_be_produced() {
     let open = RunsFixture::with(&["languages.only=c,python3,bash,java"]);
     let listed = open.get("/judge0/statuses");
     for [body, id, description, more] in rows(STATUSES) {
@@ -98,7 +98,7 @@ fn files_come_in_archives() {
 }
 
 #[test]
-fn base64_is_rubys_and_callbacks_are_put() {
+fn base64_follows_ruby_and_callbacks_use_put() {
     let open = RunsFixture::with(&[]);
     let receiver = Receiver::with(OK);
     let response = waited(
@@ -135,7 +135,7 @@ fn base64_is_rubys_and_callbacks_are_put() {
 /// Judge0's example page sends every setting as a string or null, and its IDE sends empty strings.
 /// Both poll.
 #[test]
-fn the_requests_of_its_pages_work() {
+fn requests_of_the_judge0_web_pages_work() {
     let open = RunsFixture::with(&["languages.only=c,cpp,python3,bash,java,rust"]);
     let source = "#include <stdio.h>\nint main() { putchar(getchar()); }";
     let page = json!({

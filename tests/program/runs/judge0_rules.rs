@@ -135,7 +135,7 @@ fn each_field_has_its_default_and_its_messages() {
 }
 
 #[test]
-fn what_is_switched_off_is_refused() {
+fn disabled_features_are_refused() {
     let table = rows::<4>(SWITCHED_OFF);
     let names = table.iter().map(|row| row[0].as_str().unwrap()).chain([
         "ENABLE_WAIT_RESULT",
@@ -184,7 +184,7 @@ fn what_is_switched_off_is_refused() {
 }
 
 #[test]
-fn batches_lists_and_the_queue() {
+fn batches_lists_and_queue_limits_behave_as_in_judge0() {
     let open = RunsFixture::with(&[
         IDLE,
         "judge0.settings=MAX_QUEUE_SIZE=4,ENABLE_SUBMISSION_DELETE=true",

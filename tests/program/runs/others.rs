@@ -73,7 +73,7 @@ fn python(code: &Value) -> [Value; 3] {
 }
 
 #[test]
-fn each_outcome_is_said_in_the_words_of_each() {
+fn each_api_reports_outcomes_in_its_own_format() {
     let open = RunsFixture::with(&["dify.timeout=2s"]);
     for [code, status, result, run, data] in rows(OUTCOMES) {
         let wanted = [
@@ -88,7 +88,7 @@ fn each_outcome_is_said_in_the_words_of_each() {
 }
 
 #[test]
-fn each_field_is_read() {
+fn each_api_reads_all_its_request_fields() {
     let open = RunsFixture::with(&["languages.only=c,cpp,python3,bash,java,javascript"]);
     for (route, table) in ROUTES.iter().zip([SANDBOXFUSION, PISTON, DIFY]) {
         for [body, status, wanted] in rows(table) {
@@ -123,7 +123,7 @@ fn each_field_is_read() {
 }
 
 #[test]
-fn a_trainer_is_held_where_others_are_refused() {
+fn sandboxfusion_requests_wait_under_load_instead_of_failing() {
     let open = RunsFixture::with(&[
         "admission.shedding.high_water=4",
         "admission.shedding.low_water=2",
@@ -172,7 +172,7 @@ fn a_run_that_starts_late_is_answered_before_its_client_leaves() {
 }
 
 #[test]
-fn what_never_runs_is_no_fault_of_the_program() {
+fn run_that_never_starts_is_not_reported_as_a_program_failure() {
     let open = RunsFixture::with(&["pools.judging=false"]);
     let late = open.post(
         ROUTES[0],

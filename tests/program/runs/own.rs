@@ -55,7 +55,7 @@ const OUTCOMES: &str = r##"
 "##;
 
 #[test]
-fn each_run_has_its_outcome() {
+fn each_kind_of_exit_gives_its_run_outcome() {
     let open = RunsFixture::with(&["languages.only=c,cpp,python3,bash,java", FREE]);
     let run = |body| {
         open.post(
@@ -103,7 +103,7 @@ fn a_run_is_followed_and_its_large_output_expires() {
 }
 
 #[test]
-fn who_waits_goes_first_or_is_refused_early() {
+fn waiting_client_is_served_first_or_refused_early() {
     let open = RunsFixture::with(&[FREE]);
     let slots = std::thread::available_parallelism().unwrap().get();
     let batch = open.batch("runs", vec![bash("sleep 1"); 15 * slots]);
@@ -181,7 +181,7 @@ fn no_token_is_lost_by_kills_at_seeded_moments() {
 
 /// The first program of a sandbox has the lowest process id.
 #[test]
-fn only_one_users_same_program_follows_itself_in_a_sandbox() {
+fn sandbox_is_reused_only_for_the_same_user_and_program() {
     let open = RunsFixture::without_accounts(&[FREE]);
     let source = "cat left /tmp/left; echo x | tee left >/tmp/left; echo $$";
     let pid = |run: serde_json::Value| {

@@ -115,7 +115,7 @@ fn answers_need_no_language_and_may_come_in_an_archive() {
 }
 
 #[test]
-fn a_package_may_allow_more_than_is_usual() {
+fn package_can_raise_the_source_size_limit() {
     let dir = tempfile::tempdir().unwrap();
     sums(dir.path());
     let yaml = "name: Long\nlimits: {code: 1024}\n";

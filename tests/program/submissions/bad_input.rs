@@ -34,7 +34,7 @@ fn files(files: Value) -> Value {
 }
 
 #[test]
-fn what_nobody_should_send_is_refused_and_the_server_goes_on() {
+fn invalid_submissions_are_refused_and_the_server_keeps_working() {
     let (_dir, server) = server();
     let check = |body: Value, status, code| {
         post(server.url(), SUBMISSIONS, &body, &[]).refused(status, code)
@@ -86,7 +86,7 @@ fn what_nobody_should_send_is_refused_and_the_server_goes_on() {
 }
 
 #[test]
-fn bodies_that_are_no_json_are_refused() {
+fn non_json_bodies_are_refused() {
     let (_dir, server) = server();
     let garbage: Vec<u8> = (0..=255).cycle().take(10_000).collect();
     for body in [&b""[..], b"{", b"garbage", b"\xff\xfe", &garbage] {
@@ -123,7 +123,7 @@ fn pages_of_foreign_sites_may_not_submit() {
 }
 
 #[test]
-fn things_that_are_not_there_have_their_own_code() {
+fn each_missing_resource_has_its_own_error_code() {
     let (_dir, server) = server();
     let check = |path: &str, status, code| get(server.url(), path).refused(status, code);
     check(

@@ -79,7 +79,7 @@ fn has_one_verdict(server: &Server, id: &str, response: &Response) {
 }
 
 #[test]
-fn at_every_stage_there_is_one_verdict_and_nothing_is_left() {
+fn cancelling_at_any_stage_gives_one_verdict_and_leaks_nothing() {
     let seed = std::env::var("CANCEL_SEED").unwrap_or_else(|_| "1".to_owned());
     eprintln!("CANCEL_SEED={seed}");
     let dir = tempfile::tempdir().unwrap();
@@ -138,7 +138,7 @@ fn at_every_stage_there_is_one_verdict_and_nothing_is_left() {
 }
 
 #[test]
-fn scoreboards_leave_it_out_also_after_a_restart() {
+fn cancelled_submission_stays_off_the_scoreboard_after_a_restart() {
     let dir = tempfile::tempdir().unwrap();
     let mut server = start(dir.path(), false);
     let body = json!({"problem": "sum", "language": "bash", "source": ADDS, "contest": "demo", "team": "1"});

@@ -168,23 +168,23 @@ fn check(host: Host) {
 }
 
 #[test]
-fn beside_eight_busy_processes() {
+fn verdicts_are_stable_beside_eight_busy_processes() {
     check(Host::Busy);
 }
 
 #[test]
-fn under_a_quota_of_half_a_cpu() {
+fn verdicts_are_stable_under_a_quota_of_half_a_cpu() {
     check(Host::Quota);
 }
 
 #[test]
-fn with_pauses() {
+fn verdicts_are_stable_when_the_server_is_paused() {
     check(Host::Paused);
 }
 
 mod all_programs {
     #[test]
-    fn on_an_idle_host() {
+    fn verdicts_are_stable_on_an_idle_host() {
         super::check(super::Host::Idle);
     }
 }

@@ -114,7 +114,7 @@ fn is_running(argument: &str) -> bool {
 
 /// Shutdown does not wait for running self-tests.
 #[test]
-fn a_server_ends_at_once_while_it_tries_languages_out() {
+fn shutdown_does_not_wait_for_language_self_tests() {
     let (dir, mut server) = adder();
     let slow = DEFINITION
         .replace("adder", "aa-endless")
@@ -145,7 +145,7 @@ fn logged_off(server: &Server, id: &str) -> Value {
 /// During a language's self-test, its submissions are accepted and wait. After it fails, they are
 /// refused.
 #[test]
-fn a_language_that_does_not_work_is_refused_where_it_is_handed_in() {
+fn submission_in_a_broken_language_is_refused() {
     let (dir, mut server) = adder();
     // Self-tests run in name order, so these run early.
     let broken = [

@@ -157,7 +157,7 @@ fn a_second_connection_resumes_and_misses_nothing() {
 }
 
 #[test]
-fn two_teams_move_the_board() {
+fn submissions_of_two_teams_update_the_scoreboard() {
     let (_dir, server) = server("admission.user_bucket.burst=100");
     let mut feed = Feed::connect(server.url());
     feed.follow_contest("demo", 0);

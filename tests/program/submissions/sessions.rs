@@ -37,7 +37,7 @@ fn refusal(feed: &mut Feed, message: &Value) -> String {
 }
 
 #[test]
-fn requests_that_make_no_sense_are_answered_and_the_session_goes_on() {
+fn invalid_messages_get_errors_and_the_session_continues() {
     let server = server();
     let mut feed = Feed::connect(server.url());
     let nobody = "019a9f5e-0000-7000-8000-000000000001";
@@ -79,7 +79,7 @@ fn a_message_may_come_in_pieces() {
 }
 
 #[test]
-fn what_is_too_large_or_too_many_ends_the_session() {
+fn oversized_or_excessive_messages_close_the_session() {
     let server = server();
     ends_with(&server, Message::text("x".repeat(2_000)));
     ends_with(&server, Message::binary(vec![1, 2, 3]));
@@ -102,7 +102,7 @@ fn what_is_too_large_or_too_many_ends_the_session() {
 }
 
 #[test]
-fn sessions_are_counted_and_places_come_back() {
+fn session_limit_frees_a_place_when_a_session_closes() {
     let server = server();
     let mut open: Vec<Feed> = (0..3).map(|_| Feed::connect(server.url())).collect();
     assert!(

@@ -129,12 +129,12 @@ fn check(kind: &str, contenders: &[&str], test_command: &str) {
 }
 
 #[test]
-fn npm_races_pnpm() {
+fn npm_and_pnpm_both_build_in_a_race() {
     check("npm", &["pnpm", "npm"], "pnpm run test failed");
 }
 
 #[test]
-fn pip_races_uv() {
+fn pip_and_uv_both_build_in_a_race() {
     check("pip", &["uv", "pip"], "unittest");
 }
 
@@ -159,7 +159,7 @@ fn go_builds_and_tests_a_module() {
 }
 
 #[test]
-fn cmake_races_ninja() {
+fn cmake_builds_with_both_generators_in_a_race() {
     check("cmake", &["alternative", "standard"], "ctest");
 }
 

@@ -35,7 +35,7 @@ pub(super) fn result(feed: &mut Feed) -> Value {
 }
 
 #[test]
-fn requests_answers_and_events_field_by_field() {
+fn race_api_returns_the_documented_fields() {
     let fixture = WorkspaceFixture::with(
         &[
             ELIDE,
@@ -166,7 +166,7 @@ fn a_failed_clone_is_an_error(fixture: &WorkspaceFixture) {
 }
 
 #[test]
-fn a_title_is_no_bell_and_who_rings_and_fails_does_not_win() {
+fn title_sequence_is_not_a_bell_and_a_failed_contender_cannot_win() {
     let files = [
         (
             "profiles/title.toml",

@@ -69,7 +69,7 @@ fn a_shell_has_a_real_terminal_and_the_tools_of_builders() {
 }
 
 #[test]
-fn each_ends_with_its_reason_and_leaves_nothing() {
+fn workspace_reports_why_it_ended_and_leaves_nothing_behind() {
     let idle = format!("{SHELL}idle = '1s'");
     let files = [
         ("profiles/shell.toml", SHELL),
@@ -123,7 +123,7 @@ fn each_ends_with_its_reason_and_leaves_nothing() {
 }
 
 #[test]
-fn wrong_requests_are_refused_and_many_wait_or_are_refused() {
+fn invalid_requests_are_refused_and_limits_queue_or_refuse_workspaces() {
     let mut fixture =
         WorkspaceFixture::with(&[], &["workspaces.at_once=1", "workspaces.per_tenant=2"]);
     let ask = |body: Value| post(fixture.url(), ALL, &body, &[("idempotency-key", "k")]);

@@ -162,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn what_draws_passes() {
+    fn drawing_sequences_pass_the_filter() {
         let text = "ä🎈\r\n\x1b[1;38:2::1:2:3m\x1b[3;4H\x1b[K\x1b[?1049h\x1b(0q\x1b7\x07";
         check(text.as_bytes(), text);
         check(
@@ -172,7 +172,7 @@ mod tests {
     }
 
     #[test]
-    fn what_reaches_beyond_the_screen_does_not_and_rings_no_bell() {
+    fn non_drawing_sequences_are_removed_and_ring_no_bell() {
         let long = format!("\x1b[{}m", "1;".repeat(100));
         for hostile in [
             "\x1b]0;title\x07",

@@ -102,7 +102,7 @@ async fn a_clock_far_ahead_deletes_nothing_until_it_is_right_or_confirmed() {
 }
 
 #[actix::test]
-async fn the_store_of_an_older_version_shows_that_it_kept_more() {
+async fn shorter_retention_on_an_upgraded_store_deletes_nothing_unconfirmed() {
     let dir = tempfile::tempdir().unwrap();
     let (cleaner, _) = start(&dir, 50, &RetentionConfig::default());
     let recent = solved(2, |it| it.received_at = Timestamp(50 * DAY_MS));

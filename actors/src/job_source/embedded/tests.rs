@@ -38,7 +38,7 @@ fn taken(source: &EmbeddedJobSource) -> Vec<(JudgementId, u32)> {
 }
 
 #[tokio::test]
-async fn jobs_come_in_order_once_and_wake_the_taker() {
+async fn jobs_are_delivered_once_in_order_and_wake_the_consumer() {
     let dir = tempfile::tempdir().expect("a directory");
     let store = open(dir.path());
     let source = source(&store);
@@ -72,7 +72,7 @@ async fn jobs_come_in_order_once_and_wake_the_taker() {
 }
 
 #[tokio::test]
-async fn tenants_take_turns() {
+async fn tenants_are_served_in_turn() {
     let dir = tempfile::tempdir().expect("a directory");
     let store = open(dir.path());
     let early = source(&store);
@@ -94,7 +94,7 @@ async fn tenants_take_turns() {
 }
 
 #[tokio::test]
-async fn work_for_one_pool_is_not_in_the_way_of_another() {
+async fn jobs_of_one_pool_do_not_block_another_pool() {
     let dir = tempfile::tempdir().expect("a directory");
     let store = open(dir.path());
     let early = source(&store);
@@ -126,7 +126,7 @@ async fn work_for_one_pool_is_not_in_the_way_of_another() {
 }
 
 #[tokio::test]
-async fn what_got_its_verdict_while_it_waited_is_not_handed_out() {
+async fn job_that_was_judged_while_queued_is_not_delivered() {
     let dir = tempfile::tempdir().expect("a directory");
     let store = open(dir.path());
     let source = source(&store);
@@ -154,7 +154,7 @@ async fn what_got_its_verdict_while_it_waited_is_not_handed_out() {
 }
 
 #[tokio::test]
-async fn full_lanes_are_served_six_three_one() {
+async fn full_priority_queues_are_served_in_the_ratio_6_3_1() {
     let dir = tempfile::tempdir().expect("a directory");
     let store = open(dir.path());
     let source = source(&store);
@@ -183,7 +183,7 @@ async fn full_lanes_are_served_six_three_one() {
 }
 
 #[tokio::test]
-async fn who_is_asked_to_end_blames_nobody() {
+async fn graceful_shutdown_does_not_count_as_a_failed_attempt() {
     let dir = tempfile::tempdir().expect("a directory");
     let store = open(dir.path());
     let begun = vec![accepted(1), accepted(2), started(1, 2)];
@@ -210,7 +210,7 @@ async fn who_is_asked_to_end_blames_nobody() {
 }
 
 #[tokio::test]
-async fn a_damaged_submission_ends_as_a_judge_error_and_is_in_nobodys_way() {
+async fn damaged_submission_gets_a_judge_error_and_blocks_no_other_job() {
     let dir = tempfile::tempdir().expect("a directory");
     let store = open(dir.path());
     let mut large = submission(1, "user");

@@ -51,7 +51,7 @@ mod tests {
     }
 
     #[test]
-    fn the_order_of_decision() {
+    fn exit_order_and_validator_result_select_who_decides_the_verdict() {
         let error = Decision::JudgeError("exited with code 1".to_owned());
         for first in [false, true] {
             check(&error, first, true, DecidingProgram::Validator);

@@ -84,7 +84,7 @@ async fn check(cases: &[Case]) {
 }
 
 #[actix::test]
-async fn ends_of_pipes_do_what_other_judges_expect() {
+async fn closed_pipes_give_the_same_verdicts_as_in_other_judges() {
     check(&[
         (
             "closes_stdout",
@@ -155,7 +155,7 @@ async fn ends_of_pipes_do_what_other_judges_expect() {
 }
 
 #[actix::test]
-async fn time_runs_out_for_the_right_one() {
+async fn timeout_is_blamed_on_the_program_that_caused_it() {
     const SILENT: &str = r#"for (;;) scanf("%d", &x);"#;
     const HEARS: &str = r#"return scanf("%d", &x) == 1 ? 0 : 1;"#;
     check(&[
@@ -192,7 +192,7 @@ async fn time_runs_out_for_the_right_one() {
 }
 
 #[actix::test]
-async fn the_order_of_decision_holds() {
+async fn first_failing_program_decides_the_verdict() {
     const REJECTS: &str = r#"scanf("%d", &x); return 43;"#;
     check(&[
         (
@@ -247,7 +247,7 @@ async fn the_order_of_decision_holds() {
 }
 
 #[actix::test]
-async fn hostile_halves_get_their_verdicts() {
+async fn hostile_submissions_and_interactors_get_the_expected_verdicts() {
     const LISTENS: &str = r#"while (scanf("%d", &x) == 1) y++; return y == 1 ? 42 : 43;"#;
     check(&[
         (
@@ -320,7 +320,7 @@ async fn hostile_halves_get_their_verdicts() {
 }
 
 #[actix::test]
-async fn who_asks_a_sleepy_validator_for_ever_cannot_blame_the_judges() {
+async fn endless_queries_to_a_slow_validator_give_tle_not_a_judge_error() {
     const ASKS: &str = r#"for (;;) { puts("1"); if (scanf("%d", &x) != 1) for (;;) pause(); }"#;
     check(&[
         ("naps", NEW, r#"while (scanf("%d", &x) == 1) { for (volatile int i = 0; i < 500000; i++); usleep(50000); puts("1"); } return 43;"#, ASKS, Tle),

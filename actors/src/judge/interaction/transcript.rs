@@ -72,7 +72,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_line_has_its_moment_and_its_speaker() {
+    fn transcript_lines_have_a_timestamp_and_a_direction() {
         let message = |at_us, first, bytes: &[u8]| RecordedMessage {
             at: Duration::from_micros(at_us),
             first,

@@ -47,7 +47,7 @@ async fn timed(world: &World, problem: &str, program: &str) -> (VerdictReport, u
 }
 
 #[actix::test]
-async fn the_wait_is_that_of_the_longest_chain_of_needed_runs() {
+async fn latency_equals_the_longest_chain_of_needed_runs() {
     tokio::time::pause();
     let world = world(32).await;
     for (problem, program, runs, ideal) in [
@@ -90,7 +90,7 @@ async fn quick_testcases_stay_in_one_sandbox() {
 }
 
 #[actix::test]
-async fn needless_runs_stop_while_an_earlier_one_goes_on() {
+async fn unneeded_runs_are_cancelled_while_an_earlier_run_continues() {
     tokio::time::pause();
     let world = world(32).await;
     let never = String::from_iter((3..=10).map(|it| format!("\n{it}? gate never")));

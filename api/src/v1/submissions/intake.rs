@@ -121,7 +121,7 @@ mod tests {
     }
 
     #[test]
-    fn source_and_files_are_two_ways_to_say_the_same() {
+    fn body_accepts_either_source_or_files() {
         check(
             &with(r#""source":"int\nmain""#),
             Ok(&[("main.cpp", "int\nmain")]),
@@ -137,7 +137,7 @@ mod tests {
     }
 
     #[test]
-    fn bodies_come_as_editors_and_tools_write_them() {
+    fn body_tolerates_a_bom_wrapped_base64_and_field_aliases() {
         check(
             &format!("\u{feff}{}", with(r#""source":"x""#)),
             Ok(&[("main.cpp", "x")]),
@@ -160,7 +160,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_has_a_stable_code() {
+    fn invalid_bodies_get_stable_error_codes() {
         check("", Err("malformed_json"));
         check("{", Err("malformed_json"));
         check("\u{1}\u{2}garbage", Err("malformed_json"));
@@ -201,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn names_never_leave_their_directory() {
+    fn file_names_with_path_components_are_refused() {
         for name in [
             "..",
             ".",
@@ -228,7 +228,7 @@ mod tests {
 
     proptest::proptest! {
         #[test]
-        fn no_bytes_are_too_strange(bytes: Vec<u8>) {
+        fn arbitrary_bytes_never_panic_the_parser(bytes: Vec<u8>) {
             if let Ok((body, _)) = parse(&bytes) { body.source.check(BOUNDS).ok();
             }
         }

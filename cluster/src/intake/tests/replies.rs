@@ -127,7 +127,7 @@ fn conforms(value: &Value, schema: &Value) {
 }
 
 #[test]
-fn replies_are_what_the_schemas_say() {
+fn replies_match_the_schemas() {
     let schema = |text| serde_json::from_str::<Value>(text).unwrap();
     let request = good(&with(|m| {
         m.reply_to = Some("gavel.reply.school.a".to_owned())

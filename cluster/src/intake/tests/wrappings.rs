@@ -31,7 +31,7 @@ fn call(body: &Value) -> IncomingMessage {
 }
 
 #[test]
-fn a_call_of_celery_is_an_order() {
+fn celery_task_is_read_as_a_submission() {
     let embed = json!({"callbacks": null, "errbacks": null, "chain": null, "chord": null});
     let sound = json!([[], hello(), embed]);
     let request = good(&call(&sound));
@@ -94,7 +94,7 @@ fn a_call_of_celery_is_an_order() {
 }
 
 #[test]
-fn a_call_of_celery_may_come_in_base64_and_want_no_result() {
+fn celery_task_may_be_base64_encoded_and_ignore_its_result() {
     let embed = json!({"callbacks": null, "errbacks": null, "chain": null, "chord": null});
     let sound = json!([[], hello(), embed]);
     let mut encoded = call(&json!(null));
@@ -122,7 +122,7 @@ fn a_call_of_celery_may_come_in_base64_and_want_no_result() {
 }
 
 #[test]
-fn a_cloud_event_is_an_order() {
+fn cloud_event_is_read_as_a_submission() {
     let event = json!({
         "specversion": "1.0", "id": "e-1", "type": "submission.create.v1", "source": "other",
         "time": "2026-11-20T08:52:00Z", "data": hello(),
@@ -181,7 +181,7 @@ fn a_cloud_event_is_an_order() {
 }
 
 #[test]
-fn a_cloud_event_may_lie_in_the_headers() {
+fn binary_mode_cloud_event_is_read_from_headers() {
     for prefix in ["cloudEvents:", "cloudEvents_"] {
         let mut binary = message(&hello());
         binary.message_id = None;
@@ -205,7 +205,7 @@ fn a_cloud_event_may_lie_in_the_headers() {
 }
 
 #[test]
-fn celery_hears_of_ends_in_its_own_form() {
+fn celery_gets_success_and_failure_replies_in_its_own_format() {
     let request = good(&call(&json!([[], hello(), {}])));
     let to = request.reply.clone().unwrap();
     assert_eq!(accepted_reply(&to, &request, &taken()), None);

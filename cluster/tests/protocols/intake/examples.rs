@@ -92,7 +92,7 @@ async fn each_example_gets_its_verdict() {
 }
 
 #[tokio::test]
-async fn each_example_says_when_it_is_refused() {
+async fn each_example_client_reports_a_rejection() {
     let script = Script::of(|_, _| {
         Err(Refused::Never(ProblemDetails::new(
             Code::UnknownProblem,
@@ -116,7 +116,7 @@ async fn each_example_says_when_it_is_refused() {
 
 /// Clients with publisher confirms fail immediately if the message is unroutable.
 #[tokio::test]
-async fn each_example_with_confirms_notices_that_nobody_reads() {
+async fn example_clients_with_confirms_fail_on_an_unroutable_message() {
     let fixture = Fixture::new(Script::default()).await;
     for command in commands()
         .await

@@ -62,7 +62,7 @@ async fn a_lost_connection_loses_no_message() {
 }
 
 #[tokio::test]
-async fn what_waits_since_a_loss_keeps_its_place_and_hinders_nobody() {
+async fn deferred_message_survives_a_reconnect_without_blocking_others() {
     let proxy = Proxy::new(&fixture::url(), b"", b"").await;
     let script = Script::of(|request, _| {
         if request.message_id == "held" {

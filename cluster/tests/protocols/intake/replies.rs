@@ -31,7 +31,7 @@ fn id(n: u128) -> SubmissionId {
 }
 
 #[tokio::test]
-async fn a_verdict_that_comes_while_the_line_is_cut_is_told() {
+async fn reply_sent_during_a_disconnect_is_delivered_after_reconnecting() {
     let fixture = Fixture::new(Script::default()).await;
     let proxy = Proxy::new(&fixture::url(), b"", b"").await;
     let config = BrokerConfig::new(std::slice::from_ref(&proxy.url), "gavel-test-told").unwrap();
@@ -59,7 +59,7 @@ async fn a_verdict_that_comes_while_the_line_is_cut_is_told() {
 
 /// RabbitMQ returns a mandatory message to a direct reply-to address even though it delivers it.
 #[tokio::test]
-async fn a_direct_reply_to_is_told_once_and_one_that_is_gone_holds_up_nobody() {
+async fn direct_reply_is_sent_once_and_a_vanished_receiver_blocks_nothing() {
     let fixture = Fixture::new(Script::default()).await;
     let properties = ConnectionProperties::default();
     let connection = Connection::connect(&fixture::url(), properties)
@@ -105,7 +105,7 @@ async fn a_direct_reply_to_is_told_once_and_one_that_is_gone_holds_up_nobody() {
 /// A producer with a forbidden reply queue cannot be notified. A metric shows operators these
 /// rejections by code.
 #[tokio::test]
-async fn who_hears_nothing_is_counted() {
+async fn rejection_without_a_reply_queue_is_counted_in_a_metric() {
     let recorder = PrometheusBuilder::new().build_recorder();
     let _counts_on_this_thread = metrics::set_default_local_recorder(&recorder);
     let fixture = Fixture::new(Script::default()).await;

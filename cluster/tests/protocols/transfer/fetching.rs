@@ -125,7 +125,7 @@ async fn check_skipped(name: &str, break_it: impl Fn(&Package) -> MockResponse) 
 }
 
 #[tokio::test]
-async fn a_gateway_that_sends_nothing_sound_is_passed_over() {
+async fn gateway_that_sends_broken_data_is_skipped() {
     check_skipped("breaks off", |package| {
         package.with_files(MockResponse::Half(Vec::new(), package.files.concat()))
     })
@@ -164,7 +164,7 @@ async fn a_gateway_that_sends_nothing_sound_is_passed_over() {
 }
 
 #[tokio::test]
-async fn the_secret_follows_no_redirect() {
+async fn secret_is_not_sent_after_a_redirect() {
     let package = Package::new("1 2\n");
     let elsewhere = Gateway::of(package.path(), package.sent());
     let target = format!("{}{}", elsewhere.url, package.path());
@@ -181,7 +181,7 @@ async fn the_secret_follows_no_redirect() {
 }
 
 #[tokio::test]
-async fn what_nobody_has_is_told_from_what_nobody_could_send() {
+async fn not_found_is_distinguished_from_a_failed_transfer() {
     let package = Package::new("1 2\n");
     let one = Gateway::start(HashMap::new());
     let other = Gateway::start(HashMap::new());
@@ -260,7 +260,7 @@ async fn a_package_that_does_not_fit_removes_no_other() {
 }
 
 #[tokio::test]
-async fn an_artifact_is_what_its_hash_says() {
+async fn artifact_with_a_wrong_hash_is_fetched_from_another_gateway() {
     let source = b"int main() {}".repeat(5000);
     let hash = ContentHash::of(&source);
     let liar = Gateway::of(wire::artifact_path(hash), whole(b"int main() { }".to_vec()));

@@ -41,7 +41,7 @@ async fn comes(library: &ProblemLibrary, problem: &str) {
 }
 
 #[tokio::test]
-async fn what_cannot_be_had_keeps_nothing_else_waiting_and_comes_from_whoever_has_it() {
+async fn unavailable_package_blocks_no_other_and_is_fetched_once_a_peer_has_it() {
     let [good, slow, forged] = ["1 2\n", "2 1\n", "3 0\n"].map(Package::new);
     let all = [("good", &good), ("slow", &slow), ("forged", &forged)];
     let first = Gateway::start(HashMap::from([

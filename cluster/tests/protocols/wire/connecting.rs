@@ -33,7 +33,7 @@ async fn refusal(urls: &[String]) -> BrokerError {
 }
 
 #[tokio::test]
-async fn every_way_to_fail_has_its_own_words() {
+async fn each_connection_failure_has_its_own_error() {
     let _together = together().await;
     let wrong = refusal(&[url_with(Some("gavel:hunter2"), None, "")]).await;
     assert!(
@@ -71,7 +71,7 @@ async fn every_way_to_fail_has_its_own_words() {
 
 /// A frozen broker still has its port open, because the kernel accepts connections for it.
 #[tokio::test]
-async fn a_node_that_accepts_and_says_nothing_is_given_up() {
+async fn connection_to_an_unresponsive_node_times_out() {
     let frozen = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let begun = Instant::now();
     let error = refusal(&[url_with(
@@ -95,7 +95,7 @@ async fn a_node_that_accepts_and_says_nothing_is_given_up() {
 }
 
 #[tokio::test]
-async fn a_connection_says_who_it_is_and_takes_the_password_from_elsewhere() {
+async fn connection_has_a_name_and_can_use_a_separate_password() {
     let _together = together().await;
     let name = format!("gavel-test-{}@here", uuid::Uuid::now_v7().simple());
     let url = url();
@@ -132,7 +132,7 @@ async fn a_connection_says_who_it_is_and_takes_the_password_from_elsewhere() {
 }
 
 #[tokio::test]
-async fn a_check_finds_the_version_and_whatever_differs() {
+async fn check_reports_the_broker_version_and_topology_differences() {
     let _together = together().await;
     let fixture = Fixture::new().await;
     let info = fixture.topology.check(&fixture.broker).await.unwrap();

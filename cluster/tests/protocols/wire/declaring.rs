@@ -145,7 +145,7 @@ async fn a_queue_of_another_version_is_named_and_left_alone() {
 }
 
 #[tokio::test]
-async fn one_queue_can_be_made_again() {
+async fn deleted_queue_can_be_declared_again() {
     let _together = together().await;
     let fixture = Fixture::new().await;
     // Wait until the publisher is connected, after which it declares nothing more.
@@ -198,7 +198,7 @@ async fn one_queue_can_be_made_again() {
 }
 
 #[tokio::test]
-async fn a_wake_up_call_and_progress_reach_their_own_queues_only() {
+async fn wake_and_progress_messages_reach_only_their_own_queues() {
     let _together = together().await;
     let fixture = Fixture::new().await;
     let channel = fixture.channel().await;

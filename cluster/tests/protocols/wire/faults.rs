@@ -64,7 +64,7 @@ async fn connections_closed_under_many_messages_lose_none() {
 }
 
 #[tokio::test(flavor = "multi_thread")]
-async fn an_alarm_is_told_at_once_and_its_end_too() {
+async fn broker_alarm_and_its_end_are_reported_promptly() {
     let _alone = alone().await;
     let fixture = Fixture::new().await;
     let mut state = fixture.broker.state();

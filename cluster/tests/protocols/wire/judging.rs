@@ -41,7 +41,7 @@ fn job() -> StreamMessage {
 /// A job that was pulled but not started must not wait for the running judgements, which can take
 /// minutes.
 #[tokio::test]
-async fn who_stops_gives_back_at_once_what_nobody_has_begun() {
+async fn stopping_judgehost_requeues_unstarted_jobs_at_once() {
     let _together = together().await;
     let fixture = Fixture::new().await;
     let outbox = tempfile::tempdir().unwrap();

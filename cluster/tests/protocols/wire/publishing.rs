@@ -123,7 +123,7 @@ async fn among_many_messages_exactly_those_without_a_queue_are_unroutable() {
 }
 
 #[tokio::test]
-async fn a_full_queue_refuses_and_the_others_may_have_it() {
+async fn publishing_to_a_full_queue_is_refused() {
     let _together = together().await;
     let fixture = Fixture::new().await;
     let channel = fixture.channel().await;
@@ -198,7 +198,7 @@ async fn a_full_queue_refuses_and_the_others_may_have_it() {
 
 /// The broker closes the channel of such a message. Other messages must not lose their confirms.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_missing_exchange_costs_nobody_else_anything() {
+async fn missing_exchange_does_not_affect_other_messages() {
     let _together = together().await;
     let fixture = Fixture::new().await;
     fixture
@@ -284,7 +284,7 @@ async fn a_publish_that_is_abandoned_does_not_cost_the_connection() {
 
 /// Actors live on their own threads, and some callers have no runtime at all.
 #[tokio::test(flavor = "multi_thread")]
-async fn any_thread_may_publish() {
+async fn publishing_works_from_any_thread() {
     let _together = together().await;
     let fixture = Fixture::new().await;
     let publisher = fixture.publisher.clone();

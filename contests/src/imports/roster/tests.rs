@@ -100,7 +100,7 @@ fn people_are_matched_by_login_or_by_name_and_organisation() {
 }
 
 #[test]
-fn what_is_ambiguous_is_refused() {
+fn ambiguous_rows_are_refused() {
     let two = "Team,School\nOwls,North\nOwls,South";
     check(
         ExistingRoster::default(),

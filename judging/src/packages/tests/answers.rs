@@ -35,7 +35,7 @@ fn check(names: &[&str], expected: &[&str]) {
 }
 
 #[test]
-fn answers_are_called_by_their_paths_whatever_is_around_them() {
+fn answer_files_are_named_by_their_paths_without_wrapping_folders() {
     check(&["1.out", "2.out"], &["1.out", "2.out"]);
     check(&["answers/1.out", "answers/2.out"], &["1.out", "2.out"]);
     check(&["my answers\\1.out"], &["1.out"]);
@@ -53,7 +53,7 @@ fn answers_are_called_by_their_paths_whatever_is_around_them() {
 }
 
 #[test]
-fn what_is_no_archive_or_too_much_is_named() {
+fn invalid_or_oversized_answer_archive_is_refused() {
     let whole = packed(&["1.out"]);
     let half = unpack(&package(), &whole[..whole.len() / 2], 1000).unwrap_err();
     assert!(half.contains("cannot be read"), "{half}");

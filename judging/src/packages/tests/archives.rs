@@ -148,7 +148,7 @@ fn names_may_be_in_the_encoding_of_dos() {
 }
 
 #[test]
-fn links_are_made_inside_only() {
+fn links_that_leave_the_package_are_refused() {
     let linked = archive(
         &FILES,
         &[
@@ -176,7 +176,7 @@ fn links_are_made_inside_only() {
 }
 
 #[test]
-fn nothing_is_written_elsewhere() {
+fn entries_that_leave_the_package_are_refused() {
     for (name, expected) in [
         ("../out", "../out: its name leads out of the package"),
         (

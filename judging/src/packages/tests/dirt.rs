@@ -40,7 +40,7 @@ fn flags_may_be_quoted() {
 }
 
 #[test]
-fn drafts_may_grade_as_legacy_does() {
+fn draft_format_may_use_legacy_grading() {
     let package = load(
         &Draft::minimal()
             .file("problem.yaml", &format!("{DRAFT}type: scoring\n"))
@@ -62,7 +62,7 @@ fn drafts_may_grade_as_legacy_does() {
 }
 
 #[test]
-fn drafts_had_other_names_for_scores() {
+fn draft_format_score_keys_are_accepted() {
     let package = load(
         &Draft::minimal()
             .file(
@@ -103,7 +103,7 @@ fn drafts_had_other_names_for_scores() {
 }
 
 #[test]
-fn drafts_kept_validation_in_a_map() {
+fn draft_format_validation_map_is_accepted() {
     let draft = |validation: &str| {
         load(
             &Draft::minimal()
@@ -132,7 +132,7 @@ fn constants_may_have_variants() {
 }
 
 #[test]
-fn other_systems_leave_traces() {
+fn leftovers_of_other_judges_load_with_warnings() {
     let package = load(
         &Draft::minimal()
             .file("problem.yaml", "\u{feff}name: x\r\nlimits:\r\n  memory: 512\r\n  time_multipliers:\r\n    ac_to_time_limit: 3\r\n")
@@ -178,7 +178,7 @@ fn words_of_the_format_may_be_typed_in_capital_letters() {
 
 /// Programs receive inputs unchanged, and most read the carriage return as part of the line.
 #[test]
-fn inputs_from_windows_are_told_once() {
+fn windows_line_endings_in_inputs_give_one_warning() {
     let package = load(
         &Draft::minimal()
             .file("data/secret/2.in", "a\r\nb\r\n")

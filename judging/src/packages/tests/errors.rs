@@ -21,7 +21,7 @@ fn check(draft: Draft, expected: &str) {
 }
 
 #[test]
-fn data_that_does_not_pair_up() {
+fn unpaired_or_missing_test_data_is_refused() {
     check(
         Draft::minimal().file("data/secret/g/2.in", ""),
         "package_missing_answer: hello/data/secret/g/2.in has no answer file: every .in needs a .ans beside it",
@@ -41,7 +41,7 @@ fn data_that_does_not_pair_up() {
 }
 
 #[test]
-fn values_that_cannot_be_understood() {
+fn invalid_setting_values_are_refused() {
     let yaml = |text: &str| Draft::minimal().file("problem.yaml", text);
     let value = |what: &str| format!("package_invalid_value: hello/problem.yaml: {what}");
     for (text, expected) in [
@@ -110,7 +110,7 @@ fn values_that_cannot_be_understood() {
 }
 
 #[test]
-fn groups_that_require_later_ones() {
+fn group_that_requires_a_later_group_is_refused() {
     let draft = Draft::minimal()
         .file(
             "problem.yaml",
@@ -132,7 +132,7 @@ fn groups_that_require_later_ones() {
 }
 
 #[test]
-fn what_is_not_there_or_no_directory() {
+fn missing_or_non_directory_package_is_refused() {
     assert!(refusal(&Draft::new()).starts_with("package_unreadable: failed to open "));
     let draft = Draft::new();
     fs::write(draft.root(), "").unwrap();
@@ -140,7 +140,7 @@ fn what_is_not_there_or_no_directory() {
 }
 
 #[test]
-fn links_stay_inside() {
+fn escaping_and_looping_links_are_refused() {
     let inside = Draft::minimal()
         .link("data/secret/2.in", "1.in")
         .link("data/secret/2.ans", "../secret/./1.ans")
@@ -208,7 +208,7 @@ fn sockets_are_refused() {
 }
 
 #[test]
-fn the_hash_is_that_of_paths_and_contents() {
+fn hash_depends_only_on_paths_and_contents() {
     let hash = |draft: Draft| draft.load().unwrap().hash;
     let plain = hash(Draft::minimal());
     assert_eq!(hash(Draft::minimal()), plain);

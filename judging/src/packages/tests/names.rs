@@ -11,7 +11,7 @@ fn names(package: &ProblemPackage) -> Vec<&str> {
 
 /// 2025-09, "General requirements".
 #[test]
-fn what_no_file_may_be_called_is_as_if_absent() {
+fn files_with_forbidden_names_are_ignored() {
     let odd = ["a b", "läufer", "50%", "(2)", "a+b", "1~"];
     let mut draft = Draft::minimal()
         .file("data/secret/_.in", "x")
@@ -48,7 +48,7 @@ fn what_no_file_may_be_called_is_as_if_absent() {
 }
 
 #[test]
-fn packages_that_were_taken_in_before_keep_their_testcases() {
+fn previously_imported_packages_keep_their_testcases() {
     let draft = Draft::minimal()
         .file("data/secret/a b.in", "x")
         .file("data/secret/a b.ans", "x");
@@ -60,7 +60,7 @@ fn packages_that_were_taken_in_before_keep_their_testcases() {
 }
 
 #[test]
-fn a_package_of_odd_names_alone_says_so() {
+fn package_with_only_ignored_testcases_explains_why() {
     let draft = Draft::minimal()
         .without("data/secret/1.in")
         .without("data/secret/1.ans")
@@ -77,7 +77,7 @@ fn a_package_of_odd_names_alone_says_so() {
 
 /// Contest repositories use such links to share headers and validators.
 #[test]
-fn links_leave_a_package_only_for_where_its_owner_says() {
+fn links_may_leave_a_package_only_into_allowed_directories() {
     let draft = Draft::minimal()
         .link("data/secret/2.in", "../../../shared/2.in")
         .link("data/secret/2.ans", "../../../shared/2.in")

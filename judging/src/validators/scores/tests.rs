@@ -19,7 +19,7 @@ fn check(
 }
 
 #[test]
-fn a_multiplier_is_of_the_largest_score() {
+fn multiplier_scales_the_maximum_score() {
     let check = |rule: ScoreRule, score, multiplier, expected| {
         assert_eq!(
             rule.testcase_score(Scores { score, multiplier }),
@@ -34,7 +34,7 @@ fn a_multiplier_is_of_the_largest_score() {
 }
 
 #[test]
-fn who_accepts_may_give_the_scores_the_rule_allows() {
+fn accepting_validator_may_give_only_scores_that_the_rule_allows() {
     use Decision::Accept;
     use ScoreRule::{Bounded, Forbidden, Ignored, Required, Unbounded};
     let forbidden = Forbidden("the problem is not scoring");
@@ -143,7 +143,7 @@ fn who_accepts_may_give_the_scores_the_rule_allows() {
 }
 
 #[test]
-fn who_rejects_gives_no_score() {
+fn rejecting_validator_gives_no_score() {
     use Decision::Reject;
     let error =
         Err("rejected the output and wrote score.txt, which is only allowed when accepting");

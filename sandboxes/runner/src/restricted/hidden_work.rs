@@ -82,7 +82,7 @@ mod tests {
     }
 
     #[test]
-    fn only_work_that_stops_with_the_run_is_its_own() {
+    fn hidden_work_is_detected_only_if_it_stops_with_the_run() {
         let own = (25, 0, 50);
         let busy = (25, 0, 0);
         let quota = (25, 200, 50);

@@ -40,7 +40,7 @@ fn content(fd: &OwnedFd) -> (Vec<u8>, bool) {
 
 /// The decoded frames and files do not depend on how the stream is split.
 #[test]
-fn frames_and_files_come_back_as_they_went() {
+fn frames_and_files_round_trip_however_the_stream_is_split() {
     let large: Vec<u8> = (0..700_001_u32).map(|number| number as u8).collect();
     let files = [file(b"", false), file(&large, true), file(b"small", false)];
     let mut outgoing = WriteQueue::default();
@@ -78,7 +78,7 @@ fn frames_and_files_come_back_as_they_went() {
 }
 
 #[test]
-fn too_much_is_refused_before_it_arrives() {
+fn oversized_frames_are_refused_from_their_header() {
     let mut incoming = FrameDecoder::default();
     incoming.set_max_bytes(1000);
     let mut outgoing = WriteQueue::default();
@@ -95,7 +95,7 @@ fn too_much_is_refused_before_it_arrives() {
 }
 
 #[test]
-fn a_file_that_shrinks_breaks_the_conversation_and_nothing_else() {
+fn file_that_shrinks_while_being_sent_is_an_error() {
     let shrinking = memory_file().unwrap();
     shrinking.set_len(1 << 20).unwrap();
     let mut outgoing = WriteQueue::default();

@@ -72,7 +72,7 @@ mod tests {
     }
 
     #[test]
-    fn the_allowance_ends() {
+    fn yielding_allowance_is_exhausted_after_its_budget() {
         let mut yielding = Yielding::new(1000);
         assert!(yielding.allows(19_000));
         assert!(!yielding.allows(2_000));

@@ -100,7 +100,7 @@ fn a_broker_that_takes_nothing(raise: [&'static str; 2], end: [&'static str; 2])
 }
 
 #[test]
-fn row_16_a_memory_alarm_is_said_and_no_verdict_is_lost() {
+fn memory_alarm_is_reported_and_loses_no_verdict() {
     panic_after_start("broker-watch");
     let _row = row(
         16,
@@ -113,7 +113,7 @@ fn row_16_a_memory_alarm_is_said_and_no_verdict_is_lost() {
 }
 
 #[test]
-fn row_16_a_disk_alarm_is_said_and_no_verdict_is_lost() {
+fn disk_alarm_is_reported_and_loses_no_verdict() {
     let _row = row(16, "disk alarm: the same");
     a_broker_that_takes_nothing(
         ["set_disk_free_limit", "900GB"],

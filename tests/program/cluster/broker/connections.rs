@@ -9,7 +9,7 @@ use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT};
 use crate::common::waiting::within;
 
 #[test]
-fn row_07_no_acknowledgement_goes_to_another_channel() {
+fn closed_connections_cause_no_acknowledgement_on_the_wrong_channel() {
     let _row = row(7, "all connections closed by the broker, with jobs in hand");
     let fixture = Fixture::new();
     let first = fixture.gateway("g1");
@@ -54,7 +54,7 @@ const SILENCE: &str = r#"
         Of =:= Connection]."#;
 
 #[test]
-fn row_03_a_replica_that_hears_nothing_attaches_anew() {
+fn replica_reattaches_to_a_silent_stream() {
     let _row = row(
         3,
         "the stream falls silent at one gateway, and its connection stands",

@@ -13,7 +13,7 @@ use crate::common::waiting::within;
 const FULL: usize = 5000;
 
 #[test]
-fn row_13_a_full_intake_says_no_and_loses_nothing_it_took() {
+fn full_intake_queue_refuses_new_messages_and_loses_no_accepted_one() {
     let _row = row(
         13,
         "a full intake: the producer sees a nack, what was acknowledged is judged",

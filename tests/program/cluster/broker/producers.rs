@@ -78,7 +78,7 @@ impl<'a> Producer<'a> {
 /// A `202` means that one gateway knows the submission. A subscriber may reach another gateway
 /// before the submission does.
 #[test]
-fn who_follows_a_submission_that_is_still_on_its_way_hears_of_it() {
+fn subscriber_gets_events_of_a_submission_that_has_not_replicated_yet() {
     let fixture = Fixture::new();
     let gateway = fixture.gateway("g1");
     let _host = fixture.judgehost("j1");
@@ -106,7 +106,7 @@ const ACCEPTED: &str = "submission.accepted.v1";
 const JUDGED: &str = "submission.judged.v1";
 
 #[test]
-fn a_producer_hears_its_verdict_although_the_gateway_that_took_the_order_is_gone() {
+fn producer_gets_its_verdict_after_the_accepting_gateway_is_gone() {
     let fixture = Fixture::new();
     let mut first = fixture.gateway("g1");
     let producer = Producer::new(&fixture);
@@ -122,7 +122,7 @@ fn a_producer_hears_its_verdict_although_the_gateway_that_took_the_order_is_gone
 }
 
 #[test]
-fn a_producer_hears_its_verdict_although_its_job_was_lost() {
+fn producer_gets_its_verdict_although_its_job_was_lost() {
     panic_after_start("lost-jobs");
     let fixture = Fixture::new();
     let start = fixture.member("gateway", "g1");
@@ -141,7 +141,7 @@ fn a_producer_hears_its_verdict_although_its_job_was_lost() {
 }
 
 #[test]
-fn a_producer_that_was_started_anew_hears_its_verdict_where_it_is_now() {
+fn restarted_producer_gets_its_verdict_on_its_new_queue() {
     let fixture = Fixture::new();
     let _gateway = fixture.gateway("g1");
     let producer = Producer::new(&fixture);
@@ -161,7 +161,7 @@ fn a_producer_that_was_started_anew_hears_its_verdict_where_it_is_now() {
 }
 
 #[test]
-fn orders_are_listed_as_they_came_and_not_by_their_ids() {
+fn amqp_submissions_are_listed_in_arrival_order() {
     let fixture = Fixture::new();
     let gateway = fixture.gateway("g1");
     let producer = Producer::new(&fixture);

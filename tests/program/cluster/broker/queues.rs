@@ -13,7 +13,7 @@ use crate::common::waiting::within;
 const LISTED: [&str; 5] = ["--quiet", "list_queues", "name", "type", "arguments"];
 
 #[test]
-fn row_02_no_lasting_queue_is_classic() {
+fn no_durable_queue_is_a_classic_queue() {
     let _row = row(2, "no queue that must not lose anything is classic");
     let fixture = Fixture::new();
     let _gateway = fixture.gateway("g1");
@@ -60,7 +60,7 @@ fn reject_until_gone(wire: &AmqpClient, queue: &str) {
 }
 
 #[test]
-fn row_12_a_dead_letter_waits_for_its_queue() {
+fn dead_letter_is_kept_until_its_queue_exists_again() {
     let _row = row(
         12,
         "the queue of dead letters is gone: they wait where they were, and arrive",
@@ -102,7 +102,7 @@ fn row_12_a_dead_letter_waits_for_its_queue() {
 }
 
 #[test]
-fn row_14_what_no_queue_takes_is_not_accepted() {
+fn unroutable_submission_is_not_accepted() {
     let _row = row(
         14,
         "a job that no queue takes: not 202, and it is taken once there is a queue",
@@ -136,7 +136,7 @@ fn row_14_what_no_queue_takes_is_not_accepted() {
 }
 
 #[test]
-fn row_15_a_job_that_one_of_its_queues_refuses_gets_one_verdict() {
+fn a_job_that_one_of_its_queues_refuses_gets_one_verdict() {
     panic_after_start("unconfirmed-jobs");
     let _row = row(
         15,

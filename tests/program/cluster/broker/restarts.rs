@@ -8,7 +8,7 @@ use crate::cluster::fixture::rows::row;
 use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT};
 
 #[test]
-fn row_06_a_broker_that_restarts_loses_nothing() {
+fn a_broker_that_restarts_loses_nothing() {
     let _row = row(
         6,
         "a single broker stopped, then killed, and started again: all come back",

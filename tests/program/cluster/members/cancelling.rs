@@ -12,7 +12,7 @@ use crate::common::left::descendants;
 use crate::common::waiting::within;
 
 #[test]
-fn a_sandbox_on_a_judgehost_dies_and_a_job_in_a_queue_is_dropped() {
+fn cancelling_kills_running_jobs_and_drops_queued_ones() {
     let fixture = Fixture::new();
     let first = fixture.gateway("g1");
     let second = fixture.gateway("g2");

@@ -31,7 +31,7 @@ fn examine(fixture: &Fixture, url: &str) -> (Option<i32>, Value) {
 }
 
 #[test]
-fn the_doctor_says_how_the_broker_is() {
+fn doctor_reports_the_health_of_the_broker() {
     let fixture = Fixture::new();
     let url = &fixture.broker.urls()[0];
     let (_, broker) = examine(&fixture, url);

@@ -19,7 +19,7 @@ fn asleep(fixture: &Fixture, many: u32, seconds: f64) -> Vec<Acknowledged> {
 }
 
 #[test]
-fn row_28_a_judgehost_that_is_asked_to_end_finishes_and_takes_nothing_more() {
+fn terminated_judgehost_finishes_its_jobs_and_pulls_no_more() {
     let _row = row(
         28,
         "SIGTERM of a judgehost: stops pulling, finishes, exits 0; no submission judged twice",
@@ -62,7 +62,7 @@ fn row_28_a_judgehost_that_is_asked_to_end_finishes_and_takes_nothing_more() {
 }
 
 #[test]
-fn row_28_what_does_not_end_in_time_is_given_back() {
+fn jobs_that_outlast_the_drain_are_requeued() {
     let _row = row(
         28,
         "SIGTERM of a judgehost whose jobs take too long: given back, judged elsewhere, exit 0",
@@ -89,7 +89,7 @@ fn row_28_what_does_not_end_in_time_is_given_back() {
 }
 
 #[test]
-fn a_gateway_that_ends_sends_its_watchers_on_and_they_miss_nothing() {
+fn watchers_of_a_terminated_gateway_resume_elsewhere_without_gaps() {
     let _row = row(
         30,
         "SIGTERM of a gateway: /readyz flips, 1012 with a number, watchers resume elsewhere, nothing missed",

@@ -49,7 +49,7 @@ fn victim(gateways: &[&Member], user: &str, end: &AtomicBool) -> Vec<(Acknowledg
 }
 
 #[test]
-fn row_29_a_tenant_that_floods_does_not_drown_the_others() {
+fn a_tenant_that_floods_does_not_drown_the_others() {
     let _row = row(
         29,
         "one tenant floods: no victim is refused, and the p95 of their verdicts is bounded",
@@ -140,7 +140,7 @@ fn timely(gateway: &Member, user: &str, mark: &str) -> (Acknowledged, Duration) 
 /// Admission accepts everything here. The other users are protected because the flooder's surplus
 /// gets no jobs until its turn.
 #[test]
-fn row_29_what_is_over_a_share_waits_for_its_turn() {
+fn jobs_above_the_share_of_a_tenant_are_deferred() {
     panic_after_start("deferred-jobs");
     let _row = row(
         29,

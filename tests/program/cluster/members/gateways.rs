@@ -14,7 +14,7 @@ use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT};
 use crate::common::waiting::within;
 
 #[test]
-fn row_18_a_killed_gateway_resumes_where_it_was() {
+fn a_killed_gateway_resumes_where_it_was() {
     let _row = row(18, "kill -9 of a gateway: resumes at its anchor, identical");
     let fixture = Fixture::new();
     let mut first = fixture.gateway("g1");
@@ -34,7 +34,7 @@ fn row_18_a_killed_gateway_resumes_where_it_was() {
 }
 
 #[test]
-fn row_19_a_gateway_without_its_replica_builds_it_from_the_stream() {
+fn a_gateway_without_its_replica_builds_it_from_the_stream() {
     let _row = row(
         19,
         "the replica of a gateway is deleted: rebuilt, identical",
@@ -56,7 +56,7 @@ fn row_19_a_gateway_without_its_replica_builds_it_from_the_stream() {
 }
 
 #[test]
-fn row_23_a_corrupt_replica_is_moved_aside_and_built_anew() {
+fn a_corrupt_replica_is_moved_aside_and_built_anew() {
     let _row = row(23, "a corrupt replica: moved aside, rebuilt, identical");
     let fixture = Fixture::new();
     let mut first = fixture.gateway("g1");
@@ -93,7 +93,7 @@ fn spoil(file: &Path) {
 }
 
 #[test]
-fn row_24_one_key_given_to_two_gateways_is_one_submission() {
+fn same_idempotency_key_at_two_gateways_creates_one_submission() {
     let _row = row(
         24,
         "one key at two gateways: one submission; other content is refused everywhere",
@@ -160,7 +160,7 @@ fn row_24_one_key_given_to_two_gateways_is_one_submission() {
 }
 
 #[test]
-fn row_26_a_slow_gateway_lags_says_so_and_catches_up() {
+fn slow_gateway_reports_its_lag_and_catches_up() {
     let _row = row(
         26,
         "a slow gateway lags alone: nothing grows in the broker, /readyz says it, then it catches up",

@@ -11,7 +11,7 @@ use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, verdict};
 use crate::common::waiting::within;
 
 #[test]
-fn row_08_what_a_killed_judgehost_had_is_judged_elsewhere() {
+fn jobs_of_a_killed_judgehost_are_judged_elsewhere() {
     let _row = row(8, "kill -9 of a judgehost: judged elsewhere, one verdict");
     let fixture = Fixture::new();
     let first = fixture.gateway("g1");
@@ -45,7 +45,7 @@ fn row_08_what_a_killed_judgehost_had_is_judged_elsewhere() {
 }
 
 #[test]
-fn row_09_the_verdict_of_a_zombie_comes_second_and_changes_nothing() {
+fn late_verdict_of_a_frozen_judgehost_is_ignored() {
     let _row = row(
         9,
         "a judgehost that froze and wakes as a zombie: its verdict is a counted duplicate",
@@ -75,7 +75,7 @@ fn row_09_the_verdict_of_a_zombie_comes_second_and_changes_nothing() {
 }
 
 #[test]
-fn row_10_a_verdict_whose_job_was_not_acknowledged_counts_once() {
+fn a_verdict_whose_job_was_not_acknowledged_counts_once() {
     let _row = row(
         10,
         "a judgehost dies between confirm and ack: exactly one verdict",

@@ -43,7 +43,7 @@ fn lost_job(fixture: &Fixture, at: &Member, mark: &str) -> Acknowledged {
 }
 
 #[test]
-fn row_27_another_gateway_leads_when_the_leader_dies_or_freezes() {
+fn another_gateway_leads_when_the_leader_dies_or_freezes() {
     let _row = row(
         27,
         "the leader dies, then one freezes: another leads, lost jobs are still handed out again",

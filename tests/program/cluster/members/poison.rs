@@ -15,7 +15,7 @@ use crate::common::waiting::within;
 const SEVEN_DEATHS: Duration = Duration::from_secs(240);
 
 #[test]
-fn row_11_poison_ends_as_a_judge_error_and_takes_no_innocent_along() {
+fn poison_job_gets_a_judge_error_and_other_jobs_are_unaffected() {
     panic_after_start("dead-letters");
     let _row = row(
         11,

@@ -79,7 +79,7 @@ fn publish_record(fixture: &Fixture, routing_key: &str, kind: &str, key: &str, r
 }
 
 #[test]
-fn row_30_records_survive_a_lost_stream() {
+fn records_survive_a_lost_stream() {
     panic_after_start("stream-repair");
     let _row = row(
         30,
@@ -114,7 +114,7 @@ fn row_30_records_survive_a_lost_stream() {
 }
 
 #[test]
-fn row_30_records_outlive_the_retention_of_the_stream() {
+fn records_outlive_the_retention_of_the_stream() {
     let _row = row(
         30,
         "retention took records: they come by a snapshot, or from a peer that is back",

@@ -185,7 +185,7 @@ fn verify(fixture: &Fixture, body: &Value) -> Option<String> {
 }
 
 #[test]
-fn every_way_in_refuses_with_one_code_and_one_sentence() {
+fn every_interface_refuses_with_the_same_code_and_message() {
     let fixture = Fixture::new();
     let server = server(&fixture);
     let wire = fixture.wire();

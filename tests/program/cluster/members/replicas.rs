@@ -10,7 +10,7 @@ use crate::cluster::fixture::client::{self, Program};
 use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT};
 
 #[test]
-fn a_reader_who_names_an_offset_sees_what_was_accepted_elsewhere_or_is_told_to_wait() {
+fn read_with_min_offset_sees_writes_of_another_gateway_or_must_wait() {
     let fixture = Fixture::new();
     let first = fixture.gateway("g1");
     let second = fixture.gateway("g2");
@@ -56,7 +56,7 @@ fn a_reader_who_names_an_offset_sees_what_was_accepted_elsewhere_or_is_told_to_w
 
 /// After a restore, a client's last sequence number may not exist any more.
 #[test]
-fn a_watcher_that_comes_with_a_number_from_elsewhere_gets_its_verdict() {
+fn watcher_with_an_unknown_cursor_gets_its_verdict() {
     let fixture = Fixture::new();
     let gateway = fixture.gateway("g1");
     let taken = fixture.submit(&Program::right("watched"));

@@ -86,7 +86,7 @@ fn server(fixture: &Fixture) -> Member {
 }
 
 #[test]
-fn secrets_are_nowhere() {
+fn secrets_appear_in_no_log_response_or_stored_file() {
     let fixture = Fixture::new();
 
     let server = server(&fixture);

@@ -105,7 +105,7 @@ fn a_gateway_without_its_history_is_not_ready_until_a_peer_returns() {
 }
 
 #[test]
-fn row_20_a_gap_is_bridged_by_a_peer() {
+fn a_gap_is_bridged_by_a_peer() {
     let _row = row(
         20,
         "retention took what a gateway has not read: a peer's snapshot bridges it",
@@ -213,7 +213,7 @@ fn reads_in_chunks(fixture: &Fixture) {
 }
 
 #[test]
-fn row_21_a_recreated_stream_gets_everything_back() {
+fn a_recreated_stream_gets_everything_back() {
     let _row = row(
         21,
         "the stream is deleted under the gateways, and while they are down: nothing changes",
@@ -261,7 +261,7 @@ fn row_21_a_recreated_stream_gets_everything_back() {
 /// Only one gateway's replica knows an idempotency key. The stream is then lost, and the key is
 /// used again at the other gateway while the first is down.
 #[test]
-fn row_21_who_forgot_that_a_key_was_used_loses_nothing() {
+fn key_reused_after_a_lost_stream_loses_neither_submission() {
     let _row = row(
         21,
         "one key acknowledged twice because the stream was lost in between: both are judged, everywhere",
@@ -325,7 +325,7 @@ fn row_21_who_forgot_that_a_key_was_used_loses_nothing() {
 }
 
 #[test]
-fn row_21_a_new_history_survives_the_death_of_its_gateway() {
+fn a_new_history_survives_the_death_of_its_gateway() {
     let _row = row(
         21,
         "the only gateway is killed while it starts a history in a new stream: it goes on",

@@ -81,7 +81,7 @@ fn a_program_that_needs_more_memory_than_one_judgehost_has_goes_to_another() {
 
 /// A host that lacks the checker's language must not fail the submission with a judge error.
 #[test]
-fn who_has_no_language_for_a_packages_checker_passes_its_submissions_on() {
+fn host_without_the_language_of_the_checker_passes_the_job_on() {
     let fixture = Fixture::new();
     package(&fixture, "problems", "checked", 64, "42\n");
     let root = fixture.dir.join("problems/checked");
@@ -205,7 +205,7 @@ fn a_job_is_judged_with_the_version_that_it_names_and_undoes_no_upload() {
 /// A long job must not be failed while it is running, even if its judgehost loses the connection
 /// seven times.
 #[test]
-fn what_somebody_is_still_at_is_not_dead() {
+fn running_job_is_not_failed_by_its_dead_letter() {
     let fixture = Fixture::new();
     let gateway = fixture.gateway("g1");
     let long = fixture.submit(&Program::asleep("long", 18.0));
@@ -223,7 +223,7 @@ fn what_somebody_is_still_at_is_not_dead() {
 /// Judgehosts may publish with the routing key for verdicts. Other events must not enter the stream
 /// that way, or through the journal without their key.
 #[test]
-fn what_a_judgehost_may_not_say_is_passed_over() {
+fn events_that_a_judgehost_may_not_publish_are_ignored() {
     let fixture = Fixture::new();
     let gateway = fixture.gateway("g1");
     let honest = fixture.submit(&Program::right("honest"));

@@ -75,7 +75,7 @@ fn judged(gateway: &Member, problem: &'static str, mark: &str) -> String {
 }
 
 #[test]
-fn what_is_uploaded_to_one_gateway_is_known_judged_and_deleted_at_all() {
+fn upload_to_one_gateway_is_visible_judged_and_deleted_at_all_gateways() {
     panic_after_start("packages");
     let fixture = Fixture::new();
     let first = fixture.gateway("g1");
@@ -110,7 +110,7 @@ fn what_is_uploaded_to_one_gateway_is_known_judged_and_deleted_at_all() {
 }
 
 #[test]
-fn what_is_uploaded_to_a_gateway_may_be_a_function_problem() {
+fn uploaded_function_problem_is_judged_in_a_cluster() {
     let fixture = Fixture::new();
     let gateway = fixture.gateway("g1");
     let _host = fixture.judgehost("j1");

@@ -19,7 +19,7 @@ const FRAMES: usize = 24;
 const GROWTH_KB: u64 = 24 << 10;
 
 #[test]
-fn row_25_clients_that_do_not_read_cost_nothing_and_are_dropped() {
+fn clients_that_do_not_read_cost_nothing_and_are_dropped() {
     let _row = row(
         25,
         "WebSocket clients that never read: memory flat, others unaffected, then dropped",

@@ -10,7 +10,7 @@ use crate::common::waiting::within;
 use crate::common::workspaces::{ALL, TerminalClient, make, visit, when};
 
 #[test]
-fn either_gateway_reaches_them_and_those_of_a_dead_judgehost_end() {
+fn workspaces_are_reachable_from_any_gateway_and_end_with_their_judgehost() {
     let fixture = Fixture::new();
     let mut gateways = ["g1", "g2"].map(|name| fixture.gateway(name));
     // No host can reach this gateway, so it knows workspaces only from their records.
@@ -78,7 +78,7 @@ fn a_refused_extension_keeps_its_key(apart: &Member, connected: &Member, id: &st
 }
 
 #[test]
-fn an_order_without_a_response_is_not_sent_again() {
+fn unanswered_workspace_command_is_not_sent_again() {
     let fixture = Fixture::new();
     let model = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
     let model_url = format!("apps.model_url=http://{}/v1/", model.local_addr().unwrap());

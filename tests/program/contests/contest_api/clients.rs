@@ -12,7 +12,7 @@ use crate::common::people::Caller;
 use crate::contests::{ContestFixture, RIGHT, WRONG, merged};
 
 #[test]
-fn icpc_tools_and_live_v3_get_what_they_need() {
+fn feed_has_the_properties_that_icpc_tools_and_live_v3_require() {
     let fixture = contest(&json!({}));
     let admin = Client::new(&fixture, &fixture.organiser);
     let public = Client::public(&fixture);

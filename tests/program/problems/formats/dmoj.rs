@@ -16,7 +16,7 @@ fn check(problem: &str, scores: &[(&str, f64)]) {
 }
 
 #[test]
-fn batches_dependencies_and_cases_without_points() {
+fn batches_dependencies_and_zero_point_cases_are_scored() {
     check(
         "batches",
         &[

@@ -87,7 +87,7 @@ fn comparisons_differ_in_white_space() {
 }
 
 #[test]
-fn interaction_communication_and_submitted_answers() {
+fn interactive_communication_and_output_only_problems_are_scored() {
     check_with(
         "type: interactive\ninteractor: interactor.py",
         "mixed.py",

@@ -201,7 +201,7 @@ fn check_language(language: &'static str, solutions: &Solutions) -> Fixture {
 }
 
 #[test]
-fn python() {
+fn python_functions_are_judged() {
     let fixture = check_language("python3", &PYTHON);
     let body = "assert all(type(it) is float for it in value); return tuple(value)";
     let done = fixture.judge("doubles", body, "");
@@ -209,17 +209,17 @@ fn python() {
 }
 
 #[test]
-fn pypy() {
+fn pypy_functions_are_judged() {
     Fixture::native("pypy3").check_printing(&PYTHON);
 }
 
 #[test]
-fn javascript() {
+fn javascript_functions_are_judged() {
     check_language("javascript", &JAVASCRIPT);
 }
 
 #[test]
-fn typescript() {
+fn typescript_functions_are_judged() {
     let fixture = Fixture::native("typescript");
     fixture.check_printing(&JAVASCRIPT);
     let mistyped = fixture.returning("tag", "numbers");
@@ -227,12 +227,12 @@ fn typescript() {
 }
 
 #[test]
-fn cpp() {
+fn cpp_functions_are_judged() {
     check_language("cpp", &CPP);
 }
 
 #[test]
-fn java() {
+fn java_functions_are_judged() {
     let fixture = check_language("java", &JAVA);
     let with_lists = "public class Solution { int sameValue(int other) { return 0; } \
         public List<List<Long>> sameValue(List<List<Long>> value) { return value; } }";
@@ -241,7 +241,7 @@ fn java() {
 }
 
 #[test]
-fn go() {
+fn go_functions_are_judged() {
     let fixture = check_language("go", &GO);
     let with_own_names = "import (\n\t\"sort\"\n)\ntype heap struct{ Len int }\n\
         func max(a, b int) int { return a }\n\
@@ -251,7 +251,7 @@ fn go() {
 }
 
 #[test]
-fn rust() {
+fn rust_functions_are_judged() {
     check_language("rust", &RUST);
 }
 

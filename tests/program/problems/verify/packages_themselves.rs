@@ -47,7 +47,7 @@ fn invalid_inputs_fail_and_validators_that_cannot_run_are_named() {
 }
 
 #[test]
-fn unknown_keys_and_promises_about_nothing_are_reported() {
+fn unknown_keys_and_unmatched_expectations_are_reported() {
     let shop = VerifyFixture::new();
     shop.write("problem.yaml", "name: Sum\nlimits: {timelimit: 5}\n");
     shop.write("data/secret/testdata.yaml", "on_rejects: break\n");

@@ -34,7 +34,7 @@ fn words(transcript: &str) -> Vec<&str> {
 }
 
 #[actix::test]
-async fn transcripts_say_who_said_what_in_which_run() {
+async fn transcript_shows_the_sender_and_the_run_of_each_line() {
     let world = World::real(&[package("guess", LEGACY, GUESSING)]);
     let report = judge(&world, "guess", GUESSER, TranscriptMode::Rejected).await;
     assert_eq!(
@@ -61,7 +61,7 @@ async fn transcripts_say_who_said_what_in_which_run() {
 }
 
 #[actix::test]
-async fn a_transcript_of_the_judged_run_can_be_ordered() {
+async fn transcript_of_the_judged_run_can_be_requested() {
     let world = World::real(&[package("guess", LEGACY, GUESSING)]);
     let report = judge(&world, "guess", GUESSER, TranscriptMode::Always).await;
     assert_eq!(report.verdict, Ac, "{}", describe(&report));
@@ -74,7 +74,7 @@ async fn a_transcript_of_the_judged_run_can_be_ordered() {
 }
 
 #[actix::test]
-async fn cancelling_ends_both() {
+async fn cancelling_stops_both_the_submission_and_the_interactor() {
     let world = World::real(&[package("sleepy", LEGACY, "for (;;) pause();")]);
     let id = world.submit_source("sleepy", "c", "main.c", &program("for (;;) pause();"));
     while !world.story(id).contains(&"compiled true".to_owned()) {
@@ -90,7 +90,7 @@ async fn cancelling_ends_both() {
 }
 
 #[actix::test]
-async fn a_time_limit_is_measured_in_dialogues() {
+async fn time_limit_is_inferred_for_interactive_problems() {
     let think = "for (volatile long i = 0; i < 20000000; i++) {}";
     let mut guess = package("guess", LEGACY, GUESSING);
     guess.time_limit = None;
@@ -138,7 +138,7 @@ const RELAY: &str = r#"
     FILE *next = fopen(strcat(argv[3], "nextpass.in"), "w"); fprintf(next, "%d\n", x); fclose(next); return 42;"#;
 
 #[actix::test]
-async fn each_pass_is_a_dialogue() {
+async fn each_pass_of_a_multi_pass_problem_is_an_interactive_run() {
     let world = World::real(&[package("relay", PASSES, RELAY)]);
     let adds = r#"scanf("%d", &x); printf("%d\n", x + 1); return 0;"#;
     let report = judge(&world, "relay", adds, TranscriptMode::Always).await;

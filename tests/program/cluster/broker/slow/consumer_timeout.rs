@@ -8,7 +8,7 @@ use crate::cluster::fixture::{Fixture, verdict};
 use crate::common::packages::Package;
 
 #[test]
-fn row_17_a_job_that_outlasts_the_consumer_timeout_gets_one_verdict() {
+fn a_job_that_outlasts_the_consumer_timeout_gets_one_verdict() {
     let _row = row(
         17,
         "a job held longer than the consumer timeout of 65 s: delivered again, one verdict",

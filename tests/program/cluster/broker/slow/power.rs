@@ -149,7 +149,7 @@ impl<'a> Machine<'a> {
 }
 
 #[test]
-fn row_22_a_power_cut_takes_nothing_that_was_acknowledged() {
+fn power_cut_loses_nothing_that_was_acknowledged() {
     let _row = row(
         22,
         "power cuts, all on one device: 0 lost, 0 without verdict, 0 changed",

@@ -58,7 +58,7 @@ impl Three {
 }
 
 #[test]
-fn row_01_a_killed_leader_of_queue_and_stream_loses_nothing() {
+fn a_killed_leader_of_queue_and_stream_loses_nothing() {
     let _row = row(
         1,
         "kill -9 of the node that leads a queue, and of the one that leads the stream",
@@ -115,7 +115,7 @@ fn row_01_a_frozen_leader_of_the_stream_costs_seconds() {
 }
 
 #[test]
-fn row_03_nodes_are_upgraded_one_by_one_under_load() {
+fn nodes_are_upgraded_one_by_one_under_load() {
     let _row = row(
         3,
         "each node stopped gracefully and started again, under load",
@@ -135,7 +135,7 @@ fn row_03_nodes_are_upgraded_one_by_one_under_load() {
 }
 
 #[test]
-fn row_04_a_minority_that_is_cut_off_decides_nothing() {
+fn partitioned_minority_node_loses_no_submission() {
     panic_after_start("partition-watch");
     let _row = row(4, "one node cut off from the others, and healed");
     let three = three();
@@ -197,7 +197,7 @@ fn row_04_members_leave_a_node_that_stays_partitioned() {
 }
 
 #[test]
-fn row_05_without_a_majority_admission_says_so_and_recovers() {
+fn admission_is_refused_without_a_broker_majority_and_recovers() {
     let _row = row(
         5,
         "two of three nodes no longer see each other: 503 while there is no majority, then all goes on",

@@ -100,37 +100,37 @@ fn check(language: &str, cases: u32) -> Server {
 }
 
 #[test]
-fn python() {
+fn python_names_do_not_clash_with_the_driver() {
     check("python3", 8);
 }
 
 #[test]
-fn javascript() {
+fn javascript_names_do_not_clash_with_the_driver() {
     check("javascript", 8);
 }
 
 #[test]
-fn cpp() {
+fn cpp_names_do_not_clash_with_the_driver() {
     check("cpp", 1);
 }
 
 #[test]
-fn java() {
+fn java_names_do_not_clash_with_the_driver() {
     check("java", 2);
 }
 
 #[test]
-fn go() {
+fn go_names_do_not_clash_with_the_driver() {
     check("go", 3);
 }
 
 #[test]
-fn rust() {
+fn rust_names_do_not_clash_with_the_driver() {
     check("rust", 2);
 }
 
 #[test]
-fn typescript() {
+fn typescript_names_do_not_clash_with_the_driver() {
     let server = check("typescript", 1);
     let driver = json!({
         "starter": "", "source": "function drive() { return get(new Node()); }",

@@ -81,36 +81,36 @@ fn check(language: &str, declaration: &str) {
 }
 
 #[test]
-fn python() {
+fn python_supports_all_signature_shapes() {
     check("python3", "def trees(self, it: List[Optional[TreeNode]])");
 }
 
 #[test]
-fn javascript() {
+fn javascript_supports_all_signature_shapes() {
     check("javascript", "Kit.prototype.addStep = function(it)");
 }
 
 #[test]
-fn typescript() {
+fn typescript_supports_all_signature_shapes() {
     check("typescript", "addStep(it: number): number");
 }
 
 #[test]
-fn cpp() {
+fn cpp_supports_all_signature_shapes() {
     check("cpp", "vector<ListNode*> chains(vector<ListNode*>& it)");
 }
 
 #[test]
-fn java() {
+fn java_supports_all_signature_shapes() {
     check("java", "List<List<Character>> grid(char[][] it)");
 }
 
 #[test]
-fn go() {
+fn go_supports_all_signature_shapes() {
     check("go", "func (this *Kit) Grid(it [][]byte) [][]byte");
 }
 
 #[test]
-fn rust() {
+fn rust_supports_all_signature_shapes() {
     check("rust", "fn add_step(&mut self, it: i64) -> i64");
 }
