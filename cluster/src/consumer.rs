@@ -94,7 +94,7 @@ impl<T: Send + 'static> LogConsumer<T> {
             key: Arc::new(key),
             resumed,
             batches: follow(log, read, batch)
-                .map(|it| (it.events, it.through))
+                .map(|batch| (batch.events, batch.through))
                 .chain(futures_util::stream::pending())
                 .boxed(),
             read,

@@ -58,7 +58,7 @@ impl Cursor {
     #[must_use]
     pub fn lowest_position(&self) -> u64 {
         let behind = self.behind.values();
-        behind.fold(self.through, |least, it| least.min(*it))
+        behind.fold(self.through, |least, position| least.min(*position))
     }
 
     /// Notes the event that was read last, by which [`Cursor::adapt_to_log`] recognises the log.
@@ -78,13 +78,17 @@ impl Cursor {
             return Ok(self);
         };
         let log = store.log();
-        let is_other = match log.read(seq - 1, 1)?.first().filter(|it| it.seq == seq) {
+        let is_other = match log
+            .read(seq - 1, 1)?
+            .first()
+            .filter(|event| event.seq == seq)
+        {
             Some(it) => it.event.submission() != id || self.last_at.is_some_and(|at| at != it.at),
             // The events of a submission are deleted together with it.
             None => store
                 .is_foreign_number(seq)
                 .and_then(|is_foreign| Ok(is_foreign || store.has_submission(id)?))
-                .map_err(|it| LogError::Failed(it.to_string()))?,
+                .map_err(|error| LogError::Failed(error.to_string()))?,
         };
         if !is_other && seq <= log.last_seq() {
             return Ok(self);

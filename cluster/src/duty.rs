@@ -70,7 +70,7 @@ impl LeaderDuty {
     pub fn may_begin(&self) -> bool {
         self.0
             .as_ref()
-            .is_none_or(|it| it.is_on() && it.log.lag().is_some_and(|lag| lag <= MAX_LAG))
+            .is_none_or(|duty| duty.is_on() && duty.log.lag().is_some_and(|lag| lag <= MAX_LAG))
     }
 
     /// Runs `work` whenever this process is on duty, and again after it fails. Never returns.

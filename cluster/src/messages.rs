@@ -111,7 +111,8 @@ impl Amendments {
     #[must_use]
     pub fn events(&self) -> Vec<Event> {
         let each = self.amendments.iter().cloned();
-        each.map(|it| Event::Amended(Box::new(it))).collect()
+        each.map(|amendment| Event::Amended(Box::new(amendment)))
+            .collect()
     }
 }
 

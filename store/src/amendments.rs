@@ -105,7 +105,7 @@ impl Store {
     /// [`StoreError`] when the store cannot be read.
     pub fn was_applied(&self, id: &str) -> Result<Option<bool>, StoreError> {
         let marker = self.shared.with(|db| db.get(Table::Meta, &marker(id)))?;
-        Ok(marker.map(|it| it[..] == [APPLIED]))
+        Ok(marker.map(|marker| marker[..] == [APPLIED]))
     }
 
     /// Returns the summary of a judgement, which may be one that is only considered. It is `None`
@@ -122,8 +122,8 @@ impl Store {
         let record = self
             .shared
             .with(|db| read::<JudgementRecord>(db, Table::Judgements, &key))?;
-        let record = record.filter(|it| it.body.seq <= newest);
-        let summary = record.map(|it| summary(&self.shared.artifacts, it.body, current));
+        let record = record.filter(|record| record.body.seq <= newest);
+        let summary = record.map(|record| summary(&self.shared.artifacts, record.body, current));
         summary.transpose()
     }
 
@@ -162,7 +162,7 @@ impl Store {
     ) -> Result<Option<AmendmentEffect>, StoreError> {
         let submission = amendment.submission;
         let mut numbered = (2..).zip(self.amendments(submission)?);
-        let Some((number, _)) = numbered.find(|(_, it)| it.id == amendment.id) else {
+        let Some((number, _)) = numbered.find(|(_, other)| other.id == amendment.id) else {
             return Ok(None);
         };
         let at = |generation| {

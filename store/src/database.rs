@@ -178,7 +178,7 @@ impl Database {
         file.write().map_err(StoreError::Sync)?;
         drop(file);
         let receivers = [self.export.lock(), self.mirror.lock()];
-        for changes in receivers.iter().filter_map(|it| it.upgrade()) {
+        for changes in receivers.iter().filter_map(|receiver| receiver.upgrade()) {
             changes.append(&writes);
         }
         let guard = lock();

@@ -62,7 +62,7 @@ impl IndexedRecord {
     pub(crate) fn read(database: &Database) -> Result<Self, StoreError> {
         let stored = database.get(Table::Meta, keys::INDEXED)?;
         Ok(stored
-            .and_then(|it| decode_among("meta", &it))
+            .and_then(|row| decode_among("meta", &row))
             .unwrap_or_default())
     }
 }
@@ -108,7 +108,7 @@ impl Batch<'_> {
             _ => {
                 let [_, measured] = amendment.required_verdicts();
                 let stored = self.value(Table::Judgements, &keys::judgement(measured))?;
-                judgement_in(stored.as_deref()).map(|it| it.verdict)
+                judgement_in(stored.as_deref()).map(|judgement| judgement.verdict)
             }
         };
         if let Some(verdict) = verdict {
@@ -127,7 +127,7 @@ impl Batch<'_> {
         let key = keys::judgement(JudgementId::first(id));
         let judgement = judgement_in(self.database.get(Table::Judgements, &key)?.as_deref());
         let version = judgement.as_ref().and_then(Term::version_of);
-        let verdicts = VERDICTS.map(|it| Term::Verdict(verdict_code(it)));
+        let verdicts = VERDICTS.map(|verdict| Term::Verdict(verdict_code(verdict)));
         for term in Term::of_submission(record).chain(verdicts).chain(version) {
             self.index.set(term, record.seq, false);
         }
@@ -141,7 +141,7 @@ impl Batch<'_> {
 
     fn indexed_submission(&self, id: SubmissionId) -> Result<Option<SubmissionRecord>, StoreError> {
         let stored = self.value(Table::Submissions, &keys::submission(id))?;
-        Ok(stored.and_then(|it| decode_among("submissions", &it)))
+        Ok(stored.and_then(|row| decode_among("submissions", &row)))
     }
 
     /// Writes the changed rows of the index. It is called once for a batch.
@@ -203,7 +203,7 @@ impl Batch<'_> {
 }
 
 fn judgement_in(value: Option<&[u8]>) -> Option<JudgementBody> {
-    decode_among::<JudgementRecord>("judgements", value?).map(|it| it.body)
+    decode_among::<JudgementRecord>("judgements", value?).map(|record| record.body)
 }
 
 fn numbers_in(row: &[u8]) -> Vec<u64> {

@@ -62,7 +62,7 @@ impl Store {
         let Some(record) = record else {
             return Ok(None);
         };
-        let bodies = Prefetched::new(&shared.artifacts, record.files.iter().map(|it| &it.1))?;
+        let bodies = Prefetched::new(&shared.artifacts, record.files.iter().map(|file| &file.1))?;
         submission_from(id, record, Some(&bodies)).map(Some)
     }
 
@@ -326,7 +326,11 @@ impl Store {
                     .and_then(|value| decode_among::<JudgementRecord>("judgements", &value))
                     .map(|record| record.body)
                     .filter(|judged| judged.seq <= newest);
-                if current.ignored || judged.as_ref().is_some_and(|it| cancellation(it).is_some()) {
+                if current.ignored
+                    || judged
+                        .as_ref()
+                        .is_some_and(|judgement| cancellation(judgement).is_some())
+                {
                     continue;
                 }
                 let result = match judged {

@@ -220,7 +220,9 @@ impl StoppedStore {
         let mut digest = None;
         for record in audit::readable_records(database) {
             let mut record = record?;
-            if let Some((value, now)) = revoke.and_then(|(it, now)| Some((it(&record)?, now))) {
+            if let Some((value, now)) =
+                revoke.and_then(|(revoke, now)| Some((revoke(&record)?, now)))
+            {
                 record.revision = RecordSet::revision_after(Some(&record), now);
                 record.value = value;
             }

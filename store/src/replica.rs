@@ -71,7 +71,7 @@ pub(crate) fn replicate(
         }
         Replication::Leave => batch.put_empty(Table::Meta, keys::CHANGED.to_vec()),
         Replication::Undone(sets) => {
-            sets.iter().try_for_each(|it| batch.note_undone(it))?;
+            sets.iter().try_for_each(|set| batch.note_undone(set))?;
             batch.resets_readers = true;
         }
         Replication::Records(sets) => {
@@ -127,7 +127,7 @@ fn fold(
     new: &mut Vec<Arc<Sequenced>>,
 ) -> Result<Vec<ApplyResult>, StoreError> {
     let stored = batch.read::<PositionRecord>(Table::Meta, keys::POSITION)?;
-    let mut offset = stored.map(|it| it.offset);
+    let mut offset = stored.map(|position| position.offset);
     let mut last = None;
     let now = batch.now;
     let stored = batch.read::<DigestRecord>(Table::Meta, keys::DIGEST)?;

@@ -198,12 +198,12 @@ impl Store {
     pub async fn delete_before(&self, before: Timestamp, limit: usize) -> usize {
         let mut heads = self.heads_after(0).expect("it reads");
         let mut steps = Vec::new();
-        while let Some(last) = heads.last().map(|it| it.seq) {
-            heads.retain(|it| it.submission.received_at < before);
+        while let Some(last) = heads.last().map(|head| head.seq) {
+            heads.retain(|head| head.submission.received_at < before);
             for head in heads {
                 steps.extend(
                     head.result
-                        .map(|it| deletion(head.submission, it.judgement.generation)),
+                        .map(|result| deletion(head.submission, result.judgement.generation)),
                 );
             }
             heads = self.heads_after(last).expect("it reads");

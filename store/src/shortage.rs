@@ -34,7 +34,9 @@ impl ResourceShortage {
             _ => error.downcast_ref(),
         };
         // Libraries that add a path to an error keep its text, but not its number.
-        let is = |errno: Errno| cause.is_some_and(|it| it.to_string().contains(&errno.to_string()));
+        let is = |errno: Errno| {
+            cause.is_some_and(|cause| cause.to_string().contains(&errno.to_string()))
+        };
         match is(Errno::MFILE) || is(Errno::NFILE) {
             true => Some(Self::Descriptors),
             false => Self::from_error(error.source()?),
@@ -90,6 +92,6 @@ pub(crate) fn has_spare_descriptors() -> bool {
         .collect();
     opened
         .err()
-        .and_then(|it| ResourceShortage::from_error(&it))
+        .and_then(|error| ResourceShortage::from_error(&error))
         .is_none()
 }

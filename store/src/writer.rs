@@ -98,7 +98,10 @@ pub(crate) fn run(shared: &Shared, beat: &Heartbeat) {
                 {
                     snapshot::answer(shared, &snapshot, reply, beat);
                 }
-                if requests.iter().any(|it| it.records() > LARGE_REQUEST) {
+                if requests
+                    .iter()
+                    .any(|request| request.records() > LARGE_REQUEST)
+                {
                     pause = Some(shared.supervision.announce_pause());
                 }
                 let group = requests.len();
@@ -142,7 +145,8 @@ fn or_fail<T>(shared: &Shared, what: &str, done: Result<T, StoreError>) -> T {
 /// Notes and returns whether the store has failed for lack of disk space or descriptors.
 fn note_shortage(shared: &Shared, error: Option<&StoreError>) -> bool {
     let is_full = error.is_some_and(StoreError::is_disk_full);
-    let lacks_descriptors = error.is_some_and(|it| ResourceShortage::from_error(it).is_some());
+    let lacks_descriptors =
+        error.is_some_and(|error| ResourceShortage::from_error(error).is_some());
     shared.ran_full.store(is_full, Ordering::Relaxed);
     shared
         .lacks_descriptors
@@ -280,9 +284,9 @@ fn commit(
 fn announce_records(shared: &Shared, batch: &mut Batch<'_>) -> bool {
     let mut journaled = std::mem::take(&mut batch.journaled);
     let has_decisions = journaled.iter().any(|(kind, _)| *kind == DECISION);
-    let workspaces = journaled.extract_if(.., |it| it.0 == WORKSPACE);
+    let workspaces = journaled.extract_if(.., |change| change.0 == WORKSPACE);
     shared.workspace_journal.add(workspaces.collect());
-    let listed = journaled.extract_if(.., |it| [KEY, DELIVERY].contains(&it.0));
+    let listed = journaled.extract_if(.., |change| [KEY, DELIVERY].contains(&change.0));
     shared.list_journal.add(listed.collect());
     if batch.changes_records || batch.resets_readers {
         records_changed(shared, (!batch.resets_readers).then_some(journaled));
@@ -292,7 +296,7 @@ fn announce_records(shared: &Shared, batch: &mut Batch<'_>) -> bool {
 
 fn write_artifacts(shared: &Shared, batch: &Batch<'_>) -> Result<(), StoreError> {
     let artifacts = &shared.artifacts;
-    let evicted = batch.reused.iter().filter(|it| !artifacts.reuse(it.0));
+    let evicted = batch.reused.iter().filter(|file| !artifacts.reuse(file.0));
     artifacts.write(batch.artifacts.iter().chain(evicted))
 }
 

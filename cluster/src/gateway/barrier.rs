@@ -178,7 +178,7 @@ impl ReadBarrier {
             let is_lost = failing_since.is_some_and(|since| since.elapsed() >= MAX_WAIT);
             let is_news = self
                 .is_lost
-                .send_if_modified(|it| std::mem::replace(it, is_lost) != is_lost);
+                .send_if_modified(|current| std::mem::replace(current, is_lost) != is_lost);
             if let (true, Err(reason)) = (is_news, &result) {
                 tracing::warn!(%reason, "requests are refused until this gateway is up to date");
             }
@@ -228,7 +228,7 @@ impl ReadBarrier {
         let mut broker = self.peers.log.shared.broker.state();
         tokio::select! {
             biased;
-            _ = broker.wait_for(|it| *it != BrokerState::Up) => {}
+            _ = broker.wait_for(|state| *state != BrokerState::Up) => {}
             () = self.stream_outage() => {}
             result = self.through_stream() => return result,
         }
@@ -238,7 +238,7 @@ impl ReadBarrier {
     /// Waits until the broker is known to store nothing in the stream.
     async fn stream_outage(&self) {
         let mut is_active = self.peers.log.shared.outage.is_active.subscribe();
-        while timeout(SLOW_ROUND, is_active.wait_for(|it| *it))
+        while timeout(SLOW_ROUND, is_active.wait_for(|is_active| *is_active))
             .await
             .is_err()
         {
@@ -255,7 +255,7 @@ impl ReadBarrier {
             tokio::select! {
                 biased;
                 // The marker may now come from a stream that has lost its end.
-                _ = current.wait_for(|it| *it != Some(attachment)) => {}
+                _ = current.wait_for(|attached| *attached != Some(attachment)) => {}
                 passed = shared.pass_marker() => return passed.then_some(()).ok_or(StaleReason::Behind),
             }
         }

@@ -94,8 +94,8 @@ impl BrokenFileReports {
         }
         let files = self.contests.files();
         let is_corrected =
-            files.read_at > file.since && files.paths.values().any(|it| *it == file.path);
+            files.read_at > file.since && files.paths.values().any(|path| *path == file.path);
         let known = roster::known_gateways(&self.records)?;
-        Ok(is_corrected || known.iter().all(|it| it.0 != gateway))
+        Ok(is_corrected || known.iter().all(|known_gateway| known_gateway.0 != gateway))
     }
 }

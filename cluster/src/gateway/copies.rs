@@ -73,7 +73,7 @@ impl VersionReplicator {
                 false
             })
         });
-        copies.push(stored.map(|it| it.unwrap_or(false)).boxed());
+        copies.push(stored.map(|is_stored| is_stored.unwrap_or(false)).boxed());
         let first = timeout(FIRST_TIMEOUT, copies.by_ref().any(std::future::ready)).await;
         let _ = timeout(REST_TIMEOUT, copies.count()).await;
         first.unwrap_or(false)
@@ -109,9 +109,9 @@ impl VersionReplicator {
     /// Returns the URLs of the other gateways that can hold a version.
     fn peers(&self) -> Vec<String> {
         let mut urls = Vec::new();
-        self.members.for_each_member(|it| {
-            if it.state.name != self.name && it.silent_ms < MAX_SILENCE_MS {
-                urls.extend(it.state.url.clone());
+        self.members.for_each_member(|member| {
+            if member.state.name != self.name && member.silent_ms < MAX_SILENCE_MS {
+                urls.extend(member.state.url.clone());
             }
         });
         urls

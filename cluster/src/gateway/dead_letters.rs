@@ -367,7 +367,7 @@ async fn park(shared: &Arc<Shared>, delivery: &Delivery) {
         .publisher
         .publish(message.clone(), PUBLISH_TIMEOUT)
         .await
-        .is_err_and(|it| it != PublishError::TooLarge)
+        .is_err_and(|error| error != PublishError::TooLarge)
     {
         tokio::time::sleep(PAUSE).await;
     }

@@ -86,7 +86,7 @@ impl Gauges {
         hosts.retain(|host| host.differs);
         for host in hosts
             .iter()
-            .filter(|it| !self.differing.contains(&it.judgehost))
+            .filter(|host| !self.differing.contains(&host.judgehost))
         {
             let judgehost = &host.judgehost;
             let ratio = host.ratio;

@@ -86,7 +86,8 @@ impl LanguageTable {
             let rank = Rank {
                 has_version: new.version.is_some(),
                 is_in_service: host.is_in_service(),
-                has_recorded_version: recorded.is_some_and(|it| it.version == new.version),
+                has_recorded_version: recorded
+                    .is_some_and(|recorded| recorded.version == new.version),
                 is_recorded: recorded == Some(new),
             };
             if self.live.get(id).is_none_or(|best| rank > *best) {
@@ -128,7 +129,7 @@ impl LanguageTable {
             true => self.offered.iter(),
             false => self.recorded.iter(),
         };
-        all.filter_map(|(id, it)| Some((id.clone(), it.version.clone()?)))
+        all.filter_map(|(id, toolchain)| Some((id.clone(), toolchain.version.clone()?)))
             .collect()
     }
 
@@ -281,7 +282,7 @@ impl ClusterLanguages {
     fn read(&self) -> Result<Toolchains, RecordError> {
         let all = self.records.all(&LANGUAGES.all())?.into_iter();
         Ok(all
-            .filter_map(|(key, it)| Some((key.split_once('/')?.1.to_owned(), it)))
+            .filter_map(|(key, value)| Some((key.split_once('/')?.1.to_owned(), value)))
             .collect())
     }
 

@@ -55,7 +55,7 @@ impl Announcement {
     /// Whether this is a judgehost that jobs may wait for. One that is stopping counts until it is
     /// forgotten, so that a quick restart changes nothing.
     pub(super) fn is_in_service(&self) -> bool {
-        let is_drained = self.status.as_ref().is_some_and(|it| it.drained);
+        let is_drained = self.status.as_ref().is_some_and(|status| status.drained);
         self.role == Role::Judgehost && !is_drained && self.unfit.is_none()
     }
 
@@ -73,8 +73,8 @@ impl Members {
         let mut is_allowed = false;
         self.for_each_member(|member| {
             let status = member.state.status.as_ref();
-            let versions = status.and_then(|it| it.listed_versions.as_ref());
-            match (member.role, versions.map(|it| it.get(language))) {
+            let versions = status.and_then(|status| status.listed_versions.as_ref());
+            match (member.role, versions.map(|versions| versions.get(language))) {
                 (Role::Gateway, None) => is_allowed = true,
                 (Role::Gateway, Some(Some(listed))) => {
                     is_listed = true;
@@ -100,7 +100,7 @@ impl Members {
             let host = member.state;
             let is_suitable = host.is_in_service()
                 && host.serves.contains(&kind)
-                && host.broken.iter().all(|it| it.0 != kind)
+                && host.broken.iter().all(|broken| broken.0 != kind)
                 && (host.testing || needed.iter().all(|id| host.languages.contains(id)))
                 && !passed.unable.contains(member.name);
             let has =

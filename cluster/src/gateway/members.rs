@@ -146,7 +146,10 @@ impl Announcement {
     /// Whether the member is too old to run beside this version.
     #[must_use]
     pub fn is_outdated(&self) -> bool {
-        let mut numbers = self.version.split('.').map(|it| it.parse().unwrap_or(0));
+        let mut numbers = self
+            .version
+            .split('.')
+            .map(|part| part.parse().unwrap_or(0));
         let version: [u32; 2] = std::array::from_fn(|_| numbers.next().unwrap_or(0));
         version < OLDEST_VERSION
     }
@@ -237,7 +240,7 @@ impl Members {
         if role == Role::Gateway && announcement.leads {
             self.led_at.store(now, Ordering::Relaxed);
         }
-        let instance = announcement.status.as_ref().map(|it| it.instance);
+        let instance = announcement.status.as_ref().map(|status| status.instance);
         if let Some(status) = &mut announcement.status
             && let Some(sent_at) = status.sent_at
         {
@@ -454,7 +457,7 @@ impl Members {
                 member
                     .state
                     .calibration
-                    .map(|it| (member.name.to_owned(), it)),
+                    .map(|calibration| (member.name.to_owned(), calibration)),
             );
         });
         all

@@ -81,7 +81,7 @@ impl PeerChecks {
                 None => None,
             };
             // Another gateway may have got its address.
-            let status = status.filter(|it| it.name == name);
+            let status = status.filter(|status| status.name == name);
             (name, status)
         });
         Ok(join_all(asked).await)

@@ -48,7 +48,7 @@ impl RecordLog for StreamRecords {
             }
             let message = StreamMessage::Record(set);
             let published = self.log.shared.publish_event(&message, KEY).await;
-            published.map(drop).map_err(|it| self.explain(it))
+            published.map(drop).map_err(|error| self.explain(error))
         })
     }
 
@@ -78,7 +78,7 @@ impl RecordLog for StreamRecords {
                 .shared
                 .commit(commit)
                 .await
-                .map_err(|it| self.explain(it))
+                .map_err(|error| self.explain(error))
         })
     }
 
@@ -130,8 +130,9 @@ impl StreamRecords {
 
     fn is_anyone_repairing(&self) -> bool {
         let mut found = false;
-        self.members
-            .for_each_member(|it| found |= it.role == Role::Gateway && it.state.repairing);
+        self.members.for_each_member(|member| {
+            found |= member.role == Role::Gateway && member.state.repairing
+        });
         found
     }
 }

@@ -125,7 +125,8 @@ impl Releasing<'_> {
             shared.turns.put_back(id);
             return None;
         };
-        let pause = (note.of.as_ref()).map(|(it, problem)| shared.store.pause_of(it, problem));
+        let pause =
+            (note.of.as_ref()).map(|(contest, problem)| shared.store.pause_of(contest, problem));
         let Ok(pause) = pause.unwrap_or(Ok(None)) else {
             shared.turns.put_back(id);
             return None;

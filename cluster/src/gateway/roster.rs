@@ -79,7 +79,7 @@ pub fn known_gateways(records: &Records) -> Result<Vec<(String, KnownGateway)>, 
     let prefix = GATEWAYS.all();
     let all = records.all(&prefix)?.into_iter();
     Ok(all
-        .map(|(mut key, it)| (key.split_off(prefix.text.len()), it))
+        .map(|(mut key, gateway)| (key.split_off(prefix.text.len()), gateway))
         .collect())
 }
 
@@ -102,7 +102,7 @@ pub async fn record_stop(
 ) -> Result<(), RecordError> {
     records.catch_up().await?;
     let all = with_live(known_gateways(records)?, members);
-    let Some((_, mut own)) = all.into_iter().find(|it| it.0 == name) else {
+    let Some((_, mut own)) = all.into_iter().find(|gateway| gateway.0 == name) else {
         return Ok(());
     };
     own.stopped = Some(members.instance());
@@ -122,8 +122,8 @@ impl PeerChecks {
     /// Whether a gateway has shut down cleanly, and there is no sign of a later start.
     pub(super) fn has_stopped(&self, name: &str) -> bool {
         let started = self.members.started.lock().get(name).copied();
-        let known = self.roster().into_iter().find(|it| it.0 == name);
-        let stopped = known.and_then(|it| it.1.stopped);
+        let known = self.roster().into_iter().find(|gateway| gateway.0 == name);
+        let stopped = known.and_then(|gateway| gateway.1.stopped);
         stopped.is_some() && (started.is_none() || started == stopped)
     }
 
@@ -224,19 +224,27 @@ pub(super) fn with_live(
         if member.role == Role::Gateway {
             // A gateway announces no URL while it starts or stops.
             let before = all.remove(member.name);
-            let instance = member.state.status.as_ref().map(|it| it.instance);
-            let stopped = before.as_ref().and_then(|it| it.stopped);
+            let instance = member.state.status.as_ref().map(|status| status.instance);
+            let stopped = before.as_ref().and_then(|before| before.stopped);
             let gateway = KnownGateway {
                 silent: before.as_ref().is_some_and(|before| before.silent),
                 reads_expiry: member.state.reads.iter().any(|read| read == SHARED_EXPIRY),
-                url: member.state.url.clone().or(before.and_then(|it| it.url)),
+                url: member
+                    .state
+                    .url
+                    .clone()
+                    .or(before.and_then(|before| before.url)),
                 stopped: stopped.filter(|_| stopped == instance),
                 reads_histories: member
                     .state
                     .status
                     .as_ref()
-                    .is_some_and(|it| it.agreement.is_some()),
-                reads_commits: member.state.reads.iter().any(|it| it == REVISION),
+                    .is_some_and(|status| status.agreement.is_some()),
+                reads_commits: member
+                    .state
+                    .reads
+                    .iter()
+                    .any(|capability| capability == REVISION),
             };
             all.insert(member.name.to_owned(), gateway);
         }

@@ -272,9 +272,9 @@ impl<'a> Sweeping<'a> {
             }
         }
         for batch in lost.chunks(RESEND_BATCH) {
-            let resends = batch.iter().map(|it| enqueue_job(shared, it.0, it.1));
+            let resends = batch.iter().map(|job| enqueue_job(shared, job.0, job.1));
             let confirmed = join_all(resends).await;
-            for ((id, _), _) in batch.iter().zip(confirmed).filter(|it| !it.1) {
+            for ((id, _), _) in batch.iter().zip(confirmed).filter(|resend| !resend.1) {
                 self.sweeper.record_failed_resend(*id);
             }
         }
@@ -290,10 +290,10 @@ impl<'a> Sweeping<'a> {
     fn must_reseed(&self, members: &Members) -> bool {
         let mut has_leader = false;
         let mut turn = 1;
-        members.for_each_member(|it| {
-            if it.role == Role::Gateway {
-                has_leader |= it.state.leads;
-                turn += u32::from(it.name < self.shared.name.as_str());
+        members.for_each_member(|member| {
+            if member.role == Role::Gateway {
+                has_leader |= member.state.leads;
+                turn += u32::from(member.name < self.shared.name.as_str());
             }
         });
         !has_leader
@@ -325,7 +325,11 @@ fn for_each_pending(
     store: &Store,
     mut visit: impl FnMut(JudgementId, &Submission),
 ) -> Result<(), StoreError> {
-    for judgement in store.pending()?.into_iter().map(|it| it.judgement) {
+    for judgement in store
+        .pending()?
+        .into_iter()
+        .map(|pending| pending.judgement)
+    {
         match store.submission(judgement.submission) {
             Ok(Some(submission)) => visit(judgement, &submission),
             Ok(None) => {}

@@ -66,14 +66,17 @@ impl Announcement {
         self.toolchains.retain(|id, _| self.languages.contains(id));
         if let Some(status) = &mut self.status {
             status.listed_versions.take_if(|all| {
-                all.len() > MAX_LANGUAGES || !all.iter().all(|it| is_id(it.0) && is_text(it.1))
+                all.len() > MAX_LANGUAGES
+                    || !all.iter().all(|entry| is_id(entry.0) && is_text(entry.1))
             });
         }
         let mut total_left = MAX_TOTAL_LIBRARY_BYTES;
         for toolchain in self.toolchains.values_mut() {
             toolchain.version.iter_mut().for_each(shorten);
             toolchain.variant.iter_mut().for_each(shorten);
-            toolchain.environment.take_if(|it| !it.is_valid());
+            toolchain
+                .environment
+                .take_if(|environment| !environment.is_valid());
             if let Some(environment) = &mut toolchain.environment {
                 total_left -= environment.truncate_libraries(total_left.min(MAX_LIBRARY_BYTES));
             }
@@ -116,8 +119,14 @@ fn is_text(text: &str) -> bool {
 pub(super) fn shorten(text: &mut String) {
     let start = text
         .char_indices()
-        .take_while(|(at, it)| at + it.len_utf8() <= MAX_TEXT_BYTES);
+        .take_while(|(at, character)| at + character.len_utf8() <= MAX_TEXT_BYTES);
     *text = start
-        .map(|(_, it)| if it.is_control() { ' ' } else { it })
+        .map(|(_, character)| {
+            if character.is_control() {
+                ' '
+            } else {
+                character
+            }
+        })
         .collect();
 }

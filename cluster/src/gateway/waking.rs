@@ -104,7 +104,7 @@ impl Relay<'_> {
     async fn overdue(&mut self, queue: JobQueue) -> Result<u32, lapin::Error> {
         let name = queue.name(&self.gateway.log.shared.topology);
         let all = self.depth(&name).await?;
-        Ok(all.saturating_sub(self.fresh.get(&queue).map_or(0, |it| it.0)))
+        Ok(all.saturating_sub(self.fresh.get(&queue).map_or(0, |recent| recent.0)))
     }
 
     async fn poll(&mut self) -> Result<(), lapin::Error> {
@@ -165,7 +165,7 @@ impl Relay<'_> {
         let hosts = self.candidates(queue, &wake);
         let now = self.gateway.log.shared.now();
         let host = self.waking.choose(hosts, wake.problem.as_str(), now);
-        let count = self.fresh.get(&queue).map_or(0, |it| it.0);
+        let count = self.fresh.get(&queue).map_or(0, |recent| recent.0);
         self.fresh.insert(queue, (count + 1, wake.clone()));
         self.wake(host.as_deref(), queue, wake);
     }
@@ -182,15 +182,15 @@ impl Relay<'_> {
     }
 
     fn candidates(&self, queue: JobQueue, wake: &WakeNotice) -> Vec<WakeCandidate> {
-        let language = wake.program.as_ref().map(|it| it.1.as_str());
+        let language = wake.program.as_ref().map(|program| program.1.as_str());
         let mut hosts = Vec::new();
         self.gateway.members.for_each_member(|member| {
             let host = member.state;
             if host.role == Role::Judgehost
                 && host.serves.contains(&queue.pool)
-                && host.broken.iter().all(|it| it.0 != queue.pool)
+                && host.broken.iter().all(|broken| broken.0 != queue.pool)
                 && !(host.draining || host.unfit.is_some() || wake.unable.contains(member.name))
-                && language.is_none_or(|id| host.languages.iter().any(|it| it == id))
+                && language.is_none_or(|id| host.languages.iter().any(|offered| offered == id))
             {
                 hosts.push(WakeCandidate {
                     name: host.name.clone(),

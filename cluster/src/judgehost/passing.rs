@@ -111,7 +111,7 @@ impl Shared {
         let submission = envelope.id();
         tracing::info!(%submission, language, "the API lists another toolchain; passing a job on");
         let mut passed = passed.clone();
-        passed.record_yielded(needed.into_iter().map(|it| it.0).collect());
+        passed.record_yielded(needed.into_iter().map(|language| language.0).collect());
         Some(passed)
     }
 

@@ -141,7 +141,7 @@ impl Envelope {
             })
             .collect();
         let request = submission.extras.request.as_ref();
-        let traceparent = request.and_then(|it| it.traceparent.clone());
+        let traceparent = request.and_then(|request| request.traceparent.clone());
         let envelope = Self {
             submission,
             files,
@@ -186,7 +186,8 @@ impl Envelope {
             traceparent: self.traceparent.clone(),
             via: self.via.clone(),
             expires_at: self.expires_at,
-            of: (self.submission.contest.clone()).map(|it| (it, self.submission.problem.clone())),
+            of: (self.submission.contest.clone())
+                .map(|contest| (contest, self.submission.problem.clone())),
         }
     }
 

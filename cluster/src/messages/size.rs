@@ -14,7 +14,8 @@ impl VerdictMessage {
     /// Encodes it in at most `max_bytes`, unless its submission alone is larger. A report that
     /// cannot be shortened enough becomes a judge error, because scores are computed from its runs.
     pub(super) fn encode(&self, max_bytes: usize) -> Vec<u8> {
-        let json = |it: &Self| serde_json::to_vec(it).expect("its maps have only text keys");
+        let json =
+            |verdict: &Self| serde_json::to_vec(verdict).expect("its maps have only text keys");
         let whole = json(self);
         if whole.len() <= max_bytes {
             return whole;
@@ -55,14 +56,14 @@ pub(crate) async fn publish_fitting(
             .properties
             .kind()
             .as_ref()
-            .is_some_and(|it| it.as_str() == super::JUDGED_TYPE);
+            .is_some_and(|kind| kind.as_str() == super::JUDGED_TYPE);
         if result != Err(PublishError::TooLarge) || !is_verdict {
             return result;
         }
         let body = message.body;
         let smaller = supervision::blocking(move || {
             let judged: VerdictMessage = serde_json::from_slice(&body).ok()?;
-            Some(judged.encode(body.len() / 4 * 3)).filter(|it| it.len() < body.len())
+            Some(judged.encode(body.len() / 4 * 3)).filter(|shortened| shortened.len() < body.len())
         });
         message.body = smaller.await.ok().flatten().ok_or(PublishError::TooLarge)?;
     }
@@ -80,7 +81,7 @@ mod tests {
 
     fn encoded_in(max_bytes: usize) -> VerdictReport {
         let mut report = samples::report(1, Verdict::Wa);
-        report.runs = Vec::from_iter((1..=20).map(|it| samples::run(it, Verdict::Wa)));
+        report.runs = Vec::from_iter((1..=20).map(|index| samples::run(index, Verdict::Wa)));
         for run in &mut report.runs {
             run.judge_message = Some("é\u{1}".repeat(300));
             let image = Attachment {
@@ -117,7 +118,7 @@ mod tests {
             assert_eq!(
                 report
                     .staff_message
-                    .is_some_and(|it| it.contains("too large")),
+                    .is_some_and(|message| message.contains("too large")),
                 max_bytes < MAX_BYTES
             );
         }

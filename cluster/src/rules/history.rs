@@ -52,7 +52,7 @@ impl StartMarker {
     /// Whether this marker replaces the history that the stream has at its place.
     #[must_use]
     pub fn replaces(&self, current: Option<&ReplicaHistory>) -> bool {
-        current.is_none_or(|it| it.start <= self.decided_at)
+        current.is_none_or(|history| history.start <= self.decided_at)
     }
 
     /// Whether a store has all that the snapshot took from a history, and changes of its own.
@@ -62,7 +62,7 @@ impl StartMarker {
             && own
                 .history
                 .as_ref()
-                .is_none_or(|it| self.history.earlier.first() == Some(&it.id))
+                .is_none_or(|own_history| self.history.earlier.first() == Some(&own_history.id))
             && matches!(self.base, HistoryBase::Snapshot { digest, .. } if digest.inputs <= own.snapshot.inputs)
     }
 }
@@ -116,7 +116,10 @@ impl StoreRank {
     pub fn of(state: &ReplicaState) -> Option<Self> {
         (!state.is_empty).then(|| Self {
             restored_at: state.restored_at,
-            generation: state.history.as_ref().map_or(0, |it| it.generation),
+            generation: state
+                .history
+                .as_ref()
+                .map_or(0, |history| history.generation),
             seq: state.seq,
             inputs: state.snapshot.inputs,
         })
@@ -192,9 +195,9 @@ impl StreamSurvey {
     ) {
         self.after.get_or_insert_with(|| position.clone());
         self.reached = Some(position.offset);
-        let current = self.markers.last().map(|it| &it.history);
+        let current = self.markers.last().map(|marker| &marker.history);
         let current = current.or(own.history.as_ref().filter(|_| self.has_position));
-        if let Some(marker) = marker.filter(|it| it.replaces(current)) {
+        if let Some(marker) = marker.filter(|marker| marker.replaces(current)) {
             // A gateway may write a marker, stop before it follows it, and then work alone.
             if marker.history.generation > 0 && !marker.is_outgrown_by(own) {
                 self.named.insert(marker.history.id);
@@ -206,17 +209,17 @@ impl StreamSurvey {
     /// Whether retention has dropped messages that the replica has not read.
     #[must_use]
     pub fn has_gap(&self, own: &ReplicaState) -> bool {
-        own.position.as_ref().map_or(0, |it| it.offset) < self.first
+        own.position.as_ref().map_or(0, |position| position.offset) < self.first
     }
 
     /// Whether the replica probably has acknowledged changes that the stream's history lacks.
     #[must_use]
     pub fn stream_may_lack_changes(&self, own: &ReplicaState) -> bool {
-        let id = own.history.as_ref().map(|it| &it.id);
-        let is_ahead = |it: &StartMarker| {
+        let id = own.history.as_ref().map(|history| &history.id);
+        let is_ahead = |marker: &StartMarker| {
             id.is_some()
-                && it.history.earlier.first() == id
-                && matches!(it.base, HistoryBase::Snapshot { digest, .. } if digest.inputs >= own.snapshot.inputs)
+                && marker.history.earlier.first() == id
+                && matches!(marker.base, HistoryBase::Snapshot { digest, .. } if digest.inputs >= own.snapshot.inputs)
         };
         own.is_changed || !(own.is_empty || self.has_gap(own) || self.markers.iter().any(is_ahead))
     }
@@ -224,7 +227,7 @@ impl StreamSurvey {
     /// Decides for the gateway `name`.
     #[must_use]
     pub fn plan(&self, name: &str, own: &ReplicaState, peers: &[Peer]) -> RecoveryPlan {
-        let is_own = |it: &&StartMarker| matches!(&it.base, HistoryBase::Snapshot { digest, after } if *digest == own.snapshot && after.offset >= self.first);
+        let is_own = |marker: &&StartMarker| matches!(&marker.base, HistoryBase::Snapshot { digest, after } if *digest == own.snapshot && after.offset >= self.first);
         if let Some(marker) = self.markers.iter().rfind(is_own) {
             return RecoveryPlan::Adopt(marker.clone());
         }
@@ -232,9 +235,9 @@ impl StreamSurvey {
             return RecoveryPlan::Refused;
         }
         let absent = self.absent(name, own, peers);
-        let peers = Vec::from_iter(peers.iter().filter(|it| !self.is_new_cluster(own, it)));
-        let serving = peers.iter().filter(|it| self.is_serving(it));
-        let serving = Vec::from_iter(serving.map(|it| it.name.clone()));
+        let peers = Vec::from_iter(peers.iter().filter(|peer| !self.is_new_cluster(own, peer)));
+        let serving = peers.iter().filter(|peer| self.is_serving(peer));
+        let serving = Vec::from_iter(serving.map(|peer| peer.name.clone()));
         if !serving.is_empty() {
             return RecoveryPlan::Fetch(serving);
         }
@@ -242,13 +245,13 @@ impl StreamSurvey {
             knows(own.history.as_ref(), id)
                 || peers
                     .iter()
-                    .any(|it| knows(it.standing.history.as_ref(), id))
+                    .any(|peer| knows(peer.standing.history.as_ref(), id))
         };
         let is_blocked = own.is_empty || self.has_gap(own) || !self.named.iter().all(is_held);
-        let goes_first = |it: &&&Peer| match it.standing.phase {
+        let goes_first = |peer: &&&Peer| match peer.standing.phase {
             HistoryPhase::Serving | HistoryPhase::Attaching => true,
             HistoryPhase::Candidate => {
-                (it.standing.rank, Reverse(&*it.name)) > (StoreRank::of(own), Reverse(name))
+                (peer.standing.rank, Reverse(&*peer.name)) > (StoreRank::of(own), Reverse(name))
             }
             HistoryPhase::Waiting => false,
         };
@@ -291,21 +294,24 @@ impl StreamSurvey {
         let replaced = || {
             own.history
                 .iter()
-                .chain(self.markers.iter().map(|it| &it.history))
+                .chain(self.markers.iter().map(|marker| &marker.history))
         };
-        let mut earlier = Vec::from_iter(replaced().map(|it| it.id));
+        let mut earlier = Vec::from_iter(replaced().map(|history| history.id));
         earlier.extend(
             self.named
                 .iter()
-                .chain(replaced().flat_map(|it| &it.earlier)),
+                .chain(replaced().flat_map(|history| &history.earlier)),
         );
         let mut seen = BTreeSet::new();
-        earlier.retain(|it| seen.len() < MAX_EARLIER && seen.insert(*it));
+        earlier.retain(|id| seen.len() < MAX_EARLIER && seen.insert(*id));
         Some(StartMarker {
             history: ReplicaHistory {
                 id: Uuid::new_v4(),
                 earlier,
-                generation: 1 + replaced().map(|it| it.generation).max().unwrap_or(0),
+                generation: 1 + replaced()
+                    .map(|history| history.generation)
+                    .max()
+                    .unwrap_or(0),
                 restored_at: own.restored_at,
                 start: 0,
             },
@@ -319,8 +325,8 @@ impl StreamSurvey {
 
     /// An announcement may be older than the loss of the stream, or than its last marker.
     fn is_serving(&self, peer: &Peer) -> bool {
-        let since = self.markers.last().map_or(0, |it| it.history.start);
-        let is_here = |it: Checkpoint| (since..=self.end).contains(&it.offset);
+        let since = self.markers.last().map_or(0, |marker| marker.history.start);
+        let is_here = |checkpoint: Checkpoint| (since..=self.end).contains(&checkpoint.offset);
         peer.standing.phase == HistoryPhase::Serving
             && peer.standing.checkpoint.is_some_and(is_here)
     }
@@ -344,5 +350,5 @@ impl StreamSurvey {
 }
 
 fn knows(history: Option<&ReplicaHistory>, id: &Uuid) -> bool {
-    history.is_some_and(|it| it.id == *id || it.earlier.contains(id))
+    history.is_some_and(|history| history.id == *id || history.earlier.contains(id))
 }

@@ -256,7 +256,7 @@ impl Sweeper {
 
     fn held(&self) -> HashSet<JudgementId> {
         let hosts = self.hosts.values();
-        hosts.flat_map(|it| &it.running).copied().collect()
+        hosts.flat_map(|host| &host.running).copied().collect()
     }
 
     fn sweep(
@@ -350,7 +350,7 @@ mod tests {
                 sweeper
                     .take_due(second * 1000, true)
                     .into_iter()
-                    .map(|it| (second, it)),
+                    .map(|sweep| (second, sweep)),
             );
         }
         let resend = |second| (second, SweepAction::Resend(id(1)));
@@ -467,7 +467,10 @@ mod tests {
         for minute in 1..60 {
             sweeper.record_queue_depth(&all, 1, minute * 60_000);
             let due = sweeper.take_due(minute * 60_000, true);
-            assert!(due.iter().all(|it| matches!(it, SweepAction::Resend(_))));
+            assert!(
+                due.iter()
+                    .all(|sweep| matches!(sweep, SweepAction::Resend(_)))
+            );
         }
         sweeper.record_queue_depth(&all, 0, 4_000_000);
         assert_eq!(

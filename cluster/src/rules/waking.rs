@@ -46,10 +46,12 @@ impl WakeSelector {
                 .unwrap_or((now, 0))
         };
         let hasher = BuildHasherDefault::<DefaultHasher>::default();
-        let live = hosts.into_iter().filter(|it| it.silent_ms <= MAX_SILENCE);
-        let host = live.min_by_key(|it| {
-            let load = (it.running + woken(it).1) * 1000 / it.slots.max(1);
-            (load, hasher.hash_one((&it.name, problem)))
+        let live = hosts
+            .into_iter()
+            .filter(|host| host.silent_ms <= MAX_SILENCE);
+        let host = live.min_by_key(|host| {
+            let load = (host.running + woken(host).1) * 1000 / host.slots.max(1);
+            (load, hasher.hash_one((&host.name, problem)))
         })?;
         let (since, count) = woken(&host);
         self.woken.insert(host.name.clone(), (since, count + 1));
@@ -63,17 +65,17 @@ mod tests {
 
     /// Host N has N + 1 slots, and every third host has one job.
     fn hosts(silent_ms: Millis) -> Vec<WakeCandidate> {
-        Vec::from_iter((0..30).map(|it| WakeCandidate {
-            name: it.to_string(),
-            slots: it + 1,
-            running: usize::from(it % 3 == 0),
+        Vec::from_iter((0..30).map(|index| WakeCandidate {
+            name: index.to_string(),
+            slots: index + 1,
+            running: usize::from(index % 3 == 0),
             silent_ms,
         }))
     }
 
     #[test]
     fn a_burst_fills_every_free_slot_once() {
-        let mut free = Vec::from_iter(hosts(0).iter().map(|it| it.slots - it.running));
+        let mut free = Vec::from_iter(hosts(0).iter().map(|host| host.slots - host.running));
         let mut waking = WakeSelector::default();
         for now in 0..free.iter().sum::<usize>() as Millis {
             let name = waking.choose(hosts(now), "sum", now).unwrap();

@@ -174,7 +174,10 @@ pub(super) async fn follow<F: Future<Output = Result<u64, Detached>>>(
         let group = reader.during(fold(shared, group)).await?;
         shared.missed.store(false, Ordering::Relaxed);
         // This check uses offsets, so it does not depend on the writers' timestamps.
-        if group.last().is_some_and(|it| it.position.offset >= last) {
+        if group
+            .last()
+            .is_some_and(|received| received.position.offset >= last)
+        {
             at_end.notify_one();
             // After a pause, the backlog may still be on its way. Only a quiet stream or the read
             // barrier, which sends markers while there is a lag, then shows that it has ended.
@@ -189,7 +192,7 @@ pub(super) async fn follow<F: Future<Output = Result<u64, Detached>>>(
 /// Returns the first offset that the group leaves out. `next` is the offset after the last group.
 fn first_skipped(next: &mut Option<u64>, group: &[Received]) -> Option<u64> {
     let mut skipped = None;
-    for offset in group.iter().map(|it| it.position.offset) {
+    for offset in group.iter().map(|received| received.position.offset) {
         skipped = skipped.or(next.replace(offset + 1).filter(|next| *next < offset));
     }
     skipped

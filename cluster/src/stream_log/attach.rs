@@ -58,7 +58,7 @@ pub(super) async fn read_since(
     connection: &Connection,
     time: Option<Timestamp>,
 ) -> Result<Reader, Detached> {
-    let seconds = time.and_then(|it| u64::try_from(it.0 / 1000 - CLOCK_MARGIN_SECONDS).ok());
+    let seconds = time.and_then(|time| u64::try_from(time.0 / 1000 - CLOCK_MARGIN_SECONDS).ok());
     let from = seconds.map_or_else(|| text("first"), AMQPValue::Timestamp);
     Ok(Reader::over_amqp(
         open(shared, connection, from, PREFETCH).await?,
@@ -114,9 +114,16 @@ pub(super) async fn last_offset(shared: &Shared, connection: &Connection) -> Res
     let mut last = None;
     loop {
         let group = probe.group().await?;
-        last = group.last().map(|it| it.position.offset).or(last);
+        last = group
+            .last()
+            .map(|received| received.position.offset)
+            .or(last);
         match (&published, last) {
-            (_, Some(last)) if group.iter().any(|it| it.id.as_ref() == Some(&id)) => {
+            (_, Some(last))
+                if group
+                    .iter()
+                    .any(|received| received.id.as_ref() == Some(&id)) =>
+            {
                 return Ok(last);
             }
             // Nobody can publish during an alarm.

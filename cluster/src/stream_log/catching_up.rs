@@ -78,7 +78,7 @@ async fn read(
     let mut prepared = contents.prepare(shared, group).await?;
     loop {
         let newest = prepared.rest.last().or(prepared.group.last());
-        let is_last = newest.map(|it| it.position.offset) >= last;
+        let is_last = newest.map(|received| received.position.offset) >= last;
         if is_last || !prepared.may_overlap() {
             let folded = replicate(shared, &mut prepared).await?;
             shared.folded(&prepared.group, &folded);

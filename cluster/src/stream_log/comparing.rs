@@ -61,21 +61,21 @@ async fn check(
     };
     let peers = source.live_peers(&shared.name);
     let instance = members.instance();
-    let offset = |it: &Peer| it.standing.checkpoint.map(|it| it.offset);
+    let offset = |peer: &Peer| peer.standing.checkpoint.map(|checkpoint| checkpoint.offset);
     let mut serving = Vec::new();
     for peer in peers
         .iter()
-        .filter(|it| it.standing.phase == HistoryPhase::Serving)
+        .filter(|peer| peer.standing.phase == HistoryPhase::Serving)
     {
         let older = earlier
             .remove(&peer.instance)
-            .filter(|it| offset(it) <= offset(peer));
+            .filter(|older| offset(older) <= offset(peer));
         let mut peer = peer.clone();
         if let Some(older) = older {
             peer.standing.checkpoint = older.standing.checkpoint;
             peer.standing.history = older.standing.history;
         }
-        if offset(&peer) > own.checkpoint.map(|it| it.offset) {
+        if offset(&peer) > own.checkpoint.map(|checkpoint| checkpoint.offset) {
             awaited.insert(peer.instance, peer.clone());
         }
         serving.push(peer);
@@ -86,7 +86,8 @@ async fn check(
     {
         shared.standing.state.lock().announced.agreed_at = Some(shared.clock.now());
     }
-    let has_none = own.history.is_none() && peers.iter().all(|it| it.standing.history.is_none());
+    let has_none =
+        own.history.is_none() && peers.iter().all(|peer| peer.standing.history.is_none());
     // An outdated gateway would skip the marker.
     if has_none
         && members.is_discovery_complete()

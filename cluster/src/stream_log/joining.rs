@@ -88,14 +88,14 @@ impl HistorySource {
     /// Returns the peers that count for a replica that has been waiting for this long.
     fn peers_after(&self, own: &str, waited: Duration) -> Vec<Peer> {
         let mut peers = self.live_peers(own);
-        peers.retain(|it| it.standing.phase != HistoryPhase::Attaching || waited < ATTACH_WAIT);
+        peers.retain(|peer| peer.standing.phase != HistoryPhase::Attaching || waited < ATTACH_WAIT);
         peers
     }
 }
 
 /// Keeps an empty gateway from starting a cluster of its own beside one that has data.
 pub(super) async fn await_peers_with_data(shared: &Shared, source: &HistorySource) {
-    if !shared.load_summary().is_ok_and(|it| it.is_empty) || source.members.is_none() {
+    if !shared.load_summary().is_ok_and(|state| state.is_empty) || source.members.is_none() {
         return;
     }
     let began = Instant::now();
@@ -104,8 +104,9 @@ pub(super) async fn await_peers_with_data(shared: &Shared, source: &HistorySourc
         let peers = source.live_peers(&shared.name);
         if peers
             .iter()
-            .any(|it| it.standing.phase == HistoryPhase::Serving)
-            || began.elapsed() > 4 * DELAYS.0 && peers.iter().all(|it| it.standing.rank.is_none())
+            .any(|peer| peer.standing.phase == HistoryPhase::Serving)
+            || began.elapsed() > 4 * DELAYS.0
+                && peers.iter().all(|peer| peer.standing.rank.is_none())
         {
             return;
         }
@@ -131,11 +132,11 @@ pub(super) async fn join(
         let are_known = source
             .members
             .as_ref()
-            .is_none_or(|it| it.is_discovery_complete());
+            .is_none_or(|members| members.is_discovery_complete());
         let peers = source.peers_after(&shared.name, waiting.since.elapsed());
         let all_wait = peers
             .iter()
-            .all(|it| it.standing.phase == HistoryPhase::Waiting);
+            .all(|peer| peer.standing.phase == HistoryPhase::Waiting);
         // Each search for the end adds a marker, and a gateway may wait for days.
         let waits_for_operator = |plan: &RecoveryPlan| match plan {
             RecoveryPlan::Blocked | RecoveryPlan::Await(_) => all_wait,
@@ -240,7 +241,9 @@ pub(super) async fn yield_to(shared: &Shared, source: &HistorySource, peer: &str
     shared.set_phase(HistoryPhase::Waiting);
     let mut waiting = Waiting::new();
     let names = [peer.to_owned()];
-    let serves = |it: &Peer| it.name == peer && it.standing.phase == HistoryPhase::Serving;
+    let serves = |candidate: &Peer| {
+        candidate.name == peer && candidate.standing.phase == HistoryPhase::Serving
+    };
     while source.live_peers(&shared.name).iter().any(serves)
         && let Err(error) = fetch(shared, source, &names).await
     {
@@ -311,7 +314,9 @@ async fn read_on(
     let before = survey.reached;
     loop {
         let group = reader.group().await?;
-        group.iter().for_each(|it| note(survey, own, it));
+        group
+            .iter()
+            .for_each(|received| note(survey, own, received));
         if !group.is_empty() {
             reader.done_with(group).await?;
         }
@@ -367,8 +372,8 @@ async fn fetch(shared: &Shared, source: &HistorySource, names: &[String]) -> Res
     let peers = source.live_peers(&shared.name).into_iter();
     let urls = Vec::from_iter(
         peers
-            .filter(|it| names.contains(&it.name))
-            .filter_map(|it| it.url),
+            .filter(|peer| names.contains(&peer.name))
+            .filter_map(|peer| peer.url),
     );
     if urls.is_empty() {
         return Err(format!("{} announces no cluster.listen", names.join(", ")));
@@ -392,7 +397,7 @@ pub(super) async fn import(shared: &Shared, file: &Path) -> Result<(), Detached>
     if is_blank == Some(true)
         && let Some(newest) = shared.store.previous_stores()?.pop()
     {
-        blocking(&shared.store, move |it| it.discard_previous(&newest)).await?;
+        blocking(&shared.store, move |store| store.discard_previous(&newest)).await?;
     }
     Ok(())
 }

@@ -68,7 +68,7 @@ impl Shared {
     /// whether the group has nothing to store.
     pub(super) fn skip_markers(&self, group: &[Received]) -> bool {
         let mut skipped = 0;
-        for marker in group.iter().take_while(|it| is_marker(it)) {
+        for marker in group.iter().take_while(|received| is_marker(received)) {
             let id = marker.id.as_deref().unwrap_or_default();
             self.echoes.arrived(id, ApplyResult::default());
             skipped += usize::from(marker.position.offset % STORED_EVERY != 0);

@@ -96,7 +96,7 @@ impl Contents {
         let count = shared.count_in_history(&group);
         let rest = group.split_off(count_until_deletion(&group[..count]));
         let mut meanings = Vec::with_capacity(group.len());
-        let reached = shared.store.position()?.map(|it| it.offset);
+        let reached = shared.store.position()?.map(|position| position.offset);
         for received in &group {
             meanings.push(self.meaning(shared, received).await?);
             // The store skips the message at its position, and may never have applied it: a history

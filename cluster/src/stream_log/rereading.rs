@@ -42,7 +42,7 @@ pub(super) async fn reread_records(
             None if received.elapsed() > SILENCE => return Err(Detached::Silent),
             None => continue,
         }
-        let known = group.partition_point(|it| it.position.offset <= until);
+        let known = group.partition_point(|received| received.position.offset <= until);
         fold(shared, &group[..known]).await?;
         reader.done_with(group).await?;
     }

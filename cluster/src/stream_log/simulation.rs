@@ -217,7 +217,7 @@ impl World {
     fn stop_all(&mut self) {
         self.gateways
             .iter_mut()
-            .for_each(|it| it.mode = Mode::Stopped);
+            .for_each(|gateway| gateway.mode = Mode::Stopped);
     }
 
     fn lose_stream(&mut self, kept: usize) {
@@ -273,7 +273,7 @@ impl World {
         for gateway in self
             .gateways
             .iter_mut()
-            .filter(|it| it.mode != Mode::Gateway)
+            .filter(|gateway| gateway.mode != Mode::Gateway)
         {
             gateway.start(Mode::Gateway);
         }
@@ -289,7 +289,7 @@ impl World {
             if quiet_rounds == 3 {
                 self.gateways
                     .iter_mut()
-                    .for_each(|it| it.misses_next = false);
+                    .for_each(|gateway| gateway.misses_next = false);
                 self.ledger.has_missed = false;
                 return;
             }

@@ -65,7 +65,7 @@ impl StreamLog {
             offset: shared
                 .store
                 .position()?
-                .map(|it| it.offset)
+                .map(|position| position.offset)
                 .filter(|_| !self.lacks_history()),
             seq: self.last_seq(),
             records: shared.store.records_digest()?,

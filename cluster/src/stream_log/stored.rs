@@ -34,7 +34,9 @@ impl Shared {
             }
             StreamMessage::Amended(Amendments { amendments, .. }) => {
                 let first = amendments.first();
-                first.map_or(Ok(true), |it| Ok(self.store.was_applied(&it.id)?.is_some()))
+                first.map_or(Ok(true), |amendment| {
+                    Ok(self.store.was_applied(&amendment.id)?.is_some())
+                })
             }
             // These never enter the journal.
             StreamMessage::Commit(_)

@@ -73,13 +73,13 @@ impl StreamLog {
             .lock()
             .lacking
             .clone()
-            .map(|it| it.0)
+            .map(|lacking| lacking.0)
     }
 
     /// Waits until the replica lacks its history.
     pub(crate) fn history_lost(&self) -> impl Future<Output = ()> + use<> {
         let mut lacks_history = self.shared.lacks_history.subscribe();
-        async move { drop(lacks_history.wait_for(|it| *it).await) }
+        async move { drop(lacks_history.wait_for(|lacks| *lacks).await) }
     }
 
     /// Whether the other gateways should wait for changes that only this one has.
@@ -90,7 +90,7 @@ impl StreamLog {
             && state
                 .lacking
                 .as_ref()
-                .is_none_or(|it| it.1.elapsed() < HANDOVER_WAIT)
+                .is_none_or(|lacking| lacking.1.elapsed() < HANDOVER_WAIT)
     }
 
     /// Returns what this gateway announces about its replica.
@@ -174,10 +174,12 @@ impl Shared {
         let lacking = &mut self.standing.state.lock().lacking;
         *lacking = Some((
             reason,
-            lacking.as_ref().map_or_else(Instant::now, |it| it.1),
+            lacking
+                .as_ref()
+                .map_or_else(Instant::now, |lacking| lacking.1),
         ));
         self.lacks_history
-            .send_if_modified(|it| !std::mem::replace(it, true));
+            .send_if_modified(|lacks| !std::mem::replace(lacks, true));
     }
 
     /// Returns how long the replica has lacked its history.
@@ -186,7 +188,7 @@ impl Shared {
         state
             .lacking
             .as_ref()
-            .map_or(Duration::ZERO, |it| it.1.elapsed())
+            .map_or(Duration::ZERO, |lacking| lacking.1.elapsed())
     }
 
     /// `end` was the last offset when the replica attached.
@@ -208,9 +210,11 @@ impl Shared {
     pub(super) fn count_in_history(&self, group: &[Received]) -> usize {
         let state = self.standing.state.lock();
         let own = state.announced.standing.history.as_ref();
-        let is_other = |it: &Received| {
-            own.is_none() && it.history.is_some()
-                || it.start_marker().is_some_and(|it| it.replaces(own))
+        let is_other = |received: &Received| {
+            own.is_none() && received.history.is_some()
+                || received
+                    .start_marker()
+                    .is_some_and(|marker| marker.replaces(own))
         };
         group.iter().position(is_other).unwrap_or(group.len())
     }
@@ -243,8 +247,10 @@ impl Shared {
     /// Notes messages that change nothing. Returns false if the store must tell the digest first.
     pub(super) fn note_unchanged(&self, group: &[Received]) -> bool {
         let trail = &mut self.standing.state.lock().trail;
-        let digest = trail.last().map(|it| it.digest);
-        group.iter().for_each(|it| trail.push(&it.position, digest));
+        let digest = trail.last().map(|checkpoint| checkpoint.digest);
+        group
+            .iter()
+            .for_each(|received| trail.push(&received.position, digest));
         digest.is_some()
     }
 

@@ -207,7 +207,10 @@ mod tests {
             let mut bytes = intact.clone();
             bytes[bit / 8] ^= 1 << (bit % 8);
             fs::write(Checkpoint::path(&store), bytes).unwrap();
-            assert!(read().is_none_or(|it| it == largest), "bit {bit}");
+            assert!(
+                read().is_none_or(|checkpoint| checkpoint == largest),
+                "bit {bit}"
+            );
         }
     }
 }

@@ -140,7 +140,7 @@ impl<'a> Duplicate<'a> {
             chunk_bytes: 0,
             copied_bytes: 0,
         };
-        let unsettled = shared.with(|it| Ok(it.begin_mirror(&copy.changes)))?;
+        let unsettled = shared.with(|database| Ok(database.begin_mirror(&copy.changes)))?;
         for chunk in shared.settled_chunks(&unsettled, CHUNK_BYTES) {
             for (key, value) in &chunk? {
                 copy.put(key, Some(value))?;

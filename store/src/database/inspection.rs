@@ -65,7 +65,7 @@ impl Inspection {
         if !is_conf_intact(dir)? {
             self.found("the file `conf` does not match its checksum");
         }
-        let expected = self.checkpoint.map_or(0, |it| it.snapshot);
+        let expected = self.checkpoint.map_or(0, |checkpoint| checkpoint.snapshot);
         let snapshot = snapshot_position(dir)?.filter(|position| *position >= expected);
         if snapshot.is_none() {
             self.found("the file `snap.*` is missing, outdated or does not match its checksum");
@@ -89,7 +89,7 @@ impl Inspection {
         // sled itself shortens the file when the last segment is free, and blanks a torn segment.
         let has_shrunk = self
             .checkpoint
-            .is_some_and(|it| self.log.bytes < it.log_bytes);
+            .is_some_and(|checkpoint| self.log.bytes < checkpoint.log_bytes);
         self.needs_full_check |= has_shrunk || !free_segments::explain_blanks(dir, &self.log);
         Ok(())
     }
@@ -142,7 +142,7 @@ impl Inspection {
         for (&number, &segment) in self.log.segments.range(numbers).rev() {
             let mut bytes = self.log.contents(number, segment)?.bytes;
             bytes.truncate(usize::try_from(end - number * SEGMENT_BYTES).unwrap_or(usize::MAX));
-            if let Some(at) = bytes.windows(16).rposition(|it| it == database) {
+            if let Some(at) = bytes.windows(16).rposition(|window| window == database) {
                 return Ok(Commit::from_bytes(&bytes[at..]));
             }
         }
@@ -165,7 +165,7 @@ impl Inspection {
             }
             writes.extend(entry.clone());
         }
-        match (self.checkpoint.map(|it| it.commit), stored) {
+        match (self.checkpoint.map(|checkpoint| checkpoint.commit), stored) {
             (Some(expected), Some(stored)) if expected.database != stored.database => {
                 Err("the checkpoint belongs to another database".to_owned())
             }

@@ -103,7 +103,10 @@ pub(crate) fn read(dir: &Path) -> Result<RedoContents, StoreError> {
     // An older round can have gaps: a newer one was overwriting it.
     contents.has_gap = newest_stray == Some(contents.newest_round);
     rounds.sort_by_key(|(round, _)| *round);
-    contents.entries = rounds.into_iter().flat_map(|(_, it)| it).collect();
+    contents.entries = rounds
+        .into_iter()
+        .flat_map(|(_, entries)| entries)
+        .collect();
     Ok(contents)
 }
 
@@ -286,7 +289,9 @@ fn take<'a>(rest: &mut &'a [u8], length: usize) -> Result<&'a [u8], CodecError> 
 }
 
 fn length(bytes: &[u8]) -> io::Result<u32> {
-    let length = u32::try_from(bytes.len()).ok().filter(|it| *it != REMOVED);
+    let length = u32::try_from(bytes.len())
+        .ok()
+        .filter(|length| *length != REMOVED);
     length.ok_or_else(|| io::Error::other("a commit is too large for the redo file"))
 }
 

@@ -85,7 +85,9 @@ impl Rows {
             return packs::get(&self.stored, &pack, key);
         }
         let bundle = Bundle::of(key);
-        if Option::zip(bundle, fresh.vacant.as_ref()).is_some_and(|(it, all)| it.is_among(all)) {
+        if Option::zip(bundle, fresh.vacant.as_ref())
+            .is_some_and(|(bundle, all)| bundle.is_among(all))
+        {
             return Ok(None);
         }
         drop(fresh);
@@ -164,7 +166,7 @@ impl Rows {
                 .iter()
                 .map(|(key, value)| (key.clone(), value.as_ref()));
             let rows = submissions.chain(others);
-            writes.extend(rows.map(|(key, value)| (key, value.map(|it| it.to_vec()))));
+            writes.extend(rows.map(|(key, value)| (key, value.map(|value| value.to_vec()))));
         }
         writes
     }
@@ -230,7 +232,8 @@ impl Rows {
         }
         // The commit number goes last: a log that has it also has all rows of that commit.
         let commit = Commit::key();
-        let (last, others): (Vec<_>, Vec<_>) = others.into_iter().partition(|it| it.0 == commit);
+        let (last, others): (Vec<_>, Vec<_>) =
+            others.into_iter().partition(|write| write.0 == commit);
         for write in filling(others.into_iter()).chain(last) {
             write_row(&self.stored, write)?;
             count(&[write])?;
@@ -247,7 +250,8 @@ impl Rows {
             .into_iter()
             .map(|(key, value)| (key, value.map(sled::IVec::from)));
         let writes = Vec::from_iter(writes);
-        let (packed, others) = packs::sort_out(writes.iter().map(|it| (&it.0[..], it.1.as_ref())));
+        let (packed, others) =
+            packs::sort_out(writes.iter().map(|write| (&write.0[..], write.1.as_ref())));
         for (pack, writes) in packed {
             packs::write(&self.stored, &pack, &writes, |_| Ok(()))?;
         }
@@ -265,7 +269,7 @@ impl Rows {
         let leaving = Arc::clone(&self.fresh.read().leaving);
         let newest = leaving.submissions().next_back();
         let newest = newest.and_then(|(key, _)| Bundle::of(&key));
-        let vacant = newest.map(|it| it.vacant_behind(&self.stored));
+        let vacant = newest.map(|newest| newest.vacant_behind(&self.stored));
         let vacant = vacant.transpose()?;
         let mut fresh = self.fresh.write();
         fresh.leaving = Arc::default();
@@ -510,7 +514,7 @@ mod tests {
                     Step::Write(writes) => {
                         expected.extend(writes.iter().copied());
                         let value = |value: Option<u8>| value.map(|value| vec![value]);
-                        rows.put(writes.into_iter().map(|(at, it)| (key(at), value(it))).collect());
+                        rows.put(writes.into_iter().map(|(at, content)| (key(at), value(content))).collect());
                     }
                     Step::Send => {
                         rows.store(|| Ok(())).expect("sled takes the ones before");

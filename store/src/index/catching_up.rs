@@ -20,8 +20,8 @@ pub(crate) fn catch_up(database: &Database) -> Result<(), StoreError> {
     let indexed = IndexedRecord::read(database)?.seq;
     let end = applied(database)?;
     let listed = database.get(Table::Meta, keys::INDEXED_VERDICTS)?;
-    let listed = listed.and_then(|it| decode_among::<AppliedRecord>("meta", &it));
-    let mut reached = listed.map_or(0, |it| it.seq.min(indexed));
+    let listed = listed.and_then(|row| decode_among::<AppliedRecord>("meta", &row));
+    let mut reached = listed.map_or(0, |record| record.seq.min(indexed));
     if reached < end {
         tracing::info!("indexing the stored submissions; this is done once");
     }
@@ -78,8 +78,8 @@ fn index(batch: &mut Batch<'_>, seq: u64, entry: &EventEntry) -> Result<bool, St
         }
         EventBody::Judged { generation } => {
             let row = batch.value(Table::Amendments, &key(generation))?;
-            let row = row.and_then(|it| decode_among::<AmendmentRecord>("amendments", &it));
-            if let Some(Ok(amendment)) = row.map(|it| it.amendment()) {
+            let row = row.and_then(|row| decode_among::<AmendmentRecord>("amendments", &row));
+            if let Some(Ok(amendment)) = row.map(|row| row.amendment()) {
                 batch.index_amendment(&amendment, seq)?;
             }
         }

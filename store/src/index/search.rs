@@ -98,9 +98,11 @@ impl<'a> Search<'a> {
             let (key, value) = row?;
             let row = decode_among::<EventRecord>("events", &value).zip(keys::last_u64(&key));
             let entries = row.into_iter().flat_map(|(row, last)| row.entries(last));
-            self.events = entries.map(|(seq, it)| (seq, it.submission)).collect();
+            self.events = entries
+                .map(|(seq, entry)| (seq, entry.submission))
+                .collect();
         }
-        let found = self.events.iter().find(|(it, _)| *it == seq);
+        let found = self.events.iter().find(|(number, _)| *number == seq);
         Ok(found.map(|(_, id)| SubmissionId(Uuid::from_bytes(*id))))
     }
 }
@@ -128,7 +130,11 @@ impl List {
         seq: u64,
         scanned: &mut usize,
     ) -> Result<Option<u64>, StoreError> {
-        let highest = |all: &[u64]| all[..all.partition_point(|it| *it <= seq)].last().copied();
+        let highest = |all: &[u64]| {
+            all[..all.partition_point(|number| *number <= seq)]
+                .last()
+                .copied()
+        };
         let known = highest(&self.numbers);
         if known.is_some() || self.has_ended {
             return Ok(known);
@@ -168,17 +174,17 @@ fn numbers_of_arrivals(
     let mut numbers = Vec::new();
     for id in decode_among::<ArrivalsRecord>("arrivals", row)
         .into_iter()
-        .flat_map(|it| it.ids)
+        .flat_map(|record| record.ids)
     {
         let record = read::<SubmissionRecord>(database, Table::Submissions, &id)?;
-        numbers.extend(record.map(|it| it.seq));
+        numbers.extend(record.map(|record| record.seq));
         *scanned += 1;
     }
     Ok(numbers)
 }
 
 fn conditions(database: &Database, filter: &Filter) -> Result<Vec<Vec<List>>, StoreError> {
-    let verdict = |it| Term::Verdict(verdict_code(it));
+    let verdict = |verdict| Term::Verdict(verdict_code(verdict));
     let kind = |is_run| {
         if is_run {
             Term::Problem("")
@@ -190,23 +196,32 @@ fn conditions(database: &Database, filter: &Filter) -> Result<Vec<Vec<List>>, St
         filter.verdict.map(verdict),
         filter
             .phase
-            .filter(|it| *it != Phase::Judged)
+            .filter(|phase| *phase != Phase::Judged)
             .map(|_| Term::Unjudged),
         filter
             .samples_only
-            .filter(|it| *it)
+            .filter(|samples_only| *samples_only)
             .map(|_| Term::SamplesOnly),
-        filter.team.as_ref().map(|it| Term::Team(it.as_str())),
-        filter.contest.as_ref().map(|it| Term::Contest(it.as_str())),
-        filter.problem.as_ref().map(|it| Term::Problem(it.as_str())),
-        filter.tenant.as_ref().map(|it| Term::tenant(it.as_str())),
+        filter.team.as_ref().map(|team| Term::Team(team.as_str())),
+        filter
+            .contest
+            .as_ref()
+            .map(|contest| Term::Contest(contest.as_str())),
+        filter
+            .problem
+            .as_ref()
+            .map(|problem| Term::Problem(problem.as_str())),
+        filter
+            .tenant
+            .as_ref()
+            .map(|tenant| Term::tenant(tenant.as_str())),
         filter
             .language
             .as_ref()
-            .map(|it| Term::Language(it.as_str())),
+            .map(|language| Term::Language(language.as_str())),
         filter.standalone_runs.map(kind),
     ];
-    let mut all = Vec::from_iter(terms.into_iter().flatten().map(|it| vec![List::of(it)]));
+    let mut all = Vec::from_iter(terms.into_iter().flatten().map(|term| vec![List::of(term)]));
     if filter.phase == Some(Phase::Judged) {
         all.push(VERDICTS.map(verdict).map(List::of).into());
     }
@@ -327,10 +342,13 @@ impl Store {
                     continue;
                 };
                 let row = db.get(Table::Judgements, &keys::judgement(JudgementId::first(id)))?;
-                let version = match judgement_in(row.as_deref()).map(|it| it.provenance) {
-                    Some(None) => continue,
-                    judged => judged.flatten().map(|it| ContentHash(it.package)),
-                };
+                let version =
+                    match judgement_in(row.as_deref()).map(|judgement| judgement.provenance) {
+                        Some(None) => continue,
+                        judged => judged
+                            .flatten()
+                            .map(|provenance| ContentHash(provenance.package)),
+                    };
                 if found.insert(version) {
                     for same in numbers(version.map_or(Term::Unjudged, Term::Version))? {
                         left.remove(&same);

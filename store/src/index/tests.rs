@@ -71,16 +71,16 @@ fn check_verdicts(store: &Store) {
         loop {
             let since = found.last().copied().unwrap_or(0);
             let page = store.verdicts_of_tenants(tenants, since, 64).unwrap();
-            found.extend(page.iter().map(|it| it.seq));
+            found.extend(page.iter().map(|verdict| verdict.seq));
             if page.len() < 64 {
                 break;
             }
         }
-        let own = all.iter().filter(|it| {
-            let view = store.submission_view(it.judgement.submission).unwrap();
+        let own = all.iter().filter(|verdict| {
+            let view = store.submission_view(verdict.judgement.submission).unwrap();
             view.is_some_and(|view| tenants.contains(&view.submission.tenant))
         });
-        assert_eq!(found, Vec::from_iter(own.map(|it| it.seq)));
+        assert_eq!(found, Vec::from_iter(own.map(|verdict| verdict.seq)));
     }
     for (until, numbers) in [
         (i64::MAX, vec![305]),
@@ -90,7 +90,7 @@ fn check_verdicts(store: &Store) {
         let found =
             store.decided_submissions(&"final".into(), &Filter::default(), Timestamp(until), 1);
         let ids = numbers.into_iter().map(id);
-        let stored = ids.filter(|it| store.submission_view(*it).unwrap().is_some());
+        let stored = ids.filter(|id| store.submission_view(*id).unwrap().is_some());
         assert_eq!(Vec::from_iter(found.unwrap()), Vec::from_iter(stored));
     }
 }
@@ -99,16 +99,16 @@ fn check(store: &Store) {
     check_verdicts(store);
     let filters: [fn(&mut Filter); 11] = [
         |_| {},
-        |it| it.tenant = Some(TenantId::named("small")),
-        |it| it.problem = Some("bells".into()),
-        |it| it.language = Some("cobol".into()),
-        |it| it.verdict = Some(Verdict::Tle),
-        |it| it.verdict = Some(Verdict::Mle),
-        |it| (it.verdict, it.problem) = (Some(Verdict::Wa), Some("hello".into())),
-        |it| (it.contest, it.team) = (Some("final".into()), Some("otters".into())),
-        |it| (it.contest, it.phase) = (Some("final".into()), Some(Phase::Judged)),
-        |it| (it.user, it.verdict) = (Some("eve".into()), Some(Verdict::Mle)),
-        |it| it.phase = Some(Phase::Queued),
+        |filter| filter.tenant = Some(TenantId::named("small")),
+        |filter| filter.problem = Some("bells".into()),
+        |filter| filter.language = Some("cobol".into()),
+        |filter| filter.verdict = Some(Verdict::Tle),
+        |filter| filter.verdict = Some(Verdict::Mle),
+        |filter| (filter.verdict, filter.problem) = (Some(Verdict::Wa), Some("hello".into())),
+        |filter| (filter.contest, filter.team) = (Some("final".into()), Some("otters".into())),
+        |filter| (filter.contest, filter.phase) = (Some("final".into()), Some(Phase::Judged)),
+        |filter| (filter.user, filter.verdict) = (Some("eve".into()), Some(Verdict::Mle)),
+        |filter| filter.phase = Some(Phase::Queued),
     ];
     let stored = |n| {
         let view = store.submission_view(id(n)).unwrap()?;
@@ -127,7 +127,7 @@ fn check(store: &Store) {
         narrow(&mut filter);
         loop {
             let page = store.list(&filter, before, 100).unwrap();
-            found.extend(page.items.iter().map(|it| it.seq));
+            found.extend(page.items.iter().map(|view| view.seq));
             (before, scanned) = (page.next, scanned + page.scanned);
             if before.is_none() {
                 break;
@@ -135,10 +135,10 @@ fn check(store: &Store) {
         }
         let expected = all
             .iter()
-            .filter(|it| filter.fits_record(&it.1) && filter.fits_state(&it.0.state));
+            .filter(|entry| filter.fits_record(&entry.1) && filter.fits_state(&entry.0.state));
         assert_eq!(
             found,
-            Vec::from_iter(expected.map(|it| it.0.seq)),
+            Vec::from_iter(expected.map(|entry| entry.0.seq)),
             "{filter:?}"
         );
         assert!(scanned < found.len() + 50, "{scanned} rows for {filter:?}");

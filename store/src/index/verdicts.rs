@@ -49,11 +49,15 @@ impl Batch<'_> {
         // The batch may have deleted them already.
         let stored = rows(id, |key| {
             let row = self.database.get(Table::Amendments, key)?;
-            Ok(row.and_then(|it| decode_among("amendments", &it)))
+            Ok(row.and_then(|row| decode_among("amendments", &row)))
         })?;
         for row in stored {
             self.list_verdict(of, row.seq, false);
-            if let Some(key) = row.amendment().ok().and_then(|it| decision_key(of, &it)) {
+            if let Some(key) = row
+                .amendment()
+                .ok()
+                .and_then(|amendment| decision_key(of, &amendment))
+            {
                 self.remove(Table::Index, key);
             }
         }
@@ -81,8 +85,8 @@ impl Store {
                     .with(|db| verdicts_of(db, tenant, since, limit))?,
             );
         }
-        all.retain(|it: &LoggedVerdict| it.seq <= newest);
-        all.sort_unstable_by_key(|it| it.seq);
+        all.retain(|verdict: &LoggedVerdict| verdict.seq <= newest);
+        all.sort_unstable_by_key(|verdict| verdict.seq);
         all.truncate(limit);
         Ok(all)
     }
@@ -113,7 +117,7 @@ impl Store {
                 };
                 let record = read::<SubmissionRecord>(db, Table::Submissions, id)?;
                 let is_durable = numbers_in(&value).iter().all(|seq| *seq <= newest);
-                if is_durable && record.is_some_and(|it| filter.fits_record(&it)) {
+                if is_durable && record.is_some_and(|record| filter.fits_record(&record)) {
                     earlier += usize::from(!key.starts_with(&last));
                     if earlier > limit {
                         break;
@@ -152,7 +156,7 @@ fn verdict_at(database: &Database, seq: u64) -> Result<Option<LoggedVerdict>, St
         let record = decode_among::<EventRecord>("events", &value)?;
         let (_, entry) = record
             .entries(keys::last_u64(&key)?)
-            .find(|it| it.0 == seq)?;
+            .find(|entry| entry.0 == seq)?;
         LoggedVerdict::of(seq, &entry)
     }))
 }

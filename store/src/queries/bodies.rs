@@ -75,7 +75,7 @@ impl<'a> Prefetched<'a> {
     ) -> Result<Self, StoreError> {
         let evicted = bodies
             .filter_map(Body::artifact)
-            .filter(|it| artifacts.is_evicted(it));
+            .filter(|hash| artifacts.is_evicted(hash));
         let hashes = Vec::from_iter(BTreeSet::from_iter(evicted));
         let mut downloaded = HashMap::new();
         artifacts.read_each(&hashes, |hash, content| {
@@ -91,7 +91,7 @@ impl<'a> Prefetched<'a> {
 
 impl GetBody for Prefetched<'_> {
     fn get(&self, body: &Body) -> Result<Vec<u8>, StoreError> {
-        match body.artifact().and_then(|it| self.downloaded.get(&it)) {
+        match body.artifact().and_then(|hash| self.downloaded.get(&hash)) {
             Some(content) => Ok(content.clone()),
             None => self.artifacts.get(body),
         }
@@ -128,7 +128,7 @@ impl ReportRows {
         artifacts: &Artifacts,
         fetch: OutputFetch,
     ) -> Result<VerdictReport, StoreError> {
-        for (name, body) in self.runs.iter_mut().flat_map(|it| &mut it.attachments) {
+        for (name, body) in self.runs.iter_mut().flat_map(|run| &mut run.attachments) {
             if let Some(((_, output), hash)) = OutputState::of(name).zip(body.artifact())
                 && !fetch.includes(output)
             {
@@ -147,7 +147,7 @@ impl ReportRows {
     }
 
     fn convert(self, bodies: &impl GetBody) -> Result<VerdictReport, StoreError> {
-        let runs = self.runs.into_iter().map(|it| run_entry_from(it, bodies));
+        let runs = self.runs.into_iter().map(|run| run_entry_from(run, bodies));
         judgement_from(
             self.id,
             self.record,
@@ -189,7 +189,7 @@ impl Store {
         let rows = self
             .shared
             .with(|db| ReportRows::read(db, current.measured, newest))?;
-        let measured = rows.map(|it| it.load(&self.shared.artifacts, fetch));
+        let measured = rows.map(|rows| rows.load(&self.shared.artifacts, fetch));
         Ok(measured.transpose()?.map(|report| current.report(report)))
     }
 
@@ -204,7 +204,7 @@ impl Store {
         let shared = &self.shared;
         let key = keys::submission(id);
         let record = shared.with(|db| read::<SubmissionRecord>(db, Table::Submissions, &key))?;
-        let Some(record) = record.filter(|it| it.seq <= shared.last_seq()) else {
+        let Some(record) = record.filter(|record| record.seq <= shared.last_seq()) else {
             return Ok(None);
         };
         let mut hashes = Vec::from_iter(record.files.iter().map(|(_, body)| match body {
@@ -227,7 +227,7 @@ impl Store {
         id: SubmissionId,
     ) -> Result<Option<(Submission, ContentHash)>, StoreError> {
         Ok(self.submission_with_hashes(id)?.map(|(head, hashes)| {
-            let names = head.files.iter().map(|it| it.name.as_str());
+            let names = head.files.iter().map(|file| file.name.as_str());
             let fingerprint = SubmissionContent::of(&head).fingerprint(names.zip(hashes));
             (head, fingerprint)
         }))

@@ -32,8 +32,8 @@ impl Store {
         problem: &ProblemId,
     ) -> Result<Option<bool>, StoreError> {
         let all = self.decisions(PAUSES, contest)?.into_iter();
-        let own = all.filter(|it| it.is_pause_of(problem));
-        Ok(own.map(|it| it.undone.is_none()).max())
+        let own = all.filter(|decision| decision.is_pause_of(problem));
+        Ok(own.map(|pause| pause.undone.is_none()).max())
     }
 
     /// Returns every readable pause, with its end if it has been undone.
@@ -52,7 +52,7 @@ impl Store {
             Some((
                 ContestId(contest.to_owned()),
                 problem,
-                decision.undone.map(|it| it.at),
+                decision.undone.map(|undone| undone.at),
             ))
         });
         Ok(pauses.collect())
@@ -67,8 +67,12 @@ impl Store {
             return Ok(false);
         };
         let all = self.decisions(PAUSES, contest)?.into_iter();
-        let mut own = all.filter(|it| it.is_pause_of(&submission.problem));
-        Ok(own.any(|it| it.undone.is_none_or(|end| end.at >= submission.received_at)))
+        let mut own = all.filter(|decision| decision.is_pause_of(&submission.problem));
+        Ok(own.any(|pause| {
+            pause
+                .undone
+                .is_none_or(|end| end.at >= submission.received_at)
+        }))
     }
 
     /// Whether the judging of a submission's problem is paused.

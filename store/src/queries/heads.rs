@@ -77,8 +77,8 @@ impl Store {
                 }
             }
             let record = read(db, Table::Judgements, &key)?;
-            let report = record.map(|it| judgement_from(id, it, runs, &NoContent));
-            Ok(report.transpose()?.map(|it| current.report(it)))
+            let report = record.map(|record| judgement_from(id, record, runs, &NoContent));
+            Ok(report.transpose()?.map(|report| current.report(report)))
         })
     }
 }
@@ -143,7 +143,9 @@ fn result(db: &Database, id: SubmissionId) -> Result<Option<CurrentResult>, Stor
         verdict,
         score,
         counts: !current.ignored && cancellation(&body).is_none(),
-        package: body.provenance.map(|it| ContentHash(it.package)),
+        package: body
+            .provenance
+            .map(|provenance| ContentHash(provenance.package)),
         ended_at: Timestamp(body.ended_at),
     }))
 }

@@ -75,8 +75,8 @@ impl Store {
     ) -> Result<Option<SubmissionHistory>, StoreError> {
         self.shared.with(|db| {
             let row = db.get(Table::Submissions, &keys::submission(id))?;
-            let record = row.and_then(|it| decode_among::<SubmissionRecord>("submissions", &it));
-            let Some(record) = record.filter(|it| it.seq <= newest) else {
+            let record = row.and_then(|row| decode_among::<SubmissionRecord>("submissions", &row));
+            let Some(record) = record.filter(|record| record.seq <= newest) else {
                 return Ok(None);
             };
             let first = self.generation(db, JudgementId::first(id), newest)?;
@@ -87,7 +87,10 @@ impl Store {
                     generation,
                 };
                 let found = self.generation(db, judgement, newest)?;
-                generations.extend(found.map(|it| Generation { seq: row.seq, ..it }));
+                generations.extend(found.map(|generation| Generation {
+                    seq: row.seq,
+                    ..generation
+                }));
             }
             Ok(Some(SubmissionHistory {
                 seq: record.seq,
@@ -109,8 +112,8 @@ impl Store {
         };
         let key = keys::judgement(current.measured);
         let row = db.get(Table::Judgements, &key)?;
-        let record = row.and_then(|it| decode_among::<JudgementRecord>("judgements", &it));
-        let Some(record) = record.filter(|it| it.body.seq <= newest) else {
+        let record = row.and_then(|row| decode_among::<JudgementRecord>("judgements", &row));
+        let Some(record) = record.filter(|record| record.body.seq <= newest) else {
             return Ok(None);
         };
         let mut runs = Vec::new();

@@ -42,13 +42,15 @@ impl Store {
                 };
                 let record =
                     read::<SubmissionRecord>(db, Table::Submissions, &keys::submission(id))?;
-                let Some(record) = record.filter(|it| filter.fits_record(it)) else {
+                let Some(record) = record.filter(|record| filter.fits_record(record)) else {
                     continue;
                 };
                 let view = self.view_of(db, id, record, newest)?;
                 let samples_only = view.submission.extras.samples_only;
                 if filter.fits_state(&view.state)
-                    && filter.samples_only.is_none_or(|it| it == samples_only)
+                    && filter
+                        .samples_only
+                        .is_none_or(|wanted| wanted == samples_only)
                 {
                     items.push(view);
                 }

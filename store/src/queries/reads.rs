@@ -225,7 +225,7 @@ pub(crate) fn report(
     newest: u64,
 ) -> Result<Option<VerdictReport>, StoreError> {
     let rows = ReportRows::read(database, id, newest)?;
-    rows.map(|it| it.load(artifacts, OutputFetch::Nothing))
+    rows.map(|rows| rows.load(artifacts, OutputFetch::Nothing))
         .transpose()
 }
 
@@ -256,8 +256,11 @@ pub(crate) fn summary(
         started_at: Timestamp(record.started_at),
         ended_at: Timestamp(record.ended_at),
         cancelled: cancellation(&record),
-        package: record.provenance.as_ref().map(|it| ContentHash(it.package)),
-        judgehost: record.provenance.map(|it| it.judgehost),
+        package: record
+            .provenance
+            .as_ref()
+            .map(|provenance| ContentHash(provenance.package)),
+        judgehost: record.provenance.map(|provenance| provenance.judgehost),
         overridden: current.overridden.is_some(),
         ignored: current.ignored,
     })
@@ -279,7 +282,12 @@ pub(crate) fn state(
             return summary(artifacts, body, &current).map(State::Judged);
         }
         // The verdict is not durable yet, so the submission still counts as being judged.
-        Some(record) => attempt = record.body.provenance.map_or(1, |it| it.attempt),
+        Some(record) => {
+            attempt = record
+                .body
+                .provenance
+                .map_or(1, |provenance| provenance.attempt)
+        }
         None => {}
     }
     let pending = database

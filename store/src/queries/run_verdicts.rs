@@ -24,7 +24,8 @@ impl Store {
         let newest = self.shared.last_seq();
         self.shared.with(|db| {
             let mut found = Vec::new();
-            let id = generations::generation(db, id, newest)?.map_or(id, |it| it.measured);
+            let id = generations::generation(db, id, newest)?
+                .map_or(id, |generation| generation.measured);
             for row in db.prefix(Table::Runs, &keys::judgement(id)).take(limit) {
                 if let Some(RunEntry { run, .. }) = decode_among("runs", &row?.1) {
                     found.push((run.ordinal, verdict_from(run.verdict)?));

@@ -27,8 +27,8 @@ impl Store {
             for submission in oldest_first(db, &keys::of_contest(contest.as_str()), 0) {
                 let value = db.get(Table::Submissions, &keys::submission(submission?))?;
                 let record =
-                    value.and_then(|it| decode_among::<SubmissionRecord>("submissions", &it));
-                teams.extend(record.and_then(|it| it.team).map(TeamId));
+                    value.and_then(|row| decode_among::<SubmissionRecord>("submissions", &row));
+                teams.extend(record.and_then(|record| record.team).map(TeamId));
             }
             Ok(())
         })?;
@@ -44,7 +44,7 @@ impl Store {
         let penalties = PENALTIES.with_prefix([contest]);
         for record in self.records(Some((penalties.kind, &penalties.text)))? {
             let decision = serde_json::from_str::<ContestDecision>(&record.value);
-            if let Ok(Effect::Penalty { team, .. }) = decision.map(|it| it.effect) {
+            if let Ok(Effect::Penalty { team, .. }) = decision.map(|decision| decision.effect) {
                 teams.insert(team);
             }
         }

@@ -39,7 +39,7 @@ impl Store {
             }
             Ok(())
         })?;
-        all.retain(|it| it.name().is_none());
+        all.retain(|tenant| tenant.name().is_none());
         all.sort();
         all.dedup();
         Ok(all)
@@ -72,7 +72,9 @@ impl Store {
             let mut found = Vec::new();
             for tenant in tenants {
                 let prefix = keys::of_user(tenant.as_str(), user.as_str());
-                let row = TABLES.iter().find_map(|it| db.prefix(*it, &prefix).next());
+                let row = TABLES
+                    .iter()
+                    .find_map(|table| db.prefix(*table, &prefix).next());
                 found.extend(row.transpose()?.map(|_| tenant));
             }
             Ok(found)
@@ -150,7 +152,7 @@ impl UserPage<'_> {
                 && self
                     .users
                     .pop_last()
-                    .is_some_and(|it| it.0.as_str() == name)
+                    .is_some_and(|user| user.0.as_str() == name)
             {
                 from = behind(&[]);
             }

@@ -54,13 +54,17 @@ fn name_of(verdict: &LoggedVerdict) -> String {
 
 /// Names the numbering of a store's events. The gateways of one history share it.
 fn branch_of(state: &ReplicaState) -> String {
-    let history = state.history.as_ref().map(|it| it.id).unwrap_or_default();
+    let history = state
+        .history
+        .as_ref()
+        .map(|history| history.id)
+        .unwrap_or_default();
     let parted_at = state
         .position
         .as_ref()
         .filter(|_| state.is_changed)
-        .map_or(0, |it| it.offset + 1);
-    let restored_at = state.restored_at.map_or(0, |it| it.0);
+        .map_or(0, |position| position.offset + 1);
+    let restored_at = state.restored_at.map_or(0, |time| time.0);
     short_hash(&format!("{history} {parted_at} {restored_at}"))
 }
 
@@ -86,10 +90,11 @@ impl Store {
         let event = self
             .log()
             .read(seq - 1, 1)
-            .map_err(|it| StoreError::Broken(it.to_string()))?;
-        if event.first().is_some_and(|it| it.seq == seq) {
+            .map_err(|error| StoreError::Broken(error.to_string()))?;
+        if event.first().is_some_and(|event| event.seq == seq) {
             let verdict = self.verdicts_after(seq - 1, 1)?.pop();
-            let fits = verdict.is_some_and(|it| it.seq == seq && name_of(&it).starts_with(name));
+            let fits = verdict
+                .is_some_and(|verdict| verdict.seq == seq && name_of(&verdict).starts_with(name));
             return Ok(if fits && (is_own || !name.is_empty()) {
                 same
             } else {
@@ -102,9 +107,11 @@ impl Store {
         }
         let time = name
             .get(HASH_DIGITS..)
-            .and_then(|it| i64::from_str_radix(it, 16).ok());
+            .and_then(|digits| i64::from_str_radix(digits, 16).ok());
         // What replaces the lost end of a stream is newer than all that was read from it.
-        let is_newer = |it: &LoggedVerdict| it.seq < seq && time.is_some_and(|time| it.at.0 > time);
+        let is_newer = |verdict: &LoggedVerdict| {
+            verdict.seq < seq && time.is_some_and(|time| verdict.at.0 > time)
+        };
         let near = self.verdicts_after(seq.saturating_sub(NEIGHBOURS.into()), NEIGHBOURS.into())?;
         Ok(match near.iter().position(is_newer) {
             None => same,

@@ -57,7 +57,7 @@ impl Store {
                 else {
                     continue;
                 };
-                for (seq, entry) in record.entries(last).filter(|it| it.0 > since) {
+                for (seq, entry) in record.entries(last).filter(|entry| entry.0 > since) {
                     if seq > newest || found.len() == limit {
                         return Ok(found);
                     }

@@ -163,7 +163,7 @@ impl Batch<'_> {
             .values()
             .map(|row| decode_among("commits", row).map(|Piece(bytes)| bytes))
             .collect();
-        Ok(pieces.and_then(|it| serde_json::from_slice(&it.concat()).ok()))
+        Ok(pieces.and_then(|pieces| serde_json::from_slice(&pieces.concat()).ok()))
     }
 
     fn put_json(&mut self, key: &[u8], value: &impl Serialize) -> Result<(), StoreError> {

@@ -64,7 +64,7 @@ impl Batch<'_> {
 
     fn revision(&self, aggregate: &Aggregate) -> Result<Option<CommitId>, StoreError> {
         let set = record_sets::current(self, REVISION, &aggregate.to_string())?;
-        Ok(set.and_then(|it| serde_json::from_str(&it.value).ok()))
+        Ok(set.and_then(|set| serde_json::from_str(&set.value).ok()))
     }
 }
 
@@ -75,7 +75,7 @@ impl Store {
         let bytes = commit.bytes();
         let decided = self.replication(Replication::Commit(commit), bytes, |_| {});
         decided
-            .map_ok(|folded| folded.iter().any(|it| it.applied))
+            .map_ok(|folded| folded.iter().any(|result| result.applied))
             .boxed()
     }
 

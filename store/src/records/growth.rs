@@ -23,16 +23,16 @@ impl Records {
         if self.store.is_out_of_space() {
             return Err(RecordError::DiskFull);
         }
-        let size = |it: &RecordSet| {
-            if it.value.is_empty() {
+        let size = |set: &RecordSet| {
+            if set.value.is_empty() {
                 0
             } else {
-                it.bytes() as u64
+                set.bytes() as u64
             }
         };
         let bulk = sets
             .iter()
-            .filter(|it| BULK_KINDS.contains(&it.kind.as_str()));
+            .filter(|set| BULK_KINDS.contains(&set.kind.as_str()));
         let mut added: u64 = bulk.clone().map(size).sum();
         if self.fits(added) {
             return Ok(());

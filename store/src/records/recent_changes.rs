@@ -51,7 +51,7 @@ impl Journal {
         let newest = self.newest.lock();
         let count = self.count.load(Ordering::Acquire);
         let missed = usize::try_from(count.saturating_sub(since)).unwrap_or(usize::MAX);
-        let backwards = newest.keys.iter().rev().flat_map(|it| it.iter().rev());
+        let backwards = newest.keys.iter().rev().flat_map(|keys| keys.iter().rev());
         let keys = Vec::from_iter(backwards.take(missed));
         let is_complete = keys.len() == missed;
         (
@@ -73,7 +73,7 @@ mod tests {
     use super::*;
 
     fn keys(numbers: std::ops::Range<u64>) -> Vec<RecordKey> {
-        numbers.map(|it| ("kind", it.to_string())).collect()
+        numbers.map(|number| ("kind", number.to_string())).collect()
     }
 
     #[test]

@@ -86,7 +86,7 @@ pub(crate) fn current(
     key: &str,
 ) -> Result<Option<RecordSet>, StoreError> {
     let row = batch.value(Table::Records, &keys::record(kind, key))?;
-    Ok(row.and_then(|it| among(&it)))
+    Ok(row.and_then(|row| among(&row)))
 }
 
 fn among(value: &[u8]) -> Option<RecordSet> {
@@ -151,7 +151,7 @@ impl Store {
             let mut values = Vec::new();
             for row in db.prefix(Table::Records, &keys::record(kind, prefix)) {
                 let (key, row) = row?;
-                let value = decode::<RecordRow>(&row).map(|it| it.value);
+                let value = decode::<RecordRow>(&row).map(|row| row.value);
                 if !value.as_ref().is_ok_and(String::is_empty) {
                     values.push((
                         String::from_utf8_lossy(&key[kind_bytes..]).into_owned(),
@@ -196,8 +196,8 @@ impl Store {
         let prefix = kind.map_or_else(Vec::new, |kind| keys::record(kind, ""));
         // No text contains this byte.
         let end = [&prefix[..], &[u8::MAX]].concat();
-        let from = after.map_or(prefix, |it| {
-            keys::record(&it.kind, &format!("{}\0", it.key))
+        let from = after.map_or(prefix, |after| {
+            keys::record(&after.kind, &format!("{}\0", after.key))
         });
         self.shared.with(|db| {
             let rows = db.range(Table::Records, &from, &end);
@@ -217,7 +217,7 @@ impl Store {
         limit: usize,
     ) -> Result<Vec<RecordSet>, StoreError> {
         let [from, end] = [range.start, range.end].map(|key| keys::record(kind, key));
-        let undeleted = |value: &[u8]| among(value).filter(|it| !it.value.is_empty());
+        let undeleted = |value: &[u8]| among(value).filter(|set| !set.value.is_empty());
         self.shared.with(|db| {
             let rows = db.range(Table::Records, &from, &end).rev();
             let sets = rows.filter_map(|row| row.map(|(_, value)| undeleted(&value)).transpose());
@@ -271,7 +271,7 @@ impl Store {
             let _between_commits = self.shared.commits.read();
             let (count, changed) = self.journal_since(since);
             let mut sets = Vec::new();
-            for (_, key) in changed.iter().flatten().filter(|it| it.0 == kind) {
+            for (_, key) in changed.iter().flatten().filter(|change| change.0 == kind) {
                 let row = read::<RecordRow>(db, Table::Records, &keys::record(kind, key))?;
                 sets.extend(row.map(RecordSet::from));
             }

@@ -75,7 +75,7 @@ impl Scan {
                 ScanOrder::Descending => rows.rev().take(CHUNK).collect(),
             }
         });
-        match rows.as_ref().ok().and_then(|it| it.get(CHUNK - 1)) {
+        match rows.as_ref().ok().and_then(|rows| rows.get(CHUNK - 1)) {
             Some((last, _)) => self.pass(last.clone()),
             None => self.end.clear(),
         }

@@ -37,17 +37,17 @@ impl<K: Clone + Ord> SortedKeys<K> {
         sort_key: impl Fn(T) -> K,
     ) -> Result<Sorted<K>, RecordError> {
         let known = self.0.lock().get(&prefix.text).cloned();
-        let since = known.as_ref().map_or(u64::MAX, |it| it.0);
+        let since = known.as_ref().map_or(u64::MAX, |known| known.0);
         let (count, changed) = records.store.shared.list_journal.since(since);
         let sorted = if let Some(((_, mut sorted), mut changed)) = known.zip(changed) {
-            changed.retain(|it| it.0 == prefix.kind && it.1.starts_with(&prefix.text));
-            let changed: BTreeSet<String> = changed.into_iter().map(|it| it.1).collect();
+            changed.retain(|change| change.0 == prefix.kind && change.1.starts_with(&prefix.text));
+            let changed: BTreeSet<String> = changed.into_iter().map(|change| change.1).collect();
             if !changed.is_empty() {
                 let list = Arc::make_mut(&mut sorted);
-                list.retain(|it| !changed.contains(&it.1));
+                list.retain(|entry| !changed.contains(&entry.1));
                 for key in changed {
                     let set = records.known(prefix.kind, &key)?;
-                    if let Some(set) = set.filter(|it| !it.value.is_empty()) {
+                    if let Some(set) = set.filter(|set| !set.value.is_empty()) {
                         list.push((sort_key(value(&set)?), key));
                     }
                 }
@@ -56,15 +56,15 @@ impl<K: Clone + Ord> SortedKeys<K> {
             sorted
         } else {
             let all = records.all(prefix)?.into_iter();
-            let mut list: Vec<_> = all.map(|(key, it)| (sort_key(it), key)).collect();
+            let mut list: Vec<_> = all.map(|(key, value)| (sort_key(value), key)).collect();
             list.sort();
             Arc::new(list)
         };
         let mut lists = self.0.lock();
         lists.insert(prefix.text.clone(), (count, Arc::clone(&sorted)));
         if lists.len() > MAX_LISTS {
-            let lowest = lists.values().map(|it| it.0).min();
-            lists.retain(|_, it| Some(it.0) != lowest);
+            let lowest = lists.values().map(|list| list.0).min();
+            lists.retain(|_, list| Some(list.0) != lowest);
         }
         Ok(sorted)
     }
@@ -88,16 +88,16 @@ mod tests {
             let order = SortedKeys::<u64>::default();
             let reads = Cell::new(0);
             let read = || {
-                let sorted = order.get(&records, &numbers.with_prefix([&"a"]), |it| {
+                let sorted = order.get(&records, &numbers.with_prefix([&"a"]), |value| {
                     reads.set(reads.get() + 1);
-                    it
+                    value
                 });
                 (
-                    Vec::from_iter(sorted.unwrap().iter().map(|it| it.0)),
+                    Vec::from_iter(sorted.unwrap().iter().map(|entry| entry.0)),
                     reads.take(),
                 )
             };
-            let [x, y, z, other] = ["a/x", "a/y", "a/z", "b/x"].map(|it| numbers.stored_key(it));
+            let [x, y, z, other] = ["a/x", "a/y", "a/z", "b/x"].map(|key| numbers.stored_key(key));
             let writes = vec![x.write(&3), y.write(&1), z.write(&2)];
             records.write_all(writes).await.unwrap();
             assert_eq!(read(), (vec![1, 2, 3], 3));

@@ -80,7 +80,8 @@ impl Transaction {
     /// # Errors
     /// As [`Records::begin`].
     pub fn add_write_dependency(&mut self, aggregate: Aggregate) -> Result<(), RecordError> {
-        self.condition(aggregate).map(|it| it.changes = true)
+        self.condition(aggregate)
+            .map(|condition| condition.changes = true)
     }
 
     /// Adds an aggregate that the transaction only reads.
@@ -116,15 +117,17 @@ impl Transaction {
     /// Gives the body of the request's response to the hook. A retry gets it if this server stops
     /// between the commit and the response.
     pub fn set_response<T: Serialize>(&mut self, view: impl FnOnce() -> Option<T>) {
-        if hooks::current().is_some_and(|it| it.wants_response()) {
-            self.response = view().and_then(|it| serde_json::to_string(&it).ok());
+        if hooks::current().is_some_and(|hook| hook.wants_response()) {
+            self.response = view().and_then(|view| serde_json::to_string(&view).ok());
         }
     }
 
     /// Whether the transaction changes an aggregate.
     #[must_use]
     pub fn changes(&self, aggregate: &Aggregate) -> bool {
-        self.conditions.get(aggregate).is_some_and(|it| it.changes)
+        self.conditions
+            .get(aggregate)
+            .is_some_and(|condition| condition.changes)
     }
 
     /// Applies all changes or none, and returns when they are durable on this server.
@@ -148,9 +151,14 @@ impl Transaction {
         if self.is_empty() {
             return Ok(());
         }
-        let changed = self.conditions.values().filter(|it| it.changes);
+        let changed = self
+            .conditions
+            .values()
+            .filter(|condition| condition.changes);
         let id = CommitId(Uuid::new_v4());
-        let revisions = Vec::from_iter(changed.map(|it| REVISIONS.key([&it.aggregate]).write(&id)));
+        let revisions = Vec::from_iter(
+            changed.map(|condition| REVISIONS.key([&condition.aggregate]).write(&id)),
+        );
         self.write_all(revisions);
         let built;
         (built, self) = if self.writes.len() > MANY_WRITES {

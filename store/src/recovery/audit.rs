@@ -255,14 +255,14 @@ impl Audit<'_, '_> {
                 let submission = submission_of(key);
                 let is_judged = |id: &JudgementId| audit.judgements.contains_key(id);
                 let amendment = row.amendment().ok();
-                let Some(amendment) =
-                    amendment.filter(|it| it.required_verdicts().iter().all(is_judged))
+                let Some(amendment) = amendment
+                    .filter(|amendment| amendment.required_verdicts().iter().all(is_judged))
                 else {
                     audit.findings.bad_rows += 1;
                     return Ok(());
                 };
-                let known = last.filter(|it| it.submission == submission);
-                let generation = known.map_or(2, |it| it.generation + 1);
+                let known = last.filter(|last| last.submission == submission);
+                let generation = known.map_or(2, |known| known.generation + 1);
                 let id = *last.insert(JudgementId {
                     submission,
                     generation,
@@ -409,12 +409,15 @@ impl Audit<'_, '_> {
             add_to_digest(&mut digest, &record?);
         }
         let stored = self.database.get(&Table::Meta.key(keys::RECORDS))?;
-        let stored = stored.and_then(|it| it.try_into().ok()).unwrap_or([0; 32]);
-        let reached = self.database.commit()?.map_or(0, |it| it.number);
+        let stored = stored
+            .and_then(|bytes| bytes.try_into().ok())
+            .unwrap_or([0; 32]);
+        let reached = self.database.commit()?.map_or(0, |commit| commit.number);
         // After a power cut the database can be ahead of the checkpoint.
         let checkpoint = self.database.checkpoint;
-        let checkpoint = checkpoint.filter(|it| it.commit.number >= reached);
-        self.findings.has_lost_records = digest != checkpoint.map_or(stored, |it| it.records);
+        let checkpoint = checkpoint.filter(|checkpoint| checkpoint.commit.number >= reached);
+        self.findings.has_lost_records =
+            digest != checkpoint.map_or(stored, |checkpoint| checkpoint.records);
         Ok(())
     }
 
@@ -422,7 +425,8 @@ impl Audit<'_, '_> {
         let mut counted = 0;
         self.each(Table::Artifacts, |audit, key, _| {
             let hash = key.try_into().map(ContentHash);
-            counted += usize::from(hash.is_ok_and(|it| audit.findings.artifacts.contains_key(&it)));
+            counted +=
+                usize::from(hash.is_ok_and(|hash| audit.findings.artifacts.contains_key(&hash)));
             Ok(true)
         })?;
         self.findings.bad_rows += self.findings.artifacts.len() - counted;
@@ -436,9 +440,15 @@ impl Audit<'_, '_> {
     /// The position in a cluster's stream is dropped, so that a gateway reads the stream again.
     fn meta(&mut self) -> Result<(), StoreError> {
         let applied = self.database.get(&Table::Meta.key(keys::APPLIED))?;
-        let applied = applied.and_then(|it| decode::<AppliedRecord>(&it).ok());
-        let readable = self.newest_seq.max(applied.map_or(0, |it| it.seq));
-        let seq = readable.max(self.database.checkpoint.map_or(0, |it| it.seq));
+        let applied = applied.and_then(|row| decode::<AppliedRecord>(&row).ok());
+        let readable = self
+            .newest_seq
+            .max(applied.map_or(0, |applied| applied.seq));
+        let seq = readable.max(
+            self.database
+                .checkpoint
+                .map_or(0, |checkpoint| checkpoint.seq),
+        );
         self.put(Table::Meta, keys::APPLIED, &AppliedRecord { seq })
     }
 }

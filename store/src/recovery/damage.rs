@@ -57,8 +57,9 @@ pub fn ensure_complete(data: &Path) -> Result<(), StoreError> {
 /// Describes the damage if a data directory has stored files, but no database and no checkpoint.
 pub(crate) fn missing_database(data: &Path) -> Option<String> {
     let store = data.join("store");
-    let has_log = fs::metadata(store.join("db")).is_ok_and(|it| it.len() > 0);
-    let has_files = fs::read_dir(data.join("artifacts")).is_ok_and(|mut it| it.next().is_some());
+    let has_log = fs::metadata(store.join("db")).is_ok_and(|metadata| metadata.len() > 0);
+    let has_files =
+        fs::read_dir(data.join("artifacts")).is_ok_and(|mut entries| entries.next().is_some());
     let is_missing = has_files && !has_log && !Checkpoint::path(&store).exists();
     is_missing.then(|| "the database is missing or empty, but `artifacts` has files".to_owned())
 }
@@ -90,7 +91,7 @@ pub(crate) fn move_aside(data: &Path, stamp: i64) -> io::Result<PathBuf> {
 /// A damaged database that was moved aside and is still in the data directory.
 pub(crate) fn moved_aside(data: &Path) -> Option<PathBuf> {
     let mut entries = fs::read_dir(data).ok()?.flatten();
-    let found = entries.find(|it| it.file_name().to_string_lossy().starts_with(ASIDE));
+    let found = entries.find(|entry| entry.file_name().to_string_lossy().starts_with(ASIDE));
     found.map(|entry| entry.path())
 }
 

@@ -64,7 +64,9 @@ impl<'a> OfflineDatabase<'a> {
         database.newer = inspection.replay(stored).unwrap_or_else(|missing| {
             database.damage.push(missing);
             database.has_unreadable_parts = true;
-            inspection.redo.salvage(stored.map_or(0, |it| it.number))
+            inspection
+                .redo
+                .salvage(stored.map_or(0, |commit| commit.number))
         });
         Ok(database)
     }
@@ -88,7 +90,7 @@ impl<'a> OfflineDatabase<'a> {
         let bundles = (table == Table::Submissions).then_some(Table::Bundles);
         let packs = packs::TABLES
             .iter()
-            .find(|it| it.0 == table)
+            .find(|packed| packed.0 == table)
             .map(|_| Table::Packs);
         let tables = [table].into_iter().chain(bundles).chain(packs);
         let rows = tables.flat_map(|table| self.between(table.key(&[]), table.end()));

@@ -15,7 +15,10 @@ use crate::{Store, StoreError, Target};
 
 /// `meta/expired/<owner><contest>`: the submissions that share a retention period.
 fn expired_key(submission: &Submission) -> Vec<u8> {
-    let contest = submission.contest.as_ref().map_or("", |it| it.as_str());
+    let contest = submission
+        .contest
+        .as_ref()
+        .map_or("", |contest| contest.as_str());
     [
         b"expired/",
         &keys::text(submission.tenant.data_owner())[..],
@@ -54,13 +57,13 @@ impl Batch<'_> {
         };
         let row = self.value(Table::Repetitions, &keys::submission(submission.id))?;
         let received = submission.received_at.0.to_be_bytes();
-        Ok(row.is_some_and(|it| it.get(8..) == Some(&received[..])))
+        Ok(row.is_some_and(|row| row.get(8..) == Some(&received[..])))
     }
 
     fn has_expired(&self, submission: &Submission) -> Result<bool, StoreError> {
         let newest = self.value(Table::Meta, &expired_key(submission))?;
         let newest = newest
-            .and_then(|it| it.try_into().ok())
+            .and_then(|bytes| bytes.try_into().ok())
             .map(i64::from_be_bytes);
         Ok(Some(submission.received_at.0) <= newest)
     }
@@ -81,7 +84,7 @@ impl Store {
         {
             return Ok(false);
         }
-        if self.read_ledger(|it| it.has_expired(submission))? {
+        if self.read_ledger(|ledger| ledger.has_expired(submission))? {
             return Ok(true);
         }
         // Older versions and single servers did not note what they deleted.

@@ -242,11 +242,16 @@ impl Batch<'_> {
             for (seq, entry) in entries.filter(|(seq, _)| *seq > after) {
                 let id = SubmissionId(Uuid::from_bytes(entry.submission));
                 // All events of a submission are purged together.
-                let Some(head) = readable(self.database, id)?.filter(|it| it.seq > after) else {
+                let Some(head) = readable(self.database, id)?.filter(|head| head.seq > after)
+                else {
                     continue;
                 };
                 if !self.is_erased(&head.submission)? {
-                    digest.add_event(seq, id, head.result.map_or(Timestamp(0), |it| it.ended_at));
+                    digest.add_event(
+                        seq,
+                        id,
+                        head.result.map_or(Timestamp(0), |result| result.ended_at),
+                    );
                 }
             }
         }
@@ -263,7 +268,7 @@ impl Store {
         self.shared.with(|db| {
             let history = read::<HistoryRecord>(db, Table::Meta, keys::HISTORY)?;
             let history = history
-                .map(|it| serde_json::from_slice::<ReplicaHistory>(&it.0))
+                .map(|record| serde_json::from_slice::<ReplicaHistory>(&record.0))
                 .transpose();
             let history = history.map_err(|cause| CodecError::Value {
                 key: "history".to_owned(),
@@ -277,7 +282,10 @@ impl Store {
             let position = position(db)?;
             let is_changed =
                 !is_empty && (position.is_none() || db.get(Table::Meta, keys::CHANGED)?.is_some());
-            let mut snapshot = digest.as_ref().map(|it| it.digest).unwrap_or_default();
+            let mut snapshot = digest
+                .as_ref()
+                .map(|record| record.digest)
+                .unwrap_or_default();
             snapshot.add(&seq.to_le_bytes());
             match history.as_ref().filter(|_| !is_changed) {
                 Some(history) => snapshot.add(history.id.as_bytes()),
@@ -288,10 +296,10 @@ impl Store {
                     snapshot.add(&commit.unwrap_or_default().database);
                 }
             }
-            let inherited = history.as_ref().and_then(|it| it.restored_at);
+            let inherited = history.as_ref().and_then(|history| history.restored_at);
             Ok(ReplicaState {
-                restored_at: restored.map(|it| Timestamp(it.0)).max(inherited),
-                read_at: digest.map(|it| Timestamp(it.read_at)),
+                restored_at: restored.map(|record| Timestamp(record.0)).max(inherited),
+                read_at: digest.map(|record| Timestamp(record.read_at)),
                 history,
                 position,
                 seq,

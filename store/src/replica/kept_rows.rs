@@ -23,7 +23,7 @@ impl Store {
         self.shared.with(|db| {
             let mut rows = Vec::new();
             for table in [Table::Results, Table::Tallies] {
-                let from = match after.and_then(|it| it.key.split_first()) {
+                let from = match after.and_then(|after| after.key.split_first()) {
                     Some((prefix, _)) if *prefix > table as u8 => continue,
                     Some((prefix, key)) if *prefix == table as u8 => [key, &[0]].concat(),
                     _ => Vec::new(),
@@ -47,7 +47,7 @@ impl Store {
     pub fn missing_kept_rows(&self, rows: Vec<KeptRow>) -> Result<Vec<KeptRow>, StoreError> {
         let mut missing = Vec::new();
         for row in rows {
-            if self.read_ledger(|it| it.is_ahead(&row))? {
+            if self.read_ledger(|ledger| ledger.is_ahead(&row))? {
                 missing.push(row);
             }
         }
@@ -70,20 +70,21 @@ impl Batch<'_> {
 
     fn is_ahead(&self, row: &KeptRow) -> Result<bool, StoreError> {
         if let Some(key) = row.key.strip_prefix(&[Table::Results as u8]) {
-            let generation =
-                |it: &[u8]| decode_among::<ResultRecord>("results", it).map(|it| it.generation);
+            let generation = |bytes: &[u8]| {
+                decode_among::<ResultRecord>("results", bytes).map(|record| record.generation)
+            };
             let known = self.value(Table::Results, key)?;
-            return Ok(generation(&row.value) > known.and_then(|it| generation(&it)));
+            return Ok(generation(&row.value) > known.and_then(|known| generation(&known)));
         }
         let Some(key) = row.key.strip_prefix(&[Table::Tallies as u8]) else {
             return Ok(false);
         };
-        let tally = |it: &[u8]| decode_among::<Tally>("tallies", it);
+        let tally = |bytes: &[u8]| decode_among::<Tally>("tallies", bytes);
         let (Some(new), Some((tenant, user))) = (tally(&row.value), owner(key)) else {
             return Ok(false);
         };
-        let known = self.value(Table::Tallies, key)?.and_then(|it| tally(&it));
-        Ok(known.is_none_or(|it| it.attempts < new.attempts)
+        let known = self.value(Table::Tallies, key)?.and_then(|row| tally(&row));
+        Ok(known.is_none_or(|known| known.attempts < new.attempts)
             && !self.is_tally_erased(&tenant.into(), &user.into(), key, &new)?)
     }
 }

@@ -38,7 +38,7 @@ pub(super) fn retire(data: &Path) -> io::Result<()> {
 pub(crate) fn exists(data: &Path) -> bool {
     [PREVIOUS, ASIDE]
         .iter()
-        .any(|it| !list(data, it).is_ok_and(|found| found.is_empty()))
+        .any(|prefix| !list(data, prefix).is_ok_and(|found| found.is_empty()))
 }
 
 /// Returns the entries whose names begin with `prefix`, oldest first.

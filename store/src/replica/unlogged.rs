@@ -53,7 +53,9 @@ impl Kept {
 
     pub(crate) fn was_noted_within(&self, hash: &ContentHash, span: Duration) -> bool {
         let lately = self.lately.lock();
-        lately.get(hash).is_some_and(|it| it.elapsed() < span)
+        lately
+            .get(hash)
+            .is_some_and(|noted_at| noted_at.elapsed() < span)
     }
 
     /// Whether the artifact is still protected.

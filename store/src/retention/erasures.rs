@@ -134,8 +134,8 @@ impl Batch<'_> {
 
     fn erasure(&self, key: &str) -> Result<Option<Erasure>, StoreError> {
         let row = self.value(Table::Records, &keys::record(ERASURE, key))?;
-        let row = row.and_then(|it| decode_among::<RecordRow>("records", &it));
-        Ok(row.and_then(|it| serde_json::from_str(&it.value).ok()))
+        let row = row.and_then(|row| decode_among::<RecordRow>("records", &row));
+        Ok(row.and_then(|row| serde_json::from_str(&row.value).ok()))
     }
 }
 
@@ -146,7 +146,7 @@ impl Store {
     /// [`StoreError`] when the store cannot be read.
     pub fn erasure(&self, key: &str) -> Result<Option<Erasure>, StoreError> {
         let record = self.record(ERASURE, key)?;
-        Ok(record.and_then(|it| serde_json::from_str(&it.value).ok()))
+        Ok(record.and_then(|record| serde_json::from_str(&record.value).ok()))
     }
 
     /// Whether an erasure covers a submission.

@@ -62,7 +62,7 @@ impl Store {
             let all =
                 oldest_first(db, list, after).map(|id| crate::queries::heads::readable(db, id?));
             all.filter_map(Result::transpose)
-                .filter(|head| !head.as_ref().is_ok_and(|it| it.seq <= after))
+                .filter(|head| !head.as_ref().is_ok_and(|head| head.seq <= after))
                 .take(CHUNK)
                 .collect()
         })

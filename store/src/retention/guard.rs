@@ -138,7 +138,7 @@ impl RetentionGuard {
         let time = state.accepted.time;
         if state
             .saved
-            .is_some_and(|it| it.0.abs_diff(time.0) < SAVE_INTERVAL_MS)
+            .is_some_and(|saved| saved.0.abs_diff(time.0) < SAVE_INTERVAL_MS)
         {
             return;
         }

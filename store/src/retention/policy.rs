@@ -163,7 +163,10 @@ pub struct Policy {
 
 impl Policy {
     fn period(&self, tenant: &str, kind: Kind) -> Period {
-        let own = self.tenants.get(tenant).and_then(|it| it[kind as usize]);
+        let own = self
+            .tenants
+            .get(tenant)
+            .and_then(|periods| periods[kind as usize]);
         own.unwrap_or(self.defaults[kind as usize])
     }
 
@@ -197,7 +200,8 @@ impl Policy {
     /// Returns the shortest period that applies to any tenant.
     pub fn shortest(&self, target: Target) -> Period {
         let tenants = self.tenants.keys().map(String::as_str).chain([""]);
-        let all = tenants.flat_map(|it| target.kinds().iter().map(|kind| self.period(it, *kind)));
+        let all =
+            tenants.flat_map(|tenant| target.kinds().iter().map(|kind| self.period(tenant, *kind)));
         all.min().unwrap_or(Period::Forever)
     }
 }

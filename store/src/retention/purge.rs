@@ -58,7 +58,7 @@ impl Batch<'_> {
         {
             let row = decode_among::<AmendmentRecord>("amendments", &row?.1);
             // The marker of a rejudging goes with its head.
-            if let Some(Ok(amendment)) = row.map(|it| it.amendment())
+            if let Some(Ok(amendment)) = row.map(|row| row.amendment())
                 && let head = keys::record(REJUDGING, &[HEAD_KEY_PREFIX, &amendment.id].concat())
                 && !self.has(Table::Records, &head)?
             {

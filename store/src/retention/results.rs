@@ -59,7 +59,7 @@ impl Batch<'_> {
         ]
         .concat();
         let known = self.value(Table::Results, &key)?;
-        let known = known.and_then(|it| decode_among::<ResultRecord>("results", &it));
+        let known = known.and_then(|row| decode_among::<ResultRecord>("results", &row));
         if known.is_some_and(|known| known.generation >= record.generation) {
             return Ok(());
         }
@@ -86,7 +86,7 @@ impl Batch<'_> {
             key.extend(incarnations.erasure.to_be_bytes());
         }
         let known = self.value(Table::Tallies, &key)?;
-        if let Some(known) = known.and_then(|it| decode_among::<Tally>("tallies", &it)) {
+        if let Some(known) = known.and_then(|row| decode_among::<Tally>("tallies", &row)) {
             attempt.attempts = u64::from(!known.includes(&attempt));
             attempt.add(&known);
         }
@@ -132,7 +132,7 @@ impl Store {
             all.insert(decided.judgement.submission, decided);
         }
         let mut all = Vec::from_iter(all.into_values());
-        all.sort_by_key(|it| it.received_at);
+        all.sort_by_key(|result| result.received_at);
         Ok(all)
     }
 
@@ -190,10 +190,13 @@ fn kept_result(
     submission: SubmissionId,
     mut record: ResultRecord,
 ) -> Result<KeptResult, StoreError> {
-    let is_overridden = record.subtasks.pop_if(|it| it.0.is_empty()).is_some();
-    let details = record.subtasks.pop_if(|it| it.0.starts_with('['));
+    let is_overridden = record
+        .subtasks
+        .pop_if(|subtask| subtask.0.is_empty())
+        .is_some();
+    let details = record.subtasks.pop_if(|subtask| subtask.0.starts_with('['));
     let (scheme, earned) = details
-        .and_then(|it| serde_json::from_str(&it.0).ok())
+        .and_then(|details| serde_json::from_str(&details.0).ok())
         .unwrap_or_default();
     Ok(KeptResult {
         judgement: JudgementId {

@@ -63,7 +63,11 @@ impl Tally {
     pub fn includes(&self, one: &Self) -> bool {
         let is_older = self.newest.len() == REMEMBERED && one.last_at < self.newest[0].0;
         self.contest == one.contest
-            && (is_older || one.newest.iter().all(|it| self.newest.contains(it)))
+            && (is_older
+                || one
+                    .newest
+                    .iter()
+                    .all(|attempt| self.newest.contains(attempt)))
     }
 
     /// Adds other attempts at the same problem.

@@ -196,7 +196,7 @@ mod tests {
             let (_, rows) = open();
             let mut expected = BTreeMap::new();
             for (round, (writes, times)) in (0u8..).zip(rounds) {
-                let row = |(number, bytes): (u8, Option<usize>)| (key(number), bytes.map(|it| vec![round; it]));
+                let row = |(number, bytes): (u8, Option<usize>)| (key(number), bytes.map(|length| vec![round; length]));
                 let writes = BTreeMap::from_iter(writes.into_iter().map(row));
                 expected.extend(writes.clone());
                 expected.retain(|_, value| value.is_some());

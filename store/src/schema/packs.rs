@@ -98,7 +98,7 @@ pub(crate) fn outermost(
     let (Included([table, first @ ..]) | Excluded([table, first @ ..])) = bounds.0 else {
         return Ok(None);
     };
-    if !TABLES.iter().any(|(it, _)| *it as u8 == *table) {
+    if !TABLES.iter().any(|(packed, _)| *packed as u8 == *table) {
         return Ok(None);
     }
     let last = match bounds.1 {
@@ -157,8 +157,9 @@ pub(crate) fn write(
     let size = |key: &[u8], value: &[u8]| 3 + key.len() + value.len();
     let mut bytes: usize = rows.iter().map(|(key, value)| size(key, value)).sum();
     for &(key, mut alone) in writes {
-        let fits =
-            |it: &mut &IVec| it.len() <= MAX_VALUE_BYTES && bytes + size(key, it) <= PACK_BYTES;
+        let fits = |value: &mut &IVec| {
+            value.len() <= MAX_VALUE_BYTES && bytes + size(key, value) <= PACK_BYTES
+        };
         if let Some(value) = alone.take_if(fits) {
             bytes += size(key, value);
             rows.insert(key, &value[..]);
@@ -249,7 +250,7 @@ mod tests {
                 expected.insert(key, Some(vec![9]));
             }
             for (round, (writes, times)) in (0u8..).zip(rounds) {
-                let row = |(n, bytes): (u8, Option<usize>)| (key(n), bytes.map(|it| vec![round; it]));
+                let row = |(n, bytes): (u8, Option<usize>)| (key(n), bytes.map(|length| vec![round; length]));
                 let writes = BTreeMap::from_iter(writes.into_iter().map(row));
                 expected.extend(writes.clone());
                 for _ in 0..times {
@@ -260,7 +261,7 @@ mod tests {
                 }
             }
             for (key, value) in &expected {
-                prop_assert_eq!(&rows.get(key).unwrap().map(|it| it.to_vec()), value);
+                prop_assert_eq!(&rows.get(key).unwrap().map(|value| value.to_vec()), value);
             }
             expected.retain(|_, value| value.is_some());
             prop_assert_eq!(rows.stored().count(), expected.len());

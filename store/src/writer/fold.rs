@@ -373,7 +373,7 @@ impl<'a> Batch<'a> {
             return Ok(false);
         };
         let first = decode_among::<IdempotencyRecord>("idempotency", &row);
-        Ok(first.is_none_or(|it| Some(it.seq) > self.key_free_at))
+        Ok(first.is_none_or(|first| Some(first.seq) > self.key_free_at))
     }
 
     fn event(
@@ -449,7 +449,7 @@ impl PutBody for Batch<'_> {
         let is_lost = || {
             self.database
                 .get_full(&keys::lost(&hash))
-                .is_ok_and(|it| it.is_some())
+                .is_ok_and(|row| row.is_some())
         };
         if !known || is_lost() {
             self.artifacts.insert(hash, bytes.to_vec());

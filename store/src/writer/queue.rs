@@ -72,7 +72,7 @@ impl Intake {
     pub(crate) fn await_many(&self, wanted: usize, max_wait: Duration) -> usize {
         let mut waiting = self.waiting.lock();
         waiting.wanted = wanted;
-        let lacks = |it: &mut Waiting| it.requests.len() < wanted && !it.closed;
+        let lacks = |waiting: &mut Waiting| waiting.requests.len() < wanted && !waiting.closed;
         self.arrived.wait_while_for(&mut waiting, lacks, max_wait);
         waiting.wanted = 0;
         waiting.requests.len()
@@ -85,8 +85,10 @@ impl Intake {
         if waiting.requests.is_empty() && !waiting.closed {
             self.arrived.wait_for(&mut waiting, max_wait);
         }
-        let is_coming = |it: &mut Waiting| {
-            it.gathering > 0 && it.requests.len() < max_records && it.bytes < max_bytes
+        let is_coming = |waiting: &mut Waiting| {
+            waiting.gathering > 0
+                && waiting.requests.len() < max_records
+                && waiting.bytes < max_bytes
         };
         self.arrived
             .wait_while_for(&mut waiting, is_coming, GATHERING);
@@ -125,8 +127,8 @@ impl Intake {
     /// Fails the queued requests for which `stays` is false.
     pub(crate) fn retain(&self, stays: impl Fn(&Request) -> bool) {
         let mut waiting = self.waiting.lock();
-        waiting.requests.retain(|it| stays(&it.0));
-        waiting.bytes = waiting.requests.iter().map(|it| it.1).sum();
+        waiting.requests.retain(|queued| stays(&queued.0));
+        waiting.bytes = waiting.requests.iter().map(|queued| queued.1).sum();
     }
 
     /// Rejects new requests. Queued ones can still be taken.

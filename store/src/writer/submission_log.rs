@@ -29,12 +29,12 @@ macro_rules! log_line {
         tracing::info!(
             target: TARGET,
             submission = %$submission.id,
-            request_id = request.map(|it| it.id.as_str()),
-            trace_id = request.and_then(|it| it.trace_id()),
+            request_id = request.map(|request| request.id.as_str()),
+            trace_id = request.and_then(|request| request.trace_id()),
             tenant = $submission.tenant.name().unwrap_or($submission.tenant.as_str()),
             user = $submission.user.as_str(),
             problem = (!$submission.is_standalone_run()).then(|| $submission.problem.as_str()),
-            contest = $submission.contest.as_ref().map(|it| it.as_str()),
+            contest = $submission.contest.as_ref().map(|contest| contest.as_str()),
             language = $submission.language.as_str(),
             $($rest)*
         )
@@ -46,7 +46,10 @@ pub(super) fn write(shared: &Shared, database: &Database, events: &[Arc<Sequence
         return;
     }
     let now = shared.clock.now();
-    for event in events.iter().filter(|it| between(it.at, now) < MAX_AGE_MS) {
+    for event in events
+        .iter()
+        .filter(|event| between(event.at, now) < MAX_AGE_MS)
+    {
         match &event.event {
             Event::SubmissionAccepted(submission) => {
                 let accept_ms = between(submission.received_at, now);
@@ -74,15 +77,15 @@ fn judged(submission: &Submission, report: &VerdictReport, now: Timestamp) {
     let verdict = report
         .cancellation()
         .map_or(report.verdict.code(), |_| "cancelled");
-    let compile = report.compile.as_ref().filter(|it| !it.cached);
-    let runs = report.runs.iter().map(|it| it.evidence.wall);
+    let compile = report.compile.as_ref().filter(|compile| !compile.cached);
+    let runs = report.runs.iter().map(|run| run.evidence.wall);
     log_line!(
         submission,
         verdict,
-        judgehost = provenance.map(|it| it.judgehost.as_str()),
-        attempt = provenance.map(|it| it.attempt),
+        judgehost = provenance.map(|provenance| provenance.judgehost.as_str()),
+        attempt = provenance.map(|provenance| provenance.attempt),
         queue_ms = between(submission.received_at, report.started_at),
-        compile_ms = compile.map_or(0, |it| millis(it.wall)),
+        compile_ms = compile.map_or(0, |compile| millis(compile.wall)),
         run_ms = millis(runs.fold(Duration::ZERO, Duration::saturating_add)),
         judge_ms = between(report.started_at, report.ended_at),
         store_ms = between(report.ended_at, now),

@@ -22,7 +22,7 @@ pub(crate) fn record(database: &Database, events: &[Arc<Sequenced>]) {
         // A canary gets a wrong answer on purpose.
         let is_intended = report.verdict == Verdict::Wa
             && submission_of(database, report)
-                .is_some_and(|it| it.tenant.name() == Some(CANARY_TENANT));
+                .is_some_and(|submission| submission.tenant.name() == Some(CANARY_TENANT));
         if !is_intended {
             metrics::counter!("gavel_verdicts_total", "verdict" => report.verdict.code())
                 .increment(1);

@@ -63,7 +63,7 @@ impl Ledger {
         self.commits = then.commits;
         self.granted = then.granted;
         let later = self.submissions.split_off(then.submissions.len());
-        later.iter().map(|it| it.id).collect()
+        later.iter().map(|submission| submission.id).collect()
     }
 
     fn list(&mut self, store: &Store, max: usize) {
@@ -112,7 +112,7 @@ impl World {
                     .await
             }
             (3..7, _) => {
-                self.commit(at, recent.map(|it| it.submission.clone()))
+                self.commit(at, recent.map(|head| head.submission.clone()))
                     .await
             }
             (7, _) => self.consume(at).await,
@@ -202,9 +202,10 @@ impl World {
         let seen = self.ledger.verdicts.entry(id).or_default();
         seen.extend(first_verdict(store, id));
         let head = store.submission_head(id).unwrap();
-        self.ledger
-            .judgements
-            .extend(head.and_then(|it| it.result).map(|it| it.judgement));
+        self.ledger.judgements.extend(
+            head.and_then(|head| head.result)
+                .map(|result| result.judgement),
+        );
     }
 
     async fn commit(&mut self, at: usize, recent: Option<Submission>) {
@@ -250,7 +251,9 @@ impl World {
         }
         if store.record(AUDIT, &id.0.to_string()).unwrap().is_some() {
             self.ledger.commits.push(id);
-            recent.iter().for_each(|it| self.see(at, it.id));
+            recent
+                .iter()
+                .for_each(|submission| self.see(at, submission.id));
         }
     }
 
@@ -292,7 +295,7 @@ impl World {
             assert_eq!(content(other.store()), content(store));
         }
         let is_reported = |id: Uuid| ledger.reports.contains(&id.to_string());
-        for id in kept.iter().filter(|it| !is_reported(it.0)) {
+        for id in kept.iter().filter(|id| !is_reported(id.0)) {
             let result = store
                 .submission_head(*id)
                 .unwrap()
@@ -306,9 +309,12 @@ impl World {
                     "{id} has changed unreported"
                 );
             }
-            let seen = ledger.judgements.iter().rfind(|it| it.submission == *id);
+            let seen = ledger
+                .judgements
+                .iter()
+                .rfind(|judgement| judgement.submission == *id);
             assert!(
-                result.map(|it| it.judgement) >= seen.copied(),
+                result.map(|result| result.judgement) >= seen.copied(),
                 "{seen:?} is lost"
             );
             assert!(
@@ -316,7 +322,7 @@ impl World {
                 "the consumer has skipped {id}"
             );
             assert!(
-                result.is_none_or(|it| ledger.listed.contains(&it.judgement)),
+                result.is_none_or(|result| ledger.listed.contains(&result.judgement)),
                 "the client has skipped {id}"
             );
         }
@@ -370,7 +376,7 @@ fn build(records: &Records, aggregate: Aggregate, mut writes: Vec<Write>) -> Com
         }],
         writes: writes
             .into_iter()
-            .map(|it| stamp(store, it).committed())
+            .map(|write| stamp(store, write).committed())
             .collect(),
         amendments: Vec::new(),
         restored: false,

@@ -122,15 +122,21 @@ impl World {
         let live = self
             .gateways
             .iter()
-            .filter(|it| it.alive && core.is_cut(it.who()).is_none());
-        let mut holders = live.filter(|it| it.replica.history == core.history);
-        let peer = holders.clone().find(|it| it.reading == Reading::Yes);
-        let is_trimmed = self.broker.stream.first().is_some_and(|it| it.offset > 0);
-        if let Some(snapshot) = peer.map(|it| it.replica.clone()) {
+            .filter(|gateway| gateway.alive && core.is_cut(gateway.who()).is_none());
+        let mut holders = live.filter(|gateway| gateway.replica.history == core.history);
+        let peer = holders
+            .clone()
+            .find(|gateway| gateway.reading == Reading::Yes);
+        let is_trimmed = self
+            .broker
+            .stream
+            .first()
+            .is_some_and(|entry| entry.offset > 0);
+        if let Some(snapshot) = peer.map(|peer| peer.replica.clone()) {
             self.gateways[index].import(snapshot, core);
         } else if !is_trimmed
             && own.replica.history == core.history
-            && holders.all(|it| it.replica.log.len() <= own.replica.log.len())
+            && holders.all(|holder| holder.replica.log.len() <= own.replica.log.len())
         {
             core.check.counts.histories += 1;
             core.history += 1;

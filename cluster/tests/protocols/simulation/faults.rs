@@ -118,21 +118,26 @@ impl World {
         // Wipe a gateway's disk only if its data exists elsewhere: on another gateway, or in a
         // complete stream that no power cut can truncate.
         let begins = self.broker.stream.first().map_or(0, |entry| entry.offset);
-        let (spared, others): (Vec<_>, Vec<_>) =
-            self.gateways.iter().partition(|it| it.index == gateway);
-        let mut stream_events = spared.iter().flat_map(|it| it.replica.stream_events.keys());
+        let (spared, others): (Vec<_>, Vec<_>) = self
+            .gateways
+            .iter()
+            .partition(|candidate| candidate.index == gateway);
+        let mut stream_events = spared
+            .iter()
+            .flat_map(|gateway| gateway.replica.stream_events.keys());
         let kept = if self.core.profile.power_cuts {
             stream_events.all(|id| {
                 others
                     .iter()
-                    .any(|it| it.replica.stream_events.contains_key(id))
+                    .any(|other| other.replica.stream_events.contains_key(id))
             }) && self.records_are_kept(Some(gateway))
                 && spared[0].replica.previous.is_empty()
                 && others
                     .iter()
-                    .any(|it| it.replica.history == self.core.history)
+                    .any(|other| other.replica.history == self.core.history)
         } else {
-            let reached = |it: &&crate::simulation::gateway::Gateway| it.replica.position.clone();
+            let reached =
+                |gateway: &&crate::simulation::gateway::Gateway| gateway.replica.position.clone();
             !self.expired
                 || others
                     .iter()
@@ -177,7 +182,7 @@ impl World {
         let on_disk = |id| {
             self.gateways
                 .iter()
-                .any(|it| it.replica.stream_events.contains_key(id))
+                .any(|gateway| gateway.replica.stream_events.contains_key(id))
         };
         if !self.core.check.ever_durable.iter().all(on_disk) || !self.records_are_kept(None) {
             return; // a wiped gateway has not come back: the stream is the last copy
@@ -198,7 +203,7 @@ impl World {
         let reached = self
             .gateways
             .iter()
-            .filter_map(|it| it.replica.position.as_ref());
+            .filter_map(|gateway| gateway.replica.position.as_ref());
         let Some(reached) = reached.map(|at| at.offset).max() else {
             return;
         };

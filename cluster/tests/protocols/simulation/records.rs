@@ -81,12 +81,16 @@ impl World {
     /// Returns whether a gateway other than `without` has each write that was ever on a disk, or a
     /// later one.
     pub(crate) fn records_are_kept(&self, without: Option<usize>) -> bool {
-        let others = || self.gateways.iter().filter(|it| Some(it.index) != without);
+        let others = || {
+            self.gateways
+                .iter()
+                .filter(|gateway| Some(gateway.index) != without)
+        };
         self.core
             .check
             .records
             .values()
-            .all(|set| others().any(|it| it.replica.has_record(set)))
+            .all(|set| others().any(|other| other.replica.has_record(set)))
     }
 
     /// Describes a gateway or the stream if it lacks the latest known write of a key.
@@ -95,7 +99,7 @@ impl World {
         if let Some(other) = self
             .gateways
             .iter()
-            .find(|it| it.replica.records != *latest)
+            .find(|gateway| gateway.replica.records != *latest)
         {
             return Some(format!("gateway {} has other records", other.index));
         }

@@ -9,24 +9,28 @@ use crate::simulation::world::World;
 impl World {
     /// Describes something that has not settled yet, if anything.
     pub(crate) fn unrest(&self) -> Option<String> {
-        if let Some(gateway) = self.gateways.iter().find(|it| !it.is_settled()) {
+        if let Some(gateway) = self.gateways.iter().find(|gateway| !gateway.is_settled()) {
             let left = gateway.replica.previous.len();
             return Some(format!(
                 "gateway {} is {:?}, with {left} to hand over",
                 gateway.index, gateway.reading
             ));
         }
-        if let Some(gateway) = self.gateways.iter().find(|it| !it.is_idle()) {
+        if let Some(gateway) = self.gateways.iter().find(|gateway| !gateway.is_idle()) {
             return Some(format!("gateway {} waits for answers", gateway.index));
         }
         let pending = self
             .gateways
             .iter()
-            .find_map(|it| it.replica.state.pending().next());
+            .find_map(|gateway| gateway.replica.state.pending().next());
         if let Some(pending) = pending {
             return Some(format!("{pending} is accepted and has no verdict"));
         }
-        if let Some(host) = self.hosts.iter().find(|it| !it.alive || !it.is_idle()) {
+        if let Some(host) = self
+            .hosts
+            .iter()
+            .find(|host| !host.alive || !host.is_idle())
+        {
             return Some(format!("judgehost {} is busy", host.index));
         }
         let left = self.broker.left();
@@ -101,8 +105,8 @@ impl World {
             let all = state
                 .get(&submission)
                 .into_iter()
-                .flat_map(|it| &it.amendments);
-            let times = all.filter(|it| it.id == *id).count();
+                .flat_map(|entry| &entry.amendments);
+            let times = all.filter(|amendment| amendment.id == *id).count();
             if times != 1 || self.gateways[0].replica.state.current(submission).is_none() {
                 core.check
                     .fail(|| format!("rejudging {id} of {submission} counts {times} times"));

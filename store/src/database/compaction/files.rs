@@ -69,7 +69,7 @@ pub(super) fn bytes(data: &Path) -> u64 {
     let dirs = ["store", "store/blobs"].map(|dir| fs::read_dir(data.join(dir)));
     let entries = dirs.into_iter().flatten().flatten().flatten();
     entries
-        .filter_map(|it| Some(it.metadata().ok()?.len()))
+        .filter_map(|entry| Some(entry.metadata().ok()?.len()))
         .sum()
 }
 

@@ -77,7 +77,7 @@ async fn space_is_returned_and_concurrent_commits_are_kept() {
     let listed = open(dir.path())
         .list(&Filter::default(), None, usize::MAX)
         .unwrap();
-    let listed = listed.items.iter().map(|it| it.submission.id);
+    let listed = listed.items.iter().map(|view| view.submission.id);
     assert!(listed.eq((1950..count).rev().map(id)));
 }
 

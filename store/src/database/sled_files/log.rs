@@ -92,7 +92,7 @@ impl Contents {
     /// Whether a message at or after this offset can be read.
     pub(crate) fn has_message_from(&self, offset: usize) -> bool {
         let mut messages = self.messages.iter();
-        messages.any(|it| it.start >= offset && it.state != State::Unreadable)
+        messages.any(|message| message.start >= offset && message.state != State::Unreadable)
     }
 }
 
@@ -134,7 +134,7 @@ impl Log {
         let mut log = Self {
             dir: dir.to_owned(),
             file,
-            bytes: metadata.map_or(0, |it| it.len()),
+            bytes: metadata.map_or(0, |metadata| metadata.len()),
             segments: BTreeMap::new(),
             stable: 0,
             blank_segments: Vec::new(),
@@ -175,16 +175,16 @@ impl Log {
             let next = intact(&bytes, at, Some(number)).or_else(|| {
                 first_flaw.get_or_insert(at);
                 correct_one_bit(&mut bytes, at, number).or_else(|| {
-                    let damaged = header(&bytes, at).filter(|it| it.segment == number);
-                    let declared_end = damaged.as_ref().map(|it| it.body.end);
+                    let damaged = header(&bytes, at).filter(|message| message.segment == number);
+                    let declared_end = damaged.as_ref().map(|message| message.body.end);
                     messages.extend(damaged);
                     let mut starts = declared_end.into_iter().chain(at + 1..used(&bytes));
                     starts.find_map(|start| intact(&bytes, start, Some(number)))
                 })
             });
-            has_gap |= next.as_ref().is_some_and(|it| it.start > at);
+            has_gap |= next.as_ref().is_some_and(|next| next.start > at);
             is_cut_short = next.is_none();
-            let Some(message) = next.filter(|it| it.kind != Kind::Padding) else {
+            let Some(message) = next.filter(|next| next.kind != Kind::Padding) else {
                 break;
             };
             at = message.body.end;
@@ -257,7 +257,7 @@ pub(crate) fn has_segment_header(file: &File, offset: u64) -> io::Result<bool> {
 fn used(bytes: &[u8]) -> usize {
     let last = bytes
         .chunks(BLOCK)
-        .rposition(|it| it != &[0; BLOCK][..it.len()]);
+        .rposition(|block| block != &[0; BLOCK][..block.len()]);
     last.map_or(0, |last| bytes.len().min((last + 1) * BLOCK))
 }
 
@@ -291,7 +291,8 @@ fn header(bytes: &[u8], start: usize) -> Option<Message> {
 
 /// The message at this offset, if it matches its checksum and belongs to the segment.
 fn intact(bytes: &[u8], start: usize, segment: Option<u64>) -> Option<Message> {
-    let message = header(bytes, start).filter(|it| segment.is_none_or(|own| own == it.segment))?;
+    let message =
+        header(bytes, start).filter(|message| segment.is_none_or(|own| own == message.segment))?;
     (checksum_difference(bytes, &message) == 0).then_some(Message {
         state: State::Intact,
         ..message
@@ -332,7 +333,9 @@ fn wrong_bit_in_body(bytes: &[u8], message: &Message) -> Option<usize> {
     let header_bits = (message.body.start - message.start - 4) * 8;
     let differences = std::iter::successors(Some(POLYNOMIAL), step).skip(header_bits);
     let bits = (message.body.start * 8..message.body.end * 8).rev();
-    let found = bits.zip(differences).find(|(_, it)| *it == difference);
+    let found = bits
+        .zip(differences)
+        .find(|(_, candidate)| *candidate == difference);
     found.map(|(bit, _)| bit)
 }
 

@@ -152,8 +152,9 @@ impl Pages {
 pub(crate) fn page_changes(log: &Log) -> Vec<u64> {
     let of_segment = |(&number, &segment): (&u64, &Segment)| {
         let messages = log.contents(number, segment).unwrap().messages.into_iter();
-        let changes = messages.filter(|it| matches!(it.kind, Kind::Node { .. } | Kind::Free));
-        changes.map(move |it| number * SEGMENT_BYTES + it.start as u64)
+        let changes =
+            messages.filter(|message| matches!(message.kind, Kind::Node { .. } | Kind::Free));
+        changes.map(move |message| number * SEGMENT_BYTES + message.start as u64)
     };
     log.segments.iter().flat_map(of_segment).collect()
 }

@@ -63,10 +63,11 @@ impl Tree {
         while let Some(key) = low.take() {
             let mut later = leaves.range::<Vec<u8>, _>((Bound::Excluded(&key), Bound::Unbounded));
             let candidates = leaves.get(&key).into_iter().flatten();
-            let leaf = candidates.max_by_key(|it| (it.id == expected, it.is_linked, it.written_at));
+            let leaf = candidates
+                .max_by_key(|leaf| (leaf.id == expected, leaf.is_linked, leaf.written_at));
             if let Some(leaf) = leaf {
                 // A newer leaf inside this one's range means that the node of its split was lost.
-                let is_newer = |it: &Leaf| it.is_linked && it.written_at > leaf.written_at;
+                let is_newer = |other: &Leaf| other.is_linked && other.written_at > leaf.written_at;
                 let split = later
                     .take_while(|(low, _)| leaf.high.is_empty() || **low < leaf.high)
                     .find(|(_, inside)| inside.iter().any(is_newer));
@@ -80,7 +81,7 @@ impl Tree {
             }
             spans.push(Span {
                 low: key,
-                page: leaf.map(|it| it.id),
+                page: leaf.map(|leaf| leaf.id),
             });
         }
         Ok(Self {

@@ -20,10 +20,10 @@ fn commit(number: u64, name: &str, after: Option<u64>) -> Commit {
         NUMBERS.key([&name]).write(&number),
         NUMBERS.key([&number]).write(&number),
     ];
-    let writes = writes.map(|it| RecordSet {
-        kind: it.kind.to_owned(),
-        key: it.key,
-        value: it.value,
+    let writes = writes.map(|write| RecordSet {
+        kind: write.kind.to_owned(),
+        key: write.key,
+        value: write.value,
         revision: number,
     });
     Commit {
@@ -56,7 +56,7 @@ async fn read(store: &Store, first: u64, commits: &[Commit]) -> Vec<bool> {
             key_free_at: None,
         });
     let folded = store.replicate(entries.collect()).await.unwrap();
-    folded.iter().map(|it| it.applied).collect()
+    folded.iter().map(|result| result.applied).collect()
 }
 
 #[tokio::test]
@@ -92,8 +92,11 @@ async fn a_reader_never_sees_a_part_of_a_commit() {
     let reader = std::thread::spawn(move || {
         loop {
             let all = reading.all(&NUMBERS.all()).unwrap();
-            assert!(all.iter().all(|it| it.1 == all[0].1 && all.len() == 500));
-            if all.first().is_some_and(|it| it.1 == 20) {
+            assert!(
+                all.iter()
+                    .all(|entry| entry.1 == all[0].1 && all.len() == 500)
+            );
+            if all.first().is_some_and(|entry| entry.1 == 20) {
                 break;
             }
         }
@@ -122,7 +125,7 @@ async fn a_write_of_an_older_gateway_does_not_replace_a_commit() {
 #[tokio::test]
 async fn old_commits_are_forgotten_and_are_still_not_applied_twice() {
     let (_dir, store) = temporary();
-    let log = Vec::from_iter((0..1025).map(|it| commit(it, "a", it.checked_sub(1))));
+    let log = Vec::from_iter((0..1025).map(|number| commit(number, "a", number.checked_sub(1))));
     read(&store, 0, &log).await;
     let known = || [0, 1, 1024].map(|at| store.has_commit(log[at].id).unwrap());
     assert_eq!(known(), [false, true, true]);

@@ -48,7 +48,7 @@ impl Fixture {
         append(&store, SUBMISSIONS / 2 - 5..SUBMISSIONS / 2).await;
         advance_snapshot(store.shared.database.write().as_ref().unwrap());
         append(&store, SUBMISSIONS / 2..SUBMISSIONS - 10).await;
-        store.shared.with(|it| it.settle()).unwrap();
+        store.shared.with(|database| database.settle()).unwrap();
         append(&store, SUBMISSIONS - 10..SUBMISSIONS).await;
         store
             .write_local_records(vec![key("revoked", "", 2)])
@@ -189,7 +189,7 @@ pub(super) fn flip(path: &Path, text: &[u8]) {
     let bytes = fs::read(path).unwrap();
     let at = bytes
         .windows(text.len())
-        .rposition(|it| it == text)
+        .rposition(|window| window == text)
         .unwrap();
     let file = fs::File::options().write(true).open(path).unwrap();
     file.write_all_at(&[bytes[at] ^ 1], at as u64).unwrap();

@@ -40,7 +40,8 @@ pub(super) fn assert_readable(dir: &Path, expected: &Rows, context: &str) {
     assert_eq!(offline.damage, Vec::<String>::new(), "{context}");
     let found: Rows = offline.table(Table::Notes).map(Result::unwrap).collect();
     assert!(found == *expected, "{context}: the reader has other rows");
-    let database = Database::open(dir, 1 << 20).unwrap_or_else(|it| panic!("{context}: {it}"));
+    let database =
+        Database::open(dir, 1 << 20).unwrap_or_else(|error| panic!("{context}: {error}"));
     let rows = database.prefix(Table::Notes, &[]).map(Result::unwrap);
     let found: Rows = rows
         .map(|(key, value)| (Table::Notes.key(&key), value.to_vec()))
@@ -70,7 +71,7 @@ fn the_reader_agrees_with_sled_after_splits_merges_blobs_and_reused_segments() {
         drop(database);
         has_blob |= fs::read_dir(path.join("blobs")).unwrap().next().is_some();
         let segments = Log::open(&path).unwrap().segments;
-        has_reused_segment |= !segments.values().map(|it| it.offset).is_sorted();
+        has_reused_segment |= !segments.values().map(|segment| segment.offset).is_sorted();
         assert_readable(&path, &expected, &format!("round {round}"));
     }
     assert!(has_blob && has_reused_segment);

@@ -91,18 +91,18 @@ fn assert_accounted_for(data: &Path, lost: &Losses, context: &str) {
     let store = open(data);
     let revoked = store.record(KEY, "revoked").unwrap();
     assert!(
-        revoked.is_none_or(|it| it.value.is_empty()),
+        revoked.is_none_or(|record| record.value.is_empty()),
         "{context}: revived key"
     );
     let valid = store.record(KEY, "valid").unwrap();
     assert!(
-        lost.records || valid.is_some_and(|it| !it.value.is_empty()),
+        lost.records || valid.is_some_and(|record| !record.value.is_empty()),
         "{context}"
     );
     let pending = store.pending().unwrap();
     let mut present = 0;
     for n in 0..SUBMISSIONS {
-        let lacks_file = lost.files.iter().any(|(it, _)| *it == id(n));
+        let lacks_file = lost.files.iter().any(|(lost_id, _)| *lost_id == id(n));
         match store.submission(id(n)) {
             Ok(Some(found)) => assert!(found == submission(n), "{context}: {n} was changed"),
             Err(_) => assert!(lacks_file, "{context}: the source of {n} is not listed"),
@@ -113,7 +113,7 @@ fn assert_accounted_for(data: &Path, lost: &Losses, context: &str) {
             }
         }
         present += 1;
-        let waits = pending.iter().any(|it| it.judgement.submission == id(n));
+        let waits = pending.iter().any(|job| job.judgement.submission == id(n));
         match store.latest_judgement(id(n)).unwrap() {
             None => assert!(waits, "{context}: {n} is stranded"),
             Some(found) if lost.runs.contains(&id(n)) => assert_eq!(found.verdict, Verdict::Wa),
@@ -137,7 +137,8 @@ fn assert_accounted_for(data: &Path, lost: &Losses, context: &str) {
 /// `GAVEL_TEST_DAMAGE_TRIALS` sets the number of trials. Each is seeded with its number.
 #[tokio::test]
 async fn damage_ends_in_complete_data_or_an_error_and_recovery_lists_every_loss() {
-    let trials = std::env::var("GAVEL_TEST_DAMAGE_TRIALS").map_or(20, |it| it.parse().unwrap());
+    let trials =
+        std::env::var("GAVEL_TEST_DAMAGE_TRIALS").map_or(20, |value| value.parse().unwrap());
     let fixture = Fixture::new().await;
     for (seed, kind) in (0..trials).zip(KINDS.into_iter().cycle()) {
         let mut random = Random(seed);

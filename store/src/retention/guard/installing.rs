@@ -63,7 +63,7 @@ impl RetentionGuard {
 fn infer(store: &Store, periods: Periods, now: Timestamp) -> Result<Accepted, StoreError> {
     let time = store
         .newest_head()?
-        .map_or(now, |it| it.submission.received_at);
+        .map_or(now, |head| head.submission.received_at);
     let earlier = Period::of_seconds(DAY_SECONDS).cutoff(time);
     let policy = Policy::read(store, periods)?;
     let mut periods = BTreeMap::new();

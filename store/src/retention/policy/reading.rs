@@ -16,9 +16,13 @@ impl Policy {
         let mut tenants = BTreeMap::<_, Periods<_>>::new();
         for (key, value) in store.record_values(RETENTION, "")? {
             if let Some((tenant, name)) = key.split_once('/')
-                && let Some(index) = PERIOD_NAMES.iter().position(|it| *it == name)
+                && let Some(index) = PERIOD_NAMES
+                    .iter()
+                    .position(|period_name| *period_name == name)
             {
-                let period = value.ok().and_then(|it| serde_json::from_str(&it).ok());
+                let period = value
+                    .ok()
+                    .and_then(|value| serde_json::from_str(&value).ok());
                 let period = period.unwrap_or(Period::Forever);
                 tenants.entry(tenant.to_owned()).or_default()[index] = Some(period);
             }
@@ -27,7 +31,7 @@ impl Policy {
         Ok(Self {
             defaults,
             tenants,
-            adoption: site.and_then(|it| serde_json::from_str(&it.value).ok()),
+            adoption: site.and_then(|site| serde_json::from_str(&site.value).ok()),
         })
     }
 }
