@@ -62,7 +62,7 @@ pub use apply::run;
 use doubts::UnconfirmedSubmissions;
 use echoes::Echoes;
 pub use expiring::StreamExpiry;
-pub use handover::{Repeat, Restrictions};
+pub use handover::{Repeat, RestrictionRepeater};
 pub use joining::HistorySource;
 pub(crate) use status::Attachment;
 pub use status::ReplicaStatus;

@@ -1,7 +1,7 @@
 //! Decides which unused files of a problem are reported, and which of them need a waiver.
 
 use judging::packages::PackageError;
-use judging::packages::leftovers::Leftover;
+use judging::packages::leftovers::UnusedFile;
 use judging::packages::report::{Absent, Resemblance, Unused};
 
 use crate::SourceFormat;
@@ -47,7 +47,7 @@ pub(crate) fn find(
     let reported = found.iter().map(|file| {
         let is_suspect = !is_explained(format, file) && !source.is_excused(&file.path);
         file.to_report_entry(
-            file.resemblance()
+            file.likely_role()
                 .filter(|it| is_suspect && possible.contains(it)),
         )
     });
@@ -55,7 +55,7 @@ pub(crate) fn find(
 }
 
 /// Returns whether the original system puts a file into every problem for its own use.
-fn is_tooling(format: SourceFormat, file: &Leftover) -> bool {
+fn is_tooling(format: SourceFormat, file: &UnusedFile) -> bool {
     match format {
         SourceFormat::Polygon => {
             const FILES: &str = "scripts doall.sh doall.bat wipe.sh wipe.bat files/olymp.sty \
@@ -69,7 +69,7 @@ fn is_tooling(format: SourceFormat, file: &Leftover) -> bool {
 }
 
 /// Returns whether the format explains why a file is not used.
-fn is_explained(format: SourceFormat, file: &Leftover) -> bool {
+fn is_explained(format: SourceFormat, file: &UnusedFile) -> bool {
     file.is_in(MATERIALS)
         || match format {
             // `problem.xml` lists every program and testset, and a package has many copies of them.
@@ -80,7 +80,7 @@ fn is_explained(format: SourceFormat, file: &Leftover) -> bool {
             SourceFormat::Tps => file.is_in("checker grader graders sandbox logs solutions.json"),
             // The directories of `tests/` hold solutions.
             SourceFormat::Dmoj => {
-                file.is_in("tests") && file.resemblance() != Some(Resemblance::Tests)
+                file.is_in("tests") && file.likely_role() != Some(Resemblance::Tests)
             }
             _ => false,
         }

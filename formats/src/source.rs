@@ -11,7 +11,7 @@ use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 
 use judging::packages::archives::foreign::{is_dispensable, is_echo};
-use judging::packages::leftovers::{self, Leftover};
+use judging::packages::leftovers::{self, UnusedFile};
 use judging::packages::report::Resemblance;
 use judging::packages::tree::{Dir, Entry, Tree};
 use judging::packages::{Leniency, PackageError, PackageWarning};
@@ -243,13 +243,13 @@ impl Source {
     }
 
     /// Returns the files that were neither parsed nor copied.
-    pub(crate) fn leftovers(&self) -> Result<Vec<Leftover>, PackageError> {
+    pub(crate) fn leftovers(&self) -> Result<Vec<UnusedFile>, PackageError> {
         let used = self.used.borrow();
         let mut found = leftovers::find(&self.dir, &self.linked, |it| used.contains(it))?;
         found.retain(|it| !(it.is_in("gen") && self.is_echo(&it.path)));
         for path in self.members.take() {
             if !used.contains(Path::new(&path)) && !path.split('/').any(leftovers::is_harmless) {
-                found.push(Leftover { path, real: None });
+                found.push(UnusedFile { path, real: None });
             }
         }
         Ok(found)

@@ -255,7 +255,9 @@ impl Store {
     }
 
     /// Records that the skipped entries have now been applied.
-    pub fn mark_skipped_applied(&self) -> BoxFuture<'static, Result<Vec<ApplyResult>, LogError>> {
+    pub fn mark_skipped_entries_as_applied(
+        &self,
+    ) -> BoxFuture<'static, Result<Vec<ApplyResult>, LogError>> {
         self.replication(Replication::Understood, 0, |_| {})
     }
 

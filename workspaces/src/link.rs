@@ -134,7 +134,7 @@ pub struct Attachment {
 }
 
 /// A callback that receives terminal input.
-pub type InputCallback = Box<dyn Fn(Input) + Send + Sync>;
+pub type InputCallback = Box<dyn Fn(TerminalInput) + Send + Sync>;
 
 /// A message from a terminal to a client.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -154,7 +154,7 @@ pub enum Frame {
 
 /// A message from a client to a terminal.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub enum Input {
+pub enum TerminalInput {
     /// Typed text.
     Text(String),
     /// A new size in columns and rows.

@@ -22,7 +22,7 @@ use tokio::sync::{Notify, broadcast, mpsc};
 
 use self::filter::{Filter, Passed};
 use self::recording::Recording;
-use crate::link::{Attachment, Frame, Input};
+use crate::link::{Attachment, Frame, TerminalInput};
 
 const DEFAULT_SIZE: (u16, u16) = (80, 24);
 /// The number of scrollback rows. A row of 80 cells takes 1.3 kB.
@@ -135,7 +135,7 @@ impl Terminal {
         )
     }
 
-    fn take(&self, seat: &Arc<Seat>, input: Input) -> Result<(), &'static str> {
+    fn take(&self, seat: &Arc<Seat>, input: TerminalInput) -> Result<(), &'static str> {
         let mut inner = self.inner.lock();
         let writer = inner
             .writer
@@ -148,11 +148,15 @@ impl Terminal {
             return Err("somebody else is typing");
         }
         match input {
-            Input::Size(cols, rows) => inner.resize((cols.clamp(2, 400), rows.clamp(2, 150))),
-            Input::Text(text) if inner.typed.len() + text.len() > MAX_PENDING_INPUT_BYTES => {
+            TerminalInput::Size(cols, rows) => {
+                inner.resize((cols.clamp(2, 400), rows.clamp(2, 150)))
+            }
+            TerminalInput::Text(text)
+                if inner.typed.len() + text.len() > MAX_PENDING_INPUT_BYTES =>
+            {
                 return Err("the program does not read its input");
             }
-            Input::Text(text) => {
+            TerminalInput::Text(text) => {
                 inner.writer = Some((Arc::downgrade(seat), Instant::now()));
                 if self.records_input {
                     inner.recording.note("i", &text);

@@ -11,7 +11,7 @@ use judging::ids::ContestId;
 use serde::Deserialize;
 use serde_json::{Map, Value};
 use uuid::Uuid;
-use workspaces::link::Input;
+use workspaces::link::TerminalInput;
 
 use super::parameters::{self, Kind, SubscriptionName};
 use crate::error::{ApiError, Code};
@@ -36,7 +36,7 @@ pub(crate) enum Request {
     /// Subscribes to a workspace or a race.
     Follow(Uuid, OutputFormat),
     Unfollow(Uuid),
-    Type(Typed, Input),
+    Type(Typed, TerminalInput),
 }
 
 /// A client's message, with what the responses to it have to mention.
@@ -191,10 +191,10 @@ fn request(
     }
     if ["terminal_input", "terminal_resize"].contains(&r#type) {
         let mut to = Typed::deserialize(payload).map_err(malformed)?;
-        let input = to.data.take().map(Input::Text).or(to
+        let input = to.data.take().map(TerminalInput::Text).or(to
             .cols
             .zip(to.rows)
-            .map(|(cols, rows)| Input::Size(cols, rows)));
+            .map(|(cols, rows)| TerminalInput::Size(cols, rows)));
         return Ok(Request::Type(
             to,
             input.ok_or_else(|| {

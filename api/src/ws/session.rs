@@ -201,7 +201,7 @@ impl Session {
             self.system
                 .service()
                 .workspaces()
-                .is_job(self.watch.caller(), id)
+                .is_race(self.watch.caller(), id)
         });
         let subscribes = matches!(request, Ok(Request::Subscribe { .. } | Request::Follow(..)));
         let done = request.and_then(|request| match request {

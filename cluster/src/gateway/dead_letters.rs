@@ -33,7 +33,7 @@ use crate::rules::Millis;
 use crate::rules::delivery::SourceQueue;
 use crate::rules::delivery::dead_lettered_early;
 use crate::rules::passing::{
-    DELIVERIES_EXHAUSTED, HeldDeadLetter, HostAvailability, MissingResource, NextStep,
+    DELIVERIES_EXHAUSTED, DeadLetterAction, HeldDeadLetter, HostAvailability, MissingResource,
     PassingHistory,
 };
 use crate::stream_log::Shared;
@@ -279,8 +279,8 @@ async fn find_another(
             who = who.max(HostAvailability::Later);
         }
         match resting.next(who, shared.now()) {
-            NextStep::Rest(pause) => tokio::time::sleep(Duration::from_millis(pause)).await,
-            NextStep::HandOver => {
+            DeadLetterAction::Rest(pause) => tokio::time::sleep(Duration::from_millis(pause)).await,
+            DeadLetterAction::HandOver => {
                 // A gateway that has just connected may not have heard the right judgehost yet.
                 if members.is_discovery_complete() {
                     let listed = table.listed_versions();
@@ -288,7 +288,7 @@ async fn find_another(
                 }
                 return hand_over(shared, judgement, envelope, resting.passed).await;
             }
-            NextStep::End => {
+            DeadLetterAction::End => {
                 let reason = resting.passed.reason(language.as_str(), has_language);
                 return end(shared, judgement, &reason, &envelope).await;
             }

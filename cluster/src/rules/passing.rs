@@ -197,7 +197,7 @@ pub enum HostAvailability {
 
 /// The next step for a job that was passed on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum NextStep {
+pub enum DeadLetterAction {
     /// Hold the job for this long, then check again.
     Rest(Millis),
     /// Requeue the job.
@@ -227,7 +227,7 @@ impl HeldDeadLetter {
     }
 
     /// Decides the next step for the job.
-    pub fn next(&mut self, who: HostAvailability, now: Millis) -> NextStep {
+    pub fn next(&mut self, who: HostAvailability, now: Millis) -> DeadLetterAction {
         let passed = &self.passed;
         let given_up = match passed.lack {
             MissingResource::Ability => false,
@@ -235,26 +235,26 @@ impl HeldDeadLetter {
             MissingResource::Gone => passed.missed >= GONE_MAX,
         };
         if given_up || passed.is_deadly() {
-            return NextStep::End;
+            return DeadLetterAction::End;
         }
         let rested = now.saturating_sub(self.since);
         let left = passed.pause().saturating_sub(rested);
         if left > 0 {
-            return NextStep::Rest(left.min(POLL_INTERVAL));
+            return DeadLetterAction::Rest(left.min(POLL_INTERVAL));
         }
         let everybody = passed.unable.len() >= UNABLE_MAX;
         match who {
-            _ if passed.lack != MissingResource::Ability => NextStep::HandOver,
-            HostAvailability::Now if !everybody => NextStep::HandOver,
+            _ if passed.lack != MissingResource::Ability => DeadLetterAction::HandOver,
+            HostAvailability::Now if !everybody => DeadLetterAction::HandOver,
             HostAvailability::Later if !everybody => {
                 self.nobody_since = None;
-                NextStep::Rest(POLL_INTERVAL)
+                DeadLetterAction::Rest(POLL_INTERVAL)
             }
             _ => {
                 let since = *self.nobody_since.get_or_insert(now);
                 match now.saturating_sub(since) >= NOBODY_FOR {
-                    true => NextStep::End,
-                    false => NextStep::Rest(POLL_INTERVAL),
+                    true => DeadLetterAction::End,
+                    false => DeadLetterAction::Rest(POLL_INTERVAL),
                 }
             }
         }
@@ -278,12 +278,12 @@ mod tests {
     fn rest(
         passed: PassingHistory,
         who: impl Fn(Millis) -> HostAvailability,
-    ) -> (Millis, NextStep) {
+    ) -> (Millis, DeadLetterAction) {
         let mut now = 7;
         let mut resting = HeldDeadLetter::new(passed, 7);
         loop {
             match resting.next(who(now - 7), now) {
-                NextStep::Rest(pause) => now += pause.max(1),
+                DeadLetterAction::Rest(pause) => now += pause.max(1),
                 fate => return (now - 7, fate),
             }
         }
@@ -294,7 +294,7 @@ mod tests {
         let now = |_| HostAvailability::Now;
         assert_eq!(
             rest(passed(&[MissingResource::Ability]), now),
-            (0, NextStep::HandOver)
+            (0, DeadLetterAction::HandOver)
         );
         let pause = |times| rest(passed(&vec![MissingResource::Ability; times]), now).0;
         assert_eq!([2, 3, 6, 7, 99].map(pause), [100, 200, 1_600, 2_000, 2_000]);
@@ -305,7 +305,7 @@ mod tests {
         let one = || passed(&[MissingResource::Ability]);
         assert_eq!(
             rest(one(), |_| HostAvailability::Nobody),
-            (NOBODY_FOR, NextStep::End)
+            (NOBODY_FOR, DeadLetterAction::End)
         );
         // The only judgehost that can judge the job is restarting.
         let back = |now| {
@@ -315,13 +315,16 @@ mod tests {
                 HostAvailability::Now
             }
         };
-        assert_eq!(rest(one(), back), (40_000, NextStep::HandOver));
+        assert_eq!(rest(one(), back), (40_000, DeadLetterAction::HandOver));
         let unfit = |now| match now {
             0..30_000 => HostAvailability::Nobody,
             30_000..600_000 => HostAvailability::Later,
             _ => HostAvailability::Nobody,
         };
-        assert_eq!(rest(one(), unfit), (600_000 + NOBODY_FOR, NextStep::End));
+        assert_eq!(
+            rest(one(), unfit),
+            (600_000 + NOBODY_FOR, DeadLetterAction::End)
+        );
         let mut all = one();
         for host in 0..UNABLE_MAX {
             all.record_missing(
@@ -331,7 +334,10 @@ mod tests {
             );
         }
         assert_eq!(all.unable.len(), UNABLE_MAX);
-        assert_eq!(rest(all, |_| HostAvailability::Now).1, NextStep::End);
+        assert_eq!(
+            rest(all, |_| HostAvailability::Now).1,
+            DeadLetterAction::End
+        );
     }
 
     /// A package that is unavailable for 20 s must not turn valid submissions into judge errors.
@@ -343,7 +349,7 @@ mod tests {
             loop {
                 passed.record_missing("j1", lack, "no answer");
                 match rest(passed.clone(), |_| HostAvailability::Nobody) {
-                    (_, NextStep::End) => return waited,
+                    (_, DeadLetterAction::End) => return waited,
                     (rested, _) => waited += rested,
                 }
             }
@@ -359,7 +365,7 @@ mod tests {
             assert!(turn < 2 * MISSED_MAX, "for ever");
             let lack = [MissingResource::Content, MissingResource::Ability][turn as usize % 2];
             passed.record_missing("j1", lack, "");
-            if rest(passed.clone(), |_| HostAvailability::Now).1 == NextStep::End {
+            if rest(passed.clone(), |_| HostAvailability::Now).1 == DeadLetterAction::End {
                 break;
             }
         }
@@ -376,7 +382,7 @@ mod tests {
         passed.deliveries += 1;
         assert_eq!(
             rest(passed.clone(), |_| HostAvailability::Now),
-            (0, NextStep::HandOver)
+            (0, DeadLetterAction::HandOver)
         );
         assert_eq!(
             (passed.next_queue(), passed.deliveries),
@@ -386,7 +392,7 @@ mod tests {
         passed.deliveries += JOB_DELIVERIES + QUARANTINE_DELIVERIES;
         assert_eq!(
             rest(passed.clone(), |_| HostAvailability::Now),
-            (0, NextStep::End)
+            (0, DeadLetterAction::End)
         );
         assert_eq!(passed.reason("c", true), DELIVERIES_EXHAUSTED);
     }

@@ -42,14 +42,14 @@ pub struct Repeat {
 }
 
 /// Carries out a [`Repeat`], and returns a line for each command.
-pub type Restrictions =
+pub type RestrictionRepeater =
     Arc<dyn Fn(Repeat) -> BoxFuture<'static, Result<Vec<String>, String>> + Send + Sync>;
 
 /// Hands over all previous stores. The replica must be following the stream at its end.
 pub(super) async fn run(
     store: &Store,
     sink: Arc<dyn Sink>,
-    restrictions: Option<&Restrictions>,
+    restrictions: Option<&RestrictionRepeater>,
 ) -> Result<(), Detached> {
     for dir in store.previous_stores()? {
         let missing = || Detached::Store("this replica cannot repeat restrictions".to_owned());
@@ -77,7 +77,7 @@ async fn hand_over(
     old: &Store,
     new: &Store,
     sink: &Arc<dyn Sink>,
-    restrictions: &Restrictions,
+    restrictions: &RestrictionRepeater,
 ) -> Result<Report, Detached> {
     let old_state = old.replica_state()?;
     let new_state = new.replica_state()?;

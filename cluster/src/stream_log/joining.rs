@@ -19,7 +19,7 @@ use tokio::time::sleep;
 use super::Shared;
 use super::attach::{first_offset, in_time, last_offset, read_since, resume};
 use super::detached::Detached;
-use super::handover::{Restrictions, blocking};
+use super::handover::{RestrictionRepeater, blocking};
 use super::reader::{Reader, Received};
 use crate::gateway::{Members, roster};
 use crate::messages::{CommitMessage, StreamMessage};
@@ -54,7 +54,7 @@ pub struct HistorySource {
     pub accept_missing: bool,
     /// Repeats the restrictions of a store that a snapshot has replaced. Without it, the replica
     /// cannot hand a store over.
-    pub restrictions: Option<Restrictions>,
+    pub restrictions: Option<RestrictionRepeater>,
 }
 
 impl HistorySource {

@@ -48,7 +48,7 @@ pub(super) async fn reread_records(
     }
     shared
         .store
-        .mark_skipped_applied()
+        .mark_skipped_entries_as_applied()
         .await
         .map_err(of_store)?;
     Ok(true)

@@ -22,7 +22,9 @@ use tokio::sync::watch;
 use uuid::Uuid;
 
 pub use self::queue::{BuildQueue, unpack_tests};
-pub use self::trials::{TRIAL_TIMEOUT, TRIALS_CAPABILITY, TrialClaim, TrialQueue, TrialReport};
+pub use self::trials::{
+    TRIAL_TIMEOUT, TRIALS_CAPABILITY, TrialClaim, TrialReport, UploadCheckQueue,
+};
 pub use self::worker::BuildWorker;
 
 /// The name of an unfinished package in the directory of a job or an attempt.

@@ -40,7 +40,7 @@ const SNIFFED_BYTES: u64 = 64 << 10;
 
 /// A file that is neither used nor known to be harmless.
 #[derive(Clone, Debug)]
-pub struct Leftover {
+pub struct UnusedFile {
     /// Its path in the problem.
     pub path: String,
     /// The resolved path, if it is a regular file that may be read.
@@ -55,7 +55,7 @@ pub fn find(
     dir: &Path,
     linked: &[PathBuf],
     is_used: impl Fn(&Path) -> bool,
-) -> Result<Vec<Leftover>, PackageError> {
+) -> Result<Vec<UnusedFile>, PackageError> {
     let shown = |path: &str| Path::new(dir.file_name().unwrap_or_default()).join(path);
     let failed = |path: &str, source| PackageError::Read {
         step: "list",
@@ -93,7 +93,7 @@ pub fn find(
                     }
                 }
                 Some(real) if is_used(&real) => {}
-                real => found.push(Leftover {
+                real => found.push(UnusedFile {
                     path,
                     real: real.filter(|it| it.is_file()),
                 }),
@@ -110,7 +110,7 @@ pub fn is_harmless(name: &str) -> bool {
     name.starts_with('.') && name != DOT_TIMELIMIT || has(HARMLESS, &name.to_ascii_lowercase())
 }
 
-impl Leftover {
+impl UnusedFile {
     /// Returns whether it is one of `places`, or below one. They are separated by spaces.
     #[must_use]
     pub fn is_in(&self, places: &str) -> bool {
@@ -121,7 +121,7 @@ impl Leftover {
 
     /// Returns what it looks like in a format whose settings say which files count.
     #[must_use]
-    pub fn resemblance(&self) -> Option<Resemblance> {
+    pub fn likely_role(&self) -> Option<Resemblance> {
         self.resemblance_beside(true)
     }
 

@@ -296,7 +296,7 @@ impl Reader<'_> {
         if run.out_of_memory.iter().any(OutOfMemory::is_unconditional) {
             self.invalid("run.out_of_memory", "needs says, exit_code or signal");
         }
-        if run.markers().len() > MAX_MARKERS {
+        if run.stderr_markers().len() > MAX_MARKERS {
             let problem = format!("more than {MAX_MARKERS} texts, with those of out_of_threads");
             self.invalid("run.out_of_memory", &problem);
         }

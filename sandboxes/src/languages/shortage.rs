@@ -60,7 +60,7 @@ impl OutOfMemory {
 impl RunRule {
     /// Returns the texts that a run's standard error has to be searched for.
     #[must_use]
-    pub fn markers(&self) -> Vec<String> {
+    pub fn stderr_markers(&self) -> Vec<String> {
         let rules = self.out_of_memory.iter();
         let texts = rules.flat_map(|rule| rule.says.iter().chain(&rule.unless));
         let mut markers: Vec<String> = texts.chain(&self.out_of_threads).cloned().collect();
@@ -72,7 +72,7 @@ impl RunRule {
     /// Searches `output` as the runner searches standard error, for [`Outcome::markers_found`].
     #[must_use]
     pub fn find_markers(&self, output: &[u8]) -> u64 {
-        let mut search = MarkerSearch::new(self.markers());
+        let mut search = MarkerSearch::new(self.stderr_markers());
         search.feed(output);
         search.found()
     }
@@ -81,7 +81,7 @@ impl RunRule {
     /// for [`RunRule::markers`].
     #[must_use]
     pub fn exhausted_resource(&self, outcome: &Outcome) -> Option<ExhaustedResource> {
-        let markers = self.markers();
+        let markers = self.stderr_markers();
         let was_printed = |text: &String| {
             let index = markers.binary_search(text);
             index.is_ok_and(|index| outcome.markers_found >> index & 1 == 1)

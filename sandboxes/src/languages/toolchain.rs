@@ -274,7 +274,7 @@ impl Toolchain {
             processes: self.language.run.processes,
             file_bytes: self.language.run.file_floor_mib << 20,
             options: RunOptions {
-                markers: self.language.run.markers(),
+                markers: self.language.run.stderr_markers(),
                 ..RunOptions::default()
             },
         }

@@ -14,7 +14,7 @@ use cluster::gateway::{
     BrokenFileReports, Housekeeping, announce_and_listen, report_usage, roster,
 };
 use cluster::operating::{SelfCheck, erasures};
-use cluster::stream_log::{self, HistorySource, Repeat, Restrictions};
+use cluster::stream_log::{self, HistorySource, Repeat, RestrictionRepeater};
 use cluster::transfer::builds::BuildWorker;
 use gavel_config::model::Config;
 use gavel_service::Service;
@@ -495,7 +495,7 @@ impl System {
 }
 
 /// Lets a handover repeat restrictions through the service layer.
-fn restrictions(access: &Arc<Access>) -> Restrictions {
+fn restrictions(access: &Arc<Access>) -> RestrictionRepeater {
     let access = Arc::clone(access);
     Arc::new(move |repeat: Repeat| {
         let access = Arc::clone(&access);

@@ -31,15 +31,19 @@ impl Service {
         Ok((view, self.operations.reception.gate().status()))
     }
 
-    /// Returns the number of slots and the number of submissions without a verdict, across all
-    /// tenants.
-    pub fn capacity(&self) -> (usize, usize) {
+    /// Returns the number of submissions without a verdict, across all tenants.
+    pub fn unjudged_count(&self) -> usize {
+        self.operations.reception.gate().status().outstanding
+    }
+
+    /// Returns the number of slots of this server, or of all judgehosts.
+    pub fn slot_count(&self) -> usize {
         let availability = &self.operations.availability;
         let mut slots = 0;
         match (&availability.members, &availability.pools) {
             (Some(members), _) => members.for_each_member(|member| slots += member.state.slots),
             (None, pools) => slots = pools.as_ref().map_or(0, |it| it.slots()),
         }
-        (slots, self.operations.reception.gate().status().outstanding)
+        slots
     }
 }

@@ -79,7 +79,7 @@ struct MessageEncoder {
 }
 
 impl Workspaces {
-    pub fn is_job(&self, caller: &Caller, id: Uuid) -> bool {
+    pub fn is_race(&self, caller: &Caller, id: Uuid) -> bool {
         !self.contenders(caller, id).is_empty()
     }
 

@@ -154,7 +154,7 @@ fn a_job_is_private_and_gives_way_to_later_changes() {
 }
 
 #[test]
-fn collections_contests_and_the_command_take_other_formats() {
+fn hydro_and_polygon_packages_import_by_collection_contest_and_cli() {
     let dir = tempfile::tempdir().unwrap();
     let anyone = Caller::default();
     let set = dir.path().join("set");

@@ -87,7 +87,7 @@ fn every_ending_has_a_fair_verdict_with_fifos_as_arguments() {
 }
 
 #[test]
-fn every_ending_has_a_fair_verdict_with_standard_streams() {
+fn each_kind_of_exit_gets_its_listed_verdict_over_standard_streams() {
     assert_eq!(check("io: stdio", "native", &ENDINGS)["score"], 25.0);
 }
 
@@ -110,7 +110,7 @@ fn a_process_that_never_opens_its_fifos_is_rejected() {
 }
 
 #[test]
-fn time_can_count_per_process_and_a_failed_manager_as_a_rejection() {
+fn options_limit_time_per_process_and_turn_a_manager_failure_into_wa() {
     let settings = "io: stdio, time_per_process: true, manager_may_fail: true";
     check(
         settings,

@@ -166,7 +166,7 @@ fn a_failed_clone_is_an_error(fixture: &WorkspaceFixture) {
 }
 
 #[test]
-fn title_sequence_is_not_a_bell_and_a_failed_contender_cannot_win() {
+fn contender_wins_neither_by_setting_a_title_nor_after_failing() {
     let files = [
         (
             "profiles/title.toml",

@@ -16,7 +16,7 @@ use uuid::Uuid;
 use super::{Call, STREAMS, Stream, drive, receive, send};
 use crate::directory::WorkspaceDirectory;
 use crate::link::{
-    Attachment, ByteStream, HostGreeting, HostOrder, Input, Link, Refused, StreamTarget,
+    Attachment, ByteStream, HostGreeting, HostOrder, Link, Refused, StreamTarget, TerminalInput,
 };
 use crate::state::Workspace;
 
@@ -78,7 +78,7 @@ impl Calls {
     fn hear<T: DeserializeOwned + Send + 'static>(
         &self,
         call: Call,
-        mut typed: mpsc::Receiver<Input>,
+        mut typed: mpsc::Receiver<TerminalInput>,
     ) -> BoxStream<'static, T> {
         let calls = self.clone();
         let opening = async move {

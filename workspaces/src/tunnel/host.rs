@@ -16,7 +16,7 @@ use tokio_tungstenite::Connector;
 use tokio_tungstenite::tungstenite::client::IntoClientRequest;
 
 use super::{Call, HEARTBEAT_INTERVAL, Stream, drive, receive, send};
-use crate::link::{Input, Link};
+use crate::link::{Link, TerminalInput};
 
 /// Maintains a tunnel to `path` on each of the `gateways`. One with TLS needs a certificate from
 /// the `authorities`. Never returns.
@@ -120,7 +120,7 @@ async fn serve_call(host: Arc<dyn Link>, mut stream: Stream) -> io::Result<()> {
 async fn send_all(
     stream: &mut Stream,
     mut all: BoxStream<'static, impl serde::Serialize>,
-    typed: impl Fn(Input),
+    typed: impl Fn(TerminalInput),
 ) -> io::Result<()> {
     let (mut reader, mut writer) = tokio::io::split(stream);
     let sending = async {

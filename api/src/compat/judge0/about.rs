@@ -42,7 +42,8 @@ pub(super) async fn config_info(call: Call) -> web::Json<Value> {
 }
 
 pub(super) async fn workers(call: Call) -> web::Json<Value> {
-    let (slots, outstanding) = call.foreign.service().capacity();
+    let slots = call.foreign.service().slot_count();
+    let outstanding = call.foreign.service().unjudged_count();
     let working = slots.min(outstanding);
     web::Json(json!([{
         "queue": VERSION, "size": outstanding - working, "available": slots, "idle": slots - working, "working": working, "paused": 0, "failed": 0,

@@ -130,7 +130,7 @@ async fn work(
     shown: String,
     lines: &mpsc::UnboundedSender<String>,
 ) {
-    let slots = system.service().capacity().0.max(1);
+    let slots = system.service().slot_count().max(1);
     let context = VerifyContext {
         system,
         // Contestants go first: jury submissions have low priority, and only this many are queued

@@ -5,7 +5,7 @@ use actix_web_actors::ws::WebsocketContext;
 use actors::sessions::MAX_TOPICS;
 use futures_util::{StreamExt, stream};
 use uuid::Uuid;
-use workspaces::link::{Input, InputCallback};
+use workspaces::link::{InputCallback, TerminalInput};
 
 use super::Session;
 use crate::error::{ApiError, Code};
@@ -61,7 +61,7 @@ impl Session {
         }
     }
 
-    pub(super) fn type_in(&mut self, to: &Typed, input: Input) -> Result<(), ApiError> {
+    pub(super) fn type_in(&mut self, to: &Typed, input: TerminalInput) -> Result<(), ApiError> {
         let is_it = |it: &Source| {
             to.workspace_id.as_ref() == Some(&it.workspace_id)
                 || to.job_id.is_some()
@@ -75,11 +75,12 @@ impl Session {
             .find(|it| is_it(&it.0));
         let (_, keyboard) = found.ok_or_else(|| ApiError::new(Code::NotFound, "no such writable terminal: subscribe first, and specify a workspaceId, or a jobId and a tool"))?;
         // Key repeat is faster than the rate limit for other messages.
-        self.allowance.refund(if matches!(input, Input::Text(_)) {
-            0.99
-        } else {
-            0.0
-        });
+        self.allowance
+            .refund(if matches!(input, TerminalInput::Text(_)) {
+                0.99
+            } else {
+                0.0
+            });
         keyboard(input);
         Ok(())
     }

@@ -23,7 +23,7 @@ use supervision::clock::ManualClock;
 use super::stream::Stream;
 use crate::messages::StreamMessage;
 use crate::stream_log::detached::Detached;
-use crate::stream_log::handover::{self, Repeat, Restrictions, Sink, SinkRecords};
+use crate::stream_log::handover::{self, Repeat, RestrictionRepeater, Sink, SinkRecords};
 use crate::stream_log::reader::Received;
 use crate::stream_log::{Shared, folding, tests};
 
@@ -107,7 +107,7 @@ impl Process {
     /// Hands the previous stores over, and fails after `max` messages.
     pub(super) async fn hand_over(&self, max: usize) -> Result<(), Detached> {
         let access = Arc::clone(&self.access);
-        let restrictions: Restrictions = Arc::new(move |repeat: Repeat| {
+        let restrictions: RestrictionRepeater = Arc::new(move |repeat: Repeat| {
             let access = Arc::clone(&access);
             Box::pin(async move {
                 let lines =

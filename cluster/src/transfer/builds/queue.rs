@@ -13,7 +13,7 @@ use uuid::Uuid;
 
 use super::{
     AttemptFailure, AttemptReport, BuildClaim, BuildSpec, INTERVAL, PACKAGE_DIR, Progress,
-    ProgressSender, REPORT_TIMEOUT, TrialQueue,
+    ProgressSender, REPORT_TIMEOUT, UploadCheckQueue,
 };
 use crate::transfer::unpack::unpack;
 
@@ -25,7 +25,7 @@ type Attempt = (String, Result<StagingDir, AttemptFailure>);
 pub struct BuildQueue {
     offers: Mutex<Vec<Offer>>,
     /// The uploads that judgehosts should try.
-    pub trials: TrialQueue,
+    pub trials: UploadCheckQueue,
 }
 
 struct Offer {

@@ -48,7 +48,7 @@ pub enum TrialReport {
 
 /// The trials that wait for a judgehost or are running on one.
 #[derive(Default)]
-pub struct TrialQueue {
+pub struct UploadCheckQueue {
     offers: Mutex<Vec<Offer>>,
     cluster: OnceLock<(Arc<Members>, Arc<Notify>)>,
 }
@@ -63,7 +63,7 @@ struct Offer {
 
 /// Withdraws an offer when it is dropped.
 struct Offered<'a> {
-    queue: &'a TrialQueue,
+    queue: &'a UploadCheckQueue,
     token: Uuid,
 }
 
@@ -76,7 +76,7 @@ impl Drop for Offered<'_> {
     }
 }
 
-impl TrialQueue {
+impl UploadCheckQueue {
     /// Enables trials, once judgehosts can reach this gateway. `announce` triggers an announcement.
     pub fn enable(&self, members: Arc<Members>, announce: Arc<Notify>) {
         self.cluster.get_or_init(|| (members, announce));

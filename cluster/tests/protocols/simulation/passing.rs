@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use cluster::rules::Millis;
 use cluster::rules::delivery::SourceQueue;
 use cluster::rules::passing::{
-    HeldDeadLetter, HostAvailability as Judges, MissingResource, NextStep, PassingHistory,
+    DeadLetterAction, HeldDeadLetter, HostAvailability as Judges, MissingResource, PassingHistory,
 };
 use cluster::rules::presence::Role;
 
@@ -142,10 +142,10 @@ impl Gateway {
             let purpose = Some(Purpose::Burial { session, tag });
             let who = self.who_judges(job.payload, core.now);
             match resting.next(who, core.now) {
-                NextStep::Rest(_) => {
+                DeadLetterAction::Rest(_) => {
                     self.resting.insert(tag, (job, resting));
                 }
-                NextStep::HandOver => {
+                DeadLetterAction::HandOver => {
                     let mut passed = resting.passed;
                     let route = match passed.next_queue() {
                         SourceQueue::Job => Route::JobOnly(priority(job.payload)),
@@ -153,7 +153,7 @@ impl Gateway {
                     };
                     self.publish_passed(route, Body::Job(job), Some(passed), purpose, core);
                 }
-                NextStep::End => {
+                DeadLetterAction::End => {
                     let verdict = internal_error(job.judgement, job.payload);
                     self.publish(Route::Event, Body::StreamEvent(verdict), purpose, core);
                 }

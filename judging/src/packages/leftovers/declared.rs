@@ -7,7 +7,7 @@ use std::fs;
 
 use serde_json::{Map, Value};
 
-use super::Leftover;
+use super::UnusedFile;
 use crate::packages::ini::{INI_FILE, Ini};
 use crate::packages::report::{Absent, Resemblance, Unused};
 use crate::packages::tree::{Dir, Tree};
@@ -65,7 +65,7 @@ impl<'a> Declarations<'a> {
     }
 
     /// Returns the declared parts that it lacks.
-    pub(super) fn absent(&self, leftovers: &[Leftover]) -> Result<Vec<Absent>, PackageError> {
+    pub(super) fn absent(&self, leftovers: &[UnusedFile]) -> Result<Vec<Absent>, PackageError> {
         let validators = match self.package.format.is_legacy() {
             true => "output_validators",
             false => "output_validator",
@@ -115,7 +115,7 @@ impl<'a> Declarations<'a> {
         Some(format!("a test group names {name:.100}"))
     }
 
-    fn absent_tests(&self, leftovers: &[Leftover]) -> Result<Option<String>, PackageError> {
+    fn absent_tests(&self, leftovers: &[UnusedFile]) -> Result<Option<String>, PackageError> {
         let tree = &self.tree;
         let testcases = self.package.testcases.iter();
         let found = testcases

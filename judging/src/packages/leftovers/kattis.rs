@@ -4,7 +4,7 @@ use std::collections::HashSet;
 use std::path::Path;
 
 use super::declared::Declarations;
-use super::{Leftover, has};
+use super::{UnusedFile, has};
 use crate::packages::report::{ImportOrigin, Resemblance};
 use crate::packages::{
     Leniency, Member, MemberKind, PackageError, ProblemPackage, SCORING_FILE, Validation,
@@ -42,7 +42,7 @@ impl ImportOrigin {
         let declared = Declarations::read(package)?;
         let unused = found
             .iter()
-            .map(|it| it.to_report_entry(resemblance(&declared, it)));
+            .map(|it| it.to_report_entry(likely_role(&declared, it)));
         let unused = unused.chain(declared.unapplied_keys());
         Ok(Self {
             absent: declared.absent(&found)?,
@@ -98,8 +98,8 @@ fn used_files(package: &ProblemPackage) -> HashSet<&Path> {
     used
 }
 
-fn resemblance(declared: &Declarations<'_>, file: &Leftover) -> Option<Resemblance> {
-    file.resemblance().filter(|kind| match kind {
+fn likely_role(declared: &Declarations<'_>, file: &UnusedFile) -> Option<Resemblance> {
+    file.likely_role().filter(|kind| match kind {
         Resemblance::Tests => file.is_in("data tests testdata secret"),
         // A package may keep the settings of the system that it was converted from.
         Resemblance::Settings => file.is_in("problem.yml problem.yaml.txt"),

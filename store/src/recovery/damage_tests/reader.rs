@@ -80,7 +80,7 @@ fn the_reader_agrees_with_sled_after_splits_merges_blobs_and_reused_segments() {
 /// A split takes the id of a page that a merge has freed. If the log ends in the middle of the
 /// split, the new page must not pass for the child that its parent once had.
 #[test]
-fn a_log_that_ends_inside_a_split_or_merge_lacks_no_page() {
+fn log_cut_during_a_page_split_or_merge_leaves_all_pages_reachable() {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("store");
     // Each opening makes the ids of freed pages available again.

@@ -100,7 +100,7 @@ fn a_crashed_or_stuck_parent_is_replaced_by_plain_starts() {
 }
 
 #[test]
-fn an_interpreter_that_ignores_the_script_cannot_run_the_program() {
+fn each_run_starts_fresh_if_python_skips_the_fork_server_script() {
     let dir = tempfile::tempdir().unwrap();
     let default = include_str!("../../../../sandboxes/languages/python3.toml");
     let ignoring = default.replace("\noptions = [", "\noptions = [\"-I\", ");
