@@ -28,6 +28,11 @@ fn final_scores_survive_the_upgrade_and_the_deletion_of_their_versions() {
         gateway: name.to_owned(),
         bearer: format!("Bearer {}", key["token"].as_str().unwrap()),
     });
+    // The upgrade is not finished while this gateway is known. It returns with an empty directory.
+    let mut known = released(&fixture, "gateway", "g2");
+    assert!(known.terminate(WAIT_TIMEOUT).success());
+    std::fs::remove_dir_all(&known.start.data).unwrap();
+    drop(known);
     let version = one.play("final");
     upgrade(&mut first);
     one.write("DELETE", &version, &Value::Null);
