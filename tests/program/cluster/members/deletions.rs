@@ -21,6 +21,8 @@ start_time: 2020-01-01T00:00:00Z
 duration: 5:00:00
 problems:
   - {id: sum, label: A}
+teams:
+  - {id: otters, name: Otters}
 ";
 
 fn status(gateway: &Member, submission: &str) -> u16 {
