@@ -120,6 +120,7 @@ GET /api/v1/decisions
 POST /api/v1/decisions/{id}/undo
 GET /api/v1/progress
 GET /api/v1/users/{user}/progress
+GET /api/v1/export
 GET /api/v1/users/{user}/export
 POST /api/v1/users/{user}/erase
 GET /api/v1/admin/retention

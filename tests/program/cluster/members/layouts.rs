@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::agreement::compare_equal;
 use super::leaders::leads;
-use super::staleness::{create, name};
+use super::staleness::{create, edit, name};
 use crate::cluster::fixture::client::Program;
 use crate::cluster::fixture::member::Member;
 use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, verdict};
@@ -114,6 +114,7 @@ fn consumers_keep_their_places_while_a_server_grows_gets_a_new_stream_and_shrink
 fn a_gateway_hands_over_what_it_did_alone_beside_the_cluster() {
     let fixture = Fixture::new();
     let [first, second] = ["g1", "g2"].map(|it| fixture.gateway(it));
+    create(&first, "cluster");
     compare_equal(&first, 2);
     [first, second].into_iter().for_each(stop);
     let alone = start(&fixture, "serve", "g1");
@@ -126,14 +127,14 @@ fn a_gateway_hands_over_what_it_did_alone_beside_the_cluster() {
 
     let second = fixture.gateway("g2");
     let _host = fixture.judgehost("j1");
-    create(&second, "cluster");
+    edit(&second, "cluster", &json!({"name": "New"}));
     taken.push(fixture.submit(&Program::right("cluster")));
     verdict(&second, &taken[1].id, WAIT_TIMEOUT);
     let first = fixture.gateway("g1");
     fixture.all_agree(&[&first, &second], &taken);
     assert_eq!(
         [name(&second, "alone"), name(&first, "cluster")],
-        ["Old"; 2],
+        ["Old", "New"],
         "{}",
         first.log()
     );

@@ -18,7 +18,7 @@ pub(super) fn create(at: &Member, id: &str) {
     assert_eq!(response.status, 201, "{response:?}");
 }
 
-fn edit(at: &Member, id: &str, body: &Value) {
+pub(super) fn edit(at: &Member, id: &str, body: &Value) {
     let response = ask(at.url(), &format!("PATCH /api/v1/contests/{id}"), &[], body);
     assert_eq!(response.status, 200, "{response:?}");
 }
