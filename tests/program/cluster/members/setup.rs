@@ -64,7 +64,11 @@ fn a_gateway_does_not_announce_a_wildcard_address() {
 fn a_listener_that_leads_elsewhere_confirms_no_copy_and_is_named() {
     let fixture = Fixture::new();
     let first = fixture.gateway("g1");
-    let own_url = system(&first)["cluster"]["members"][0]["url"].take();
+    let announced_url = || system(&first)["cluster"]["members"][0]["url"].clone();
+    within("it has announced its listener", WAIT_TIMEOUT, || {
+        announced_url().is_string()
+    });
+    let own_url = announced_url();
     let start = |url: &str| {
         let start = fixture.member("gateway", "g2");
         let member = fixture.start(start.set(&format!("cluster.advertise={url}")));
