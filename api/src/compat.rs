@@ -189,7 +189,7 @@ impl Foreign {
         self.system.service()
     }
 
-    /// Like [`Service::run_held`], but also cancels the run if the client disconnects.
+    /// Like `Runs::run_held`, but also cancels the run if the client disconnects.
     async fn run_held(
         &self,
         request: &HttpRequest,
