@@ -41,6 +41,8 @@ pub(super) struct Ledger {
     /// The first verdicts that clients have seen. Two runs of a program may differ.
     verdicts: BTreeMap<SubmissionId, BTreeSet<String>>,
     commits: Vec<CommitId>,
+    /// The commit of each amendment, with its submission.
+    amended: Vec<(CommitId, SubmissionId)>,
     pub(super) granted: Granted,
     pub(super) restricted: Restricted,
     /// A submission of each erased user, with the time of the erasure.
@@ -243,6 +245,9 @@ impl World {
             ..build(&records, aggregate, writes)
         };
         let id = commit.id;
+        for amendment in &commit.amendments {
+            self.ledger.amended.push((id, amendment.submission));
+        }
         if self.gateways[at].mode == Mode::Alone {
             store.apply_commit(commit).await.unwrap();
         } else {
@@ -309,10 +314,12 @@ impl World {
                     "{id} has changed unreported"
                 );
             }
-            let seen = ledger
-                .judgements
-                .iter()
-                .rfind(|judgement| judgement.submission == *id);
+            // An amendment is set aside with its commit.
+            let mut amended = ledger.amended.iter();
+            let lacks_amendment = amended.any(|(commit, of)| of == id && is_reported(commit.0));
+            let seen = ledger.judgements.iter().rfind(|judgement| {
+                judgement.submission == *id && (judgement.generation == 1 || !lacks_amendment)
+            });
             assert!(
                 result.map(|result| result.judgement) >= seen.copied(),
                 "{seen:?} is lost"
