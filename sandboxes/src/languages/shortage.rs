@@ -78,7 +78,7 @@ impl RunRule {
     }
 
     /// Returns the resource that the runtime reported as exhausted. The run must have been searched
-    /// for [`RunRule::markers`].
+    /// for [`RunRule::stderr_markers`].
     #[must_use]
     pub fn exhausted_resource(&self, outcome: &Outcome) -> Option<ExhaustedResource> {
         let markers = self.stderr_markers();
