@@ -106,18 +106,19 @@ fn a_run_is_followed_and_its_large_output_expires() {
 fn waiting_client_is_served_first_or_refused_early() {
     let open = RunsFixture::with(&[FREE]);
     let slots = std::thread::available_parallelism().unwrap().get();
-    let batch = open.batch("runs", vec![bash("sleep 1"); 15 * slots]);
+    // These end within their first turn. Longer runs would all start before the first one ends.
+    let batch = open.batch("runs", vec![bash("sleep 0.2"); 50 * slots]);
     open.ended(&batch[0]);
     has(
         &open.post("/api/v1/runs?wait=25", &bash("")).json(),
         &json!({"outcome": "OK"}),
     );
     assert_eq!(
-        open.get(&format!("/api/v1/runs/{}", batch[10 * slots]))["status"],
+        open.get(&format!("/api/v1/runs/{}", batch[40 * slots]))["status"],
         "queued"
     );
     let mut answers =
-        (0..30 * slots).map(|_| open.post("/api/v1/runs?wait=0.001", &bash("sleep 1")));
+        (0..100 * slots).map(|_| open.post("/api/v1/runs?wait=0.001", &bash("sleep 1")));
     answers
         .find(|it| it.status != 202)
         .unwrap()
