@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use judging::identities::ProblemBinding;
-use judging::ids::{ContestId, ProblemId, TeamId};
+use judging::ids::{ContestId, ProblemId, TeamId, Timestamp};
 pub use judging::records::Write;
 use judging::records::{CONTEST, RecordType};
 use serde::de::{DeserializeOwned, IgnoredAny};
@@ -74,7 +74,11 @@ pub struct ContestAssembler {
     head: Option<ContestHead>,
     settings: Option<Settings>,
     schedule: Option<Schedule>,
-    final_entries: BTreeMap<String, Piece>,
+    /// When the results were finalised, according to the first record of the final entries.
+    listed_at: Option<Timestamp>,
+    /// Reads the final entries. It must be set anew when one of [their records](is_final_entries)
+    /// changes.
+    pub final_entries: Option<FinalEntries>,
     problems: BTreeMap<String, Placed<ContestProblem>>,
     bindings: BTreeMap<ProblemId, ProblemBinding>,
     /// Applying one of their records reads all of them, unless they are in memory.
@@ -95,6 +99,12 @@ pub fn is_of_teams(part: &str) -> bool {
     let sorts = ["team", "member", "removed-team", "organization", "group"];
     part.split_once('/')
         .is_some_and(|(sort, _)| sorts.contains(&sort))
+}
+
+/// Whether a record is a piece of the [`FinalEntries`].
+#[must_use]
+pub fn is_final_entries(part: &str) -> bool {
+    part.starts_with("final/")
 }
 
 /// Returns the team that a record describes, if it is that of a team.
@@ -138,10 +148,7 @@ impl ContestAssembler {
             ("", _) => self.head = parse(value)?,
             ("settings", _) => self.settings = parse(value)?,
             ("schedule", _) => self.schedule = parse(value)?,
-            ("final", number) => match parse(value)? {
-                Some(piece) => drop(self.final_entries.insert(number.to_owned(), piece)),
-                None => drop(self.final_entries.remove(number)),
-            },
+            ("final", "0") => self.listed_at = parse::<Piece>(value)?.map(|piece| piece.at),
             ("file", _) => self.file = parse(value)?,
             ("problem", name) => match parse(value)? {
                 Some(placed) => drop(self.problems.insert(name.to_owned(), placed)),
@@ -168,10 +175,9 @@ impl ContestAssembler {
     pub fn contest(&self, id: &ContestId) -> Option<Contest> {
         let head = self.head.clone()?;
         let mut schedule = self.schedule.clone()?;
-        let pieces = self.final_entries.values();
-        schedule.final_entries = schedule
-            .finalised
-            .and_then(|at| FinalEntries::join(pieces, at));
+        if self.listed_at.is_some() && self.listed_at == schedule.finalised {
+            schedule.final_entries.clone_from(&self.final_entries);
+        }
         let mut problems = Vec::from_iter(self.problems.values());
         problems.sort_by_key(|placed| placed.position);
         let problems = problems.into_iter().map(|placed| ContestProblem {

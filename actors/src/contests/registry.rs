@@ -1,11 +1,13 @@
 //! Keeps the contests up to date with the store. A reader that finds them outdated applies the
-//! changed records itself, so there is no delay after a write. The teams of a finished contest stay
-//! in the store until they are used.
+//! changed records itself, so there is no delay after a write. The teams and final entries of a
+//! finished contest stay in the store until they are used.
 
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
-use contests::records::{ContestAssembler, FILE_TEXTS, Write, diff_writes, is_of_teams, split_key};
+use contests::records::{
+    ContestAssembler, FILE_TEXTS, Write, diff_writes, is_final_entries, is_of_teams, split_key,
+};
 use contests::{Contest, ContestFile, FileState, Phase};
 use judging::ids::{ContestId, TeamId, Timestamp};
 use judging::records::{CLUSTER, CONTEST, RecordSet, TENANT};
@@ -13,7 +15,7 @@ use parking_lot::{Mutex, RwLock};
 use store::{Store, StoreError};
 
 use super::taken_ids::{reject_files, why_taken};
-use super::teams::{IdleTeams, in_store};
+use super::teams::{IdleTeams, entries_in_store, in_store};
 use super::{BROKEN_FILES, BrokenFile, Contests, Files};
 
 /// The source of the current contests.
@@ -101,7 +103,7 @@ impl Registry {
         Ok(ids.iter().filter_map(with_team).collect())
     }
 
-    /// Drops the teams of the finished contests that are not in use.
+    /// Drops the teams and final entries of the finished contests that are not in use.
     pub fn release_teams(&self, now: Timestamp) {
         let Some(mut state) = self.state.try_lock() else {
             return;
@@ -114,6 +116,9 @@ impl Registry {
             let is_merged = state.unstored.contains(id) && contest.teams.are_in_memory();
             if let Some(assembly) = state.assemblies.get_mut(id).filter(|_| !is_merged) {
                 assembly.teams = in_store(&self.store, id, assembly.teams.figures().clone());
+                if let Some(entries) = &mut assembly.final_entries {
+                    *entries = entries_in_store(&self.store, id);
+                }
                 released.insert(id.clone());
             }
         }
@@ -208,6 +213,9 @@ impl Registry {
         for record in records {
             let (id, part) = split_key(&record.key);
             let assembly = state.assemblies.entry(id.clone()).or_default();
+            if is_final_entries(part) {
+                assembly.final_entries = Some(entries_in_store(&self.store, &id));
+            }
             if is_of_teams(part) && !assembly.teams.are_in_memory() {
                 with_other_teams.insert(id.clone());
             } else if let Err(error) = assembly.set(part, &record.value) {

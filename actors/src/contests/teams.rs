@@ -1,11 +1,14 @@
-//! Reads the teams of finished contests from the store, and decides when they leave memory again.
+//! Reads the teams and final entries of finished contests from the store, and decides when they
+//! leave memory again.
 
 use std::cmp::Reverse;
 use std::collections::HashMap;
 use std::sync::{Arc, Weak};
 
 use contests::records::{CONTEST_PARTS, split_key};
-use contests::{Contest, Figures, Phase, TeamSet, TeamSource, Teams, TeamsUnavailable};
+use contests::{
+    Contest, Figures, FinalEntries, Phase, TeamSet, TeamSource, Teams, TeamsUnavailable,
+};
 use judging::ids::{ContestId, Timestamp};
 use judging::records::CONTEST;
 use parking_lot::Mutex;
@@ -49,9 +52,12 @@ impl IdleTeams {
         let mut idle = Vec::new();
         for contest in contests.by_id.values().chain(contests.withheld.values()) {
             let teams = &contest.teams;
-            if teams.are_unavailable() {
+            let entries = contest.schedule.final_entries.as_ref();
+            let is_in_memory =
+                teams.are_in_memory() || entries.is_some_and(FinalEntries::is_in_memory);
+            if teams.are_unavailable() || entries.is_some_and(FinalEntries::is_unavailable) {
                 due.push(&**contest);
-            } else if teams.are_in_memory()
+            } else if is_in_memory
                 && contest.phase(now) == Phase::Over
                 && !followed.contains_key(&contest.id)
             {
@@ -75,11 +81,12 @@ impl IdleTeams {
 
 /// Returns teams that are read from the store when they are used.
 pub(super) fn in_store(store: &Store, contest: &ContestId, figures: Figures) -> Teams {
-    let source = StoredTeams {
-        store: store.clone(),
-        contest: contest.clone(),
-    };
-    Teams::stored(Box::new(source), figures)
+    Teams::stored(StoredTeams::source(store, contest), figures)
+}
+
+/// Returns final entries that are read from the store when they are used.
+pub(super) fn entries_in_store(store: &Store, contest: &ContestId) -> FinalEntries {
+    FinalEntries::stored(StoredTeams::source(store, contest))
 }
 
 struct StoredTeams {
@@ -88,6 +95,13 @@ struct StoredTeams {
 }
 
 impl StoredTeams {
+    fn source(store: &Store, contest: &ContestId) -> Box<dyn TeamSource> {
+        Box::new(Self {
+            store: store.clone(),
+            contest: contest.clone(),
+        })
+    }
+
     fn report(&self, error: &StoreError) -> TeamsUnavailable {
         tracing::warn!(contest = %self.contest, %error, "failed to read the teams of a contest");
         TeamsUnavailable
@@ -104,6 +118,13 @@ impl TeamSource for StoredTeams {
             }
         }
         Ok(teams)
+    }
+
+    fn read_final_entries(&self) -> Result<Vec<String>, TeamsUnavailable> {
+        let prefix = CONTEST_PARTS.key([&self.contest, &"final/"]);
+        let records = self.store.records(Some((CONTEST, &prefix.text)));
+        let records = records.map_err(|error| self.report(&error))?;
+        Ok(records.into_iter().map(|record| record.value).collect())
     }
 
     fn read(&self, part: &str) -> Option<String> {

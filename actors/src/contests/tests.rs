@@ -3,9 +3,9 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use contests::records::{MEMBERS, Write, diff_writes, team_write};
-use contests::{Contest, Phase, Team, TeamStatus, TeamsUnavailable};
-use judging::ids::{ContestId, TeamId, Timestamp};
+use contests::records::{CONTEST_PARTS, MEMBERS, Write, diff_writes, team_write};
+use contests::{Contest, FinalEntries, Phase, Team, TeamStatus, TeamsUnavailable};
+use judging::ids::{ContestId, SubmissionId, TeamId, Timestamp};
 use judging::records::{RecordType, TENANT};
 use serde_json::{Value, json};
 use store::records::Records;
@@ -50,11 +50,35 @@ impl Site {
         Arc::clone(self.registry.current().get(&id.into()).unwrap())
     }
 
+    /// Finalises `past` with the submissions `0..count`.
+    async fn finalise(&self, at: Timestamp, count: u128) {
+        let old = self.get("past");
+        let mut new = Contest::clone(&old);
+        new.schedule.finalised = Some(at);
+        new.schedule.final_entries = Some(FinalEntries::of((0..count).map(submission)));
+        write(&self.store, diff_writes(Some(&old), &new).concat()).await;
+    }
+
+    fn final_entries(&self) -> FinalEntries {
+        self.get("past").schedule.final_entries.clone().unwrap()
+    }
+
+    /// Returns how many of the submissions `0..3000` count in the final results of `past`.
+    fn counted(&self) -> usize {
+        let past = self.get("past");
+        let counts = |number: &u128| !past.excludes(submission(*number), &"a".into());
+        (0..3000).filter(counts).count()
+    }
+
     /// Lets the teams that are in memory become idle.
     fn wait(&self) {
         self.registry.release_teams(NOW);
         self.registry.release_teams(Timestamp(NOW.0 + 11 * MINUTE));
     }
+}
+
+fn submission(number: u128) -> SubmissionId {
+    SubmissionId(uuid::Uuid::from_u128(number))
 }
 
 async fn write(store: &Store, writes: Vec<Write>) {
@@ -160,4 +184,54 @@ async fn teams_that_could_not_be_read_are_tried_again() {
     let teams = &site.get("past").teams;
     assert!(!teams.are_unavailable());
     assert_eq!(teams.len(), 3);
+}
+
+#[tokio::test]
+async fn final_entries_are_in_memory_only_while_they_are_used() {
+    let mut site = Site::new().await;
+    // Each list replaces the one before it. The first has more than ten records.
+    for (minutes, count) in [(200, 2450), (201, 0), (202, 450)] {
+        site.finalise(Timestamp(minutes * MINUTE), count).await;
+        assert!(!site.final_entries().is_in_memory());
+        assert_eq!(site.counted() as u128, count);
+        assert!(site.final_entries().is_in_memory());
+        site.wait();
+        assert!(!site.final_entries().is_in_memory());
+
+        site.registry = Registry::open(&site.store, Files::default()).unwrap();
+        assert!(!site.final_entries().is_in_memory());
+        assert_eq!(site.counted() as u128, count);
+    }
+}
+
+#[tokio::test]
+async fn a_start_reads_only_the_first_record_of_the_final_entries() {
+    let site = Site::new().await;
+    let before = site.store.contest_heads().unwrap().records.len();
+    site.finalise(NOW, 2450).await;
+    assert_eq!(
+        site.store.contest_heads().unwrap().records.len(),
+        before + 1
+    );
+}
+
+#[tokio::test]
+async fn final_entries_that_lack_a_record_exclude_nothing() {
+    let site = Site::new().await;
+    site.finalise(NOW, 450).await;
+    let lost = CONTEST_PARTS.key([&"past", &"final/1"]).deletion();
+    write(&site.store, vec![lost]).await;
+    assert_eq!(site.final_entries().load(), Ok(None));
+    assert_eq!(site.counted(), 3000);
+}
+
+#[tokio::test]
+async fn final_entries_that_could_not_be_read_are_tried_again() {
+    let site = Site::new().await;
+    site.finalise(NOW, 450).await;
+    let entries = site.final_entries();
+    site.store.close();
+    assert_eq!(entries.load(), Err(TeamsUnavailable));
+    site.registry.release_teams(NOW);
+    assert!(!site.final_entries().is_unavailable());
 }

@@ -346,6 +346,8 @@ fn a_submission_that_is_stored_after_finalising_counts_only_after_reopening() {
             for write in diff_writes(old, new).concat() {
                 assembly.set(split_key(&write.key).1, &write.value).unwrap();
             }
+            // Reading them from a store is tested in `actors`.
+            assembly.final_entries = new.schedule.final_entries.clone();
             Arc::new(assembly.contest(&new.id).unwrap())
         };
         for id in 0..count {

@@ -21,15 +21,21 @@ static NO_TEAMS: LazyLock<TeamSet> = LazyLock::new(TeamSet::default);
 #[error("failed to read the teams of a contest")]
 pub struct TeamsUnavailable;
 
-/// Reads the records of one contest's teams. Its methods block.
+/// Reads the records of one contest's teams and final entries. Its methods block.
 pub trait TeamSource: Send + Sync {
-    /// Reads all of them.
+    /// Reads all teams.
     ///
     /// # Errors
     /// If the store cannot be read.
     fn read_all(&self) -> Result<TeamSet, TeamsUnavailable>;
 
-    /// Reads the value of one, by its key without the contest's id.
+    /// Reads the values of the records of the final entries, in the order of their keys.
+    ///
+    /// # Errors
+    /// If the store cannot be read.
+    fn read_final_entries(&self) -> Result<Vec<String>, TeamsUnavailable>;
+
+    /// Reads the value of one record, by its key without the contest's id.
     fn read(&self, part: &str) -> Option<String>;
 }
 

@@ -93,6 +93,9 @@ impl Service {
         let contest = contest.filter(|contest| caller.watches(contest));
         let contest = contest.ok_or(Refusal::NoContest)?;
         contest.teams.load()?;
+        if let Some(entries) = &contest.schedule.final_entries {
+            entries.load()?;
+        }
         Ok(contest)
     }
 

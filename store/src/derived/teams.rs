@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use contests::records::{is_of_teams, split_key, team_in};
+use contests::records::{is_final_entries, is_of_teams, split_key, team_in};
 use contests::{Figure, Figures};
 use judging::ids::ContestId;
 use judging::records::{CONTEST, RecordSet};
@@ -20,7 +20,8 @@ use crate::{Store, StoreError};
 /// All contests without their teams.
 #[derive(Debug, Default)]
 pub struct ContestHeads {
-    /// Their records, except those that [belong to the teams](is_of_teams).
+    /// Their records, except those that [belong to the teams](is_of_teams), and all but the
+    /// first of the final entries.
     pub records: Vec<RecordSet>,
     /// The contests that have such records.
     pub with_teams: BTreeSet<ContestId>,
@@ -123,6 +124,9 @@ impl Store {
                     continue;
                 };
                 let (contest, part) = split_key(&record.key);
+                if is_final_entries(part) {
+                    from = behind(keys::record(CONTEST, &format!("{contest}/final/")));
+                }
                 match part.split_once('/').filter(|_| is_of_teams(part)) {
                     Some((sort, _)) => {
                         from = behind(keys::record(CONTEST, &format!("{contest}/{sort}/")));
