@@ -31,7 +31,7 @@ mod usage;
 pub use actor::AdmissionActor;
 pub use addresses::{AddressLimiter, client_network};
 pub use checks::Admitted;
-pub use client::{Client, LimitPolicy};
+pub use client::{AdmissionClient, LimitPolicy};
 pub use config::AdmissionConfig;
 pub use drain::DrainRate;
 pub use fairness::{FairnessConfig, is_within_fair_share, max_min_shares};

@@ -16,7 +16,7 @@ use actix::prelude::*;
 use supervision::Supervision;
 use supervision::clock::Clock;
 
-use self::need::{Sample, SlotBounds, SlotEstimator};
+use self::need::{PoolLoadSample, SlotBounds, SlotEstimator};
 use crate::job_source::JobSource;
 use crate::pool::{PoolHandle, Pools};
 
@@ -128,7 +128,7 @@ impl Watched {
         let load = self.pool.load(crate::pool::Load::sample);
         // Arrivals are the jobs that started plus the growth of the queue.
         let grown = (ready as u64).saturating_sub(self.ready as u64);
-        let sample = Sample {
+        let sample = PoolLoadSample {
             arrived: load.started + grown,
             interval: now.saturating_sub(self.seen_at),
             service: load.service,

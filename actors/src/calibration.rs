@@ -111,9 +111,9 @@ pub fn compare(hosts: Vec<(String, Calibration)>) -> Vec<CalibrationReport> {
 
 /// The calibration of this process; cheap to clone.
 #[derive(Clone, Debug, Default)]
-pub struct Calibrations(Arc<Mutex<Option<Calibration>>>);
+pub struct SharedCalibration(Arc<Mutex<Option<Calibration>>>);
 
-impl Calibrations {
+impl SharedCalibration {
     /// Returns the latest calibration, or `None` before the first.
     #[must_use]
     pub fn latest(&self) -> Option<Calibration> {
@@ -148,7 +148,7 @@ pub struct Calibrator {
     /// The pool in which the program runs.
     pub pool: PoolHandle,
     /// Receives the results.
-    pub results: Calibrations,
+    pub results: SharedCalibration,
     /// The time between calibrations.
     pub interval: Duration,
     /// See [`Calibration::tolerance`].
@@ -187,7 +187,7 @@ async fn fastest_run(lease: SlotLease) -> Result<Duration, BackendError> {
     let mut sandbox = lease.sandbox().await?;
     let mut fastest = Duration::MAX;
     for _ in 0..RUNS {
-        let outcome = sandbox.run(program.run(CPU_LIMIT)).await?;
+        let outcome = sandbox.run(program.to_run(CPU_LIMIT)).await?;
         if outcome.exit != Exit::Code(0) || outcome.stop.is_some() {
             return Err(BackendError::Lost(format!(
                 "the calibration program ended with {:?}, {:?}",
@@ -223,7 +223,7 @@ mod tests {
     /// Each host has measured its times in order. Expects the indexes of those that are reported.
     fn check(hosts: &[&[f64]], drifted: &[usize], differing: &[usize]) {
         let measured = hosts.iter().map(|times| {
-            let results = Calibrations::default();
+            let results = SharedCalibration::default();
             times.iter().for_each(|time| results.record(*time, 0.2));
             (String::new(), results.latest().unwrap())
         });

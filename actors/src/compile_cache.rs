@@ -1,7 +1,7 @@
 //! Compiles submissions and package programs through a disk cache. Concurrent requests for the same
 //! program share one compilation, which runs in a fresh sandbox on the caller's slot.
 //!
-//! **Invariant**: any sources result in a [`Build`]. An error is always an internal failure.
+//! **Invariant**: any sources result in a [`CompileOutcome`]. An error is always an internal failure.
 
 mod disk;
 mod erasure;
@@ -30,7 +30,7 @@ use crate::warm::{Finished, WarmCompilers, compile_plainly};
 
 /// The result of a compilation.
 #[derive(Clone, Debug)]
-pub enum Build {
+pub enum CompileOutcome {
     /// The compiled program.
     Ready(Artifact, CompileReport),
     /// A compile error.
@@ -123,10 +123,14 @@ impl CompileCache {
         sources: &Sources,
         bounds: &CompileBounds,
         lease: &SlotLease,
-    ) -> Result<Build, BuildError> {
+    ) -> Result<CompileOutcome, BuildError> {
         let plan = match toolchain.compile_plan(sources, bounds) {
             Ok(plan) => plan,
-            Err(refused) => return Ok(Build::Failed(refused_sources(&refused.to_string()))),
+            Err(refused) => {
+                return Ok(CompileOutcome::Failed(refused_sources(
+                    &refused.to_string(),
+                )));
+            }
         };
         let key = key(&plan, lease.pool().toolchain_origin(), &sources.cache_scope);
         if let Some(artifact) = self.disk.get_open(&key) {
@@ -136,7 +140,7 @@ impl CompileCache {
         let flight = self.flight(&key);
         let mut ended = flight.lock().await;
         if let Some((_, report)) = ended.as_ref().filter(|(held, _)| held == bounds) {
-            return Ok(Build::Failed(report.clone()));
+            return Ok(CompileOutcome::Failed(report.clone()));
         }
         let disk = Arc::clone(&self.disk);
         let on_disk = key.clone();
@@ -148,7 +152,7 @@ impl CompileCache {
             None => compile_plainly(&plan, lease).await?,
         };
         let (built, is_refused) = self.conclude(finished, key).await?;
-        if let Build::Failed(report) = &built {
+        if let CompileOutcome::Failed(report) = &built {
             *ended = Some((*bounds, report.clone()));
             drop(ended);
             if is_refused {
@@ -162,7 +166,7 @@ impl CompileCache {
     ///
     /// # Errors
     /// If a program cannot be deleted.
-    pub fn remove_submitted(&self) -> io::Result<()> {
+    pub fn remove_submitted_programs(&self) -> io::Result<()> {
         self.refused.lock().clear();
         if let Some(warm) = &self.warm {
             warm.clear_preambles();
@@ -204,7 +208,7 @@ impl CompileCache {
         sources: &Sources,
         bounds: &CompileBounds,
         origin: &str,
-    ) -> Option<Build> {
+    ) -> Option<CompileOutcome> {
         let plan = toolchain.compile_plan(sources, bounds).ok()?;
         self.disk
             .get_open(&key(&plan, origin, &sources.cache_scope))
@@ -213,7 +217,11 @@ impl CompileCache {
 
     /// Stores the program, and also returns whether the compiler rejected the sources, which is
     /// deterministic. A compilation ended by a limit or a signal may succeed next time.
-    async fn conclude(&self, finished: Finished, key: String) -> Result<(Build, bool), BuildError> {
+    async fn conclude(
+        &self,
+        finished: Finished,
+        key: String,
+    ) -> Result<(CompileOutcome, bool), BuildError> {
         let (report, sandbox, _memory) = finished;
         let outcome = CompileReport {
             success: report.result.is_ok(),
@@ -231,14 +239,14 @@ impl CompileCache {
                     CompileFailure::Rejected(_) | CompileFailure::NoProgram(_)
                 );
                 let report = CompileReport { message, ..outcome };
-                return Ok((Build::Failed(report), is_refused));
+                return Ok((CompileOutcome::Failed(report), is_refused));
             }
         };
         // The collected files are in the sandbox's memory, so the sandbox must live until they are
         // stored.
         let kept = self.keep(key, compiled).await;
         drop(sandbox);
-        Ok((Build::Ready(kept?, outcome), false))
+        Ok((CompileOutcome::Ready(kept?, outcome), false))
     }
 
     /// Stores a program. If the disk is full, evicts others and retries until there is space.
@@ -299,7 +307,7 @@ fn key(plan: &CompilePlan, origin: &str, scope: &str) -> String {
     key
 }
 
-fn found(artifact: Artifact) -> Build {
+fn found(artifact: Artifact) -> CompileOutcome {
     let manifest = artifact.manifest();
     let report = CompileReport {
         success: true,
@@ -308,7 +316,7 @@ fn found(artifact: Artifact) -> Build {
         wall: manifest.wall,
         cached: true,
     };
-    Build::Ready(artifact, report)
+    CompileOutcome::Ready(artifact, report)
 }
 
 pub(crate) fn refused_sources(reason: &str) -> CompileReport {

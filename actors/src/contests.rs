@@ -20,11 +20,11 @@ use serde::{Deserialize, Serialize};
 
 pub use self::index::Contests;
 pub use self::registry::Registry;
-pub use self::teams::Following;
+pub use self::teams::TeamsPin;
 
 /// What this server found in its contest directories when it started.
 #[derive(Clone, Debug, Default)]
-pub struct Files {
+pub struct LoadedContestFiles {
     /// When they were read.
     pub read_at: Timestamp,
     /// Whether the broken files of other gateways count too.

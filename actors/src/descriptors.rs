@@ -35,7 +35,7 @@ impl DescriptorLimit {
 
     /// Returns what is left for connections in a process with this many slots.
     #[must_use]
-    pub fn for_clients(self, slots: usize) -> usize {
+    pub fn available_for_connections(self, slots: usize) -> usize {
         let caches = 2 * self.testcases() + self.programs();
         // For webhooks, workspaces, imports and precompiled preambles.
         let background = (self.0 / 4).min(1024);

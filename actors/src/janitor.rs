@@ -22,7 +22,7 @@ use store::retention::policy::RetentionConfig;
 use supervision::impl_supervision_handlers;
 
 pub use self::cleaner::{Cleaner, ExpiryStream};
-pub use self::obsolete::Obsolescence;
+pub use self::obsolete::ObsoleteRecordChecker;
 pub use self::scan::{DryRun, dry_run};
 
 /// How often the janitor looks for erasures, and for changes in its cluster.
@@ -45,7 +45,7 @@ pub struct Janitor {
     busy: bool,
     /// The same for erasures, which do not wait for a long pass.
     erasing: bool,
-    /// The same for [`Cleaner::coordinate`].
+    /// The same for [`Cleaner::coordinate_expiry`].
     coordinating: bool,
     /// Whether this server decided about expiry at the last check.
     has_decided: bool,
@@ -98,7 +98,7 @@ impl Janitor {
             return;
         }
         self.erasing = true;
-        let erasing = async move { cleaner.erase().await };
+        let erasing = async move { cleaner.advance_erasures().await };
         ctx.spawn(erasing.into_actor(self).map(|outcome, janitor, _| {
             janitor.erasing = false;
             if let Err(error) = outcome {
@@ -117,9 +117,9 @@ impl Janitor {
         self.has_decided = decides;
         let cleaner = self.cleaner.clone();
         let work = async move {
-            cleaner.coordinate().await?;
+            cleaner.coordinate_expiry().await?;
             if has_taken_over {
-                cleaner.expire().await?;
+                cleaner.delete_expired().await?;
             }
             Ok::<_, LogError>(())
         };
@@ -152,7 +152,7 @@ impl Janitor {
 
 /// Runs one complete cleanup pass.
 async fn pass(cleaner: Cleaner) -> Result<CleanupReport, LogError> {
-    for reason in cleaner.store.retention_holds() {
+    for reason in cleaner.store.retention_hold_reasons() {
         tracing::warn!(
             "deletion is on hold because {reason}; correct that, or run gavel admin retention confirm"
         );
@@ -163,7 +163,7 @@ async fn pass(cleaner: Cleaner) -> Result<CleanupReport, LogError> {
     };
     cleaner.blocking(save).await?;
     let swept = CleanupReport {
-        submissions: cleaner.expire().await?,
+        submissions: cleaner.delete_expired().await?,
         artifacts: cleaner.store.sweep_artifacts().await?,
     };
     metrics::gauge!("gavel_store_bytes").set(cleaner.store.bytes_on_disk() as f64);
@@ -193,7 +193,7 @@ impl Handler<RunErasures> for Janitor {
 
     fn handle(&mut self, _: RunErasures, _: &mut Self::Context) -> Self::Result {
         let cleaner = self.cleaner.clone();
-        Box::pin(async move { cleaner.erase().await })
+        Box::pin(async move { cleaner.advance_erasures().await })
     }
 }
 

@@ -38,7 +38,7 @@ use supervision::{ChildDown, Supervision};
 use tokio::sync::oneshot;
 use tokio::time::timeout;
 
-pub use self::cpus::slots;
+pub use self::cpus::slots_on_cpus;
 pub use self::host::{Host, MemoryLease};
 pub use self::lease::{PoolClosed, PoolHandle, SlotLease};
 pub(crate) use self::load::Load;

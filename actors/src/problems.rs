@@ -27,7 +27,7 @@ use std::time::Duration;
 
 use judging::ids::{ContentHash, ProblemId};
 use judging::packages::{
-    self, Leniency, MeasuredLimits, PackageCache, PackageError, ProblemPackage, TimeLimit,
+    self, AllowedDeviations, MeasuredLimits, PackageCache, PackageError, ProblemPackage, TimeLimit,
 };
 use parking_lot::{Mutex, RwLock, RwLockReadGuard};
 use sandboxes::sandbox::format_error_chain;
@@ -38,7 +38,7 @@ pub use self::following::{VersionRecord, VersionSummary};
 pub(crate) use self::inventory::MAX_DELETIONS;
 pub use self::inventory::{Entry, Inventory, VersionMark, VersionState};
 pub use self::limits::MeasuredLimitsCache;
-pub use self::missing::Unavailable;
+pub use self::missing::PackageUnavailable;
 pub use self::scoring::{RuleWrites, ScoringRules, UnknownVersionPolicy, VersionRules};
 pub use self::shared_files::{SharedFiles, walk_tree};
 pub use self::state::VersionKey;
@@ -124,13 +124,17 @@ impl ProblemLibrary {
     /// hashes the packages that have changed.
     #[must_use]
     pub fn load(directories: Vec<PathBuf>, data_dir: &Path) -> Self {
-        Self::load_with(directories, Leniency::default(), data_dir)
+        Self::load_with(directories, AllowedDeviations::default(), data_dir)
     }
 
     /// Like [`ProblemLibrary::load`], but tolerates the deviations from the format that `leniency`
     /// allows.
     #[must_use]
-    pub fn load_with(directories: Vec<PathBuf>, leniency: Leniency, data_dir: &Path) -> Self {
+    pub fn load_with(
+        directories: Vec<PathBuf>,
+        leniency: AllowedDeviations,
+        data_dir: &Path,
+    ) -> Self {
         let cache = PackageCache::new(data_dir.join("package-cache"));
         let contents = read_all(&cache, &directories, &leniency);
         Self {
@@ -156,13 +160,17 @@ impl ProblemLibrary {
     #[cfg(feature = "system-tests")]
     #[cfg(test)]
     pub(crate) fn read_again(&self, directory: PathBuf) {
-        let contents = read_all(&self.shared.cache, &[directory], &Leniency::default());
+        let contents = read_all(
+            &self.shared.cache,
+            &[directory],
+            &AllowedDeviations::default(),
+        );
         *self.shared.packages.write() = contents;
     }
 
     /// What the last load found.
     #[must_use]
-    pub fn report(&self) -> LoadReport {
+    pub fn load_report(&self) -> LoadReport {
         let contents = self.contents();
         LoadReport {
             loaded: contents.by_id.len(),
@@ -170,7 +178,7 @@ impl ProblemLibrary {
         }
     }
 
-    /// The package of a problem, unless it is [unavailable](ProblemLibrary::current).
+    /// The package of a problem, unless it is [unavailable](ProblemLibrary::active_package).
     #[must_use]
     pub fn get(&self, id: &ProblemId) -> Option<Arc<ProblemPackage>> {
         self.contents().by_id.get(id).cloned()
@@ -207,13 +215,13 @@ impl ProblemLibrary {
     #[must_use]
     pub fn time_limits(&self, package: &ProblemPackage) -> Option<MeasuredLimits> {
         if let Some(limit) = self.shared.imposed.get() {
-            return Some(MeasuredLimits::all(*limit));
+            return Some(MeasuredLimits::for_all_languages(*limit));
         }
         match package.time_limit {
             // Only given limits are scaled. Measured ones already reflect this machine's speed.
             TimeLimit::Given { limit, .. } => {
                 let factor = self.shared.factor.get().copied().unwrap_or(1.0);
-                Some(MeasuredLimits::all(limit.mul_f64(factor)))
+                Some(MeasuredLimits::for_all_languages(limit.mul_f64(factor)))
             }
             TimeLimit::Infer(_) => self.shared.limits.get(package.hash),
         }
@@ -266,7 +274,7 @@ impl ProblemLibrary {
 
     /// The time limits measured so far.
     #[must_use]
-    pub fn limits(&self) -> &MeasuredLimitsCache {
+    pub fn measured_limits(&self) -> &MeasuredLimitsCache {
         &self.shared.limits
     }
 
@@ -330,7 +338,11 @@ impl Contents {
     }
 }
 
-fn read_all(cache: &PackageCache, directories: &[PathBuf], leniency: &Leniency) -> Contents {
+fn read_all(
+    cache: &PackageCache,
+    directories: &[PathBuf],
+    leniency: &AllowedDeviations,
+) -> Contents {
     let mut contents = Contents::default();
     for root in directories
         .iter()

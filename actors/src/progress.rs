@@ -18,14 +18,14 @@ use judging::ids::{ContentHash, ContestId, ProblemId, TeamId, TenantId, Timestam
 use judging::judgements::ScoringBasis;
 use judging::submissions::Submission;
 use judging::verdicts::Verdict;
-use store::{AttemptResult, Attempts, CurrentResult, Store, StoreError, Tally};
+use store::{AttemptGroup, AttemptResult, CurrentResult, Store, StoreError, Tally};
 
 use crate::contests::Contests;
 use crate::problems::ProblemLibrary;
 use crate::scoreboard::{Boards, OutcomeReader};
 
 /// The most stored submissions and runs of one user that are read singly for one request.
-pub const MAX_READS: usize = 20_000;
+pub const MAX_SUBMISSION_READS: usize = 20_000;
 
 /// A user's progress at one problem.
 #[derive(Clone, Debug, PartialEq)]
@@ -49,7 +49,7 @@ pub struct ProblemProgress {
 pub struct UserProgress {
     /// The problems that the user has tried, ordered by id.
     pub problems: Vec<ProblemProgress>,
-    /// Whether the user has more than [`MAX_READS`] submissions that are not summarised yet, or the
+    /// Whether the user has more than [`MAX_SUBMISSION_READS`] submissions that are not summarised yet, or the
     /// scoreboard of a contest that adds subtasks was unavailable.
     pub incomplete: bool,
 }
@@ -60,12 +60,12 @@ pub(crate) fn attempt(
     result: CurrentResult,
     outcomes: &mut OutcomeReader<'_>,
 ) -> Option<Tally> {
-    scored(&Attempts::of(submission, Some(result))?, outcomes)
+    scored(&AttemptGroup::of(submission, Some(result))?, outcomes)
 }
 
 /// Returns what attempts with a verdict add to their user's progress.
-fn scored(attempts: &Attempts, outcomes: &mut OutcomeReader<'_>) -> Option<Tally> {
-    let mut tally = attempts.blank_tally();
+fn scored(attempts: &AttemptGroup, outcomes: &mut OutcomeReader<'_>) -> Option<Tally> {
+    let mut tally = attempts.unsolved_tally();
     match attempts.result {
         AttemptResult::Pending | AttemptResult::Void => return None,
         AttemptResult::Rejected => {}
@@ -82,7 +82,11 @@ fn scored(attempts: &Attempts, outcomes: &mut OutcomeReader<'_>) -> Option<Tally
 }
 
 /// Returns the scale of the score of those attempts that were judged at this time.
-fn scale_at(attempts: &Attempts, judged_at: i64, outcomes: &mut OutcomeReader<'_>) -> ScoreScale {
+fn scale_at(
+    attempts: &AttemptGroup,
+    judged_at: i64,
+    outcomes: &mut OutcomeReader<'_>,
+) -> ScoreScale {
     let AttemptResult::Accepted { version, .. } = attempts.result else {
         return ScoreScale::default();
     };
@@ -197,7 +201,7 @@ impl<'a> ProgressReader<'a> {
         tenant: &TenantId,
         (user, holder): (&UserId, NameHolder),
     ) -> Result<bool, StoreError> {
-        let mut stored = self.store.attempts_of(tenant, user, MAX_READS)?;
+        let mut stored = self.store.attempts_of(tenant, user, MAX_SUBMISSION_READS)?;
         let erasure = self.store.erasure(&Erasure::key(tenant, user))?;
         let mut turning_points = vec![holder.since, self.unnamed.start, self.unnamed.end];
         turning_points.extend(
@@ -212,7 +216,7 @@ impl<'a> ProgressReader<'a> {
             for summary in &mut stored.summaries {
                 let mut groups = summary.attempts.iter();
                 if groups.any(|group| self.may_differ(group, &turning_points, &kept)) {
-                    summary.attempts = self.store.single_attempts(tenant, user, summary)?;
+                    summary.attempts = self.store.ungrouped_attempts(tenant, user, summary)?;
                     has_read_more = true;
                 }
             }
@@ -286,7 +290,7 @@ impl<'a> ProgressReader<'a> {
     /// Whether a rule that depends on time may treat some attempts of a group unlike the others.
     fn may_differ(
         &mut self,
-        group: &Attempts,
+        group: &AttemptGroup,
         turning_points: &[Timestamp],
         kept: &Tallies,
     ) -> bool {
@@ -306,8 +310,8 @@ impl<'a> ProgressReader<'a> {
     }
 
     /// Returns `None` if the attempts do not count for this user.
-    fn found_in(&mut self, group: Attempts, holder: NameHolder) -> Option<Found> {
-        let blank = group.blank_tally();
+    fn found_in(&mut self, group: AttemptGroup, holder: NameHolder) -> Option<Found> {
+        let blank = group.unsolved_tally();
         if !self.counts(&blank, group.incarnations(), holder) {
             return None;
         }
@@ -332,7 +336,9 @@ impl<'a> ProgressReader<'a> {
         let is_partial = tally.solved_at.is_none() && tally.best_score > Some(0.0);
         let contest = tally.contest.as_deref().map(ContestId::from).filter(|id| {
             let contest = self.contests.get(id);
-            is_partial && contest.is_some_and(|it| it.settings.scoring.adds_subtasks())
+            is_partial
+                && contest
+                    .is_some_and(|it| it.settings.scoring.combines_subtasks_across_submissions())
         });
         let Some(contest) = contest else {
             return Ok(None);
@@ -350,7 +356,7 @@ impl<'a> ProgressReader<'a> {
         tally: &Tally,
     ) -> Result<Option<TeamId>, StoreError> {
         if !self.kept.contains_key(contest) {
-            let results = self.store.results_without_source(contest, None)?;
+            let results = self.store.results_of_deleted_submissions(contest, None)?;
             self.kept.insert(contest.clone(), results);
         }
         let results = &self.kept[contest];
@@ -389,12 +395,14 @@ impl<'a> ProgressReader<'a> {
             return Ok(Some(tally));
         };
         if !self.decided.contains_key(contest) {
-            let results = self.store.decided_results(&contest.as_str().into(), None)?;
+            let results = self
+                .store
+                .kept_results_with_decisions(&contest.as_str().into(), None)?;
             self.decided.insert(contest.clone(), results);
         }
         let mut results = self.decided[contest].iter();
         let result = results.find(|it| tally.belongs_to(it.judgement.submission));
-        match result.map(KeptResult::current) {
+        match result.map(KeptResult::current_outcome) {
             Some(None) => return Ok(None),
             Some(Some(outcome)) if outcome.is_overridden => {
                 let scale = ScoreScale {

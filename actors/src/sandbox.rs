@@ -19,7 +19,7 @@ use std::time::Duration;
 
 use actix::prelude::*;
 use futures_util::future::BoxFuture;
-use sandboxes::outcome::{Outcome, max_withheld};
+use sandboxes::outcome::{Outcome, max_withheld_time};
 use sandboxes::sandbox::{
     BackendError, CollectLimits, CollectedFile, Content, Executable, PlacedFile, RequestedFile,
     Run, Sandbox as Isolated, Slot,
@@ -300,7 +300,7 @@ async fn next_outcome(
         if let Ok(outcome) = timeout(round, sandbox.finish()).await {
             return outcome;
         }
-        if sandbox.status_updates() == status_updates || waited > max_withheld(wall_limit) {
+        if sandbox.status_updates() == status_updates || waited > max_withheld_time(wall_limit) {
             return Err(BackendError::Lost("no outcome arrived in time".to_owned()));
         }
         waited += round;
@@ -357,7 +357,7 @@ impl SandboxHandle {
     ///
     /// # Errors
     /// [`BackendError`] when the sandbox failed or died.
-    pub async fn clear(&mut self) -> Result<(), BackendError> {
+    pub async fn cancel_unfinished_runs(&mut self) -> Result<(), BackendError> {
         if self.unfinished > 0 {
             self.cancel().await?;
         }

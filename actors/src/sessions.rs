@@ -1,7 +1,7 @@
 //! Live sessions, which subscribe to submissions and scoreboards and receive their updates.
 //!
-//! The API layer holds a [`Hub`]. [`Hub::open`] returns a [`Session`] for subscribing and an
-//! [`Inbox`], which is a stream of [`Delivery`]. The [`SessionHub`] actor follows the event log and
+//! The API layer holds a [`Hub`]. [`Hub::open_session`] returns a [`Session`] for subscribing and an
+//! [`Inbox`], which is a stream of [`Delivery`]. The [`HubFeeder`] actor follows the event log and
 //! feeds the hub. Each frame and its encoding ([`Frame::encoded`]) are created once and shared by
 //! all sessions. A session that does not read loses its queue and gets a resync, so its memory use
 //! is bounded.
@@ -36,19 +36,19 @@ const NOTICE_INTERVAL: Duration = Duration::from_millis(250);
 
 /// Feeds the hub from the event log. After a panic it resumes at the hub's position, so sessions
 /// are unaffected.
-pub struct SessionHub {
+pub struct HubFeeder {
     hub: Arc<Hub>,
     log: Arc<dyn EventLog>,
 }
 
-impl SessionHub {
+impl HubFeeder {
     /// Creates the actor that feeds `hub`.
     pub fn new(hub: Arc<Hub>, log: Arc<dyn EventLog>) -> Self {
         Self { hub, log }
     }
 }
 
-impl Actor for SessionHub {
+impl Actor for HubFeeder {
     type Context = Context<Self>;
 
     fn started(&mut self, ctx: &mut Self::Context) {
@@ -58,9 +58,9 @@ impl Actor for SessionHub {
     }
 }
 
-impl Supervised for SessionHub {}
+impl Supervised for HubFeeder {}
 
-impl StreamHandler<EventBatch> for SessionHub {
+impl StreamHandler<EventBatch> for HubFeeder {
     fn handle(&mut self, piece: EventBatch, _: &mut Self::Context) {
         self.hub.publish(&piece.events, piece.through);
     }
@@ -70,4 +70,4 @@ impl StreamHandler<EventBatch> for SessionHub {
     }
 }
 
-impl_supervision_handlers!(SessionHub);
+impl_supervision_handlers!(HubFeeder);

@@ -234,7 +234,7 @@ impl Toolchains {
 
     /// Whether a language's programs are installed. Its self-test may still fail.
     #[must_use]
-    pub fn has_programs_of(&self, language: &Arc<Language>) -> bool {
+    pub fn is_installed(&self, language: &Arc<Language>) -> bool {
         Toolchain::locate(language, &self.shared.host).is_ok()
     }
 
@@ -323,7 +323,7 @@ impl Toolchains {
             LanguageState::Off { reason } => {
                 // Most machines lack most languages, so warn only about one that is installed and
                 // fails.
-                if self.has_programs_of(&tested.language) {
+                if self.is_installed(&tested.language) {
                     tracing::warn!(name: "routine", language, reason, "language is off");
                 } else {
                     tracing::info!(name: "routine", language, reason, "language is off");

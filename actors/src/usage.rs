@@ -7,13 +7,15 @@ use std::collections::HashSet;
 use std::sync::Arc;
 
 use contests::{Contest, Phase};
-use judging::amendments::{HEAD_KEY_PREFIX, OPEN_KEY_PREFIX, members_prefix};
+use judging::amendments::{
+    OPEN_REJUDGING_KEY_PREFIX, REJUDGING_HEAD_KEY_PREFIX, rejudging_submissions_key_prefix,
+};
 use judging::ids::{ContentHash, ContestId, ProblemId, SubmissionId, Timestamp};
 use judging::records::REJUDGING;
 use judging::submissions::Submission;
 use serde::Deserialize;
 use store::retention::policy::Policy;
-use store::{Store, StoreError, Target};
+use store::{CleanupTarget, Store, StoreError};
 
 use crate::contests::Contests;
 use crate::problems::ProblemLibrary;
@@ -48,7 +50,7 @@ pub struct ObjectUses {
 impl ObjectUses {
     /// Whether deleting the object would break something.
     #[must_use]
-    pub fn prevent_deletion(&self) -> bool {
+    pub fn is_deletion_blocked(&self) -> bool {
         !self.contests.is_empty() || !self.rejudgings.is_empty() || self.unjudged > 0
     }
 }
@@ -88,15 +90,19 @@ impl UsageSnapshot {
     pub fn read(store: &Store, contests: Arc<Contests>) -> Result<Self, StoreError> {
         let mut rejudgings = Vec::new();
         let mut rejudged = HashSet::new();
-        for (key, _) in store.parsed_records::<bool>(REJUDGING, OPEN_KEY_PREFIX)? {
-            let id = &key[OPEN_KEY_PREFIX.len()..];
-            let mut heads =
-                store.parsed_records::<Rejudging>(REJUDGING, &[HEAD_KEY_PREFIX, id].concat())?;
+        for (key, _) in store.parsed_records::<bool>(REJUDGING, OPEN_REJUDGING_KEY_PREFIX)? {
+            let id = &key[OPEN_REJUDGING_KEY_PREFIX.len()..];
+            let mut heads = store.parsed_records::<Rejudging>(
+                REJUDGING,
+                &[REJUDGING_HEAD_KEY_PREFIX, id].concat(),
+            )?;
             let Some((_, mut one)) = heads.pop() else {
                 continue;
             };
             id.clone_into(&mut one.id);
-            for (_, part) in store.parsed_records::<Members>(REJUDGING, &members_prefix(id))? {
+            for (_, part) in
+                store.parsed_records::<Members>(REJUDGING, &rejudging_submissions_key_prefix(id))?
+            {
                 one.versions.insert((part.problem, part.version));
                 rejudged.extend(part.submissions);
             }
@@ -114,7 +120,7 @@ impl UsageSnapshot {
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn of(
+    pub fn uses_of(
         &self,
         library: &ProblemLibrary,
         object: &DeletableObject,
@@ -153,8 +159,8 @@ impl UsageSnapshot {
                 uses.rejudgings = self.rejudgings(|it| {
                     it.tenant.as_ref() != Some(name) && it.versions.iter().any(|it| is_own(&it.0))
                 });
-                uses.unjudged =
-                    self.unjudged(|it| it.tenant.data_owner() != name && is_own(&it.problem))?;
+                uses.unjudged = self
+                    .unjudged(|it| it.tenant.owning_tenant_name() != name && is_own(&it.problem))?;
             }
         }
         Ok(uses)
@@ -166,7 +172,7 @@ impl UsageSnapshot {
     pub fn has_expired(
         &self,
         policy: &Policy,
-        target: Target,
+        target: CleanupTarget,
         submission: &Submission,
         now: Timestamp,
     ) -> bool {
@@ -179,10 +185,11 @@ impl UsageSnapshot {
                 || contest.is_some_and(|it| {
                     // Nobody can resume a paused contest that is not served.
                     let is_served = self.contests.get(&it.id).is_some();
-                    it.schedule.close() >= cutoff || is_served && it.phase(now) != Phase::Over
+                    it.schedule.latest_deadline() >= cutoff
+                        || is_served && it.phase(now) != Phase::Over
                 })
         };
-        submission.received_at < cutoff && (target == Target::Outputs || !is_used())
+        submission.received_at < cutoff && (target == CleanupTarget::Outputs || !is_used())
     }
 
     fn rejudgings(&self, wanted: impl Fn(&Rejudging) -> bool) -> Vec<String> {
@@ -192,7 +199,7 @@ impl UsageSnapshot {
 
     fn unjudged(&self, wanted: impl Fn(&Submission) -> bool) -> Result<usize, StoreError> {
         let mut count = 0;
-        for pending in self.store.pending()? {
+        for pending in self.store.pending_judgements()? {
             let found = self.store.submission_head(pending.judgement.submission)?;
             count += usize::from(found.is_some_and(|it| wanted(&it.submission)));
         }

@@ -329,7 +329,7 @@ fn check(dir: &Path, acknowledged: &Acknowledged, from: u64, context: &str) {
         .map(|(id, _)| *id)
         .collect();
     let pending: BTreeSet<_> = store
-        .pending()
+        .pending_judgements()
         .expect("it reads")
         .iter()
         .map(|one| one.judgement.submission)

@@ -60,7 +60,7 @@ impl Drop for CancelOnDrop<'_> {
 async fn cancel(service: Arc<Service>, caller: Caller, run: SubmissionId) {
     for delay in [Duration::ZERO, RETRY_AFTER] {
         tokio::time::sleep(delay).await;
-        match service.cancel(&caller, run).await {
+        match service.cancel_submission(&caller, run).await {
             Ok(_) => return tracing::info!(%run, "cancelled a run whose client has disconnected"),
             Err(Refusal::AlreadyJudged) => return,
             Err(refusal) => tracing::debug!(%run, ?refusal, "failed to cancel an abandoned run"),

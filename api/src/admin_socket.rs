@@ -109,7 +109,7 @@ async fn answer(mut stream: UnixStream, service: Arc<Service>, paths: Paths) -> 
     }
     let answer: AdminResponse = match serde_json::from_slice(&request) {
         Ok(request) => service
-            .administer(request)
+            .execute_admin_request(request)
             .await
             .map_err(|refusal| refusal.to_one_line()),
         Err(_) => Err(

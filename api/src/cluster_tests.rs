@@ -39,7 +39,7 @@ impl Fixture {
         let problems = ["hello", "quiz"].map(|name| Path::new(bundled).join(name));
         let problems = ProblemLibrary::load(problems.to_vec(), dir.path());
         let uploads = dir.path().join("packages");
-        problems.open_uploads(&uploads).unwrap();
+        problems.enable_uploads(&uploads).unwrap();
         let store = StoreConfig::new(dir.path().join("data"));
         let supervision = Supervision::new(Faults::off(), |_| {});
         let store = Store::open(store, &supervision, SystemClock::shared()).unwrap();
@@ -67,7 +67,7 @@ impl Fixture {
         let key = ("sum".into(), hash);
         problems.store_and_hold(&incoming, &key).unwrap();
         problems.adopt_marks(
-            &vec![problems.next_entry(key, VersionState::Uploaded, Timestamp(1))].into(),
+            &vec![problems.next_inventory_entry(key, VersionState::Uploaded, Timestamp(1))].into(),
         );
         problems.reconcile_versions().unwrap();
         hash
@@ -162,7 +162,7 @@ async fn judgehost_secret_cannot_download_a_snapshot() {
     let hello = fixture.state.problems.get(&"hello".into()).unwrap();
     judgehost.package(&hello.id, hello.hash).await.unwrap();
     let refused = judgehost
-        .snapshot(vec![format!("http://{}", server.address)], &to)
+        .download_snapshot(vec![format!("http://{}", server.address)], &to)
         .await
         .unwrap_err()
         .to_string();
@@ -171,7 +171,7 @@ async fn judgehost_secret_cannot_download_a_snapshot() {
     drop(judgehost);
     let gateway = fixture.transfer(server.address, own);
     gateway
-        .snapshot(vec![format!("http://{}", server.address)], &to)
+        .download_snapshot(vec![format!("http://{}", server.address)], &to)
         .await
         .unwrap();
     assert!(std::fs::read(&to).unwrap().starts_with(b"gavel-snapshot-2"));
@@ -188,10 +188,12 @@ async fn a_judgehost_fetches_what_it_needs() {
     let server = start(listener(), fixture.state.clone(), 1024, None).unwrap();
     let quiz = fixture.state.problems.get(&"quiz".into()).unwrap();
     let hello = fixture.state.problems.get(&"hello".into()).unwrap();
-    let limits = fixture.state.problems.limits();
+    let limits = fixture.state.problems.measured_limits();
     let limit = Duration::from_millis(2500);
-    let limits_of_quiz = MeasuredLimits::all(limit);
-    limits.remember(quiz.hash, limits_of_quiz.clone()).unwrap();
+    let limits_of_quiz = MeasuredLimits::for_all_languages(limit);
+    limits
+        .insert_and_save(quiz.hash, limits_of_quiz.clone())
+        .unwrap();
 
     let transfer = fixture.transfer(server.address, secret(SECRET));
     for (package, limit) in [(&quiz, Some(&limits_of_quiz)), (&hello, None)] {
@@ -201,11 +203,14 @@ async fn a_judgehost_fetches_what_it_needs() {
         assert_eq!(loaded.testcases.len(), package.testcases.len());
         assert_eq!(fetched.measured_limits(), limit);
     }
-    let artifact = transfer.artifact(ContentHash::of(&source)).await.unwrap();
+    let artifact = transfer
+        .fetch_artifact(ContentHash::of(&source))
+        .await
+        .unwrap();
     assert!(artifact == source);
     let to = fixture.dir.path().join("fetched");
     transfer
-        .snapshot(vec![format!("http://{}", server.address)], &to)
+        .download_snapshot(vec![format!("http://{}", server.address)], &to)
         .await
         .unwrap();
     let snapshot = std::fs::read(&to).unwrap();
@@ -216,7 +221,11 @@ async fn a_judgehost_fetches_what_it_needs() {
     drop(transfer);
 
     let stranger = fixture.transfer(server.address, secret("another-secret-of-letters"));
-    let refused = stranger.artifact(other).await.unwrap_err().to_string();
+    let refused = stranger
+        .fetch_artifact(other)
+        .await
+        .unwrap_err()
+        .to_string();
     assert!(refused.contains("refused the secret"), "{refused}");
     server.stop().await;
 }

@@ -30,7 +30,7 @@ use crate::middleware::{bodies, identity, origin};
 use gavel_config::judge0::Settings;
 use gavel_config::model::Config;
 use gavel_server::system::System;
-use gavel_service::access::{Credentials, Grant};
+use gavel_service::access::{Credentials, VerifiedCredentials};
 use gavel_service::{Caller, Deadline, Refusal, RunDraft, RunState, Service};
 
 /// A compatible API.
@@ -189,7 +189,7 @@ impl Foreign {
         self.system.service()
     }
 
-    /// Like `Runs::run_held`, but also cancels the run if the client disconnects.
+    /// Like `Runs::submit_and_wait`, but also cancels the run if the client disconnects.
     async fn run_held(
         &self,
         request: &HttpRequest,
@@ -199,7 +199,7 @@ impl Foreign {
         deadline: Deadline,
     ) -> Result<Option<RunState>, Refusal> {
         let runs = self.service().runs();
-        let run = |draft| runs.run_held(caller, draft, reservation, deadline);
+        let run = |draft| runs.submit_and_wait(caller, draft, reservation, deadline);
         crate::abandoned::watch(request, caller, draft, run).await
     }
 
@@ -221,7 +221,7 @@ impl Foreign {
                 return Ok(());
             }
             let (_, grant) = identity::counted(&self.system, request, identified)?;
-            if matches!(grant, Grant::Open) {
+            if matches!(grant, VerifiedCredentials::Open) {
                 origin::check(request.headers(), &self.system)?;
             }
             Ok::<(), ApiError>(())
@@ -246,17 +246,17 @@ impl Foreign {
         }
         let (mut caller, grant) = identity::counted(system, request, identified)?;
         match grant {
-            Grant::Public => {
+            VerifiedCredentials::Public => {
                 let header = keys::own_header(api);
                 let message = format!("an API key is required in {header} or Authorization");
                 return Err(ApiError::new(Code::Unauthorized, message));
             }
-            Grant::Open => origin::check(request.headers(), system)?,
-            Grant::Key(_) => {}
+            VerifiedCredentials::Open => origin::check(request.headers(), system)?,
+            VerifiedCredentials::Key(_) => {}
             // A user's token keeps that user's limits.
             _ => return Ok(caller),
         }
-        caller.count_as_service();
+        caller.exempt_from_user_rate_limit();
         Ok(caller)
     }
 
@@ -286,7 +286,7 @@ impl Foreign {
     /// Whether a request runs as the API's `account`.
     fn stands_in(&self, api: CompatApi, keys: &[SentKey], identified: &Identified) -> bool {
         let lacks_key = match identified {
-            Ok((_, grant)) => matches!(grant, Grant::Public),
+            Ok((_, grant)) => matches!(grant, VerifiedCredentials::Public),
             Err(refusal) => is_about_key(refusal) && keys.iter().all(|it| it.may_be_foreign),
         };
         lacks_key && !self.account(api).is_empty()
@@ -325,7 +325,7 @@ impl Foreign {
     }
 }
 
-type Identified = Result<(Caller, Grant), Refusal>;
+type Identified = Result<(Caller, VerifiedCredentials), Refusal>;
 
 /// Whether a token was not accepted, as opposed to a failure of the server.
 fn is_about_key(refusal: &Refusal) -> bool {

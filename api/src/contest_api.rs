@@ -68,7 +68,13 @@ pub(crate) fn error_response(path: &str, error: &ApiError) -> HttpResponse {
 /// credentials, so it is left out where such a request gets more than the public's view.
 fn shared_response(system: &System) -> HttpResponseBuilder {
     let mut response = HttpResponse::Ok();
-    if !system.http.behind_access_control && !system.service().access().is_open().unwrap_or(true) {
+    if !system.http.behind_access_control
+        && !system
+            .service()
+            .access()
+            .is_authentication_disabled()
+            .unwrap_or(true)
+    {
         response.insert_header((ACCESS_CONTROL_ALLOW_ORIGIN, HeaderValue::from_static("*")));
     }
     response

@@ -59,7 +59,7 @@ impl ApiError {
 
     /// Creates an error for an invalid problem package. The package loader has its own stable
     /// codes.
-    pub fn package(code: &'static str, message: String) -> Self {
+    pub fn invalid_package(code: &'static str, message: String) -> Self {
         Self {
             status: http_status(INVALID_PACKAGE_STATUS),
             code,

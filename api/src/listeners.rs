@@ -7,7 +7,7 @@ use actix_web::web;
 use anyhow::Context;
 use metrics_exporter_prometheus::PrometheusHandle;
 use rustls::ServerConfig;
-use workspaces::apps::{self, Apps};
+use workspaces::apps::{self, AppListener};
 
 use super::address::BoundAddress;
 use super::server::{self, RunningServer};
@@ -19,7 +19,7 @@ use gavel_server::service_manager;
 use gavel_server::system::{Role, System};
 
 /// The bound addresses, before listening starts.
-pub struct Addresses {
+pub struct BoundAddresses {
     api: Option<BoundAddress>,
     apps: Option<BoundAddress>,
     packages: Option<BoundAddress>,
@@ -37,7 +37,7 @@ pub struct Listeners {
     foreign: Vec<RunningServer>,
 }
 
-impl Addresses {
+impl BoundAddresses {
     /// Binds all addresses that the role needs.
     pub fn bind(config: &Config, role: Role) -> anyhow::Result<Self> {
         let tls = Some(&config.http.tls).filter(|tls| role.has_store() && tls.is_on());
@@ -171,7 +171,7 @@ async fn check_exposure(config: &Config, system: &System) -> anyhow::Result<()> 
     let data = judging::shell::quote(std::path::absolute(&config.paths.data)?);
     let command = format!("gavel admin init --data {data}");
     let is_local = listen.ip().is_loopback() && http.trusted_proxies.is_empty();
-    if !access.is_open()? {
+    if !access.is_authentication_disabled()? {
         if !is_local && !http.tls.is_on() && http.trusted_proxies.is_empty() {
             tracing::warn!(%listen, "passwords and API keys are sent unencrypted: set http.tls.certificate and http.tls.key, or keep this network private");
         }
@@ -212,8 +212,8 @@ fn serve_packages(
     let (Some(gateway), Some(bound)) = (system.gateway(), bound) else {
         return Ok(None);
     };
-    let secret = amqp::secret(config)?.context("cluster.secret_file is not set")?;
-    let store = system.replica().context("there is no store")?.clone();
+    let secret = amqp::load_cluster_secret(config)?.context("cluster.secret_file is not set")?;
+    let store = system.store().context("there is no store")?.clone();
     let mut state = cluster::ClusterState::new(secret, system.problems.clone(), store);
     state.name = gateway.link.name.parse().ok();
     state.copies = gateway.replicator(config)?;
@@ -269,14 +269,14 @@ fn serve_apps(config: &Config, system: &System, bound: BoundAddress) -> anyhow::
     let proxies = system.proxies.clone();
     listener.set_nonblocking(true)?;
     let default = format!("http://*.localhost:{}", listener.local_addr()?.port());
-    let addresses = apps::AppUrlPattern::of(&config.apps.url)
-        .or(apps::AppUrlPattern::of(&default))
+    let addresses = apps::AppUrlPattern::parse(&config.apps.url)
+        .or(apps::AppUrlPattern::parse(&default))
         .context("apps.url")?;
     system
         .service()
         .workspaces()
-        .serve_apps_at(addresses.clone());
-    let apps = Arc::new(Apps {
+        .set_app_url_pattern(addresses.clone());
+    let apps = Arc::new(AppListener {
         max_connections: system.connections.apps,
         directory: Arc::clone(system.service().workspaces().directory()),
         addresses,

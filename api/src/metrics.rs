@@ -69,7 +69,7 @@ pub async fn metrics(
     metrics::gauge!("gavel_agreement_age_seconds").increment(0.0);
     metrics::gauge!("gavel_stores_set_aside").increment(0.0);
     count_cluster_faults(&system);
-    if let Some(store) = system.replica() {
+    if let Some(store) = system.store() {
         metrics::gauge!("gavel_store_bytes").set(store.bytes_on_disk() as f64);
         metrics::counter!("gavel_store_rows_read_total").absolute(store::rows_read());
         metrics::gauge!("gavel_store_stalled").set(u8::from(store.shortage().is_some()));

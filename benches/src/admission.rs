@@ -7,7 +7,9 @@ use std::hint::black_box;
 use std::sync::Mutex;
 use std::time::{Duration, Instant};
 
-use actors::admission::{AdmissionConfig, AdmissionGate, AdmissionTicket, Client, LimitPolicy};
+use actors::admission::{
+    AdmissionClient, AdmissionConfig, AdmissionGate, AdmissionTicket, LimitPolicy,
+};
 use anyhow::ensure;
 use judging::submissions::Submission;
 use serde_json::json;
@@ -31,9 +33,9 @@ pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
     let supervision = Supervision::new(Faults::off(), |_| {});
     let store = Store::open(StoreConfig::new(dir.path()), &supervision, clock.clone())?;
     let gate = AdmissionGate::new(AdmissionConfig::default(), &store, clock);
-    let client = Client {
+    let client = AdmissionClient {
         quota: LimitPolicy::Off,
-        ..Client::default()
+        ..AdmissionClient::default()
     };
     let keys = RandomState::new();
     let mut shards = vec![HashMap::new(); SHARDS];
@@ -51,7 +53,7 @@ pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
             .is_ok_and(|map| black_box(map.get(&one.user)).is_some())
     };
     let decide = |one: &Submission| gate.check(one, &client).is_ok();
-    let take_back = |one: &Submission| gate.cancel(&AdmissionTicket::of(one), &client);
+    let take_back = |one: &Submission| gate.refund(&AdmissionTicket::of(one), &client);
     rate(&all, decide, take_back)?;
     let mut baselines = Vec::new();
     let mut figures = Vec::new();

@@ -5,7 +5,10 @@
 use std::time::Duration;
 
 use anyhow::Context;
-use sandboxes::bench::{Comparison, Programs, compare, compare_backends, measure_renewals};
+use sandboxes::bench::{
+    Programs, StartTimeComparison, compare_backends, compare_with_unsandboxed,
+    measure_sandbox_lifecycles,
+};
 use sandboxes::docker::{DockerBackend, DockerConfig};
 use sandboxes::languages::Catalogue;
 use sandboxes::microvm::MicroVmBackend;
@@ -125,10 +128,12 @@ async fn measure(
     let runs = (candidate.runs / output.divisor) as usize;
     let name = candidate.name;
     let slot = Slot::nth(0);
-    let hot = compare(backend, slot, &programs.nothing, runs, Duration::ZERO).await?;
+    let hot =
+        compare_with_unsandboxed(backend, slot, &programs.nothing, runs, Duration::ZERO).await?;
     let mut baseline = millis(&hot.baseline_ns);
     show(output, format!("{name}: one run"), &hot)?;
-    let spaced = compare(backend, slot, &programs.nothing, (runs / 40).max(4), GAP).await?;
+    let spaced =
+        compare_with_unsandboxed(backend, slot, &programs.nothing, (runs / 40).max(4), GAP).await?;
     show(
         output,
         format!("{name}: one run, 50 ms between runs"),
@@ -139,7 +144,7 @@ async fn measure(
         show(output, format!("{name}: one run, against native"), &both)?;
     }
     let fresh = (candidate.fresh / output.divisor).max(2) as usize;
-    let mut fresh = millis(&measure_renewals(backend, slot, fresh).await?);
+    let mut fresh = millis(&measure_sandbox_lifecycles(backend, slot, fresh).await?);
     let case = format!("{name}: fresh sandbox");
     let shown = Figure::new(
         "walls",
@@ -151,7 +156,7 @@ async fn measure(
     output.show(&shown.with_p99(percentile(&mut fresh, 0.99)))
 }
 
-fn show(output: &mut Output, case: String, comparison: &Comparison) -> anyhow::Result<()> {
+fn show(output: &mut Output, case: String, comparison: &StartTimeComparison) -> anyhow::Result<()> {
     let mut baseline = micros(&comparison.baseline_ns);
     let mut figure = micros(&comparison.figure_ns);
     let shown = Figure::new(

@@ -60,7 +60,7 @@ async fn trials(dir: &Path, only: Option<&str>) -> anyhow::Result<Vec<Trial>> {
     let mut trials: Vec<_> = default.map(|it| it.trial(&catalogue)).collect();
     let is_default = |id: &str| PROGRAMS.iter().any(|it| it.language == id);
     let backend = others::backend(&catalogue)?;
-    for language in catalogue.languages() {
+    for language in catalogue.submission_languages() {
         if is_chosen(&language.id) && !is_default(&language.id) && !language.runs_tests() {
             trials.extend(others::trial(dir, &backend, language).await?);
         }

@@ -9,7 +9,7 @@ use std::process::Command;
 use std::time::Instant;
 
 use anyhow::{anyhow, ensure};
-use judging::packages::{Leniency, members, pack};
+use judging::packages::{AllowedDeviations, list_package_entries, pack};
 
 use super::children::Server;
 use super::figures::{Figure, Output, median};
@@ -35,7 +35,11 @@ pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
         let root = dir.path().join(&name);
         package::write(&root, &name, &testlib, tests)?;
         let mut archive = Cursor::new(Vec::new());
-        pack(&members(&root, &Leniency::default())?, &name, &mut archive)?;
+        pack(
+            &list_package_entries(&root, &AllowedDeviations::default())?,
+            &name,
+            &mut archive,
+        )?;
         super::idle::await_rest(&gavel, output)?;
         baselines.push(run_script(&root, &package::script(tests))?);
         figures.push(upload(&gavel, archive.get_ref())?);

@@ -6,7 +6,7 @@ use std::net::SocketAddr;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context, bail};
-use sandboxes::bench::{Baseline, Programs};
+use sandboxes::bench::{BaselineLauncher, Programs};
 use sandboxes::sandbox::Slot;
 use serde_json::{Value, json};
 
@@ -44,7 +44,7 @@ pub(super) fn run(output: &mut Output) -> anyhow::Result<()> {
 async fn compare(gavel: &Server, programs: &Programs, output: &mut Output) -> anyhow::Result<()> {
     let mut spawners = Vec::new();
     for cpu in 0..u32::try_from(std::thread::available_parallelism()?.get())? {
-        spawners.push(Baseline::start(
+        spawners.push(BaselineLauncher::start(
             Slot { index: cpu, cpu },
             &programs.nothing,
         )?);
@@ -85,7 +85,7 @@ async fn compare(gavel: &Server, programs: &Programs, output: &mut Output) -> an
 }
 
 /// Starts a program `number` times, shared by all CPUs; returns how many per second.
-async fn spawn_all(spawners: &mut [Baseline], number: usize) -> anyhow::Result<f64> {
+async fn spawn_all(spawners: &mut [BaselineLauncher], number: usize) -> anyhow::Result<f64> {
     let share = number / spawners.len();
     let total = share * spawners.len();
     let begin = Instant::now();

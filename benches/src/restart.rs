@@ -56,7 +56,7 @@ fn configure(dir: &Path, count: u32) -> anyhow::Result<()> {
 fn upload(dir: &Path, count: u32) -> anyhow::Result<()> {
     let data = dir.join("data");
     let library = ProblemLibrary::load(Vec::new(), &data);
-    library.open_uploads(&data.join("packages"))?;
+    library.enable_uploads(&data.join("packages"))?;
     for number in 0..count {
         let id = format!("p{number}");
         let incoming = library.create_staging_dir()?;
@@ -64,8 +64,9 @@ fn upload(dir: &Path, count: u32) -> anyhow::Result<()> {
         let staged = StagedPackage::read(&incoming, &id.as_str().into())?;
         let key = (staged.package.id.clone(), staged.package.hash);
         library.store_and_hold(&incoming, &key)?;
-        library
-            .adopt_marks(&vec![library.next_entry(key, VersionState::Uploaded, wall_now())].into());
+        library.adopt_marks(
+            &vec![library.next_inventory_entry(key, VersionState::Uploaded, wall_now())].into(),
+        );
         library.reconcile_versions()?;
     }
     Ok(())

@@ -5,7 +5,10 @@
 use std::time::Duration;
 
 use anyhow::Context;
-use sandboxes::bench::{Comparison, Programs, compare, measure_overshoot, measure_renewals};
+use sandboxes::bench::{
+    Programs, StartTimeComparison, compare_with_unsandboxed, measure_overshoot,
+    measure_sandbox_lifecycles,
+};
 use sandboxes::native::{NativeBackend, NativeConfig};
 use sandboxes::root::RootPlan;
 use sandboxes::sandbox::Slot;
@@ -32,17 +35,21 @@ async fn measure(programs: &Programs, output: &mut Output) -> anyhow::Result<()>
     let backend = NativeBackend::new(NativeConfig::new(RootPlan::default()))?;
     let runs = (RUNS / output.divisor) as usize;
     let slots = [0, 1].map(Slot::nth);
-    let one = compare(&backend, slots[0], &programs.nothing, runs, Duration::ZERO).await?;
+    let one = compare_with_unsandboxed(&backend, slots[0], &programs.nothing, runs, Duration::ZERO)
+        .await?;
     show(output, "one run, 1 slot", one)?;
-    let [a, b] = slots.map(|slot| compare(&backend, slot, &programs.nothing, runs, Duration::ZERO));
+    let [a, b] = slots.map(|slot| {
+        compare_with_unsandboxed(&backend, slot, &programs.nothing, runs, Duration::ZERO)
+    });
     let (a, b) = futures_util::future::try_join(a, b).await?;
-    let both = Comparison {
+    let both = StartTimeComparison {
         baseline_ns: [a.baseline_ns, b.baseline_ns].concat(),
         figure_ns: [a.figure_ns, b.figure_ns].concat(),
     };
     show(output, "one run, 2 slots", both)?;
     let spaced_runs = (SPACED_RUNS / output.divisor) as usize;
-    let spaced = compare(&backend, slots[0], &programs.nothing, spaced_runs, GAP).await?;
+    let spaced =
+        compare_with_unsandboxed(&backend, slots[0], &programs.nothing, spaced_runs, GAP).await?;
     show(output, "one run, 50 ms between runs", spaced)?;
     let count = if output.divisor > 1 { 2 } else { 11 };
     let mut over =
@@ -56,9 +63,9 @@ async fn measure(programs: &Programs, output: &mut Output) -> anyhow::Result<()>
         limit + median(&mut over),
     );
     output.show(&figure.with_p99(limit + percentile(&mut over, 0.99)))?;
-    let mut fresh = millis(&measure_renewals(&backend, slots[0], runs / 10).await?);
+    let mut fresh = millis(&measure_sandbox_lifecycles(&backend, slots[0], runs / 10).await?);
     let mut baseline = millis(
-        &compare(
+        &compare_with_unsandboxed(
             &backend,
             slots[0],
             &programs.nothing,
@@ -78,7 +85,7 @@ async fn measure(programs: &Programs, output: &mut Output) -> anyhow::Result<()>
     output.show(&figure.with_p99(percentile(&mut fresh, 0.99)))
 }
 
-fn show(output: &mut Output, case: &str, comparison: Comparison) -> anyhow::Result<()> {
+fn show(output: &mut Output, case: &str, comparison: StartTimeComparison) -> anyhow::Result<()> {
     let mut baseline = micros(&comparison.baseline_ns);
     let mut figure = micros(&comparison.figure_ns);
     let shown = Figure::new(

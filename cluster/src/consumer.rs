@@ -132,7 +132,7 @@ impl<T: Send + 'static> LogConsumer<T> {
 
     /// Whether a receiver has not had this event before the consumer resumed.
     #[must_use]
-    pub fn is_new(&self, receiver: &str, seq: u64) -> bool {
+    pub fn is_new_for_receiver(&self, receiver: &str, seq: u64) -> bool {
         seq > self.resumed.position_of(receiver)
     }
 

@@ -86,7 +86,7 @@ impl Cursor {
             Some(it) => it.event.submission() != id || self.last_at.is_some_and(|at| at != it.at),
             // The events of a submission are deleted together with it.
             None => store
-                .is_foreign_number(seq)
+                .is_skipped_seq(seq)
                 .and_then(|is_foreign| Ok(is_foreign || store.has_submission(id)?))
                 .map_err(|error| LogError::Failed(error.to_string()))?,
         };

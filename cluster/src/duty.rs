@@ -67,7 +67,7 @@ impl LeaderDuty {
     /// Whether this process may begin such work. A replica that is catching up must not, because it
     /// would act on old records and cursors.
     #[must_use]
-    pub fn may_begin(&self) -> bool {
+    pub fn may_begin_leader_work(&self) -> bool {
         self.0
             .as_ref()
             .is_none_or(|duty| duty.is_on() && duty.log.lag().is_some_and(|lag| lag <= MAX_LAG))
@@ -80,7 +80,7 @@ impl LeaderDuty {
         E: std::error::Error,
     {
         loop {
-            while !self.may_begin() {
+            while !self.may_begin_leader_work() {
                 tokio::time::sleep(CHECK_INTERVAL).await;
             }
             tokio::select! {

@@ -41,11 +41,12 @@ pub use languages::{ClusterLanguages, LanguageTable};
 pub use leader::LeaderState;
 pub use listed::{ToolchainMismatch, ToolchainVersions, is_same_version};
 pub use live::{
-    JudgementUpdate, LiveParts, announce_and_listen, announcement_message, cancellation_message,
+    AnnouncerDependencies, JudgementUpdate, announce_and_listen, announcement_message,
+    cancellation_message,
 };
 pub use members::{
-    Announcement, FAILED_TESTCASE_CAPABILITY, Members, RELEASED_CAPABILITIES,
-    SCORING_V3_CAPABILITY, SHARED_EXPIRY,
+    Announcement, CAPABILITIES_REQUIRED_BY_0_4, FAILED_TESTCASE_CAPABILITY, Members,
+    SCORING_V3_CAPABILITY, SHARED_EXPIRY_CAPABILITY,
 };
 pub use peer_checks::PeerChecks;
 

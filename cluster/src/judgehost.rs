@@ -23,7 +23,7 @@ mod receiving;
 mod shared;
 
 pub use connection::run;
-pub use jobs::{AmqpJobs, HostParts};
+pub use jobs::{AmqpJobs, JudgehostDependencies};
 pub use local_content::{LocalContent, NoLocalContent};
 pub use log::HostLog;
 pub use prefetching::prefetch;

@@ -46,9 +46,9 @@ pub const JUDGED_TYPE: &str = "submission.judged.v1";
 /// A large source file, which other messages name by its hash.
 pub const ARTIFACT_TYPE: &str = "artifact.kept.v1";
 /// The jobs of deferred submissions have been queued.
-pub const RELEASED_TYPE: &str = "submissions.released.v1";
+pub const SUBMISSIONS_RELEASED_TYPE: &str = "submissions.released.v1";
 /// The results of deleted submissions, which a gateway hands over.
-pub const RESULTS_TYPE: &str = "results.restored.v1";
+pub const RESULTS_RESTORED_TYPE: &str = "results.restored.v1";
 /// A rejudging was applied, or the jury made a decision about a submission.
 pub const AMENDED_TYPE: &str = "submissions.amended.v1";
 /// A record was written.
@@ -65,9 +65,9 @@ pub const HISTORY_STARTED_TYPE: &str = "history.started.v1";
 /// Sequence numbers that a gateway has used outside the history are skipped.
 pub const NUMBERS_SKIPPED_TYPE: &str = "numbers.skipped.v1";
 /// From here on, the leader decides what expires.
-pub const EXPIRY_STARTED: &str = "expiry.started.v1";
+pub const EXPIRY_STARTED_TYPE: &str = "expiry.started.v1";
 /// The leader has decided to delete some data.
-pub const EXPIRED: &str = "expiry.decided.v1";
+pub const EXPIRY_DECIDED_TYPE: &str = "expiry.decided.v1";
 /// A progress event, which is useless once the judgement has ended.
 pub const PROGRESS_TYPE: &str = "run.progress.v1";
 
@@ -174,12 +174,12 @@ impl StreamMessage {
             Self::Accepted(_) => ACCEPTED_TYPE,
             Self::Judged(_) => JUDGED_TYPE,
             Self::Artifact(_) => ARTIFACT_TYPE,
-            Self::Released(_) => RELEASED_TYPE,
-            Self::Results(_) => RESULTS_TYPE,
+            Self::Released(_) => SUBMISSIONS_RELEASED_TYPE,
+            Self::Results(_) => RESULTS_RESTORED_TYPE,
             Self::Start(_) => HISTORY_STARTED_TYPE,
             Self::Skip(_) => NUMBERS_SKIPPED_TYPE,
-            Self::ExpiryStart(_) => EXPIRY_STARTED,
-            Self::Expiry(_) => EXPIRED,
+            Self::ExpiryStart(_) => EXPIRY_STARTED_TYPE,
+            Self::Expiry(_) => EXPIRY_DECIDED_TYPE,
             Self::Amended(_) => AMENDED_TYPE,
             Self::Record(set) if set.is_committed() => COMMITTED_RECORD_TYPE,
             Self::Record(_) => RECORD_TYPE,
@@ -275,12 +275,12 @@ impl StreamMessage {
             ACCEPTED_TYPE => Ok(Self::Accepted(parse(body)?)),
             JUDGED_TYPE => Ok(Self::Judged(parse(body)?)),
             ARTIFACT_TYPE => Ok(Self::Artifact(body.to_vec())),
-            RELEASED_TYPE => Ok(Self::Released(parse(body)?)),
-            RESULTS_TYPE => Ok(Self::Results(parse(body)?)),
+            SUBMISSIONS_RELEASED_TYPE => Ok(Self::Released(parse(body)?)),
+            RESULTS_RESTORED_TYPE => Ok(Self::Results(parse(body)?)),
             HISTORY_STARTED_TYPE => Ok(Self::Start(parse(body)?)),
             NUMBERS_SKIPPED_TYPE => Ok(Self::Skip(parse(body)?)),
-            EXPIRY_STARTED => Ok(Self::ExpiryStart(parse(body)?)),
-            EXPIRED => Ok(Self::Expiry(parse(body)?)),
+            EXPIRY_STARTED_TYPE => Ok(Self::ExpiryStart(parse(body)?)),
+            EXPIRY_DECIDED_TYPE => Ok(Self::Expiry(parse(body)?)),
             AMENDED_TYPE => Ok(Self::Amended(parse(body)?)),
             COMMIT_TYPE => Ok(Self::Commit(parse(body)?)),
             COMMIT_PART_TYPE => Ok(Self::CommitPart(body.to_vec())),

@@ -15,5 +15,5 @@ mod sender;
 
 pub use addresses::ReplyAddress;
 pub use feeds::{FEEDS, Feed};
-pub use parts::{Outbound, OutcomeBuilder, OutputInclusion};
+pub use parts::{OutboundSender, OutcomeBuilder, OutputInclusion};
 pub use sender::ReplySender;

@@ -62,7 +62,7 @@ pub use apply::run;
 use doubts::UnconfirmedSubmissions;
 use echoes::Echoes;
 pub use expiring::StreamExpiry;
-pub use handover::{Repeat, RestrictionRepeater};
+pub use handover::{RevocationReplayRequest, RevocationReplayer};
 pub use joining::HistorySource;
 pub(crate) use status::Attachment;
 pub use status::ReplicaStatus;
@@ -80,7 +80,7 @@ const ECHO: Duration = Duration::from_secs(5);
 
 /// The pool and package that a gateway assigns to a submission.
 #[derive(Clone, Copy, Debug)]
-pub struct Destination {
+pub struct JobAssignment {
     /// The pool.
     pub pool: PoolKind,
     /// The version of its problem's package.
@@ -88,10 +88,10 @@ pub struct Destination {
 }
 
 /// Finds the destination of a submission.
-pub type DestinationResolver = Arc<dyn Fn(&Submission) -> Destination + Send + Sync>;
+pub type JobAssigner = Arc<dyn Fn(&Submission) -> JobAssignment + Send + Sync>;
 
 /// The dependencies of a [`StreamLog`].
-pub struct LogParts {
+pub struct StreamLogDependencies {
     /// The broker.
     pub broker: Broker,
     /// The names of the exchanges and queues.
@@ -103,7 +103,7 @@ pub struct LogParts {
     /// The clock.
     pub clock: Arc<dyn Clock>,
     /// Finds the destination of a submission.
-    pub route: DestinationResolver,
+    pub route: JobAssigner,
     /// The name of this gateway.
     pub name: String,
 }
@@ -120,11 +120,11 @@ pub(crate) struct Shared {
     pub(crate) doubts: UnconfirmedSubmissions,
     /// Deferred submissions, which wait for the turn of their tenant.
     pub(crate) turns: Turns,
-    pub(crate) route: DestinationResolver,
+    pub(crate) route: JobAssigner,
     /// The name of this gateway.
     pub(crate) name: String,
     /// Notes of submissions that are about to be published.
-    notes: Mutex<std::collections::HashMap<judging::ids::SubmissionId, SubmissionNote>>,
+    notes: Mutex<std::collections::HashMap<judging::ids::SubmissionId, SubmissionMetadata>>,
     /// The monotonic time, in milliseconds, at which the replica was last at the end of the stream.
     current_at: AtomicU64,
 
@@ -146,7 +146,7 @@ pub(crate) struct Shared {
 
 /// Metadata that is sent with a submission but is not part of it.
 #[derive(Clone, Debug, Default)]
-pub struct SubmissionNote {
+pub struct SubmissionMetadata {
     /// Where to send a reply with the verdict.
     pub reply: Option<ReplyTo>,
 
@@ -165,7 +165,7 @@ impl StreamLog {
     /// Creates a log whose replica is the store in `parts`. Also start [`run`], or no event is ever
     /// read back.
     #[must_use]
-    pub fn new(parts: LogParts) -> Self {
+    pub fn new(parts: StreamLogDependencies) -> Self {
         Self {
             reads: parts.store.log(),
             shared: Arc::new(Shared {
@@ -195,12 +195,16 @@ impl StreamLog {
     }
 
     /// Keeps a note for a submission that is about to be appended; its message will carry it.
-    pub fn attach_note(&self, submission: judging::ids::SubmissionId, note: SubmissionNote) {
+    pub fn attach_metadata(
+        &self,
+        submission: judging::ids::SubmissionId,
+        note: SubmissionMetadata,
+    ) {
         self.shared.notes.lock().insert(submission, note);
     }
 
     /// Drops the note of a submission that was not appended after all.
-    pub fn forget_note(&self, submission: judging::ids::SubmissionId) {
+    pub fn remove_metadata(&self, submission: judging::ids::SubmissionId) {
         self.shared.notes.lock().remove(&submission);
     }
 
@@ -286,7 +290,7 @@ impl Shared {
     }
 
     async fn accept(&self, submission: Submission, deferred: bool) -> Result<u64, LogError> {
-        let deferred = deferred || self.store.must_wait(&submission);
+        let deferred = deferred || self.store.must_defer_judging(&submission);
         let note = self.notes.lock().remove(&submission.id);
         let note = note.unwrap_or_default();
         let destination = (self.route)(&submission);
@@ -306,7 +310,7 @@ impl Shared {
         }
         if deferred {
             let message = StreamMessage::Accepted(Box::new(envelope));
-            let key = Topology::deferred_key(queue.pool.name(), queue.priority.name());
+            let key = Topology::deferred_routing_key(queue.pool.name(), queue.priority.name());
             return self.publish_event(&message, &key).await;
         }
         let key = queue.key();

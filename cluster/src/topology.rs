@@ -114,7 +114,7 @@ impl Topology {
         self.named("live")
     }
 
-    /// The topic exchange that wakes idle judgehosts; keys as [`Topology::job_key`].
+    /// The topic exchange that wakes idle judgehosts; keys as [`Topology::job_routing_key`].
     pub fn wake_exchange(&self) -> String {
         self.named("wake")
     }
@@ -152,7 +152,7 @@ impl Topology {
     }
 
     /// The queue of producers' messages that can never become a submission.
-    pub fn invalid_queue(&self) -> String {
+    pub fn invalid_message_queue(&self) -> String {
         self.named("invalid")
     }
 
@@ -168,18 +168,18 @@ impl Topology {
 
     /// The routing key of a job, `job.<pool>.<priority>`: the same for the queue and for the
     /// stream.
-    pub fn job_key(pool: &str, priority: &str) -> String {
+    pub fn job_routing_key(pool: &str, priority: &str) -> String {
         format!("job.{pool}.{priority}")
     }
 
     /// The routing key of a submission that waits for its tenant's turn. It is bound to no job
     /// queue.
-    pub fn deferred_key(pool: &str, priority: &str) -> String {
+    pub fn deferred_routing_key(pool: &str, priority: &str) -> String {
         format!("deferred.{pool}.{priority}")
     }
 
     /// The routing key of dead letters of `pool`.
-    pub fn quarantine_key(pool: &str) -> String {
+    pub fn quarantine_routing_key(pool: &str) -> String {
         format!("quarantine.{pool}")
     }
 

@@ -4,7 +4,7 @@ use super::access::parse_network;
 use super::check_pools;
 use super::cluster;
 use super::machine::Machine;
-use super::model::{Config, is_valid_factor};
+use super::model::{Config, is_valid_time_factor};
 
 /// Returns the key and error message of every invalid value.
 pub fn find_invalid_values(config: &Config, machine: &Machine) -> Vec<(String, String)> {
@@ -16,12 +16,12 @@ pub fn find_invalid_values(config: &Config, machine: &Machine) -> Vec<(String, S
     super::runs::problems(config, &mut found);
     super::workspaces::problems(config, machine, &mut found);
     found.must(
-        is_valid_factor(config.judging.time_factor),
+        is_valid_time_factor(config.judging.time_factor),
         "judging.time_factor",
         "must be between 0.01 and 1000",
     );
     found.must(
-        config.judging.factors().is_some(),
+        config.judging.time_factors_by_language().is_some(),
         "judging.language_factors",
         "expected LANGUAGE=FACTOR, with FACTOR between 0.01 and 1000",
     );

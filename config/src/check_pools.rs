@@ -216,7 +216,7 @@ fn microvm(pool: &Pool, machine: &Machine, must: &mut impl FnMut(bool, &str, &st
         }
     }
     if !pool.root.as_os_str().is_empty() {
-        file(&pool.manifest(), "manifest", must);
+        file(&pool.image_manifest_path(), "manifest", must);
     }
     must(
         pool.time_factor == 0.0 || (1.0..=1_000.0).contains(&pool.time_factor),

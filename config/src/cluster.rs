@@ -134,7 +134,7 @@ impl Amqp {
     }
 
     /// Returns the maximum priority of each listed producer, or `None` if an entry is invalid.
-    pub fn highest_priorities(&self) -> Option<Vec<(String, Priority)>> {
+    pub fn max_priority_by_producer(&self) -> Option<Vec<(String, Priority)>> {
         let read = |(user, word): (String, String)| {
             let priority = match word.as_str() {
                 "high" => Priority::High,
@@ -181,7 +181,7 @@ pub(super) fn problems(amqp: &Amqp, cluster: &Cluster, found: &mut Found) {
         "must be 1 to 64 letters, digits, '.', '-' and '_'",
     );
     found.must(
-        amqp.highest_priorities().is_some(),
+        amqp.max_priority_by_producer().is_some(),
         "amqp.producer_priorities",
         "expected USER=high, USER=normal or USER=low",
     );

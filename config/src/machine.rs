@@ -47,7 +47,7 @@ impl Machine {
     }
 
     /// The memory of this process and its sandboxes, within the limits of its cgroups.
-    pub fn own_memory(&self) -> u64 {
+    pub fn usable_memory_bytes(&self) -> u64 {
         self.memory_bytes
             .min(self.limits.memory_bytes.unwrap_or(u64::MAX))
     }

@@ -212,7 +212,7 @@ pub struct Languages {
 impl Config {
     /// Returns the directory of the environments.
     #[must_use]
-    pub fn environments(&self) -> PathBuf {
+    pub fn environments_dir(&self) -> PathBuf {
         match self.languages.environments.as_os_str().is_empty() {
             true => self.paths.data.join("environments"),
             false => self.languages.environments.clone(),
@@ -221,8 +221,8 @@ impl Config {
 
     /// Gives a command a temporary data directory, and keeps the environments of the real one.
     pub fn use_scratch_data(&mut self, scratch: PathBuf) {
-        if self.environments().is_dir() {
-            self.languages.environments = self.environments();
+        if self.environments_dir().is_dir() {
+            self.languages.environments = self.environments_dir();
         }
         self.paths.data = scratch;
     }
@@ -338,18 +338,18 @@ impl Default for Judging {
 
 impl Judging {
     /// Returns the per-language time factors, or `None` if an entry is invalid.
-    pub fn factors(&self) -> Option<Vec<(String, f64)>> {
+    pub fn time_factors_by_language(&self) -> Option<Vec<(String, f64)>> {
         let read = |text: &String| {
             let (language, factor) = text.split_once('=')?;
             let factor: f64 = factor.trim().parse().ok()?;
-            is_valid_factor(factor).then(|| (language.trim().to_owned(), factor))
+            is_valid_time_factor(factor).then(|| (language.trim().to_owned(), factor))
         };
         self.language_factors.iter().map(read).collect()
     }
 }
 
 /// Whether `factor` is a valid time limit multiplier.
-pub fn is_valid_factor(factor: f64) -> bool {
+pub fn is_valid_time_factor(factor: f64) -> bool {
     (0.01..=1_000.0).contains(&factor)
 }
 

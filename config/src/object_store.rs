@@ -159,14 +159,18 @@ impl ObjectStore {
         );
         self.check_credentials(&mut must);
         let name = "expected a name of up to 255 letters, digits, dots, hyphens and underscores";
-        must(bucket::is_name(&self.region), "region", name);
         must(
-            self.bucket.is_empty() || bucket::is_name(&self.bucket),
+            bucket::is_bucket_or_region_name(&self.region),
+            "region",
+            name,
+        );
+        must(
+            self.bucket.is_empty() || bucket::is_bucket_or_region_name(&self.bucket),
             "bucket",
             name,
         );
         must(
-            bucket::is_key(&self.prefix),
+            bucket::is_object_key(&self.prefix),
             "prefix",
             "expected a path of up to 512 bytes, such as gavel/production",
         );

@@ -287,7 +287,7 @@ impl Default for Pools {
 
 impl Pool {
     /// Returns the path of the manifest for the virtual machine images.
-    pub fn manifest(&self) -> PathBuf {
+    pub fn image_manifest_path(&self) -> PathBuf {
         if self.manifest.as_os_str().is_empty() {
             self.root.with_file_name("manifest.toml")
         } else {

@@ -10,7 +10,7 @@ use crate::pools::Pool;
 
 /// What all pools together may use.
 #[derive(Clone, Debug)]
-pub struct ResourceShare {
+pub struct ResourceBudget {
     /// The CPUs that get a slot.
     cpus: Vec<u32>,
     /// The cores of those CPUs.
@@ -25,14 +25,14 @@ pub struct ResourceShare {
     pub warnings: Vec<String>,
 }
 
-impl ResourceShare {
+impl ResourceBudget {
     /// Works out the share of a process with these settings.
     pub fn of(config: &Config, machine: &Machine) -> Self {
         let mut cpus = machine.cpus.clone();
         let of_workspaces = config.workspaces.reserved_cpus();
         cpus.retain(|cpu| !of_workspaces.contains(cpu));
         if config.pools.one_slot_per_core {
-            cpus = machine.cores.split(&cpus).0;
+            cpus = machine.cores.split_off_siblings(&cpus).0;
         }
         let pools = || config.pools.enabled().map(|(_, pool)| pool);
         let cpu_budget: usize = pools().map(|it| it.cpu_budget as usize).sum();
@@ -52,8 +52,8 @@ impl ResourceShare {
                  programs will wait for the CPU, which delays verdicts"
             ));
         }
-        let within_limit =
-            without_reserve(machine.own_memory()).saturating_sub(config.workspaces.memory.0);
+        let within_limit = without_reserve(machine.usable_memory_bytes())
+            .saturating_sub(config.workspaces.memory.0);
         let memory_budget: u64 = pools().map(|it| it.memory_budget.0).sum();
         if memory_budget > within_limit {
             let budget = memory_budget >> 20;
@@ -95,7 +95,7 @@ impl ResourceShare {
 
     /// Returns the number of cores that have a slot.
     pub fn core_count(&self) -> usize {
-        self.cores.split(&self.cpus).0.len()
+        self.cores.split_off_siblings(&self.cpus).0.len()
     }
 
     /// Returns the CPUs in the order of a pool's slots, separate cores first. A pool has a slot on
@@ -113,18 +113,18 @@ impl ResourceShare {
             PoolKind::Microvm => cpus.reverse(),
             PoolKind::Trusted => cpus.rotate_left(count / 2),
         }
-        let (first, rest) = self.cores.split(&cpus);
+        let (first, rest) = self.cores.split_off_siblings(&cpus);
         [first, rest].concat()
     }
 }
 
 fn memory_cause(config: &Config, machine: &Machine) -> String {
-    let own_mib = machine.own_memory() >> 20;
+    let own_mib = machine.usable_memory_bytes() >> 20;
     let others = match config.workspaces.memory.0 {
         0 => "the server",
         _ => "the server and workspaces.memory",
     };
-    match machine.own_memory() < machine.memory_bytes {
+    match machine.usable_memory_bytes() < machine.memory_bytes {
         true => format!(
             "the cgroup (container or service) of this process is limited to {own_mib} MiB, with a \
              part kept for {others}; raise that limit"
@@ -149,7 +149,7 @@ mod tests {
             (machine.limits.cpu_millis, machine.limits.memory_bytes) = (millis, Some(8 * GIB));
             let pool = &mut config.pools.container;
             (pool.cpu_budget, pool.memory_budget.0) = budgets;
-            let share = ResourceShare::of(&config, &machine);
+            let share = ResourceBudget::of(&config, &machine);
             let slots = share.max_leases(&config.pools.container);
             assert_eq!((slots, share.memory_bytes, share.warnings.len()), expected);
         };
@@ -163,8 +163,8 @@ mod tests {
     fn hyperthreads_come_last_or_are_left_out() {
         let mut config = Config::default();
         let mut machine = Machine::of(GIB, 4);
-        machine.cores = Cores::of(["0-1", "2-3"]);
-        let cpus = |config: &Config, kind| ResourceShare::of(config, &machine).cpus_of(kind, "");
+        machine.cores = Cores::from_cpu_lists(["0-1", "2-3"]);
+        let cpus = |config: &Config, kind| ResourceBudget::of(config, &machine).cpus_of(kind, "");
         assert_eq!(cpus(&config, PoolKind::Container), [0, 2, 1, 3]);
         config.pools.one_slot_per_core = true;
         assert_eq!(cpus(&config, PoolKind::Container), [0, 2]);

@@ -209,7 +209,7 @@ pub(super) fn problems(config: &Config, machine: &Machine, found: &mut Found) {
         "must be set together with cluster.secret_file",
     );
     found.must(
-        apps.url.is_empty() || AppUrlPattern::of(&apps.url).is_some(),
+        apps.url.is_empty() || AppUrlPattern::parse(&apps.url).is_some(),
         "apps.url",
         "expected a URL like https://*.apps.example.org",
     );

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use judging::ids::{ProblemId, TeamId, Timestamp};
 use judging::text::strip_bom;
-use judging::times::{parse_length, parse_local_time};
+use judging::times::{parse_human_duration, parse_local_time};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer, Serialize};
 use utoipa::ToSchema;
@@ -20,7 +20,7 @@ use super::{
 };
 use crate::clocks::fields;
 use crate::contest::default_label;
-use crate::contest_api::identifier;
+use crate::contest_api::to_api_identifier;
 
 /// The most problems that a request can give a contest.
 pub const MAX_PROBLEMS: usize = 100;
@@ -218,7 +218,7 @@ impl ContestBody {
     /// Names the first field that is wrong. The contest is then partly changed and must be
     /// discarded.
     pub fn apply(self, contest: &mut Contest, now: Timestamp) -> Result<(), EditError> {
-        contest.schedule.change(self.times()?, now)?;
+        contest.schedule.change_times(self.times()?, now)?;
         self.apply_without_times(contest, &mut Limits::Refuse)
     }
 
@@ -413,14 +413,14 @@ impl TeamBody {
         team.organization_id.take_if(|id| {
             let name = teams.organizations.get(id.as_str()).map(|it| &it.name);
             name != team.organization.as_ref()
-                || name.is_none_or(|it| identifier(it) == id.as_str())
+                || name.is_none_or(|it| to_api_identifier(it) == id.as_str())
         });
         if let Some(groups) = &self.groups {
             team.groups = limits.names(&field("groups"), groups, MAX_GROUPS)?;
         }
         team.status = self.status.unwrap_or(team.status);
         self.apply_clock(&mut team, at)?;
-        teams.check_inherits_nothing(&team)?;
+        teams.check_id_reuse(&team)?;
         Ok(team)
     }
 }
@@ -467,7 +467,8 @@ fn problems(
 }
 
 fn length(field: &str, text: &str) -> Result<Duration, EditError> {
-    parse_length(text).ok_or_else(|| EditError::field(field, "must be like 5h, 90m or 5:00:00"))
+    parse_human_duration(text)
+        .ok_or_else(|| EditError::field(field, "must be like 5h, 90m or 5:00:00"))
 }
 
 fn null_as_empty<'de, D: Deserializer<'de>>(from: D) -> Result<Option<String>, D::Error> {

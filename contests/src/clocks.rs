@@ -66,7 +66,7 @@ impl Clock<'_> {
 impl Schedule {
     /// Returns the time after which no official clock can run.
     #[must_use]
-    pub fn close(&self) -> Timestamp {
+    pub fn latest_deadline(&self) -> Timestamp {
         self.end_with(self.overtime)
     }
 
@@ -161,8 +161,8 @@ impl Contest {
 
     /// Returns whether an official submission was stored after the results became final.
     #[must_use]
-    pub fn excludes(&self, id: SubmissionId, team: &TeamId) -> bool {
-        self.schedule.excludes(id, team) && !self.is_virtual(team)
+    pub fn is_excluded_from_final_results(&self, id: SubmissionId, team: &TeamId) -> bool {
+        self.schedule.is_excluded_from_final_results(id, team) && !self.is_virtual(team)
     }
 
     /// Moves the starts that were assigned in `old` with the start of the contest: all of them if
@@ -195,7 +195,7 @@ impl Contest {
 
     /// Gives the schedule the longest extra time. Call it after a change of the teams.
     pub fn update_overtime(&mut self) {
-        self.schedule.overtime = self.teams.figures().longest_extra_time();
+        self.schedule.overtime = self.teams.counts().longest_extra_time();
     }
 }
 

@@ -71,7 +71,7 @@ impl ContestProblem {
 
 /// The reason why a contest rejects a submission.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-pub enum EntryError {
+pub enum SubmissionRejection {
     /// The submission arrived before the start.
     #[error("the contest has not begun")]
     NotStarted,
@@ -129,32 +129,32 @@ impl Contest {
     ///
     /// # Errors
     /// Returns the reason why it does not.
-    pub fn check_entry(
+    pub fn check_submission(
         &self,
         team: &TeamId,
         problem: &ProblemId,
         at: Timestamp,
-    ) -> Result<(), EntryError> {
+    ) -> Result<(), SubmissionRejection> {
         match self.teams.get(team).map(|team| team.status) {
-            Some(TeamStatus::Disqualified) => return Err(EntryError::Disqualified),
-            None if !self.would_register(team) => return Err(EntryError::UnknownTeam),
+            Some(TeamStatus::Disqualified) => return Err(SubmissionRejection::Disqualified),
+            None if !self.would_register(team) => return Err(SubmissionRejection::UnknownTeam),
             _ => {}
         }
         let state = self.clock(team).state(at);
         match self.phase(at) {
-            Phase::Before => Err(EntryError::NotStarted),
+            Phase::Before => Err(SubmissionRejection::NotStarted),
             Phase::Running | Phase::Frozen if state == ClockState::Waiting => {
-                Err(EntryError::ClockNotStarted)
+                Err(SubmissionRejection::ClockNotStarted)
             }
-            _ if !self.has_problem(problem) => Err(EntryError::UnknownProblem),
-            _ if state != ClockState::Running => Err(EntryError::Over),
-            phase if self.is_virtual(team) => {
-                (phase == Phase::Over).then_some(()).ok_or(EntryError::Over)
-            }
-            Phase::Over => Err(EntryError::Over),
+            _ if !self.has_problem(problem) => Err(SubmissionRejection::UnknownProblem),
+            _ if state != ClockState::Running => Err(SubmissionRejection::Over),
+            phase if self.is_virtual(team) => (phase == Phase::Over)
+                .then_some(())
+                .ok_or(SubmissionRejection::Over),
+            Phase::Over => Err(SubmissionRejection::Over),
             // It has waited in a queue, and nothing else would keep it out of these results.
-            _ if self.schedule.is_final_without_entries() => Err(EntryError::Over),
-            _ if self.schedule.is_paused(at) => Err(EntryError::Paused),
+            _ if self.schedule.is_final_without_submission_ids() => Err(SubmissionRejection::Over),
+            _ if self.schedule.is_paused(at) => Err(SubmissionRejection::Paused),
             Phase::Running | Phase::Frozen => Ok(()),
         }
     }
@@ -200,14 +200,18 @@ pub(crate) fn default_label(index: usize) -> String {
     }
 }
 
-impl From<EntryError> for drafts::DraftError {
-    fn from(refusal: EntryError) -> Self {
+impl From<SubmissionRejection> for drafts::DraftError {
+    fn from(refusal: SubmissionRejection) -> Self {
         let code = match refusal {
-            EntryError::NotStarted | EntryError::ClockNotStarted => Code::ContestNotStarted,
-            EntryError::Over => Code::ContestOver,
-            EntryError::UnknownProblem => Code::ProblemNotInContest,
-            EntryError::Paused => Code::ContestPaused,
-            EntryError::UnknownTeam | EntryError::Disqualified => Code::UnknownTeam,
+            SubmissionRejection::NotStarted | SubmissionRejection::ClockNotStarted => {
+                Code::ContestNotStarted
+            }
+            SubmissionRejection::Over => Code::ContestOver,
+            SubmissionRejection::UnknownProblem => Code::ProblemNotInContest,
+            SubmissionRejection::Paused => Code::ContestPaused,
+            SubmissionRejection::UnknownTeam | SubmissionRejection::Disqualified => {
+                Code::UnknownTeam
+            }
         };
         Self::new(code, refusal.to_string())
     }

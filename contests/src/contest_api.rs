@@ -50,7 +50,7 @@ impl Version {
 
 /// Returns `name` if it is a valid identifier, and otherwise one that is derived from it.
 #[must_use]
-pub fn identifier(name: &str) -> Cow<'_, str> {
+pub fn to_api_identifier(name: &str) -> Cow<'_, str> {
     match check_id("id", name) {
         Ok(()) => name.into(),
         Err(_) => hashed_identifier(name).into(),
@@ -81,13 +81,18 @@ fn distance(from: Timestamp, until: Timestamp) -> String {
 /// Returns the contest object. Clients drop submissions after its `duration`, so that includes all
 /// extra time as soon as the regular time is over and the reader may know of it.
 #[must_use]
-pub fn contest(version: Version, contest: &Contest, is_staff: bool, now: Timestamp) -> Value {
+pub fn contest_to_json(
+    version: Version,
+    contest: &Contest,
+    is_staff: bool,
+    now: Timestamp,
+) -> Value {
     let settings = &contest.settings;
     let schedule = &contest.schedule;
     let held_at = schedule.paused_at.filter(|at| *at < schedule.start);
     let is_whole = schedule.phase(now) == Phase::Over || is_staff && schedule.end <= now;
     let duration = schedule.elapsed(if is_whole {
-        schedule.close()
+        schedule.latest_deadline()
     } else {
         schedule.end
     });
@@ -110,11 +115,11 @@ pub fn contest(version: Version, contest: &Contest, is_staff: bool, now: Timesta
 
 /// Returns the state object.
 #[must_use]
-pub fn state(schedule: &Schedule, now: Timestamp) -> Value {
+pub fn contest_state_to_json(schedule: &Schedule, now: Timestamp) -> Value {
     let phase = schedule.phase(now);
     let frozen = schedule.freeze.filter(|_| schedule.has_frozen(now));
     let thawed = frozen
-        .and(schedule.thaw.map(|at| at.max(schedule.close())))
+        .and(schedule.thaw.map(|at| at.max(schedule.latest_deadline())))
         .filter(|_| schedule.is_thawed(now));
     let settled = schedule
         .finalised
@@ -124,7 +129,7 @@ pub fn state(schedule: &Schedule, now: Timestamp) -> Value {
     json!({
         "started": (phase != Phase::Before).then(|| format_time(schedule.start)),
         "frozen": frozen.map(format_time),
-        "ended": (phase == Phase::Over).then(|| format_time(schedule.close())),
+        "ended": (phase == Phase::Over).then(|| format_time(schedule.latest_deadline())),
         "thawed": thawed.map(format_time),
         "finalized": schedule.finalised.map(format_time),
         "end_of_updates": last.map(format_time),

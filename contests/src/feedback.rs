@@ -28,7 +28,7 @@ pub enum Feedback {
 impl Feedback {
     /// Returns what a team may see of a run.
     #[must_use]
-    pub fn run(self, run: RunReport) -> Option<RunReport> {
+    pub fn redact_run(self, run: RunReport) -> Option<RunReport> {
         match self {
             _ if is_sample(&run.testcase) => Some(run),
             Self::Full => Some(run),
@@ -59,7 +59,7 @@ impl Feedback {
 
     /// Returns what a team may see of a judgement.
     #[must_use]
-    pub fn report(self, mut report: VerdictReport) -> VerdictReport {
+    pub fn redact_report(self, mut report: VerdictReport) -> VerdictReport {
         if self == Self::Full {
             return report;
         }
@@ -78,7 +78,7 @@ impl Feedback {
         };
         report.message = message.unwrap_or(report.message);
         let runs = report.runs.into_iter();
-        report.runs = runs.filter_map(|run| self.run(run)).collect();
+        report.runs = runs.filter_map(|run| self.redact_run(run)).collect();
         report
     }
 }

@@ -66,7 +66,7 @@ pub struct FileState {
 impl Contest {
     /// Returns a warning while the contest lacks a change of the window that its file has made.
     #[must_use]
-    pub fn ignored_file_change(&self) -> Option<String> {
+    pub fn ignored_change_warning(&self) -> Option<String> {
         let is_added = self.file.as_ref()?.ignored_window?;
         let verb = if is_added { "adds" } else { "removes" };
         (is_added != self.schedule.window.is_some())
@@ -97,7 +97,7 @@ impl ContestFile {
 
     /// Returns whether this version has to be applied. `exists` is false for a deleted contest.
     #[must_use]
-    pub fn is_due(&self, applied: Option<&FileState>, exists: bool) -> bool {
+    pub fn needs_applying(&self, applied: Option<&FileState>, exists: bool) -> bool {
         let Some(applied) = applied else {
             return true;
         };
@@ -118,7 +118,7 @@ impl ContestFile {
         let applied = current.file.as_ref();
         current.schedule.finalised.is_some()
             && applied.is_none_or(|it| it.hash != self.hash)
-            && self.is_due(applied, true)
+            && self.needs_applying(applied, true)
     }
 
     /// Returns the records that hold the text.
@@ -127,7 +127,7 @@ impl ContestFile {
         let characters = Vec::from_iter(self.text.chars());
         let pieces = characters.chunks(PIECE_CHARS).map(String::from_iter);
         let write = |(number, piece): (usize, String)| {
-            FILE_TEXTS.key([&self.contest.id, &number]).write(&piece)
+            FILE_TEXTS.key([&self.contest.id, &number]).to_write(&piece)
         };
         pieces.enumerate().map(write).collect()
     }
@@ -194,7 +194,7 @@ impl ContestFile {
 
 /// Returns the words of an invalid file that may be its tenant or the ids of its problems.
 #[must_use]
-pub fn named_problems(text: &str) -> BTreeSet<String> {
+pub fn guess_problem_and_tenant_ids(text: &str) -> BTreeSet<String> {
     let map = yaml::parse(text).unwrap_or_default();
     // With an unknown key, a part of the list may be under that key.
     let is_understood = map
@@ -299,7 +299,7 @@ fn merge_teams(merged: &mut Contest, old: Option<&Contest>, new: &Contest) {
     for team in new.teams.iter() {
         let before = before(&team.id);
         let is_same = |it: &Team| json!(it) == json!(**team);
-        if before.is_some_and(is_same) || teams.check_inherits_nothing(team).is_err() {
+        if before.is_some_and(is_same) || teams.check_id_reuse(team).is_err() {
             continue;
         }
         let changed = match teams.get(&team.id) {

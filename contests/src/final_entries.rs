@@ -103,13 +103,13 @@ impl fmt::Debug for FinalEntries {
 impl Schedule {
     /// Returns whether a release before 0.3.0 has finalised the results, which have no list then.
     #[must_use]
-    pub fn is_final_without_entries(&self) -> bool {
+    pub fn is_final_without_submission_ids(&self) -> bool {
         self.finalised.is_some() && self.final_entries.is_none()
     }
 
     /// Returns whether a team's submission was stored after the results became final.
     #[must_use]
-    pub fn excludes(&self, id: SubmissionId, team: &TeamId) -> bool {
+    pub fn is_excluded_from_final_results(&self, id: SubmissionId, team: &TeamId) -> bool {
         let lacks = |ids: &[u64]| ids.binary_search(&shortened(id)).is_err();
         self.final_ids().is_some_and(lacks) && team.as_str() != JURY_TEAM
     }

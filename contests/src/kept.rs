@@ -36,7 +36,7 @@ pub struct KeptResult {
 impl KeptResult {
     /// Returns the outcome that counts, or `None` if the submission is ignored.
     #[must_use]
-    pub fn current(&self) -> Option<Outcome> {
+    pub fn current_outcome(&self) -> Option<Outcome> {
         let current = CurrentJudgement::of(self.judgement.submission, &self.amendments);
         let mut outcome = self.outcome.clone();
         if let Some((verdict, score)) = current.overridden {
@@ -45,7 +45,7 @@ impl KeptResult {
             if score != outcome.score {
                 outcome.subtasks.retain_mut(|(path, points)| {
                     *points = 0.0;
-                    score.is_some() && path.starts_with(Subtask::PREFIX)
+                    score.is_some() && path.starts_with(Subtask::PATH_PREFIX)
                 });
             }
             (outcome.verdict, outcome.score, outcome.is_overridden) = (verdict, score, true);
@@ -55,7 +55,7 @@ impl KeptResult {
 
     /// Returns the changes that give a scoreboard this result, whatever it had before.
     #[must_use]
-    pub fn changes(&self) -> [Change; 2] {
+    pub fn scoreboard_changes(&self) -> [Change; 2] {
         let submission = self.judgement.submission;
         let decisions = u32::try_from(self.amendments.len()).unwrap_or(u32::MAX);
         let judgement = JudgementId {
@@ -68,7 +68,7 @@ impl KeptResult {
             problem: self.problem.clone(),
             at: self.received_at,
         };
-        match self.current() {
+        match self.current_outcome() {
             Some(outcome) => [submitted, Change::Judged { judgement, outcome }],
             None => [submitted, Change::Withdrawn { submission }],
         }

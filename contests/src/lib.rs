@@ -36,9 +36,9 @@ pub use self::body::{
     parse_json,
 };
 pub use self::clocks::{Clock, ClockState};
-pub use self::contest::{Contest, ContestProblem, EntryError};
+pub use self::contest::{Contest, ContestProblem, SubmissionRejection};
 pub use self::feedback::Feedback;
-pub use self::files::{ContestFile, FileComparison, FileState, named_problems};
+pub use self::files::{ContestFile, FileComparison, FileState, guess_problem_and_tenant_ids};
 pub use self::final_entries::FinalEntries;
 pub use self::reading::ContestErrors;
 pub use self::schedule::{Freeze, Pause, Phase, Schedule, ScheduleAction, ScheduleChange};
@@ -46,6 +46,7 @@ pub use self::search::Search;
 pub use self::settings::{Medals, MedalsBody, ScoreboardVisibility, Scoring, Settings};
 pub use self::shared_map::SharedMap;
 pub use self::teams::{
-    Affiliation, AffiliationDirectory, AffiliationListing, Figure, Figures, IdMap, JURY_TEAM,
-    MAX_AFFILIATIONS, MAX_TEAMS, Team, TeamSet, TeamSource, TeamStatus, Teams, TeamsUnavailable,
+    Affiliation, AffiliationDirectory, AffiliationListing, Figure, IdMap, JURY_TEAM,
+    MAX_AFFILIATIONS, MAX_TEAMS, Team, TeamCounts, TeamSet, TeamSource, TeamStatus, Teams,
+    TeamsUnavailable,
 };

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use judging::ids::{ContestId, Timestamp};
 use judging::tenants::OPERATOR_TENANT;
-use judging::times::{parse_length, parse_local_time};
+use judging::times::{parse_human_duration, parse_local_time};
 use judging::yaml;
 use serde_json::{Map, Value};
 
@@ -102,7 +102,7 @@ impl Contest {
     /// Returns the warnings about a file, or its errors.
     #[must_use]
     pub fn diagnostics(text: &str) -> Vec<String> {
-        let twice = yaml::parse_strict(text).err();
+        let twice = yaml::check_no_duplicate_keys(text).err();
         let mut all = Vec::from_iter(
             twice.map(|it| format!("a key is given twice; the last value is used: {it}")),
         );
@@ -237,7 +237,7 @@ impl<'a> Reader<'a> {
             self.error(key, "is missing");
         }
         let length = self.read(key, "like 5:00:00 or 5h", |value| {
-            parse_length(&yaml::text(value)?)
+            parse_human_duration(&yaml::text(value)?)
         });
         if required && length == Some(Duration::ZERO) {
             self.error(key, "must be longer than zero");
@@ -251,7 +251,7 @@ impl<'a> Reader<'a> {
             return now;
         };
         let text = yaml::text(value).unwrap_or_default();
-        let shift = |offset: &str| parse_length(offset).map(millis);
+        let shift = |offset: &str| parse_human_duration(offset).map(millis);
         let relative = match text.trim().strip_prefix("now") {
             Some("") => Some(now),
             Some(offset) => match offset.split_at_checked(1) {

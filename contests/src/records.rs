@@ -95,7 +95,7 @@ pub fn split_key(key: &str) -> (ContestId, &str) {
 
 /// Whether a record belongs to the [`Teams`]. `part` is its key without the contest's id.
 #[must_use]
-pub fn is_of_teams(part: &str) -> bool {
+pub fn is_team_set_record(part: &str) -> bool {
     let sorts = ["team", "member", "removed-team", "organization", "group"];
     part.split_once('/')
         .is_some_and(|(sort, _)| sorts.contains(&sort))
@@ -109,18 +109,18 @@ pub fn is_final_entries(part: &str) -> bool {
 
 /// Returns the team that a record describes, if it is that of a team.
 #[must_use]
-pub fn team_in(part: &str, value: &str) -> Option<Team> {
+pub fn parse_team_record(part: &str, value: &str) -> Option<Team> {
     part.starts_with("team/").then(|| parse_team(value).ok())?
 }
 
 /// Returns the id of the account that a record is about, if it is that of a member.
 #[must_use]
-pub fn member_in(part: &str) -> Option<&str> {
+pub fn account_id_of_member_key(part: &str) -> Option<&str> {
     part.strip_prefix("member/")
 }
 
 impl TeamSet {
-    /// Like [`ContestAssembler::set`], for a record that [belongs to the teams](is_of_teams).
+    /// Like [`ContestAssembler::set`], for a record that [belongs to the teams](is_team_set_record).
     ///
     /// # Errors
     /// Fails if the value does not match the key. Nothing changes then.
@@ -158,7 +158,7 @@ impl ContestAssembler {
                 Some(binding) => drop(self.bindings.insert(name.into(), binding)),
                 None => drop(self.bindings.remove(&ProblemId::from(name))),
             },
-            _ if is_of_teams(part) => self.teams.apply(part, value)?,
+            _ if is_team_set_record(part) => self.teams.apply(part, value)?,
             _ => {}
         }
         Ok(())
@@ -166,7 +166,7 @@ impl ContestAssembler {
 
     /// Returns the state of the contest's file, which outlives a deleted contest.
     #[must_use]
-    pub fn file(&self) -> Option<&FileState> {
+    pub fn file_state(&self) -> Option<&FileState> {
         self.file.as_ref()
     }
 
@@ -210,7 +210,7 @@ pub fn diff_writes(old: Option<&Contest>, new: &Contest) -> [Vec<Write>; 2] {
     all.extend(
         before
             .into_keys()
-            .map(|key| CONTEST_PARTS.stored_key(key).deletion()),
+            .map(|key| CONTEST_PARTS.key_from_stored(key).to_deletion()),
     );
     let none = Teams::default();
     let id = &new.id;
@@ -228,7 +228,7 @@ pub fn diff_writes(old: Option<&Contest>, new: &Contest) -> [Vec<Write>; 2] {
     for change in has.changes_since(had) {
         all.extend(match change {
             [_, Some(team)] => Some(team_write(&new.id, team)),
-            [team, None] => team.map(|it| TEAMS.key([&new.id, &it.id]).deletion()),
+            [team, None] => team.map(|it| TEAMS.key([&new.id, &it.id]).to_deletion()),
         });
     }
     let is_early = |write: &Write| !matches!(split_key(&write.key).1, "" | "file");
@@ -244,7 +244,7 @@ pub fn team_write(contest: &ContestId, team: &Team) -> Write {
         granted: false,
         item: team.clone(),
     };
-    TEAMS.key([contest, &team.id]).write(&placed)
+    TEAMS.key([contest, &team.id]).to_write(&placed)
 }
 
 fn parse_team(value: &str) -> Result<Team, serde_json::Error> {
@@ -259,8 +259,8 @@ fn keyed_writes<T: Clone + Eq + Serialize>(
     new: &IdMap<T>,
 ) -> Vec<Write> {
     let write = |(id, value): (&String, Option<&T>)| match value {
-        Some(value) => records.key([contest, id]).write(value),
-        None => records.key([contest, id]).deletion(),
+        Some(value) => records.key([contest, id]).to_write(value),
+        None => records.key([contest, id]).to_deletion(),
     };
     new.changes_since(old).into_iter().map(write).collect()
 }
@@ -273,21 +273,21 @@ fn parts(contest: &Contest) -> BTreeMap<String, Write> {
         external_id: contest.external_id.clone(),
     };
     let mut all = vec![
-        HEADS.key([id]).write(&head),
-        SETTINGS.key([id]).write(&contest.settings),
-        SCHEDULES.key([id]).write(&contest.schedule),
+        HEADS.key([id]).to_write(&head),
+        SETTINGS.key([id]).to_write(&contest.settings),
+        SCHEDULES.key([id]).to_write(&contest.schedule),
     ];
     for (number, piece) in contest.schedule.final_pieces().iter().enumerate() {
-        all.push(FINAL_ENTRIES.key([id, &number]).write(piece));
+        all.push(FINAL_ENTRIES.key([id, &number]).to_write(piece));
     }
     all.extend(
         contest
             .file
             .iter()
-            .map(|it| FILE_STATES.key([id]).write(it)),
+            .map(|it| FILE_STATES.key([id]).to_write(it)),
     );
     for (name, binding) in &contest.bindings {
-        all.push(BINDINGS.key([id, name]).write(binding));
+        all.push(BINDINGS.key([id, name]).to_write(binding));
     }
     for (position, problem) in (0..).zip(&contest.problems) {
         let placed = Placed {
@@ -295,7 +295,7 @@ fn parts(contest: &Contest) -> BTreeMap<String, Write> {
             granted: problem.is_granted,
             item: problem.clone(),
         };
-        all.push(PROBLEMS.key([id, &problem.id]).write(&placed));
+        all.push(PROBLEMS.key([id, &problem.id]).to_write(&placed));
     }
     all.into_iter().map(|it| (it.key.clone(), it)).collect()
 }

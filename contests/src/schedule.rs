@@ -161,7 +161,7 @@ impl Schedule {
     pub fn phase(&self, at: Timestamp) -> Phase {
         if self.clock(at) < self.start {
             Phase::Before
-        } else if self.clock(at) >= self.close() {
+        } else if self.clock(at) >= self.latest_deadline() {
             Phase::Over
         } else if self.has_frozen(at) {
             Phase::Frozen
@@ -198,7 +198,7 @@ impl Schedule {
     /// Returns whether a submission that was received at this time is within the contest.
     #[must_use]
     pub fn includes(&self, received: Timestamp) -> bool {
-        self.start <= received && received < self.close()
+        self.start <= received && received < self.latest_deadline()
     }
 
     /// Returns the contest time at `at`: the time since the start, without pauses.
@@ -227,7 +227,7 @@ impl Schedule {
     /// # Errors
     /// Fails if the times are out of order, or if a freeze that has begun would move. The schedule
     /// is then partly changed and must be discarded.
-    pub fn change(&mut self, times: ScheduleChange, now: Timestamp) -> Result<(), EditError> {
+    pub fn change_times(&mut self, times: ScheduleChange, now: Timestamp) -> Result<(), EditError> {
         let old = self.clone();
         if let Some(start) = times.start.filter(|start| *start != old.start) {
             // A held countdown stays held.
@@ -286,7 +286,7 @@ impl Schedule {
                     end,
                     ..ScheduleChange::default()
                 };
-                return self.change(times, now);
+                return self.change_times(times, now);
             }
             ScheduleAction::Freeze => self.set_freeze(Freeze::At(self.clock(now))),
             ScheduleAction::End if self.end <= self.clock(now) => {
@@ -385,7 +385,10 @@ impl Schedule {
         if self.end <= self.start {
             return invalid("endTime", "must be after the start");
         }
-        if self.paused_at.is_some_and(|paused| self.close() <= paused) {
+        if self
+            .paused_at
+            .is_some_and(|paused| self.latest_deadline() <= paused)
+        {
             return invalid("endTime", "must be after the start of the current pause");
         }
         if self

@@ -45,8 +45,8 @@ use serde::{Deserialize, Serialize};
 
 use self::board::Board;
 pub use self::compact::{CompactCell, CompactRow, ProblemTotals, RankShift};
-pub use self::differences::{Difference, Window};
-pub use self::lines::{Results, UnrankedRow};
+pub use self::differences::{RowWindow, StandingsDiff};
+pub use self::lines::{RowResults, UnrankedRow};
 pub use self::outcome::Outcome;
 pub use self::progress::SubtaskTotal;
 pub use self::resolving::{Resolution, ResolverStep};
@@ -62,7 +62,7 @@ const FEW_TEAMS: usize = 256;
 /// Both boards of a contest.
 #[derive(Clone, Debug)]
 pub struct Scoreboard {
-    history: History,
+    history: ScoreboardInputs,
     jury: Board,
     public: Board,
 }
@@ -70,7 +70,7 @@ pub struct Scoreboard {
 /// Everything from which a scoreboard is computed. It includes the submissions that do not count,
 /// because an edit of the contest can make them count.
 #[derive(Clone, Debug)]
-pub struct History {
+pub struct ScoreboardInputs {
     contest: Arc<Contest>,
     entries: HashMap<SubmissionId, Arc<Entry>>,
     /// The submissions of each team, including withdrawn ones. Copies of the history share it.
@@ -137,7 +137,7 @@ pub enum Change {
     Thawed,
 }
 
-impl History {
+impl ScoreboardInputs {
     /// Returns the scoreboard with only the submissions received before `until`.
     #[must_use]
     pub fn scoreboard_until(mut self, until: Timestamp) -> Scoreboard {
@@ -147,7 +147,7 @@ impl History {
 
     /// Leaves out the virtual teams. Also returns the contest without them.
     #[must_use]
-    pub fn official(mut self) -> (Arc<Contest>, Self) {
+    pub fn without_virtual_teams(mut self) -> (Arc<Contest>, Self) {
         self.entries
             .retain(|_, it| !self.contest.is_virtual(&it.team));
         Arc::make_mut(&mut self.contest)
@@ -179,7 +179,7 @@ impl Scoreboard {
     /// An empty board: all teams share rank 1.
     #[must_use]
     pub fn new(contest: Arc<Contest>) -> Self {
-        Self::of(History {
+        Self::of(ScoreboardInputs {
             contest,
             entries: HashMap::new(),
             by_team: SharedMap::default(),
@@ -190,7 +190,7 @@ impl Scoreboard {
 
     /// Computes the boards from scratch.
     #[must_use]
-    pub fn of(history: History) -> Self {
+    pub fn of(history: ScoreboardInputs) -> Self {
         Self {
             jury: Board::new(&history, View::Jury),
             public: Board::new(&history, View::Public),
@@ -206,7 +206,7 @@ impl Scoreboard {
 
     /// Returns what the boards are computed from.
     #[must_use]
-    pub fn history(&self) -> &History {
+    pub fn history(&self) -> &ScoreboardInputs {
         &self.history
     }
 
@@ -245,7 +245,8 @@ impl Scoreboard {
     pub fn excluded_submissions(&self) -> Vec<SubmissionId> {
         let contest = &self.history.contest;
         let all = self.history.entries.iter();
-        let excluded = all.filter(|(id, entry)| contest.excludes(**id, &entry.team));
+        let excluded =
+            all.filter(|(id, entry)| contest.is_excluded_from_final_results(**id, &entry.team));
         let mut ids = Vec::from_iter(excluded.map(|(id, _)| *id));
         ids.sort_unstable();
         ids
@@ -269,9 +270,9 @@ impl Scoreboard {
         self.history.entries.keys().copied()
     }
 
-    /// Returns whether [`Scoreboard::edit`] would only score a few teams again.
+    /// Returns whether [`Scoreboard::replace_contest`] would only score a few teams again.
     #[must_use]
-    pub fn edits_few_teams(&self, contest: &Contest) -> bool {
+    pub fn is_incremental_edit(&self, contest: &Contest) -> bool {
         let old = &*self.history.contest;
         std::ptr::eq(old, contest)
             || contest.has_same_setup(old)
@@ -284,7 +285,7 @@ impl Scoreboard {
 
     /// Replaces the contest by an edited one. Returns whether clients need a snapshot. They do not
     /// if teams were only added, or if only their results differ.
-    pub fn edit(&mut self, contest: Arc<Contest>, now: Timestamp) -> bool {
+    pub fn replace_contest(&mut self, contest: Arc<Contest>, now: Timestamp) -> bool {
         let old = std::mem::replace(&mut self.history.contest, Arc::clone(&contest));
         if !contest.has_same_setup(&old) {
             self.history.is_thawed = contest.schedule.is_thawed(now);

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use judging::times::parse_length;
+use judging::times::parse_human_duration;
 use judging::yaml;
 use serde::de::DeserializeOwned;
 use serde_json::Value;
@@ -62,7 +62,7 @@ pub(crate) fn settings(keys: &mut impl Keys) -> ContestBody {
 pub(crate) fn length(value: &Value) -> Option<Duration> {
     match yaml::text(value)?.trim_start_matches('+') {
         "0" => Some(Duration::ZERO),
-        text => parse_length(text),
+        text => parse_human_duration(text),
     }
 }
 

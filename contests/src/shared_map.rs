@@ -177,7 +177,7 @@ impl<K: Ord + Clone, V: Clone> SharedMap<K, V> {
 
 impl<K: Ord + Clone> SharedMap<K, usize> {
     /// Counts a key once more or once less. A key whose count is 0 is removed.
-    pub fn count(&mut self, key: K, is_added: bool) {
+    pub fn adjust_count(&mut self, key: K, is_added: bool) {
         match (self.get(&key).copied().unwrap_or(0), is_added) {
             (count, true) => self.insert(key, count + 1),
             (0 | 1, false) => self.remove(&key),

@@ -52,7 +52,7 @@ pub struct Sheet {
 
 /// Which row is the header.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Header {
+pub enum HeaderRule {
     /// The one with most known headings.
     Known,
     /// The same, or else the first of the widest rows. Headings may repeat.
@@ -112,7 +112,7 @@ impl Sheet {
     /// # Errors
     /// [`SheetError`].
     pub fn read(bytes: &[u8], weight: impl Fn(&str) -> u32) -> Result<Self, SheetError> {
-        Self::read_with(bytes, Header::Known, weight)
+        Self::read_with(bytes, HeaderRule::Known, weight)
     }
 
     /// Like [`Sheet::read`], with another rule for the header.
@@ -121,7 +121,7 @@ impl Sheet {
     /// [`SheetError`].
     pub fn read_with(
         bytes: &[u8],
-        rule: Header,
+        rule: HeaderRule,
         weight: impl Fn(&str) -> u32,
     ) -> Result<Self, SheetError> {
         Self::read_within(bytes, rule, weight, MAX_BYTES, MAX_ROWS)
@@ -135,12 +135,18 @@ impl Sheet {
         if bytes.starts_with(WORKBOOK_START) {
             return Self::read(bytes, weight);
         }
-        Self::read_within(bytes, Header::Known, weight, MAX_LIST_BYTES, MAX_LIST_ROWS)
+        Self::read_within(
+            bytes,
+            HeaderRule::Known,
+            weight,
+            MAX_LIST_BYTES,
+            MAX_LIST_ROWS,
+        )
     }
 
     fn read_within(
         bytes: &[u8],
-        rule: Header,
+        rule: HeaderRule,
         weight: impl Fn(&str) -> u32,
         max_bytes: usize,
         max_rows: usize,
@@ -149,7 +155,7 @@ impl Sheet {
             return Err(SheetError::TooMuch(max_bytes, "bytes"));
         }
         if bytes.starts_with(WORKBOOK_START) {
-            let has_header = |rows: &[Row]| Header::Known.find(rows, &weight).is_some();
+            let has_header = |rows: &[Row]| HeaderRule::Known.find(rows, &weight).is_some();
             let (all, warning) = workbook::read(bytes, has_header)?;
             let header = rule.find(&all, &weight).ok_or(SheetError::NoHeader)?;
             return Self::below(header, all.into_iter().map(Ok), warning, max_rows)?
@@ -185,7 +191,7 @@ impl Sheet {
 
     /// Whether a column has a cell below the header.
     #[must_use]
-    pub fn is_filled(&self, column: usize) -> bool {
+    pub fn column_has_data(&self, column: usize) -> bool {
         self.rows
             .iter()
             .any(|row| row.cell(column).is_some() || row.faults.iter().any(|it| it.0 == column))
@@ -261,25 +267,29 @@ impl Sheet {
         })
     }
 
-    fn checked(mut self, rule: Header, weight: impl Fn(&str) -> u32) -> Result<Self, SheetError> {
+    fn checked(
+        mut self,
+        rule: HeaderRule,
+        weight: impl Fn(&str) -> u32,
+    ) -> Result<Self, SheetError> {
         let Row { width, number, .. } = self.header;
         if let Some(row) = self.rows.iter().find(|row| row.cells.len() > width) {
             return Err(SheetError::TooWide(row.number));
         }
-        if rule == Header::Likely && rating(&self.header, &weight) == 0 {
+        if rule == HeaderRule::Likely && rating(&self.header, &weight) == 0 {
             self.warnings
                 .push(format!("row {number} is taken for the header"));
         }
         let mut seen = BTreeSet::new();
         let mut known = self.headings.iter().filter(|it| weight(it) > 0).cloned();
-        match known.find(|it| rule == Header::Known && !seen.insert(it.clone())) {
+        match known.find(|it| rule == HeaderRule::Known && !seen.insert(it.clone())) {
             Some(twice) => Err(SheetError::Twice(twice)),
             None => Ok(self),
         }
     }
 }
 
-impl Header {
+impl HeaderRule {
     fn find(self, rows: &[Row], weight: impl Fn(&str) -> u32) -> Option<Row> {
         let mut top = rows.iter().take(TOP_ROWS);
         let best = top.clone().min_by_key(|row| Reverse(rating(row, &weight)));

@@ -19,7 +19,7 @@ use utoipa::ToSchema;
 pub use self::affiliations::{
     Affiliation, AffiliationDirectory, AffiliationListing, MAX_AFFILIATIONS,
 };
-pub use self::figures::{Figure, Figures};
+pub use self::figures::{Figure, TeamCounts};
 pub use self::keyed::IdMap;
 pub use self::stored::{TeamSource, Teams, TeamsUnavailable};
 use crate::clocks::fields;
@@ -173,7 +173,7 @@ pub struct TeamSet {
     positions: SharedMap<u64, usize>,
     /// The number of teams with each logo.
     logos: SharedMap<String, usize>,
-    figures: Figures,
+    figures: TeamCounts,
     /// The team for which each account plays, by the account's permanent id.
     pub members: IdMap<TeamId>,
     /// The teams that had submissions, questions or penalties when they were last removed.
@@ -286,7 +286,7 @@ impl TeamSet {
     ///
     /// # Errors
     /// Names the removed team.
-    pub fn check_inherits_nothing(&self, team: &Team) -> Result<(), EditError> {
+    pub fn check_id_reuse(&self, team: &Team) -> Result<(), EditError> {
         match self.removed.get(team.id.as_str()) {
             Some(old) if self.get(&team.id).is_none() && !old.is_named_like(team) => {
                 let of = old.organization.as_ref().map(|it| format!(" of {it}"));
@@ -304,12 +304,12 @@ impl TeamSet {
 
     /// Whether a team of `old` is missing.
     #[must_use]
-    pub fn lacks_any_of(&self, old: &Self) -> bool {
+    pub fn has_removals_since(&self, old: &Self) -> bool {
         self.changes_since(old).iter().any(|[_, new]| new.is_none())
     }
 
     /// Remembers the missing teams of `old` whose id is in `used`.
-    pub fn note_removals(&mut self, old: &Self, used: &HashSet<TeamId>) {
+    pub fn record_removals(&mut self, old: &Self, used: &HashSet<TeamId>) {
         for (id, change) in self.by_id.differences(&old.by_id, Arc::eq) {
             if let [Some(team), None] = change {
                 let kept = used.contains(id).then(|| Team::clone(team));
@@ -334,10 +334,10 @@ impl TeamSet {
 
     /// Updates the figures that would otherwise take a scan of all teams.
     fn index(&mut self, team: &Team, is_added: bool) {
-        self.figures.note(team, is_added);
-        self.positions.count(team.position, is_added);
+        self.figures.adjust_counts(team, is_added);
+        self.positions.adjust_count(team.position, is_added);
         if let Some(logo) = &team.logo {
-            self.logos.count(logo.clone(), is_added);
+            self.logos.adjust_count(logo.clone(), is_added);
         }
     }
 }

@@ -72,22 +72,23 @@ fn all_errors_are_reported_at_once() {
 #[test]
 fn submission_is_admitted_from_the_start_until_before_the_end() {
     let contest = Contest::parse(&demo("now"), NOW).unwrap();
-    let check = |team: &str, problem: &str, after_ms: i64, expected: Result<(), EntryError>| {
-        let at = Timestamp(NOW.0 + after_ms);
-        assert_eq!(
-            contest.check_entry(&team.into(), &problem.into(), at),
-            expected,
-            "{team} {problem} {after_ms}"
-        );
-    };
+    let check =
+        |team: &str, problem: &str, after_ms: i64, expected: Result<(), SubmissionRejection>| {
+            let at = Timestamp(NOW.0 + after_ms);
+            assert_eq!(
+                contest.check_submission(&team.into(), &problem.into(), at),
+                expected,
+                "{team} {problem} {after_ms}"
+            );
+        };
     let hour = 3_600_000;
     check("1", "hello", 0, Ok(()));
     check("1", "hello", 5 * hour - 1, Ok(()));
-    check("1", "hello", -1, Err(EntryError::NotStarted));
-    check("1", "hello", 5 * hour, Err(EntryError::Over));
-    check("1", "other", -1, Err(EntryError::NotStarted));
-    check("2", "hello", 0, Err(EntryError::UnknownTeam));
-    check("1", "other", 0, Err(EntryError::UnknownProblem));
+    check("1", "hello", -1, Err(SubmissionRejection::NotStarted));
+    check("1", "hello", 5 * hour, Err(SubmissionRejection::Over));
+    check("1", "other", -1, Err(SubmissionRejection::NotStarted));
+    check("2", "hello", 0, Err(SubmissionRejection::UnknownTeam));
+    check("1", "other", 0, Err(SubmissionRejection::UnknownProblem));
     for (after_ms, phase) in [
         (-1, Phase::Before),
         (0, Phase::Running),
@@ -145,8 +146,8 @@ fn a_stopped_clock_moves_everything_that_has_not_happened() {
     check(ScheduleAction::End, 590, [26, 576, 590], Phase::Over);
     let elapsed = contest.schedule.elapsed(minute(590));
     assert_eq!(elapsed.as_secs() / 60, 590 - 26 - 300 - 10);
-    let admitted = contest.check_entry(&"1".into(), &"hello".into(), minute(200));
-    assert_eq!(admitted, Err(EntryError::Paused));
+    let admitted = contest.check_submission(&"1".into(), &"hello".into(), minute(200));
+    assert_eq!(admitted, Err(SubmissionRejection::Paused));
 }
 
 #[test]
@@ -269,12 +270,12 @@ fn a_changed_file_wins_only_where_it_changed() {
         "teams": [{"id": "1", "status": "hidden"}, {"id": "late"}],
     });
     let edited = edit(&first.merge(None, None, NOW), &body, 0).unwrap();
-    assert!(!first.is_due(edited.file.as_ref(), true));
+    assert!(!first.needs_applying(edited.file.as_ref(), true));
 
     let text = demo("now").replace("Demo Contest", "Renamed");
     let text = text.replace("duration: 5:00:00", "duration: 5:15:00");
     let second = file(&(text.replace("First Team", "Other") + "  - {id: t3}\n"));
-    assert!(second.is_due(edited.file.as_ref(), true));
+    assert!(second.needs_applying(edited.file.as_ref(), true));
     let merged = second.merge(Some(&edited), Some(&first), minute(250));
     let settings = &merged.settings;
     assert_eq!(
@@ -296,20 +297,20 @@ fn a_changed_file_wins_only_where_it_changed() {
         (FileComparison::Changed, true),
     ] {
         first.sighting = sighting;
-        assert_eq!(first.is_due(merged.file.as_ref(), true), is_due);
+        assert_eq!(first.needs_applying(merged.file.as_ref(), true), is_due);
     }
 }
 
 #[test]
 fn an_invalid_file_still_names_its_problems() {
     let text = demo("now");
-    assert!(!named_problems(&text.replace("5:00:00", "5:00")).contains("t2"));
+    assert!(!guess_problem_and_tenant_ids(&text.replace("5:00:00", "5:00")).contains("t2"));
     for (right, wrong) in [
         ("5:00:00", "5:00"),
         ("problems", "problem"),
         ("{id: sums}", "{id: sums"),
     ] {
-        let words = named_problems(&text.replace(right, wrong));
+        let words = guess_problem_and_tenant_ids(&text.replace(right, wrong));
         assert!(words.contains("hello") && words.contains("sums"), "{wrong}");
     }
 }

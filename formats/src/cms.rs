@@ -17,7 +17,7 @@ use super::model::judging::{Checker, Protocol};
 use super::model::{ManagerProgram, Problem};
 use super::olympiad::settings::{MIB, Settings};
 use super::olympiad::{self, Result, graders, programs, public, split_extension};
-use super::source::Source;
+use super::source::ProblemDir;
 
 /// The settings file that only task-maker reads.
 const TASK_MAKER: &str = "task.yaml.orig";
@@ -30,7 +30,7 @@ const KEYS: &str = "name title primary_language time_limit memory_limit infile o
     controller_time_limit controller_wall_time_limit controller_memory_limit \
     controller_process_limit interactive_concurrent";
 
-pub(crate) fn read(source: &Source) -> Result<Problem> {
+pub(crate) fn read(source: &ProblemDir) -> Result<Problem> {
     let task = settings(source)?;
     refuse_other_types(&task)?;
     task.warn_of_contest_rules();
@@ -53,7 +53,7 @@ pub(crate) fn read(source: &Source) -> Result<Problem> {
 }
 
 /// Reads the settings, and gives the Italian keys their English names.
-fn settings(source: &Source) -> Result<Settings<'_>> {
+fn settings(source: &ProblemDir) -> Result<Settings<'_>> {
     let path = if source.is_file(TASK_MAKER) {
         TASK_MAKER
     } else {
@@ -77,10 +77,10 @@ fn refuse_other_types(task: &Settings<'_>) -> Result<()> {
     let source = task.source;
     if task.get("max_score").is_some() && source.is_dir("managers") {
         let reason = "Terry tasks, which make a new input for each attempt, are not supported";
-        return Err(source.unsupported(task.path, reason));
+        return Err(source.unsupported_error(task.path, reason));
     }
     if let Some(path) = programs::find(source, &["check/controller", "cor/controller"]) {
-        return Err(source.unsupported(&path, "tasks with a controller are not supported"));
+        return Err(source.unsupported_error(&path, "tasks with a controller are not supported"));
     }
     for (key, what) in [
         ("output_only_testcases", "BatchAndOutput tasks are"),
@@ -89,15 +89,19 @@ fn refuse_other_types(task: &Settings<'_>) -> Result<()> {
         ("exponent", "the settings of forks of CMS are"),
     ] {
         if task.get(key).is_some_and(|value| value != "") {
-            return Err(source.unsupported(task.path, format!("{what} not supported ({key})")));
+            return Err(
+                source.unsupported_error(task.path, format!("{what} not supported ({key})"))
+            );
         }
     }
     if let Some(path) = programs::find(source, &["managers/checker", "managers/manager"]) {
-        return Err(source.unsupported(&path, "CMS does not look there; move it to check/"));
+        return Err(source.unsupported_error(&path, "CMS does not look there; move it to check/"));
     }
     match task.text("task_type")?.as_deref() {
         None | Some("Batch" | "Communication" | "OutputOnly") => Ok(()),
-        Some(kind) => Err(source.unsupported(task.path, format!("{kind} tasks are not supported"))),
+        Some(kind) => {
+            Err(source.unsupported_error(task.path, format!("{kind} tasks are not supported")))
+        }
     }
 }
 

@@ -3,13 +3,13 @@
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use judging::packages::archives::Bounds;
+use judging::packages::archives::ArchiveLimits;
 use judging::packages::report::ImportOrigin;
 use judging::packages::{PackageError, PackageWarning};
 
 use crate::detection::SourceFormat;
 use crate::plan::BuildPlan;
-use crate::source::Source;
+use crate::source::ProblemDir;
 use crate::{detection, leftovers, limits, pass_fail, writer};
 
 /// The directory of an unfinished package that holds generators and validators.
@@ -40,7 +40,7 @@ impl Default for Options {
         Self {
             time_limit: None,
             memory_bytes: None,
-            max_bytes: Bounds::default().bytes,
+            max_bytes: ArchiveLimits::default().bytes,
             linked: Vec::new(),
             validates_given_tests: false,
             pass_fail: false,
@@ -68,7 +68,7 @@ pub struct Converted {
 /// [`PackageError`] naming the file of the original. The caller must remove `target`.
 pub fn convert(dir: &Path, target: &Path, options: &Options) -> Result<Converted, PackageError> {
     let (dir, format) = detection::find_one(dir)?;
-    let source = Source::open(&dir, &options.linked)?;
+    let source = ProblemDir::open(&dir, &options.linked)?;
     let mut problem = format.read(&source)?;
     limits::apply(&source, &mut problem, options);
     if options.pass_fail {

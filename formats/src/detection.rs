@@ -7,14 +7,14 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 
 use judging::packages::archives::foreign::FOREIGN_SETTINGS_FILES;
-use judging::packages::{PackageError, has_groups, has_settings, is_package, plain};
+use judging::packages::{PackageError, has_settings, has_test_group_dirs, is_package, plain};
 
 use super::model::Problem;
 use super::olympiad::programs;
-use super::source::Source;
+use super::source::ProblemDir;
 
 /// The reason why an FPS file is refused.
-pub const FPS_REFUSAL: &str = "FPS (FreeProblemSet XML, from HUSTOJ) is not supported; import the \
+pub const FPS_UNSUPPORTED_MESSAGE: &str = "FPS (FreeProblemSet XML, from HUSTOJ) is not supported; import the \
     test data as a plain folder instead";
 const QDUOJ_REFUSAL: &str =
     "QDUOJ exports are not supported; import the directory testcase as a plain folder instead";
@@ -27,9 +27,9 @@ const TOML_REFUSAL: &str = "task-maker's task.toml is not supported; build the t
 
 /// The number of bytes at the start of a file by which it is recognised.
 const SNIFFED_BYTES: u64 = 64 << 10;
-/// The number of directory levels that [`find`] descends.
+/// The number of directory levels that [`find_foreign_problems`] descends.
 const MAX_DEPTH: usize = 4;
-/// The number of directories of one level below which [`find`] still descends.
+/// The number of directories of one level below which [`find_foreign_problems`] still descends.
 const MAX_DIRS: usize = 5000;
 
 /// The format of another system.
@@ -74,12 +74,12 @@ impl SourceFormat {
     }
 
     /// Runs the importer of this format.
-    pub(crate) fn read(self, source: &Source) -> Result<Problem, PackageError> {
+    pub(crate) fn read(self, source: &ProblemDir) -> Result<Problem, PackageError> {
         match self {
             Self::Polygon => super::polygon::read(source),
             Self::Cms if !source.is_file("task.yaml") && !source.is_file("task.yaml.orig") => {
                 Err(match source.is_file("task.toml") {
-                    true => source.unsupported("task.toml", TOML_REFUSAL),
+                    true => source.unsupported_error("task.toml", TOML_REFUSAL),
                     false => source.error("task.yaml", MISSING_TASK),
                 })
             }
@@ -87,9 +87,9 @@ impl SourceFormat {
             Self::Tps => super::tps::read(source),
             Self::Dmoj => super::dmoj::read(source),
             Self::Hydro => super::hydro::read(source),
-            Self::Fps => Err(source.unsupported("", FPS_REFUSAL)),
-            Self::Qduoj => Err(source.unsupported("problem.json", QDUOJ_REFUSAL)),
-            Self::Pcms => Err(source.unsupported("problem.xml", PCMS_REFUSAL)),
+            Self::Fps => Err(source.unsupported_error("", FPS_UNSUPPORTED_MESSAGE)),
+            Self::Qduoj => Err(source.unsupported_error("problem.json", QDUOJ_REFUSAL)),
+            Self::Pcms => Err(source.unsupported_error("problem.xml", PCMS_REFUSAL)),
         }
     }
 }
@@ -107,7 +107,7 @@ pub fn detect(dir: &Path) -> Option<SourceFormat> {
     if is_kattis(dir) {
         return None;
     }
-    let source = Source::open(dir, &[]).ok()?;
+    let source = ProblemDir::open(dir, &[]).ok()?;
     let has = |name: &str| dir.join(name).is_file();
     if has("problem.xml") {
         let text = start_of(&source, "problem.xml");
@@ -120,7 +120,9 @@ pub fn detect(dir: &Path) -> Option<SourceFormat> {
         } else {
             SourceFormat::Polygon
         })
-    } else if has("task.yaml") || has("task.yaml.orig") || has("task.toml") && !plain::is_plain(dir)
+    } else if has("task.yaml")
+        || has("task.yaml.orig")
+        || has("task.toml") && !plain::is_plain_test_folder(dir)
     {
         Some(SourceFormat::Cms)
     } else if has("init.yml") {
@@ -141,7 +143,8 @@ pub fn detect(dir: &Path) -> Option<SourceFormat> {
         let files = source.files("").ok()?;
         let mut xml = files.iter().filter(|file| file.name.ends_with(".xml"));
         let found = xml.any(|file| is_fps(start_of(&source, &file.name).as_bytes()));
-        let is_alone = found && source.dirs("").ok()?.is_empty() && !plain::is_plain(dir);
+        let is_alone =
+            found && source.dirs("").ok()?.is_empty() && !plain::is_plain_test_folder(dir);
         is_alone.then_some(SourceFormat::Fps)
     }
 }
@@ -149,7 +152,7 @@ pub fn detect(dir: &Path) -> Option<SourceFormat> {
 /// Returns the problems of other systems in `dir`, sorted by path: `dir` itself, or those on the
 /// first level below it that has any. It is empty for a Kattis package and a plain folder.
 #[must_use]
-pub fn find(dir: &Path) -> Vec<(PathBuf, SourceFormat)> {
+pub fn find_foreign_problems(dir: &Path) -> Vec<(PathBuf, SourceFormat)> {
     let mut level = vec![dir.to_owned()];
     for _ in 0..=MAX_DEPTH {
         let detected = |dir: &PathBuf| Some((dir.clone(), detect(dir)?));
@@ -162,7 +165,7 @@ pub fn find(dir: &Path) -> Vec<(PathBuf, SourceFormat)> {
                     .any(|it| dir.join(it).is_file())
                 && !has_cms_rules(dir)
         };
-        if found.iter().any(is_weak) && plain::is_plain(dir) {
+        if found.iter().any(is_weak) && plain::is_plain_test_folder(dir) {
             found.retain(|it| !is_weak(it));
         }
         if !found.is_empty() || level.len() > MAX_DIRS {
@@ -178,7 +181,7 @@ pub fn find(dir: &Path) -> Vec<(PathBuf, SourceFormat)> {
 /// Returns the only problem in `dir`.
 pub(crate) fn find_one(dir: &Path) -> Result<(PathBuf, SourceFormat), PackageError> {
     use SourceFormat::{Fps, Pcms, Qduoj};
-    let message = match &find(dir)[..] {
+    let message = match &find_foreign_problems(dir)[..] {
         [only] | [only @ (_, Fps | Pcms | Qduoj), ..] => return Ok(only.clone()),
         [] => "is not a Polygon, CMS, TPS, DMOJ or Hydro problem".to_owned(),
         all @ [(first, format), ..] => format!(
@@ -187,7 +190,7 @@ pub(crate) fn find_one(dir: &Path) -> Result<(PathBuf, SourceFormat), PackageErr
             first.strip_prefix(dir).unwrap_or(first).display()
         ),
     };
-    Err(Source::open(dir, &[])?.error("", message))
+    Err(ProblemDir::open(dir, &[])?.error("", message))
 }
 
 /// Returns whether a file that begins with `start` is FreeProblemSet XML.
@@ -203,7 +206,8 @@ pub fn is_fps(start: &[u8]) -> bool {
 /// A legacy package needs no `problem.yaml`, but it needs a source for its time limit.
 fn is_kattis(dir: &Path) -> bool {
     let has = |name: &str| dir.join(name).exists();
-    has_groups(dir) && (has_settings(dir) || has(".timelimit") || has("submissions/accepted"))
+    has_test_group_dirs(dir)
+        && (has_settings(dir) || has(".timelimit") || has("submissions/accepted"))
 }
 
 /// Old CMS tasks keep their settings outside their directory. As a plain folder, such a task would
@@ -218,13 +222,13 @@ fn has_cms_rules(dir: &Path) -> bool {
     ];
     let has = |name: &str| dir.join(name).is_file();
     let has_program =
-        || Source::open(dir, &[]).is_ok_and(|it| programs::find(&it, &PROGRAMS).is_some());
+        || ProblemDir::open(dir, &[]).is_ok_and(|it| programs::find(&it, &PROGRAMS).is_some());
     let has_rules =
         has("gen/GEN") || has("gen/cases.gen") || has("input/input0.txt") && has_program();
     has_rules && !is_package(dir)
 }
 
-fn is_hydro(source: &Source) -> bool {
+fn is_hydro(source: &ProblemDir) -> bool {
     const CONFIG: &str = "time memory type subtasks cases checker checker_type filename score";
     let has_key = |path, keys: &str| {
         let text = start_of(source, path);
@@ -243,9 +247,9 @@ fn is_hydro(source: &Source) -> bool {
     }
 }
 
-fn start_of(source: &Source, path: &str) -> String {
+fn start_of(source: &ProblemDir, path: &str) -> String {
     let file = source.find(path).ok().flatten();
-    let bytes = file.and_then(|file| file.start(SNIFFED_BYTES).ok());
+    let bytes = file.and_then(|file| file.read_prefix(SNIFFED_BYTES).ok());
     ascii(&bytes.unwrap_or_default())
 }
 

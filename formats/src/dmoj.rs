@@ -21,12 +21,12 @@ use self::init::Levels;
 use super::model::Problem;
 use super::model::judging::Grader;
 use super::nodes::{Document, Node, Result};
-use super::source::Source;
+use super::source::ProblemDir;
 
 /// DMOJ's default of `output_limit_length`.
 const OUTPUT_BYTES: u64 = 24 << 20;
 
-pub(crate) fn read(source: &Source) -> Result<Problem> {
+pub(crate) fn read(source: &ProblemDir) -> Result<Problem> {
     let document = init::read(source)?;
     let root = document.root();
     // Old problems have the key `grader`.

@@ -6,13 +6,13 @@ use std::path::Path;
 use std::{fs, io};
 
 use judging::packages::plain::copying::create_parent;
-use judging::packages::{MAX_NAMED_FILE_BYTES, MAX_SUBMISSION_BYTES, PackageError};
+use judging::packages::{MAX_IO_FILES_BYTES, MAX_SUBMISSION_BYTES, PackageError};
 use judging::yaml;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::WORK_DIR;
-use super::source::Source;
+use super::source::ProblemDir;
 use super::writer::is_path;
 use super::writer::yaml::document;
 
@@ -37,8 +37,8 @@ pub(crate) struct Pending {
 ///
 /// # Errors
 /// [`PackageError`] if the package cannot be read or written.
-pub fn finish(package: &Path) -> Result<(), PackageError> {
-    let source = Source::open(package, &[])?;
+pub fn finish_conversion(package: &Path) -> Result<(), PackageError> {
+    let source = ProblemDir::open(package, &[])?;
     if !source.is_file(PENDING_FILE) {
         return Ok(());
     }
@@ -81,7 +81,7 @@ fn apply(package: &Path, pending: &Pending, settings: &str) -> io::Result<()> {
 }
 
 /// Returns the text of `problem.yaml` with the final output limit.
-fn with_output_limit(source: &Source) -> Result<String, PackageError> {
+fn with_output_limit(source: &ProblemDir) -> Result<String, PackageError> {
     let mut settings = yaml::parse_typed(&source.text("problem.yaml")?)
         .map_err(|reason| source.error("problem.yaml", reason))?;
     let files = source.files_below("data")?;
@@ -94,14 +94,14 @@ fn with_output_limit(source: &Source) -> Result<String, PackageError> {
         MAX_SUBMISSION_BYTES
     } else if settings.contains_key("output_file") {
         let input = settings.get("input_file").map_or(0, |_| largest(".in"));
-        MAX_NAMED_FILE_BYTES.saturating_sub(input)
+        MAX_IO_FILES_BYTES.saturating_sub(input)
     } else {
         u64::MAX
     };
     let answer = largest(".ans");
     if answer > max {
         let reason = format!("an answer has {answer} bytes, but this kind of problem allows {max}");
-        return Err(source.unsupported("", reason));
+        return Err(source.unsupported_error("", reason));
     }
     let limits = settings.get_mut("limits").and_then(Value::as_object_mut);
     let limits = limits.ok_or_else(|| source.error("problem.yaml", "has no limits"))?;

@@ -15,9 +15,9 @@ use judging::packages::report::Resemblance;
 use self::config::{Kind, TestData};
 use super::model::{ExpectedResult, Problem, Solution};
 use super::nodes::Result;
-use super::source::Source;
+use super::source::ProblemDir;
 
-pub(crate) fn read(source: &Source) -> Result<Problem> {
+pub(crate) fn read(source: &ProblemDir) -> Result<Problem> {
     let data = TestData::of(source);
     let document = data.config()?;
     let config = document.root();
@@ -55,7 +55,7 @@ pub(crate) fn read(source: &Source) -> Result<Problem> {
 }
 
 /// Reads the model solutions, which Hydro submits when it imports a problem.
-fn solutions(source: &Source) -> Result<Vec<Solution>> {
+fn solutions(source: &ProblemDir) -> Result<Vec<Solution>> {
     let mut solutions = Vec::new();
     for file in source.files("std")? {
         let Some(language) = languages::of_file(&file.name) else {

@@ -6,7 +6,7 @@ use judging::packages::report::{Absent, Resemblance, Unused};
 
 use crate::SourceFormat;
 use crate::model::{Answer, Input, Problem};
-use crate::source::Source;
+use crate::source::ProblemDir;
 
 /// The places of statements, solutions and generators. Their leftovers need no waiver.
 const MATERIALS: &str = "statement statements statement-sections testo att attachments public \
@@ -15,7 +15,7 @@ const MATERIALS: &str = "statement statements statement-sections testo att attac
 /// Returns what a leftover of this problem could be a missing part of. Explicit settings outrank
 /// the name of a file.
 pub(crate) fn possible_losses(
-    source: &Source,
+    source: &ProblemDir,
     format: SourceFormat,
     problem: &Problem,
 ) -> Vec<Resemblance> {
@@ -38,7 +38,7 @@ pub(crate) fn possible_losses(
 
 /// Returns the unused files, once the package has been written.
 pub(crate) fn find(
-    source: &Source,
+    source: &ProblemDir,
     format: SourceFormat,
     possible: &[Resemblance],
 ) -> Result<Vec<Unused>, PackageError> {
@@ -61,26 +61,31 @@ fn is_tooling(format: SourceFormat, file: &UnusedFile) -> bool {
             const FILES: &str = "scripts doall.sh doall.bat wipe.sh wipe.bat files/olymp.sty \
                 files/problem.tex files/tutorial.tex files/statements.ftl files/tests \
                 files/towin.exe statements statement-sections stresses tags";
-            file.is_in(FILES) || file.is_in("solutions") && file.path.ends_with(".desc")
+            file.is_under_any_of(FILES)
+                || file.is_under_any_of("solutions") && file.path.ends_with(".desc")
         }
-        SourceFormat::Tps => file.is_in("scripts tests/gen_summary"),
+        SourceFormat::Tps => file.is_under_any_of("scripts tests/gen_summary"),
         _ => false,
     }
 }
 
 /// Returns whether the format explains why a file is not used.
 fn is_explained(format: SourceFormat, file: &UnusedFile) -> bool {
-    file.is_in(MATERIALS)
+    file.is_under_any_of(MATERIALS)
         || match format {
             // `problem.xml` lists every program and testset, and a package has many copies of them.
-            SourceFormat::Polygon => !file.is_in("tests"),
+            SourceFormat::Polygon => !file.is_under_any_of("tests"),
             // task-maker writes `task.yaml` from the other settings.
-            SourceFormat::Cms => file.is_in("sol bin gradergen task.yaml task.toml gen.toml"),
+            SourceFormat::Cms => {
+                file.is_under_any_of("sol bin gradergen task.yaml task.toml gen.toml")
+            }
             // The template of a task has these programs, and `problem.json` turns them off.
-            SourceFormat::Tps => file.is_in("checker grader graders sandbox logs solutions.json"),
+            SourceFormat::Tps => {
+                file.is_under_any_of("checker grader graders sandbox logs solutions.json")
+            }
             // The directories of `tests/` hold solutions.
             SourceFormat::Dmoj => {
-                file.is_in("tests") && file.likely_role() != Some(Resemblance::Tests)
+                file.is_under_any_of("tests") && file.likely_role() != Some(Resemblance::Tests)
             }
             _ => false,
         }
@@ -104,6 +109,6 @@ pub(crate) fn lfs_pointers(problem: &Problem) -> Vec<Absent> {
     }
     files
         .iter()
-        .filter_map(|it| Absent::if_lfs_pointer(it.path(), it.size(), || it.start(it.size())))
+        .filter_map(|it| Absent::if_lfs_pointer(it.path(), it.size(), || it.read_prefix(it.size())))
         .collect()
 }

@@ -2,7 +2,7 @@
 //!
 //! An importer reads a [`source::Source`] into a [`model::Problem`]. The writer turns that into a
 //! package and a [`plan::BuildPlan`] for the missing tests. The caller runs the plan in
-//! sandboxes, calls [`finish`], and loads the package like any other.
+//! sandboxes, calls [`finish_conversion`], and loads the package like any other.
 //!
 //! **Invariants**: No program is run here. The package depends only on the contents of the problem
 //! and on the [`Options`]. A rule that affects verdicts is either kept or refused by name.
@@ -32,5 +32,7 @@ mod tps;
 mod writer;
 
 pub use self::conversion::{Converted, Options, WORK_DIR, convert};
-pub use self::detection::{FPS_REFUSAL, SourceFormat, detect, find, is_fps};
-pub use self::finishing::finish;
+pub use self::detection::{
+    FPS_UNSUPPORTED_MESSAGE, SourceFormat, detect, find_foreign_problems, is_fps,
+};
+pub use self::finishing::finish_conversion;

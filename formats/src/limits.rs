@@ -4,9 +4,9 @@
 
 use crate::Options;
 use crate::model::Problem;
-use crate::source::Source;
+use crate::source::ProblemDir;
 
-pub(crate) fn apply(source: &Source, problem: &mut Problem, options: &Options) {
+pub(crate) fn apply(source: &ProblemDir, problem: &mut Problem, options: &Options) {
     let times = problem.tests.iter_mut().map(|it| &mut it.time_limit);
     let time = settle(&mut problem.time_limit, times.collect(), options.time_limit);
     let sizes = problem.tests.iter_mut().map(|it| &mut it.memory_bytes);

@@ -55,7 +55,7 @@ pub struct Problem {
     pub manager: Option<ManagerProgram>,
     /// The programs that [`Generation::generator`] refers to.
     pub generators: Vec<Program>,
-    /// The input validators that [`Validation::validator`] refers to. They accept with exit code 0.
+    /// The input validators that [`ValidatorInvocation::validator`] refers to. They accept with exit code 0.
     pub validators: Vec<Program>,
     /// The jury's solutions.
     pub solutions: Vec<Solution>,
@@ -145,7 +145,7 @@ pub struct Test {
     /// Its own memory limit.
     pub memory_bytes: Option<u64>,
     /// The checks of its input.
-    pub validations: Vec<Validation>,
+    pub validations: Vec<ValidatorInvocation>,
     /// Further arguments of the checker for this test.
     pub checker_args: Vec<String>,
     /// The name under which contestants submit the answer of an output-only problem.
@@ -233,7 +233,7 @@ pub enum DataKind {
 
 /// A run of an input validator, which has the input on standard input.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Validation {
+pub struct ValidatorInvocation {
     /// An index into [`Problem::validators`].
     pub validator: usize,
     /// The arguments.
@@ -306,12 +306,12 @@ impl ExpectedResult {
     /// Expects every test to be accepted.
     #[must_use]
     pub fn accepted() -> Self {
-        Self::verdicts(&[Verdict::Ac], &[])
+        Self::with_verdicts(&[Verdict::Ac], &[])
     }
 
     /// Expects these verdicts on all tests.
     #[must_use]
-    pub fn verdicts(permitted: &[Verdict], required: &[Verdict]) -> Self {
+    pub fn with_verdicts(permitted: &[Verdict], required: &[Verdict]) -> Self {
         Self {
             permitted: permitted.to_vec(),
             required: required.to_vec(),

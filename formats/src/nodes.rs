@@ -9,7 +9,7 @@ use judging::packages::PackageError;
 use judging::yaml;
 use serde_json::{Map, Value};
 
-use super::source::Source;
+use super::source::ProblemDir;
 
 /// The maximum size of all values that are read, counting an inherited one each time.
 const MAX_COPIED_BYTES: usize = 32 << 20;
@@ -24,7 +24,7 @@ pub(crate) type Result<T> = std::result::Result<T, PackageError>;
 /// A parsed file.
 #[derive(Debug)]
 pub(crate) struct Document<'a> {
-    source: &'a Source,
+    source: &'a ProblemDir,
     path: String,
     map: Map<String, Value>,
     copied_bytes: Cell<usize>,
@@ -40,7 +40,7 @@ pub(crate) struct Node<'a> {
 }
 
 impl<'a> Document<'a> {
-    pub(crate) fn new(source: &'a Source, path: &str, map: Map<String, Value>) -> Self {
+    pub(crate) fn new(source: &'a ProblemDir, path: &str, map: Map<String, Value>) -> Self {
         Self {
             source,
             path: path.to_owned(),
@@ -59,7 +59,7 @@ impl<'a> Document<'a> {
 }
 
 impl<'a> Node<'a> {
-    pub(crate) fn source(&self) -> &'a Source {
+    pub(crate) fn source(&self) -> &'a ProblemDir {
         self.document.source
     }
 
@@ -168,7 +168,7 @@ impl<'a> Node<'a> {
 
     pub(crate) fn unsupported(&self, key: &str, reason: &str) -> PackageError {
         self.source()
-            .unsupported(&self.document.path, self.about(key, reason))
+            .unsupported_error(&self.document.path, self.about(key, reason))
     }
 
     fn about(&self, key: &str, message: &str) -> String {

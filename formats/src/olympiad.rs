@@ -13,7 +13,7 @@ use judging::validation::Preset;
 
 use super::model::scoring::{Aggregation, Subtask};
 use super::model::{Answer, ExpectedResult, Problem, ScoreFraction};
-use super::source::Source;
+use super::source::ProblemDir;
 
 /// The maximum number of subtasks, and of TPS's testsets.
 pub(crate) const MAX_SUBTASKS: usize = 500;
@@ -51,7 +51,11 @@ pub(crate) fn even_shares(points: f64, count: usize) -> Subtask {
 }
 
 /// Removes the subtasks without tests, which must have no points. `path` defines them.
-pub(crate) fn remove_empty(source: &Source, path: &str, subtasks: &mut Vec<Subtask>) -> Result<()> {
+pub(crate) fn remove_empty(
+    source: &ProblemDir,
+    path: &str,
+    subtasks: &mut Vec<Subtask>,
+) -> Result<()> {
     let mut empty = subtasks.iter().filter(|subtask| subtask.tests.is_empty());
     if let Some(Subtask { name, .. }) = empty.find(|subtask| subtask.points != Some(0.0)) {
         return Err(source.error(path, format!("the subtask {name} has points but no tests")));
@@ -95,7 +99,7 @@ pub(crate) fn split_word(line: &str) -> (&str, &str) {
 
 /// Calls `parse` with each line of the file `path` that is not blank. Errors get the line number.
 pub(crate) fn each_line(
-    source: &Source,
+    source: &ProblemDir,
     path: &str,
     mut parse: impl FnMut(&str) -> Result<(), String>,
 ) -> Result<()> {
@@ -114,7 +118,7 @@ pub(crate) fn shell_words(command: &str) -> Result<Vec<String>, String> {
 
 /// Contestants submit no programs to an output-only task, so it keeps at most the one that makes
 /// its answers. The answers are verified instead.
-pub(crate) fn replace_output_only_solutions(source: &Source, problem: &mut Problem) {
+pub(crate) fn replace_output_only_solutions(source: &ProblemDir, problem: &mut Problem) {
     problem.submits_answers = problem.output_only;
     if !problem.output_only || problem.solutions.is_empty() {
         return;

@@ -6,9 +6,9 @@ use judging::verdicts::Verdict::{Ac, Mle, Ole, Rte, Tle, Wa};
 use crate::model::judging::Protocol;
 use crate::model::scoring::{Aggregation, Scoring};
 use crate::model::{ExpectedResult, Problem, ScoreFraction};
-use crate::source::Source;
+use crate::source::ProblemDir;
 
-pub(crate) fn apply(source: &Source, problem: &mut Problem) -> Result<(), PackageError> {
+pub(crate) fn apply(source: &ProblemDir, problem: &mut Problem) -> Result<(), PackageError> {
     if problem.scoring.subtasks.is_empty() {
         return Ok(());
     }
@@ -24,9 +24,9 @@ pub(crate) fn apply(source: &Source, problem: &mut Problem) -> Result<(), Packag
 }
 
 /// Refuses a problem in which only the points of a test say whether it has passed.
-fn refuse_measured_tests(source: &Source, problem: &Problem) -> Result<(), PackageError> {
+fn refuse_measured_tests(source: &ProblemDir, problem: &Problem) -> Result<(), PackageError> {
     let refused = |what: &str| {
-        Err(source.unsupported("", format!("{what}, so the problem cannot be pass-fail")))
+        Err(source.unsupported_error("", format!("{what}, so the problem cannot be pass-fail")))
     };
     let mut subtasks = problem.scoring.subtasks.iter();
     if subtasks.any(|it| matches!(it.aggregation, Aggregation::Threshold(_))) {
@@ -68,7 +68,10 @@ fn without_points(all: &[ExpectedResult]) -> Option<ExpectedResult> {
         loses_points || !it.required.is_empty() && !it.required.contains(&Ac)
     };
     if all.iter().any(must_fail) {
-        return Some(ExpectedResult::verdicts(&[], &[Wa, Tle, Rte, Mle, Ole]));
+        return Some(ExpectedResult::with_verdicts(
+            &[],
+            &[Wa, Tle, Rte, Mle, Ole],
+        ));
     }
     // A stated score may be a partial one.
     let must_pass =

@@ -16,7 +16,7 @@ use judging::packages::PackageError;
 use self::programs::Resources;
 use self::xml::Element;
 use super::model::Problem;
-use super::source::Source;
+use super::source::ProblemDir;
 
 /// The name under which a conversion for PCMS keeps Polygon's `problem.xml`.
 pub(crate) const RENAMED_DESCRIPTOR: &str = "problem.xml.polygon";
@@ -25,12 +25,12 @@ const CMS_SETTINGS: &str = "files/cms_conf.py";
 
 /// A package with its parsed descriptor.
 struct Package<'a> {
-    source: &'a Source,
+    source: &'a ProblemDir,
     descriptor: &'static str,
     root: Element,
 }
 
-pub(crate) fn read(source: &Source) -> Result<Problem, PackageError> {
+pub(crate) fn read(source: &ProblemDir) -> Result<Problem, PackageError> {
     let descriptor = match source.is_file(RENAMED_DESCRIPTOR) {
         true => RENAMED_DESCRIPTOR,
         false => "problem.xml",
@@ -188,7 +188,7 @@ impl Package<'_> {
     }
 
     fn unsupported(&self, reason: impl Into<String>) -> PackageError {
-        self.source.unsupported(self.descriptor, reason)
+        self.source.unsupported_error(self.descriptor, reason)
     }
 
     fn warn(&self, message: impl Into<String>) {

@@ -10,11 +10,11 @@ use std::cell::{Cell, RefCell};
 use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 
-use judging::packages::archives::foreign::{is_dispensable, is_echo};
+use judging::packages::archives::foreign::{is_dispensable, is_echo_generator_link};
 use judging::packages::leftovers::{self, UnusedFile};
 use judging::packages::report::Resemblance;
-use judging::packages::tree::{Dir, Entry, Tree};
-use judging::packages::{Leniency, PackageError, PackageWarning};
+use judging::packages::tree::{Dir, Entry, PackageTree};
+use judging::packages::{AllowedDeviations, PackageError, PackageWarning};
 use judging::{text, yaml};
 use serde_json::{Map, Value};
 
@@ -33,8 +33,8 @@ const MAX_WARNINGS: usize = 200;
 
 /// The directory of a problem. Paths are relative to it, and `""` is the directory itself.
 #[derive(Debug)]
-pub struct Source {
-    tree: Tree,
+pub struct ProblemDir {
+    tree: PackageTree,
     /// The different warnings so far. Every test may inherit the same fault.
     warnings: RefCell<HashSet<(String, String)>>,
     text_bytes: Cell<u64>,
@@ -50,15 +50,15 @@ pub struct Source {
     pub(crate) explicit: RefCell<Vec<Resemblance>>,
 }
 
-impl Source {
+impl ProblemDir {
     /// Opens `dir`. Links may point into the resolved directories `linked`.
     pub fn open(dir: &Path, linked: &[PathBuf]) -> Result<Self, PackageError> {
-        let leniency = Leniency {
+        let leniency = AllowedDeviations {
             all_names: true,
             linked: linked.to_vec(),
         };
         Ok(Self {
-            tree: Tree::open(dir, &leniency)?,
+            tree: PackageTree::open(dir, &leniency)?,
             warnings: RefCell::default(),
             text_bytes: Cell::new(0),
             dir: dir.to_owned(),
@@ -171,7 +171,7 @@ impl Source {
     ) -> Result<(String, Option<text::InvalidEncoding>), PackageError> {
         self.mark_used(content);
         let path = Path::new(content.path());
-        let bytes = content.start(MAX_TEXT_BYTES + 1);
+        let bytes = content.read_prefix(MAX_TEXT_BYTES + 1);
         let bytes = bytes.map_err(|cause| self.tree.read_error("read", path, cause))?;
         if bytes.len() as u64 > MAX_TEXT_BYTES {
             return Err(self.tree.limit_error(path, "bytes", MAX_TEXT_BYTES));
@@ -245,10 +245,13 @@ impl Source {
     /// Returns the files that were neither parsed nor copied.
     pub(crate) fn leftovers(&self) -> Result<Vec<UnusedFile>, PackageError> {
         let used = self.used.borrow();
-        let mut found = leftovers::find(&self.dir, &self.linked, |it| used.contains(it))?;
-        found.retain(|it| !(it.is_in("gen") && self.is_echo(&it.path)));
+        let mut found =
+            leftovers::find_unused_files(&self.dir, &self.linked, |it| used.contains(it))?;
+        found.retain(|it| !(it.is_under_any_of("gen") && self.is_echo(&it.path)));
         for path in self.members.take() {
-            if !used.contains(Path::new(&path)) && !path.split('/').any(leftovers::is_harmless) {
+            if !used.contains(Path::new(&path))
+                && !path.split('/').any(leftovers::is_ignorable_name)
+            {
                 found.push(UnusedFile { path, real: None });
             }
         }
@@ -259,9 +262,9 @@ impl Source {
     pub(crate) fn is_echo(&self, path: &str) -> bool {
         let target = match std::fs::read_link(self.dir.join(path)) {
             Ok(target) => Some(target.into_os_string().into_encoded_bytes()),
-            Err(_) => self.file(path).ok().and_then(|it| it.start(32).ok()),
+            Err(_) => self.file(path).ok().and_then(|it| it.read_prefix(32).ok()),
         };
-        target.is_some_and(|it| is_echo(path, String::from_utf8_lossy(&it).trim()))
+        target.is_some_and(|it| is_echo_generator_link(path, String::from_utf8_lossy(&it).trim()))
     }
 
     /// Returns the error for a fault in the file `path`.
@@ -273,7 +276,7 @@ impl Source {
     }
 
     /// Returns the error `PATH: cannot be imported: REASON` for what cannot be judged exactly.
-    pub fn unsupported(&self, path: &str, reason: impl Into<String>) -> PackageError {
+    pub fn unsupported_error(&self, path: &str, reason: impl Into<String>) -> PackageError {
         PackageError::Unsupported {
             path: self.shown(path),
             reason: printable(&reason.into()),
@@ -325,7 +328,7 @@ impl Source {
 
     /// Returns the warnings.
     pub fn into_warnings(self) -> Vec<PackageWarning> {
-        self.tree.into_findings().0
+        self.tree.into_warnings_and_ignored_paths().0
     }
 
     /// Returns a path as messages show it.

@@ -7,7 +7,7 @@ use judging::packages;
 use judging::packages::{PackageError, ProblemPackage};
 use tempfile::TempDir;
 
-use super::{Converted, Options, convert, finish};
+use super::{Converted, Options, convert, finish_conversion};
 
 /// A converted problem in a temporary directory.
 #[derive(Debug)]
@@ -20,7 +20,7 @@ pub(crate) struct Imported {
 impl Imported {
     /// Finishes and loads a package that needs no building.
     pub(crate) fn load(&self) -> ProblemPackage {
-        finish(&self.root).unwrap();
+        finish_conversion(&self.root).unwrap();
         packages::load(&self.root).unwrap()
     }
 

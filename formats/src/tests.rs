@@ -18,14 +18,17 @@ use super::model::{Answer, Content, Input, Problem, Test};
 use super::testing::{assert_refused, example, folder};
 use super::*;
 use crate::conversion::DEFAULT_TIME_LIMIT;
-use crate::source::Source;
+use crate::source::ProblemDir;
 
 const FPS: &str = "\u{feff}<?xml version='1.0'?>\n<!DOCTYPE fps PUBLIC 'x'>\n<fps version='1.2'>";
 const PCMS: &str = "<problem id='a'><judging><script type='%icpc'/></judging></problem>";
 const QDUOJ: &str = r#"{"display_id": "1"}"#;
 
 fn formats(files: &[(&str, &str)]) -> Vec<SourceFormat> {
-    find(folder(files).path()).iter().map(|it| it.1).collect()
+    find_foreign_problems(folder(files).path())
+        .iter()
+        .map(|it| it.1)
+        .collect()
 }
 
 #[test]
@@ -114,7 +117,7 @@ fn links_out_of_the_problem_are_never_read() {
     for link in ["p/statement/logo.png", "p/tests/1.in"] {
         symlink("../../secret", dir.path().join(link)).unwrap();
     }
-    let source = Source::open(&dir.path().join("p"), &[]).unwrap();
+    let source = ProblemDir::open(&dir.path().join("p"), &[]).unwrap();
     assert_eq!(source.files("statement").unwrap().len(), 1);
     let errors = [
         source.files("tests").err(),
@@ -130,7 +133,7 @@ fn links_out_of_the_problem_are_never_read() {
 #[test]
 fn an_inner_archive_is_bounded_by_what_it_declares() {
     let dir = folder(&[]);
-    let source = Source::open(dir.path(), &[]).unwrap();
+    let source = ProblemDir::open(dir.path(), &[]).unwrap();
     let read = |name: &str, size: u32| {
         let mut bytes = variants::zipped([(name.to_owned(), b"1 2\r\n".to_vec())]);
         let header = bytes.windows(4).position(|it| it == b"PK\x01\x02").unwrap();
@@ -178,18 +181,18 @@ fn written(
 ) -> Result<ProblemPackage, PackageError> {
     let file = fs::File::create(dir.join("answer")).unwrap();
     file.set_len(mib << 20).unwrap();
-    let source = Source::open(dir, &[])?;
+    let source = ProblemDir::open(dir, &[])?;
     let target = dir.join("package");
     let answer = Answer::Given(source.file("answer")?);
     let mut problem = Problem {
         time_limit: Some(DEFAULT_TIME_LIMIT),
-        tests: vec![Test::new("../t", Input::Given(Content::bytes("in")), answer); count],
+        tests: vec![Test::new("../t", Input::Given(Content::from_bytes("in")), answer); count],
         ..Problem::default()
     };
     change(&mut problem);
     writer::write(problem, &source, &target, u64::MAX)?;
-    finish(&target)?;
-    finish(&target)?;
+    finish_conversion(&target)?;
+    finish_conversion(&target)?;
     packages::load(&target)
 }
 
@@ -245,6 +248,6 @@ fn an_archive_may_hold_several_hydro_problems() {
     let dir = tempfile::tempdir().unwrap();
     let root = dir.path().join("hello");
     packages::archives::unpack(archive.finish().unwrap(), &root, Default::default()).unwrap();
-    let found = find(&root).into_iter().map(|it| it.0);
+    let found = find_foreign_problems(&root).into_iter().map(|it| it.0);
     assert_eq!(Vec::from_iter(found), [root.join("1"), root.join("2")]);
 }

@@ -17,7 +17,7 @@ use super::model::judging::{Checker, Grader, Protocol};
 use super::model::{ManagerProgram, Problem, Program};
 use super::olympiad::settings::MIB;
 use super::olympiad::{self, Result, graders, programs};
-use super::source::Source;
+use super::source::ProblemDir;
 
 /// The keys of `problem.json` that are read, or that only the scripts of TPS need.
 const KEYS: &str = "name code title type task_type task_type_params task_type_parameters \
@@ -26,7 +26,7 @@ const KEYS: &str = "name code title type task_type task_type_params task_type_pa
     io_1_outputfile cpp_enabled java_enabled pascal_enabled python_enabled go_enabled \
     protocol_version tps_web_url";
 
-pub(crate) fn read(source: &Source) -> Result<Problem> {
+pub(crate) fn read(source: &ProblemDir) -> Result<Problem> {
     let task = Task::read(source)?;
     let settings = &task.settings;
     settings.warn_of_contest_rules();
@@ -123,7 +123,7 @@ fn has_checker(task: &Task<'_>) -> Result<bool> {
     Ok(is_used)
 }
 
-fn required(source: &Source, stem: &str, advice: &str) -> Result<Program> {
+fn required(source: &ProblemDir, stem: &str, advice: &str) -> Result<Program> {
     let missing = || source.error(&format!("{stem}.cpp"), format!("is missing; {advice}"));
     programs::read_judge(
         source,

@@ -20,7 +20,7 @@ use self::scoring::Layout;
 use super::finishing::{MIB, PENDING_FILE};
 use super::model::{Answer, Input, Problem};
 use super::plan::BuildPlan;
-use super::source::Source;
+use super::source::ProblemDir;
 
 /// The maximum number of jury solutions.
 const MAX_SOLUTIONS: usize = 1000;
@@ -28,7 +28,7 @@ const MAX_SOLUTIONS: usize = 1000;
 /// Writes `problem` into `target`, and returns the plan for its missing tests.
 pub(crate) fn write(
     mut problem: Problem,
-    source: &Source,
+    source: &ProblemDir,
     target: &Path,
     max_bytes: u64,
 ) -> Result<BuildPlan, PackageError> {
@@ -60,7 +60,7 @@ pub(crate) fn write(
 }
 
 /// Reports faults in terms of the original, before loading would find them in the package.
-fn check(problem: &Problem, source: &Source) -> Result<(), PackageError> {
+fn check(problem: &Problem, source: &ProblemDir) -> Result<(), PackageError> {
     let broken = |message: &str| Err(source.error("", message));
     source.check_test_count("", problem.tests.len())?;
     if problem.solutions.len() > MAX_SOLUTIONS {

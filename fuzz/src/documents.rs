@@ -9,12 +9,12 @@ use contests::imports::accounts::AccountList;
 use contests::imports::{ExistingRoster, Import, Layout, Overrides};
 use contests::{Contest, TeamBody};
 use judging::ids::Timestamp;
-use statements::{Converted, Job, Statements};
+use statements::{ConverterJob, ConverterOutput, Statements};
 use tempfile::TempDir;
 use zip::write::SimpleFileOptions;
 
 /// The targets of this module.
-pub const DOCUMENTS: [&str; 3] = ["statements", "contest_imports", "spreadsheets"];
+pub const DOCUMENT_TARGETS: [&str; 3] = ["statements", "contest_imports", "spreadsheets"];
 
 const SECRET: &str = "the secret answer";
 const CONTEST: &str = "id: a\nname: A\nstart_time: now\nduration: 5:00:00\n\
@@ -50,13 +50,13 @@ pub fn statement(data: &[u8]) {
         content,
     );
     let package = judging::packages::load(&root).expect("a statement cannot break a package");
-    let mut echo = |job: Job| {
-        Ok(Converted {
+    let mut echo = |job: ConverterJob| {
+        Ok(ConverterOutput {
             output: String::from_utf8_lossy(&job.input).into_owned(),
             log: "[]".to_owned(),
         })
     };
-    let all = Statements::of(&package, "/files", &mut echo).expect("rendering does not panic");
+    let all = Statements::render(&package, "/files", &mut echo).expect("rendering does not panic");
     for made in all.by_language.values() {
         assert!(
             made.html.is_some() || !made.missing.is_empty(),

@@ -5,8 +5,8 @@
 use std::fs;
 use std::path::{Path, PathBuf};
 
-use formats::source::Source;
-use formats::{Options, convert, finish};
+use formats::source::ProblemDir;
+use formats::{Options, convert, finish_conversion};
 use judging::packages::load;
 use tempfile::TempDir;
 
@@ -50,7 +50,7 @@ pub fn importer(format: &str, data: &[u8]) {
         ..Options::default()
     };
     if convert(&root.join(problem), target.path(), &options).is_ok() {
-        let _ = finish(target.path()).and_then(|()| load(target.path()));
+        let _ = finish_conversion(target.path()).and_then(|()| load(target.path()));
     }
     fs::write(&path, original).expect("a file can be written");
 }
@@ -70,9 +70,9 @@ pub fn write_seeds(format: &str, corpus: &Path) {
 /// Returns the files below a directory of `testdata/formats`.
 fn files(dir: &str) -> impl Iterator<Item = (String, Vec<u8>)> {
     let all = PathBuf::from(env!("CARGO_MANIFEST_DIR")).join("../testdata/formats");
-    let files = Source::open(&all, &[]).and_then(|all| all.files_below(dir));
+    let files = ProblemDir::open(&all, &[]).and_then(|all| all.files_below(dir));
     files.expect("the examples exist").into_iter().map(|file| {
-        let content = file.content.start(u64::MAX);
+        let content = file.content.read_prefix(u64::MAX);
         (file.name, content.expect("an example can be read"))
     })
 }

@@ -7,8 +7,9 @@ mod documents;
 mod importers;
 mod targets;
 
-pub use documents::{DOCUMENTS, contest_import, spreadsheet, statement};
+pub use documents::{DOCUMENT_TARGETS, contest_import, spreadsheet, statement};
 pub use importers::{IMPORTERS, importer, write_seeds};
 pub use targets::{
-    TARGETS, Target, archives, event_feed, groups, problem_yaml, test_reports, tokens,
+    TARGETS, Target, archives, default_output_validator, event_feed, package_settings_file,
+    problem_yaml, test_reports,
 };

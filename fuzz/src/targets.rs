@@ -7,8 +7,8 @@ use std::path::Path;
 
 use contests::feed_replay::{Cutoff, Feed};
 use judging::grading::{GraderReply, Grading, TestcaseResult};
-use judging::packages::archives::{Bounds, unpack};
-use judging::packages::{Leniency, ProblemPackage, lint, load};
+use judging::packages::archives::{ArchiveLimits, unpack};
+use judging::packages::{AllowedDeviations, ProblemPackage, lint, load};
 use judging::test_reports::TestReport;
 use judging::validation::{Flags, compare};
 use judging::verdicts::Verdict;
@@ -22,9 +22,9 @@ pub type Target = fn(&[u8]);
 /// All targets with their names, in the order in which `brief` runs them.
 pub const TARGETS: [(&str, Target); 14] = [
     ("problem_yaml", problem_yaml),
-    ("groups", groups),
+    ("groups", package_settings_file),
     ("archives", archives),
-    ("tokens", tokens),
+    ("tokens", default_output_validator),
     ("test_reports", test_reports),
     ("event_feed", event_feed),
     ("statements", crate::statement),
@@ -53,7 +53,7 @@ pub fn problem_yaml(data: &[u8]) {
 
 /// Fuzzes a settings file. The first byte selects `testdata.yaml`, `test_group.yaml`, the YAML file
 /// of a testcase, `scoring.yaml`, `submissions.yaml` or `submissions.json`.
-pub fn groups(data: &[u8]) {
+pub fn package_settings_file(data: &[u8]) {
     let Some((kind, text)) = data.split_first() else {
         return;
     };
@@ -78,7 +78,7 @@ pub fn groups(data: &[u8]) {
 
 /// Fuzzes the unpacking and loading of a package archive.
 pub fn archives(data: &[u8]) {
-    let bounds = Bounds {
+    let bounds = ArchiveLimits {
         entries: 1000,
         bytes: 16 << 20,
         ratio: 100,
@@ -87,20 +87,20 @@ pub fn archives(data: &[u8]) {
     let dir = TempDir::new().expect("a temporary directory can be made");
     let into = dir.path().join("package");
     if unpack(Cursor::new(data), &into, bounds).is_ok() {
-        let _ = formats::find(&into);
+        let _ = formats::find_foreign_problems(&into);
         let _ = load(&into);
-        let _ = lint(&into, &Leniency::default());
+        let _ = lint(&into, &AllowedDeviations::default());
     }
 }
 
 /// Fuzzes the default output validator. The input is the flags, the answer and the output,
 /// separated by zero bytes.
-pub fn tokens(data: &[u8]) {
+pub fn default_output_validator(data: &[u8]) {
     let mut parts = data.splitn(3, |byte| *byte == 0);
     let [flags, answer, output] = [(); 3].map(|()| parts.next().unwrap_or_default());
     let flags = String::from_utf8_lossy(flags).into_owned();
     let words: Vec<&str> = flags.split_whitespace().collect();
-    let flags = Flags::parse_repeating(&words).unwrap_or_default();
+    let flags = Flags::parse_allowing_repeats(&words).unwrap_or_default();
     let _ = compare(output, answer, &flags);
     let _ = flags.preset.as_ref().map(|it| it.judge(output, answer));
     assert!(
@@ -142,10 +142,10 @@ fn grade(package: &ProblemPackage) {
         multiplier: Some(0.3),
         ..TestcaseResult::of(Verdict::Ac)
     };
-    while let Some(testcase) = grading.take_next() {
+    while let Some(testcase) = grading.start_next_testcase() {
         grading.record(testcase, result);
     }
-    assert!(grading.grade().is_some() || grading.next_grader().is_some());
+    assert!(grading.grade().is_some() || grading.next_grader_call().is_some());
 }
 
 /// Loads and lints a minimal package with these files added.
@@ -162,7 +162,7 @@ fn within_package(files: &[(&str, &[u8])]) {
         if let Ok(package) = load(dir.path()) {
             grade(&package);
         }
-        let _ = lint(dir.path(), &Leniency::default());
+        let _ = lint(dir.path(), &AllowedDeviations::default());
         for (path, _) in files {
             let _ = fs::remove_file(dir.path().join(path));
         }

@@ -19,13 +19,13 @@ use crate::verdicts::Verdict;
 pub const MAX_GENERATIONS: usize = 200;
 
 /// The beginning of the key of the record that describes a rejudging.
-pub const HEAD_KEY_PREFIX: &str = "head/";
+pub const REJUDGING_HEAD_KEY_PREFIX: &str = "head/";
 /// The beginning of the key of the record that exists until a rejudging has ended.
-pub const OPEN_KEY_PREFIX: &str = "open/";
+pub const OPEN_REJUDGING_KEY_PREFIX: &str = "open/";
 
 /// Returns the beginning of the keys of the records that list a rejudging's submissions.
 #[must_use]
-pub fn members_prefix(id: &str) -> String {
+pub fn rejudging_submissions_key_prefix(id: &str) -> String {
     format!("members/{id}/")
 }
 
@@ -155,7 +155,7 @@ impl CurrentJudgement {
 
     /// Turns the report of [`CurrentJudgement::measured`] into the report of this judgement.
     #[must_use]
-    pub fn report(&self, mut report: VerdictReport) -> VerdictReport {
+    pub fn apply_to_report(&self, mut report: VerdictReport) -> VerdictReport {
         report.judgement = self.judgement;
         if let Some(result) = self.overridden {
             (report.verdict, report.score) = result;
@@ -175,7 +175,11 @@ impl Amendment {
 
     /// Returns whether a replica that has the amendments `known` of this submission adds this one.
     /// It must be new, and the verdicts that it refers to must be there.
-    pub fn is_due(&self, known: &[Self], has_verdict: impl FnMut(JudgementId) -> bool) -> bool {
+    pub fn is_ready_to_apply(
+        &self,
+        known: &[Self],
+        has_verdict: impl FnMut(JudgementId) -> bool,
+    ) -> bool {
         known.iter().all(|it| it.id != self.id)
             && self.required_verdicts().into_iter().all(has_verdict)
     }
@@ -195,7 +199,7 @@ impl Amendment {
 
     fn measured(&self) -> JudgementId {
         JudgementId::first(match self.action {
-            Action::Rejudging => copy_id(&self.id, self.submission),
+            Action::Rejudging => rejudging_copy_id(&self.id, self.submission),
             _ => self.submission,
         })
     }
@@ -217,7 +221,7 @@ impl Action {
 /// Returns the id of the copy that a rejudging makes of a submission. Every gateway derives the
 /// same, so a copy that is submitted twice is stored once.
 #[must_use]
-pub fn copy_id(rejudging: &str, submission: SubmissionId) -> SubmissionId {
+pub fn rejudging_copy_id(rejudging: &str, submission: SubmissionId) -> SubmissionId {
     let ContentHash(hash) =
         ContentHash::of(&[rejudging.as_bytes(), submission.0.as_bytes()].concat());
     let mut bytes = [0; 16];
@@ -232,7 +236,7 @@ pub fn copy_id(rejudging: &str, submission: SubmissionId) -> SubmissionId {
 /// Returns the key of the [record](crate::records::REJUDGING) that discards a rejudging. Its
 /// amendments are void if the record comes first in the log.
 #[must_use]
-pub fn discarded_key(rejudging: &str) -> String {
+pub fn discarded_rejudging_key(rejudging: &str) -> String {
     format!("discarded/{rejudging}")
 }
 
@@ -284,7 +288,7 @@ mod tests {
                 it.ignored,
             )
         };
-        let [first, second] = ["0", "4"].map(|id| copy_id(id, SUBMISSION));
+        let [first, second] = ["0", "4"].map(|id| rejudging_copy_id(id, SUBMISSION));
         assert_eq!(after(0), (SUBMISSION, None, false));
         assert_eq!(after(1), (first, None, false));
         assert_eq!(after(5), (second, Some(Verdict::Ac), true));
@@ -295,10 +299,10 @@ mod tests {
     #[test]
     fn an_amendment_counts_once_and_after_its_verdicts() {
         let all = history();
-        assert!(all[0].is_due(&[], |_| true));
-        assert!(!all[0].is_due(&all[..1], |_| true));
-        assert!(!all[0].is_due(&[], |it| it.submission == SUBMISSION));
-        assert!(all[1].is_due(&[], |it| it.submission == SUBMISSION));
+        assert!(all[0].is_ready_to_apply(&[], |_| true));
+        assert!(!all[0].is_ready_to_apply(&all[..1], |_| true));
+        assert!(!all[0].is_ready_to_apply(&[], |it| it.submission == SUBMISSION));
+        assert!(all[1].is_ready_to_apply(&[], |it| it.submission == SUBMISSION));
         assert_eq!(Amendment::next_timestamp(&all, Timestamp(2)), Timestamp(8));
     }
 

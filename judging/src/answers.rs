@@ -9,7 +9,7 @@ const MAX_FILES: usize = 10_000;
 
 /// Returns whether `content` starts with the zip signature.
 #[must_use]
-pub fn is_packed(content: &[u8]) -> bool {
+pub fn has_zip_signature(content: &[u8]) -> bool {
     content.starts_with(b"PK\x03\x04")
 }
 

@@ -121,7 +121,7 @@ impl CheckerOutput<'_> {
 impl Convention {
     /// Returns the convention of a program that declares `protocol`.
     #[must_use]
-    pub fn declared(protocol: Protocol, is_interactor: bool) -> Self {
+    pub fn from_protocol(protocol: Protocol, is_interactor: bool) -> Self {
         match protocol {
             Protocol::Kattis => Self::Kattis,
             Protocol::Cms => Self::Cms,
@@ -188,7 +188,7 @@ impl Convention {
             .unwrap_or(self.protocol().checker_arguments())
     }
 
-    /// Returns whether the result is complete only after [`Convention::with_score_file`].
+    /// Returns whether the result is complete only after [`Convention::result_from_score_file`].
     #[must_use]
     pub fn has_score_file(self) -> bool {
         matches!(self.protocol(), Protocol::Lemon | Protocol::HydroKattis)
@@ -197,7 +197,7 @@ impl Convention {
     /// Turns a rejection into the points that the checker wrote to its score file. `full` is the
     /// score of the testcase, if it has one.
     #[must_use]
-    pub fn with_score_file(self, written: Option<&str>, full: Option<f64>) -> CheckerResult {
+    pub fn result_from_score_file(self, written: Option<&str>, full: Option<f64>) -> CheckerResult {
         let is_lemon = self.protocol() == Protocol::Lemon;
         match (written.and_then(number), full) {
             (None, _) => CheckerResult::fraction(0.0, ""),
@@ -215,7 +215,7 @@ impl Convention {
     /// Reads the result of the checker or interactor `name`. `None` for the package format's
     /// convention, which has [`validators::decide`].
     #[must_use]
-    pub fn decide(
+    pub fn parse_result(
         self,
         name: &str,
         evidence: &Evidence,

@@ -105,7 +105,7 @@ impl<'a> SubmissionContent<'a> {
     /// Returns the hash that is stored with an idempotency key. Released versions compare it, so
     /// its format is fixed.
     #[must_use]
-    pub fn stored_hash(&self, files: &[SourceFile]) -> ContentHash {
+    pub fn idempotency_hash(&self, files: &[SourceFile]) -> ContentHash {
         let mut parts = Parts::default();
         parts.add_names(&[Some(self.problem), Some(self.language), self.entry_point]);
         parts.add_names(&[Some(self.user), self.contest, self.team]);
@@ -230,7 +230,7 @@ mod tests {
         let file = ContentHash::of(b"x");
         let stored = parts("p|cpp|\0|u|\0|\0|\x01|a|x|samples only|{}|[]");
         assert_eq!(
-            SubmissionContent::of(&one).stored_hash(&one.files),
+            SubmissionContent::of(&one).idempotency_hash(&one.files),
             ContentHash::of(&stored)
         );
         let job = [

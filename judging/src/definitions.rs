@@ -24,7 +24,7 @@ pub use body::{
     Checker, CheckerConvention, Comparison, ExpectedVerdict, Group, GroupScoring, ProblemBody,
     Solution, StatementImage, TestcaseBody, Visibility, parse, read_json,
 };
-pub use editor::{Edit, Editor, SourceName};
+pub use editor::{Edit, Editor, SourceNameLookup};
 pub use effects::RequestedSettings;
 pub use error::DefinitionError;
 pub use group_names::readable_directory;

@@ -7,9 +7,10 @@ mod body;
 use std::collections::HashSet;
 
 pub use self::body::{
-    Body, Fields, NamePolicy, RunRequestBody, prefers_strict, unknown_field_warnings,
+    Fields, NamePolicy, ParsedSubmissionBody, RunRequestBody, prefers_strict,
+    unknown_field_warnings,
 };
-use crate::answers::is_packed;
+use crate::answers::has_zip_signature;
 use crate::bytes::from_base64;
 use crate::codes::Code;
 use crate::submissions::{SourceFile, is_file_name};
@@ -48,7 +49,7 @@ impl DraftError {
 
 /// Size limits for a submission.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Bounds {
+pub struct SubmissionSizeLimits {
     /// The maximum total size of all files.
     pub source_bytes: usize,
     /// The maximum number of files.
@@ -89,7 +90,7 @@ impl FileDraft {
             name: self.name,
             content,
         };
-        if !is_packed(&file.content) {
+        if !has_zip_signature(&file.content) {
             check_text(&file).map_err(|refusal| refusal.with_pointer(format!("{at}/{field}")))?;
         }
         Ok(file)
@@ -116,7 +117,7 @@ impl Source {
         match (source, files) {
             (Some(source), None) => {
                 let content = source.into_bytes();
-                if content.contains(&0) && !is_packed(&content) {
+                if content.contains(&0) && !has_zip_signature(&content) {
                     let message = "the source is not text: it contains a NUL byte";
                     return Err(
                         DraftError::new(Code::InvalidSource, message).with_pointer("/source")
@@ -154,7 +155,7 @@ impl Source {
     ///
     /// # Errors
     /// As [`check_files`].
-    pub fn check(&self, bounds: Bounds) -> Result<(), DraftError> {
+    pub fn check(&self, bounds: SubmissionSizeLimits) -> Result<(), DraftError> {
         match self {
             Self::Lone(content) => check_size(content.len(), bounds),
             Self::Files(files) => check_files(files, bounds),
@@ -166,7 +167,7 @@ impl Source {
 ///
 /// # Errors
 /// [`Code::InvalidRequest`], [`Code::InvalidFileName`] or [`Code::SourceTooLarge`].
-pub fn check_files(files: &[SourceFile], bounds: Bounds) -> Result<(), DraftError> {
+pub fn check_files(files: &[SourceFile], bounds: SubmissionSizeLimits) -> Result<(), DraftError> {
     if files.is_empty() || files.len() > bounds.files {
         let message = format!("send 1 to {} files", bounds.files);
         return Err(DraftError::new(Code::InvalidRequest, message).with_pointer("/files"));
@@ -187,20 +188,20 @@ pub fn check_files(files: &[SourceFile], bounds: Bounds) -> Result<(), DraftErro
 ///
 /// # Errors
 /// [`Code::InvalidSource`].
-pub fn check_texts(files: &[SourceFile]) -> Result<(), DraftError> {
+pub fn check_files_are_text(files: &[SourceFile]) -> Result<(), DraftError> {
     files.iter().try_for_each(check_text)
 }
 
-/// Like [`check_texts`], for answers. They are compared as they are, so UTF-16 is rejected.
+/// Like [`check_files_are_text`], for answers. They are compared as they are, so UTF-16 is rejected.
 ///
 /// # Errors
 /// [`Code::InvalidSource`].
-pub fn check_answers(files: &[SourceFile]) -> Result<(), DraftError> {
+pub fn check_answers_are_text(files: &[SourceFile]) -> Result<(), DraftError> {
     if let Some(file) = files.iter().find(|file| text::is_utf16(&file.content)) {
         let message = format!("{:?} is UTF-16: save it as UTF-8", file.name);
         return Err(DraftError::new(Code::InvalidSource, message));
     }
-    check_texts(files)
+    check_files_are_text(files)
 }
 
 fn check_text(file: &SourceFile) -> Result<(), DraftError> {
@@ -214,7 +215,7 @@ fn check_text(file: &SourceFile) -> Result<(), DraftError> {
     Ok(())
 }
 
-fn check_size(bytes: usize, bounds: Bounds) -> Result<(), DraftError> {
+fn check_size(bytes: usize, bounds: SubmissionSizeLimits) -> Result<(), DraftError> {
     let max = bounds.source_bytes;
     if bytes > max {
         let message = format!("the source has {bytes} bytes, more than the {max} allowed");
@@ -248,12 +249,12 @@ mod tests {
     #[test]
     fn a_source_may_be_utf16_but_an_answer_may_not() {
         for content in [b"\xff\xfe1\0", b"\xfe\xff\x001"] {
-            assert_eq!(check_texts(&files(content)), Ok(()));
-            let refused = check_answers(&files(content)).unwrap_err();
+            assert_eq!(check_files_are_text(&files(content)), Ok(()));
+            let refused = check_answers_are_text(&files(content)).unwrap_err();
             assert_eq!(refused.message, "\"a.py\" is UTF-16: save it as UTF-8");
         }
         for content in [&b"1\0"[..], b"\xff\xfe\0\0", b"\xff\xfe1\0\0"] {
-            let refused = check_texts(&files(content)).unwrap_err();
+            let refused = check_files_are_text(&files(content)).unwrap_err();
             assert!(refused.message.contains("NUL"), "{refused}");
         }
     }

@@ -54,7 +54,11 @@ impl Erasure {
     /// Like [`Erasure::new`], but covers every submission that was accepted so far, whatever its
     /// time. That needs `times` to be open-ended.
     #[must_use]
-    pub fn numbered(times: &Range<Timestamp>, now: Timestamp, earlier: Option<Self>) -> Self {
+    pub fn covering_all_accepted(
+        times: &Range<Timestamp>,
+        now: Timestamp,
+        earlier: Option<Self>,
+    ) -> Self {
         let by_time = Self::new(times, now, earlier);
         if times.end != NEVER {
             return by_time;
@@ -71,7 +75,7 @@ impl Erasure {
     ///
     /// The two histories have no common order, so the result ends at the time of the decision.
     #[must_use]
-    pub fn repeated_over(self, current: Option<Self>) -> Option<Self> {
+    pub fn merged_into(self, current: Option<Self>) -> Option<Self> {
         let own = Self {
             until: self.end(),
             ..self
@@ -98,7 +102,7 @@ impl Erasure {
     /// Returns the key of the record: `TENANT/USER`, or `/USER` for data without a tenant.
     #[must_use]
     pub fn key(tenant: &TenantId, user: &UserId) -> String {
-        ERASURES.key([&tenant.data_owner(), user]).text
+        ERASURES.key([&tenant.owning_tenant_name(), user]).text
     }
 
     /// Whether it covers a submission with this time and these incarnations.
@@ -147,23 +151,23 @@ mod tests {
 
     #[test]
     fn order_decides_what_a_numbered_erasure_covers() {
-        let first = Erasure::numbered(&ALWAYS, Timestamp(100), None);
+        let first = Erasure::covering_all_accepted(&ALWAYS, Timestamp(100), None);
         assert!(covers(first, 130, 0), "accepted before, by a fast clock");
         assert!(
             !covers(first, 70, 1),
             "accepted afterwards, by a slow clock"
         );
-        let second = Erasure::numbered(&ALWAYS, Timestamp(90), Some(first));
+        let second = Erasure::covering_all_accepted(&ALWAYS, Timestamp(90), Some(first));
         assert!(covers(second, 130, 1));
         assert!(!covers(second, 70, 2));
     }
 
     #[test]
     fn erasure_of_adopted_data_spares_later_submissions() {
-        let rest = Erasure::numbered(&(Timestamp(50)..NEVER), Timestamp(100), None);
+        let rest = Erasure::covering_all_accepted(&(Timestamp(50)..NEVER), Timestamp(100), None);
         assert!(!covers(rest, 40, 0));
         let adopted = ALWAYS.start..Timestamp(50);
-        let both = Erasure::numbered(&adopted, Timestamp(200), Some(rest));
+        let both = Erasure::covering_all_accepted(&adopted, Timestamp(200), Some(rest));
         assert!(covers(both, 40, 0));
         assert!(!covers(both, 150, 1));
     }
@@ -178,15 +182,15 @@ mod tests {
 
     #[test]
     fn repeated_erasure_ends_at_its_decision_and_is_repeated_once() {
-        let shared = Erasure::numbered(&ALWAYS, Timestamp(10), None);
+        let shared = Erasure::covering_all_accepted(&ALWAYS, Timestamp(10), None);
         for (current, named) in [(None, 0), (Some(shared), 1)] {
-            let forked = Erasure::numbered(&ALWAYS, Timestamp(100), current);
-            let repeated = forked.repeated_over(current).unwrap();
+            let forked = Erasure::covering_all_accepted(&ALWAYS, Timestamp(100), current);
+            let repeated = forked.merged_into(current).unwrap();
             assert!(covers(repeated, 90, named));
             assert!(!covers(repeated, 110, named));
             assert!(!covers(repeated, 90, forked.number));
-            assert_eq!(forked.repeated_over(Some(repeated)), None);
+            assert_eq!(forked.merged_into(Some(repeated)), None);
         }
-        assert_eq!(shared.repeated_over(Some(shared)), None);
+        assert_eq!(shared.merged_into(Some(shared)), None);
     }
 }

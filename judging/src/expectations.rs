@@ -174,10 +174,14 @@ impl Expectation {
     /// Returns how a run of the testcase `name` bounds the time limit. In legacy packages, the
     /// loader ensures that only `accepted` submissions do.
     #[must_use]
-    pub fn bounds(&self, name: &str) -> TimeLimitBounds {
+    pub fn time_limit_bounds(&self, name: &str) -> TimeLimitBounds {
         let mut bounds = TimeLimitBounds::default();
         for rule in &self.requirements {
-            if rule.scope.as_ref().is_some_and(|scope| !scope.covers(name)) {
+            if rule
+                .scope
+                .as_ref()
+                .is_some_and(|scope| !scope.matches_path_or_ancestor(name))
+            {
                 continue;
             }
             bounds.lower |= rule.bounds_from_below();
@@ -189,13 +193,13 @@ impl Expectation {
     /// Returns whether any run can set a lower bound on the time limit. These are the submissions
     /// to measure.
     #[must_use]
-    pub fn is_lower_bound(&self) -> bool {
+    pub fn sets_time_limit_lower_bound(&self) -> bool {
         self.requirements.iter().any(Requirement::bounds_from_below)
     }
 
     /// Returns whether some run must exceed the time limit.
     #[must_use]
-    pub fn is_upper_bound(&self) -> bool {
+    pub fn sets_time_limit_upper_bound(&self) -> bool {
         self.requirements.iter().any(Requirement::bounds_from_above)
     }
 
@@ -203,7 +207,7 @@ impl Expectation {
     /// inferred. No run is too slow at that point, so scores differ too.
     #[must_use]
     pub fn without_time_limit(&self) -> Self {
-        if !self.is_upper_bound() {
+        if !self.sets_time_limit_upper_bound() {
             return self.clone();
         }
         let rules = self.requirements.iter().cloned();

@@ -27,9 +27,9 @@ use self::groups::{GroupGrading, largest_score};
 use self::subtasks::SubtaskGrading;
 use crate::packages::{ProblemKind, ProblemPackage, TestGroup};
 use crate::verdicts::Verdict;
-pub use achieved::{Achievement, PARTIALLY_CORRECT, score_text};
+pub use achieved::{PARTIALLY_CORRECT, SolveStatus, score_text};
 pub use custom::{GraderCall, GraderReply};
-pub use points::{TestcasePoints, share_of_rest, sum_of_points};
+pub use points::{TestcasePoints, equal_share_of_remainder, sum_of_points};
 pub use replay::{PartScore, PointLossReason, ScoringScheme, part_scores};
 pub use scale::ScoreScale;
 
@@ -119,7 +119,7 @@ impl Grading {
     pub fn new(package: &ProblemPackage) -> Self {
         match package.scoring.clone() {
             Some(scoring) => Self(Rules::Subtasks(SubtaskGrading::new(scoring))),
-            None => Self::of(&package.groups, package.kind, package.testcases.len()),
+            None => Self::from_groups(&package.groups, package.kind, package.testcases.len()),
         }
     }
 
@@ -136,7 +136,7 @@ impl Grading {
     /// Like [`Grading::new`], but from the groups, with the root first, and the number of
     /// testcases.
     #[must_use]
-    pub fn of(groups: &[TestGroup], kind: ProblemKind, testcases: usize) -> Self {
+    pub fn from_groups(groups: &[TestGroup], kind: ProblemKind, testcases: usize) -> Self {
         Self(Rules::Groups(GroupGrading::of(groups, kind, testcases)))
     }
 
@@ -146,7 +146,7 @@ impl Grading {
     /// running. `None` means that nothing can be started now, which may change if a running
     /// testcase is rejected. Call this again after each [`Grading::record`] until
     /// [`Grading::is_finished`].
-    pub fn take_next(&mut self) -> Option<usize> {
+    pub fn start_next_testcase(&mut self) -> Option<usize> {
         match &mut self.0 {
             Rules::Groups(grading) => grading.take_next(),
             Rules::Subtasks(grading) => grading.take_next(),
@@ -189,9 +189,9 @@ impl Grading {
     }
 
     /// Returns the custom grader call that the grade is waiting for, if any. Call this after each
-    /// [`Grading::record`] and [`Grading::record_grader`]. Testcases may keep running meanwhile.
+    /// [`Grading::record`] and [`Grading::record_grader_reply`]. Testcases may keep running meanwhile.
     #[must_use]
-    pub fn next_grader(&self) -> Option<GraderCall> {
+    pub fn next_grader_call(&self) -> Option<GraderCall> {
         match &self.0 {
             Rules::Groups(grading) => grading.next_grader(),
             Rules::Subtasks(_) => None,
@@ -199,7 +199,7 @@ impl Grading {
     }
 
     /// Records the reply of a group's grader. Only the first reply counts.
-    pub fn record_grader(&mut self, group: usize, reply: GraderReply) {
+    pub fn record_grader_reply(&mut self, group: usize, reply: GraderReply) {
         match &mut self.0 {
             Rules::Groups(grading) => grading.record_grader(group, reply),
             Rules::Subtasks(_) => {}

@@ -40,7 +40,7 @@ impl InvisibleChar {
 
     /// Returns the first invisible character near the start of `text` that `other` does not have.
     #[must_use]
-    pub fn only_in(text: &[u8], other: &[u8]) -> Option<Self> {
+    pub fn find_first_not_in(text: &[u8], other: &[u8]) -> Option<Self> {
         if is_utf16(text) && !is_utf16(other) {
             return Some(Self {
                 character: '\u{feff}',
@@ -69,7 +69,7 @@ mod tests {
     use super::*;
 
     fn check(text: &[u8], other: &[u8], expected: Option<&str>) {
-        let found = InvisibleChar::only_in(text, other).map(|it| it.to_string());
+        let found = InvisibleChar::find_first_not_in(text, other).map(|it| it.to_string());
         assert_eq!(found.as_deref(), expected, "{text:?}");
     }
 

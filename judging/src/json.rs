@@ -70,7 +70,7 @@ pub fn parse(text: &[u8]) -> Result<Value, JsonError> {
 /// # Errors
 /// [`JsonError`].
 pub fn parse_bounded(text: &[u8], allowance: usize) -> Result<Parsed<Value>, JsonError> {
-    parse_with_texts(text, allowance, &[])
+    parse_with_raw_values(text, allowance, &[])
 }
 
 /// Like [`parse_bounded`], but a value under one of `keys` becomes a string with its JSON text,
@@ -78,7 +78,7 @@ pub fn parse_bounded(text: &[u8], allowance: usize) -> Result<Parsed<Value>, Jso
 ///
 /// # Errors
 /// [`JsonError`].
-pub fn parse_with_texts(
+pub fn parse_with_raw_values(
     text: &[u8],
     allowance: usize,
     keys: &'static [&'static str],
@@ -420,7 +420,7 @@ mod tests {
     fn a_value_that_stays_text_has_no_overhead() {
         let value = json!([vec![7; 100_000], [], {}, {"a": "\né", "b": [null, true, -2.5]}]);
         let text = format!("{:#}", json!([{"args": value}, {"args": null}]));
-        let parsed = parse_with_texts(text.as_bytes(), 0, &["args"]).unwrap();
+        let parsed = parse_with_raw_values(text.as_bytes(), 0, &["args"]).unwrap();
         assert_eq!(
             parsed.value,
             json!([{"args": value.to_string()}, {"args": null}])

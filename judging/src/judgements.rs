@@ -156,7 +156,7 @@ impl Cancellation {
 
     /// Returns the judge error that records this cancellation.
     #[must_use]
-    pub fn verdict(&self, judgement: JudgementId) -> VerdictReport {
+    pub fn to_verdict_report(&self, judgement: JudgementId) -> VerdictReport {
         let reason = format!("{}{}", Self::BY, self.by);
         VerdictReport {
             message: Self::MESSAGE.to_owned(),

@@ -69,14 +69,14 @@ impl OutputState {
 
     /// Returns the attachment name for an output in this state.
     #[must_use]
-    pub fn name(self, output: &str) -> String {
+    pub fn attachment_name(self, output: &str) -> String {
         [self.prefix(), output].concat()
     }
 
     /// Parses an attachment name into the state and name of an output. Returns `None` for other
     /// attachments.
     #[must_use]
-    pub fn of(attachment: &str) -> Option<(Self, &str)> {
+    pub fn parse_attachment_name(attachment: &str) -> Option<(Self, &str)> {
         [Self::Whole, Self::Cut, Self::Expired]
             .into_iter()
             .find_map(|kept| Some((kept, attachment.strip_prefix(kept.prefix())?)))
@@ -99,7 +99,7 @@ pub fn output_attachment(name: &str, mut content: Vec<u8>, is_cut: bool) -> Atta
         OutputState::Whole
     };
     Attachment {
-        name: kept.name(name),
+        name: kept.attachment_name(name),
         content,
     }
 }
@@ -122,7 +122,7 @@ impl RunReport {
     }
 
     /// Records the part of the wall time that the host withheld.
-    pub fn note_withheld(&mut self, withheld: Duration) {
+    pub fn record_withheld_wall_time(&mut self, withheld: Duration) {
         if withheld >= MIN_WITHHELD {
             let attachment = Attachment {
                 name: WITHHELD.to_owned(),
@@ -134,7 +134,7 @@ impl RunReport {
 
     /// The part of the wall time that the host withheld, if it was recorded.
     #[must_use]
-    pub fn withheld(&self) -> Option<Duration> {
+    pub fn withheld_wall_time(&self) -> Option<Duration> {
         let attachment = self.attachments.iter().find(|it| it.name == WITHHELD)?;
         serde_json::from_slice(&attachment.content)
             .ok()
@@ -144,7 +144,7 @@ impl RunReport {
     /// All outputs with their names.
     pub fn outputs(&self) -> impl Iterator<Item = (&str, Output<'_>)> {
         self.attachments.iter().filter_map(|one| {
-            let (kept, name) = OutputState::of(&one.name)?;
+            let (kept, name) = OutputState::parse_attachment_name(&one.name)?;
             Some((
                 name,
                 Output {
@@ -169,7 +169,8 @@ impl RunReport {
     pub fn staff_files(&self) -> impl Iterator<Item = &Attachment> {
         self.attachments.iter().filter(|attachment| {
             let name = attachment.name.as_str();
-            OutputState::of(name).is_none() && ![FIRST_MEASUREMENT, WITHHELD].contains(&name)
+            OutputState::parse_attachment_name(name).is_none()
+                && ![FIRST_MEASUREMENT, WITHHELD].contains(&name)
         })
     }
 
@@ -184,7 +185,7 @@ impl RunReport {
 /// Returns whether a run printed the expected output, ignoring white space at the end of each line
 /// and of the text.
 #[must_use]
-pub fn is_expected(output: &[u8], expected: &[u8]) -> bool {
+pub fn matches_expected_output(output: &[u8], expected: &[u8]) -> bool {
     fn lines(text: &[u8]) -> impl Iterator<Item = &[u8]> {
         text.trim_ascii_end()
             .split(|byte| *byte == b'\n')
@@ -199,9 +200,12 @@ mod tests {
 
     #[test]
     fn only_white_space_at_ends_is_ignored() {
-        assert!(is_expected(b"a b \r\n\nc\n\n", b"a b\n\nc"));
+        assert!(matches_expected_output(b"a b \r\n\nc\n\n", b"a b\n\nc"));
         for other in ["a  b\nc", " a b\nc", "a b\n\nc", "A b\nc", "a b"] {
-            assert!(!is_expected(other.as_bytes(), b"a b\nc"), "{other:?}");
+            assert!(
+                !matches_expected_output(other.as_bytes(), b"a b\nc"),
+                "{other:?}"
+            );
         }
     }
 

@@ -43,7 +43,7 @@ impl RecordSet {
     /// Returns the revision for a write that follows `known`. The timestamp orders writes that did
     /// not see each other, such as those before and after the loss of a stream.
     #[must_use]
-    pub fn revision_after(known: Option<&Self>, now: Timestamp) -> u64 {
+    pub fn next_revision(known: Option<&Self>, now: Timestamp) -> u64 {
         let known = known.map_or(0, |known| known.revision);
         let now = u64::try_from(now.0).unwrap_or(0) | (known & COMMITTED);
         known.saturating_add(1).max(now)

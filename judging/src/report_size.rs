@@ -53,7 +53,7 @@ impl VerdictReport {
 
 /// Returns false for other attachments, such as pictures, of which a part is useless.
 fn cut_output(attachment: &mut Attachment, max_bytes: usize) -> bool {
-    let Some((_, name)) = OutputState::of(&attachment.name) else {
+    let Some((_, name)) = OutputState::parse_attachment_name(&attachment.name) else {
         return false;
     };
     *attachment = output_attachment(name, attachment.content[..max_bytes].to_vec(), true);

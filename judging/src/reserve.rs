@@ -24,7 +24,7 @@ pub fn install_check(rule: DiskSpaceCheck) {
 ///
 /// # Errors
 /// [`io::ErrorKind::StorageFull`].
-pub fn check(place: &Path, bytes: u64) -> io::Result<()> {
+pub fn require_disk_space(place: &Path, bytes: u64) -> io::Result<()> {
     if RULE.get().is_none_or(|fits| fits(place, bytes)) {
         return Ok(());
     }
@@ -32,16 +32,16 @@ pub fn check(place: &Path, bytes: u64) -> io::Result<()> {
     Err(io::Error::new(io::ErrorKind::StorageFull, reason))
 }
 
-/// A file whose writes fail like [`check`].
+/// A file whose writes fail like [`require_disk_space`].
 #[derive(Debug)]
-pub struct CheckedFile {
+pub struct DiskSpaceCheckedFile {
     file: File,
     place: PathBuf,
     /// The bytes that may be written before the next check.
     allowed: usize,
 }
 
-impl CheckedFile {
+impl DiskSpaceCheckedFile {
     /// Wraps a file on the disk of `place`, which must exist while the file is written.
     #[must_use]
     pub fn new(file: File, place: &Path) -> Self {
@@ -61,10 +61,10 @@ impl CheckedFile {
     }
 }
 
-impl Write for CheckedFile {
+impl Write for DiskSpaceCheckedFile {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         if self.allowed == 0 {
-            check(&self.place, bytes.len().max(CHECK_INTERVAL_BYTES) as u64)?;
+            require_disk_space(&self.place, bytes.len().max(CHECK_INTERVAL_BYTES) as u64)?;
             self.allowed = CHECK_INTERVAL_BYTES;
         }
         let written = self.file.write(&bytes[..bytes.len().min(self.allowed)])?;
@@ -77,7 +77,7 @@ impl Write for CheckedFile {
     }
 }
 
-impl Seek for CheckedFile {
+impl Seek for DiskSpaceCheckedFile {
     fn seek(&mut self, to: SeekFrom) -> io::Result<u64> {
         self.file.seek(to)
     }

@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 
 pub(crate) use self::checks::MAX_ITEMS;
 pub use self::checks::MaxLimits;
-pub use self::files::{File, MAX_FILE_BYTES, check_path, normalize_path};
+pub use self::files::{File, MAX_TOTAL_FILE_BYTES, check_path, normalize_path};
 pub use self::launch::{DefinitionChanges, LaunchOverrides, signal_description};
 use crate::submissions::SourceFile;
 use crate::verdicts::Verdict;
@@ -24,7 +24,7 @@ use crate::verdicts::Verdict;
 /// message.
 pub const MAX_OUTPUT_BYTES: u64 = 8 << 20;
 /// The message of a successful run whose input has no expected output.
-pub const UNCHECKED_MESSAGE: &str = "ended well";
+pub const NO_EXPECTED_OUTPUT_MESSAGE: &str = "ended well";
 
 /// The properties of a standalone run that are available without unpacking it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -47,7 +47,7 @@ pub struct RunSummary {
 impl RunSummary {
     /// Returns the code of a verdict, or `OK` for a successful run without an expected output.
     #[must_use]
-    pub fn outcome(self, verdict: Verdict) -> &'static str {
+    pub fn outcome_code(self, verdict: Verdict) -> &'static str {
         if verdict == Verdict::Ac && !self.expects {
             "OK"
         } else {

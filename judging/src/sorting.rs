@@ -5,7 +5,7 @@
 
 /// A run of digits or of other characters. Numbers compare by their value.
 #[derive(Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub enum Chunk {
+pub enum NaturalKeyPart {
     /// The number of digits and the digits, without leading zeros.
     Number(usize, Vec<u8>),
     /// The characters, with ASCII letters in lower case.
@@ -14,16 +14,16 @@ pub enum Chunk {
 
 /// Returns a value that sorts keys in natural order: `2` before `10`, and `a` before `B`.
 #[must_use]
-pub fn natural_key(key: &str) -> Vec<Chunk> {
+pub fn natural_key(key: &str) -> Vec<NaturalKeyPart> {
     let runs = key
         .as_bytes()
         .chunk_by(|a, b| a.is_ascii_digit() == b.is_ascii_digit());
     let chunk = |run: &[u8]| {
         if !run[0].is_ascii_digit() {
-            return Chunk::Text(run.to_ascii_lowercase());
+            return NaturalKeyPart::Text(run.to_ascii_lowercase());
         }
         let zeros = run.iter().take_while(|digit| **digit == b'0').count();
-        Chunk::Number(run.len() - zeros, run[zeros..].to_vec())
+        NaturalKeyPart::Number(run.len() - zeros, run[zeros..].to_vec())
     };
     runs.map(chunk).collect()
 }

@@ -194,7 +194,7 @@ impl Extras {
 
     /// Returns the version of the problem that must be used instead of the current one.
     #[must_use]
-    pub fn version(&self) -> Option<ContentHash> {
+    pub fn pinned_problem_version(&self) -> Option<ContentHash> {
         let of_rejudging = self.original.as_ref().map(|it| it.version);
         self.rerun_with.as_deref().copied().or(of_rejudging)
     }
@@ -248,7 +248,7 @@ pub fn is_user_name(name: &str) -> bool {
 
 /// Whether a text can be the name of a producer or an API key.
 #[must_use]
-pub fn is_name(name: &str) -> bool {
+pub fn is_producer_or_key_name(name: &str) -> bool {
     let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"._-@:".contains(&byte);
     (1..=64).contains(&name.len()) && name.bytes().all(is_allowed)
 }

@@ -35,7 +35,7 @@ impl TenantId {
     /// Returns the name of the owning tenant, also for the jury's reruns. It is empty if
     /// there is none.
     #[must_use]
-    pub fn data_owner(&self) -> &str {
+    pub fn owning_tenant_name(&self) -> &str {
         self.name().unwrap_or_default().trim_end_matches(OF_RERUNS)
     }
 
@@ -54,7 +54,7 @@ impl TenantId {
     /// Returns the name of the tenant that is notified of a submission with this id. That is the
     /// operator if the submission has no tenant.
     #[must_use]
-    pub fn owner(&self) -> &str {
+    pub fn name_or_operator(&self) -> &str {
         self.name().unwrap_or(OPERATOR_TENANT)
     }
 }
@@ -93,7 +93,7 @@ impl Submission {
     /// Returns the id by which the submission's tenant knows its problem.
     #[must_use]
     pub fn problem_name(&self) -> &str {
-        self.problem.name_for(self.tenant.owner())
+        self.problem.name_for(self.tenant.name_or_operator())
     }
 
     /// `TENANT/USER`, or the user alone where it belongs to no tenant. A rerun has the user of its

@@ -140,7 +140,7 @@ fn parse_offset_zone(zone: &str) -> Option<i64> {
 /// Parses a length as organisers write it: RELTIME, or whole numbers with units such as `1h30m`.
 /// `5:00` is refused, because it can mean hours or minutes.
 #[must_use]
-pub fn parse_length(text: &str) -> Option<Duration> {
+pub fn parse_human_duration(text: &str) -> Option<Duration> {
     let mut rest = text.trim();
     if rest.contains(':') || rest.is_empty() {
         return parse_reltime(rest);
@@ -279,7 +279,7 @@ mod tests {
 
     #[test]
     fn durations_may_have_units() {
-        let minutes = |text| parse_length(text).map(|it| it.as_secs() / 60);
+        let minutes = |text| parse_human_duration(text).map(|it| it.as_secs() / 60);
         let valid = ["5h", "1h30m", "1 hour 30 min", "90M", "2d", "0:45:00"];
         assert_eq!(valid.map(minutes), [300, 90, 90, 90, 2880, 45].map(Some));
         let invalid = ["", "5", "5:00", "h", "1h30", "-5h", "1.5h", "999999999d"];

@@ -78,9 +78,9 @@ impl fmt::Display for Size {
 /// Parses a duration such as `250ms`. The unit is required, because there is no obvious default.
 ///
 /// ```
-/// use judging::units::{Span, parse_span};
+/// use judging::units::{TimeSpan, parse_span};
 ///
-/// assert_eq!(parse_span("2s"), Ok(Span::millis(2_000)));
+/// assert_eq!(parse_span("2s"), Ok(TimeSpan::millis(2_000)));
 /// assert!(parse_span("2").is_err());
 /// ```
 pub fn parse_span(text: &str) -> Result<TimeSpan, String> {

@@ -50,7 +50,7 @@ pub const DIFF_POSITION: FeedbackFile = FeedbackFile {
 };
 /// The input of the next pass of a multi-pass problem. It is limited only by the validator's output
 /// limit.
-pub const NEXT_PASS: &str = "nextpass.in";
+pub const NEXT_PASS_FILE: &str = "nextpass.in";
 
 const fn image(name: &'static str) -> FeedbackFile {
     FeedbackFile {
@@ -70,7 +70,7 @@ pub const IMAGES: [FeedbackFile; 8] = [
     image("teamimage.jpeg"),
     image("teamimage.svg"),
 ];
-/// All recognised feedback files except [`NEXT_PASS`].
+/// All recognised feedback files except [`NEXT_PASS_FILE`].
 pub const FEEDBACK_FILES: [FeedbackFile; 13] = {
     let [a, b, c, d, e, f, g, h] = IMAGES;
     [
@@ -126,7 +126,7 @@ pub fn decide_with_label(who: &str, evidence: &Evidence) -> Decision {
 
 /// The next step after one pass over a testcase (2025-09, "Multi-pass validation").
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum AfterPass {
+pub enum MultiPassStep {
     /// That was the last pass.
     Done,
     /// Another pass with the new input.
@@ -139,24 +139,24 @@ pub enum AfterPass {
 /// whether the validator wrote `nextpass.in`, which is allowed only if it accepted. The file is
 /// ignored if the problem is not multi-pass.
 #[must_use]
-pub fn after_pass(
+pub fn next_multi_pass_step(
     decision: &Decision,
     next_pass: bool,
     number: u32,
     max: Option<u32>,
-) -> AfterPass {
+) -> MultiPassStep {
     let Some(max) = max.filter(|_| next_pass) else {
-        return AfterPass::Done;
+        return MultiPassStep::Done;
     };
     match decision {
-        Decision::JudgeError(_) => AfterPass::Done,
-        Decision::Reject => AfterPass::Fault(format!(
-            "rejected the output and wrote {NEXT_PASS}, which is only allowed when accepting"
+        Decision::JudgeError(_) => MultiPassStep::Done,
+        Decision::Reject => MultiPassStep::Fault(format!(
+            "rejected the output and wrote {NEXT_PASS_FILE}, which is only allowed when accepting"
         )),
-        Decision::Accept if number >= max => AfterPass::Fault(format!(
+        Decision::Accept if number >= max => MultiPassStep::Fault(format!(
             "asked for another pass after {number}, the maximum number of passes (validation_passes)"
         )),
-        Decision::Accept => AfterPass::Again,
+        Decision::Accept => MultiPassStep::Again,
     }
 }
 
@@ -238,15 +238,30 @@ mod tests {
     #[test]
     fn another_pass_is_allowed_only_after_acceptance() {
         use Decision::{Accept, Reject};
-        let fault = |after| matches!(after, AfterPass::Fault(_));
-        assert_eq!(after_pass(&Accept, true, 1, Some(2)), AfterPass::Again);
-        assert_eq!(after_pass(&Accept, false, 1, Some(2)), AfterPass::Done);
-        assert_eq!(after_pass(&Reject, false, 1, Some(2)), AfterPass::Done);
-        assert_eq!(after_pass(&Accept, true, 1, None), AfterPass::Done);
-        assert!(fault(after_pass(&Accept, true, 2, Some(2))));
-        assert!(fault(after_pass(&Reject, true, 1, Some(2))));
+        let fault = |after| matches!(after, MultiPassStep::Fault(_));
+        assert_eq!(
+            next_multi_pass_step(&Accept, true, 1, Some(2)),
+            MultiPassStep::Again
+        );
+        assert_eq!(
+            next_multi_pass_step(&Accept, false, 1, Some(2)),
+            MultiPassStep::Done
+        );
+        assert_eq!(
+            next_multi_pass_step(&Reject, false, 1, Some(2)),
+            MultiPassStep::Done
+        );
+        assert_eq!(
+            next_multi_pass_step(&Accept, true, 1, None),
+            MultiPassStep::Done
+        );
+        assert!(fault(next_multi_pass_step(&Accept, true, 2, Some(2))));
+        assert!(fault(next_multi_pass_step(&Reject, true, 1, Some(2))));
         let failed = Decision::JudgeError("x".to_owned());
-        assert_eq!(after_pass(&failed, true, 1, Some(2)), AfterPass::Done);
+        assert_eq!(
+            next_multi_pass_step(&failed, true, 1, Some(2)),
+            MultiPassStep::Done
+        );
     }
 
     #[test]

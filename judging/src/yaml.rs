@@ -206,7 +206,7 @@ impl<'de> Deserialize<'de> for Node {
 ///
 /// # Errors
 /// Returns the position of a duplicate key, or the reason why the text is not valid YAML.
-pub fn parse_strict(text: &str) -> Result<(), String> {
+pub fn check_no_duplicate_keys(text: &str) -> Result<(), String> {
     let mut options = options();
     options.duplicate_keys = serde_saphyr::DuplicateKeyPolicy::Error;
     match serde_saphyr::from_str_with_options::<Value>(text, options) {
@@ -483,7 +483,7 @@ mod tests {
     #[test]
     fn text_like_a_huge_number_is_no_error_and_no_number() {
         let text = "name: 40e81735";
-        assert_eq!(parse_strict(text), Ok(()));
+        assert_eq!(check_no_duplicate_keys(text), Ok(()));
         assert_eq!(parse_typed(text).unwrap()["name"], "40e81735");
         assert_eq!(parse_list("- name: 1e999").unwrap()[0]["name"], "1e999");
         assert_eq!(number(&parse(text).unwrap()["name"]), None);

@@ -5,7 +5,7 @@ use std::fs;
 use std::os::unix::fs::symlink;
 use std::path::{Path, PathBuf};
 
-use judging::packages::{self, Leniency, lint};
+use judging::packages::{self, AllowedDeviations, lint};
 
 /// The directory of a package, the stable code, and the message.
 const REFUSED: [(&str, &str, &str); 30] = [
@@ -181,7 +181,7 @@ fn check(root: &Path, code: &str, message: &str) {
         error_text.starts_with(message),
         "{error_text}\nis not\n{message}"
     );
-    let found = lint(root, &Leniency::default()).unwrap();
+    let found = lint(root, &AllowedDeviations::default()).unwrap();
     assert_eq!((found.len(), found[0].rule), (1, code), "{found:?}");
     assert!(
         message.starts_with(&found[0].file.display().to_string()),
@@ -289,7 +289,7 @@ fn good_packages_deviate_only_on_purpose() {
     for entry in fs::read_dir(bad_packages().join("../problems")).unwrap() {
         let root = entry.unwrap().path();
         if root.is_dir() {
-            let deviations = lint(&root, &Leniency::default()).unwrap();
+            let deviations = lint(&root, &AllowedDeviations::default()).unwrap();
             packages += 1;
             clean += usize::from(deviations.is_empty());
             found.extend(deviations);

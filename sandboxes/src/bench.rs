@@ -27,14 +27,14 @@ pub use self::interactions::{InteractionTimes, compile_interactive_program, meas
 /// Without a gap, each value is the mean of 20 consecutive starts, because the outcomes of short
 /// runs are sent in batches. With a gap, each value is one start, from request to outcome.
 #[derive(Clone, Debug, Default)]
-pub struct Comparison {
+pub struct StartTimeComparison {
     /// Baseline times, in nanoseconds per start.
     pub baseline_ns: Vec<u64>,
     /// Sandboxed times, in nanoseconds per run.
     pub figure_ns: Vec<u64>,
 }
 
-impl Comparison {
+impl StartTimeComparison {
     /// Returns the sandboxed median divided by the baseline median.
     #[must_use]
     pub fn ratio(&self) -> f64 {
@@ -143,17 +143,17 @@ fn open(program: &Path) -> Result<Arc<File>, BackendError> {
 ///
 /// # Errors
 /// [`BackendError`] if the sandbox fails or the program does not exit with code 0.
-pub async fn compare(
+pub async fn compare_with_unsandboxed(
     backend: &dyn Backend,
     slot: Slot,
     program: &Path,
     count: usize,
     gap: Duration,
-) -> Result<Comparison, BackendError> {
-    let mut baseline = Baseline::start(slot, program)?;
+) -> Result<StartTimeComparison, BackendError> {
+    let mut baseline = BaselineLauncher::start(slot, program)?;
     let mut sandbox = backend.prepare(slot).await?;
     let file = open(program)?;
-    let mut comparison = Comparison::default();
+    let mut comparison = StartTimeComparison::default();
     // Warm up both sides, so that cold caches and first page faults are not measured.
     baseline
         .measure(5)
@@ -188,11 +188,11 @@ pub async fn compare_backends(
     slot: Slot,
     program: &Path,
     count: usize,
-) -> Result<Comparison, BackendError> {
+) -> Result<StartTimeComparison, BackendError> {
     let mut baseline = other.prepare(slot).await?;
     let mut sandbox = backend.prepare(slot).await?;
     let file = open(program)?;
-    let mut comparison = Comparison::default();
+    let mut comparison = StartTimeComparison::default();
     // Warm up both sides.
     figure(&mut *baseline, &file, 5).await?;
     figure(&mut *sandbox, &file, 5).await?;
@@ -277,7 +277,7 @@ pub async fn measure_overshoot(
 ///
 /// # Errors
 /// [`BackendError`] if the sandbox fails.
-pub async fn measure_renewals(
+pub async fn measure_sandbox_lifecycles(
     backend: &dyn Backend,
     slot: Slot,
     count: usize,
@@ -293,12 +293,12 @@ pub async fn measure_renewals(
 
 /// The small helper process that starts programs without a sandbox, for the baseline.
 #[derive(Debug)]
-pub struct Baseline {
+pub struct BaselineLauncher {
     socket: tokio::net::UnixStream,
     child: std::process::Child,
 }
 
-impl Baseline {
+impl BaselineLauncher {
     /// Starts the helper process for `program` on the slot's CPU.
     ///
     /// # Errors
@@ -333,7 +333,7 @@ impl Baseline {
     }
 }
 
-impl Drop for Baseline {
+impl Drop for BaselineLauncher {
     fn drop(&mut self) {
         // A measurement takes only milliseconds, so there is no need for a graceful shutdown.
         let _ = self.child.kill();

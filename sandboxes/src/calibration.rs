@@ -29,7 +29,7 @@ impl CalibrationProgram {
 
     /// Returns a run of the program that may take `cpu_limit`, and twice as much wall time.
     #[must_use]
-    pub fn run(&self, cpu_limit: Duration) -> Run {
+    pub fn to_run(&self, cpu_limit: Duration) -> Run {
         Run {
             executable: Executable::File(Arc::clone(&self.0)),
             args: vec!["gavel-runner".to_owned(), "calibrate".to_owned()],

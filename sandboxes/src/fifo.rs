@@ -14,7 +14,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::Path;
 use std::sync::Arc;
 
-use runner::protocol::FIRST_FIFO;
+use runner::protocol::FIRST_FIFO_DESCRIPTOR;
 use rustix::event::{PollFd, PollFlags, Timespec, poll};
 use rustix::fs::{CWD, FileType, MemfdFlags, Mode, OFlags, fcntl_setfl, memfd_create, mknodat};
 use rustix::io::Errno;
@@ -61,7 +61,10 @@ impl Fifo {
     /// Returns the path by which a program opens the FIFO at this position of its list.
     #[must_use]
     pub fn path(position: usize) -> String {
-        format!("/proc/self/fd/{}", usize::from(FIRST_FIFO) + position)
+        format!(
+            "/proc/self/fd/{}",
+            usize::from(FIRST_FIFO_DESCRIPTOR) + position
+        )
     }
 
     /// Opens a read end without waiting for a writer.
@@ -100,7 +103,7 @@ impl Fifo {
 
     /// Whether a program that owns the FIFO has changed its permissions.
     #[must_use]
-    pub fn was_changed(&self) -> bool {
+    pub fn has_changed_permissions(&self) -> bool {
         let metadata = self.handle.metadata();
         metadata.is_ok_and(|metadata| metadata.permissions().mode() & MODE != MODE)
     }

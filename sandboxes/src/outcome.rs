@@ -6,7 +6,7 @@ use std::os::unix::fs::FileExt;
 use std::sync::Arc;
 use std::time::Duration;
 
-pub use runner::protocol::{NotForkedReason, max_withheld};
+pub use runner::protocol::{NotForkedReason, max_withheld_time};
 use rustix::fs::{MemfdFlags, SealFlags, fcntl_add_seals, memfd_create};
 
 /// How a program ended.
@@ -71,7 +71,7 @@ impl CapturedOutput {
     ///
     /// # Errors
     /// Fails if the file cannot be read.
-    pub fn start(&self, max: u64) -> io::Result<Vec<u8>> {
+    pub fn read_prefix(&self, max: u64) -> io::Result<Vec<u8>> {
         let len = usize::try_from(self.len.min(max)).map_err(io::Error::other)?;
         match &self.held {
             Held::Bytes(bytes) => Ok(bytes[..len.min(bytes.len())].to_vec()),
@@ -88,7 +88,7 @@ impl CapturedOutput {
     /// # Errors
     /// Fails if the file cannot be read.
     pub fn bytes(&self) -> io::Result<Vec<u8>> {
-        self.start(self.len)
+        self.read_prefix(self.len)
     }
 
     /// Returns a file that starts with the output, to pass to another program or to read with
@@ -165,13 +165,13 @@ pub struct Outcome {
 }
 
 /// A run that may have been starved gets this many times the usual wall time.
-pub const REPEATED_WALL_FACTOR: u32 = 3;
+pub const RETRY_WALL_TIME_FACTOR: u32 = 3;
 
 impl Outcome {
     /// Whether it reached its wall time limit on a backend that cannot see what the host withholds.
-    /// Such a run is repeated once, with [`REPEATED_WALL_FACTOR`].
+    /// Such a run is repeated once, with [`RETRY_WALL_TIME_FACTOR`].
     #[must_use]
-    pub fn needs_more_time(&self) -> bool {
+    pub fn needs_wall_time_retry(&self) -> bool {
         self.may_be_starved && self.stop == Some(Stop::WallLimit)
     }
 

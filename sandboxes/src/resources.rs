@@ -33,7 +33,7 @@ pub fn open_files_limit() -> Option<u64> {
 ///
 /// # Errors
 /// Names the first hard limit that is too low, and that this process may not raise.
-pub fn require_limits(memory_bytes: u64) -> Result<(), BackendError> {
+pub fn check_hard_rlimits(memory_bytes: u64) -> Result<(), BackendError> {
     for (resource, needed, mechanism, unit, key) in [
         (
             Resource::Stack,

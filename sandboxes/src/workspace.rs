@@ -112,7 +112,7 @@ impl WorkspaceSandbox {
 
     /// Returns the time that the host has withheld. Call this at least once a second, because it
     /// also takes the samples.
-    pub fn withheld(&self) -> WithheldTime {
+    pub fn sample_withheld_time(&self) -> WithheldTime {
         let read = |resources: &mut Resources| {
             resources.clock.read(|| {
                 let (used, threads) = resources.groups.cpu_and_threads();
@@ -205,7 +205,7 @@ impl Process {
 }
 
 /// Registers a non-blocking pseudoterminal master with the current runtime.
-pub fn terminal(master: OwnedFd) -> io::Result<AsyncFd<OwnedFd>> {
+pub fn register_pty_master(master: OwnedFd) -> io::Result<AsyncFd<OwnedFd>> {
     // SAFETY: an `OwnedFd` owns one open descriptor, which stays the same until the `AsyncFd` is
     // dropped.
     Ok(unsafe { AsyncFd::register_with_interest(master, Interest::READABLE) }?)

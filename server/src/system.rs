@@ -44,7 +44,8 @@ pub use connections::ConnectionLimits;
 pub use judging::Judging;
 use judging::SubsystemBuilder;
 pub use settings::{
-    catalogue, leniency_with_links, load_languages, load_problems, name, supervision,
+    cluster_member_name, create_supervision, leniency_with_links, load_languages,
+    load_languages_and_environments, load_problems,
 };
 pub use simulation::TestDoubles;
 use storage::Storage;
@@ -200,7 +201,7 @@ impl System {
     ) -> anyhow::Result<Self> {
         let since = Instant::now();
         let given_up = Arc::new(Notify::new());
-        let supervision = supervision(config, &given_up);
+        let supervision = create_supervision(config, &given_up);
         let clock: Arc<dyn Clock> = substitutes
             .as_ref()
             .map_or_else(SystemClock::shared, |it| Arc::clone(&it.clock));
@@ -209,12 +210,12 @@ impl System {
         settings::data(config)?;
         let is_temporary = !launch.in_background || substitutes.is_some();
         let (languages, backend) = substitutes.map(|it| (it.catalogue, it.backend)).unzip();
-        let catalogue = languages.map_or_else(|| catalogue(config), Ok)?;
+        let catalogue = languages.map_or_else(|| load_languages_and_environments(config), Ok)?;
         // Backends fail most often, so create them before starting anything that would need to be
         // stopped.
         let backends = role.judges().then(|| match backend {
             Some(backend) => Ok(vec![backend]),
-            None => pools::backends(config, &catalogue, launch),
+            None => pools::create_pool_backends(config, &catalogue, launch),
         });
         let backends = backends.transpose()?;
         let problems = load_problems(config, launch)?;
@@ -238,10 +239,14 @@ impl System {
         let http = settings::http(config, link.is_some());
         let service = |storage| builder.service(storage, judging.as_ref(), &catalogue, &http);
         let proxies = config.http.trusted_proxies.iter();
-        let slots = judging.as_ref().map_or(0, |it| it.pools.slots());
+        let slots = judging.as_ref().map_or(0, |it| it.pools.max_leases());
         let system = Self {
             workspace_host: None,
-            connections: ConnectionLimits::within(DescriptorLimit::of_process(), config, slots),
+            connections: ConnectionLimits::from_descriptor_limit(
+                DescriptorLimit::of_process(),
+                config,
+                slots,
+            ),
             programs: judging::program_erasure(config, judging.as_ref()),
             tasks: tasks::Tasks::new(&supervision),
             service: storage.as_ref().map(service).transpose()?,
@@ -289,7 +294,7 @@ impl System {
     }
 
     /// Returns the store, for the endpoints that a gateway serves to other members of its cluster.
-    pub fn replica(&self) -> Option<&Store> {
+    pub fn store(&self) -> Option<&Store> {
         Some(&self.storage.as_ref()?.store)
     }
 
@@ -328,7 +333,7 @@ impl System {
 
     /// Measures unknown time limits in the background. Call this after problems are added or
     /// removed.
-    pub fn problems_changed(&self) {
+    pub fn start_measuring_time_limits(&self) {
         judging::measure(self.judging())();
     }
 
@@ -338,7 +343,7 @@ impl System {
     }
 
     /// Waits until the system stops accepting work.
-    pub fn wait_for_shutdown(&self) -> impl Future<Output = ()> + 'static + use<> {
+    pub fn wait_until_draining(&self) -> impl Future<Output = ()> + 'static + use<> {
         let mut stopping = self.stopping.subscribe();
         async move {
             // If the system was dropped, there is nothing to wait for.
@@ -401,7 +406,7 @@ impl System {
             self.tasks.cluster.stop(TASK_STOP_TIMEOUT).await;
             link.close();
         }
-        let store = self.replica().cloned();
+        let store = self.store().cloned();
         let closed = supervision::blocking(move || store.iter().for_each(Store::close));
         if closed.await.is_err() {
             tracing::error!("closing the store panicked");
@@ -428,6 +433,14 @@ async fn link(
     }
     let role = launch.role.name();
     let clock = Arc::clone(clock);
-    let link = ClusterLink::open(config, role, name(config), clock, supervision, problems).await?;
+    let link = ClusterLink::open(
+        config,
+        role,
+        cluster_member_name(config),
+        clock,
+        supervision,
+        problems,
+    )
+    .await?;
     Ok(Some(Arc::new(link)))
 }

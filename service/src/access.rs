@@ -52,7 +52,7 @@ use store::records::{Records, SortedKeys};
 use tokio::sync::watch;
 
 pub(crate) use self::account_search::EnabledAccount;
-pub use self::authentication::{Credentials, Grant};
+pub use self::authentication::{Credentials, VerifiedCredentials};
 use self::logins::Logins;
 use self::records::SITE_STATE;
 pub use self::revoking::revoked_value;
@@ -134,7 +134,7 @@ impl Access {
     }
 
     /// Whether no account has ever existed, in which case every client is an operator.
-    pub fn is_open(&self) -> Result<bool, Refusal> {
+    pub fn is_authentication_disabled(&self) -> Result<bool, Refusal> {
         if self.has_accounts.load(Ordering::Acquire) {
             return Ok(false);
         }
@@ -155,18 +155,19 @@ impl Access {
 
     /// Charges an unauthenticated request to its address's rate limit. Returns the remaining
     /// allowance, and an error if the limit is exceeded.
-    pub fn limit_anonymous(
+    pub fn rate_limit_anonymous(
         &self,
         address: Option<IpAddr>,
     ) -> Option<(LimitStatus, Option<Refusal>)> {
-        let (quota, refusal) = self.addresses.as_ref()?.take(address?);
+        let (quota, refusal) = self.addresses.as_ref()?.take_token(address?);
         Some((quota, refusal.map(Into::into)))
     }
 
     /// Waits until there is an account.
     pub async fn wait_for_first_account(&self) {
         let mut changes = self.records.watch();
-        while self.is_open().unwrap_or(true) && changes.changed().await.is_ok() {}
+        while self.is_authentication_disabled().unwrap_or(true) && changes.changed().await.is_ok() {
+        }
     }
 
     /// Waits until this server has every change that any server has acknowledged. Each request

@@ -59,4 +59,4 @@ pub use self::members::{MemberChange, TeamMembers};
 pub(crate) use self::missing_files::missing_files;
 pub use self::overview::ContestProblems;
 pub use self::resolver::ResolverView;
-pub use self::viewing::version;
+pub use self::viewing::view_hash;

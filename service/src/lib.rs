@@ -31,8 +31,10 @@ pub mod workspaces;
 pub use self::access::caller::{Caller, Rights, Role, Scope};
 pub use self::jury::evidence::TestcaseFile;
 pub use self::operations::status::StoreView;
-pub use self::parts::{Parts, Service};
-pub use self::problems::statements::{Body, Download, OpenFile, RenderedStatement};
+pub use self::parts::{Service, ServiceDependencies};
+pub use self::problems::statements::{
+    OpenFile, OpenFileContent, RenderedStatement, StatementDownload,
+};
 pub use self::refusal::Refusal;
 pub use self::runs::{Deadline, RunDraft, RunFile, RunState};
 pub use self::submissions::cancelling::CancelHook;
@@ -40,6 +42,6 @@ pub use self::submissions::draft::Draft;
 pub use self::submissions::languages::{
     LanguageAvailability, OfferedLanguage, language_disabled_error,
 };
-pub use self::submissions::reading::{Selection, submission_id};
+pub use self::submissions::reading::{SubmissionSelection, parse_submission_id};
 pub use self::submissions::submitting::AcceptedSubmission;
 pub use self::submissions::watching::Subscriptions;

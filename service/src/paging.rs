@@ -55,7 +55,7 @@ impl PageQuery {
     }
 
     /// Whether the request asks for no page.
-    pub fn is_whole(&self) -> bool {
+    pub fn is_unpaged(&self) -> bool {
         self.limit.is_none() && self.cursor.is_none()
     }
 
@@ -63,7 +63,7 @@ impl PageQuery {
     ///
     /// # Errors
     /// If the limit is 0, or the cursor is not from this list.
-    pub fn open<K: DeserializeOwned>(&self, list: &'static str) -> Result<Pager<K>, Refusal> {
+    pub fn to_pager<K: DeserializeOwned>(&self, list: &'static str) -> Result<Pager<K>, Refusal> {
         if self.limit == Some(0) {
             return Err(Refusal::invalid("limit must be at least 1").with_field("limit"));
         }
@@ -91,7 +91,7 @@ impl<K: Serialize> Pager<K> {
 
     /// Cuts the page from items that begin behind [`Pager::after`]. It reads one more item than
     /// the page has.
-    pub fn take<T>(&self, items: impl IntoIterator<Item = T>, key: impl Fn(&T) -> K) -> Page<T> {
+    pub fn page_of<T>(&self, items: impl IntoIterator<Item = T>, key: impl Fn(&T) -> K) -> Page<T> {
         let mut rest = items.into_iter().fuse();
         let items: Vec<T> = rest.by_ref().take(self.limit).collect();
         let last = rest.next().and(items.last());
@@ -101,17 +101,17 @@ impl<K: Serialize> Pager<K> {
         }
     }
 
-    /// Like [`Pager::take`], for items that are being read.
+    /// Like [`Pager::page_of`], for items that are being read.
     ///
     /// # Errors
     /// The first error among the items.
-    pub fn try_take<T, E>(
+    pub fn try_page_of<T, E>(
         &self,
         items: impl IntoIterator<Item = Result<T, E>>,
         key: impl Fn(&T) -> K,
     ) -> Result<Page<T>, E> {
         let items = items.into_iter().take(self.limit.saturating_add(1));
-        Ok(self.take(items.collect::<Result<Vec<T>, E>>()?, key))
+        Ok(self.page_of(items.collect::<Result<Vec<T>, E>>()?, key))
     }
 
     /// Cuts the page from a whole list that is in memory, in any order. The lowest key comes first.
@@ -131,7 +131,7 @@ impl<K: Serialize> Pager<K> {
             later.truncate(self.limit + 1);
         }
         later.sort_by(|a, b| a.0.cmp(&b.0));
-        self.take(later.into_iter().map(|it| it.1), key)
+        self.page_of(later.into_iter().map(|it| it.1), key)
     }
 
     /// Returns the cursor that continues behind this key.
@@ -182,7 +182,7 @@ mod tests {
 
     fn pager(list: &'static str, cursor: Option<String>) -> Result<Pager<u32>, Refusal> {
         let limit = Some(2);
-        PageQuery { limit, cursor }.open(list)
+        PageQuery { limit, cursor }.to_pager(list)
     }
 
     #[test]
@@ -201,7 +201,7 @@ mod tests {
     #[test]
     fn a_page_reads_one_more_item_than_it_has() {
         let items = [Ok(1), Ok(2), Ok(3), Err("read too far")];
-        let page = pager("a", None).unwrap().try_take(items, |it| *it);
+        let page = pager("a", None).unwrap().try_page_of(items, |it| *it);
         assert!(page.unwrap().next_cursor.is_some());
     }
 }

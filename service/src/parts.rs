@@ -7,7 +7,7 @@ use actors::contests::Registry;
 use actors::problems::ProblemLibrary;
 use actors::scoreboard::Boards;
 use actors::sessions::Hub;
-use judging::drafts::Bounds;
+use judging::drafts::SubmissionSizeLimits;
 use judging::ids::Timestamp;
 use sandboxes::languages::Catalogue;
 use store::Store;
@@ -29,13 +29,13 @@ use crate::workspaces::Workspaces;
 use crate::{CancelHook, LanguageAvailability, problems};
 
 /// The components that the service uses to validate, store and read submissions.
-pub struct Parts {
+pub struct ServiceDependencies {
     pub access: Arc<Access>,
     /// Whether anonymous users may read problems that belong to no contest.
     pub public_problems: bool,
     /// The disk space for one tenant's problems, in bytes.
     pub problem_quota: u64,
-    pub imports: Arc<problems::Imports>,
+    pub imports: Arc<problems::ImportJobs>,
     /// Copies new versions of problems to other gateways.
     pub copies: Option<cluster::gateway::VersionReplicator>,
     pub reception: Arc<SubmissionAcceptor>,
@@ -51,7 +51,7 @@ pub struct Parts {
     pub is_judging: bool,
     pub stop: CancelHook,
     /// The submission limits that apply unless a package raises them.
-    pub default_bounds: Bounds,
+    pub default_bounds: SubmissionSizeLimits,
     /// The maximum limits of runs.
     pub ceilings: judging::run_spec::MaxLimits,
     pub records: store::records::Records,
@@ -78,7 +78,7 @@ pub struct Service {
 }
 
 impl Service {
-    pub fn new(parts: Parts) -> Arc<Self> {
+    pub fn new(parts: ServiceDependencies) -> Arc<Self> {
         Arc::new_cyclic(|service| Self {
             access: Arc::clone(&parts.access),
             is_replica: parts.availability.members.is_some(),

@@ -35,7 +35,7 @@ pub use committing::VersionPrecondition;
 pub use error::ProblemError;
 pub use foreign::{ArchiveContents, ConvertedProblem, ForeignProblem, refuse_fps};
 pub use imports::{
-    ImportList, ImportRunner, ImportStatus, ImportView, Imports, JobError, StartedImport,
+    ImportJobs, ImportList, ImportRunner, ImportStatus, ImportView, JobError, StartedImport,
 };
 pub(crate) use listing::title;
 pub use listing::{ProblemList, ProblemQuery, ProblemView};

@@ -80,31 +80,31 @@ impl<'a> Runs<'a> {
     }
 
     /// Returns the maximum limits that a run may request.
-    pub fn ceilings(&self) -> MaxLimits {
+    pub fn max_limits(&self) -> MaxLimits {
         self.parts.ceilings
     }
 
     /// Returns the number of unfinished submissions and runs of the caller's tenant.
-    pub fn outstanding(&self, caller: &Caller) -> usize {
+    pub fn unfinished_count(&self, caller: &Caller) -> usize {
         self.parts.reception.gate().outstanding_of(&caller.tenant)
     }
 
     /// Accepts a run. When this returns, the run is on disk and will be executed.
-    pub async fn run(&self, caller: &Caller, draft: RunDraft) -> Result<Receipt, Refusal> {
+    pub async fn submit(&self, caller: &Caller, draft: RunDraft) -> Result<Receipt, Refusal> {
         self.service
             .take(caller, Box::new(self.submission_of_run(caller, draft)?))
             .await
     }
 
     /// Accepts a run whose id may already have been submitted, here or at another gateway.
-    pub async fn run_by_id(&self, caller: &Caller, draft: RunDraft) -> Result<Receipt, Refusal> {
+    pub async fn submit_by_id(&self, caller: &Caller, draft: RunDraft) -> Result<Receipt, Refusal> {
         let run = Box::new(self.submission_of_run(caller, draft)?);
         self.service.take_by_id(caller, run, |_| Ok(())).await
     }
 
     /// Accepts a run for a client that cannot retry. If it is refused as an interactive run, it is
     /// queued normally. Admission is retried until `deadline`.
-    pub async fn run_with_retries(
+    pub async fn submit_with_retries(
         &self,
         caller: &Caller,
         draft: RunDraft,
@@ -148,7 +148,7 @@ impl<'a> Runs<'a> {
     /// Executes a run for a client that cannot poll. If the run misses the deadline, it is
     /// cancelled and `None` is returned. `reservation` accounts for the draft's memory, and is
     /// dropped as soon as the draft is.
-    pub async fn run_held(
+    pub async fn submit_and_wait(
         &self,
         caller: &Caller,
         draft: RunDraft,
@@ -160,28 +160,33 @@ impl<'a> Runs<'a> {
         let until = Instant::now() + max_wait;
         let reports_limit = draft.reports_rate_limit;
         let time_limit = draft.body.spec.limits.wall;
-        let id = match self.run_with_retries(caller, draft, until).await {
+        let id = match self.submit_with_retries(caller, draft, until).await {
             Err(refusal) if reports_limit && is_rate_limit(&refusal) => return Err(refusal),
             Err(refusal) if refusal.retry_after().is_some() => return Ok(None),
             taken => taken?.submission,
         };
         drop(reservation);
-        let unfinished_at_start = self.outstanding(caller);
+        let unfinished_at_start = self.unfinished_count(caller);
         let left = until.saturating_duration_since(Instant::now());
-        let mut ran = self.ran(caller, id, left).await?;
+        let mut ran = self.wait_for_run(caller, id, left).await?;
         if ran.status == Status::Judging && matches!(deadline, Deadline::Start(_)) {
             // Compilation may take twice its limit in wall-clock time.
-            ran = self.ran(caller, id, self.ceilings().time * 4).await?;
+            ran = self
+                .wait_for_run(caller, id, self.max_limits().time * 4)
+                .await?;
         }
         if ran.status == Status::Done {
             return Ok(Some(ran));
         }
         if matches!(deadline, Deadline::Answer(_)) {
-            let unfinished = self.outstanding(caller).max(unfinished_at_start);
+            let unfinished = self.unfinished_count(caller).max(unfinished_at_start);
             capacity::warn_of_missed_deadline(unfinished, time_limit, max_wait);
         }
-        match self.service.cancel(caller, id).await {
-            Err(Refusal::AlreadyJudged) => self.ran(caller, id, Duration::ZERO).await.map(Some),
+        match self.service.cancel_submission(caller, id).await {
+            Err(Refusal::AlreadyJudged) => self
+                .wait_for_run(caller, id, Duration::ZERO)
+                .await
+                .map(Some),
             _ => Ok(None),
         }
     }
@@ -197,9 +202,9 @@ impl<'a> Runs<'a> {
             mut spec,
         } = draft.body;
         let language = self.service.named(&language, true)?;
-        self.service.check_available(&language.id)?;
+        self.service.check_language_available(&language.id)?;
         let definition = self.parts.catalogue.get(language.id.as_str());
-        let takes_options = definition.is_some_and(|it| it.takes_options());
+        let takes_options = definition.is_some_and(|it| it.accepts_compiler_options());
         if !spec.compiler_options.is_empty() && !takes_options {
             return Err(
                 Refusal::invalid(format!("{} takes no compiler options", language.id))
@@ -221,7 +226,7 @@ impl<'a> Runs<'a> {
             let name = unused_name(language.file_name, &spec.files);
             spec.files.insert(0, File::source(&name, source));
         }
-        spec.check(self.ceilings())?;
+        spec.check(self.max_limits())?;
         let priority = caller.priority(priority, false);
         let mut submission = Submission {
             id: draft.id,

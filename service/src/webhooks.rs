@@ -40,7 +40,7 @@ use super::access::{Access, Secret, random_bytes};
 use super::commands::retrying;
 use super::operations::audit::{self, Subject};
 use super::views::times;
-use super::{Caller, Parts, Refusal, Role, RunState, Scope};
+use super::{Caller, Refusal, Role, RunState, Scope, ServiceDependencies};
 use crate::paging::{Page, PageQuery};
 
 /// The maximum number of webhooks per tenant. Every event is sent to each of them.
@@ -175,11 +175,11 @@ fn managed_tenant(caller: &Caller, scope: Scope) -> Result<&str, Refusal> {
     caller
         .require_scope(Scope::Read)
         .and(caller.require_scope(scope))?;
-    Ok(caller.tenant.owner())
+    Ok(caller.tenant.name_or_operator())
 }
 
 impl Webhooks {
-    pub(crate) fn new(parts: &Parts) -> Arc<Self> {
+    pub(crate) fn new(parts: &ServiceDependencies) -> Arc<Self> {
         Arc::new(Self {
             access: Arc::clone(&parts.access),
             store: parts.store.clone(),
@@ -200,7 +200,7 @@ impl Webhooks {
                 ..one.view(None)
             })
         };
-        page.open("webhooks")?
+        page.to_pager("webhooks")?
             .page_of_unsorted(all, |it| it.id.clone())
             .try_map(view)
     }
@@ -281,7 +281,7 @@ impl Webhooks {
     }
 
     /// Checks that a request's webhook can be used.
-    pub fn check(&self, caller: &Caller, asked: &WebhookRequest) -> Result<(), Refusal> {
+    pub fn check_request(&self, caller: &Caller, asked: &WebhookRequest) -> Result<(), Refusal> {
         self.validate(caller, asked.clone())
             .map(drop)
             .map_err(|it| it.with_field("/webhook"))

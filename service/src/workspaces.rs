@@ -91,7 +91,7 @@ impl Workspaces {
         &self.directory
     }
 
-    pub fn serve_apps_at(&self, addresses: AppUrlPattern) {
+    pub fn set_app_url_pattern(&self, addresses: AppUrlPattern) {
         self.addresses.get_or_init(|| addresses);
     }
 
@@ -238,7 +238,7 @@ impl Workspaces {
         });
         let default = all.iter().filter(|it| !it.0).count() + LISTED;
         let page = page
-            .open(list)?
+            .to_pager(list)?
             .with_default_size(default)
             .page_of_unsorted(all, |it| *it);
         Ok(Page {

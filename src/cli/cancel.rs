@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::submit::ServerArgs;
 
-use gavel_service::{Refusal, submission_id};
+use gavel_service::{Refusal, parse_submission_id};
 
 /// Arguments of `gavel cancel`.
 #[derive(clap::Args)]
@@ -23,7 +23,8 @@ pub(crate) struct Args {
 /// # Errors
 /// When the server is unreachable or rejects the request for another reason.
 pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
-    let id = submission_id(&args.submission).map_err(|refusal| anyhow!(refusal.to_one_line()))?;
+    let id =
+        parse_submission_id(&args.submission).map_err(|refusal| anyhow!(refusal.to_one_line()))?;
     let api = args.server.api()?;
     let answer = api.ask(
         "POST",

@@ -137,7 +137,7 @@ fn status(options: &Options) -> anyhow::Result<()> {
         text("broker"),
         text("name")
     );
-    match status.agreed_at() {
+    match status.last_agreement_time() {
         Some(at) => println!(
             "Gateways: last agreed at {}",
             gavel_service::views::times::iso(at)

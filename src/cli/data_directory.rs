@@ -27,7 +27,7 @@ pub(super) fn create(config: &Config) {
 
 /// Like [`create`], for a command that needs only the environments, which may be elsewhere.
 pub(super) fn create_for_environments(config: &Config) {
-    if config.environments().starts_with(&config.paths.data) {
+    if config.environments_dir().starts_with(&config.paths.data) {
         create(config);
     }
 }

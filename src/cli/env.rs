@@ -69,7 +69,7 @@ enum Command {
 pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
     let config = args.place.config()?;
     super::data_directory::create_for_environments(&config);
-    let directory = config.environments();
+    let directory = config.environments_dir();
     let store = EnvironmentStore::open(&directory)
         .with_context(|| format!("failed to open {}", directory.display()))?;
     let old = store.read()?.environments;
@@ -90,7 +90,7 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
             &new,
         );
     }
-    if let Err(error) = store.sweep() {
+    if let Err(error) = store.delete_unused_builds() {
         anstream::eprintln!("warning: failed to delete unused builds: {error}");
     }
     done?;

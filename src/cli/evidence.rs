@@ -8,7 +8,7 @@ use comfy_table::{Cell, Table};
 use gavel_service::jury::views::evidence::{
     Excerpt, FailedTestcaseView, RerunView, TestcaseEvidence,
 };
-use gavel_service::submission_id;
+use gavel_service::parse_submission_id;
 use gavel_service::submissions::views::shapes::{RunView, Status};
 use serde::Deserialize;
 use serde_json::Value;
@@ -56,7 +56,8 @@ struct Listed {
 /// # Errors
 /// When the server is unreachable or rejects a request.
 pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
-    let id = submission_id(&args.submission).map_err(|refusal| anyhow!(refusal.to_one_line()))?;
+    let id =
+        parse_submission_id(&args.submission).map_err(|refusal| anyhow!(refusal.to_one_line()))?;
     let (api, base) = (args.server.api()?, format!("/api/v1/submissions/{id}"));
     let generation = args.generation.map(|it| format!("generation={it}&"));
     let query = format!(

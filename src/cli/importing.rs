@@ -76,7 +76,7 @@ impl Importer {
         report.warnings.splice(..0, warnings);
         let root = root.to_owned();
         let loaded = blocking(move || {
-            formats::finish(&root)?;
+            formats::finish_conversion(&root)?;
             Ok(packages::load(&root)?)
         });
         Ok((loaded.await?, report))

@@ -19,7 +19,7 @@ use gavel_service::submissions::views::shapes::{
 };
 use gavel_service::submissions::views::subtasks::SubtaskView;
 use gavel_service::{Caller, Draft, language_disabled_error};
-use judging::drafts::{Body, Source};
+use judging::drafts::{ParsedSubmissionBody, Source};
 use judging::events::Event;
 use judging::ids::ProblemId;
 use judging::packages::report::ProblemReport;
@@ -281,7 +281,7 @@ async fn through(
     args: &Args,
     files: Vec<SourceFile>,
 ) -> anyhow::Result<SubmissionView> {
-    if let Some(broken) = system.problems.report().broken.first() {
+    if let Some(broken) = system.problems.load_report().broken.first() {
         bail!("{}", broken.message);
     }
     let problem = system
@@ -311,9 +311,9 @@ async fn through(
         Event::RunJudged { run, .. } => progress.run(&RunView::from(run.as_ref())),
         Event::SubmissionAccepted(_) | Event::Judged(_) | Event::Amended(_) => (),
     };
-    service.verdict(&caller, id, step).await?;
+    service.await_full_verdict(&caller, id, step).await?;
     progress.finish();
-    let done = service.read(&caller, id).await?;
+    let done = service.read_submission(&caller, id).await?;
     let done = done
         .unfiltered()
         .context("the full result is not available")?;
@@ -360,7 +360,7 @@ fn draft(
             Some(detected.with_context(unknown)?.id.as_str())
         }
     };
-    Ok(Draft::new(Body {
+    Ok(Draft::new(ParsedSubmissionBody {
         problem,
         language: named.map(Into::into),
         source: Source::Files(files),

@@ -9,14 +9,14 @@ use anyhow::{Context, anyhow};
 use gavel_config::layers::{self, Sources};
 use gavel_config::units::{TimeSpan, parse_span};
 use gavel_server::system::{leniency_with_links, load_languages};
-use judging::packages::archives::{Bounds, is_archive, unpack_file};
+use judging::packages::archives::{ArchiveLimits, is_archive, unpack_file};
 use judging::packages::report::{ImportOrigin, ProblemReport};
 use judging::packages::{
-    Deviation, Leniency, ProblemPackage, has_settings, is_package, lint, load_with, plain,
+    AllowedDeviations, Deviation, ProblemPackage, has_settings, is_package, lint, load_with, plain,
 };
 use sandboxes::root::HostFs;
 use serde::Serialize;
-use statements::{ConverterError, Job, Statements};
+use statements::{ConverterError, ConverterJob, Statements};
 
 use super::plain::{
     Located, OpenError, Opening, PlainArgs, Validating, name_of, only_for_plain_folders, refuse_fps,
@@ -58,7 +58,7 @@ struct Line<'a> {
 /// What all problems are linted with.
 struct Linter<'a> {
     args: &'a Args,
-    leniency: Leniency,
+    leniency: AllowedDeviations,
     tools: JuryTools,
 }
 
@@ -129,7 +129,7 @@ impl<'a> Linter<'a> {
         }
         std::fs::metadata(problem).with_context(failed)?;
         let scratch = tempfile::tempdir().context("failed to create a temporary directory")?;
-        match unpack_file(problem, scratch.path(), Bounds::default()) {
+        match unpack_file(problem, scratch.path(), ArchiveLimits::default()) {
             Ok(root) => self.directory(&root).with_context(failed),
             Err(error) => Ok(vec![Deviation {
                 file: problem.file_name().unwrap_or_default().into(),
@@ -140,11 +140,15 @@ impl<'a> Linter<'a> {
     }
 
     fn directory(&self, dir: &Path) -> anyhow::Result<Vec<Deviation>> {
-        let mut problems = Vec::from_iter(formats::find(dir).into_iter().map(|it| it.0));
+        let mut problems = Vec::from_iter(
+            formats::find_foreign_problems(dir)
+                .into_iter()
+                .map(|it| it.0),
+        );
         if problems.is_empty() {
             let takes_options = self.args.plain.sets_rules() || self.args.time_limit.is_some();
             let is_completed = takes_options && is_package(dir) && !has_settings(dir);
-            if !is_completed && !plain::is_plain(dir) {
+            if !is_completed && !plain::is_plain_test_folder(dir) {
                 return self.package(dir);
             }
             problems.push(dir.to_owned());
@@ -218,9 +222,9 @@ impl<'a> Linter<'a> {
                 code: "package_unreadable",
                 message: error.to_string(),
             })?;
-            formats::finish(&located.root)?;
+            formats::finish_conversion(&located.root)?;
         }
-        let package = load_with(&located.root, &Leniency::default())?;
+        let package = load_with(&located.root, &AllowedDeviations::default())?;
         self.show(&package, &pending.finish(&package)?);
         if let Some(origin) = located.origin {
             origin.check(&name, &self.args.plain.waiver())?;
@@ -245,8 +249,8 @@ impl<'a> Linter<'a> {
             reporting::print(id, report);
         }
         let why = "it needs a sandbox; gavel verify checks this part";
-        let mut convert = |_: Job| Err(ConverterError::Unavailable(why.to_owned()));
-        match Statements::of(package, "", &mut convert) {
+        let mut convert = |_: ConverterJob| Err(ConverterError::Unavailable(why.to_owned()));
+        match Statements::render(package, "", &mut convert) {
             Ok(all) => all.warnings().for_each(|it| note(&format!("{id}: {it}"))),
             Err(error) => note(&format!("{id}: {error}")),
         }

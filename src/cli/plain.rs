@@ -15,7 +15,8 @@ use judging::definitions::Editor;
 use judging::packages::plain::{self, Options};
 use judging::packages::report::{ImportOrigin, Waiver};
 use judging::packages::{
-    self, FILE_NAME_RULE, Leniency, PackageError, archives, has_settings, is_file_name, is_package,
+    self, AllowedDeviations, FILE_NAME_RULE, PackageError, archives, has_settings, is_file_name,
+    is_package,
 };
 use judging::validation::Tolerance;
 use serde_json::json;
@@ -134,7 +135,8 @@ impl Opening {
         let is_packed = problem.is_file() && archives::is_archive(problem);
         let (dir, linked) = if is_packed {
             let into = scratch.join("unpacked");
-            let unpacked = archives::unpack_file(problem, &into, archives::Bounds::default());
+            let unpacked =
+                archives::unpack_file(problem, &into, archives::ArchiveLimits::default());
             let dir =
                 unpacked.map_err(|error| refusal(error.code(), format_error_chain(&error)))?;
             (dir, &[][..])
@@ -143,10 +145,10 @@ impl Opening {
                 .map_err(|error| refusal("package_unreadable", format!("{error:#}")))?;
             (dir, &self.linked[..])
         };
-        if !formats::find(&dir).is_empty() {
+        if !formats::find_foreign_problems(&dir).is_empty() {
             return self.import(&dir, linked, scratch);
         }
-        if plain::is_plain(&dir) {
+        if plain::is_plain_test_folder(&dir) {
             return self.convert(&dir, linked, scratch);
         }
         let shown = problem.display();
@@ -236,9 +238,9 @@ impl Opening {
         linked: &[PathBuf],
         scratch: &Path,
     ) -> Result<Located, OpenError> {
-        let leniency = Leniency {
+        let leniency = AllowedDeviations {
             linked: linked.to_vec(),
-            ..Leniency::default()
+            ..AllowedDeviations::default()
         };
         let package = packages::load_with(dir, &leniency)?;
         let args = &self.args;
@@ -255,7 +257,7 @@ impl Opening {
             "input_file": args.input_file,
             "output_file": args.output_file,
         });
-        let members = packages::members(dir, &leniency)?;
+        let members = packages::list_package_entries(dir, &leniency)?;
         let parent = scratch.join("completed");
         let root = parent.join(name_of(dir));
         fs::create_dir_all(parent)
@@ -344,7 +346,11 @@ pub(super) fn refuse_fps(problem: &Path) -> Result<(), OpenError> {
         let _ = fs::File::open(problem).and_then(|it| it.take(4096).read_to_end(&mut start));
     }
     if formats::is_fps(&start) {
-        let message = format!("{}: {}", problem.display(), formats::FPS_REFUSAL);
+        let message = format!(
+            "{}: {}",
+            problem.display(),
+            formats::FPS_UNSUPPORTED_MESSAGE
+        );
         return Err(refusal("package_unsupported", message));
     }
     Ok(())

@@ -16,14 +16,16 @@ use super::built_in;
 use crate::process::log_queue::LogQueue;
 use crate::process::logging;
 use crate::process::signals::Signals;
-use gavel_api::listeners::Addresses;
+use gavel_api::listeners::BoundAddresses;
 use gavel_api::metrics;
 use gavel_config::layers;
 use gavel_config::layers::Sources;
 use gavel_config::model::Config;
 use gavel_config::pools::BackendKind;
 use gavel_server::service_manager;
-use gavel_server::system::{LaunchOptions, Role, SUPERVISOR_EXIT_CODE, System, name};
+use gavel_server::system::{
+    LaunchOptions, Role, SUPERVISOR_EXIT_CODE, System, cluster_member_name,
+};
 
 /// Server flags. They override the configuration file and the environment.
 #[derive(clap::Args)]
@@ -137,7 +139,7 @@ pub(crate) fn run(args: &Args, role: Role) -> anyhow::Result<ExitCode> {
     let log = logging::init_queued(&config.log)?;
     #[cfg(feature = "jemalloc")]
     crate::process::allocator::return_memory_at_rest();
-    let addresses = Addresses::bind(&config, role)?;
+    let addresses = BoundAddresses::bind(&config, role)?;
     if cfg!(unoptimised) {
         tracing::info!("this is an unoptimised build: use `cargo build --release` in production");
     }
@@ -149,7 +151,7 @@ pub(crate) fn run(args: &Args, role: Role) -> anyhow::Result<ExitCode> {
 async fn serve(
     mut config: Config,
     role: Role,
-    addresses: Addresses,
+    addresses: BoundAddresses,
     log: &LogQueue,
 ) -> anyhow::Result<ExitCode> {
     let mut signals = Signals::new().context("failed to install signal handlers")?;
@@ -198,7 +200,7 @@ async fn serve(
             say_languages(&system, &url);
         }
     } else {
-        anstream::println!("judging as {}", name(&config));
+        anstream::println!("judging as {}", cluster_member_name(&config));
     }
     service_manager::notify("READY=1");
     let code = tokio::select! {
@@ -248,10 +250,14 @@ fn say_languages(system: &System, url: &str) {
     };
     let is_installed = |language: &&Arc<Language>| {
         let mut pools = judging.pools.all().iter();
-        pools.any(|pool| pool.toolchains().has_programs_of(language))
+        pools.any(|pool| pool.toolchains().is_installed(language))
     };
-    let all = system.catalogue.languages().count();
-    let installed = system.catalogue.languages().filter(is_installed).count();
+    let all = system.catalogue.submission_languages().count();
+    let installed = system
+        .catalogue
+        .submission_languages()
+        .filter(is_installed)
+        .count();
     anstream::eprintln!(
         "{installed} of {all} languages are installed; {url}/api/v1/languages shows which work"
     );

@@ -31,7 +31,7 @@ use crate::process::logging;
 use crate::process::signals::Signals;
 use gavel_config::layers;
 use gavel_config::layers::Sources;
-use gavel_config::model::{Config, Log, LogFormat, is_valid_factor};
+use gavel_config::model::{Config, Log, LogFormat, is_valid_time_factor};
 use gavel_config::pools::BackendKind;
 use gavel_config::units::{TimeSpan, parse_span};
 use gavel_server::system::{LaunchOptions, Role, System, leniency_with_links};
@@ -167,7 +167,7 @@ fn config(args: &Args, data: &Path) -> anyhow::Result<Config> {
     config.paths.contests = Vec::new();
     config.paths.linked.extend(args.linked.iter().cloned());
     if let Some(factor) = args.time_factor {
-        if !is_valid_factor(factor) {
+        if !is_valid_time_factor(factor) {
             bail!("--time-factor must be between 0.01 and 1000");
         }
         config.judging.time_factor = factor;
@@ -235,7 +235,7 @@ async fn verify(
 
 /// Verifies all packages, a few at a time.
 async fn all(system: &System, args: &Args, opener: &Opener) -> anyhow::Result<ExitCode> {
-    let slots = system.expect_judging().pools.slots();
+    let slots = system.expect_judging().pools.max_leases();
     let context = VerifyContext {
         system,
         permits: Semaphore::new(slots + EXTRA_IN_FLIGHT),
@@ -372,7 +372,7 @@ fn sum_up(
         counts,
         cost: context
             .ledger
-            .cost(context.system.expect_judging().pools.slots()),
+            .cost(context.system.expect_judging().pools.max_leases()),
         peak_rss_bytes: peak_memory(),
         margins: &verified,
         broken: &broken,

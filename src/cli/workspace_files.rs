@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
 use base64::prelude::{BASE64_STANDARD, Engine};
-use judging::run_spec::MAX_FILE_BYTES;
+use judging::run_spec::MAX_TOTAL_FILE_BYTES;
 
 use super::workspace::ALL;
 use crate::client::api::{Api, NewFile};
@@ -89,7 +89,10 @@ impl Upload {
         let about = path.metadata()?;
         self.bytes += about.len();
         ensure!(about.is_file(), "it is not a regular file");
-        ensure!(self.bytes <= MAX_FILE_BYTES, "it has more than 10 MiB");
+        ensure!(
+            self.bytes <= MAX_TOTAL_FILE_BYTES,
+            "it has more than 10 MiB"
+        );
         ensure!(
             self.files.len() < MAX_FILES,
             "it has more than {MAX_FILES} files"

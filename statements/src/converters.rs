@@ -1,5 +1,5 @@
 //! Describes the work for pandoc and pdftocairo. Both parse untrusted files, so this crate never
-//! starts them: its caller runs each [`Job`] in a sandbox.
+//! starts them: its caller runs each [`ConverterJob`] in a sandbox.
 
 use std::collections::BTreeSet;
 
@@ -47,7 +47,7 @@ impl Converter {
 
 /// One call of a converter.
 #[derive(Debug)]
-pub struct Job {
+pub struct ConverterJob {
     /// The program to run.
     pub converter: Converter,
     /// Its standard input.
@@ -58,7 +58,7 @@ pub struct Job {
 
 /// What a successful converter wrote. It is as untrusted as the input.
 #[derive(Clone, Debug)]
-pub struct Converted {
+pub struct ConverterOutput {
     /// Standard output.
     pub output: String,
     /// Standard error.
@@ -80,7 +80,8 @@ pub enum ConverterError {
 }
 
 /// A function that returns the result of a job.
-pub type ConvertFn<'a> = dyn FnMut(Job) -> Result<Converted, ConverterError> + Send + 'a;
+pub type ConvertFn<'a> =
+    dyn FnMut(ConverterJob) -> Result<ConverterOutput, ConverterError> + Send + 'a;
 
 /// Passes the jobs of one package to the caller, within the limits for a package.
 pub(crate) struct Jobs<'a> {
@@ -108,7 +109,7 @@ impl<'a> Jobs<'a> {
         &mut self,
         converter: Converter,
         input: Vec<u8>,
-    ) -> Result<Converted, ConverterError> {
+    ) -> Result<ConverterOutput, ConverterError> {
         if input.len() > MAX_INPUT_BYTES {
             let mib = MAX_INPUT_BYTES >> 20;
             return Err(ConverterError::Failed(format!(
@@ -127,7 +128,7 @@ impl<'a> Jobs<'a> {
             self.seen.insert(hash.0);
             self.total_bytes += input.len();
         }
-        let result = (self.convert)(Job {
+        let result = (self.convert)(ConverterJob {
             converter,
             input,
             hash,

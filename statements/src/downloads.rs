@@ -8,7 +8,7 @@ use std::io::{self, Cursor, Write};
 use std::path::{Path, PathBuf};
 use std::sync::{Arc, OnceLock};
 
-use judging::packages::{Member, MemberKind};
+use judging::packages::{PackageEntry, PackageEntryKind};
 use zip::write::SimpleFileOptions;
 
 use crate::directory::beginning;
@@ -43,12 +43,12 @@ pub struct Downloads {
 
 /// Returns the files below a directory of the package, with their paths below it.
 pub(crate) fn files_below<'a>(
-    members: &'a [Member],
+    members: &'a [PackageEntry],
     directory: &'a str,
 ) -> impl Iterator<Item = (&'a str, PackageFile)> {
     members.iter().filter_map(move |member| {
         let name = member.path.strip_prefix(directory).ok()?.to_str()?;
-        let MemberKind::File { real, bytes, .. } = &member.kind else {
+        let PackageEntryKind::File { real, bytes, .. } = &member.kind else {
             return None;
         };
         let path = real.clone();
@@ -59,7 +59,11 @@ pub(crate) fn files_below<'a>(
 
 impl Downloads {
     /// Selects the downloads of the package whose resolved directory is `root`.
-    pub(crate) fn of(root: &Path, members: &[Member], samples: Vec<(String, PackageFile)>) -> Self {
+    pub(crate) fn of(
+        root: &Path,
+        members: &[PackageEntry],
+        samples: Vec<(String, PackageFile)>,
+    ) -> Self {
         let mut all = Self::default();
         for (name, file) in samples {
             match exceeded_limit(&all.samples, &file) {

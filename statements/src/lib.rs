@@ -25,7 +25,7 @@ mod tex;
 mod words;
 
 pub use comments::public_source;
-pub use converters::{ConvertFn, Converted, Converter, ConverterError, Job};
+pub use converters::{ConvertFn, Converter, ConverterError, ConverterJob, ConverterOutput};
 pub use directory::{Content, LinkedFile};
 pub use downloads::{Downloads, PackageFile};
 pub use prose::prose_to_html;

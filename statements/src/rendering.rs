@@ -6,7 +6,7 @@ use std::io;
 use std::path::Path;
 use std::time::Duration;
 
-use judging::packages::{ProblemPackage, constants, members};
+use judging::packages::{ProblemPackage, constants, list_package_entries};
 
 use crate::converters::{ConvertFn, Jobs};
 use crate::directory::{self, Directory, LinkedFile};
@@ -58,7 +58,7 @@ impl Statements {
     ///
     /// # Errors
     /// Fails if the rendering thread cannot be started or panics.
-    pub fn of<'a>(
+    pub fn render<'a>(
         package: &ProblemPackage,
         url: &str,
         convert: &'a mut ConvertFn<'a>,
@@ -105,7 +105,7 @@ impl Statements {
     fn collect(package: &ProblemPackage, url: &str, mut jobs: Jobs<'_>) -> Self {
         let root = package.root.canonicalize();
         let root = root.as_deref().unwrap_or(&package.root);
-        let members = members(root, &package.leniency);
+        let members = list_package_entries(root, &package.leniency);
         let listed = members.as_deref().unwrap_or_default();
         let samples = Samples::of(
             root,

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 use std::path::Path;
 
-use judging::packages::Member;
+use judging::packages::PackageEntry;
 use serde::Serialize;
 
 use crate::directory::beginning;
@@ -54,7 +54,7 @@ pub(crate) struct Samples<'a>(BTreeMap<&'a str, Files<'a>>);
 impl<'a> Samples<'a> {
     /// Finds the samples of the package whose resolved directory is `root`. `steer_validator` is
     /// set for interactive and multi-pass problems, whose testcases are the validator's data.
-    pub(crate) fn of(root: &Path, members: &'a [Member], steer_validator: bool) -> Self {
+    pub(crate) fn of(root: &Path, members: &'a [PackageEntry], steer_validator: bool) -> Self {
         let mut all: BTreeMap<&str, Files<'_>> = BTreeMap::new();
         let (data, secret) = (root.join("data"), root.join("data/secret"));
         for (path, file) in files_below(members, "data/sample") {

@@ -7,7 +7,9 @@ use std::io::{Cursor, Read};
 use std::path::{Path, PathBuf};
 use std::process::Command;
 
-use statements::{Content, Converted, ConverterError, Job, RenderedContent, Statements};
+use statements::{
+    Content, ConverterError, ConverterJob, ConverterOutput, RenderedContent, Statements,
+};
 
 fn files(directory: &str) -> impl Iterator<Item = PathBuf> {
     fs::read_dir(directory)
@@ -61,10 +63,10 @@ fn convert(extension: &str, source: impl AsRef<[u8]>) -> RenderedContent {
 }
 
 fn of(root: &Path) -> Statements {
-    Statements::of(&judging::packages::load(root).unwrap(), "/files", &mut run).unwrap()
+    Statements::render(&judging::packages::load(root).unwrap(), "/files", &mut run).unwrap()
 }
 
-fn run(job: Job) -> Result<Converted, ConverterError> {
+fn run(job: ConverterJob) -> Result<ConverterOutput, ConverterError> {
     let directory = tempfile::tempdir().unwrap();
     let input = directory.path().join("input");
     fs::write(&input, job.input).unwrap();
@@ -76,7 +78,7 @@ fn run(job: Job) -> Result<Converted, ConverterError> {
         .unwrap();
     let [output, log] = [ended.stdout, ended.stderr].map(|it| String::from_utf8(it).unwrap());
     match ended.status.success() {
-        true => Ok(Converted { output, log }),
+        true => Ok(ConverterOutput { output, log }),
         false => Err(ConverterError::Failed(log)),
     }
 }
@@ -279,7 +281,7 @@ fn a_result_without_a_converter_is_not_final() {
         (ConverterError::Unavailable(String::new()), false, false),
         (ConverterError::Failed(String::new()), true, false),
     ] {
-        let all = Statements::of(&package, "", &mut |_| Err(error.clone())).unwrap();
+        let all = Statements::render(&package, "", &mut |_| Err(error.clone())).unwrap();
         let tex = &all.by_language["en"];
         let markdown = &all.by_language["de"];
         assert_eq!((all.is_final, tex.is_pending), (is_final, is_pending));

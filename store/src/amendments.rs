@@ -5,7 +5,7 @@
 //! generation refers to one of those. The amendments of one append or stream message are written in
 //! one transaction.
 
-use judging::amendments::{Amendment, CurrentJudgement, discarded_key};
+use judging::amendments::{Amendment, CurrentJudgement, discarded_rejudging_key};
 use judging::ids::{JudgementId, SubmissionId};
 use judging::judgements::VerdictReport;
 use judging::records::REJUDGING;
@@ -49,7 +49,7 @@ impl Batch<'_> {
                 .insert(Table::Meta.key(&marker), Some(vec![VOID]));
         }
         // A repair publishes records first, so the order says nothing about restored amendments.
-        let discarded = keys::record(REJUDGING, &discarded_key(&amendment.id));
+        let discarded = keys::record(REJUDGING, &discarded_rejudging_key(&amendment.id));
         if !self.restoring && self.has(Table::Records, &discarded)? {
             return Ok(Some(Ignored::NotAmended));
         }
@@ -66,7 +66,7 @@ impl Batch<'_> {
             let is_there = self.has(Table::Judgements, &keys::judgement(needed))?;
             judged.extend(is_there.then_some(needed));
         }
-        if !amendment.is_due(&known, |needed| judged.contains(&needed)) {
+        if !amendment.is_ready_to_apply(&known, |needed| judged.contains(&needed)) {
             return Ok(Some(Ignored::NotAmended));
         }
         self.advance()?;
@@ -103,7 +103,7 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn was_applied(&self, id: &str) -> Result<Option<bool>, StoreError> {
+    pub fn was_amendment_applied(&self, id: &str) -> Result<Option<bool>, StoreError> {
         let marker = self.shared.with(|db| db.get(Table::Meta, &marker(id)))?;
         Ok(marker.map(|marker| marker[..] == [APPLIED]))
     }
@@ -142,10 +142,13 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn view_at(&self, id: JudgementId) -> Result<Option<SubmissionView>, StoreError> {
+    pub fn submission_view_at(
+        &self,
+        id: JudgementId,
+    ) -> Result<Option<SubmissionView>, StoreError> {
         let found = self
             .submission_view(id.submission)?
-            .zip(self.summary_at(id)?);
+            .zip(self.verdict_summary_at(id)?);
         Ok(found.map(|(view, summary)| SubmissionView {
             state: State::Judged(summary),
             ..view
@@ -166,7 +169,7 @@ impl Store {
             return Ok(None);
         };
         let at = |generation| {
-            self.summary_at(JudgementId {
+            self.verdict_summary_at(JudgementId {
                 submission,
                 generation,
             })
@@ -182,7 +185,10 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn summary_at(&self, id: JudgementId) -> Result<Option<VerdictSummary>, StoreError> {
+    pub fn verdict_summary_at(
+        &self,
+        id: JudgementId,
+    ) -> Result<Option<VerdictSummary>, StoreError> {
         let newest = self.shared.last_seq();
         match self.shared.with(|db| generation(db, id, newest))? {
             Some(current) => self.summary_of(&current),

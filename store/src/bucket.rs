@@ -102,14 +102,14 @@ pub fn is_endpoint(text: &str) -> bool {
 
 /// Whether a text can be the name of a bucket or a region.
 #[must_use]
-pub fn is_name(text: &str) -> bool {
+pub fn is_bucket_or_region_name(text: &str) -> bool {
     let is_plain = |character: char| character.is_ascii_alphanumeric() || "-._".contains(character);
     (1..=255).contains(&text.len()) && text.chars().all(is_plain) && !text.starts_with('.')
 }
 
 /// Whether a text can be the key of an object, or a prefix of keys.
 #[must_use]
-pub fn is_key(text: &str) -> bool {
+pub fn is_object_key(text: &str) -> bool {
     text.len() <= 512 && Path::parse(text).is_ok()
 }
 

@@ -130,11 +130,11 @@ impl Batch<'_> {
 impl Store {
     /// Builds the derived rows whenever some are missing: after an upgrade, a restore, a recovery
     /// or a snapshot. It never returns.
-    pub async fn keep_deriving(self) {
+    pub async fn maintain_derived_rows(self) {
         let mut changes = self.watch_records();
         loop {
             changes.mark_unchanged();
-            match self.derive_missing().await {
+            match self.build_missing_derived_rows().await {
                 Ok(()) => drop(changes.changed().await),
                 Err(error) => tracing::debug!(%error, "the lookup tables are not built yet"),
             }
@@ -146,7 +146,7 @@ impl Store {
     ///
     /// # Errors
     /// [`LogError`] when the store cannot be read or written. The finished steps are kept.
-    pub async fn derive_missing(&self) -> Result<(), LogError> {
+    pub async fn build_missing_derived_rows(&self) -> Result<(), LogError> {
         let is_complete = || match self.shared.with(State::read) {
             Ok(state) => Ok(state.has_all_sources() && state.has_times()),
             Err(error) => Err(LogError::Failed(error.to_string())),

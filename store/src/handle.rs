@@ -191,7 +191,7 @@ impl Store {
     }
 
     /// Registers a `Notify` to be signalled after each group commit.
-    pub fn add_wake(&self, wake: Arc<Notify>) {
+    pub fn notify_on_commit(&self, wake: Arc<Notify>) {
         self.shared.wakes.lock().push(wake);
     }
 }

@@ -42,8 +42,10 @@ pub use backup::loader::{Loader, RestoreGuard};
 pub use backup::progress::Progress;
 pub use database::compaction::CompactionReport;
 pub use database::rows::rows_read;
-pub use derived::attempts::{AttemptResult, AttemptSummary, Attempts, Period, UserAttempts};
-pub use derived::teams::ContestHeads;
+pub use derived::attempts::{
+    AttemptGroup, AttemptResult, AttemptSummary, TimestampRange, UserAttempts,
+};
+pub use derived::teams::ContestsWithoutTeams;
 pub use error::StoreError;
 pub use queries::bodies::OutputFetch;
 pub use queries::heads::{CurrentResult, SubmissionHead};
@@ -56,7 +58,7 @@ pub use queries::views::{
 };
 pub use records::recent_changes::RecordKey;
 pub use recovery::damage::ensure_complete;
-pub use recovery::{Losses, Report, RevokeFn, StoppedStore};
+pub use recovery::{IntegrityReport, Losses, RevokeFn, StoppedStore};
 pub use replica::history::{Digest, HistoryOrigin, ReplicaHistory, ReplicaState};
 pub use retention::decisions::{Accepted, Basis, Deletion, Expiry, ExpiryStart, Removal};
 pub use retention::erasures::ErasureStage;
@@ -64,7 +66,7 @@ pub use retention::expiry::IndexRange;
 pub use retention::tally::Tally;
 pub use schema::codec::CodecError;
 pub use schema::event_numbers::{block_start, progress_number};
-pub use schema::expiry_keys::{Kind, Target};
+pub use schema::expiry_keys::{CleanupTarget, RetentionCategory};
 pub use shortage::ResourceShortage;
 pub use writer::requests::{
     ApplyResult, Cleanup, DeferralChange, KeptRow, Position, ReplicatedEntry, UnsequencedData,

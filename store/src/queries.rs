@@ -196,7 +196,7 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn pending(&self) -> Result<Vec<PendingJudgement>, StoreError> {
+    pub fn pending_judgements(&self) -> Result<Vec<PendingJudgement>, StoreError> {
         let newest = self.shared.last_seq();
         let mut all = self.shared.with(|db| {
             let mut all = Vec::new();
@@ -266,7 +266,7 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn received_since(
+    pub fn user_submission_times(
         &self,
         tenant: &TenantId,
         user: &UserId,

@@ -207,7 +207,7 @@ impl Records {
         let mut written = Vec::new();
         let mut deleted = Vec::new();
         for (_, key) in keys {
-            match self.get(&workspaces.stored_key(&key))? {
+            match self.get(&workspaces.key_from_stored(&key))? {
                 Some(value) => written.push(value),
                 None => deleted.push(key),
             }
@@ -223,7 +223,7 @@ impl Records {
         let value = serde_json::to_string(value).map_err(RecordError::Value)?;
         self.write(Write {
             value,
-            ..key.deletion()
+            ..key.to_deletion()
         })
         .await
     }
@@ -233,7 +233,7 @@ impl Records {
     /// # Errors
     /// As [`Records::set`].
     pub async fn delete<T>(&self, key: &TypedKey<T>) -> Result<(), RecordError> {
-        self.write(key.deletion()).await
+        self.write(key.to_deletion()).await
     }
 
     /// Returns the writes that delete what a prefix selects, without reading the values.
@@ -296,7 +296,7 @@ impl Records {
     fn stamp(&self, Write { kind, key, value }: Write) -> Result<RecordSet, RecordError> {
         let known = self.known(kind, &key)?;
         let set = RecordSet {
-            revision: RecordSet::revision_after(known.as_ref(), self.store.clock().now()),
+            revision: RecordSet::next_revision(known.as_ref(), self.store.clock().now()),
             kind: kind.to_owned(),
             key,
             value,

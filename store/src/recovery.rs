@@ -32,7 +32,7 @@ use crate::schema::layouts::{RecordRow, add_to_digest};
 
 /// The result of a check or a recovery.
 #[derive(Clone, Debug, Default)]
-pub struct Report {
+pub struct IntegrityReport {
     /// How many submissions are readable.
     pub submissions: usize,
     /// One sentence for each kind of damage. Empty if the store is intact.
@@ -100,7 +100,7 @@ impl StoppedStore {
     ///
     /// # Errors
     /// [`StoreError`] if the check cannot be done. Damage is part of the report.
-    pub fn check(&self, progress: &dyn Progress) -> Result<Report, StoreError> {
+    pub fn check(&self, progress: &dyn Progress) -> Result<IntegrityReport, StoreError> {
         damage::ensure_complete(&self.data)?;
         let dir = self.data.join("store");
         let database = OfflineDatabase::read(&dir, progress)?;
@@ -175,14 +175,14 @@ impl StoppedStore {
         now: Timestamp,
         revoke: RevokeFn,
         progress: &dyn Progress,
-    ) -> Result<(Report, Option<PathBuf>), StoreError> {
+    ) -> Result<(IntegrityReport, Option<PathBuf>), StoreError> {
         let dir = self.data.join("store");
         let next = self.data.join("store.next");
         let recovered = self.data.join(damage::RECOVERED);
         if recovered.exists() && !dir.exists() {
-            let report = Report {
+            let report = IntegrityReport {
                 damage: vec!["a recovery was interrupted in its last step".to_owned()],
-                ..Report::default()
+                ..IntegrityReport::default()
             };
             self.install(&next, &recovered)?;
             return Ok((report, damage::moved_aside(&self.data)));
@@ -223,7 +223,7 @@ impl StoppedStore {
             if let Some((value, now)) =
                 revoke.and_then(|(revoke, now)| Some((revoke(&record)?, now)))
             {
-                record.revision = RecordSet::revision_after(Some(&record), now);
+                record.revision = RecordSet::next_revision(Some(&record), now);
                 record.value = value;
             }
             add_to_digest(digest.get_or_insert([0; 32]), &record);
@@ -256,7 +256,7 @@ impl StoppedStore {
         database: &OfflineDatabase,
         output: &mut Output,
         progress: &dyn Progress,
-    ) -> Result<Report, StoreError> {
+    ) -> Result<IntegrityReport, StoreError> {
         let findings = audit::run(database, output, progress)?;
         let files = self.lost_files(database, &findings, output, progress)?;
         let mut damage = Vec::from_iter(damage::missing_database(&self.data));
@@ -266,7 +266,7 @@ impl StoppedStore {
             let count = files.len();
             damage.push(format!("missing or changed files in `artifacts`: {count}"));
         }
-        Ok(Report {
+        Ok(IntegrityReport {
             submissions: findings.submissions,
             damage,
             lost: Losses {

@@ -215,7 +215,7 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn position(&self) -> Result<Option<Position>, StoreError> {
+    pub fn replica_position(&self) -> Result<Option<Position>, StoreError> {
         self.shared.with(position)
     }
 
@@ -306,7 +306,7 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn is_repetition(&self, id: SubmissionId) -> Result<bool, StoreError> {
+    pub fn is_duplicate_or_deleted(&self, id: SubmissionId) -> Result<bool, StoreError> {
         let key = keys::submission(id);
         self.shared
             .with(|database| Ok(database.get(Table::Repetitions, &key)?.is_some()))

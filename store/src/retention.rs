@@ -19,7 +19,7 @@ use crate::queries::heads::without_content;
 use crate::retention::decisions::{Accepted, Deletion, Expiry, Removal};
 use crate::retention::expiry::drop_outputs;
 use crate::schema::codec::decode_among;
-use crate::schema::expiry_keys::{Target, copies_of};
+use crate::schema::expiry_keys::{CleanupTarget, copies_of};
 use crate::schema::keys;
 use crate::schema::layouts::{
     AmendmentRecord, AppliedRecord, EventRecord, IdempotencyRecord, JudgementRecord, RunEntry,
@@ -78,7 +78,7 @@ pub(crate) fn expire(
             Removal::Outputs(accepted) => {
                 if let Some((submission, _)) = find(batch, accepted)? {
                     drop_outputs(batch, submission.id)?;
-                    unindex(batch, Target::Outputs.key(&submission))?;
+                    unindex(batch, CleanupTarget::Outputs.key(&submission))?;
                 }
             }
             Removal::Tallies(tenant, user) => batch.erase_tallies(&tenant, &user)?,
@@ -114,8 +114,8 @@ fn find(
 fn postpone(batch: &mut Batch<'_>, expiry: Expiry) -> Result<(), StoreError> {
     for removal in expiry.removals {
         let (target, accepted) = match removal {
-            Removal::Submission(deletion) => (Target::Submissions, deletion.submission),
-            Removal::Outputs(accepted) => (Target::Outputs, accepted),
+            Removal::Submission(deletion) => (CleanupTarget::Submissions, deletion.submission),
+            Removal::Outputs(accepted) => (CleanupTarget::Outputs, accepted),
             _ => continue,
         };
         if let Some((submission, _)) = find(batch, accepted)? {
@@ -131,7 +131,7 @@ fn retire(batch: &mut Batch<'_>, deletion: &Deletion) -> Result<bool, StoreError
         return Ok(false);
     };
     let id = submission.id;
-    let index_key = Target::Submissions.key(&submission);
+    let index_key = CleanupTarget::Submissions.key(&submission);
     let next = keys::judgement(JudgementId {
         submission: id,
         generation: deletion.generation + 1,
@@ -155,7 +155,7 @@ fn retire(batch: &mut Batch<'_>, deletion: &Deletion) -> Result<bool, StoreError
         batch.writes.insert(key, None);
         batch.put_empty(Table::Expiry, index_key);
     }
-    unindex(batch, Target::Outputs.key(&submission))?;
+    unindex(batch, CleanupTarget::Outputs.key(&submission))?;
     if let Some(result) = deletion.result()? {
         batch.keep_result(&submission, &result)?;
     }

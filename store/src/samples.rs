@@ -22,7 +22,7 @@ pub fn id(n: u64) -> SubmissionId {
     ))
 }
 
-pub fn first(n: u64) -> JudgementId {
+pub fn first_judgement_id(n: u64) -> JudgementId {
     JudgementId {
         submission: id(n),
         generation: 1,
@@ -56,14 +56,14 @@ pub fn accepted(n: u64) -> Event {
 
 pub fn started(n: u64, attempt: u32) -> Event {
     Event::JudgingStarted {
-        judgement: first(n),
+        judgement: first_judgement_id(n),
         judgehost: "host".to_owned(),
         attempt,
         testcase_count: 2,
     }
 }
 
-pub fn compile(message: &str) -> CompileReport {
+pub fn sample_compile_report(message: &str) -> CompileReport {
     CompileReport {
         success: true,
         message: message.to_owned(),
@@ -108,10 +108,10 @@ fn with_attachment(run: RunReport) -> RunReport {
 
 pub fn report(n: u64, verdict: Verdict) -> VerdictReport {
     VerdictReport {
-        judgement: first(n),
+        judgement: first_judgement_id(n),
         verdict,
         score: None,
-        compile: Some(compile("")),
+        compile: Some(sample_compile_report("")),
         runs: vec![run(1, Verdict::Ac), with_attachment(run(2, verdict))],
         testcase_count: 2,
         time_limit: Duration::from_secs(1),

@@ -13,7 +13,10 @@ use supervision::{Faults, Supervision};
 use uuid::Uuid;
 
 use crate::event_log::{EventLog, LogError};
-use crate::samples::{accepted, compile, first, id, judged, report, run, started, submission};
+use crate::samples::{
+    accepted, first_judgement_id, id, judged, report, run, sample_compile_report, started,
+    submission,
+};
 use crate::{Filter, Phase, State, Store, StoreConfig, StoreError};
 
 fn clock() -> Arc<dyn Clock> {
@@ -38,15 +41,15 @@ async fn what_was_appended_is_read_back_after_reopening() {
         accepted(1),
         started(1, 1),
         Event::Compiled {
-            judgement: first(1),
-            compile: compile("warning: x"),
+            judgement: first_judgement_id(1),
+            compile: sample_compile_report("warning: x"),
         },
         Event::RunJudged {
-            judgement: first(1),
+            judgement: first_judgement_id(1),
             run: Box::new(run(1, Verdict::Ac)),
         },
         Event::RunJudged {
-            judgement: first(1),
+            judgement: first_judgement_id(1),
             run: Box::new(run(2, Verdict::Wa)),
         },
         judged(1, Verdict::Wa),
@@ -70,14 +73,14 @@ async fn what_was_appended_is_read_back_after_reopening() {
             Some(submission(1, "user"))
         );
         assert_eq!(
-            store.judgement(first(1)).expect("it reads"),
+            store.judgement(first_judgement_id(1)).expect("it reads"),
             Some(report(1, Verdict::Wa))
         );
         assert_eq!(
             store.latest_judgement(id(1)).expect("it reads"),
             Some(report(1, Verdict::Wa))
         );
-        assert!(store.pending().expect("it reads").is_empty());
+        assert!(store.pending_judgements().expect("it reads").is_empty());
     };
     check(&store);
     store.close();
@@ -115,7 +118,7 @@ async fn the_first_verdict_wins_and_late_progress_is_ignored() {
     );
     assert_eq!(
         store
-            .judgement(first(1))
+            .judgement(first_judgement_id(1))
             .expect("it reads")
             .map(|report| report.verdict),
         Some(Verdict::Ac)
@@ -129,7 +132,7 @@ async fn large_bodies_become_artifacts_and_come_back() {
     let mut large = submission(1, "user");
     large.files[0].content = vec![b'x'; 60_000];
     let mut verdict = report(1, Verdict::Ce);
-    verdict.compile = Some(compile(&"error\n".repeat(8000)));
+    verdict.compile = Some(sample_compile_report(&"error\n".repeat(8000)));
     verdict.runs[1].attachments[0].content = vec![b'<'; 20_000];
     let events = vec![
         Event::SubmissionAccepted(Box::new(large.clone())),
@@ -141,7 +144,10 @@ async fn large_bodies_become_artifacts_and_come_back() {
     let store = open(dir.path());
     let content = large.files[0].content.clone();
     assert_eq!(store.submission(id(1)).expect("it reads"), Some(large));
-    assert_eq!(store.judgement(first(1)).expect("it reads"), Some(verdict));
+    assert_eq!(
+        store.judgement(first_judgement_id(1)).expect("it reads"),
+        Some(verdict)
+    );
     let artifact = |hash| store.artifact(hash).expect("it reads");
     assert_eq!(artifact(ContentHash::of(&content)), Some(content));
     assert_eq!(artifact(ContentHash::of(b"another")), None);
@@ -319,7 +325,7 @@ async fn view_shows_each_state_of_a_judgement() {
         .await
         .expect("it appends");
     assert_eq!(state(), State::Judging { attempt: 2 });
-    assert_eq!(store.pending().expect("it reads")[0].attempts, 2);
+    assert_eq!(store.pending_judgements().expect("it reads")[0].attempts, 2);
     store
         .log()
         .append(vec![judged(1, Verdict::Tle)])
@@ -386,7 +392,7 @@ async fn events_of_one_group_commit_are_read_and_deleted_one_by_one() {
     assert_eq!(first_of(4)[0].event, accepted(4));
     assert_eq!(first_of(4)[0].seq, 4);
     assert!(first_of(3).is_empty());
-    let pending = store.pending().expect("it reads");
+    let pending = store.pending_judgements().expect("it reads");
     assert_eq!(
         pending.iter().map(|one| one.seq).collect::<Vec<_>>(),
         [1, 4, 5]

@@ -42,8 +42,12 @@ impl TaskGroup {
 
     /// Starts a task as an actor, and returns once `work` has been called. The task shares a thread
     /// with the other actors of the group, so it must not block.
-    pub fn actor<S, F>(&self, name: &'static str, state: S, work: impl Fn(S) -> F + Send + 'static)
-    where
+    pub fn spawn_actor<S, F>(
+        &self,
+        name: &'static str,
+        state: S,
+        work: impl Fn(S) -> F + Send + 'static,
+    ) where
         S: Clone + Send + 'static,
         F: Future<Output = ()> + 'static,
     {
@@ -54,7 +58,7 @@ impl TaskGroup {
     ///
     /// # Errors
     /// Fails if the thread cannot be created.
-    pub fn thread<S, F>(
+    pub fn spawn_thread<S, F>(
         &self,
         name: &'static str,
         state: S,
@@ -171,8 +175,10 @@ mod tests {
         };
         for name in ["a", "b", "thread"] {
             match name {
-                "thread" => group.thread(name, (name, starts.clone()), work).unwrap(),
-                _ => group.actor(name, (name, starts.clone()), work),
+                "thread" => group
+                    .spawn_thread(name, (name, starts.clone()), work)
+                    .unwrap(),
+                _ => group.spawn_actor(name, (name, starts.clone()), work),
             }
             assert_eq!(started.recv().await, Some(name));
         }

@@ -46,11 +46,11 @@ impl Supervision {
     /// A tree with the default intensity. `on_escalation` is called at most once, from whatever
     /// thread noticed; it must not block.
     pub fn new(faults: Faults, on_escalation: impl Fn(Escalation) + Send + Sync + 'static) -> Self {
-        Self::with_intensity(RestartLimit::default(), faults, on_escalation)
+        Self::with_restart_limit(RestartLimit::default(), faults, on_escalation)
     }
 
     /// Like [`Supervision::new`], with a custom restart intensity.
-    pub fn with_intensity(
+    pub fn with_restart_limit(
         intensity: RestartLimit,
         faults: Faults,
         on_escalation: impl Fn(Escalation) + Send + Sync + 'static,

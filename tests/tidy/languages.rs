@@ -14,7 +14,7 @@ pub(super) fn sections() -> String {
     let of_kind = |runs_tests: bool| {
         table(
             catalogue
-                .languages()
+                .submission_languages()
                 .filter(|it| it.runs_tests() == runs_tests),
         )
     };
@@ -102,7 +102,7 @@ fn the_page_of_limits_names_each_language_without_a_test_program() {
         .find(|line| line.starts_with("| Languages |"));
     let row = row.expect("the page says which languages were tested");
     let catalogue = Catalogue::load().expect("the definitions are read by every build");
-    for language in catalogue.languages() {
+    for language in catalogue.submission_languages() {
         let id = &language.id;
         let has_program = root().join(format!("testdata/languages/{id}")).is_dir();
         let is_named = row.contains(&format!("`{id}`"));

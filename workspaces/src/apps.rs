@@ -25,7 +25,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::watch;
 use tokio::task::JoinSet;
 
-pub use self::address::{AppUrlPattern, is_app};
+pub use self::address::{AppUrlPattern, is_app_origin};
 use crate::directory::WorkspaceDirectory;
 use crate::http::{self, ProxyResponse, text_response};
 use crate::link::StreamTarget;
@@ -44,7 +44,7 @@ const FORWARDED_HOST: HeaderName = HeaderName::from_static("x-forwarded-host");
 const FORWARDED_PROTO: HeaderName = HeaderName::from_static("x-forwarded-proto");
 
 /// The settings and dependencies of the app listener.
-pub struct Apps {
+pub struct AppListener {
     /// The directory in which apps are looked up.
     pub directory: Arc<WorkspaceDirectory>,
     /// The pattern of the apps' host names.
@@ -57,7 +57,7 @@ pub struct Apps {
 
 /// One client connection.
 struct ClientConnection {
-    apps: Arc<Apps>,
+    apps: Arc<AppListener>,
     /// The client's IP address.
     peer: HeaderValue,
     is_proxy: bool,
@@ -73,7 +73,7 @@ struct AppConnection {
     kept: Option<SendRequest<Limited<Incoming>>>,
 }
 
-impl Apps {
+impl AppListener {
     /// Accepts and serves connections. Never returns.
     pub async fn serve(self: Arc<Self>, listener: TcpListener) {
         let mut visits = JoinSet::new();
@@ -180,7 +180,7 @@ impl ClientConnection {
             ));
         }
         if status.restarting {
-            let title = match status.is_changing() {
+            let title = match status.has_running_prompt() {
                 true => "This app is being changed",
                 false => "This app is restarting",
             };

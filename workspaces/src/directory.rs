@@ -141,7 +141,7 @@ impl WorkspaceDirectory {
                     it.saved,
                     it.suspended,
                     it.restarting,
-                    it.is_changing(),
+                    it.has_running_prompt(),
                 )
             };
             if is_from_host && (old.revision == 0 || stored(old) != stored(new)) {
@@ -244,7 +244,10 @@ impl WorkspaceDirectory {
 
     /// Begins the transaction for [`Self::start`]. It fails if the tenant gets another workspace
     /// meanwhile, so checks of limits and idempotency keys hold across gateways.
-    pub async fn begin_start(&self, tenant: &TenantId) -> Result<Transaction, RecordError> {
+    pub async fn begin_start_transaction(
+        &self,
+        tenant: &TenantId,
+    ) -> Result<Transaction, RecordError> {
         // Aggregates are permanent, and a tenant may be a user. Tenants therefore share 256.
         let shard = ContentHash::of(tenant.as_str().as_bytes()).0[0];
         let tx = self

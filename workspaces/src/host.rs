@@ -45,7 +45,9 @@ use uuid::Uuid;
 use self::actor::{StartWorkspaces, Workspaces};
 use self::running::Running;
 use crate::config::HostConfig;
-use crate::link::{Attachment, ByteStream, HostGreeting, HostOrder, Link, Refused, StreamTarget};
+use crate::link::{
+    ByteStream, HostGreeting, HostOrder, Link, Refused, StreamTarget, TerminalConnection,
+};
 use crate::profiles::{self, CLONE, Offer, Profile, ProfileError};
 use crate::state::{Reason, Workspace};
 
@@ -261,7 +263,7 @@ impl Link for Host {
         .boxed()
     }
 
-    fn attach(&self, id: Uuid) -> Option<Attachment> {
+    fn attach(&self, id: Uuid) -> Option<TerminalConnection> {
         Some(self.find(id).ok()?.terminal.attach())
     }
 

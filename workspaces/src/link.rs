@@ -23,7 +23,7 @@ pub trait Link: Send + Sync {
     /// Executes an order and returns the new states of the affected workspaces.
     fn order(&self, order: HostOrder) -> BoxFuture<'_, Result<Vec<Workspace>, Refused>>;
     /// Attaches to the terminal of a workspace.
-    fn attach(&self, id: Uuid) -> Option<Attachment>;
+    fn attach(&self, id: Uuid) -> Option<TerminalConnection>;
     /// Connects to an app or opens a recording.
     fn open(
         &self,
@@ -126,7 +126,7 @@ pub enum StreamTarget {
 }
 
 /// One client's connection to a terminal.
-pub struct Attachment {
+pub struct TerminalConnection {
     /// Starts with a screen snapshot, and ends when the terminal or the link closes.
     pub frames: BoxStream<'static, Frame>,
     /// Sends input without blocking.

@@ -227,8 +227,11 @@ impl Status {
 
     /// Marks the workspace as ended. Sets `ended_at` to the current time unless it is already set.
     pub fn end(&mut self, reason: Reason, message: &str) {
-        (self.state, self.reason, self.message) =
-            (State::Ended, Some(reason), Some(printable(message, 500)));
+        (self.state, self.reason, self.message) = (
+            State::Ended,
+            Some(reason),
+            Some(sanitize_and_truncate(message, 500)),
+        );
         self.ended_at.get_or_insert_with(wall_now);
         (self.restarting, self.has_files) = (false, false);
         (self.unresponsive, self.suspended, self.starved) = (false, false, false);
@@ -238,7 +241,7 @@ impl Status {
     }
 
     /// Whether a follow-up prompt is being worked on.
-    pub fn is_changing(&self) -> bool {
+    pub fn has_running_prompt(&self) -> bool {
         self.change
             .as_ref()
             .is_some_and(|it| it.state == ChangeState::Running)
@@ -246,10 +249,12 @@ impl Status {
 
     /// Notes why the running change failed. It keeps running until the earlier version responds.
     pub(crate) fn fail_change(&mut self, why: &str) {
-        if self.is_changing()
+        if self.has_running_prompt()
             && let Some(change) = &mut self.change
         {
-            change.message.get_or_insert_with(|| printable(why, 500));
+            change
+                .message
+                .get_or_insert_with(|| sanitize_and_truncate(why, 500));
         }
     }
 
@@ -264,7 +269,7 @@ impl Status {
 
     /// Logs a line that clients also show as a notice, unless the logs have it already.
     pub(crate) fn warn(&mut self, text: &str) {
-        let line = printable(&format!("{WARNING_PREFIX}{text}"), 200);
+        let line = sanitize_and_truncate(&format!("{WARNING_PREFIX}{text}"), 200);
         if !self.logs.contains(&line) {
             self.log(&line);
         }
@@ -272,7 +277,7 @@ impl Status {
 
     /// Appends an untrusted line to the logs, and drops the oldest one if they are full.
     pub fn log(&mut self, line: &str) {
-        self.logs.push(printable(line, 200));
+        self.logs.push(sanitize_and_truncate(line, 200));
         self.logs.drain(..self.logs.len().saturating_sub(LOGS));
     }
 
@@ -282,7 +287,7 @@ impl Status {
     }
 
     /// Returns the time from start to end, in seconds.
-    pub fn seconds(&self) -> Option<f64> {
+    pub fn duration_seconds(&self) -> Option<f64> {
         Some((self.ended_at?.0 - self.started_at?.0) as f64 / 1e3)
     }
 }
@@ -293,7 +298,7 @@ pub fn contender_id(job: Uuid, place: u8) -> Uuid {
 }
 
 /// Truncates untrusted text to `max` characters and replaces control characters with spaces.
-pub fn printable(text: &str, max: usize) -> String {
+pub fn sanitize_and_truncate(text: &str, max: usize) -> String {
     text.trim()
         .chars()
         .take(max)

@@ -22,7 +22,7 @@ use tokio::sync::{Notify, broadcast, mpsc};
 
 use self::filter::{Filter, Passed};
 use self::recording::Recording;
-use crate::link::{Attachment, Frame, TerminalInput};
+use crate::link::{Frame, TerminalConnection, TerminalInput};
 
 const DEFAULT_SIZE: (u16, u16) = (80, 24);
 /// The number of scrollback rows. A row of 80 cells takes 1.3 kB.
@@ -91,14 +91,14 @@ impl Terminal {
     /// Sets the pty master and returns it for [`Terminal::pump`]. Earlier input is buffered until
     /// then.
     pub(crate) fn plug(&self, master: OwnedFd) -> std::io::Result<Arc<AsyncFd<OwnedFd>>> {
-        let master = Arc::new(sandboxes::workspace::terminal(master)?);
+        let master = Arc::new(sandboxes::workspace::register_pty_master(master)?);
         let mut inner = self.inner.lock();
         inner.master = Some(Arc::clone(&master));
         inner.apply_size();
         Ok(master)
     }
 
-    pub(crate) fn attach(self: &Arc<Self>) -> Attachment {
+    pub(crate) fn attach(self: &Arc<Self>) -> TerminalConnection {
         let (seat, refusals) = mpsc::channel(1);
         let (first, frames) = self.join();
         let later = stream::unfold(
@@ -121,7 +121,7 @@ impl Terminal {
                 let _ = seat.try_send(Frame::Refused(why.to_owned()));
             }
         };
-        Attachment {
+        TerminalConnection {
             frames: stream::iter([first]).chain(later).boxed(),
             keyboard: Box::new(keyboard),
         }

@@ -52,7 +52,7 @@ impl AddressLimiter {
     }
 
     /// Counts a request. Returns the remaining limit, and a refusal if the bucket was empty.
-    pub fn take(&self, address: IpAddr) -> (LimitStatus, Option<AdmissionError>) {
+    pub fn take_token(&self, address: IpAddr) -> (LimitStatus, Option<AdmissionError>) {
         let place = Mark::of(client_network(address)).short();
         let now = self.began.elapsed();
         let mut buckets = self.buckets.lock();

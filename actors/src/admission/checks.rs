@@ -6,7 +6,7 @@ use std::time::Duration;
 use judging::codes::Code;
 use judging::submissions::{Priority, Submission};
 
-use super::client::{Client, LimitPolicy};
+use super::client::{AdmissionClient, LimitPolicy};
 use super::clients::{Clients, Limits, Moment};
 use super::config::AdmissionConfig;
 use super::fairness::{is_within_fair_share, user_goes_direct};
@@ -52,7 +52,7 @@ pub(super) struct Checks {
 /// A submission to check, with everything that can be computed before taking the lock.
 pub(super) struct AdmissionRequest<'a> {
     pub(super) submission: &'a Submission,
-    pub(super) client: &'a Client,
+    pub(super) client: &'a AdmissionClient,
     pub(super) limits: Limits,
     pub(super) whose: SubmissionOwner,
     pub(super) at: Moment,

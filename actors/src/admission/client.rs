@@ -31,7 +31,7 @@ impl<T: Copy> LimitPolicy<T> {
 
 /// What the API layer knows about the client. The tenant and user are in the submission.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Client {
+pub struct AdmissionClient {
     /// The name of its token bucket, if not the user's. All users of an API key with a rate limit
     /// share one bucket.
     pub key: Option<UserId>,

@@ -10,7 +10,7 @@ use std::time::Duration;
 use judging::codes::Code;
 use judging::ids::{SubmissionId, TenantId, Timestamp, UserId};
 
-use super::client::Client;
+use super::client::AdmissionClient;
 use super::config::AdmissionConfig;
 use super::limit_status::LimitStatus;
 use super::marks::{ByMark, Mark};
@@ -44,7 +44,7 @@ impl Limits {
         config: &AdmissionConfig,
         tenant: &TenantId,
         user: &UserId,
-        client: &Client,
+        client: &AdmissionClient,
     ) -> Self {
         let tenant = Mark::of(tenant);
         let holder = client.key.as_ref().unwrap_or(user);

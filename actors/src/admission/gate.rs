@@ -19,7 +19,7 @@ use store::{PendingJudgement, Store};
 use supervision::clock::Clock;
 
 use super::checks::{AdmissionRequest, Admitted, Checks};
-use super::client::Client;
+use super::client::AdmissionClient;
 use super::clients::{Limits, Moment};
 use super::config::AdmissionConfig;
 use super::limit_status::LimitStatus;
@@ -122,7 +122,7 @@ impl AdmissionGate {
     }
 
     /// Runs all checks. If they pass, takes a token and quota and counts the submission as
-    /// outstanding. The caller then stores the submission, and calls [`AdmissionGate::cancel`] if
+    /// outstanding. The caller then stores the submission, and calls [`AdmissionGate::refund`] if
     /// that definitely failed.
     ///
     /// # Errors
@@ -130,7 +130,7 @@ impl AdmissionGate {
     pub fn check(
         &self,
         submission: &Submission,
-        client: &Client,
+        client: &AdmissionClient,
     ) -> Result<Admitted, AdmissionError> {
         self.count_log();
         let limits = Limits::of(&self.config, &submission.tenant, &submission.user, client);
@@ -161,7 +161,7 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
         &self,
         tenant: &TenantId,
         user: &UserId,
-        client: &Client,
+        client: &AdmissionClient,
         earlier: &[Timestamp],
     ) -> Result<(), AdmissionError> {
         self.count_log();
@@ -216,9 +216,9 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
             return;
         }
         let since = Timestamp(at.wall.0.saturating_sub(DAY_MS));
-        let stored = self
-            .store
-            .received_since(&submission.tenant, &submission.user, since, depth);
+        let stored =
+            self.store
+                .user_submission_times(&submission.tenant, &submission.user, since, depth);
         // If the store cannot be read, the quota is not enforced. The store's circuit breaker
         // handles that case.
         if let Ok(times) = stored {
@@ -232,7 +232,7 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
         &self,
         tenant: &TenantId,
         user: &UserId,
-        client: &Client,
+        client: &AdmissionClient,
     ) -> Vec<LimitStatus> {
         let limits = Limits::of(&self.config, tenant, user, client);
         let at = self.moment(&limits);
@@ -273,7 +273,7 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
     }
 
     /// Refunds what [`AdmissionGate::check`] took, for a submission that definitely was not stored.
-    pub fn cancel(&self, ticket: &AdmissionTicket, client: &Client) {
+    pub fn refund(&self, ticket: &AdmissionTicket, client: &AdmissionClient) {
         let limits = Limits::of(&self.config, &ticket.tenant, &ticket.user, client);
         let now = self.clock.monotonic();
         let mut checks = self.checks.lock();
@@ -351,7 +351,7 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
     /// Reconciles the counts with the store's pending submissions. This fixes counts that a lost
     /// response or a panic left wrong.
     pub fn reconcile(&self) {
-        match self.store.pending() {
+        match self.store.pending_judgements() {
             Ok(pending) => self.take_over(&pending),
             Err(error) => tracing::warn!(%error, "failed to read the pending submissions"),
         }
@@ -405,7 +405,7 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
 
     /// Returns the number of outstanding submissions whose priority is not low.
     #[must_use]
-    pub fn urgent_count(&self) -> usize {
+    pub fn outstanding_above_low_priority(&self) -> usize {
         let load = &self.checks.lock().load;
         load.total() - load.of_priority(Priority::Low)
     }

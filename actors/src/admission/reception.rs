@@ -12,7 +12,7 @@ use store::event_log::{EventLog, LogError};
 use store::{Store, StoreError};
 
 use super::checks::Admitted;
-use super::client::Client;
+use super::client::AdmissionClient;
 use super::gate::{AdmissionGate, AdmissionTicket, OperationOutcome};
 use super::refusal::AdmissionError;
 
@@ -62,7 +62,7 @@ impl SubmissionAcceptor {
     pub async fn accept(
         &self,
         mut submission: Box<Submission>,
-        client: &Client,
+        client: &AdmissionClient,
     ) -> Result<Receipt, AdmissionError> {
         if let Some(earlier) = self.earlier_receipt(&submission)? {
             return Ok(earlier);
@@ -93,7 +93,7 @@ impl SubmissionAcceptor {
         {
             // Two concurrent requests had the same idempotency key, and the store kept the other
             // one.
-            self.gate.cancel(&ticket, client);
+            self.gate.refund(&ticket, client);
             return repeated(known, content, id);
         }
         Ok(Receipt {
@@ -126,7 +126,7 @@ impl SubmissionAcceptor {
         submission: Box<Submission>,
         admitted: Admitted,
         ticket: &AdmissionTicket,
-        client: &Client,
+        client: &AdmissionClient,
     ) -> Result<u64, AdmissionError> {
         let max_wait = Duration::from_secs(self.gate.config().store_timeout_seconds);
         let appended = if admitted.deferred {
@@ -147,7 +147,7 @@ impl SubmissionAcceptor {
             .map_err(stalled)?
         {
             Ok(Err(LogError::TooLarge)) => {
-                self.gate.cancel(ticket, client);
+                self.gate.refund(ticket, client);
                 Err(AdmissionError {
                     code: Code::SourceTooLarge,
                     message: "The submission is too large for this cluster's broker.".to_owned(),
@@ -159,7 +159,7 @@ impl SubmissionAcceptor {
                 Ok(seq)
             }
             Ok(Err(LogError::Busy)) => {
-                self.gate.cancel(ticket, client);
+                self.gate.refund(ticket, client);
                 let message = "The store is busy; try again in a moment.";
                 Err(AdmissionError::temporary(
                     Code::StoreBusy,
@@ -199,7 +199,7 @@ impl SubmissionAcceptor {
             let Some(known) = self.store.idempotency_entry(tenant, key)? else {
                 return Ok(None);
             };
-            let stored = self.store.fingerprint(known.submission)?;
+            let stored = self.store.submission_with_fingerprint(known.submission)?;
             Ok(stored.map(|(_, fingerprint)| Known {
                 submission: known.submission,
                 seq: known.seq,

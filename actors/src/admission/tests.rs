@@ -41,18 +41,18 @@ fn fixture(config: AdmissionConfig) -> Fixture {
     }
 }
 
-fn free() -> Client {
-    Client {
+fn free() -> AdmissionClient {
+    AdmissionClient {
         bucket: LimitPolicy::Off,
         quota: LimitPolicy::Off,
-        ..Client::default()
+        ..AdmissionClient::default()
     }
 }
 
-fn bucket_only() -> Client {
-    Client {
+fn bucket_only() -> AdmissionClient {
+    AdmissionClient {
         quota: LimitPolicy::Off,
-        ..Client::default()
+        ..AdmissionClient::default()
     }
 }
 
@@ -64,7 +64,12 @@ impl Fixture {
         }
     }
 
-    async fn accept(&self, n: u64, user: &str, client: &Client) -> Result<Receipt, AdmissionError> {
+    async fn accept(
+        &self,
+        n: u64,
+        user: &str,
+        client: &AdmissionClient,
+    ) -> Result<Receipt, AdmissionError> {
         self.reception.accept(self.by(n, user).into(), client).await
     }
 }
@@ -107,14 +112,14 @@ async fn known_clients_are_admitted_when_the_client_table_is_full() {
         ..AdmissionConfig::default()
     });
     let mut numbers = 0..;
-    let mut code = |user, client: &Client| {
+    let mut code = |user, client: &AdmissionClient| {
         let asked = fixture
             .reception
             .gate()
             .check(&fixture.by(numbers.next().unwrap(), user), client);
         asked.map_or_else(|refusal| refusal.code.name(), |_| "")
     };
-    let default = Client::default();
+    let default = AdmissionClient::default();
     assert_eq!(
         ["ada", "once", "new", "ada"].map(|user| code(user, &default)),
         ["", "", "too_many_clients", ""]
@@ -147,9 +152,9 @@ async fn broker_failures_open_the_breaker_until_a_probe_succeeds() {
 #[tokio::test]
 async fn the_quota_is_counted_from_the_store_after_a_restart() {
     let fixture = fixture(AdmissionConfig::default());
-    let client = Client {
+    let client = AdmissionClient {
         bucket: LimitPolicy::Off,
-        ..Client::default()
+        ..AdmissionClient::default()
     };
     for n in 0..5 {
         fixture
@@ -184,7 +189,7 @@ async fn the_quota_is_counted_from_the_store_after_a_restart() {
 #[tokio::test]
 async fn refused_request_uses_no_rate_limit_token() {
     let fixture = fixture(AdmissionConfig::default());
-    let client = Client::default();
+    let client = AdmissionClient::default();
     for n in 0..5 {
         fixture
             .accept(n, "eager", &client)
@@ -322,7 +327,7 @@ async fn shedding_hits_the_tenant_with_most_jobs_and_spares_high_priority() {
 #[tokio::test]
 async fn run_is_refused_when_its_expected_wait_is_too_long() {
     let fixture = fixture(AdmissionConfig::default());
-    let run = Client {
+    let run = AdmissionClient {
         is_run: true,
         ..free()
     };
@@ -425,7 +430,7 @@ async fn the_actor_follows_the_log_and_heals_after_a_panic() {
         addr.send(supervision::Ping).await.expect("it comes back");
     }
     assert_eq!(
-        fixture.store.pending().expect("it reads")[0]
+        fixture.store.pending_judgements().expect("it reads")[0]
             .judgement
             .submission,
         id(2)

@@ -23,7 +23,7 @@ const LOW_DEMAND_RATIO: f64 = 0.6;
 
 /// One measurement of a pool.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub struct Sample {
+pub struct PoolLoadSample {
     /// Jobs that arrived since the last sample.
     pub arrived: u64,
     /// Time since the last sample.
@@ -92,7 +92,7 @@ impl SlotEstimator {
     }
 
     /// Updates the estimate with a new sample. `now` is monotonic time.
-    pub fn advise(&mut self, now: Duration, sample: Sample) -> ScalingAdvice {
+    pub fn advise(&mut self, now: Duration, sample: PoolLoadSample) -> ScalingAdvice {
         let formula = self.formula(sample);
         let wanted = self
             .with_waits(sample, formula)
@@ -110,7 +110,7 @@ impl SlotEstimator {
         }
     }
 
-    fn formula(&mut self, sample: Sample) -> usize {
+    fn formula(&mut self, sample: PoolLoadSample) -> usize {
         let seconds = sample.interval.as_secs_f64();
         if seconds > 0.0 {
             // A moving average with equal weights, so that a burst fades gradually.
@@ -129,7 +129,7 @@ impl SlotEstimator {
     }
 
     /// Adds a quarter to the current slots if waits stay excessive.
-    fn with_waits(&mut self, sample: Sample, formula: usize) -> usize {
+    fn with_waits(&mut self, sample: PoolLoadSample, formula: usize) -> usize {
         if sample.p95_wait <= self.slo {
             self.too_long = 0;
             return formula;
@@ -167,8 +167,8 @@ mod tests {
 
     const S: Duration = Duration::from_secs(1);
 
-    fn quiet() -> Sample {
-        Sample {
+    fn quiet() -> PoolLoadSample {
+        PoolLoadSample {
             arrived: 0,
             interval: 5 * S,
             service: Some(S),
@@ -187,7 +187,7 @@ mod tests {
     fn needed_slots_follow_arrival_rate_and_backlog() {
         // 6 jobs per second of 1 s each at 75% utilisation, and 60 queued jobs drained within 30 s.
         let mut need = need(1, 100);
-        let busy = Sample {
+        let busy = PoolLoadSample {
             arrived: 60,
             ready: 60,
             ..quiet()
@@ -196,7 +196,7 @@ mod tests {
             need.advise(S, busy).needed,
             (6.0_f64 / 0.75 + 2.0).ceil() as usize
         );
-        let unknown = Sample {
+        let unknown = PoolLoadSample {
             service: None,
             ..busy
         };
@@ -206,7 +206,7 @@ mod tests {
     #[test]
     fn scales_up_at_once_and_down_by_one_slot_every_five_minutes() {
         let mut need = need(1, 8);
-        let burst = Sample {
+        let burst = PoolLoadSample {
             ready: 240,
             ..quiet()
         };
@@ -228,7 +228,7 @@ mod tests {
     #[test]
     fn two_samples_with_long_waits_add_a_quarter_more_slots() {
         let mut need = need(4, 20);
-        let slow = Sample {
+        let slow = PoolLoadSample {
             p95_wait: 6 * S,
             running: 4,
             ..quiet()
@@ -248,7 +248,7 @@ mod tests {
         };
         let mut need = SlotEstimator::new(bounds, S);
         for (running, live) in [(0, 1), (1, 2), (2, 3), (4, 4)] {
-            let sample = Sample { running, ..quiet() };
+            let sample = PoolLoadSample { running, ..quiet() };
             assert_eq!(need.advise(S, sample).live, live);
         }
     }
@@ -268,7 +268,7 @@ mod tests {
             for (arrived, ready, running, wait, gap) in samples {
                 now += Duration::from_secs(gap);
                 let running = running.min(live);
-                let advice = need.advise(now, Sample {
+                let advice = need.advise(now, PoolLoadSample {
                     arrived, ready, running,
                     interval: Duration::from_secs(gap),
                     service: Some(S),

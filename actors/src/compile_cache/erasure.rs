@@ -65,7 +65,7 @@ impl ProgramErasure {
     ///
     /// # Errors
     /// Fails if a program cannot be deleted or the round cannot be saved.
-    pub async fn advance(self: &Arc<Self>, round: i64) -> io::Result<()> {
+    pub async fn run_round(self: &Arc<Self>, round: i64) -> io::Result<()> {
         if round <= self.completed_round() {
             return Ok(());
         }

@@ -7,8 +7,8 @@ use contests::{Contest, Phase, SharedMap};
 use judging::ids::{ContestId, ProblemId, Timestamp};
 use judging::tenants::OPERATOR_TENANT;
 
-use super::teams::{Followers, Following};
-use super::{BrokenFile, Files};
+use super::teams::{Followers, TeamsPin};
+use super::{BrokenFile, LoadedContestFiles};
 
 /// All contests at one moment.
 #[derive(Clone, Debug, Default)]
@@ -68,7 +68,7 @@ impl Contests {
 
     /// Keeps the teams of a contest in memory until the result is dropped.
     #[must_use]
-    pub fn follow(&self, id: &ContestId) -> Following {
+    pub fn pin_teams(&self, id: &ContestId) -> TeamsPin {
         self.followers.add(id)
     }
 
@@ -122,7 +122,7 @@ impl Contests {
         is_stale
     }
 
-    pub(super) fn reindex(&mut self, files: &Files) {
+    pub(super) fn reindex(&mut self, files: &LoadedContestFiles) {
         let mut by_problem = HashMap::<String, Vec<ContestId>>::new();
         let all = self.by_id.values().chain(self.withheld.values());
         for contest in all.filter(|it| !self.removed_tenants.contains(&it.tenant)) {
@@ -163,7 +163,9 @@ impl Contests {
     fn index(&mut self, contest: &Arc<Contest>, is_served: bool) {
         let id = &contest.id;
         let schedule = &contest.schedule;
-        let end = schedule.paused_at.map_or(schedule.close().0, |_| i64::MAX);
+        let end = schedule
+            .paused_at
+            .map_or(schedule.latest_deadline().0, |_| i64::MAX);
         let start = schedule.start.0;
         let value = is_served.then_some(contest);
         set(&mut self.earliest_first, (start, id.clone()), value);

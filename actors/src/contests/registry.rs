@@ -6,7 +6,8 @@ use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
 use contests::records::{
-    ContestAssembler, FILE_TEXTS, Write, diff_writes, is_final_entries, is_of_teams, split_key,
+    ContestAssembler, FILE_TEXTS, Write, diff_writes, is_final_entries, is_team_set_record,
+    split_key,
 };
 use contests::{Contest, ContestFile, FileState, Phase};
 use judging::ids::{ContestId, TeamId, Timestamp};
@@ -16,12 +17,12 @@ use store::{Store, StoreError};
 
 use super::taken_ids::{reject_files, why_taken};
 use super::teams::{IdleTeams, entries_in_store, in_store};
-use super::{BROKEN_FILES, BrokenFile, Contests, Files};
+use super::{BROKEN_FILES, BrokenFile, Contests, LoadedContestFiles};
 
 /// The source of the current contests.
 pub struct Registry {
     store: Store,
-    files: Files,
+    files: LoadedContestFiles,
     /// The contests, and the store's journal count that they reflect.
     current: RwLock<(u64, Arc<Contests>)>,
     state: Mutex<State>,
@@ -40,7 +41,7 @@ impl Registry {
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn open(store: &Store, mut files: Files) -> Result<Arc<Self>, StoreError> {
+    pub fn open(store: &Store, mut files: LoadedContestFiles) -> Result<Arc<Self>, StoreError> {
         reject_files(store, &mut files)?;
         let mut unstored = BTreeSet::from_iter(files.valid.keys().cloned());
         // In a cluster, another gateway may still have the file.
@@ -64,7 +65,7 @@ impl Registry {
 
     /// Returns what this server found in its contest directories.
     #[must_use]
-    pub fn files(&self) -> &Files {
+    pub fn files(&self) -> &LoadedContestFiles {
         &self.files
     }
 
@@ -104,7 +105,7 @@ impl Registry {
     }
 
     /// Drops the teams and final entries of the finished contests that are not in use.
-    pub fn release_teams(&self, now: Timestamp) {
+    pub fn evict_idle_teams(&self, now: Timestamp) {
         let Some(mut state) = self.state.try_lock() else {
             return;
         };
@@ -115,7 +116,7 @@ impl Registry {
             // The changes of a file would be applied to the teams again at once.
             let is_merged = state.unstored.contains(id) && contest.teams.are_in_memory();
             if let Some(assembly) = state.assemblies.get_mut(id).filter(|_| !is_merged) {
-                assembly.teams = in_store(&self.store, id, assembly.teams.figures().clone());
+                assembly.teams = in_store(&self.store, id, assembly.teams.counts().clone());
                 if let Some(entries) = &mut assembly.final_entries {
                     *entries = entries_in_store(&self.store, id);
                 }
@@ -216,7 +217,7 @@ impl Registry {
             if is_final_entries(part) {
                 assembly.final_entries = Some(entries_in_store(&self.store, &id));
             }
-            if is_of_teams(part) && !assembly.teams.are_in_memory() {
+            if is_team_set_record(part) && !assembly.teams.are_in_memory() {
                 with_other_teams.insert(id.clone());
             } else if let Err(error) = assembly.set(part, &record.value) {
                 tracing::error!(key = record.key, %error, "a record of a contest cannot be read");
@@ -224,7 +225,7 @@ impl Registry {
             changed.insert(id);
         }
         for id in with_other_teams {
-            let teams = in_store(&self.store, &id, self.store.team_figures(&id)?);
+            let teams = in_store(&self.store, &id, self.store.team_counts(&id)?);
             state.assemblies.entry(id).or_default().teams = teams;
         }
         Ok(changed)
@@ -232,13 +233,13 @@ impl Registry {
 
     /// Reads the heads of all contests, and the teams of those that are not over.
     fn load(&self, state: &mut State) -> Result<Contests, StoreError> {
-        let heads = self.store.contest_heads()?;
+        let heads = self.store.contests_without_teams()?;
         let mut loaded = State::default();
         self.apply(&mut loaded, &heads.records)?;
         let now = self.store.clock().now();
         for id in heads.with_teams {
             let assembly = loaded.assemblies.entry(id.clone()).or_default();
-            assembly.teams = in_store(&self.store, &id, self.store.team_figures(&id)?);
+            assembly.teams = in_store(&self.store, &id, self.store.team_counts(&id)?);
             if assembly
                 .contest(&id)
                 .is_some_and(|contest| contest.phase(now) != Phase::Over)
@@ -328,7 +329,10 @@ impl Registry {
         if !state.unstored.contains(id) {
             return Ok(None);
         }
-        let applied = state.assemblies.get(id).and_then(ContestAssembler::file);
+        let applied = state
+            .assemblies
+            .get(id)
+            .and_then(ContestAssembler::file_state);
         let now = self.files.read_at;
         let Some(file) = self.files.valid.get(id) else {
             return Ok(stored.cloned().and_then(|mut contest| {
@@ -338,7 +342,9 @@ impl Registry {
             }));
         };
         // A gateway may learn only after its start that the id is taken.
-        if !file.is_due(applied, stored.is_some()) || why_taken(&self.store, file)?.is_some() {
+        if !file.needs_applying(applied, stored.is_some())
+            || why_taken(&self.store, file)?.is_some()
+        {
             return Ok(None);
         }
         if let Some(mut contest) = stored
@@ -354,10 +360,10 @@ impl Registry {
             old.teams.load().map_err(|_| StoreError::NotOpen)?;
         }
         let mut merged = file.merge(stored, previous.as_ref(), now);
-        if let Some(old) = stored.filter(|it| merged.teams.lacks_any_of(&it.teams)) {
+        if let Some(old) = stored.filter(|it| merged.teams.has_removals_since(&it.teams)) {
             merged
                 .teams
-                .note_removals(&old.teams, &self.store.teams_with_history(id)?);
+                .record_removals(&old.teams, &self.store.teams_with_history(id)?);
         }
         Ok(Some(merged))
     }

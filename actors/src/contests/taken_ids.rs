@@ -5,14 +5,17 @@ use contests::{ContestFile, FileState};
 use judging::records::CONTEST;
 use store::{Store, StoreError};
 
-use super::{BrokenFile, Files};
+use super::{BrokenFile, LoadedContestFiles};
 
 /// Counts the files whose ids are taken as broken, which reports them and hides their problems.
-pub(super) fn reject_files(store: &Store, files: &mut Files) -> Result<(), StoreError> {
+pub(super) fn reject_files(
+    store: &Store,
+    files: &mut LoadedContestFiles,
+) -> Result<(), StoreError> {
     for (id, mut file) in std::mem::take(&mut files.valid) {
         let Some(whose) = why_taken(store, &file)? else {
             // Before version 0.2.0, a contest that was played had no records.
-            if store.has_history(&id)? {
+            if store.contest_has_submissions(&id)? {
                 file.contest.settings.scoring_version = 1;
             }
             files.valid.insert(id, file);
@@ -49,6 +52,7 @@ pub(super) fn why_taken(
         let is_foreign = applied.is_none() && head.tenant != file.contest.tenant;
         return Ok(is_foreign.then_some("a contest of another tenant"));
     }
-    let has_history = file.is_due(applied.as_ref(), false) && store.has_history(id)?;
+    let has_history =
+        file.needs_applying(applied.as_ref(), false) && store.contest_has_submissions(id)?;
     Ok(has_history.then_some("a deleted contest that has submissions"))
 }

@@ -7,7 +7,7 @@ use std::sync::{Arc, Weak};
 
 use contests::records::{CONTEST_PARTS, split_key};
 use contests::{
-    Contest, Figures, FinalEntries, Phase, TeamSet, TeamSource, Teams, TeamsUnavailable,
+    Contest, FinalEntries, Phase, TeamCounts, TeamSet, TeamSource, Teams, TeamsUnavailable,
 };
 use judging::ids::{ContestId, Timestamp};
 use judging::records::CONTEST;
@@ -24,18 +24,18 @@ const MAX_IDLE_TEAMS: usize = 50_000;
 /// Keeps the teams of a contest in memory once they are read. Whoever compares versions of a
 /// contest holds one, because teams that are read late are no earlier version.
 #[derive(Clone, Debug)]
-pub struct Following(#[expect(dead_code, reason = "only its existence counts")] Arc<()>);
+pub struct TeamsPin(#[expect(dead_code, reason = "only its existence counts")] Arc<()>);
 
 /// The contests that are being followed.
 #[derive(Debug, Default)]
 pub(super) struct Followers(Mutex<HashMap<ContestId, Weak<()>>>);
 
 impl Followers {
-    pub(super) fn add(&self, id: &ContestId) -> Following {
+    pub(super) fn add(&self, id: &ContestId) -> TeamsPin {
         let mut all = self.0.lock();
         let token = all.get(id).and_then(Weak::upgrade).unwrap_or_default();
         all.insert(id.clone(), Arc::downgrade(&token));
-        Following(token)
+        TeamsPin(token)
     }
 }
 
@@ -80,8 +80,8 @@ impl IdleTeams {
 }
 
 /// Returns teams that are read from the store when they are used.
-pub(super) fn in_store(store: &Store, contest: &ContestId, figures: Figures) -> Teams {
-    Teams::stored(StoredTeams::source(store, contest), figures)
+pub(super) fn in_store(store: &Store, contest: &ContestId, figures: TeamCounts) -> Teams {
+    Teams::lazy(StoredTeams::source(store, contest), figures)
 }
 
 /// Returns final entries that are read from the store when they are used.

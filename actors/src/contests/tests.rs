@@ -13,7 +13,7 @@ use store::{Store, StoreConfig};
 use supervision::clock::ManualClock;
 use supervision::{Faults, Supervision};
 
-use super::{Files, Registry};
+use super::{LoadedContestFiles, Registry};
 
 const MINUTE: i64 = 60_000;
 const NOW: Timestamp = Timestamp(1000 * MINUTE);
@@ -40,7 +40,7 @@ impl Site {
             write(&store, diff_writes(None, &contest).concat()).await;
         }
         Self {
-            registry: Registry::open(&store, Files::default()).unwrap(),
+            registry: Registry::open(&store, LoadedContestFiles::default()).unwrap(),
             store,
             _dir: dir,
         }
@@ -66,14 +66,16 @@ impl Site {
     /// Returns how many of the submissions `0..3000` count in the final results of `past`.
     fn counted(&self) -> usize {
         let past = self.get("past");
-        let counts = |number: &u128| !past.excludes(submission(*number), &"a".into());
+        let counts =
+            |number: &u128| !past.is_excluded_from_final_results(submission(*number), &"a".into());
         (0..3000).filter(counts).count()
     }
 
     /// Lets the teams that are in memory become idle.
     fn wait(&self) {
-        self.registry.release_teams(NOW);
-        self.registry.release_teams(Timestamp(NOW.0 + 11 * MINUTE));
+        self.registry.evict_idle_teams(NOW);
+        self.registry
+            .evict_idle_teams(Timestamp(NOW.0 + 11 * MINUTE));
     }
 }
 
@@ -96,7 +98,7 @@ async fn a_finished_contest_answers_for_single_teams_without_reading_all() {
     assert!(late.teams.are_in_memory());
 
     let past = site.get("past");
-    assert_eq!(past.schedule.close(), Timestamp(130 * MINUTE));
+    assert_eq!(past.schedule.latest_deadline(), Timestamp(130 * MINUTE));
     assert_eq!(past.teams.count(TeamStatus::Ranked), 3);
     assert_eq!(
         past.teams.find(&"b".into()).as_ref(),
@@ -124,12 +126,12 @@ async fn edits_apply_whether_or_not_the_teams_are_in_memory() {
             extra_time: Some(Duration::from_secs(3600)),
             ..Team::new("d".into(), 3)
         };
-        let member = MEMBERS.key([&id, &"ada"]).write(&TeamId::from("d"));
+        let member = MEMBERS.key([&id, &"ada"]).to_write(&TeamId::from("d"));
         write(&site.store, vec![team_write(&id, &added), member]).await;
         let after = site.get("past");
         assert_eq!(after.teams.are_in_memory(), is_read);
         assert_eq!(after.teams.len(), 4);
-        assert_eq!(after.schedule.close(), Timestamp(160 * MINUTE));
+        assert_eq!(after.schedule.latest_deadline(), Timestamp(160 * MINUTE));
         assert_eq!(after.teams.team_of("ada"), Some("d".into()));
         assert_eq!(
             after.teams.in_order().last().map(|team| &***team),
@@ -142,14 +144,14 @@ async fn edits_apply_whether_or_not_the_teams_are_in_memory() {
 #[tokio::test]
 async fn teams_leave_memory_unless_their_contest_is_followed() {
     let site = Site::new().await;
-    let following = site.registry.current().follow(&"past".into());
+    let following = site.registry.current().pin_teams(&"past".into());
     let before = site.get("past");
     before.teams.load().unwrap();
     site.wait();
     assert!(Arc::ptr_eq(&site.get("past"), &before));
 
     drop(following);
-    site.registry.release_teams(NOW);
+    site.registry.evict_idle_teams(NOW);
     assert!(site.get("past").teams.are_in_memory());
     site.wait();
     assert!(!site.get("past").teams.are_in_memory());
@@ -163,7 +165,7 @@ async fn removing_a_tenant_reads_no_contest_again() {
     let tenants = RecordType::<Value, 1>::new(TENANT, "{name}");
     write(
         &site.store,
-        vec![tenants.key([&"other"]).write(&json!({"removed": true}))],
+        vec![tenants.key([&"other"]).to_write(&json!({"removed": true}))],
     )
     .await;
     assert!(site.registry.current().removed_tenants.contains("other"));
@@ -180,7 +182,7 @@ async fn teams_that_could_not_be_read_are_tried_again() {
     let site = Site::new().await;
     site.store.close();
     assert_eq!(site.get("past").teams.load(), Err(TeamsUnavailable));
-    site.registry.release_teams(NOW);
+    site.registry.evict_idle_teams(NOW);
     let teams = &site.get("past").teams;
     assert!(!teams.are_unavailable());
     assert_eq!(teams.len(), 3);
@@ -198,7 +200,7 @@ async fn final_entries_are_in_memory_only_while_they_are_used() {
         site.wait();
         assert!(!site.final_entries().is_in_memory());
 
-        site.registry = Registry::open(&site.store, Files::default()).unwrap();
+        site.registry = Registry::open(&site.store, LoadedContestFiles::default()).unwrap();
         assert!(!site.final_entries().is_in_memory());
         assert_eq!(site.counted() as u128, count);
     }
@@ -207,10 +209,10 @@ async fn final_entries_are_in_memory_only_while_they_are_used() {
 #[tokio::test]
 async fn a_start_reads_only_the_first_record_of_the_final_entries() {
     let site = Site::new().await;
-    let before = site.store.contest_heads().unwrap().records.len();
+    let before = site.store.contests_without_teams().unwrap().records.len();
     site.finalise(NOW, 2450).await;
     assert_eq!(
-        site.store.contest_heads().unwrap().records.len(),
+        site.store.contests_without_teams().unwrap().records.len(),
         before + 1
     );
 }
@@ -219,7 +221,7 @@ async fn a_start_reads_only_the_first_record_of_the_final_entries() {
 async fn final_entries_that_lack_a_record_exclude_nothing() {
     let site = Site::new().await;
     site.finalise(NOW, 450).await;
-    let lost = CONTEST_PARTS.key([&"past", &"final/1"]).deletion();
+    let lost = CONTEST_PARTS.key([&"past", &"final/1"]).to_deletion();
     write(&site.store, vec![lost]).await;
     assert_eq!(site.final_entries().load(), Ok(None));
     assert_eq!(site.counted(), 3000);
@@ -232,6 +234,6 @@ async fn final_entries_that_could_not_be_read_are_tried_again() {
     let entries = site.final_entries();
     site.store.close();
     assert_eq!(entries.load(), Err(TeamsUnavailable));
-    site.registry.release_teams(NOW);
+    site.registry.evict_idle_teams(NOW);
     assert!(!site.final_entries().is_unavailable());
 }

@@ -78,7 +78,7 @@ impl Cleaner {
     /// Returns the stream if only it deletes.
     fn shared_stream(&self) -> Option<&dyn ExpiryStream> {
         // If the store cannot be read, it cannot delete either.
-        let is_shared = self.store.expires_through_stream().unwrap_or(true);
+        let is_shared = self.store.expires_only_through_stream().unwrap_or(true);
         self.stream.as_deref().filter(|_| is_shared)
     }
 
@@ -124,7 +124,7 @@ impl Cleaner {
     ///
     /// # Errors
     /// [`LogError`] when the store or the stream fails.
-    pub async fn coordinate(&self) -> Result<(), LogError> {
+    pub async fn coordinate_expiry(&self) -> Result<(), LogError> {
         let shared = match self.stream.as_deref() {
             Some(stream) if !stream.is_current() => return Ok(()),
             Some(stream) if !stream.is_leader() => {
@@ -143,7 +143,7 @@ impl Cleaner {
             return Ok(());
         }
         // Requests wait while a gateway applies the start, so little must be left for it.
-        self.expire().await?;
+        self.delete_expired().await?;
         if !stream.is_leader() {
             return Ok(());
         }
@@ -157,11 +157,11 @@ impl Cleaner {
     /// # Errors
     /// [`LogError`] when the store fails.
     pub async fn finish_local_expiry(&self, start: ExpiryStart) -> Result<(), LogError> {
-        if self.store.expires_through_stream().unwrap_or(false) {
+        if self.store.expires_only_through_stream().unwrap_or(false) {
             return Ok(());
         }
         self.await_scoreboards(u64::MAX).await;
-        self.erase().await?;
+        self.advance_erasures().await?;
         let Some(periods) = start.periods else {
             return Ok(());
         };

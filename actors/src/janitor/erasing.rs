@@ -6,7 +6,7 @@
 use judging::erasures::Erasure;
 use judging::ids::{TenantId, UserId};
 use store::event_log::LogError;
-use store::{Cleanup, ErasureStage, Expiry, Removal, StoreError, SubmissionHead, Target};
+use store::{Cleanup, CleanupTarget, ErasureStage, Expiry, Removal, StoreError, SubmissionHead};
 
 use super::cleaner::Cleaner;
 use super::scan::Chunk;
@@ -16,7 +16,7 @@ impl Cleaner {
     ///
     /// # Errors
     /// [`LogError`] when the store or the stream fails.
-    pub async fn erase(&self) -> Result<(), LogError> {
+    pub async fn advance_erasures(&self) -> Result<(), LogError> {
         let keys = self.blocking(|this| this.store.erasures_in_stage(ErasureStage::Submissions));
         for key in keys.await? {
             let Some((owner, user)) = key.split_once('/') else {
@@ -103,7 +103,7 @@ impl Cleaner {
                 heads,
                 cursor: None,
             };
-            let plan = self.blocking(|this| this.plan(Target::Submissions, chunk, |_| true));
+            let plan = self.blocking(|this| this.plan(CleanupTarget::Submissions, chunk, |_| true));
             are_gone &= self.carry_out(plan.await?).await? == found;
         }
         Ok(are_gone)

@@ -4,12 +4,13 @@
 use std::collections::BTreeSet;
 
 use contests::scoreboards::Outcome;
-use judging::amendments::OPEN_KEY_PREFIX;
+use judging::amendments::OPEN_REJUDGING_KEY_PREFIX;
 use judging::records::{Aggregate, REJUDGING, REVISION};
 use store::event_log::LogError;
 use store::retention::policy::Policy;
 use store::{
-    Basis, Cleanup, CurrentResult, Deletion, Expiry, Removal, StoreError, SubmissionHead, Target,
+    Basis, Cleanup, CleanupTarget, CurrentResult, Deletion, Expiry, Removal, StoreError,
+    SubmissionHead,
 };
 
 use super::cleaner::{Cleaner, Cutoff};
@@ -37,13 +38,13 @@ impl Cleaner {
     ///
     /// # Errors
     /// [`LogError`] when the store or the stream fails.
-    pub async fn expire(&self) -> Result<usize, LogError> {
+    pub async fn delete_expired(&self) -> Result<usize, LogError> {
         self.expire_until(self.cutoff()).await
     }
 
     pub(super) async fn expire_until(&self, cutoff: Cutoff) -> Result<usize, LogError> {
         let mut deleted = 0;
-        for target in [Target::Submissions, Target::Outputs] {
+        for target in [CleanupTarget::Submissions, CleanupTarget::Outputs] {
             let mut scan = None;
             while self.may_expire(cutoff) {
                 let next = self.blocking(move |this| this.plan_next(scan, target, cutoff));
@@ -61,7 +62,7 @@ impl Cleaner {
     fn plan_next(
         &self,
         scan: Option<Scan>,
-        target: Target,
+        target: CleanupTarget,
         cutoff: Cutoff,
     ) -> Result<Option<(Plan, Scan)>, StoreError> {
         let read_policy = || Policy::read(&self.store, cutoff.periods);
@@ -91,7 +92,7 @@ impl Cleaner {
             .filter_map(|head| head.submission.contest.as_ref());
         let mut aggregates = BTreeSet::from_iter(contests.map(Aggregate::contest));
         aggregates.insert(Aggregate::site());
-        let mut prefixes = vec![(REJUDGING.to_owned(), OPEN_KEY_PREFIX.to_owned())];
+        let mut prefixes = vec![(REJUDGING.to_owned(), OPEN_REJUDGING_KEY_PREFIX.to_owned())];
         for aggregate in aggregates {
             prefixes.push((REVISION.to_owned(), aggregate.to_string()));
         }
@@ -100,7 +101,7 @@ impl Cleaner {
 
     pub(super) fn plan(
         &self,
-        target: Target,
+        target: CleanupTarget,
         chunk: Chunk,
         has_expired: impl Fn(&SubmissionHead) -> bool,
     ) -> Result<Plan, StoreError> {
@@ -108,10 +109,10 @@ impl Cleaner {
         let mut outcomes = OutcomeReader::new(&self.problems);
         let is_indexed = chunk.cursor.is_none();
         for head in chunk.heads {
-            let needs_nothing = target == Target::Outputs
+            let needs_nothing = target == CleanupTarget::Outputs
                 && !is_indexed
                 && head.result.is_some()
-                && self.store.large_outputs(head.submission.id)? == 0;
+                && self.store.large_output_count(head.submission.id)? == 0;
             let result = self.settled(&head).filter(|_| has_expired(&head));
             match (result, target) {
                 _ if needs_nothing => {}
@@ -120,11 +121,11 @@ impl Cleaner {
                     let step = Cleanup::Index(target, Box::new(head.submission));
                     plan.bookkeeping.push(step);
                 }
-                (Some(_), Target::Outputs) => {
+                (Some(_), CleanupTarget::Outputs) => {
                     let removal = Removal::Outputs((&head.submission).into());
                     plan.removals.push((removal, 0));
                 }
-                (Some(result), Target::Submissions) => {
+                (Some(result), CleanupTarget::Submissions) => {
                     let followed = head.submission.contest.as_ref().map_or(0, |_| result.seq);
                     let deletion = self.deletion(&head, result, &mut outcomes)?;
                     plan.removals
@@ -159,9 +160,9 @@ impl Cleaner {
             ..result.verdict.into()
         });
         if outcome.is_some() {
-            let report = self.store.scores_of(result.judgement)?;
+            let report = self.store.judgement_without_messages(result.judgement)?;
             outcome = report
-                .map(|report| outcomes.of_stored(&self.store, &submission.problem, &report))
+                .map(|report| outcomes.outcome_of_stored(&self.store, &submission.problem, &report))
                 .transpose()?
                 .or(outcome);
         }

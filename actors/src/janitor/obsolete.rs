@@ -3,7 +3,9 @@
 //! **Invariant**: only records are obsolete that do no harm if a replay brings them back. The
 //! deletions of keys, accounts, contests and everything else that grants access stay forever.
 
-use judging::amendments::{HEAD_KEY_PREFIX, OPEN_KEY_PREFIX, members_prefix};
+use judging::amendments::{
+    OPEN_REJUDGING_KEY_PREFIX, REJUDGING_HEAD_KEY_PREFIX, rejudging_submissions_key_prefix,
+};
 use judging::ids::{SubmissionId, Timestamp};
 use judging::records::{
     DELIVERY, IMPORT, PACKAGE, REJUDGING, REQUEST, RUN_FILE, RecordSet, WITHDRAWN, WORKSPACE,
@@ -20,7 +22,7 @@ const REJUDGING_DAYS: i64 = 30;
 const IMPORT_DAYS: i64 = 30;
 
 /// Judges records by the state of one store at one time.
-pub struct Obsolescence {
+pub struct ObsoleteRecordChecker {
     store: Store,
     now: Timestamp,
     /// The time before which inventories have forgotten the deletions of packages.
@@ -32,7 +34,7 @@ struct Members {
     submissions: Vec<SubmissionId>,
 }
 
-impl Obsolescence {
+impl ObsoleteRecordChecker {
     /// Creates the rules for a store.
     #[must_use]
     pub fn new(store: &Store, now: Timestamp) -> Self {
@@ -84,19 +86,22 @@ impl Obsolescence {
     /// follow it, so that a rejudging exists completely or not at all.
     fn is_of_past_rejudging(&self, key: &str) -> Result<bool, StoreError> {
         let id = key.split('/').nth(1).unwrap_or_default();
-        let parent = if key.starts_with(HEAD_KEY_PREFIX) {
-            OPEN_KEY_PREFIX
+        let parent = if key.starts_with(REJUDGING_HEAD_KEY_PREFIX) {
+            OPEN_REJUDGING_KEY_PREFIX
         } else {
-            HEAD_KEY_PREFIX
+            REJUDGING_HEAD_KEY_PREFIX
         };
         let parent = self.store.record(REJUDGING, &[parent, id].concat())?;
         if parent.is_some_and(|it| !it.value.is_empty()) {
             return Ok(false);
         }
-        if !key.starts_with(HEAD_KEY_PREFIX) {
+        if !key.starts_with(REJUDGING_HEAD_KEY_PREFIX) {
             return Ok(true);
         }
-        for set in self.store.records(Some((REJUDGING, &members_prefix(id))))? {
+        for set in self
+            .store
+            .records(Some((REJUDGING, &rejudging_submissions_key_prefix(id))))?
+        {
             let Ok(Members { submissions }) = serde_json::from_str(&set.value) else {
                 return Ok(false);
             };
@@ -184,7 +189,7 @@ mod tests {
         store.write_local_records(others).await.unwrap();
         for (days, left) in [(1, 308), (1, 3), (30, 2), (0, 0)] {
             clock.advance(std::time::Duration::from_secs(days * 86_400));
-            cleaner.purge().await.unwrap();
+            cleaner.purge_obsolete_rows().await.unwrap();
             assert_eq!(store.records(None).unwrap().len(), kept.len() + left);
         }
         let rewritten = store::Removal::Record {

@@ -6,7 +6,7 @@ use store::event_log::LogError;
 use store::{Expiry, Removal, StoreError};
 
 use super::cleaner::{Cleaner, Cutoff};
-use super::obsolete::{DAY_MS, Obsolescence};
+use super::obsolete::{DAY_MS, ObsoleteRecordChecker};
 
 /// How long a gateway can hand over a commit that its stream has lost.
 const KEEP_COMMITS_MS: i64 = DAY_MS;
@@ -22,7 +22,7 @@ impl Cleaner {
     ///
     /// # Errors
     /// [`LogError`] when the store or the stream fails.
-    pub async fn purge(&self) -> Result<(), LogError> {
+    pub async fn purge_obsolete_rows(&self) -> Result<(), LogError> {
         let cutoff = self.cutoff();
         self.purge_records(cutoff).await?;
         self.purge_commits(cutoff).await?;
@@ -36,7 +36,7 @@ impl Cleaner {
             let mut scan = Some(RecordScan {
                 kind,
                 last: None,
-                rules: Obsolescence::new(&self.store, cutoff.now),
+                rules: ObsoleteRecordChecker::new(&self.store, cutoff.now),
             });
             while let Some(current) = scan.filter(|_| self.may_expire(cutoff)) {
                 let (removals, rest) = self.blocking(|this| current.advance(this)).await?;
@@ -66,7 +66,7 @@ impl Cleaner {
         let before = Some(Timestamp(cutoff.now.0 - KEEP_REPETITIONS_MS));
         let mut after = None;
         while self.may_expire(cutoff) {
-            let read = self.blocking(move |this| this.store.repetitions_after(after));
+            let read = self.blocking(move |this| this.store.duplicates_and_deletions_after(after));
             let repetitions = read.await?;
             let Some((last, _)) = repetitions.last() else {
                 break;
@@ -92,7 +92,7 @@ impl Cleaner {
 struct RecordScan {
     kind: &'static str,
     last: Option<RecordSet>,
-    rules: Obsolescence,
+    rules: ObsoleteRecordChecker,
 }
 
 impl RecordScan {

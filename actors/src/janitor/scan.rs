@@ -4,9 +4,9 @@ use std::collections::BTreeMap;
 
 use judging::ids::Timestamp;
 use store::retention::policy::{Period, Policy};
-use store::{IndexRange, Store, StoreError, SubmissionHead, Target};
+use store::{CleanupTarget, IndexRange, Store, StoreError, SubmissionHead};
 
-use crate::contests::{Files, Registry};
+use crate::contests::{LoadedContestFiles, Registry};
 use crate::usage::UsageSnapshot;
 
 /// A submission that is further in the future was received with a wrong clock. It must not stop
@@ -35,20 +35,20 @@ impl Scan {
     pub(super) fn new(
         store: &Store,
         policy: &Policy,
-        target: Target,
+        target: CleanupTarget,
         now: Timestamp,
     ) -> Result<Self, StoreError> {
         let mut ranges = Vec::new();
         for &kind in target.kinds() {
-            for owner in store.indexed_owners(kind)? {
-                let times = policy.expired(&owner, kind, now).into_iter();
+            for owner in store.tenants_in_expiry_index(kind)? {
+                let times = policy.expired_time_ranges(&owner, kind, now).into_iter();
                 ranges.extend(times.map(|times| IndexRange::new(kind, &owner, times)));
             }
         }
         Ok(Self {
             store: store.clone(),
             now,
-            shortest: policy.shortest(target),
+            shortest: policy.shortest_period(target),
             ranges,
             cursor: store.expiry_cursor(target)?,
         })
@@ -97,8 +97,11 @@ pub fn dry_run(store: &Store, policy: &Policy) -> Result<DryRun, StoreError> {
     let mut found = DryRun::default();
     let now = store.clock().now();
     // This also works without a running server, so it reads the stored contests.
-    let usage = UsageSnapshot::read(store, Registry::open(store, Files::default())?.current())?;
-    for target in [Target::Submissions, Target::Outputs] {
+    let usage = UsageSnapshot::read(
+        store,
+        Registry::open(store, LoadedContestFiles::default())?.current(),
+    )?;
+    for target in [CleanupTarget::Submissions, CleanupTarget::Outputs] {
         let mut scan = Scan::new(store, policy, target, now)?;
         let mut read = 0;
         while let Some(chunk) = scan.next_chunk()? {
@@ -115,9 +118,9 @@ pub fn dry_run(store: &Store, policy: &Policy) -> Result<DryRun, StoreError> {
                 let is_internal = submission.tenant.name().is_some_and(|it| it.contains('~'));
                 let count = match target {
                     _ if result.is_none() || is_internal => 0,
-                    Target::Submissions => usize::from(has_expired(target)),
-                    _ if has_expired(Target::Submissions) || !has_expired(target) => 0,
-                    Target::Outputs => store.large_outputs(submission.id)?,
+                    CleanupTarget::Submissions => usize::from(has_expired(target)),
+                    _ if has_expired(CleanupTarget::Submissions) || !has_expired(target) => 0,
+                    CleanupTarget::Outputs => store.large_output_count(submission.id)?,
                 };
                 if count > 0 {
                     let counts = found.tenants.entry(policy.tenant_of(submission).to_owned());

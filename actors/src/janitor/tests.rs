@@ -9,13 +9,13 @@ use judging::ids::Timestamp;
 use judging::verdicts::Verdict;
 use store::event_log::EventLog;
 use store::retention::guard::RetentionGuard;
-use store::samples::{compile, id, judged, report, submission};
+use store::samples::{id, judged, report, sample_compile_report, submission};
 use store::{Filter, Store, StoreConfig};
 use supervision::clock::ManualClock;
 use supervision::{Faults, Supervision};
 
 use super::*;
-use crate::contests::{Files, Registry};
+use crate::contests::{LoadedContestFiles, Registry};
 use crate::problems::ProblemLibrary;
 
 const DAY_MS: i64 = 24 * 3600 * 1000;
@@ -25,7 +25,7 @@ pub(super) fn cleaner(store: &Store, config: &RetentionConfig, clock: Arc<Manual
         store: store.clone(),
         guard: RetentionGuard::install(store, config, &[], clock).expect("it reads"),
         problems: ProblemLibrary::load(Vec::new(), store.directory()),
-        contests: Registry::open(store, Files::default()).expect("it reads"),
+        contests: Registry::open(store, LoadedContestFiles::default()).expect("it reads"),
         records: store::records::Records::new(store, store.clone()),
         stream: None,
         followed: Arc::new(|| u64::MAX),
@@ -55,7 +55,7 @@ async fn expired_submissions_are_deleted_with_their_dependent_data() {
     let shared = vec![b's'; 9000];
     let own = vec![b'o'; 9000];
     let mut loud = report(2, Verdict::Ce);
-    loud.compile = Some(compile(&"error\n".repeat(2000)));
+    loud.compile = Some(sample_compile_report(&"error\n".repeat(2000)));
     let mut contest = submission(5, "user");
     contest.contest = Some("final".into());
     contest.received_at = Timestamp(0);

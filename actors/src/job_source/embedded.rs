@@ -58,14 +58,17 @@ impl EmbeddedJobSource {
     ) -> Result<Self, StoreError> {
         let log = store.log();
         let wake = Arc::new(Notify::new());
-        store.add_wake(Arc::clone(&wake));
+        store.notify_on_commit(Arc::clone(&wake));
         let cursor = log.last_seq();
-        let pending = store.pending()?.into_iter().map(|one| PendingJudgement {
-            attempts: one
-                .attempts
-                .saturating_sub(store.interrupted_attempts(one.judgement)),
-            ..one
-        });
+        let pending = store
+            .pending_judgements()?
+            .into_iter()
+            .map(|one| PendingJudgement {
+                attempts: one
+                    .attempts
+                    .saturating_sub(store.interrupted_attempts(one.judgement)),
+                ..one
+            });
         let (queued, spent): (Vec<_>, Vec<_>) =
             pending.partition(|one| one.attempts < MAX_ATTEMPTS);
         let mut queue = Queue::new(weights, slots, cursor);
@@ -174,7 +177,7 @@ impl JobSource for EmbeddedJobSource {
                 queue.pop(pools)?
             };
             match self.store.submission(judgement.submission) {
-                Ok(Some(submission)) if self.store.must_wait(&submission) => {
+                Ok(Some(submission)) if self.store.must_defer_judging(&submission) => {
                     self.paused.lock().hold(&submission, judgement, attempt);
                 }
                 Ok(Some(submission)) => {

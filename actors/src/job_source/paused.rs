@@ -24,7 +24,7 @@ impl Paused {
     pub(super) fn release(&mut self, store: &Store, queue: &mut Queue) {
         let resumed = self
             .0
-            .extract_if(|(contest, problem), _| store.may_resume(contest, problem));
+            .extract_if(|(contest, problem), _| store.may_resume_judging(contest, problem));
         for (judgement, attempt) in resumed.flat_map(|(_, held)| held.into_iter().rev()) {
             queue.push_front(judgement, attempt);
         }

@@ -14,7 +14,7 @@ const MAX_REMEMBERED: usize = 4096;
 pub(super) async fn make(env: &JudgeEnvironment, package: &ProblemPackage, lease: &SlotLease) -> ! {
     // Compiling in another pool releases the slot. It might not be reacquired while other
     // judgements wait for these programs.
-    let compiles_here = env.pools.compiler_for(lease.pool().kind()).is_none();
+    let compiles_here = env.pools.compile_pool_for(lease.pool().kind()).is_none();
     if compiles_here
         && is_due(env, package)
         && let Some(idle) = lease.pool().try_lease_idle()

@@ -13,7 +13,7 @@ use judging::submissions::SourceFile;
 use sandboxes::outcome::CapturedOutput;
 
 /// The language id of output-only submissions.
-pub const ANSWERS_LANGUAGE: &str = "text";
+pub const OUTPUT_ONLY_LANGUAGE: &str = "text";
 
 /// Extensions an answer may have.
 const EXTENSIONS: [&str; 3] = [".ans", ".out", ".txt"];
@@ -29,7 +29,7 @@ impl Answers {
     pub(super) fn new(package: &ProblemPackage, files: &[SourceFile]) -> Self {
         // If there are more answers than a submission may have files, they arrive packed into one.
         let unpacked = match files {
-            [file] if answers::is_packed(&file.content) => {
+            [file] if answers::has_zip_signature(&file.content) => {
                 answers::unpack(package, &file.content, MAX_SUBMISSION_BYTES).ok()
             }
             _ => None,

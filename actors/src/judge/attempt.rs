@@ -13,7 +13,7 @@ use sandboxes::crowding::BusyCpuGuard;
 use sandboxes::languages::{Artifact, Toolchain};
 use sandboxes::sandbox::Limits;
 
-use super::answers::{ANSWERS_LANGUAGE, Answers};
+use super::answers::{Answers, OUTPUT_ONLY_LANGUAGE};
 use super::communication;
 use super::compile::{self, Compiled};
 use super::environment::JudgeEnvironment;
@@ -66,7 +66,8 @@ impl<'a> Attempt<'a> {
         reporter.pool(lease.pool());
         // Jury submissions may be programs that print the answers. Contestants submit the answers
         // themselves.
-        let prints_answers = options.is_jurys && submission.language.as_str() != ANSWERS_LANGUAGE;
+        let prints_answers =
+            options.is_jurys && submission.language.as_str() != OUTPUT_ONLY_LANGUAGE;
         if package.kind.submit_answer && !prints_answers {
             return self.judge_answers(reporter).await;
         }
@@ -76,7 +77,7 @@ impl<'a> Attempt<'a> {
         }
         let toolchain = lease.toolchain(submission.language.as_str()).await?;
         reporter.language(toolchain.version());
-        let own = |limits: MeasuredLimits| limits.of(toolchain.language().base_id());
+        let own = |limits: MeasuredLimits| limits.for_language(toolchain.language().base_id());
         let known = options.time_limit;
         if let Some(limit) = known.or_else(|| env.library.time_limits(package).map(own)) {
             reporter.limits(&limits_of(package, limit, &toolchain, lease.pool()));

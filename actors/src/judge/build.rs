@@ -6,7 +6,7 @@ use sandboxes::sandbox::BackendError;
 
 use super::environment::JudgeEnvironment;
 use super::errors::AttemptError;
-use crate::compile_cache::{Build, BuildError};
+use crate::compile_cache::{BuildError, CompileOutcome};
 use crate::pool::{PoolHandle, SlotLease, Urgency};
 use crate::toolchains::ToolchainState;
 
@@ -22,8 +22,8 @@ pub(super) async fn build(
     sources: &Sources,
     bounds: &CompileBounds,
     lease: &SlotLease,
-) -> Result<Build, AttemptError> {
-    if let Some(compiler) = env.pools.compiler_for(lease.pool().kind())
+) -> Result<CompileOutcome, AttemptError> {
+    if let Some(compiler) = env.pools.compile_pool_for(lease.pool().kind())
         && let Some(build) =
             Box::pin(build_in(env, compiler, toolchain, sources, bounds, lease)).await?
     {
@@ -41,7 +41,7 @@ async fn build_in(
     sources: &Sources,
     bounds: &CompileBounds,
     lease: &SlotLease,
-) -> Result<Option<Build>, AttemptError> {
+) -> Result<Option<CompileOutcome>, AttemptError> {
     let id = &toolchain.language().id;
     let same = |other: &Toolchain| other.version() == toolchain.version();
     let bounds = CompileBounds {
@@ -98,7 +98,7 @@ pub(super) async fn build_on(
     sources: &Sources,
     bounds: &CompileBounds,
     lease: &SlotLease,
-) -> Result<Build, AttemptError> {
+) -> Result<CompileOutcome, AttemptError> {
     let factor = lease.pool().time_factor();
     let bounds = CompileBounds {
         cpu: bounds.cpu.mul_f64(factor),

@@ -19,7 +19,7 @@ use super::function::with_driver;
 use super::included::{apply, data_among, files_for};
 use super::jury;
 use super::report::Ending;
-use crate::compile_cache::Build;
+use crate::compile_cache::CompileOutcome;
 use crate::pool::{PoolBounds, PoolHandle, SlotLease};
 
 /// How often the driver of a function is adapted to the compiler's errors. Go stops after ten
@@ -64,8 +64,8 @@ pub(super) async fn compile(
             return Ok(Compiled::Failed(report));
         }
         let report = match build(env, &toolchain, &sources, &bounds, lease).await? {
-            Build::Failed(report) => report,
-            Build::Ready(artifact, report) => {
+            CompileOutcome::Failed(report) => report,
+            CompileOutcome::Ready(artifact, report) => {
                 return Ok(Compiled::Ready {
                     artifact,
                     toolchain,

@@ -61,7 +61,7 @@ async fn place_and_judge(
     }
     let package = package_of(env, job).await?;
     reporter.package(&package);
-    if let Some(missing) = package.unsupported().first() {
+    if let Some(missing) = package.unsupported_features().first() {
         return Err(JudgingFailure::Permanent(missing.to_string()));
     }
     progress.borrow_mut().add(Event::JudgingStarted {
@@ -85,7 +85,7 @@ async fn place_and_judge(
         None => {
             // Boxed because measuring is rare and its future is as large as that of judging.
             let limits = Box::pin(measure::time_limits(env, &package, &placed.lease)).await?;
-            Ok(limits.of(language))
+            Ok(limits.for_language(language))
         }
     };
     tokio::select! {

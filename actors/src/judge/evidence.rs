@@ -98,7 +98,7 @@ pub(super) fn memory_limit(
 ) -> u64 {
     let default_bytes = pool.bounds().default_memory_bytes;
     let general = package.limits.general_memory_bytes(default_bytes);
-    factors(package, toolchain).memory_bytes(own.memory_bytes.unwrap_or(general))
+    factors(package, toolchain).scale_memory_bytes(own.memory_bytes.unwrap_or(general))
 }
 
 /// The factors that the problem has for a language, or for the nearest one that it extends.

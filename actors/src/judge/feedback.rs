@@ -10,7 +10,7 @@ use judging::checkers::Points;
 use judging::invisible::InvisibleChar;
 use judging::judgements::Attachment;
 use judging::validators::{
-    DIFF_POSITION, FEEDBACK_FILES, IMAGES, JUDGE_MESSAGE, NEXT_PASS, SCORE, SCORE_MULTIPLIER,
+    DIFF_POSITION, FEEDBACK_FILES, IMAGES, JUDGE_MESSAGE, NEXT_PASS_FILE, SCORE, SCORE_MULTIPLIER,
     TEAM_MESSAGE,
 };
 use sandboxes::excerpt::text_excerpt;
@@ -57,7 +57,7 @@ pub(super) fn wanted(next_pass_bytes: u64) -> Vec<RequestedFile> {
     let known = FEEDBACK_FILES.iter();
     let known = known.map(|file| named(file.name, file.cap_bytes, false));
     known
-        .chain([named(NEXT_PASS, next_pass_bytes, true)])
+        .chain([named(NEXT_PASS_FILE, next_pass_bytes, true)])
         .collect()
 }
 
@@ -66,7 +66,7 @@ impl Feedback {
         let mut contents: HashMap<String, (CollectedFile, Vec<u8>)> = HashMap::new();
         let mut next_pass = None;
         for file in files {
-            if file.path == NEXT_PASS {
+            if file.path == NEXT_PASS_FILE {
                 next_pass = Some(Arc::new(file.file));
                 continue;
             }

@@ -61,7 +61,7 @@ pub fn starter_code(
 /// Says why `language` cannot be used, if the package is a function problem and the language has no
 /// driver for it.
 #[must_use]
-pub fn missing_templates(
+pub fn missing_driver_reason(
     catalogue: &Catalogue,
     package: &ProblemPackage,
     language: &Language,
@@ -71,7 +71,7 @@ pub fn missing_templates(
         return None;
     }
     let others = catalogue
-        .languages()
+        .submission_languages()
         .filter(|it| supports(catalogue, signature, it));
     let others = Vec::from_iter(others.map(|it| it.id.as_str())).join(", ");
     Some(format!(
@@ -83,7 +83,7 @@ pub fn missing_templates(
 
 fn supports(catalogue: &Catalogue, signature: &Signature, language: &Language) -> bool {
     let templates = language.function.as_ref();
-    templates.is_some_and(|it| it.extended || !signature.needs_new_templates())
+    templates.is_some_and(|it| it.extended || !signature.needs_extended_templates())
         && (signature.drivers.is_empty() || own_driver(catalogue, signature, language).is_some())
 }
 
@@ -129,9 +129,9 @@ pub(super) async fn with_driver(
     let bytes = solution.len() + messages.iter().map(String::len).sum::<usize>();
     let program = sized(bytes as u64, move || {
         for message in &messages {
-            templates.add_reported_names(&mut prototype, message);
+            templates.add_names_from_compile_error(&mut prototype, message);
         }
-        templates.program(&prototype, &solution)
+        templates.generate_program(&prototype, &solution)
     });
     let program = program.await.map_err(|error| failed(&error.to_string()))?;
     Ok(Sources {
@@ -143,7 +143,7 @@ pub(super) async fn with_driver(
 
 fn prototype(signature: &Signature, keywords: &str) -> Prototype {
     let methods = signature.methods.iter().map(|it| Prototype {
-        name: it.escaped(keywords),
+        name: it.escaped_name(keywords),
         ..callable(&it.name, &it.parameters, it.returns, keywords)
     });
     Prototype {
@@ -327,7 +327,7 @@ impl Returned {
         let Some(value) = self.shown() else {
             return Ok(None);
         };
-        let start = value.start(max)?.trim_ascii_end().to_vec();
+        let start = value.read_prefix(max)?.trim_ascii_end().to_vec();
         Ok(Some(output_attachment(
             RETURN_VALUE,
             start,
@@ -371,7 +371,7 @@ pub(super) async fn unless_invalid(
     if matches!(ending, PassEnding::Judged(Decision::Accept, _)) {
         return Ok(ending);
     }
-    let Some(check) = package.function_check(testcase) else {
+    let Some(check) = package.signature_check_for(testcase) else {
         return Ok(ending);
     };
     let bytes = testcase.input_bytes + testcase.answer_bytes;

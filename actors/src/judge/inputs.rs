@@ -96,7 +96,7 @@ async fn check_signature(
     found: &mut Vec<BadInput>,
 ) -> Result<(), String> {
     for testcase in &package.testcases {
-        let Some(check) = package.function_check(testcase) else {
+        let Some(check) = package.signature_check_for(testcase) else {
             continue;
         };
         let bytes = testcase.input_bytes + testcase.answer_bytes;
@@ -156,7 +156,7 @@ async fn run(
     testcase: &Testcase,
     input: Arc<std::fs::File>,
 ) -> Result<Outcome, BackendError> {
-    let own = testcase.input_validator_args.of(&validator.name);
+    let own = testcase.input_validator_args.for_validator(&validator.name);
     let args: Vec<String> = own.iter().chain(&testcase.args).cloned().collect();
     if !testcase.files.is_empty() {
         let files = input_files(testcase)
@@ -200,7 +200,7 @@ fn refusal(
     }
     let mut message = excerpt(&outcome.stderr, OUTPUT_BYTES as usize);
     if message.is_empty() {
-        message = outcome.stdout.start(OUTPUT_BYTES).unwrap_or_default();
+        message = outcome.stdout.read_prefix(OUTPUT_BYTES).unwrap_or_default();
     }
     let message = String::from_utf8_lossy(&message);
     let reason = ended(&evidence, accepts);

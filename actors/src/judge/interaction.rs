@@ -19,7 +19,7 @@ use std::time::Duration;
 use judging::checkers::Convention;
 use judging::validators::{ACCEPT_CODE, Decision, REJECT_CODE};
 use judging::verdicts::Verdict;
-use sandboxes::outcome::{Exit, Outcome, REPEATED_WALL_FACTOR, Stop};
+use sandboxes::outcome::{Exit, Outcome, RETRY_WALL_TIME_FACTOR, Stop};
 use sandboxes::sandbox::{BackendError, Limits, Run};
 
 use self::conditions::Conditions;
@@ -85,7 +85,7 @@ impl SlotRuns<'_> {
         if conditions.doubtful {
             let first = judged.report.evidence;
             let _core = self.lease.whole_core().await;
-            conditions = Conditions::new(REPEATED_WALL_FACTOR, policy == TranscriptMode::Always);
+            conditions = Conditions::new(RETRY_WALL_TIME_FACTOR, policy == TranscriptMode::Always);
             judged = self
                 .judge_passes(sandbox, index, None, Some(&mut conditions))
                 .await?;

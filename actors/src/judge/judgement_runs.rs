@@ -86,7 +86,7 @@ impl<'a> JudgementRuns<'a> {
         if self.fault.borrow().is_some() {
             return None;
         }
-        self.grading.borrow_mut().take_next()
+        self.grading.borrow_mut().start_next_testcase()
     }
 
     /// Takes the next testcase to run, or returns `None` if none can start now.
@@ -157,14 +157,14 @@ impl<'a> JudgementRuns<'a> {
         if self.fault.borrow().is_some() {
             return None;
         }
-        self.grading.borrow().next_grader()
+        self.grading.borrow().next_grader_call()
     }
 
     /// Records the result of a grader.
     pub(super) fn record_grader(&self, group: usize, reply: GraderReply) {
-        self.grading.borrow_mut().record_grader(group, reply);
+        self.grading.borrow_mut().record_grader_reply(group, reply);
         let mut order = self.order.borrow_mut();
-        order.replay.record_grader(group, reply);
+        order.replay.record_grader_reply(group, reply);
         self.advance(&mut order);
     }
 
@@ -237,10 +237,13 @@ impl InOrder {
     ) -> Option<String> {
         loop {
             // A grader's reply decides which testcase is next.
-            if self.awaiting.is_none() && self.replay.next_grader().is_some() {
+            if self.awaiting.is_none() && self.replay.next_grader_call().is_some() {
                 return None;
             }
-            let turn = self.awaiting.take().or_else(|| self.replay.take_next())?;
+            let turn = self
+                .awaiting
+                .take()
+                .or_else(|| self.replay.start_next_testcase())?;
             let Some(judged) = &mut self.done[turn] else {
                 self.awaiting = Some(turn);
                 return None;

@@ -10,7 +10,7 @@ use std::sync::Arc;
 use judging::checkers::Convention;
 use judging::ids::ContentHash;
 use judging::packages::constants::substitute;
-use judging::packages::{ProblemPackage, ProgramSource, Validation};
+use judging::packages::{OutputValidation, ProblemPackage, ProgramSource};
 use judging::text::to_compiler_encoding;
 use sandboxes::languages::{Catalogue, CompileBounds, Language, SourceFile, Sources, Toolchain};
 use sandboxes::sandbox::Limits;
@@ -22,7 +22,7 @@ use super::errors::{AttemptError, JudgingFailure};
 use super::evidence::validator_limits;
 use super::included::data_among;
 use super::program::Program;
-use crate::compile_cache::{Build, JURY_SCOPE};
+use crate::compile_cache::{CompileOutcome, JURY_SCOPE};
 use crate::pool::{Pools, SlotLease};
 use crate::toolchains::{NoToolchain, ToolchainState};
 
@@ -93,13 +93,13 @@ pub(super) async fn program(
     let declared = source.settings.language.clone();
     sources.dialect = declared.filter(|it| toolchain.language().dialect(it).is_some());
     let mut built = build(env, &toolchain, &sources, &compile_bounds, lease).await?;
-    if matches!(built, Build::Failed(_)) && sources.dialect.take().is_some() {
+    if matches!(built, CompileOutcome::Failed(_)) && sources.dialect.take().is_some() {
         // The author's compiler, or a newer testlib, may go beyond the declared standard.
         built = build(env, &toolchain, &sources, &compile_bounds, lease).await?;
     }
     let artifact = match built {
-        Build::Ready(artifact, _) => artifact,
-        Build::Failed(report) => {
+        CompileOutcome::Ready(artifact, _) => artifact,
+        CompileOutcome::Failed(report) => {
             return Err(hopeless(&format!("does not compile: {}", report.message)));
         }
     };
@@ -139,7 +139,7 @@ pub(super) async fn output_validators(
     package: &ProblemPackage,
     lease: &SlotLease,
 ) -> Result<Option<Vec<JuryProgram>>, JudgingFailure> {
-    let Validation::Custom { validators, .. } = &package.validation else {
+    let OutputValidation::Custom { validators, .. } = &package.validation else {
         return Ok(None);
     };
     if let Some(reason) = package.validator_mismatch() {
@@ -162,8 +162,8 @@ pub(super) async fn output_validators(
 /// The hash of the package's output validators; `None` for the default one.
 pub(super) fn validator_hash(package: &ProblemPackage) -> Option<ContentHash> {
     match &package.validation {
-        Validation::Default(_) => None,
-        Validation::Custom { validators, .. } => match validators.as_slice() {
+        OutputValidation::Default(_) => None,
+        OutputValidation::Custom { validators, .. } => match validators.as_slice() {
             [only] => Some(only.hash),
             several => {
                 let hashes: Vec<u8> = several
@@ -179,8 +179,8 @@ pub(super) fn validator_hash(package: &ProblemPackage) -> Option<ContentHash> {
 /// Returns the programs that are needed to judge with `package`.
 pub(super) fn sources(package: &ProblemPackage) -> impl Iterator<Item = &ProgramSource> {
     let validators = match &package.validation {
-        Validation::Custom { validators, .. } => validators.as_slice(),
-        Validation::Default(_) => &[],
+        OutputValidation::Custom { validators, .. } => validators.as_slice(),
+        OutputValidation::Default(_) => &[],
     };
     // Output-only submissions have no sources for a static validator.
     let of_sources = package.static_validator.iter();
@@ -263,7 +263,7 @@ pub(super) async fn may_work_elsewhere(
 /// which is not the package's fault. `configured` is the configured path of the header. Blocks.
 #[must_use]
 pub fn missing_testlib(configured: Option<&Path>, package: &ProblemPackage) -> Option<String> {
-    let Validation::Custom { validators, .. } = &package.validation else {
+    let OutputValidation::Custom { validators, .. } = &package.validation else {
         return None;
     };
     let mut written_with_it = validators.iter().filter(|source| source.includes_testlib);

@@ -75,7 +75,8 @@ pub(super) async fn time_limits(
     let library = env.library.clone();
     let hash = package.hash;
     let measured = limits.clone();
-    let stored = supervision::blocking(move || library.limits().remember(hash, measured));
+    let stored =
+        supervision::blocking(move || library.measured_limits().insert_and_save(hash, measured));
     if let Ok(Err(error)) = stored.await {
         tracing::warn!(problem = %package.id, %error, "failed to store a time limit");
     }
@@ -160,7 +161,7 @@ pub(super) async fn why_unmeasurable(
 fn bounding(package: &ProblemPackage) -> impl Iterator<Item = (&JurySubmission, &Expectation)> {
     let submissions = package.submissions.iter();
     let promising = submissions.filter_map(|it| Some((it, it.expectation.as_ref()?)));
-    promising.filter(|(_, promised)| promised.is_lower_bound())
+    promising.filter(|(_, promised)| promised.sets_time_limit_lower_bound())
 }
 
 /// The slowest runs of one submission.
@@ -253,7 +254,7 @@ async fn judged(
         return Err(JudgingFailure::Permanent(reason));
     }
     let runs = report.runs.iter();
-    let bounding = runs.filter(|run| promised.bounds(&run.testcase).lower);
+    let bounding = runs.filter(|run| promised.time_limit_bounds(&run.testcase).lower);
     let slowest = bounding.map(|run| run.evidence.cpu).max();
     let factor = (toolchain.language().time_factor * lease.pool().time_factor()).max(0.01);
     Ok(slowest.map(|slowest| slowest.div_f64(factor)))

@@ -63,10 +63,10 @@ pub(super) fn invisible_in(
     output: &CapturedOutput,
     testcase: &OpenTestcase,
 ) -> io::Result<Option<InvisibleChar>> {
-    let output = output.start(MAX_SEARCHED_BYTES as u64)?;
+    let output = output.read_prefix(MAX_SEARCHED_BYTES as u64)?;
     Ok(match &testcase.answer {
-        Answer::Bytes(answer) => InvisibleChar::only_in(&output, answer),
-        Answer::File(file, len) => InvisibleChar::only_in(
+        Answer::Bytes(answer) => InvisibleChar::find_first_not_in(&output, answer),
+        Answer::File(file, len) => InvisibleChar::find_first_not_in(
             &output,
             &read_all(file, (*len).min(MAX_SEARCHED_BYTES as u64))?,
         ),
@@ -77,7 +77,7 @@ pub(super) fn invisible_in(
 pub(super) fn kept(outcome: &Outcome, max: u64) -> io::Result<Vec<Attachment>> {
     // Each stream may use at least half.
     let for_errors = (outcome.stderr.len() as u64).min(max - outcome.stdout.len.min(max / 2));
-    let stdout = outcome.stdout.start(max - for_errors)?;
+    let stdout = outcome.stdout.read_prefix(max - for_errors)?;
     let is_cut =
         (stdout.len() as u64) < outcome.stdout.len || outcome.stop == Some(Stop::OutputLimit);
     let stderr = excerpt(&outcome.stderr, for_errors as usize);

@@ -58,7 +58,9 @@ pub(super) async fn place(
                 continue;
             }
         };
-        if let Some(shortfall) = package.and_then(|it| pool.memory_offer().shortfall_of(it)) {
+        if let Some(shortfall) =
+            package.and_then(|it| pool.memory_offer().shortfall_reason_for_package(it))
+        {
             too_small.push((pool, reasons.len()));
             reasons.push(shortfall);
             continue;

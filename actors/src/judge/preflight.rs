@@ -27,7 +27,7 @@ pub struct Unjudgeable {
 ///
 /// # Errors
 /// The reason if no machine could judge with the package.
-pub fn check_rules(package: &ProblemPackage) -> Result<(), Unjudgeable> {
+pub fn check_without_sandbox(package: &ProblemPackage) -> Result<(), Unjudgeable> {
     if let Some(rule) = package.validator_mismatch() {
         return Err(unjudgeable(package, "package_rule", rule));
     }

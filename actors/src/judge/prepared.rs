@@ -159,7 +159,7 @@ impl Prepared<'_> {
         let mut files = files.map_err(|error| RunError::Attempt(AttemptError::Package(error)))?;
         let given = |own: &&PlacedFile| testcase.files.iter().any(|(path, _)| *path == own.path);
         files.extend(beside.iter().filter(|own| !given(own)).cloned());
-        files.retain(|file| !self.package.is_named_file(&file.path));
+        files.retain(|file| !self.package.is_io_file_path(&file.path));
         files.extend(self.input_file(turn));
         let writable = self.package.allow_file_writing || self.package.output_file.is_some();
         Ok(sandbox.populate_dir(files, writable).await?)

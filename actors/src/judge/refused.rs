@@ -10,7 +10,7 @@ use judging::submissions::Submission;
 use sandboxes::languages::{Catalogue, Language};
 
 use super::environment::JudgeEnvironment;
-use super::function::missing_templates;
+use super::function::missing_driver_reason;
 
 /// Returns why a submission is refused, as a compile report. A jury submission may use any
 /// language, and any length unless the package sets a code limit.
@@ -45,7 +45,7 @@ fn not_a_function(
 ) -> Option<String> {
     package.function.as_ref()?;
     match submission.files.len() {
-        1 => missing_templates(
+        1 => missing_driver_reason(
             catalogue,
             package,
             catalogue.get(submission.language.as_str())?,

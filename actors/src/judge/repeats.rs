@@ -4,7 +4,7 @@
 //! **Invariant**: each reason repeats a run at most once.
 
 use judging::rules::RunLimits;
-use sandboxes::outcome::{Outcome, REPEATED_WALL_FACTOR};
+use sandboxes::outcome::{Outcome, RETRY_WALL_TIME_FACTOR};
 use sandboxes::sandbox::{BackendError, Run};
 
 use super::forking::needs_plain_start;
@@ -34,7 +34,7 @@ impl Repeats {
     pub(super) fn after(self, outcome: &Outcome, limits: &RunLimits, charged_bytes: u64) -> Self {
         let was_charged = charged_bytes >= NOTICEABLE_OUTPUT_BYTES;
         Self {
-            starved: self.starved || outcome.needs_more_time(),
+            starved: self.starved || outcome.needs_wall_time_retry(),
             stolen: self.stolen || outcome.may_be_slowed_by_steal_time(limits.cpu),
             forked: self.forked || needs_plain_start(outcome, limits.memory_bytes),
             output: self.output || (was_charged && outcome.oom_kills > 0),
@@ -53,7 +53,7 @@ impl Repeats {
             run.options.fork_server = None;
         }
         if self.starved {
-            run.limits.wall *= REPEATED_WALL_FACTOR;
+            run.limits.wall *= RETRY_WALL_TIME_FACTOR;
         }
         run.options.exempts_output = self.output;
         run
@@ -66,9 +66,9 @@ pub(super) async fn run_jury_program(
     mut run: Run,
 ) -> Result<Outcome, BackendError> {
     let outcome = sandbox.run(run.clone()).await?;
-    if !outcome.needs_more_time() {
+    if !outcome.needs_wall_time_retry() {
         return Ok(outcome);
     }
-    run.limits.wall *= REPEATED_WALL_FACTOR;
+    run.limits.wall *= RETRY_WALL_TIME_FACTOR;
     sandbox.run(run).await
 }

@@ -194,7 +194,7 @@ impl<'a> Reporter<'a> {
 pub(super) fn testcase_count(job: &Job, package: &ProblemPackage) -> u32 {
     let count = match job.submission.extras.samples_only {
         true if job.submission.extras.args.is_some() => 1,
-        true => package.samples().count(),
+        true => package.sample_indexes().count(),
         false => package.testcases.len(),
     };
     u32::try_from(count).unwrap_or(u32::MAX)

@@ -139,7 +139,7 @@ impl<'a> SlotRuns<'a> {
             return Ok(Some(taken));
         }
         // Helpers may have taken over the testcases of queued runs.
-        sandbox.clear().await?;
+        sandbox.cancel_unfinished_runs().await?;
         let taken = self.first.take().or_else(|| shared.take());
         if let Some(taken) = &taken {
             self.start(sandbox, taken.index).await?;
@@ -211,7 +211,7 @@ impl<'a> SlotRuns<'a> {
     /// Cancels the runs that are queued ahead, and requeues their testcases.
     async fn clear(&self, sandbox: &mut SandboxHandle) -> Result<(), RunError> {
         self.shared.requeue_ahead();
-        Ok(sandbox.clear().await?)
+        Ok(sandbox.cancel_unfinished_runs().await?)
     }
 
     async fn files(&self, testcase: usize) -> Result<Arc<OpenTestcase>, RunError> {

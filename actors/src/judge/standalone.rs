@@ -29,7 +29,7 @@ use super::program::Program;
 use super::progress::Progress;
 use super::report::{Ending, Reporter};
 use super::testcase_limits::out_of_memory;
-use crate::compile_cache::{Build, refused_sources};
+use crate::compile_cache::{CompileOutcome, refused_sources};
 use crate::job_source::Job;
 use crate::pool::SlotLease;
 
@@ -71,8 +71,8 @@ pub(super) async fn judge(
     let mut compiled = async || {
         let (artifact, compile) =
             match compile(env, &toolchain, &sources, spec.limits.compile, lease).await? {
-                Build::Ready(artifact, report) => (Some(artifact), report),
-                Build::Failed(report) => (None, report),
+                CompileOutcome::Ready(artifact, report) => (Some(artifact), report),
+                CompileOutcome::Failed(report) => (None, report),
             };
         reporter.compiled(compile.clone());
         progress
@@ -101,7 +101,7 @@ pub(super) async fn judge(
     let runs = running.all(env, job).await?;
     if runs.iter().any(|run| run.verdict == Verdict::Mle)
         && let Some(asked_bytes) = spec.limits.memory_bytes
-        && let Some(shortfall) = lease.pool().memory_offer().shortfall(asked_bytes, 1)
+        && let Some(shortfall) = lease.pool().memory_offer().shortfall_reason(asked_bytes, 1)
     {
         return Ok(Ending::HostTooSmall {
             runs: Vec::new(),
@@ -130,7 +130,7 @@ async fn opened(job: &Job) -> Result<Result<RunSpec, CompileReport>, JudgingFail
     if spec.archive.is_empty() {
         return Ok(Ok(spec));
     }
-    let extracted = supervision::blocking(move || spec.extract().map(|()| spec)).await;
+    let extracted = supervision::blocking(move || spec.extract_archive().map(|()| spec)).await;
     Ok(extracted
         .map_err(|_| unreadable())?
         .map_err(|refusal| refused_sources(&refusal.message)))
@@ -158,7 +158,7 @@ async fn compile(
     sources: &Sources,
     cpu: Duration,
     lease: &SlotLease,
-) -> Result<Build, AttemptError> {
+) -> Result<CompileOutcome, AttemptError> {
     let default = CompileBounds::default();
     let max = lease.pool().bounds();
     let bounds = CompileBounds {

@@ -45,7 +45,7 @@ pub(super) fn shortfalls(
     let offer = pool.memory_offer();
     let shortfall = |own: &TestcaseLimits| {
         let wanted_bytes = memory_limit(package, *own, toolchain, pool);
-        let reason = offer.shortfall(wanted_bytes, processes_of(package))?;
+        let reason = offer.shortfall_reason(wanted_bytes, processes_of(package))?;
         Some((*own, out_of_memory(&reason)))
     };
     let all = package.testcase_limits.iter();

@@ -135,7 +135,7 @@ async fn a_narrow_miss_is_repeated_while_its_sibling_is_idle() {
         .env
         .pools
         .host()
-        .set_cpus(sandboxes::resources::Cores::of([core]), 2);
+        .set_cpus(sandboxes::resources::Cores::from_cpu_lists([core]), 2);
     let sibling = world
         .pool
         .lease(crate::pool::Urgency::Foreground)

@@ -98,7 +98,7 @@ impl Trace {
         let bytes = self.wanted_bytes() as u64;
         Some(Self {
             is_cut: self.is_cut || bytes < self.content.len,
-            content: CapturedOutput::of_bytes(self.content.start(bytes).ok()?),
+            content: CapturedOutput::of_bytes(self.content.read_prefix(bytes).ok()?),
             name: self.name,
         })
     }
@@ -187,7 +187,7 @@ impl TraceBudget {
         let kept = traces.into_iter().zip(shares).filter_map(|(trace, bytes)| {
             let content = match trace.name.ends_with(STDERR) {
                 true => excerpt(&trace.content.bytes().ok()?, bytes),
-                false => trace.content.start(bytes as u64).ok()?,
+                false => trace.content.read_prefix(bytes as u64).ok()?,
             };
             let is_cut = trace.is_cut || (bytes as u64) < trace.content.len;
             Some(output_attachment(

@@ -168,7 +168,7 @@ impl<'a> Validators<'a> {
             feedback.score_multiplier = None;
             if decision == Decision::Reject {
                 let full = calling.full_score(turn.testcase);
-                let checked = convention.with_score_file(written.as_deref(), full);
+                let checked = convention.result_from_score_file(written.as_deref(), full);
                 (decision, feedback.points) = (checked.decision, checked.points);
             }
         }
@@ -351,7 +351,7 @@ pub(super) async fn conclude(
         Err(error) => return Err(error),
     };
     feedback.traces.splice(..0, Trace::of_validator(&outcome));
-    let stdout = outcome.stdout.start(MESSAGE_BYTES as u64);
+    let stdout = outcome.stdout.read_prefix(MESSAGE_BYTES as u64);
     let stdout = stdout.map_err(|source| BackendError::Step {
         step: "read the output of a validator",
         source,
@@ -360,7 +360,7 @@ pub(super) async fn conclude(
         stdout: &String::from_utf8_lossy(&stdout),
         stderr: &String::from_utf8_lossy(&outcome.stderr),
     };
-    let Some(checked) = who.convention.decide(who.name, &evidence, printed) else {
+    let Some(checked) = who.convention.parse_result(who.name, &evidence, printed) else {
         let decision = validators::decide_with_label(&called, &evidence);
         if decision == Decision::Reject && feedback.judge_message.is_none() {
             // Many validators give their reason only on standard error.

@@ -5,7 +5,7 @@ use sandboxes::sandbox::Slot;
 /// Creates `count` slots, but at most one per CPU. Two programs on one CPU would share its time and
 /// caches and distort each other's timing.
 #[must_use]
-pub fn slots(cpus: &[u32], count: u32) -> Vec<Slot> {
+pub fn slots_on_cpus(cpus: &[u32], count: u32) -> Vec<Slot> {
     (0..count.max(1))
         .zip(cpus)
         .map(|(index, cpu)| Slot { index, cpu: *cpu })
@@ -19,8 +19,8 @@ mod tests {
     #[test]
     fn each_cpu_gets_only_one_slot() {
         let cpus = |slots: Vec<Slot>| slots.iter().map(|slot| slot.cpu).collect::<Vec<_>>();
-        assert_eq!(cpus(slots(&[2, 5], 1)), [2]);
-        assert_eq!(cpus(slots(&[2, 5], 8)), [2, 5]);
-        assert_eq!(cpus(slots(&[2, 5], 0)), [2]);
+        assert_eq!(cpus(slots_on_cpus(&[2, 5], 1)), [2]);
+        assert_eq!(cpus(slots_on_cpus(&[2, 5], 8)), [2, 5]);
+        assert_eq!(cpus(slots_on_cpus(&[2, 5], 0)), [2]);
     }
 }

@@ -123,7 +123,7 @@ impl<W> Ledger<W> {
     pub(crate) fn shares_cores(&self, leases: usize) -> bool {
         let cores = self
             .cores
-            .split(&Vec::from_iter(self.cpus.iter().copied()))
+            .split_off_siblings(&Vec::from_iter(self.cpus.iter().copied()))
             .0;
         leases.min(self.max_held).min(self.cpus.len()) > cores.len()
     }
@@ -279,7 +279,7 @@ mod tests {
     fn two_cores(max_held: usize) -> Ledger<()> {
         let mut ledger = Ledger::new(100);
         ledger.open(0, 0..4);
-        ledger.set_cpus(Cores::of(["0-1", "2-3"]), max_held);
+        ledger.set_cpus(Cores::from_cpu_lists(["0-1", "2-3"]), max_held);
         ledger
     }
 

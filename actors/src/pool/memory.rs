@@ -34,7 +34,7 @@ impl MemoryOffer {
 
     /// Says why each of `processes` cannot have `wanted_bytes`, and names the remedy.
     #[must_use]
-    pub fn shortfall(&self, wanted_bytes: u64, processes: u32) -> Option<String> {
+    pub fn shortfall_reason(&self, wanted_bytes: u64, processes: u32) -> Option<String> {
         let max_bytes = self.max_bytes(processes);
         if wanted_bytes <= max_bytes {
             return None;
@@ -59,12 +59,12 @@ impl MemoryOffer {
 
     /// Says why the highest memory limit of a problem cannot apply here.
     #[must_use]
-    pub fn shortfall_of(&self, package: &ProblemPackage) -> Option<String> {
+    pub fn shortfall_reason_for_package(&self, package: &ProblemPackage) -> Option<String> {
         let general = package.limits.general_memory_bytes(self.default_bytes);
         let limits = package.testcase_limits.iter();
         let highest = limits.map(|own| own.memory_bytes.unwrap_or(general)).max();
         let is_run = !package.kind.submit_answer;
-        self.shortfall(highest.unwrap_or(general), processes_of(package))
+        self.shortfall_reason(highest.unwrap_or(general), processes_of(package))
             .filter(|_| is_run)
     }
 }
@@ -72,12 +72,15 @@ impl MemoryOffer {
 /// Returns the warning for a problem whose memory limit none of these pools can give.
 #[must_use]
 pub fn memory_warning(offers: &[MemoryOffer], package: &ProblemPackage) -> Option<String> {
-    if offers.iter().any(|it| it.shortfall_of(package).is_none()) {
+    if offers
+        .iter()
+        .any(|it| it.shortfall_reason_for_package(package).is_none())
+    {
         return None;
     }
     let processes = processes_of(package);
     let largest = offers.iter().max_by_key(|it| it.max_bytes(processes))?;
-    let shortfall = largest.shortfall_of(package)?;
+    let shortfall = largest.shortfall_reason_for_package(package)?;
     Some(format!(
         "a program that needs more memory than the host has gets JE: {shortfall}"
     ))
@@ -129,7 +132,7 @@ mod tests {
             budget_bytes: 768 << 20,
             budget_cause: "the cgroup is small; raise it".to_owned(),
         };
-        let found = offer.shortfall(wanted_mib << 20, processes);
+        let found = offer.shortfall_reason(wanted_mib << 20, processes);
         let ending = found
             .as_ref()
             .map(|it| it.split_once(" can give ").unwrap().1);

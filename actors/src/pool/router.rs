@@ -183,14 +183,14 @@ impl Pools {
 
     /// The pool that compiles for `pool`, where that is another one.
     #[must_use]
-    pub fn compiler_for(&self, pool: PoolKind) -> Option<&PoolHandle> {
+    pub fn compile_pool_for(&self, pool: PoolKind) -> Option<&PoolHandle> {
         let kind = self.shared.routing.compiler.filter(|kind| *kind != pool)?;
         self.get(kind).filter(|compiler| compiler.is_healthy())
     }
 
     /// Returns the best state of a language in any pool, because jobs go to a pool that has it.
     #[must_use]
-    pub fn language(&self, name: &str) -> Option<ToolchainState> {
+    pub fn language_state(&self, name: &str) -> Option<ToolchainState> {
         let states = self
             .all()
             .iter()
@@ -235,14 +235,14 @@ impl Pools {
 
     /// The maximum number of concurrently leased slots, summed over all pools.
     #[must_use]
-    pub fn slots(&self) -> usize {
+    pub fn max_leases(&self) -> usize {
         self.all().iter().map(PoolHandle::max_leases).sum()
     }
 
     /// Whether two programs can run on the hyperthreads of one core.
     #[must_use]
     pub fn shares_cores(&self) -> bool {
-        let slots = self.slots();
+        let slots = self.max_leases();
         self.host().ledger(|ledger| ledger.shares_cores(slots))
     }
 

@@ -45,7 +45,7 @@ impl PoolKind {
 
     /// Says how to judge this pool's submissions on a machine that cannot.
     #[must_use]
-    pub fn advice(self) -> String {
+    pub fn missing_pool_advice(self) -> String {
         format!(
             "enable the {} pool, lead from it to another one in pools.fallback, or use --backend",
             self.name()

@@ -47,9 +47,9 @@ pub struct VersionSummary {
 impl VersionRecord {
     /// Returns the write that stores the record.
     #[must_use]
-    pub fn write(&self) -> Write {
+    pub fn to_write(&self) -> Write {
         let Entry { problem, hash, .. } = &self.entry;
-        PACKAGE_VERSIONS.key([problem, hash]).write(self)
+        PACKAGE_VERSIONS.key([problem, hash]).to_write(self)
     }
 }
 
@@ -103,23 +103,23 @@ impl ProblemLibrary {
     }
 
     /// Reads the marks of all versions. `read` must not use the library.
-    pub fn version_marks<T>(&self, read: impl FnOnce(&Inventory) -> T) -> T {
+    pub fn with_inventory<T>(&self, read: impl FnOnce(&Inventory) -> T) -> T {
         read(&self.state().known)
     }
 
     /// Returns an entry that is later than all known ones of its problem, whatever `now` is.
     #[must_use]
-    pub fn next_entry(
+    pub fn next_inventory_entry(
         &self,
         (problem, hash): VersionKey,
         fate: VersionState,
         now: Timestamp,
     ) -> Entry {
-        let latest = self.version_marks(|it| it.last_change_time(&problem));
+        let latest = self.with_inventory(|it| it.last_change_time(&problem));
         let at = latest.map_or(now, |it| Timestamp(it.0.saturating_add(1)).max(now));
-        let is_committed = self.version_marks(|it| it.is_committed(&problem));
+        let is_committed = self.with_inventory(|it| it.is_committed(&problem));
         let number = if is_committed {
-            VersionMark::COMMITTED
+            VersionMark::COMMITTED_MARK_NUMBER
         } else {
             0
         };
@@ -135,7 +135,7 @@ impl ProblemLibrary {
     /// version that is not in use does not change it.
     #[must_use]
     pub fn last_change(&self, id: &ProblemId) -> Option<Timestamp> {
-        self.version_marks(|known| {
+        self.with_inventory(|known| {
             let active = known
                 .versions(id)
                 .first()

@@ -34,7 +34,7 @@ pub struct VersionMark {
     /// its clock.
     pub at: Timestamp,
     /// Orders operations within one millisecond in marks from older Gavel versions. Newer versions
-    /// set it to 0, or to [`VersionMark::COMMITTED`].
+    /// set it to 0, or to [`VersionMark::COMMITTED_MARK_NUMBER`].
     #[serde(default)]
     pub number: u64,
     /// The operation.
@@ -43,12 +43,19 @@ pub struct VersionMark {
 
 impl VersionMark {
     /// The number of the marks that a cluster writes once its commits have started.
-    pub const COMMITTED: u64 = 1 << 32;
+    pub const COMMITTED_MARK_NUMBER: u64 = 1 << 32;
 }
 
 impl Ord for VersionMark {
     fn cmp(&self, other: &Self) -> Ordering {
-        let key = |it: &Self| (it.number == Self::COMMITTED, it.at, it.number, it.fate);
+        let key = |it: &Self| {
+            (
+                it.number == Self::COMMITTED_MARK_NUMBER,
+                it.at,
+                it.number,
+                it.fate,
+            )
+        };
         key(self).cmp(&key(other))
     }
 }
@@ -139,7 +146,7 @@ impl Inventory {
     /// Whether a cluster has committed an operation on any version of a problem.
     pub(super) fn is_committed(&self, problem: &ProblemId) -> bool {
         let mut marks = self.marks.get(problem).into_iter().flatten();
-        marks.any(|(_, mark)| mark.number == VersionMark::COMMITTED)
+        marks.any(|(_, mark)| mark.number == VersionMark::COMMITTED_MARK_NUMBER)
     }
 
     /// Returns the entries that `other` lacks or has with an earlier mark.

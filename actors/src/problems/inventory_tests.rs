@@ -132,7 +132,7 @@ proptest! {
 #[test]
 fn an_older_gateway_neither_displaces_nor_deletes_a_committed_version() {
     let mut committed = entry(0, 1, 5, VersionState::Uploaded);
-    committed.mark.number = VersionMark::COMMITTED;
+    committed.mark.number = VersionMark::COMMITTED_MARK_NUMBER;
     let upload = entry(0, 2, 8, VersionState::Uploaded);
     let expected = [committed.hash, upload.hash];
     let all = inventory(&[committed, upload, entry(0, 1, 9, VersionState::Deleted)]);

@@ -51,7 +51,7 @@ impl MeasuredLimitsCache {
     }
 
     /// Adopts limits that another machine of the cluster measured, unless limits are already known.
-    pub fn adopt(&self, package: ContentHash, limits: MeasuredLimits) {
+    pub fn insert_if_absent(&self, package: ContentHash, limits: MeasuredLimits) {
         let mut known = self.known.lock();
         known.entry(package.to_string()).or_insert(limits);
     }
@@ -60,7 +60,7 @@ impl MeasuredLimitsCache {
     ///
     /// # Errors
     /// If the file cannot be written.
-    pub fn remember(&self, package: ContentHash, limits: MeasuredLimits) -> io::Result<()> {
+    pub fn insert_and_save(&self, package: ContentHash, limits: MeasuredLimits) -> io::Result<()> {
         self.known.lock().insert(package.to_string(), limits);
         let _writing = self.writing.lock();
         let text = serde_json::to_vec_pretty(&*self.known.lock())?;
@@ -89,12 +89,12 @@ mod tests {
             limit: Duration::from_secs(1),
             longer: BTreeMap::from([("python3".to_owned(), Duration::from_secs(7))]),
         };
-        limits.remember(package, measured.clone()).unwrap();
+        limits.insert_and_save(package, measured.clone()).unwrap();
         let again = MeasuredLimitsCache::open(&path);
         let found = again.get(package).unwrap();
         assert_eq!(found, measured);
         assert_eq!(
-            ["python3", "cpp"].map(|language| found.of(language).as_secs()),
+            ["python3", "cpp"].map(|language| found.for_language(language).as_secs()),
             [7, 1]
         );
         assert_eq!(again.get(other), None);

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use contests::Phase;
 use judging::ids::{ContentHash, ProblemId, Timestamp};
-use judging::packages::{Leniency, PackageError, ProblemPackage};
+use judging::packages::{AllowedDeviations, PackageError, ProblemPackage};
 use judging::submissions::Submission;
 
 use super::state::VersionKey;
@@ -22,7 +22,10 @@ impl ProblemLibrary {
     ///
     /// # Errors
     /// [`UploadError`] if it cannot be loaded.
-    pub fn with_hash(&self, hash: ContentHash) -> Result<Option<Arc<ProblemPackage>>, UploadError> {
+    pub fn find_by_hash(
+        &self,
+        hash: ContentHash,
+    ) -> Result<Option<Arc<ProblemPackage>>, UploadError> {
         if let Some(package) = self.contents().index().by_hash.get(&hash) {
             return Ok(Some(Arc::clone(package)));
         }
@@ -35,7 +38,7 @@ impl ProblemLibrary {
         key.map_or(Ok(None), |key| self.load_version(&key))
     }
 
-    /// Like [`ProblemLibrary::with_hash`], but only among the committed versions of one problem.
+    /// Like [`ProblemLibrary::find_by_hash`], but only among the committed versions of one problem.
     /// Problems of different owners can have the same content.
     ///
     /// # Errors
@@ -106,13 +109,14 @@ impl ProblemLibrary {
         };
         let was_paused = || {
             let records = self.shared.records.get();
-            records.is_some_and(|it| it.store().was_paused(submission).unwrap_or(true))
+            records.is_some_and(|it| it.store().was_problem_paused(submission).unwrap_or(true))
         };
         let accepted = extras.accepted_with.as_deref().copied();
         let earlier = accepted.filter(|it| Some(*it) != in_use && is_kept(it) && !was_paused());
         // A job that waited while its problem was deleted must not get the next one with that id.
-        let in_use = in_use.filter(|_| accepted == in_use || self.is_for_current(submission));
-        extras.version().or(earlier).or(in_use)
+        let in_use =
+            in_use.filter(|_| accepted == in_use || self.is_for_current_incarnation(submission));
+        extras.pinned_problem_version().or(earlier).or(in_use)
     }
 
     /// Returns the directory in which an uploaded version is stored.
@@ -154,7 +158,12 @@ impl ProblemLibrary {
             known => return Ok(known.flatten()),
         }
         let dir = self.uploads()?.versions.package_dir(&key.0, key.1);
-        self.register(key, self.shared.cache.load(&dir, &Leniency::for_imported()))
+        self.register(
+            key,
+            self.shared
+                .cache
+                .load(&dir, &AllowedDeviations::for_imported()),
+        )
     }
 
     /// Notes the result of loading a version, and returns the instance that its users share.

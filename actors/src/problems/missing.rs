@@ -21,7 +21,7 @@ const MAX_RETRY_DELAY: Duration = Duration::from_secs(60);
 
 /// Why the files of a version that exists cannot be used.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Unavailable {
+pub enum PackageUnavailable {
     /// They are being fetched or loaded.
     Arriving,
     /// They are missing or damaged here, and nobody has supplied them.
@@ -32,8 +32,11 @@ impl ProblemLibrary {
     /// Returns the package in use, or `None` if there is no such problem.
     ///
     /// # Errors
-    /// [`Unavailable`] if the problem exists and its files cannot be used.
-    pub fn current(&self, id: &ProblemId) -> Result<Option<Arc<ProblemPackage>>, Unavailable> {
+    /// [`PackageUnavailable`] if the problem exists and its files cannot be used.
+    pub fn active_package(
+        &self,
+        id: &ProblemId,
+    ) -> Result<Option<Arc<ProblemPackage>>, PackageUnavailable> {
         let contents = self.contents();
         let Some(hash) = contents.awaited.get(id).copied() else {
             return Ok(contents.by_id.get(id).cloned());
@@ -45,8 +48,8 @@ impl ProblemLibrary {
     /// Checks that the files of a version are not missing.
     ///
     /// # Errors
-    /// [`Unavailable`] if the version exists and its files cannot be used.
-    pub fn check_files(&self, id: &ProblemId, hash: ContentHash) -> Result<(), Unavailable> {
+    /// [`PackageUnavailable`] if the version exists and its files cannot be used.
+    pub fn check_files(&self, id: &ProblemId, hash: ContentHash) -> Result<(), PackageUnavailable> {
         let state = self.state();
         let key = (id.clone(), hash);
         state
@@ -57,7 +60,12 @@ impl ProblemLibrary {
 
     /// Returns the packages in use, and the other problems with the reason why they have none.
     #[must_use]
-    pub fn all(&self) -> (Vec<Arc<ProblemPackage>>, Vec<(ProblemId, Unavailable)>) {
+    pub fn list_with_unavailable(
+        &self,
+    ) -> (
+        Vec<Arc<ProblemPackage>>,
+        Vec<(ProblemId, PackageUnavailable)>,
+    ) {
         let state = self.state();
         let contents = self.shared.packages.read();
         let others = contents.awaited.clone().into_iter();
@@ -79,13 +87,13 @@ impl ProblemLibrary {
     /// Returns the number of problems that are arriving, until that has been zero once. A later
     /// upload therefore does not make a gateway unready.
     #[must_use]
-    pub fn arriving_since_start(&self) -> usize {
+    pub fn pending_at_startup_count(&self) -> usize {
         if self.shared.was_complete.load(Ordering::Relaxed) {
             return 0;
         }
-        let others = self.all().1.into_iter();
+        let others = self.list_with_unavailable().1.into_iter();
         let count = others
-            .filter(|(_, why)| *why == Unavailable::Arriving)
+            .filter(|(_, why)| *why == PackageUnavailable::Arriving)
             .count();
         self.shared
             .was_complete
@@ -143,13 +151,13 @@ impl ProblemLibrary {
     }
 }
 
-fn reason(state: &State, key: &VersionKey) -> Unavailable {
+fn reason(state: &State, key: &VersionKey) -> PackageUnavailable {
     if !state.is_lost(key) {
-        return Unavailable::Arriving;
+        return PackageUnavailable::Arriving;
     }
     let (id, hash) = key;
     let damage = state.files.get(key).and_then(|it| it.damage.clone());
-    Unavailable::Lost(damage.unwrap_or_else(|| BrokenPackage {
+    PackageUnavailable::Lost(damage.unwrap_or_else(|| BrokenPackage {
         root: id.as_str().into(),
         code: "package_version_missing",
         message: format!(

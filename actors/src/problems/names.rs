@@ -34,7 +34,7 @@ impl ProblemLibrary {
     /// Returns the id that the submissions to a contest's problem have. A different problem may
     /// have that id now, so use [`ProblemLibrary::contest_problem_id`] to find a package.
     #[must_use]
-    pub fn listed_id(&self, contest: &Contest, name: &ProblemId) -> ProblemId {
+    pub fn submission_problem_id(&self, contest: &Contest, name: &ProblemId) -> ProblemId {
         match contest.bindings.get(name) {
             Some(binding) => binding.problem.clone(),
             None => self.resolve_for(&contest.tenant, name),
@@ -44,7 +44,7 @@ impl ProblemLibrary {
     /// Returns the id of a contest's problem, unless that problem was deleted.
     #[must_use]
     pub fn contest_problem_id(&self, contest: &Contest, name: &ProblemId) -> Option<ProblemId> {
-        let id = self.listed_id(contest, name);
+        let id = self.submission_problem_id(contest, name);
         let bound = contest.bindings.get(name).and_then(|it| it.incarnation);
         bound
             .is_none_or(|it| it == self.holder_of_id(&id).incarnation)
@@ -61,7 +61,7 @@ impl ProblemLibrary {
                     .bindings
                     .get(&listed.id)
                     .and_then(|it| it.incarnation);
-                self.listed_id(contest, &listed.id) == *id
+                self.submission_problem_id(contest, &listed.id) == *id
                     && bound.is_none_or(|it| it == holder.incarnation)
             })
         };
@@ -70,7 +70,7 @@ impl ProblemLibrary {
 
     /// Whether a submission is for the problem that has its id now, and not for a deleted one.
     #[must_use]
-    pub fn is_for_current(&self, submission: &Submission) -> bool {
+    pub fn is_for_current_incarnation(&self, submission: &Submission) -> bool {
         let incarnation = submission.extras.incarnations.problem;
         // A judgehost has no records. Its gateway has checked the submission.
         self.shared.records.get().is_none()
@@ -81,7 +81,7 @@ impl ProblemLibrary {
 
     /// Whether a configured directory has this problem, which then outlives its uploaded versions.
     #[must_use]
-    pub fn has_directory(&self, id: &ProblemId) -> bool {
+    pub fn is_in_configured_directory(&self, id: &ProblemId) -> bool {
         self.is_configured(id) || self.contents().covered.contains_key(id)
     }
 
@@ -92,7 +92,7 @@ impl ProblemLibrary {
             .shared
             .records
             .get()
-            .and_then(|it| it.store().problem_holder(id).ok());
+            .and_then(|it| it.store().problem_id_holder(id).ok());
         let mut known = self.shared.holders.lock();
         match stored {
             Some(holder) if holder == NameHolder::default() => known.remove(id),

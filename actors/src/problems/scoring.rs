@@ -13,7 +13,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use store::records::{RecordError, Records};
 
-use super::{ProblemLibrary, Unavailable};
+use super::{PackageUnavailable, ProblemLibrary};
 
 const RULES: RecordType<RulesRecord, 2> = RecordType::new(SCORING, "{problem}/{version}");
 /// The text of a [`ScoringScheme`] in pieces. Versions with the same scheme share them.
@@ -102,18 +102,18 @@ pub struct RuleWrites {
 impl RuleWrites {
     /// Adds the rules of a version.
     pub fn add(&mut self, problem: &ProblemId, package: &ProblemPackage) {
-        let scale = package.scale();
+        let scale = package.score_scale();
         let [schemes, rules, _] = &mut self.steps;
         let scheme = (scale.is_scored && !scale.minimises).then(|| {
             let text = ScoringScheme::of(package).to_text().into_bytes();
             let hash = ContentHash::of(&text);
             for (number, piece) in text.chunks(PIECE_BYTES).enumerate() {
                 let piece = String::from_utf8_lossy(piece).into_owned();
-                schemes.push(SCHEMES.key([problem, &hash, &number]).write(&piece));
+                schemes.push(SCHEMES.key([problem, &hash, &number]).to_write(&piece));
             }
             (hash, text.len().div_ceil(PIECE_BYTES))
         });
-        rules.push(RULES.key([problem, &package.hash]).write(&RulesRecord {
+        rules.push(RULES.key([problem, &package.hash]).to_write(&RulesRecord {
             is_scored: scale.is_scored,
             minimises: scale.minimises,
             max_score: scale.max_score.map(|it| it.to_string()),
@@ -146,13 +146,13 @@ impl ProblemLibrary {
         let estimate = |other: Option<ContentHash>| ScoringRules {
             is_estimated: true,
             ..other
-                .and_then(|it| self.own_rules(problem, it))
+                .and_then(|it| self.rules_without_substitute(problem, it))
                 .unwrap_or_default()
         };
         let substitute = self.scoring_record(&SUBSTITUTES.key([problem, &version]));
         let substitute = substitute.map(|it| (it.until, estimate(it.version)));
         let default = self
-            .own_rules(problem, version)
+            .rules_without_substitute(problem, version)
             .or(substitute.map(|it| it.1));
         VersionRules {
             default_rules: default.unwrap_or_else(|| estimate(self.active_version(problem))),
@@ -162,7 +162,11 @@ impl ProblemLibrary {
 
     /// Returns the rules of a version itself, if they are known. Blocks if it has no record yet.
     #[must_use]
-    pub fn own_rules(&self, problem: &ProblemId, version: ContentHash) -> Option<ScoringRules> {
+    pub fn rules_without_substitute(
+        &self,
+        problem: &ProblemId,
+        version: ContentHash,
+    ) -> Option<ScoringRules> {
         let (scale, tests) =
             if let Some(record) = self.scoring_record(&RULES.key([problem, &version])) {
                 let scale = ScoreScale {
@@ -174,7 +178,7 @@ impl ProblemLibrary {
                 (scale, record.tests)
             } else {
                 let package = self.version(problem, version).ok()??;
-                (package.scale(), package.tests_hash())
+                (package.score_scale(), package.tests_hash())
             };
         Some(ScoringRules {
             scale,
@@ -238,7 +242,7 @@ impl ProblemLibrary {
         let mut versions = store.judged_versions(problem).map_err(RecordError::Read)?;
         if versions.contains(&None) {
             versions.extend(
-                self.version_marks(|it| it.versions(problem))
+                self.with_inventory(|it| it.versions(problem))
                     .into_iter()
                     .map(Some),
             );
@@ -251,12 +255,13 @@ impl ProblemLibrary {
             }
             let key = SUBSTITUTES.key([problem, &version]);
             let is_marked = self
-                .version_marks(|it| it.last_operation(problem, version))
+                .with_inventory(|it| it.last_operation(problem, version))
                 .is_some();
             if let Ok(Some(package)) = self.version(problem, version) {
                 writes.add(problem, &package);
-            } else if self.version_marks(|it| it.has(problem, version)) {
-                is_complete &= self.check_files(problem, version) != Err(Unavailable::Arriving);
+            } else if self.with_inventory(|it| it.has(problem, version)) {
+                is_complete &=
+                    self.check_files(problem, version) != Err(PackageUnavailable::Arriving);
             } else if (unknown == UnknownVersionPolicy::IsGone || is_marked || in_use.is_some())
                 && records.get(&key)?.is_none()
             {
@@ -265,7 +270,7 @@ impl ProblemLibrary {
                     version: in_use,
                     until: store.clock().now(),
                 };
-                writes.steps[2].push(key.write(&substitute));
+                writes.steps[2].push(key.to_write(&substitute));
             }
         }
         Ok(is_complete)

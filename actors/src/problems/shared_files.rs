@@ -64,10 +64,10 @@ impl SharedFiles {
 
 impl ProblemLibrary {
     /// Makes the staged package in `root` share its files with the problem's newest versions.
-    pub fn share_files(&self, id: &ProblemId, root: &Path) {
+    pub fn link_duplicate_files(&self, id: &ProblemId, root: &Path) {
         let mut shared = SharedFiles::default();
         let scratch = root.parent().unwrap_or(root);
-        let versions = self.version_marks(|it| it.versions(id)).into_iter();
+        let versions = self.with_inventory(|it| it.versions(id)).into_iter();
         let dirs = versions.filter_map(|it| self.version_dir(id, it));
         for dir in dirs.filter(|it| it.exists()).take(SEARCHED_VERSIONS) {
             walk_tree(&dir, &mut |path, file| shared.register(path, file));

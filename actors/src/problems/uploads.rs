@@ -8,7 +8,7 @@ use std::{fs, io};
 
 use judging::ids::ProblemId;
 use judging::packages::{
-    self, Leniency, MAX_SUBMISSION_BYTES, PackageError, PackageWarning, ProblemPackage,
+    self, AllowedDeviations, MAX_SUBMISSION_BYTES, PackageError, PackageWarning, ProblemPackage,
 };
 use parking_lot::Mutex;
 use supervision::clock::wall_now;
@@ -44,7 +44,7 @@ impl StagedPackage {
     /// # Errors
     /// [`UploadError`].
     pub fn read(incoming: &StagingDir, id: &ProblemId) -> Result<Self, UploadError> {
-        let mut package = staged(incoming, id, &Leniency::default())?;
+        let mut package = staged(incoming, id, &AllowedDeviations::default())?;
         check_limits(&package)?;
         super::check_function_data(&package).map_err(UploadError::Package)?;
         let warnings = std::mem::take(&mut package.warnings);
@@ -52,7 +52,7 @@ impl StagedPackage {
             // Remove the misnamed files, so that every program that reads the package later sees
             // the same content.
             remove_all(&package.root, &package.misnamed).map_err(UploadError::Disk)?;
-            package = staged(incoming, id, &Leniency::for_imported())?;
+            package = staged(incoming, id, &AllowedDeviations::for_imported())?;
         }
         let package = Arc::new(package);
         Ok(Self { package, warnings })
@@ -81,7 +81,7 @@ impl ProblemLibrary {
     ///
     /// # Errors
     /// If the directory cannot be used.
-    pub fn open_uploads(&self, root: &Path) -> io::Result<()> {
+    pub fn enable_uploads(&self, root: &Path) -> io::Result<()> {
         let (versions, inventory) = Versions::open(root)?;
         for key in versions.on_disk()? {
             let uncommitted_since = versions.undescribed_since(&key);
@@ -125,7 +125,7 @@ impl ProblemLibrary {
         incoming: &StagingDir,
         key: &VersionKey,
     ) -> Result<Arc<ProblemPackage>, UploadError> {
-        self.share_files(&key.0, &incoming.path().join(key.0.as_str()));
+        self.link_duplicate_files(&key.0, &incoming.path().join(key.0.as_str()));
         sync_all(incoming.path()).map_err(UploadError::Disk)?;
         match self.place(incoming, key, false) {
             // Its files were there already, and are damaged.
@@ -148,7 +148,7 @@ impl ProblemLibrary {
     }
 
     /// Ends the hold on a version whose commit is known already.
-    pub fn release(&self, key: &VersionKey) {
+    pub fn release_hold(&self, key: &VersionKey) {
         self.state().held.remove(key);
     }
 
@@ -187,7 +187,10 @@ impl ProblemLibrary {
         state.hold(key, wall_now());
         drop((state, disk));
         let dir = uploads.versions.package_dir(&key.0, key.1);
-        let loaded = self.shared.cache.reload(&dir, &Leniency::for_imported());
+        let loaded = self
+            .shared
+            .cache
+            .reload(&dir, &AllowedDeviations::for_imported());
         self.register(key, loaded)?.ok_or(UploadError::NoVersion)
     }
 }
@@ -213,7 +216,7 @@ fn check_limits(package: &ProblemPackage) -> Result<(), UploadError> {
     }))
 }
 
-fn load_with(root: &Path, leniency: &Leniency) -> Result<ProblemPackage, UploadError> {
+fn load_with(root: &Path, leniency: &AllowedDeviations) -> Result<ProblemPackage, UploadError> {
     packages::load_with(root, leniency)
         .map_err(|error: PackageError| UploadError::Package(broken(root, &error)))
 }
@@ -234,10 +237,10 @@ fn remove_all(root: &Path, paths: &[PathBuf]) -> io::Result<()> {
 fn staged(
     incoming: &StagingDir,
     id: &ProblemId,
-    leniency: &Leniency,
+    leniency: &AllowedDeviations,
 ) -> Result<ProblemPackage, UploadError> {
     let staged = load_with(&incoming.path().join(id.as_str()), leniency)?;
-    match staged.unsupported().first() {
+    match staged.unsupported_features().first() {
         Some(missing) => Err(UploadError::Package(BrokenPackage {
             root: staged.root.clone(),
             code: "package_unsupported",

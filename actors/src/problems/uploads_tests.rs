@@ -13,7 +13,7 @@ use supervision::{Faults, Supervision};
 
 use super::*;
 use crate::problems::VersionState::{self, Deleted, Uploaded};
-use crate::problems::{Unavailable, VersionRecord};
+use crate::problems::{PackageUnavailable, VersionRecord};
 
 /// Writes the package `sum` with this answer to its only testcase.
 fn write(dir: &Path, answer: &str) {
@@ -38,7 +38,7 @@ struct Fixture {
 fn open(dir: &Path, store: &Store) -> ProblemLibrary {
     write(&dir.join("problems"), "0\n");
     let library = ProblemLibrary::load(vec![dir.join("problems")], dir);
-    library.open_uploads(&dir.join("packages")).unwrap();
+    library.enable_uploads(&dir.join("packages")).unwrap();
     library.follow_records(store, true);
     library
 }
@@ -87,8 +87,8 @@ impl Fixture {
     async fn record(&self, hash: ContentHash, fate: VersionState) -> Write {
         let entry = self
             .library
-            .next_entry((self.id.clone(), hash), fate, Timestamp(1));
-        let write = VersionRecord::from(entry).write();
+            .next_inventory_entry((self.id.clone(), hash), fate, Timestamp(1));
+        let write = VersionRecord::from(entry).to_write();
         self.apply(write.clone()).await;
         write
     }
@@ -102,12 +102,12 @@ impl Fixture {
     async fn commit_first(&self, hash: ContentHash) {
         let id = CommitId(uuid::Uuid::now_v7());
         let aggregate = Aggregate::problem(&self.id);
-        let entry = self
-            .library
-            .next_entry((self.id.clone(), hash), Uploaded, Timestamp(1));
+        let entry =
+            self.library
+                .next_inventory_entry((self.id.clone(), hash), Uploaded, Timestamp(1));
         let writes = [
-            REVISIONS.key([&aggregate]).write(&id),
-            VersionRecord::from(entry).write(),
+            REVISIONS.key([&aggregate]).to_write(&id),
+            VersionRecord::from(entry).to_write(),
         ];
         let sets = writes.map(|it| RecordSet {
             kind: it.kind.to_owned(),
@@ -152,7 +152,10 @@ async fn latest_record_selects_the_version_and_files_in_use_are_kept() {
     fixture.restart();
     assert_eq!(fixture.library.unrecorded_marks(9), []);
     for hash in [configured, first, second] {
-        assert_eq!(fixture.library.with_hash(hash).unwrap().unwrap().hash, hash);
+        assert_eq!(
+            fixture.library.find_by_hash(hash).unwrap().unwrap().hash,
+            hash
+        );
     }
     let judged = fixture.library.get(&fixture.id).unwrap();
     fixture.record(first, Deleted).await;
@@ -182,7 +185,9 @@ async fn a_crash_after_an_undone_upload_does_not_bring_it_back() {
     fixture.restart();
     assert_eq!(fixture.library.unrecorded_marks(9), []);
     assert_eq!(
-        fixture.library.version_marks(|it| it.versions(&fixture.id)),
+        fixture
+            .library
+            .with_inventory(|it| it.versions(&fixture.id)),
         [winner]
     );
 }
@@ -191,7 +196,7 @@ async fn a_crash_after_an_undone_upload_does_not_bring_it_back() {
 async fn an_uncommitted_or_undone_version_is_not_used_and_is_removed_later() {
     let mut fixture = Fixture::new();
     let [first, second, never] = ["3", "4", "5"].map(|it| fixture.hold(it));
-    assert!(fixture.library.with_hash(never).unwrap().is_some());
+    assert!(fixture.library.find_by_hash(never).unwrap().is_some());
     assert!(
         fixture
             .library
@@ -229,11 +234,14 @@ async fn nothing_replaces_a_damaged_version_until_its_files_arrive() {
     let library = &fixture.library;
     let mut now = Duration::ZERO;
     for delay in [1, 2, 4, 8] {
-        assert_eq!(library.current(&key.0).unwrap_err(), Unavailable::Arriving);
+        assert_eq!(
+            library.active_package(&key.0).unwrap_err(),
+            PackageUnavailable::Arriving
+        );
         assert_eq!(
             (
                 library.versions_to_fetch(now).len(),
-                library.arriving_since_start()
+                library.pending_at_startup_count()
             ),
             (1, 1)
         );
@@ -249,8 +257,11 @@ async fn nothing_replaces_a_damaged_version_until_its_files_arrive() {
             .store_and_hold(&fixture.incoming("other"), &key)
             .is_err()
     );
-    assert!(matches!(library.current(&key.0), Err(Unavailable::Lost(_))));
-    assert_eq!(library.arriving_since_start(), 0);
+    assert!(matches!(
+        library.active_package(&key.0),
+        Err(PackageUnavailable::Lost(_))
+    ));
+    assert_eq!(library.pending_at_startup_count(), 0);
     let changed = library.changed();
     fixture.hold("3");
     assert!(changed.now_or_never().is_some());
@@ -262,7 +273,7 @@ async fn an_older_list_does_not_restore_a_deleted_version() {
     let fixture = Fixture::new();
     let hash = fixture.hold("3");
     fixture.record(hash, Uploaded).await;
-    let older = fixture.library.version_marks(Clone::clone);
+    let older = fixture.library.with_inventory(Clone::clone);
     fixture.record(hash, Deleted).await;
     fixture.library.adopt_marks(&older);
     assert!(fixture.library.is_configured(&fixture.id));
@@ -298,7 +309,7 @@ async fn ignored_files_are_removed_from_new_uploads_but_kept_in_old_versions() {
         2
     );
 
-    let hash = staged(&old, &fixture.id, &Leniency::for_imported())
+    let hash = staged(&old, &fixture.id, &AllowedDeviations::for_imported())
         .unwrap()
         .hash;
     fixture

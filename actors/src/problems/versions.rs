@@ -10,7 +10,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use judging::ids::{ContentHash, ProblemId, Timestamp};
-use judging::packages::{self, Format, Leniency, ProblemPackage};
+use judging::packages::{self, AllowedDeviations, Format, ProblemPackage};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
@@ -119,7 +119,7 @@ impl Versions {
 
     /// An empty directory on the same file system.
     pub(super) fn incoming(&self) -> io::Result<StagingDir> {
-        judging::reserve::check(&self.root, 0)?;
+        judging::reserve::require_disk_space(&self.root, 0)?;
         let dir = self.root.join(INCOMING).join(Uuid::now_v7().to_string());
         fs::create_dir_all(&dir)?;
         Ok(StagingDir { dir })
@@ -238,7 +238,7 @@ impl StoredPackages {
             }
             let package = dir.join(problem.as_str());
             let description = dir.join(DESCRIPTION);
-            let reason = match packages::load_with(&package, &Leniency::for_imported()) {
+            let reason = match packages::load_with(&package, &AllowedDeviations::for_imported()) {
                 Ok(loaded) if loaded.hash == hash => read::<Description>(&description)
                     .err()
                     .filter(|_| is_described(&dir))

@@ -29,8 +29,11 @@ pub(super) fn changes(
     else {
         return Ok(None);
     };
-    if let Some(decided) = store.decided_results(&contest, Some(submission))?.pop() {
-        return Ok(Some((contest, decided.changes().into())));
+    if let Some(decided) = store
+        .kept_results_with_decisions(&contest, Some(submission))?
+        .pop()
+    {
+        return Ok(Some((contest, decided.scoreboard_changes().into())));
     }
     if current.ignored {
         return Ok(Some((contest, vec![Change::Withdrawn { submission }])));
@@ -38,7 +41,9 @@ pub(super) fn changes(
     let report = (summary.score.is_some() || summary.overridden)
         .then(|| store.report_with_outputs(&current, OutputFetch::Nothing));
     let outcome = match report.transpose()?.flatten() {
-        Some(report) => outcomes.of(&head.problem, &report).amended(&amendments),
+        Some(report) => outcomes
+            .outcome_of(&head.problem, &report)
+            .amended(&amendments),
         None => summary.verdict.into(),
     };
     // The board lacks the submission if it was ignored until now.
@@ -60,7 +65,7 @@ pub(super) fn is_superseded(store: &Store, event: &Event) -> bool {
         return false;
     };
     accepted.contest.as_ref().is_some_and(|contest| {
-        let decided = store.decided_results(contest, Some(accepted.id));
+        let decided = store.kept_results_with_decisions(contest, Some(accepted.id));
         decided.is_ok_and(|it| !it.is_empty())
     })
 }

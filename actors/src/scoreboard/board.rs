@@ -53,7 +53,13 @@ impl Board {
     pub(super) fn new(mut scoreboard: Scoreboard, at: Instant) -> Self {
         let phase = scoreboard.contest().phase(at.now);
         let mut side = |view| Side {
-            table: Arc::new(Table::first(&mut scoreboard, view, phase, at.seq, at.now)),
+            table: Arc::new(Table::start_epoch(
+                &mut scoreboard,
+                view,
+                phase,
+                at.seq,
+                at.now,
+            )),
             watchers: [UpdateCost::Light, UpdateCost::Heavy].map(Watchers::new),
         };
         Self {
@@ -84,7 +90,7 @@ impl Board {
     }
 
     pub(super) fn edit(&mut self, contest: &Arc<Contest>, at: Instant) {
-        if self.scoreboard.edit(Arc::clone(contest), at.now) {
+        if self.scoreboard.replace_contest(Arc::clone(contest), at.now) {
             self.start_epoch(at);
         } else {
             for view in VIEWS {
@@ -111,7 +117,7 @@ impl Board {
     pub(super) fn table(&mut self, view: View) -> Arc<Table> {
         let mut table = Arc::clone(&self.side(view).table);
         if self.scoreboard.has_changed(view) {
-            table = Arc::new(table.next(&mut self.scoreboard, self.public_seq));
+            table = Arc::new(table.next_version(&mut self.scoreboard, self.public_seq));
             self.side(view).table = Arc::clone(&table);
         }
         table
@@ -181,7 +187,7 @@ impl Board {
     fn start_epoch(&mut self, at: Instant) {
         self.phase = self.scoreboard.contest().phase(at.now);
         for view in VIEWS {
-            let table = Table::first(
+            let table = Table::start_epoch(
                 &mut self.scoreboard,
                 view,
                 self.phase,

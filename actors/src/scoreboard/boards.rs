@@ -151,7 +151,7 @@ impl Boards {
         }
     }
 
-    /// Brings a board up to date and reads it. Blocks unless [`Boards::prepare`] came first.
+    /// Brings a board up to date and reads it. Blocks unless [`Boards::ensure_ready`] came first.
     fn with<T>(
         &self,
         contest: &ContestId,

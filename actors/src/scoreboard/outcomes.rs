@@ -34,7 +34,7 @@ impl<'a> OutcomeReader<'a> {
     }
 
     /// Returns the outcome of a judgement, without any subtasks that the jury has named.
-    pub fn of(&mut self, problem: &ProblemId, report: &VerdictReport) -> Outcome {
+    pub fn outcome_of(&mut self, problem: &ProblemId, report: &VerdictReport) -> Outcome {
         let rules = self.rules(problem, report.scoring_basis());
         if report.score.is_none() && report.message != OVERRIDE_MESSAGE {
             return Outcome::of(report, rules.scale, None);
@@ -55,13 +55,13 @@ impl<'a> OutcomeReader<'a> {
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn of_stored(
+    pub fn outcome_of_stored(
         &mut self,
         store: &Store,
         problem: &ProblemId,
         report: &VerdictReport,
     ) -> Result<Outcome, StoreError> {
-        let outcome = self.of(problem, report);
+        let outcome = self.outcome_of(problem, report);
         if !outcome.is_overridden {
             return Ok(outcome);
         }

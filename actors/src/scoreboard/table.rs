@@ -38,7 +38,7 @@ pub struct Table {
 
 impl Table {
     /// Starts an epoch with the current rows.
-    pub fn first(
+    pub fn start_epoch(
         scoreboard: &mut Scoreboard,
         view: View,
         phase: Phase,
@@ -60,7 +60,7 @@ impl Table {
 
     /// Returns the next version, with the changes that the scoreboard has collected.
     #[must_use]
-    pub fn next(&self, scoreboard: &mut Scoreboard, public_seq: u64) -> Self {
+    pub fn next_version(&self, scoreboard: &mut Scoreboard, public_seq: u64) -> Self {
         let revision = scoreboard.revision(self.view);
         let mut earlier = self.earlier.clone();
         for _ in self

@@ -15,23 +15,23 @@ use supervision::clock::ManualClock;
 use supervision::{Faults, PanicPlace, Ping, Supervision};
 
 use super::*;
-use crate::contests::{Files, Registry};
+use crate::contests::{LoadedContestFiles, Registry};
 use crate::problems::ProblemLibrary;
-use crate::sessions::{Delivery, FrameContent, Hub, Inbox, SessionHub, Topic};
+use crate::sessions::{Delivery, FrameContent, Hub, HubFeeder, Inbox, Topic};
 
 const START: i64 = 1_700_000_000_000;
 const MINUTE: i64 = 60_000;
 
-fn files() -> Files {
+fn files() -> LoadedContestFiles {
     let text = "id: final\nname: Final\nstart_time: now\nduration: 5:00:00\nscoreboard_freeze_duration: 1:00:00\n\
                 scoreboard_thaw_time: 2023-11-15T10:00:00Z\nproblems:\n  - {id: hello, label: A}\n  - {id: bells, label: B}\n\
                 teams:\n  - {id: \"1\", name: One}\n  - {id: \"2\", name: Two}\n";
     let beside = ContestFile::parse(text.replace("id: final", "id: beside"), Timestamp(START))
         .expect("it parses");
     let file = ContestFile::parse(text.to_owned(), Timestamp(START)).expect("it parses");
-    Files {
+    LoadedContestFiles {
         valid: [(id(), file), ("beside".into(), beside)].into(),
-        ..Files::default()
+        ..LoadedContestFiles::default()
     }
 }
 
@@ -66,7 +66,7 @@ async fn fixture(before: Vec<Event>) -> Fixture {
     let boards = Boards::new(Arc::clone(&clock) as _, registry, &store, problems);
     let hub = Hub::new(Arc::clone(&log), &store, Arc::clone(&boards));
     let actor = ScoreboardActor::new(Arc::clone(&boards), log);
-    boards.prepare(&id()).await;
+    boards.ensure_ready(&id()).await;
     let addr = tree.supervise("scoreboard", 16, |_| actor);
     Fixture {
         _dir: dir,
@@ -174,7 +174,7 @@ async fn a_board_is_built_from_the_store_and_changed_by_the_log() {
 #[actix::test]
 async fn a_watcher_gets_the_current_table_and_then_each_change() {
     let fixture = fixture(vec![by_team(1, "1", 10)]).await;
-    let (mut session, mut inbox) = fixture.hub.open();
+    let (mut session, mut inbox) = fixture.hub.open_session();
     session
         .subscribe(Topic::Board(id(), View::Public), None)
         .expect("it watches");
@@ -205,7 +205,7 @@ async fn a_watcher_gets_the_current_table_and_then_each_change() {
 #[actix::test]
 async fn a_board_that_is_ahead_of_the_hub_waits_for_the_events_of_a_submission() {
     let fixture = fixture(vec![by_team(1, "1", 10)]).await;
-    let (mut session, mut inbox) = fixture.hub.open();
+    let (mut session, mut inbox) = fixture.hub.open_session();
     for topic in [
         Topic::Board(id(), View::Public),
         Topic::Submission(submission(1, "user").id),
@@ -216,7 +216,7 @@ async fn a_board_that_is_ahead_of_the_hub_waits_for_the_events_of_a_submission()
     let events = vec![started(1, 1), judged(1, Verdict::Ac)];
     fixture.append(events).await;
     assert_eq!(drain(&mut inbox), [] as [&str; 0]);
-    let feeder = SessionHub::new(Arc::clone(&fixture.hub), Arc::new(fixture.store.log()));
+    let feeder = HubFeeder::new(Arc::clone(&fixture.hub), Arc::new(fixture.store.log()));
     let feeder = fixture.tree.supervise("sessions", 16, |_| feeder);
     while fixture.hub.last_published_seq() < 3 {
         feeder.send(Ping).await.ok();
@@ -227,7 +227,7 @@ async fn a_board_that_is_ahead_of_the_hub_waits_for_the_events_of_a_submission()
 #[actix::test]
 async fn freeze_hides_results_from_the_public_until_the_thaw() {
     let fixture = fixture(vec![]).await;
-    let (mut session, mut inbox) = fixture.hub.open();
+    let (mut session, mut inbox) = fixture.hub.open_session();
     session
         .subscribe(Topic::Board(id(), View::Public), None)
         .expect("it watches");
@@ -253,7 +253,7 @@ async fn freeze_hides_results_from_the_public_until_the_thaw() {
 #[actix::test]
 async fn after_a_panic_the_board_is_right_and_watchers_get_it_whole() {
     let fixture = fixture(vec![by_team(1, "1", 10)]).await;
-    let (mut session, mut inbox) = fixture.hub.open();
+    let (mut session, mut inbox) = fixture.hub.open_session();
     session
         .subscribe(Topic::Board(id(), View::Jury), None)
         .expect("it watches");
@@ -296,7 +296,7 @@ async fn the_board_of_a_past_contest_is_in_memory_only_while_it_is_used() {
     assert!(!is_loaded_after(0), "a start does not build it");
     assert_eq!(fixture.standings(View::Public)[0], row("1", 1, 10));
     assert!(is_loaded_after(0));
-    let (mut session, _inbox) = fixture.hub.open();
+    let (mut session, _inbox) = fixture.hub.open_session();
     session
         .subscribe(Topic::Board(id(), View::Public), None)
         .expect("it watches");
@@ -319,7 +319,7 @@ async fn a_busy_board_does_not_hold_up_another() {
     barrier.wait();
     assert!(!fixture.boards.is_ready(&"beside".into()));
     fixture.boards.keep_time();
-    let (mut session, mut inbox) = fixture.hub.open();
+    let (mut session, mut inbox) = fixture.hub.open_session();
     session
         .subscribe(Topic::Board(id(), View::Public), None)
         .expect("it watches");
@@ -335,7 +335,7 @@ async fn a_busy_board_does_not_hold_up_another() {
 #[actix::test]
 async fn many_watchers_get_merged_updates_and_then_the_last_one() {
     let fixture = fixture(vec![]).await;
-    let mut all = Vec::from_iter((0..2000).map(|_| fixture.hub.open()));
+    let mut all = Vec::from_iter((0..2000).map(|_| fixture.hub.open_session()));
     for (session, _) in &mut all {
         session
             .subscribe(Topic::Board(id(), View::Public), None)

@@ -7,7 +7,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use contests::scoreboards::Difference;
+use contests::scoreboards::StandingsDiff;
 
 use super::table::Table;
 use crate::sessions::{Frame, FrameContent, Outbox};
@@ -74,7 +74,7 @@ impl Watchers {
         let messages = self.sessions.len();
         let mut rows = 0;
         if self.traffic == UpdateCost::Heavy && old.epoch == table.epoch {
-            rows = Difference::between(&old.standings, &table.standings).row_count();
+            rows = StandingsDiff::between(&old.standings, &table.standings).row_count();
         }
         if messages.max(rows) > FREE_ITEMS {
             let pause = (MESSAGE_PAUSE * messages as u32).max(ROW_PAUSE * rows as u32);

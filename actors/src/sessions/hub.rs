@@ -102,7 +102,7 @@ impl Hub {
 
     /// Opens a session: a handle to subscribe with, and what it receives. Dropping the handle ends
     /// all its subscriptions.
-    pub fn open(self: &Arc<Self>) -> (Session, Inbox) {
+    pub fn open_session(self: &Arc<Self>) -> (Session, Inbox) {
         let outbox = Arc::new(Outbox::default());
         let id = self
             .next_session
@@ -188,7 +188,7 @@ impl Hub {
 
     /// Delivers a progress event that is not in the log. It gets the last published sequence
     /// number, so resuming from it misses no logged event.
-    pub fn publish_live(&self, event: Event, at: judging::ids::Timestamp) {
+    pub fn publish_progress(&self, event: Event, at: judging::ids::Timestamp) {
         let routes = self.routes.lock();
         let Some(listeners) = routes.by_submission.get(&event.submission()) else {
             return;

@@ -11,7 +11,7 @@ use judging::records::{BALLOON, CLARIFICATION};
 use store::Store;
 
 use super::{ContestNotice, Frame, FrameContent, Outbox};
-use crate::contests::{Contests, Following};
+use crate::contests::{Contests, TeamsPin};
 use crate::problems::ProblemLibrary;
 use crate::scoreboard::Boards;
 
@@ -29,7 +29,7 @@ pub(super) struct Notices {
 
 struct Subscribers {
     known: Option<Version>,
-    _following: Following,
+    _following: TeamsPin,
     teams_paused_until: Instant,
     /// The version and time limit of each problem. One whose files have not arrived has none.
     problems: HashMap<ProblemId, Option<(ContentHash, Option<Duration>)>>,
@@ -56,7 +56,7 @@ impl Subscribers {
             return notices;
         };
         for listed in &contest.problems {
-            let package = library.get(&library.listed_id(contest, &listed.id));
+            let package = library.get(&library.submission_problem_id(contest, &listed.id));
             let state = package.map(|it| (it.hash, library.time_limit(&it)));
             if before.get(&listed.id).is_some_and(|it| *it != state) {
                 notices.push(ContestNotice::Problem(listed.id.clone()));
@@ -119,7 +119,7 @@ impl Notices {
             let contests = boards.registry().current();
             let mut new = Subscribers {
                 known: Version::of(&contests, id, store.clock().now()),
-                _following: contests.follow(id),
+                _following: contests.pin_teams(id),
                 problems: HashMap::new(),
                 teams_paused_until: Instant::now(),
                 sessions: HashMap::new(),

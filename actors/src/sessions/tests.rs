@@ -8,7 +8,7 @@ use futures_util::{FutureExt, StreamExt};
 use judging::events::Event;
 use judging::ids::Timestamp;
 use judging::verdicts::Verdict;
-use store::samples::{accepted, first, id, judged, run, started};
+use store::samples::{accepted, first_judgement_id, id, judged, run, started};
 use store::{Store, StoreConfig};
 use supervision::clock::ManualClock;
 use supervision::{Faults, PanicPlace, Ping, Supervision};
@@ -21,7 +21,7 @@ struct Fixture {
     _dir: tempfile::TempDir,
     store: Store,
     hub: Arc<Hub>,
-    addr: Addr<SessionHub>,
+    addr: Addr<HubFeeder>,
     tree: Supervision,
 }
 
@@ -36,7 +36,7 @@ fn fixture() -> Fixture {
     let problems = crate::problems::ProblemLibrary::load(Vec::new(), dir.path());
     let boards = Boards::new(clock, registry, &store, problems);
     let hub = Hub::new(Arc::clone(&log), &store, boards);
-    let feeder = SessionHub::new(Arc::clone(&hub), log);
+    let feeder = HubFeeder::new(Arc::clone(&hub), log);
     let addr = tree.supervise("sessions", 16, |_| feeder);
     Fixture {
         _dir: dir,
@@ -59,7 +59,7 @@ impl Fixture {
 
 fn runs(n: u64, count: u32) -> Vec<Event> {
     let run = |ordinal| Event::RunJudged {
-        judgement: first(n),
+        judgement: first_judgement_id(n),
         run: Box::new(run(ordinal, Verdict::Ac)),
     };
     (1..=count).map(run).collect()
@@ -79,7 +79,7 @@ fn drain(inbox: &mut Inbox) -> Vec<i64> {
 #[actix::test]
 async fn session_receives_only_subscribed_topics() {
     let fixture = fixture();
-    let (mut session, mut inbox) = fixture.hub.open();
+    let (mut session, mut inbox) = fixture.hub.open_session();
     session
         .subscribe(Topic::Submission(id(1)), None)
         .expect("it listens");
@@ -98,7 +98,7 @@ async fn subscription_replays_from_its_cursor_without_gaps_or_duplicates() {
     let mut events = vec![accepted(1), accepted(2), started(1, 1)];
     events.extend(runs(1, 200));
     fixture.append(events).await;
-    let (mut session, mut inbox) = fixture.hub.open();
+    let (mut session, mut inbox) = fixture.hub.open_session();
     session
         .subscribe(Topic::Submission(id(1)), Some(0))
         .expect("it listens");
@@ -116,7 +116,7 @@ async fn subscription_replays_from_its_cursor_without_gaps_or_duplicates() {
     seen.extend(drain(&mut inbox));
     let expected: Vec<i64> = (1..=204).filter(|seq| *seq != 2).collect();
     assert_eq!(seen, expected);
-    let (mut late, mut inbox) = fixture.hub.open();
+    let (mut late, mut inbox) = fixture.hub.open_session();
     late.subscribe(Topic::Submission(id(1)), Some(202))
         .expect("it listens");
     assert_eq!(drain(&mut inbox), [203, 204]);
@@ -129,7 +129,7 @@ async fn whenever_a_session_subscribes_it_sees_every_event_once() {
     fixture.append(vec![accepted(1)]).await;
     let mut sessions: Vec<(Session, Inbox, Vec<i64>)> = Vec::new();
     for event in runs(1, total) {
-        let (mut session, inbox) = fixture.hub.open();
+        let (mut session, inbox) = fixture.hub.open_session();
         let since = u64::try_from(sessions.len()).expect("small") / 2;
         // The append is on its way while the session subscribes and reads.
         let appended = fixture.store.log().append(vec![event]);
@@ -162,7 +162,7 @@ async fn replays_and_live_events_of_several_submissions_arrive_in_log_order() {
     let pairs = runs(1, 100).into_iter().zip(runs(2, 100));
     events.extend(pairs.flat_map(<[Event; 2]>::from));
     fixture.append(events).await;
-    let (mut session, mut inbox) = fixture.hub.open();
+    let (mut session, mut inbox) = fixture.hub.open_session();
     for (n, since) in [(3, None), (2, Some(0)), (1, Some(0))] {
         let topic = Topic::Submission(id(n));
         session.subscribe(topic, since).expect("it listens");
@@ -180,7 +180,7 @@ async fn client_with_a_cursor_from_another_gateway_gets_its_verdict() {
         .append(vec![accepted(1), accepted(2), judged(1, Verdict::Ac)])
         .await;
     let follow = |n, since| {
-        let (mut session, inbox) = fixture.hub.open();
+        let (mut session, inbox) = fixture.hub.open_session();
         let topic = Topic::Submission(id(n));
         session.subscribe(topic, Some(since)).expect("it listens");
         (session, inbox)
@@ -198,7 +198,7 @@ async fn client_with_a_cursor_from_another_gateway_gets_its_verdict() {
 #[actix::test]
 async fn a_slow_session_is_told_to_resync_and_goes_on() {
     let fixture = fixture();
-    let (mut session, mut inbox) = fixture.hub.open();
+    let (mut session, mut inbox) = fixture.hub.open_session();
     session
         .subscribe(Topic::Submission(id(1)), None)
         .expect("it listens");
@@ -217,7 +217,7 @@ async fn a_slow_session_is_told_to_resync_and_goes_on() {
 #[actix::test]
 async fn sessions_survive_a_panic_of_the_feeder() {
     let fixture = fixture();
-    let (mut session, mut inbox) = fixture.hub.open();
+    let (mut session, mut inbox) = fixture.hub.open_session();
     session
         .subscribe(Topic::Submission(id(1)), None)
         .expect("it listens");
@@ -240,7 +240,8 @@ async fn sessions_survive_a_panic_of_the_feeder() {
 #[actix::test]
 async fn one_event_is_encoded_once_for_all_sessions() {
     let fixture = fixture();
-    let mut sessions: Vec<(Session, Inbox)> = (0..100).map(|_| fixture.hub.open()).collect();
+    let mut sessions: Vec<(Session, Inbox)> =
+        (0..100).map(|_| fixture.hub.open_session()).collect();
     for (session, _) in &mut sessions {
         session
             .subscribe(Topic::Submission(id(1)), None)
@@ -264,7 +265,7 @@ async fn one_event_is_encoded_once_for_all_sessions() {
 #[actix::test]
 async fn topics_are_bounded_and_freed() {
     let fixture = fixture();
-    let (mut session, _inbox) = fixture.hub.open();
+    let (mut session, _inbox) = fixture.hub.open_session();
     for n in 0..MAX_TOPICS {
         session
             .subscribe(Topic::Submission(id(n as u64)), None)

@@ -11,7 +11,7 @@ use judging::ids::{JudgementId, LanguageId, ProblemId, SubmissionId, TenantId, T
 use judging::judgements::VerdictReport;
 use judging::submissions::{Priority, SourceFile, Submission};
 use sandboxes::languages::Catalogue;
-use sandboxes::native::{NATIVE_PROGRAM_BYTES, NativeBackend, NativeConfig};
+use sandboxes::native::{MAX_NATIVE_PROGRAM_BYTES, NativeBackend, NativeConfig};
 use sandboxes::root::{Account, HostFs, RootPlan};
 use sandboxes::sandbox::{Backend, Slot};
 use supervision::clock::SystemClock;
@@ -141,7 +141,7 @@ fn pool_config(
             default_memory_bytes: 256 << 20,
             max_memory_bytes: 1 << 30,
             max_compile_memory_bytes: 2 << 30,
-            max_program_bytes: NATIVE_PROGRAM_BYTES,
+            max_program_bytes: MAX_NATIVE_PROGRAM_BYTES,
             max_cpu: Duration::from_secs(60),
         },
         breaker: BreakerConfig::default(),
@@ -205,7 +205,7 @@ impl World {
     }
 
     fn native(packages: &[Package], cpus: &[u32], first_uid: u32) -> Self {
-        let slots = crate::pool::slots(cpus, u32::MAX);
+        let slots = crate::pool::slots_on_cpus(cpus, u32::MAX);
         let accounts = slots.iter().map(|slot| Account {
             name: format!("slot{}", slot.index),
             id: first_uid + slot.index,
@@ -296,7 +296,7 @@ impl World {
             spreads: true,
             build_time_limit: Duration::from_secs(30),
         });
-        assert_eq!(env.library.report().broken, []);
+        assert_eq!(env.library.load_report().broken, []);
         let scheduler = Scheduler::start(Arc::clone(&env), &supervision);
         Self {
             env,

@@ -5,8 +5,8 @@ use std::time::{Duration, Instant};
 
 use parking_lot::Mutex;
 use sandboxes::languages::{
-    CompilePlan, CompileReport, Preamble, PrecompiledPreamble, Sources, SparePlan, Toolchain,
-    compile,
+    CompilePlan, CompileReport, Preamble, PrecompiledPreamble, Sources, SpareCompilerPlan,
+    Toolchain, compile,
 };
 use sandboxes::sandbox::{BackendError, Sandbox};
 use tokio::sync::watch;
@@ -17,7 +17,7 @@ use crate::pool::{MemoryLease, PoolHandle, SlotLease};
 
 /// The limits of both techniques.
 #[derive(Clone, Debug)]
-pub struct WarmConfig {
+pub struct WarmCompilersConfig {
     /// Where precompiled preambles are stored. No sandbox may mount it.
     pub directory: PathBuf,
     /// Their maximum total size; 0 turns them off.
@@ -30,7 +30,7 @@ pub struct WarmConfig {
 
 /// The preambles and spare compilers of a machine.
 pub struct WarmCompilers {
-    pub(super) config: WarmConfig,
+    pub(super) config: WarmCompilersConfig,
     pub(super) preambles: Mutex<PreambleCache<(Preamble, PoolHandle), PrecompiledPreamble>>,
     pub(super) spares: Mutex<Spares>,
     /// Whether either table has entries. The warmer sleeps otherwise.
@@ -43,7 +43,7 @@ pub(crate) type Finished = (CompileReport, Box<dyn Sandbox>, MemoryLease);
 impl WarmCompilers {
     /// Creates empty tables, and deletes the preambles of an earlier process. Blocks.
     #[must_use]
-    pub fn new(config: WarmConfig) -> Self {
+    pub fn new(config: WarmCompilersConfig) -> Self {
         // Usually there is no such directory. Leftovers are never read.
         let _ = std::fs::remove_dir_all(&config.directory);
         Self {
@@ -65,7 +65,8 @@ impl WarmCompilers {
         // A request to a spare compiler has paths that exist only with mounts.
         if self.config.spare_compilers > 0
             && lease.pool().backend() != "restricted"
-            && let Some((wanted, request)) = SparePlan::of(toolchain, sources, plan)
+            && let Some((wanted, request)) =
+                SpareCompilerPlan::with_request_for(toolchain, sources, plan)
         {
             let spare = self.spares.lock().take(&plan.language.id, wanted, lease);
             self.is_active.send_replace(true);
@@ -80,7 +81,7 @@ impl WarmCompilers {
         if self.config.preamble_bytes > 0
             && let Some(preamble) = Preamble::of(toolchain, sources, plan)
         {
-            let keys = Vec::from_iter(preamble.keys());
+            let keys = Vec::from_iter(preamble.cache_keys());
             let recipe = || (preamble.clone(), lease.pool().clone());
             let found = self.preambles.lock().find(&keys, recipe, Instant::now());
             self.is_active.send_replace(true);

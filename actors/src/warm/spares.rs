@@ -5,7 +5,7 @@
 
 use std::time::{Duration, Instant};
 
-use sandboxes::languages::{SpareCompiler, SparePlan};
+use sandboxes::languages::{SpareCompiler, SpareCompilerPlan};
 use sandboxes::sandbox::Slot;
 
 use crate::pool::{MemoryLease, PoolHandle, SlotLease};
@@ -20,7 +20,7 @@ pub(super) struct Spares {
 #[derive(Clone)]
 pub(super) struct Demand {
     pub(super) language: String,
-    pub(super) plan: SparePlan,
+    pub(super) plan: SpareCompilerPlan,
     pub(super) pool: PoolHandle,
     pub(super) slot: Slot,
 }
@@ -62,7 +62,7 @@ impl Spares {
     pub(super) fn take(
         &mut self,
         language: &str,
-        plan: SparePlan,
+        plan: SpareCompilerPlan,
         lease: &SlotLease,
     ) -> Option<SpareCompiler> {
         let new = Entry {

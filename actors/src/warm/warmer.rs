@@ -30,7 +30,7 @@ const BACKOFF: Duration = Duration::from_secs(2);
 const WARM_UP_TIMEOUT: Duration = Duration::from_secs(120);
 
 /// The actor behind [`WarmCompilers`].
-pub struct Warmer {
+pub struct CompilerWarmer {
     work: Arc<Work>,
     running: Option<SpawnHandle>,
 }
@@ -40,7 +40,7 @@ struct Work {
     pools: Vec<PoolHandle>,
 }
 
-impl Warmer {
+impl CompilerWarmer {
     /// Starts the actor under supervision on the arbiter of the pools.
     pub fn start(
         warm: Arc<WarmCompilers>,
@@ -200,7 +200,7 @@ impl Work {
 /// Background work was given up because judging needs the resources.
 struct Yielded;
 
-impl Actor for Warmer {
+impl Actor for CompilerWarmer {
     type Context = Context<Self>;
 
     fn started(&mut self, ctx: &mut Self::Context) {
@@ -209,9 +209,9 @@ impl Actor for Warmer {
     }
 }
 
-impl Supervised for Warmer {}
+impl Supervised for CompilerWarmer {}
 
-impl Handler<StopBackgroundWork> for Warmer {
+impl Handler<StopBackgroundWork> for CompilerWarmer {
     type Result = ();
 
     fn handle(&mut self, _: StopBackgroundWork, ctx: &mut Self::Context) {
@@ -223,4 +223,4 @@ impl Handler<StopBackgroundWork> for Warmer {
     }
 }
 
-supervision::impl_supervision_handlers!(Warmer);
+supervision::impl_supervision_handlers!(CompilerWarmer);

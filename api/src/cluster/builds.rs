@@ -6,7 +6,7 @@ use cluster::transfer::PackageTar;
 use cluster::transfer::builds::{BuildClaim, TrialClaim, unpack_tests};
 use futures_util::StreamExt;
 use gavel_service::Refusal;
-use judging::packages::Leniency;
+use judging::packages::AllowedDeviations;
 use serde::de::DeserializeOwned;
 use uuid::Uuid;
 
@@ -39,8 +39,8 @@ pub(super) async fn files(
     state: web::Data<ClusterState>,
     token: web::Path<Uuid>,
 ) -> Result<HttpResponse, ApiError> {
-    let (dir, _) = state.builds.files(*token).ok_or_else(absent)?;
-    let tar = web::block(move || PackageTar::of(&dir, &Leniency::for_imported()))
+    let (dir, _) = state.builds.dir_and_max_bytes(*token).ok_or_else(absent)?;
+    let tar = web::block(move || PackageTar::of(&dir, &AllowedDeviations::for_imported()))
         .await
         .map_err(|error| ApiError::internal("list a build", &error))?
         .map_err(|error| ApiError::internal("list a build", &error))?;
@@ -56,7 +56,7 @@ pub(super) async fn tests(
     token: web::Path<Uuid>,
     body: web::Payload,
 ) -> Result<web::Json<bool>, ApiError> {
-    let (_, max_bytes) = state.builds.files(*token).ok_or_else(absent)?;
+    let (_, max_bytes) = state.builds.dir_and_max_bytes(*token).ok_or_else(absent)?;
     let dir = state.problems.create_staging_dir().map_err(Refusal::from)?;
     let archive = dir.path().join("tests.tar");
     let body = body.map(|piece| piece.map_err(|error| ApiError::from(&error)));

@@ -10,7 +10,7 @@ use actix_web::{HttpResponse, web};
 use actors::problems::UploadError;
 use cluster::transfer::{FileStream, ManifestStream, wire};
 use judging::ids::ContentHash;
-use judging::packages::{Member, ProblemPackage, members};
+use judging::packages::{PackageEntry, ProblemPackage, list_package_entries};
 
 use super::{ClusterState, absent, parse, pieces};
 use crate::error::ApiError;
@@ -21,7 +21,7 @@ pub(super) async fn package(
     hash: web::Path<String>,
 ) -> Result<HttpResponse, ApiError> {
     let hash = parse(&hash)?;
-    let limits = state.problems.limits().get(hash);
+    let limits = state.problems.measured_limits().get(hash);
     let mut response = HttpResponse::Ok();
     if let Some(Ok(limits)) = limits.as_ref().map(serde_json::to_string) {
         response.insert_header((wire::TIME_LIMITS_HEADER, limits));
@@ -51,10 +51,10 @@ pub(super) async fn files(
 async fn open(
     state: web::Data<ClusterState>,
     hash: ContentHash,
-) -> Result<(Arc<ProblemPackage>, Vec<Member>), ApiError> {
+) -> Result<(Arc<ProblemPackage>, Vec<PackageEntry>), ApiError> {
     let opened = web::block(move || {
         let package = match (
-            state.problems.with_hash(hash),
+            state.problems.find_by_hash(hash),
             state.builds.trials.package(hash),
         ) {
             (Ok(Some(package)), _) | (_, Some(package)) => package,
@@ -64,7 +64,7 @@ async fn open(
             }
             (Err(error), None) => return Err(ApiError::internal("find a package", &error)),
         };
-        let listed = members(&package.root, &package.leniency);
+        let listed = list_package_entries(&package.root, &package.leniency);
         let listed = listed.map_err(|error| ApiError::internal("list a package", &error))?;
         Ok((package, listed))
     });

@@ -69,7 +69,7 @@ async fn run(
         },
         ..RunSpec::default()
     };
-    spec.clamp_limits(foreign.service().runs().ceilings());
+    spec.clamp_limits(foreign.service().runs().max_limits());
     let mut body = RunRequestBody {
         language: language.to_owned(),
         source: Some(source.into()),

@@ -54,7 +54,7 @@ pub(super) fn without_contest_flags(args: &[String]) -> Vec<String> {
 /// Changes how `body` is named, compiled and started.
 pub(super) fn adapt(api: CompatApi, service: &Service, body: &mut RunRequestBody) {
     // The service layer refuses a language that is unknown.
-    let catalogue = service.catalogue();
+    let catalogue = service.language_catalogue();
     let Some(language) = catalogue.get(&body.language) else {
         return;
     };
@@ -73,15 +73,15 @@ pub(super) fn adapt(api: CompatApi, service: &Service, body: &mut RunRequestBody
 }
 
 fn debug_build(language: &Language, spec: &mut RunSpec) {
-    if !language.takes_options() {
+    if !language.accepts_compiler_options() {
         return;
     }
     match extension(language) {
         "c" | "cs" | "d" | "f90" | "m" | "pas" => {
-            spec.launch.change().without = words(CONTEST_FLAGS);
+            spec.launch.changes_mut().without = words(CONTEST_FLAGS);
         }
         "cpp" => {
-            let changes = spec.launch.change();
+            let changes = spec.launch.changes_mut();
             changes.without = words(CONTEST_FLAGS);
             changes.lists = [("dialect".to_owned(), words("-std=gnu++17"))].into();
             changes.precompiled = Some(DEBUG_HEADERS.to_owned());
@@ -102,10 +102,10 @@ fn prepend_options(spec: &mut RunSpec, options: &str) {
 fn plain_start(language: &Language, spec: &mut RunSpec) {
     let has_files = !spec.archive.is_empty() || spec.files.iter().any(|it| !it.is_source);
     match extension(language) {
-        "java" if has_files => spec.launch.change().class_path = words("."),
+        "java" if has_files => spec.launch.changes_mut().class_path = words("."),
         // As with Rscript, the value of each top-level expression is printed.
         "R" if language.programs.contains_key("r") => {
-            spec.launch.change().run = words("{r} --vanilla --no-echo --file={entry} --args");
+            spec.launch.changes_mut().run = words("{r} --vanilla --no-echo --file={entry} --args");
         }
         _ => {}
     }
@@ -118,7 +118,7 @@ fn judge0(language: &Language, body: &mut RunRequestBody) {
         spec.files.insert(0, File::source(&name, source));
     }
     if language.programs.contains_key("sqlite") {
-        let run = &mut spec.launch.change().run;
+        let run = &mut spec.launch.changes_mut().run;
         *run = words("{sqlite} -batch -init /dev/null db.sqlite");
         run.push(".read {entry}".to_owned());
     }
@@ -127,8 +127,8 @@ fn judge0(language: &Language, body: &mut RunRequestBody) {
 
 fn piston(language: &Language, spec: &mut RunSpec) {
     match extension(language) {
-        "c" => spec.launch.change().flags = words("-std=gnu11"),
-        "sql" => spec.launch.change().without = words("-bail"),
+        "c" => spec.launch.changes_mut().flags = words("-std=gnu11"),
+        "sql" => spec.launch.changes_mut().without = words("-bail"),
         _ => {}
     }
     report_signals(language, spec);

@@ -81,14 +81,15 @@ async fn execute(
         .map_err(|it| CompatApi::Piston.failure(it))?;
     let ran =
         ran.ok_or_else(|| Failure::new(503, json!({"message": "timed out waiting in the queue"})))?;
-    let run = ran
-        .deciding_run()
-        .map(run_stage)
-        .or_else(|| ran.compile().filter(|it| !it.success).map(compile_stage));
+    let run = ran.deciding_run().map(run_stage).or_else(|| {
+        ran.compile_report()
+            .filter(|it| !it.success)
+            .map(compile_stage)
+    });
     let run = run.ok_or_else(|| Failure::new(500, Value::Null))?;
     let mut response =
         json!({"language": runtime.language, "version": runtime.version, "run": run});
-    if let Some(compile) = ran.compile() {
+    if let Some(compile) = ran.compile_report() {
         response["compile"] = compile_stage(compile);
     }
     Ok(HttpResponse::Ok().json(response))

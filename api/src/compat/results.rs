@@ -17,7 +17,7 @@ pub(super) fn compiler(report: &CompileReport) -> (Option<i32>, &str) {
         .message
         .split_once('\n')
         .unwrap_or((&report.message, ""));
-    match CompileFailure::read(first) {
+    match CompileFailure::from_message(first) {
         _ if report.success => (Some(0), &report.message),
         Some(CompileFailure::TimeLimit(_)) => (None, rest),
         Some(CompileFailure::Rejected(code)) => (Some(code), rest),

@@ -69,7 +69,8 @@ async fn run_code(
     let is_one_stage = ONE_STAGE.contains(&body.language.as_str());
     body.language = environment.unwrap_or(body.language);
     body.spec.fetch = fetch.iter().map(|it| normalize_path(it)).collect();
-    body.spec.clamp_limits(foreign.service().runs().ceilings());
+    body.spec
+        .clamp_limits(foreign.service().runs().max_limits());
     let max_wait = body.spec.limits.compile + body.spec.limits.wall + BEYOND_LIMITS;
     if is_one_stage {
         body.spec.limits.compile = Limits::default().compile;
@@ -99,7 +100,7 @@ async fn run_code(
 /// If the request's language is an environment, returns it and puts SandboxFusion's name of the
 /// environment's language in its place.
 fn take_environment(service: &Service, json: &mut Value) -> Option<String> {
-    let catalogue = service.catalogue();
+    let catalogue = service.language_catalogue();
     let named = json.get_mut("language")?;
     let recipe = catalogue.get(named.as_str()?)?.as_environment()?;
     let is_base = |name: &&str| {
@@ -215,7 +216,7 @@ fn answer(ran: &RunState, fetch: Vec<String>) -> Value {
         Some(Verdict::Ac) => envelope("Success", ""),
         Some(_) => envelope("Failed", ""),
     };
-    if let Some(compile) = ran.compile() {
+    if let Some(compile) = ran.compile_report() {
         let (code, message) = results::compiler(compile);
         answer["compile_result"] = stage(code, compile.wall, "", message);
     }

@@ -65,7 +65,7 @@ pub(super) async fn endpoint(
     let service = system.service();
     let (id, name) = &*path;
     let json = service
-        .api_endpoint(&caller, (version, id), name, query)
+        .api_endpoint_json(&caller, (version, id), name, query)
         .await?;
     Ok(shared_response(&system)
         .content_type(ContentType::json())
@@ -81,7 +81,7 @@ pub(super) async fn object(
     let service = system.service();
     let (id, name, object) = &*path;
     let json = service
-        .api_object(&caller, (version, id), (name, object))
+        .api_object_json(&caller, (version, id), (name, object))
         .await?;
     Ok(shared_response(&system)
         .content_type(ContentType::json())
@@ -95,7 +95,7 @@ pub(super) async fn files(
 ) -> ApiResult {
     let archive = system
         .service()
-        .api_files(&caller, &path.0, &path.1)
+        .api_source_archive(&caller, &path.0, &path.1)
         .await?;
     Ok(HttpResponse::Ok()
         .content_type("application/zip")
@@ -142,7 +142,7 @@ pub(super) async fn event_feed(
         tokio::select! {
             () = system.service().access().wait_until_revoked(&caller, &grant) => {}
             // A download that was ended here would look complete.
-            () = system.wait_for_shutdown(), if follows => {}
+            () = system.wait_until_draining(), if follows => {}
         }
     })))
 }

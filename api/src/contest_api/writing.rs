@@ -59,7 +59,7 @@ pub(super) async fn create(
             let body = read_json(&request, payload).await?;
             system
                 .service()
-                .api_clarify(&caller, (version, id), body)
+                .api_create_clarification(&caller, (version, id), body)
                 .await?
         }
         _ => {

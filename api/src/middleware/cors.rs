@@ -91,7 +91,12 @@ fn cors(system: web::Data<System>, only: Option<CompatApi>) -> Cors {
             return origin::check(head.headers(), &system).is_ok();
         };
         // The compatible APIs ignore cookies, so a site gains nothing from a visitor's browser.
-        if !system.service().access().is_open().unwrap_or(true) {
+        if !system
+            .service()
+            .access()
+            .is_authentication_disabled()
+            .unwrap_or(true)
+        {
             return true;
         }
         let checked = origin::check(head.headers(), &system);

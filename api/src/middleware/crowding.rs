@@ -79,7 +79,11 @@ impl ConnectionCounts {
         };
         if system.http.behind_access_control
             || system.proxies.iter().any(|net| net.contains(&address))
-            || system.service().access().is_open().unwrap_or(true)
+            || system
+                .service()
+                .access()
+                .is_authentication_disabled()
+                .unwrap_or(true)
         {
             return;
         }

@@ -11,7 +11,7 @@ use futures_util::future::LocalBoxFuture;
 use super::{browsers, guard, origin, proxies, rate_limits};
 use crate::error::ApiError;
 use gavel_server::system::System;
-use gavel_service::access::{Credentials, Grant, Secret};
+use gavel_service::access::{Credentials, Secret, VerifiedCredentials};
 use gavel_service::{Caller, Refusal};
 
 const USER: HeaderName = HeaderName::from_static("x-gavel-user");
@@ -38,7 +38,7 @@ impl FromRequest for Authenticated {
 /// Authenticates a request in a middleware, so that its handler does not do that again.
 pub(super) async fn identify_early(
     request: &HttpRequest,
-) -> Result<(&System, Caller, Grant), ApiError> {
+) -> Result<(&System, Caller, VerifiedCredentials), ApiError> {
     let system = request.app_data::<web::Data<System>>();
     let system = system.ok_or_else(|| ApiError::internal("identify", &"no system"))?;
     let (caller, grant) = identify(system, request).await?;
@@ -52,8 +52,11 @@ pub(super) async fn identify_early(
 pub(crate) async fn identify(
     system: &System,
     request: &HttpRequest,
-) -> Result<(Caller, Grant), ApiError> {
-    if let Some(known) = request.extensions_mut().remove::<(Caller, Grant)>() {
+) -> Result<(Caller, VerifiedCredentials), ApiError> {
+    if let Some(known) = request
+        .extensions_mut()
+        .remove::<(Caller, VerifiedCredentials)>()
+    {
         return Ok(known);
     }
     let access = system.service().access();
@@ -94,18 +97,18 @@ pub(crate) fn address(system: &System, request: &HttpRequest) -> Option<std::net
 pub(crate) fn counted(
     system: &System,
     request: &HttpRequest,
-    identified: Result<(Caller, Grant), Refusal>,
-) -> Result<(Caller, Grant), Refusal> {
+    identified: Result<(Caller, VerifiedCredentials), Refusal>,
+) -> Result<(Caller, VerifiedCredentials), Refusal> {
     if matches!(
         identified,
-        Ok((_, Grant::Public))
+        Ok((_, VerifiedCredentials::Public))
             | Err(Refusal::Unauthorized(_)
                 | Refusal::InvalidToken(_)
                 | Refusal::IssuerUnavailable(_))
     ) && let Some((quota, refusal)) = system
         .service()
         .access()
-        .limit_anonymous(address(system, request))
+        .rate_limit_anonymous(address(system, request))
     {
         rate_limits::note(request, vec![quota]);
         refusal.map_or(Ok(()), Err)?;

@@ -21,7 +21,7 @@ pub(crate) fn check(headers: &HeaderMap, system: &System) -> Result<(), ApiError
         origin,
         text(HOST),
         &system.http,
-        system.service().access().is_open()?,
+        system.service().access().is_authentication_disabled()?,
     ) {
         return Ok(());
     }
@@ -43,7 +43,7 @@ fn is_allowed(origin: &str, host: Option<&str>, http: &Http, is_open: bool) -> b
         return true;
     }
     // An app controls the cookies of its host name on every port.
-    if workspaces::apps::is_app(origin) {
+    if workspaces::apps::is_app_origin(origin) {
         return false;
     }
     if is_open {

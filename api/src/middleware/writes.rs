@@ -9,7 +9,7 @@ use actix_web::http::StatusCode;
 use actix_web::http::header::{CONTENT_TYPE, ETAG, HeaderName, LOCATION};
 use actix_web::middleware::Next;
 use actix_web::{Error, HttpRequest, HttpResponse, web};
-use gavel_service::access::Grant;
+use gavel_service::access::VerifiedCredentials;
 use gavel_service::requests::{
     Claim, IdempotencyKey, Replay, Resource, StoredResponse, WriteGuard,
 };
@@ -107,7 +107,7 @@ async fn guard_of(
         return Ok(None);
     }
     let (system, caller, grant) = identify_early(head).await?;
-    if matches!(grant, Grant::Public) {
+    if matches!(grant, VerifiedCredentials::Public) {
         return Ok(None);
     }
     let service = system.service();
@@ -139,7 +139,7 @@ async fn run_once(
 ) -> Result<ServiceResponse, ApiError> {
     let key = guard.key.as_ref().ok_or(Refusal::Failed)?;
     let head = request.request().clone();
-    if let Some(claim) = key.earlier().map_err(Refusal::from)? {
+    if let Some(claim) = key.earlier_claim().map_err(Refusal::from)? {
         return replay(key, &claim, body, head).await;
     }
     let result = run(&guard, request, next).await;
@@ -148,11 +148,11 @@ async fn run_once(
     }
     if guard.has_committed() {
         let (response, stored) = copy(result?);
-        key.keep(stored.as_ref()).await;
+        key.store_response(stored.as_ref()).await;
         return Ok(response);
     }
     // Any failure may be the effect of a concurrent request with the same key.
-    match key.earlier() {
+    match key.earlier_claim() {
         Ok(Some(claim)) => replay(key, &claim, body, head).await,
         _ => result,
     }

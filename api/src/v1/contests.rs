@@ -21,7 +21,7 @@ use actors::scoreboard::View;
 use contests::Team;
 use contests::scoreboards::OwnRow;
 use gavel_service::Service;
-use gavel_service::contests::scoreboards::{AffiliationList, AffiliationQuery, Range};
+use gavel_service::contests::scoreboards::{AffiliationList, AffiliationQuery, RowSelection};
 use gavel_service::contests::standings::{StandingsView, default_view};
 use gavel_service::contests::views::{ContestForm, ContestList, ContestView};
 use gavel_service::contests::{ContestProblems, ContestQuery, TeamList, TeamQuery};
@@ -190,7 +190,7 @@ pub(crate) async fn scoreboard(
         ..
     } = query.into_inner();
     let id = ContestId(id.into_inner());
-    let range = Range {
+    let range = RowSelection {
         from,
         to,
         team,

@@ -12,7 +12,7 @@ use gavel_server::system::System;
 use gavel_service::runs::views::standalone::SnippetView;
 use gavel_service::submissions::views::shapes::Status;
 use gavel_service::webhooks::WebhookRequest;
-use gavel_service::{Caller, Refusal, RunDraft, RunState, Scope, Service, submission_id};
+use gavel_service::{Caller, Refusal, RunDraft, RunState, Scope, Service, parse_submission_id};
 use judging::drafts::{Fields, NamePolicy};
 use judging::ids::SubmissionId;
 use judging::submissions::Priority;
@@ -132,7 +132,7 @@ pub(crate) async fn create(
         ..draft
     };
     let run = async |draft| {
-        let receipt = service.runs().run(&caller, draft).await;
+        let receipt = service.runs().submit(&caller, draft).await;
         drop(reservation);
         rate_limits::note(&request, service.remaining_limits(&caller));
         let receipt = receipt?;
@@ -173,14 +173,14 @@ pub(crate) async fn read(
         .wait_for_offset(query.min_offset.unwrap_or(0))
         .await?;
     Ok(web::Json(SnippetView::from(
-        &waited(&system, &caller, submission_id(&id)?, wait.time()?).await?,
+        &waited(&system, &caller, parse_submission_id(&id)?, wait.time()?).await?,
     )))
 }
 
 /// Parses the body. Also returns the unknown fields.
 pub(crate) fn draft(service: &Service, json: Value) -> Result<(RunDraft, Vec<String>), ApiError> {
     let mut fields = Fields::of(json, NamePolicy::AsGiven)?;
-    let draft = RunDraft::new(fields.run_body(service.runs().ceilings())?);
+    let draft = RunDraft::new(fields.read_run_request(service.runs().max_limits())?);
     Ok((
         RunDraft {
             webhook: WebhookRequest::read(&mut fields)?,
@@ -200,7 +200,7 @@ pub(crate) async fn waited(
     let runs = system.service().runs();
     tokio::select! {
         biased;
-        ran = runs.ran(caller, id, wait) => ran,
-        () = system.wait_for_shutdown() => runs.ran(caller, id, Duration::ZERO).await,
+        ran = runs.wait_for_run(caller, id, wait) => ran,
+        () = system.wait_until_draining() => runs.wait_for_run(caller, id, Duration::ZERO).await,
     }
 }

@@ -15,12 +15,12 @@ use gavel_service::submissions::verdicts::VerdictPage;
 use std::time::Duration;
 
 use actix_web::web;
-use gavel_service::Selection;
+use gavel_service::SubmissionSelection;
 use gavel_service::paging::PageQuery;
 use gavel_service::submissions::views::lists::{Sources, SubmissionPage};
 use gavel_service::submissions::views::shapes::{Status, SubmissionView};
 use gavel_service::views::AudienceView;
-use gavel_service::{Caller, Service, submission_id};
+use gavel_service::{Caller, Service, parse_submission_id};
 use judging::ids::{ContestId, LanguageId, ProblemId, SubmissionId, TeamId, TenantId, UserId};
 use judging::verdicts::Verdict;
 use serde::Deserialize;
@@ -122,9 +122,9 @@ pub(crate) async fn list(
     };
     Ok(web::Json(
         service
-            .list(
+            .list_submissions(
                 &caller,
-                Selection { filter, solved },
+                SubmissionSelection { filter, solved },
                 before,
                 &PageQuery { limit, cursor },
             )
@@ -154,12 +154,12 @@ pub(crate) async fn read(
     wait: web::Query<Wait>,
 ) -> Result<web::Json<AudienceView<SubmissionView>>, ApiError> {
     let service = system.service();
-    let id = submission_id(&id)?;
+    let id = parse_submission_id(&id)?;
     if let Some(offset) = query.min_offset {
         service.wait_for_offset(offset).await?;
     }
     await_verdict(&system, &caller, id, wait.time()?).await;
-    Ok(web::Json(service.read(&caller, id).await?))
+    Ok(web::Json(service.read_submission(&caller, id).await?))
 }
 
 /// Waits for a verdict, but not while the server is stopping. Returns whether there is one.
@@ -170,7 +170,7 @@ async fn await_verdict(system: &System, caller: &Caller, id: SubmissionId, wait:
     let judged = tokio::time::timeout(wait, system.service().await_verdict(caller, id));
     tokio::select! {
         judged = judged => matches!(judged, Ok(Ok(()))),
-        () = system.wait_for_shutdown() => false,
+        () = system.wait_until_draining() => false,
     }
 }
 
@@ -195,8 +195,8 @@ pub(crate) async fn source(
     Authenticated(caller): Authenticated,
     id: web::Path<String>,
 ) -> Result<web::Json<AudienceView<Sources>>, ApiError> {
-    let id = submission_id(&id)?;
-    Ok(web::Json(service.sources(&caller, id).await?))
+    let id = parse_submission_id(&id)?;
+    Ok(web::Json(service.submission_sources(&caller, id).await?))
 }
 
 /// Cancels a queued or running submission.
@@ -212,8 +212,8 @@ pub(crate) async fn cancel(
     Authenticated(caller): Authenticated,
     id: web::Path<String>,
 ) -> Result<web::Json<AudienceView<SubmissionView>>, ApiError> {
-    let id = submission_id(&id)?;
-    Ok(web::Json(service.cancel(&caller, id).await?))
+    let id = parse_submission_id(&id)?;
+    Ok(web::Json(service.cancel_submission(&caller, id).await?))
 }
 
 fn parse_verdict(text: &str) -> Result<Verdict, ApiError> {

@@ -237,7 +237,9 @@ pub(crate) async fn profiles(
 ) -> Result<web::Json<Profiles>, ApiError> {
     let (profiles, contenders) = workspaces.profiles(&caller);
     let suggested = gavel_service::workspaces::suggested_contenders(&profiles, &contenders);
-    let page = page.open::<usize>("profiles")?.page_by_position(profiles);
+    let page = page
+        .to_pager::<usize>("profiles")?
+        .page_by_position(profiles);
     Ok(web::Json(Profiles {
         profiles: page.items,
         contenders,
@@ -399,7 +401,7 @@ pub(crate) async fn upload(
     request: HttpRequest,
     payload: web::Payload,
 ) -> Result<web::Json<WorkspaceView>, ApiError> {
-    workspaces.writable(&caller, *id)?;
+    workspaces.writable_workspace(&caller, *id)?;
     let (ChangedFiles { files }, _reservation) = body(&request, payload, MAX_BODY).await?;
     let written = workspaces.write_files(&caller, *id, encoded(files)?);
     Ok(web::Json(written.await?))

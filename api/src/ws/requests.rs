@@ -4,8 +4,8 @@ use std::time::Instant;
 
 use actors::scoreboard::View;
 use actors::sessions::Topic;
-use gavel_service::contests::scoreboards::{BoardOptions, Range};
-use gavel_service::submission_id;
+use gavel_service::contests::scoreboards::{BoardOptions, RowSelection};
+use gavel_service::parse_submission_id;
 use gavel_service::workspaces::following::OutputFormat;
 use judging::ids::ContestId;
 use serde::Deserialize;
@@ -243,7 +243,7 @@ fn request(
 
 fn board_options(payload: &Payload) -> BoardOptions {
     BoardOptions {
-        range: Range {
+        range: RowSelection {
             from: payload.from,
             to: payload.to,
             team: payload.team.clone(),
@@ -262,7 +262,7 @@ fn topic(payload: Payload) -> Result<Topic, ApiError> {
         payload.submission_id.or(payload.job_id).or(payload.run_id),
         payload.contest_id,
     ) {
-        (Some(id), None) => Ok(Topic::Submission(submission_id(&id)?)),
+        (Some(id), None) => Ok(Topic::Submission(parse_submission_id(&id)?)),
         (None, Some(id)) if payload.submissions => Ok(Topic::Submissions(ContestId(id))),
         (None, Some(id)) if payload.updates => Ok(Topic::Contest(ContestId(id))),
         (None, Some(id)) => Ok(Topic::Board(

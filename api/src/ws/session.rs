@@ -25,7 +25,7 @@ use actix_web::web;
 use actix_web_actors::ws::{CloseCode, CloseReason, Message, ProtocolError, WebsocketContext};
 use actors::sessions::{Delivery, Inbox, Topic};
 use gavel_server::system::System;
-use gavel_service::access::Grant;
+use gavel_service::access::VerifiedCredentials;
 use gavel_service::contests::scoreboards::BoardOptions;
 use gavel_service::submissions::views::feed;
 use gavel_service::views::times;
@@ -72,7 +72,7 @@ pub(crate) struct Session {
     watch: Subscriptions,
     followed: HashMap<uuid::Uuid, terminals::Followed>,
     inbox: Option<Inbox>,
-    grant: Grant,
+    grant: VerifiedCredentials,
     /// The task that closes the connection when the grant becomes invalid.
     expiry: Option<SpawnHandle>,
     /// Whether a subscription has ever succeeded. From then on the identity cannot change.
@@ -131,10 +131,10 @@ impl Session {
     pub(crate) fn new(
         system: web::Data<System>,
         caller: Caller,
-        grant: Grant,
+        grant: VerifiedCredentials,
         place: Place,
     ) -> Self {
-        let (watch, inbox) = system.service().watch(caller);
+        let (watch, inbox) = system.service().open_subscriptions(caller);
         let limits = &system.websocket;
         let now = Instant::now();
         Self {
@@ -216,7 +216,12 @@ impl Session {
             }
             Request::Type(to, input) => self.type_in(&to, input),
             Request::Ping => {
-                ctx.text(feed::envelope("pong", 0, times::now(), Nothing {}));
+                ctx.text(feed::serialize_feed_message(
+                    "pong",
+                    0,
+                    times::now(),
+                    Nothing {},
+                ));
                 Ok(())
             }
             Request::Subscribe {
@@ -316,7 +321,12 @@ fn complain(
         message: error.message(),
         subscription,
     };
-    ctx.text(feed::envelope("error", 0, times::now(), complaint));
+    ctx.text(feed::serialize_feed_message(
+        "error",
+        0,
+        times::now(),
+        complaint,
+    ));
 }
 
 fn warn(
@@ -331,7 +341,12 @@ fn warn(
         parameters,
         subscription,
     };
-    ctx.text(feed::envelope("warning", 0, times::now(), warning));
+    ctx.text(feed::serialize_feed_message(
+        "warning",
+        0,
+        times::now(),
+        warning,
+    ));
 }
 
 impl Actor for Session {
@@ -349,7 +364,7 @@ impl Actor for Session {
             ctx.add_stream(inbox);
         }
         self.watch_grant(ctx);
-        let stopping = wrap_future::<_, Self>(self.system.wait_for_shutdown());
+        let stopping = wrap_future::<_, Self>(self.system.wait_until_draining());
         ctx.spawn(
             stopping.map(|(), session, ctx| session.send_elsewhere("the server is stopping", ctx)),
         );
@@ -422,7 +437,7 @@ impl StreamHandler<Delivery> for Session {
         match delivery {
             Delivery::Frame(frame) => self.forward(&frame, ctx),
             Delivery::Resync { last_seq } => {
-                ctx.text(feed::envelope(
+                ctx.text(feed::serialize_feed_message(
                     "resync",
                     0,
                     times::now(),

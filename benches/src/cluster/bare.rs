@@ -155,7 +155,7 @@ impl Hop {
         let exchange = self.topology.exchange();
         match self.number {
             0 => {
-                let key = Topology::job_key("container", "normal");
+                let key = Topology::job_routing_key("container", "normal");
                 let body = &self.contents.accepted;
                 publish(&self.out, &exchange, &key, body, properties).await?;
                 self.reply("submission.accepted.v1", id, &to).await;

@@ -27,7 +27,7 @@ pub(super) async fn measure(fixture: &Fixture, output: &mut Output) -> anyhow::R
     let channel = client::confirming(&connection).await?;
     let [accepted, _] = events();
     let exchange = fixture.bare.exchange();
-    let key = Topology::job_key("container", "normal");
+    let key = Topology::job_routing_key("container", "normal");
     let mut baselines = Vec::new();
     let mut figures = Vec::new();
     for round in 0..=ROUNDS {

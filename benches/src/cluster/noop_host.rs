@@ -9,8 +9,8 @@ use actors::job_source::{Job, JobSource};
 use actors::pool::PoolKind;
 use anyhow::Context;
 use cluster::broker::Broker;
-use cluster::gateway::{Announcement, LiveParts, Members, announce_and_listen};
-use cluster::judgehost::{AmqpJobs, HostLog, HostParts, NoLocalContent};
+use cluster::gateway::{Announcement, AnnouncerDependencies, Members, announce_and_listen};
+use cluster::judgehost::{AmqpJobs, HostLog, JudgehostDependencies, NoLocalContent};
 use cluster::publisher::Publisher;
 use cluster::rules::presence::Role;
 use judging::events::Event;
@@ -81,7 +81,7 @@ impl NoopHost {
             .into_owned();
         let broker = fixture.own_broker(&name)?;
         let publisher = Publisher::start(&broker, &fixture.topology);
-        let jobs = AmqpJobs::open(HostParts {
+        let jobs = AmqpJobs::open(JudgehostDependencies {
             broker: broker.clone(),
             topology: fixture.topology.clone(),
             publisher: publisher.clone(),
@@ -121,7 +121,7 @@ impl NoopHost {
             "slots": slots, "serves": KINDS, "languages": ["c"],
             "reads": [judging::records::REJUDGING, cluster::messages::RELAYED_WAKES_CAPABILITY],
         }))?;
-        self.works.spawn(announce_and_listen(LiveParts {
+        self.works.spawn(announce_and_listen(AnnouncerDependencies {
             broker: self.broker.clone(),
             topology: fixture.topology.clone(),
             publisher: self.publisher.clone(),

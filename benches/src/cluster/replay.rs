@@ -8,7 +8,7 @@ use std::time::{Duration, Instant};
 use actors::pool::PoolKind;
 use anyhow::Context;
 use cluster::publisher::Publisher;
-use cluster::stream_log::{self, Destination, LogParts, StreamLog};
+use cluster::stream_log::{self, JobAssignment, StreamLog, StreamLogDependencies};
 use cluster::topology::Topology;
 use futures_util::StreamExt;
 use lapin::options::BasicAckOptions;
@@ -66,13 +66,13 @@ async fn fold(fixture: &Fixture, round: usize, events: usize) -> anyhow::Result<
     let supervision = Supervision::new(Faults::off(), |_| {});
     let dir = fixture.dir(&format!("replay-{round}"))?;
     let store = Store::open(StoreConfig::new(dir), &supervision, Arc::clone(&clock))?;
-    let log = StreamLog::new(LogParts {
+    let log = StreamLog::new(StreamLogDependencies {
         broker: fixture.broker.clone(),
         topology: fixture.topology.clone(),
         publisher: Publisher::start(&fixture.broker, &fixture.topology),
         store: store.clone(),
         clock,
-        route: Arc::new(|_| Destination {
+        route: Arc::new(|_| JobAssignment {
             pool: PoolKind::Container,
             package: None,
         }),

@@ -4,7 +4,7 @@
 use std::time::Duration;
 
 use anyhow::ensure;
-use sandboxes::bench::{Programs, compare};
+use sandboxes::bench::{Programs, compare_with_unsandboxed};
 use sandboxes::native::{NativeBackend, NativeConfig};
 use sandboxes::root::RootPlan;
 use sandboxes::sandbox::Slot;
@@ -29,7 +29,7 @@ pub(super) async fn run(fixture: &Fixture, output: &mut Output) -> anyhow::Resul
         tokio::time::sleep(Duration::from_millis(200)).await;
         rates[is_busy].push(judge_all(fixture.gavel.address, count).await?);
         runs[is_busy].extend(micros(
-            &compare(
+            &compare_with_unsandboxed(
                 &backend,
                 Slot::nth(0),
                 &programs.nothing,

@@ -41,7 +41,7 @@ pub(crate) fn bare_shell() -> io::Result<AsyncFd<OwnedFd>> {
         .stdout(side()?)
         .stderr(side()?)
         .spawn()?;
-    sandboxes::workspace::terminal(master)
+    sandboxes::workspace::register_pty_master(master)
 }
 
 pub(super) async fn run(fixture: &Fixture, output: &mut Output) -> anyhow::Result<()> {

@@ -72,14 +72,16 @@ impl BrokenFileReports {
         for (key, file) in own {
             if stored.get(key) != Some(file) {
                 self.records
-                    .set(&BROKEN_FILES.stored_key(key), file)
+                    .set(&BROKEN_FILES.key_from_stored(key), file)
                     .await?;
             }
         }
         for (key, file) in &stored {
             let gateway = key.split('/').nth(1).unwrap_or_default();
             if !own.contains_key(key) && self.has_ended(gateway, file)? {
-                self.records.delete(&BROKEN_FILES.stored_key(key)).await?;
+                self.records
+                    .delete(&BROKEN_FILES.key_from_stored(key))
+                    .await?;
             }
         }
         Ok(())

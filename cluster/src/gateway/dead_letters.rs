@@ -31,7 +31,7 @@ use crate::messages::{
 use crate::publisher::{Message, PublishError};
 use crate::rules::Millis;
 use crate::rules::delivery::SourceQueue;
-use crate::rules::delivery::dead_lettered_early;
+use crate::rules::delivery::early_dead_letter_count;
 use crate::rules::passing::{
     DELIVERIES_EXHAUSTED, DeadLetterAction, HeldDeadLetter, HostAvailability, MissingResource,
     PassingHistory,
@@ -138,7 +138,7 @@ async fn handle(
     let mut passed = passing_history(&delivery.properties).unwrap_or_default();
     if delivery.routing_key.as_str() != topology::PASSED_ROUTING_KEY {
         let count = integer_header(&delivery.properties, "x-delivery-count");
-        match dead_lettered_early(count.and_then(|count| u64::try_from(count).ok())) {
+        match early_dead_letter_count(count.and_then(|count| u64::try_from(count).ok())) {
             None => return end_unless_judged(shared, members, judgement, *envelope).await,
             Some(deliveries) => passed.deliveries = deliveries,
         }
@@ -199,7 +199,7 @@ async fn known(shared: &Shared, envelope: &Envelope) -> Known {
         match known.map(|known| known.map(|known| known.has_same_content(envelope))) {
             Ok(Some(true)) => return Known::Accepted,
             Ok(Some(false)) => return Known::Superseded,
-            Ok(None) if shared.store.is_repetition(id).unwrap_or(false) => {
+            Ok(None) if shared.store.is_duplicate_or_deleted(id).unwrap_or(false) => {
                 return Known::Superseded;
             }
             // This replica has not read that far.
@@ -222,7 +222,11 @@ async fn resume(
         if shared.store.has_verdict(judgement).unwrap_or(false) {
             return;
         }
-        if can_lead(shared) && matches!(shared.store.is_paused(envelope.without_files()), Ok(false))
+        if can_lead(shared)
+            && matches!(
+                shared.store.is_problem_paused(envelope.without_files()),
+                Ok(false)
+            )
         {
             break;
         }
@@ -278,7 +282,7 @@ async fn find_another(
             // The problem's own programs may need the language that is away.
             who = who.max(HostAvailability::Later);
         }
-        match resting.next(who, shared.now()) {
+        match resting.next_action(who, shared.now()) {
             DeadLetterAction::Rest(pause) => tokio::time::sleep(Duration::from_millis(pause)).await,
             DeadLetterAction::HandOver => {
                 // A gateway that has just connected may not have heard the right judgehost yet.
@@ -289,7 +293,9 @@ async fn find_another(
                 return hand_over(shared, judgement, envelope, resting.passed).await;
             }
             DeadLetterAction::End => {
-                let reason = resting.passed.reason(language.as_str(), has_language);
+                let reason = resting
+                    .passed
+                    .failure_reason(language.as_str(), has_language);
                 return end(shared, judgement, &reason, &envelope).await;
             }
         }

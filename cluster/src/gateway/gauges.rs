@@ -4,7 +4,7 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
-use actors::autoscaler::need::{Sample, SlotBounds, SlotEstimator};
+use actors::autoscaler::need::{PoolLoadSample, SlotBounds, SlotEstimator};
 use actors::calibration::compare;
 use actors::pool::PoolKind;
 use judging::judgements::VerdictReport;
@@ -138,7 +138,7 @@ impl Gauges {
             let Some(pool) = self.pools.get_mut(&kind) else {
                 continue;
             };
-            let sample = Sample {
+            let sample = PoolLoadSample {
                 arrived: std::mem::take(&mut pool.arrived),
                 interval: Duration::from_millis(interval),
                 service: pool.service,

@@ -17,7 +17,7 @@ use tokio::time::{Instant, sleep_until};
 use super::leader::await_can_lead;
 use crate::broker::start_consumer;
 use crate::messages::StreamMessage;
-use crate::rules::journal::Journal;
+use crate::rules::journal::UnackedJournalEntries;
 use crate::stream_log::Shared;
 
 /// Maximum number of unacknowledged entries.
@@ -57,7 +57,7 @@ async fn read_entries(shared: &Arc<Shared>, connection: &Connection) -> Result<(
     let options = BasicConsumeOptions::default();
     let none = FieldTable::default();
     let mut journal = start_consumer(&channel, &queue, options, none).await?;
-    let mut core = Journal::default();
+    let mut core = UnackedJournalEntries::default();
     let mut entries: HashMap<u64, Entry> = HashMap::new();
     let mut looking = tokio::time::interval(POLL_INTERVAL);
     let mut unable = std::pin::pin!(await_can_lead(shared, false));
@@ -123,7 +123,7 @@ fn read(delivery: &Delivery) -> Option<StreamMessage> {
 /// Acknowledges the entries that are on disk.
 async fn settle(
     shared: &Shared,
-    core: &mut Journal,
+    core: &mut UnackedJournalEntries,
     entries: &mut HashMap<u64, Entry>,
 ) -> Result<(), lapin::Error> {
     let here = entries.values().filter(|entry| shared.has(&entry.message));

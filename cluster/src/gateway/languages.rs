@@ -224,7 +224,11 @@ impl ClusterLanguages {
 
     /// Keeps the records up to date and reports mismatches. Runs forever. A gateway that is behind
     /// waits, since it would replace recorded toolchains that it has not read.
-    pub async fn record(self: Arc<Self>, records: Records, is_behind: impl Fn() -> bool) {
+    pub async fn keep_records_updated(
+        self: Arc<Self>,
+        records: Records,
+        is_behind: impl Fn() -> bool,
+    ) {
         let mut away_since = BTreeMap::new();
         let mut reported = BTreeSet::new();
         loop {
@@ -270,7 +274,7 @@ impl ClusterLanguages {
         let mut writes = Vec::new();
         for (id, toolchain) in &table.offered {
             if table.recorded.get(id) != Some(toolchain) {
-                writes.push(LANGUAGES.key([id]).write(toolchain));
+                writes.push(LANGUAGES.key([id]).to_write(toolchain));
             }
         }
         if writes.is_empty() {

@@ -32,7 +32,7 @@ const PAUSE: Duration = Duration::from_millis(300);
 
 /// The dependencies of [`announce_and_listen`].
 #[derive(Clone)]
-pub struct LiveParts {
+pub struct AnnouncerDependencies {
     /// The broker.
     pub broker: Broker,
     /// The names of the exchanges and queues.
@@ -76,7 +76,7 @@ pub fn cancellation_message(topology: &Topology, gateway: &str, judgement: Judge
 }
 
 /// Announces this process and listens to the others. Runs forever.
-pub async fn announce_and_listen(parts: LiveParts) {
+pub async fn announce_and_listen(parts: AnnouncerDependencies) {
     // Every process announces itself when a new one appears, so that the new one learns of the
     // others immediately.
     let now = &parts.now;
@@ -139,7 +139,7 @@ pub fn announcement_message(topology: &Topology, announcement: &Announcement) ->
 }
 
 async fn listen(
-    parts: &LiveParts,
+    parts: &AnnouncerDependencies,
     connection: &Connection,
     now: &Notify,
 ) -> Result<(), lapin::Error> {

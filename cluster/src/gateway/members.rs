@@ -33,7 +33,7 @@ const UNFIT: Millis = 5000;
 const OLDEST_VERSION: [u32; 2] = [0, 4];
 
 /// The entries of [`Announcement::reads`] without which members of 0.4.0 refuse some requests.
-pub const RELEASED_CAPABILITIES: [&str; 4] = [
+pub const CAPABILITIES_REQUIRED_BY_0_4: [&str; 4] = [
     "testcase-selection",
     "function-shapes",
     "function-names",
@@ -47,7 +47,7 @@ pub const SCORING_V3_CAPABILITY: &str = "scoring-3";
 pub const FAILED_TESTCASE_CAPABILITY: &str = "failed-testcases";
 
 /// The entry by which a gateway says that it lets the leader decide what expires.
-pub const SHARED_EXPIRY: &str = "shared-expiry";
+pub const SHARED_EXPIRY_CAPABILITY: &str = "shared-expiry";
 
 /// The status that a process announces about itself.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
@@ -316,7 +316,7 @@ impl Members {
     }
 
     /// Returns the name of a gateway that would ignore records of this kind, if there is one.
-    pub fn gateway_without_support(&self, kind: &str) -> Option<String> {
+    pub fn gateway_ignoring_record_kind(&self, kind: &str) -> Option<String> {
         let presence = self.presence.lock();
         let mut members = presence.members(self.now());
         let found = members.find(|member| member.state.ignores_kind(kind));

@@ -105,7 +105,7 @@ impl StreamRecords {
             return Err(RecordError::OutdatedMember(advice));
         }
         for kind in kinds {
-            if let Some(member) = self.members.gateway_without_support(kind) {
+            if let Some(member) = self.members.gateway_ignoring_record_kind(kind) {
                 let kind = kind.to_owned();
                 return Err(RecordError::UpgradeUnfinished { member, kind });
             }

@@ -97,7 +97,7 @@ impl Releasing<'_> {
         // Thousands of submissions may wait for one paused problem.
         let pauses = Mutex::new(HashMap::new());
         let is_paused = |of: &(ContestId, ProblemId)| {
-            let look_up = || !self.shared.store.may_resume(&of.0, &of.1);
+            let look_up = || !self.shared.store.may_resume_judging(&of.0, &of.1);
             *pauses.lock().entry(of.clone()).or_insert_with(look_up)
         };
         let may = |note: &JobMetadata| {
@@ -125,8 +125,8 @@ impl Releasing<'_> {
             shared.turns.put_back(id);
             return None;
         };
-        let pause =
-            (note.of.as_ref()).map(|(contest, problem)| shared.store.pause_of(contest, problem));
+        let pause = (note.of.as_ref())
+            .map(|(contest, problem)| shared.store.problem_pause_state(contest, problem));
         let Ok(pause) = pause.unwrap_or(Ok(None)) else {
             shared.turns.put_back(id);
             return None;

@@ -17,7 +17,7 @@ use store::event_log::LogError;
 use store::records::{RecordError, Records};
 use uuid::Uuid;
 
-use super::{Members, PeerChecks, ReadBarrier, SHARED_EXPIRY};
+use super::{Members, PeerChecks, ReadBarrier, SHARED_EXPIRY_CAPABILITY};
 use crate::operating::SILENCE_THRESHOLD_MS;
 use crate::rules::presence::{MAX_MEMBERS, Role};
 use crate::stream_log::PUBLISH_TIMEOUT;
@@ -65,7 +65,10 @@ impl KnownGateway {
 ///
 /// # Errors
 /// [`RecordError`] when the records cannot be read.
-pub fn with_local_expiry(records: &Records, members: &Members) -> Result<Vec<String>, RecordError> {
+pub fn gateways_with_local_expiry(
+    records: &Records,
+    members: &Members,
+) -> Result<Vec<String>, RecordError> {
     let all = with_live(known_gateways(records)?, members).into_iter();
     let older = all.filter(|(_, gateway)| !gateway.reads_expiry);
     Ok(older.map(|(name, _)| name).collect())
@@ -228,7 +231,11 @@ pub(super) fn with_live(
             let stopped = before.as_ref().and_then(|before| before.stopped);
             let gateway = KnownGateway {
                 silent: before.as_ref().is_some_and(|before| before.silent),
-                reads_expiry: member.state.reads.iter().any(|read| read == SHARED_EXPIRY),
+                reads_expiry: member
+                    .state
+                    .reads
+                    .iter()
+                    .any(|read| read == SHARED_EXPIRY_CAPABILITY),
                 url: member
                     .state
                     .url

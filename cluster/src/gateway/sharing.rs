@@ -86,7 +86,7 @@ impl PackageSync {
         let (problem, hash) = &key;
         match fetch(&self.transfer, &self.library, &key).await {
             Ok(()) => {
-                self.library.release(&key);
+                self.library.release_hold(&key);
                 tracing::info!(%problem, %hash, "imported a package that was uploaded to another gateway");
             }
             Err(error) => {
@@ -145,7 +145,9 @@ pub(super) async fn fetch(
         let incoming = library.create_staging_dir()?;
         link(package.path(), &incoming.path().join(key.0.as_str())).map_err(UploadError::Disk)?;
         if let Some(limits) = package.measured_limits() {
-            library.limits().adopt(key.1, limits.clone());
+            library
+                .measured_limits()
+                .insert_if_absent(key.1, limits.clone());
         }
         library.store_and_hold(&incoming, &key).map(drop)
     });
@@ -162,7 +164,7 @@ fn link(from: &Path, dir: &Path) -> io::Result<()> {
         if entry.file_type()?.is_dir() {
             link(&entry.path(), &to)?;
         } else if fs::hard_link(entry.path(), &to).is_err() {
-            judging::reserve::check(dir, entry.metadata()?.len())?;
+            judging::reserve::require_disk_space(dir, entry.metadata()?.len())?;
             fs::copy(entry.path(), &to)?;
         }
     }

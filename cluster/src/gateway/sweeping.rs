@@ -326,7 +326,7 @@ fn for_each_pending(
     mut visit: impl FnMut(JudgementId, &Submission),
 ) -> Result<(), StoreError> {
     for judgement in store
-        .pending()?
+        .pending_judgements()?
         .into_iter()
         .map(|pending| pending.judgement)
     {
@@ -447,7 +447,7 @@ mod tests {
             .unwrap();
         let mut pending = Vec::new();
         for_each_pending(&store, |judgement, _| pending.push(judgement)).unwrap();
-        assert_eq!(pending, [samples::first(1)]);
+        assert_eq!(pending, [samples::first_judgement_id(1)]);
 
         store.close();
         let failed = for_each_pending(&store, |_, _| {});

@@ -5,7 +5,7 @@ use std::time::Duration;
 use futures_util::future::BoxFuture;
 use judging::ids::TenantId;
 
-use super::{Outcome, ProblemDetails, SubmissionRequest};
+use super::{ProblemDetails, ResultPayload, SubmissionRequest};
 
 /// A request was accepted and is durable.
 #[derive(Clone, Debug)]
@@ -19,7 +19,7 @@ pub struct Accepted {
     /// The warnings of the request, and those that accepting it added.
     pub warnings: Vec<String>,
     /// The verdict, if a repeated request already has one. It is sent to the producer immediately.
-    pub verdict: Option<Outcome>,
+    pub verdict: Option<ResultPayload>,
 }
 
 /// A request was not accepted.

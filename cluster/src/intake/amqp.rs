@@ -83,7 +83,7 @@ fn header(value: &AMQPValue) -> HeaderValue {
 
 /// Converts a reply into a message to its queue.
 #[must_use]
-pub fn message(reply: Reply) -> Message {
+pub fn message_from_reply(reply: Reply) -> Message {
     let mut properties = BasicProperties::default()
         .with_content_type("application/json".into())
         .with_content_encoding("utf-8".into())

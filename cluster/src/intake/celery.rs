@@ -23,12 +23,12 @@ const RUN: &str = "gavel.run";
 
 /// Whether the message is a Celery task.
 pub(super) fn is_call(incoming: &IncomingMessage) -> bool {
-    incoming.text("task").is_some()
+    incoming.text_header("task").is_some()
 }
 
 /// Extracts the keyword arguments of a task.
 pub(super) fn open(incoming: &IncomingMessage) -> Result<Opened, ProblemDetails> {
-    let kind = match incoming.text("task").unwrap_or_default() {
+    let kind = match incoming.text_header("task").unwrap_or_default() {
         SUBMIT => CREATE,
         RUN => CREATE_RUN,
         task => {
@@ -37,11 +37,11 @@ pub(super) fn open(incoming: &IncomingMessage) -> Result<Opened, ProblemDetails>
         }
     };
     check_media_type(incoming, "application/json")?;
-    if let Some(compression) = incoming.text("compression") {
+    if let Some(compression) = incoming.text_header("compression") {
         let message = format!("compression {:?} is not supported", shortened(compression));
         return Err(ProblemDetails::new(Code::UnsupportedMediaType, message));
     }
-    if incoming.text("eta").is_some() {
+    if incoming.text_header("eta").is_some() {
         let message = "eta and countdown are not supported: send the task when it is due";
         return Err(ProblemDetails::new(Code::InvalidRequest, message));
     }
@@ -58,7 +58,7 @@ pub(super) fn open(incoming: &IncomingMessage) -> Result<Opened, ProblemDetails>
         silent: incoming.headers.get("ignore_result") == Some(&HeaderValue::Boolean(true)),
         // kombu sets the priority to 0 when the sender specifies none.
         priority: incoming.priority.filter(|priority| *priority > 0),
-        expires_at: incoming.text("expires").map(expiry).transpose()?,
+        expires_at: incoming.text_header("expires").map(expiry).transpose()?,
         ..of_properties(incoming)
     })
 }
@@ -66,14 +66,14 @@ pub(super) fn open(incoming: &IncomingMessage) -> Result<Opened, ProblemDetails>
 /// Returns Celery's id of the task.
 pub(super) fn task_id(incoming: &IncomingMessage) -> Option<String> {
     incoming
-        .text("id")
+        .text_header("id")
         .map(ToOwned::to_owned)
         .or_else(|| incoming.correlation_id.clone())
 }
 
 /// Returns the body, decoded if a kombu transport has marked it as base64.
 fn bytes(incoming: &IncomingMessage) -> Result<Vec<u8>, ProblemDetails> {
-    match incoming.text("body_encoding") {
+    match incoming.text_header("body_encoding") {
         Some("base64") => STANDARD.decode(&incoming.body).map_err(|error| {
             let message = format!("the body is not base64: {error}");
             ProblemDetails::new(Code::MalformedJson, message)

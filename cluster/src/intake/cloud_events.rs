@@ -71,7 +71,7 @@ pub(super) fn open_binary(incoming: &IncomingMessage) -> Result<Opened, ProblemD
 fn header(incoming: &IncomingMessage, name: &str) -> Option<String> {
     PREFIXES
         .iter()
-        .find_map(|prefix| incoming.text(&format!("{prefix}{name}")))
+        .find_map(|prefix| incoming.text_header(&format!("{prefix}{name}")))
         .map(ToOwned::to_owned)
 }
 

@@ -57,7 +57,7 @@ pub struct IncomingMessage {
 impl IncomingMessage {
     /// Returns the value of a header if it is text.
     #[must_use]
-    pub fn text(&self, header: &str) -> Option<&str> {
+    pub fn text_header(&self, header: &str) -> Option<&str> {
         match self.headers.get(header) {
             Some(HeaderValue::Text(text)) => Some(text),
             _ => None,

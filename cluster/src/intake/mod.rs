@@ -30,8 +30,8 @@ mod waiting;
 pub use incoming::{HeaderValue, IncomingMessage, IntakeBounds, ProducerPermissions};
 pub use judging::codes::Code;
 pub use problem::ProblemDetails;
-pub use reply::{Outcome, Reply, accepted_reply, rejected_reply};
-pub use request::{RequestedWork, SubmissionRequest, read, reply_address};
+pub use reply::{Reply, ResultPayload, accepted_reply, rejected_reply};
+pub use request::{RequestedWork, SubmissionRequest, parse_submission_request, reply_address};
 
 #[cfg(test)]
 mod tests;

@@ -49,7 +49,7 @@ pub(super) fn of_properties(incoming: &IncomingMessage) -> Opened {
         correlation_id: incoming.correlation_id.clone(),
         priority: incoming.priority,
         sent_at: incoming.timestamp.and_then(from_seconds),
-        traceparent: incoming.text(TRACEPARENT).map(ToOwned::to_owned),
+        traceparent: incoming.text_header(TRACEPARENT).map(ToOwned::to_owned),
         ..Opened::default()
     }
 }

@@ -4,7 +4,7 @@
 //! message are not trusted.
 
 use judging::ids::TenantId;
-use judging::submissions::is_name;
+use judging::submissions::is_producer_or_key_name;
 use uuid::Uuid;
 
 use super::opened::{Opened, shortened};
@@ -18,7 +18,7 @@ pub(super) const FOR: &str = "x-gavel-user-id";
 /// sender, but only if that user is trusted.
 pub(super) fn sender<'a>(incoming: &'a IncomingMessage, bounds: &IntakeBounds) -> Option<&'a str> {
     let user = incoming.user_id.as_deref()?;
-    let other = incoming.text(FOR);
+    let other = incoming.text_header(FOR);
     let other = other.filter(|_| bounds.producer(user).may_impersonate);
     Some(other.unwrap_or(user))
 }
@@ -47,9 +47,9 @@ pub(super) fn tenant(
 ) -> Result<TenantId, ProblemDetails> {
     let own = TenantId(producer.to_owned());
     let may = incoming.user_id.is_some() && bounds.producer(producer).may_impersonate;
-    match incoming.text("x-gavel-tenant") {
+    match incoming.text_header("x-gavel-tenant") {
         Some(named) if named == producer => Ok(own),
-        Some(named) if may && is_name(named) => Ok(TenantId(named.to_owned())),
+        Some(named) if may && is_producer_or_key_name(named) => Ok(TenantId(named.to_owned())),
         Some(named) => {
             let message = format!(
                 "{producer:?} may not submit for the tenant {:?}",
@@ -60,7 +60,7 @@ pub(super) fn tenant(
         None => Ok(opened
             .tenant_hint
             .as_deref()
-            .filter(|hint| may && is_name(hint))
+            .filter(|hint| may && is_producer_or_key_name(hint))
             .map_or(own, TenantId::from)),
     }
 }

@@ -130,7 +130,7 @@ async fn get(
     channel: &Channel,
     topology: &Topology,
 ) -> Result<Option<lapin::message::BasicGetMessage>, lapin::Error> {
-    let queue = topology.invalid_queue();
+    let queue = topology.invalid_message_queue();
     channel
         .basic_get(queue.into(), BasicGetOptions::default())
         .await

@@ -31,7 +31,7 @@ pub(super) fn wants_final_reply_only(
     incoming: &IncomingMessage,
     opened: &Opened,
 ) -> Result<bool, ProblemDetails> {
-    match incoming.text(REPLY) {
+    match incoming.text_header(REPLY) {
         Some("final") => Ok(true),
         text if text == Some("all") || !incoming.headers.contains_key(REPLY) => {
             Ok(opened.expects_one_reply)

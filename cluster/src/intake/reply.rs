@@ -5,7 +5,7 @@
 use std::time::Duration;
 
 use judging::amendments::Action;
-use judging::grading::Achievement;
+use judging::grading::SolveStatus;
 use judging::ids::{JudgementId, SubmissionId};
 use judging::judgements::VerdictReport;
 use judging::submissions::Submission;
@@ -47,19 +47,19 @@ pub struct Reply {
 
 /// The result of a submission or a run, as replies and feeds report it.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Outcome {
+pub struct ResultPayload {
     kind: &'static str,
     judgement: JudgementId,
     body: Value,
 }
 
-impl Outcome {
+impl ResultPayload {
     /// Describes a verdict, which may be `JE`.
     #[must_use]
     pub fn of_submission(
         submission: &Submission,
         report: &VerdictReport,
-        achieved: &Achievement,
+        achieved: &SolveStatus,
     ) -> Self {
         let mut body = verdict(report, achieved);
         body["problem"] = json!(submission.problem_name());
@@ -105,7 +105,7 @@ impl Outcome {
 
     /// Builds the final reply to a producer.
     #[must_use]
-    pub fn reply(mut self, to: &ReplyTo) -> Reply {
+    pub fn into_reply(mut self, to: &ReplyTo) -> Reply {
         add_warnings(&mut self.body, &to.warnings);
         let body = match to.form {
             ReplyForm::Gavel => self.body,
@@ -214,7 +214,7 @@ fn celery(to: &ReplyTo, status: &str, result: Value) -> Value {
 }
 
 /// Renders the contestant's view of a verdict, with the fields of `GET /api/v1/submissions/{id}`.
-fn verdict(report: &VerdictReport, achieved: &Achievement) -> Value {
+fn verdict(report: &VerdictReport, achieved: &SolveStatus) -> Value {
     let SubmissionId(id) = report.judgement.submission;
     let runs: Vec<Value> = report.runs.iter().map(run).collect();
     let mut summary = json!({

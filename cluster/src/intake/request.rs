@@ -2,8 +2,8 @@
 //! later whether the problem and the language exist.
 
 use judging::drafts::{
-    Body, Bounds, DraftError, Fields, NamePolicy, RunRequestBody, prefers_strict,
-    unknown_field_warnings,
+    DraftError, Fields, NamePolicy, ParsedSubmissionBody, RunRequestBody, SubmissionSizeLimits,
+    prefers_strict, unknown_field_warnings,
 };
 use judging::ids::{SubmissionId, TenantId, Timestamp, UserId};
 use judging::submissions::{Priority, USER_NAME_RULE, is_user_name};
@@ -30,7 +30,7 @@ const DERIVED: usize = 5;
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RequestedWork {
     /// Judging against a problem, which may not exist.
-    Submission(Body),
+    Submission(ParsedSubmissionBody),
     /// A run on the request's own input.
     Run(Box<RunRequestBody>),
 }
@@ -38,10 +38,12 @@ pub enum RequestedWork {
 impl RequestedWork {
     fn read(fields: &mut Fields, is_run: bool, bounds: &IntakeBounds) -> Result<Self, DraftError> {
         if is_run {
-            return Ok(Self::Run(Box::new(fields.run_body(bounds.run_limits)?)));
+            return Ok(Self::Run(Box::new(
+                fields.read_run_request(bounds.run_limits)?,
+            )));
         }
-        let body = fields.body()?;
-        body.source.check(Bounds {
+        let body = fields.read_submission()?;
+        body.source.check(SubmissionSizeLimits {
             source_bytes: bounds.source_bytes,
             files: bounds.files,
         })?;
@@ -49,7 +51,10 @@ impl RequestedWork {
     }
 
     fn is_in_contest(&self) -> bool {
-        matches!(self, Self::Submission(Body { entry: Some(_), .. }))
+        matches!(
+            self,
+            Self::Submission(ParsedSubmissionBody { entry: Some(_), .. })
+        )
     }
 
     /// The priority that the body asks for.
@@ -103,7 +108,7 @@ pub struct SubmissionRequest {
 ///
 /// # Errors
 /// A problem document if the message is invalid. Retrying does not help.
-pub fn read(
+pub fn parse_submission_request(
     incoming: &IncomingMessage,
     bounds: &IntakeBounds,
 ) -> Result<SubmissionRequest, ProblemDetails> {
@@ -140,7 +145,7 @@ pub fn read(
     let is_strict = prefers_strict(
         ["prefer", "Prefer"]
             .iter()
-            .filter_map(|header| incoming.text(header)),
+            .filter_map(|header| incoming.text_header(header)),
     );
     if is_strict && !warnings.is_empty() {
         return Err(ProblemDetails::new(
@@ -208,7 +213,7 @@ fn open_json(incoming: &IncomingMessage) -> Result<Opened, ProblemDetails> {
     }
 }
 
-/// Returns the reply address of a message that [`read`] rejected.
+/// Returns the reply address of a message that [`parse_submission_request`] rejected.
 #[must_use]
 pub fn reply_address(incoming: &IncomingMessage, bounds: &IntakeBounds) -> Option<ReplyTo> {
     // An oversized body is never parsed, not even to find the address.

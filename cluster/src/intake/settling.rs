@@ -12,8 +12,8 @@ use tokio::time::Instant;
 use super::acceptor::{Accepted, Acceptor, Refused};
 use super::waiting::{Waiting, Weight};
 use super::{
-    Code, IncomingMessage, IntakeBounds, ProblemDetails, SubmissionRequest, amqp, parking, read,
-    reply,
+    Code, IncomingMessage, IntakeBounds, ProblemDetails, SubmissionRequest, amqp, parking,
+    parse_submission_request, reply,
 };
 use crate::messages::{ReplyTo, integer_header};
 use crate::outbound::ReplySender;
@@ -45,7 +45,7 @@ impl Shared {
         let _weight = Weight::of(bytes, &self.bytes);
         let mut until = Instant::now() + self.bounds.hold;
         let returned = integer_header(&delivery.properties, "x-delivery-count").unwrap_or(0);
-        let settled = match read(&incoming, &self.bounds) {
+        let settled = match parse_submission_request(&incoming, &self.bounds) {
             Ok(request) => match self.offer(&request, until, &waiting).await {
                 // After another requeue the broker would dead-letter it without notifying the
                 // producer.
@@ -132,8 +132,12 @@ impl Shared {
             }
             return;
         };
-        let message =
-            |reply| amqp::with_traceparent(amqp::message(reply), request.traceparent.as_deref());
+        let message = |reply| {
+            amqp::with_traceparent(
+                amqp::message_from_reply(reply),
+                request.traceparent.as_deref(),
+            )
+        };
         let taken = reply::accepted_reply(to, request, &accepted).map(message);
         let Some(outcome) = accepted.verdict else {
             // Best effort suffices here, because the final reply implies acceptance.
@@ -146,7 +150,7 @@ impl Shared {
             warnings: accepted.warnings,
             ..to.clone()
         };
-        for message in taken.into_iter().chain([message(outcome.reply(&to))]) {
+        for message in taken.into_iter().chain([message(outcome.into_reply(&to))]) {
             self.sender.send(message).await;
         }
     }
@@ -192,7 +196,7 @@ impl Shared {
                 "rejected and parked a message"
             );
             let reply = reply::rejected_reply(to, refusal.message_id.as_deref(), &refusal.problem);
-            self.sender.send(amqp::message(reply)).await;
+            self.sender.send(amqp::message_from_reply(reply)).await;
         } else {
             tracing::warn!(
                 code,

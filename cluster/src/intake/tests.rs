@@ -4,7 +4,7 @@ mod fields;
 mod replies;
 mod wrappings;
 
-use judging::drafts::Body;
+use judging::drafts::ParsedSubmissionBody;
 use judging::ids::{SubmissionId, Timestamp};
 use judging::submissions::Priority;
 use serde_json::{Value, json};
@@ -59,10 +59,11 @@ fn bounds() -> IntakeBounds {
 }
 
 fn good(incoming: &IncomingMessage) -> SubmissionRequest {
-    read(incoming, &bounds()).unwrap_or_else(|problem| panic!("{incoming:?}: {problem:?}"))
+    parse_submission_request(incoming, &bounds())
+        .unwrap_or_else(|problem| panic!("{incoming:?}: {problem:?}"))
 }
 
-fn submission(request: SubmissionRequest) -> Body {
+fn submission(request: SubmissionRequest) -> ParsedSubmissionBody {
     match request.work {
         RequestedWork::Submission(body) => body,
         RequestedWork::Run(run) => panic!("{run:?}"),
@@ -71,7 +72,9 @@ fn submission(request: SubmissionRequest) -> Body {
 
 fn check(change: impl FnOnce(&mut IncomingMessage), expected: &str) {
     let incoming = with(change);
-    let code = read(&incoming, &bounds()).err().map(|problem| problem.code);
+    let code = parse_submission_request(&incoming, &bounds())
+        .err()
+        .map(|problem| problem.code);
     assert_eq!(code, Some(expected), "{incoming:?}");
 }
 
@@ -93,7 +96,7 @@ fn every_counterexample_is_refused_where_it_is_wrong() {
     let refused: Vec<Value> = serde_json::from_str(REFUSED).unwrap();
     assert!(refused.len() >= 20);
     for case in refused {
-        let problem = read(&message(&case["body"]), &bounds()).unwrap_err();
+        let problem = parse_submission_request(&message(&case["body"]), &bounds()).unwrap_err();
         assert_eq!(problem.code, case["code"], "{case}: {problem:?}");
         assert_eq!(
             problem.pointer.as_deref(),
@@ -147,7 +150,7 @@ fn producer_cannot_take_the_submission_id_of_another_producer() {
         let theft = json!({"problem": "p", "language": "c", "source": "", "id": id});
         let mut theft = message(&theft);
         theft.user_id = Some("platform".to_owned());
-        let problem = read(&theft, &bounds()).unwrap_err();
+        let problem = parse_submission_request(&theft, &bounds()).unwrap_err();
         assert_eq!(problem.code, "invalid_id", "{id}");
         assert_eq!(problem.pointer.as_deref(), Some("#/id"));
     }
@@ -205,7 +208,7 @@ fn tenant_comes_from_the_user_that_the_broker_authenticated() {
                 m.headers.insert("x-gavel-tenant".to_owned(), text(tenant));
             }
         });
-        match read(&incoming, &bounds()) {
+        match parse_submission_request(&incoming, &bounds()) {
             Ok(request) => request.tenant.0,
             Err(problem) => problem.code.to_owned(),
         }
@@ -219,7 +222,7 @@ fn tenant_comes_from_the_user_that_the_broker_authenticated() {
     assert_eq!(tenant(None, Some("school")), "forbidden_tenant");
     let mut strict = bounds();
     strict.anonymous = None;
-    let problem = read(&with(|m| m.user_id = None), &strict).unwrap_err();
+    let problem = parse_submission_request(&with(|m| m.user_id = None), &strict).unwrap_err();
     assert_eq!(problem.code, "missing_user_id");
 }
 
@@ -231,7 +234,7 @@ fn reply_queue_of_another_producer_is_refused() {
             m.reply_to = Some(queue.to_owned());
         });
         let target = reply_address(&incoming, &bounds());
-        match read(&incoming, &bounds()) {
+        match parse_submission_request(&incoming, &bounds()) {
             Ok(request) => {
                 assert_eq!(request.reply, target);
                 true
@@ -380,7 +383,7 @@ proptest::proptest! {
             headers: names.into_iter().map(|name| (name.to_owned(), text(&value))).collect(),
             ..IncomingMessage::default()
         };
-        read(&incoming, &bounds()).ok();
+        parse_submission_request(&incoming, &bounds()).ok();
         let target = reply_address(&incoming, &bounds());
         proptest::prop_assert!(target.is_none_or(|to| !to.queue.starts_with("gavel.v1")));
     }
@@ -393,7 +396,7 @@ proptest::proptest! {
     ) {
         let fields: Value = names.into_iter().zip(leaves).map(|(name, leaf)| (name, json!(leaf))).collect();
         let body = if wrapped { json!({"problem": "p", "language": "c", "files": [fields]}) } else { fields };
-        if let Ok(request) = read(&message(&body), &bounds()) {
+        if let Ok(request) = parse_submission_request(&message(&body), &bounds()) {
             let files = submission(request).source.into_files("");
             let bytes: usize = files.iter().map(|file| file.content.len()).sum();
             proptest::prop_assert!(bytes <= body.to_string().len());

@@ -28,7 +28,7 @@ use crate::topology::{JobQueue, Topology};
 use crate::transfer::TransferClient;
 
 /// The dependencies and settings of a judgehost in a cluster.
-pub struct HostParts {
+pub struct JudgehostDependencies {
     /// The broker.
     pub broker: Broker,
     /// The names of the exchanges and queues.
@@ -73,7 +73,7 @@ impl AmqpJobs {
     ///
     /// # Errors
     /// Fails if the outbox cannot be opened.
-    pub fn open(parts: HostParts) -> std::io::Result<Self> {
+    pub fn open(parts: JudgehostDependencies) -> std::io::Result<Self> {
         let outbox = Outbox::open(
             &parts.outbox,
             parts.slots,
@@ -171,7 +171,7 @@ impl AmqpJobs {
     ///
     /// # Errors
     /// Fails if the outbox cannot be written.
-    pub fn forget_confirmed(&self, max_age: Duration) -> std::io::Result<()> {
+    pub fn remove_confirmed_verdicts(&self, max_age: Duration) -> std::io::Result<()> {
         self.shared.outbox.compact(max_age)
     }
 }

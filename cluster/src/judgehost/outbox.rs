@@ -166,7 +166,7 @@ impl Outbox {
 
     fn take_due(&self) -> Vec<Name> {
         let mut state = self.state.lock();
-        let mut due = state.core.publish(self.now());
+        let mut due = state.core.take_due(self.now());
         due.retain(|id| state.in_flight.insert(*id));
         due
     }

@@ -111,7 +111,7 @@ impl Shared {
         let submission = envelope.id();
         tracing::info!(%submission, language, "the API lists another toolchain; passing a job on");
         let mut passed = passed.clone();
-        passed.record_yielded(needed.into_iter().map(|language| language.0).collect());
+        passed.record_toolchain_mismatch(needed.into_iter().map(|language| language.0).collect());
         Some(passed)
     }
 
@@ -131,7 +131,7 @@ impl Shared {
             }
             _ => tracing::warn!(%judgement, why, "a job cannot be started here; passing it on"),
         }
-        passed.record_missing(&self.name, lack, why);
+        passed.record_missing_resource(&self.name, lack, why);
         let message = self.passed(judgement, envelope, &passed);
         self.hand_on(guard, message, acker);
     }
@@ -163,7 +163,7 @@ impl Shared {
     pub(super) fn pass_on_late(&self, judgement: JudgementId, held: &Held, why: &str) -> Receipt {
         tracing::info!(%judgement, why, "a started job needs another judgehost; passing it on");
         let mut passed = held.passed.clone();
-        passed.record_missing(&self.name, MissingResource::Ability, why);
+        passed.record_missing_resource(&self.name, MissingResource::Ability, why);
         passed.needs_memory |= held.lacked_memory;
         self.hand_on_late(self.passed(judgement, &held.envelope, &passed))
     }

@@ -10,7 +10,7 @@ use std::time::{Duration, Instant};
 
 use actors::judge::{JudgeEnvironment, precompile};
 use judging::ids::{ContentHash, ProblemId};
-use judging::packages::{self, Leniency};
+use judging::packages::{self, AllowedDeviations};
 
 use super::jobs::AmqpJobs;
 use super::shared::Shared;
@@ -100,8 +100,9 @@ async fn prepare(
         return Ok(Some(pinned.bytes()));
     }
     let path = pinned.path().to_owned();
-    let package =
-        supervision::blocking(move || packages::load_with(&path, &Leniency::for_imported()))
-            .await??;
+    let package = supervision::blocking(move || {
+        packages::load_with(&path, &AllowedDeviations::for_imported())
+    })
+    .await??;
     Ok(precompile(env, &package).await.then_some(pinned.bytes()))
 }

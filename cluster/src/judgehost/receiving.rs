@@ -19,7 +19,9 @@ use super::shared::{Held, Shared};
 use crate::messages::{
     Envelope, GENERATION_HEADER, StreamMessage, VerdictMessage, integer_header, passing_history,
 };
-use crate::rules::delivery::{DeliveryAction, JOB_DELIVERIES, SourceQueue, delivery_action};
+use crate::rules::delivery::{
+    DeliveryAction, MAX_JOB_QUEUE_DELIVERIES, SourceQueue, delivery_action,
+};
 use crate::rules::passing::{MissingResource, PassingHistory};
 use crate::transfer::TransferError;
 
@@ -57,7 +59,7 @@ pub(super) async fn receive(
     let attempt = match delivery_action(origin, count, shared.outbox.has(name)) {
         DeliveryAction::RepublishStored => return republish(shared, name, delivery.acker),
         DeliveryAction::ReenterQuarantine => {
-            passed.deliveries = passed.deliveries.saturating_add(JOB_DELIVERIES);
+            passed.deliveries = passed.deliveries.saturating_add(MAX_JOB_QUEUE_DELIVERIES);
             let message = shared.passed(judgement, &envelope, &passed);
             return shared.hand_on(
                 PreparingGuard::begin(shared, judgement),
@@ -324,7 +326,7 @@ async fn submission(shared: &Shared, envelope: &Envelope) -> Result<Submission, 
         let content = match (shared.shelf.artifact(hash), &shared.transfer) {
             (Some(content), _) => content,
             (None, Some(transfer)) => {
-                let content = transfer.artifact(hash).await;
+                let content = transfer.fetch_artifact(hash).await;
                 content.map_err(|error| lacking(&error))?
             }
             (None, None) => {

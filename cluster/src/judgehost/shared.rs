@@ -31,7 +31,7 @@ use crate::messages::{Envelope, UpcomingPackages};
 use crate::operating::AnnouncedPause;
 use crate::publisher::Publisher;
 use crate::rules::Millis;
-use crate::rules::delivery::{PullOrder, PullTarget, QueuedKinds, Slots, SourceQueue};
+use crate::rules::delivery::{HostSlotUsage, PullOrder, PullTarget, QueuedKinds, SourceQueue};
 use crate::rules::host_health::HostHealth;
 use crate::rules::passing::PassingHistory;
 use crate::topology::{JobQueue, Topology};
@@ -138,9 +138,9 @@ pub(super) struct Shared {
 
 impl State {
     /// Counts the busy slots, for choosing the next pull.
-    pub(super) fn slots(&self, total: usize) -> Slots {
+    pub(super) fn slots(&self, total: usize) -> HostSlotUsage {
         let busy = || self.held.values().filter(|held| !held.leaving);
-        Slots {
+        HostSlotUsage {
             total,
             busy: busy().count() + self.pulls.len(),
             quarantined: busy().any(|held| held.origin == SourceQueue::Quarantine)

@@ -16,7 +16,7 @@ pub const DRAIN_LIST_RECORD: RecordType<DrainList, 0> = RecordType::new(CLUSTER,
 /// The order in which members were drained.
 pub const DRAIN_ORDER: RecordType<Vec<MemberName>, 0> = RecordType::new(CLUSTER, "drain-order");
 /// The maximum length of the list, which is part of every gateway's announcement.
-pub const MAX_DRAINED: usize = 200;
+pub const MAX_DRAINED_MEMBERS: usize = 200;
 
 /// The role and name of a member.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize, ToSchema)]
@@ -79,7 +79,7 @@ pub fn prune_absent(
         .filter(|member| member.role == Role::Judgehost);
     let mut gone = Vec::from_iter(gone.cloned());
     gone.sort_by_cached_key(|member| order.iter().position(|listed| listed == member));
-    gone.truncate(drained.len().saturating_sub(MAX_DRAINED));
+    gone.truncate(drained.len().saturating_sub(MAX_DRAINED_MEMBERS));
     drained.retain(|member| !gone.contains(member));
 }
 
@@ -91,7 +91,7 @@ mod tests {
     fn a_full_list_forgets_the_earliest_judgehost_that_is_gone() {
         let host = |number: usize| MemberName::new(Role::Judgehost, &number.to_string());
         let mut order = vec![MemberName::new(Role::Gateway, "g")];
-        order.extend((0..MAX_DRAINED).rev().map(host));
+        order.extend((0..MAX_DRAINED_MEMBERS).rev().map(host));
         let mut drained = BTreeSet::from_iter(order.clone());
         prune_absent(&mut drained, &order, &BTreeSet::from([order[1].clone()]));
         order.remove(2);

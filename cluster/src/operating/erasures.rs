@@ -17,7 +17,7 @@ const RETRY_DELAY: Duration = Duration::from_secs(10);
 
 /// Returns the rounds that the live members with a role announce. Older versions have none.
 #[must_use]
-pub fn announced_rounds(members: &Members, role: Role) -> Vec<i64> {
+pub fn announced_erasure_rounds(members: &Members, role: Role) -> Vec<i64> {
     let mut all = Vec::new();
     members.for_each_member(|member| {
         let status = member.state.status.as_ref().filter(|_| member.role == role);
@@ -49,8 +49,10 @@ pub async fn follow_erasure_rounds(
 ) {
     let mut announced = programs.completed_round();
     loop {
-        let highest = announced_rounds(&members, Role::Gateway).into_iter().max();
-        if let Err(error) = programs.advance(highest.unwrap_or(0)).await {
+        let highest = announced_erasure_rounds(&members, Role::Gateway)
+            .into_iter()
+            .max();
+        if let Err(error) = programs.run_round(highest.unwrap_or(0)).await {
             tracing::warn!(%error, "failed to delete compiled programs after an erasure; retrying");
             tokio::time::sleep(RETRY_DELAY).await;
         }

@@ -7,9 +7,9 @@ use serde::{Deserialize, Serialize};
 use store::OutputFetch;
 use store::records::RecordError;
 
-use super::Outbound;
+use super::OutboundSender;
 use crate::cursor::receiver_name;
-use crate::intake::Outcome;
+use crate::intake::ResultPayload;
 use crate::messages::{JobMetadata, ReplyTo};
 
 /// The additional addresses of a submission.
@@ -32,7 +32,7 @@ fn name(to: &ReplyTo) -> String {
     receiver_name(&format!("{:?}", (&to.queue, &to.correlation_id, to.form)))
 }
 
-impl Outbound {
+impl OutboundSender {
     /// Handles a repeated request. Returns the verdict if there is one, and otherwise makes sure
     /// that it will be sent to `address`.
     ///
@@ -42,7 +42,7 @@ impl Outbound {
         &self,
         submission: SubmissionId,
         address: ReplyAddress,
-    ) -> Result<Option<Outcome>, RecordError> {
+    ) -> Result<Option<ResultPayload>, RecordError> {
         if let Some(outcome) = self.first_outcome(submission).await? {
             return Ok(Some(outcome));
         }
@@ -57,7 +57,7 @@ impl Outbound {
         let additional = known.iter().filter_map(|(key, _)| key.as_ref());
         for key in additional.skip(ADDITIONAL - 1) {
             self.records
-                .delete(&REPLY_ADDRESSES.stored_key(key))
+                .delete(&REPLY_ADDRESSES.key_from_stored(key))
                 .await?;
         }
         let key = REPLY_ADDRESSES.key([&submission, &name]);
@@ -74,7 +74,7 @@ impl Outbound {
     async fn first_outcome(
         &self,
         submission: SubmissionId,
-    ) -> Result<Option<Outcome>, RecordError> {
+    ) -> Result<Option<ResultPayload>, RecordError> {
         let judgement = JudgementId::first(submission);
         let report = self
             .store

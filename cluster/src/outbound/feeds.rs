@@ -24,11 +24,11 @@ use tokio::task::{AbortHandle, JoinSet};
 use uuid::Uuid;
 
 use super::sender::{INITIAL_BACKOFF, MAX_BACKOFF};
-use super::{Outbound, OutputInclusion};
+use super::{OutboundSender, OutputInclusion};
 use crate::consumer::{ConsumerStep, FollowError, LogConsumer};
 use crate::cursor::Cursor;
 use crate::duty::CHECK_INTERVAL;
-use crate::intake::amqp::message;
+use crate::intake::amqp::message_from_reply;
 use crate::publisher::{Message, PublishError};
 use crate::topology::declare_queue;
 
@@ -78,7 +78,7 @@ impl Feed {
     }
 }
 
-impl Outbound {
+impl OutboundSender {
     /// Keeps one task running for each feed.
     ///
     /// # Errors
@@ -90,7 +90,7 @@ impl Outbound {
         changes.mark_changed();
         loop {
             // A replica that is catching up would act on outdated records.
-            if changes.has_changed().unwrap_or(false) && self.duty.may_begin() {
+            if changes.has_changed().unwrap_or(false) && self.duty.may_begin_leader_work() {
                 changes.mark_unchanged();
                 let feeds: HashMap<String, Feed> =
                     self.records.all(&FEEDS.all())?.into_iter().collect();
@@ -117,7 +117,7 @@ impl Outbound {
 }
 
 struct FeedTask {
-    outbound: Outbound,
+    outbound: OutboundSender,
     user: String,
     queue: String,
     feed: Feed,
@@ -187,7 +187,7 @@ impl FeedTask {
     }
 
     async fn fill(&self) -> Result<Infallible, FeedError> {
-        let Outbound {
+        let OutboundSender {
             store, topology, ..
         } = &self.outbound;
         let queue = topology.feed_queue(&self.user, self.feed.max_messages);
@@ -234,7 +234,7 @@ impl FeedTask {
         let mut messages = Vec::new();
         for event in events {
             if event.seq > read.max(self.feed.created_after) + 1
-                && !self.outbound.store.is_foreign_number(event.seq - 1)?
+                && !self.outbound.store.is_skipped_seq(event.seq - 1)?
             {
                 metrics::counter!("gavel_feed_gaps_total").increment(1);
                 tracing::error!(
@@ -251,9 +251,9 @@ impl FeedTask {
                 .store
                 .submission_view(event.event.submission())
             {
-                Ok(found) => {
-                    found.is_some_and(|found| found.submission.tenant.owner() == self.feed.tenant)
-                }
+                Ok(found) => found.is_some_and(|found| {
+                    found.submission.tenant.name_or_operator() == self.feed.tenant
+                }),
                 Err(error) if error.affects_only_one_record() => false,
                 Err(error) => return Err(error.into()),
             };
@@ -264,7 +264,8 @@ impl FeedTask {
                 Event::Amended(it) if is_own => self.outbound.amendment(it)?,
                 _ => None,
             };
-            messages.extend(outcome.map(|outcome| message(outcome.feed_entry(&self.queue))));
+            messages
+                .extend(outcome.map(|outcome| message_from_reply(outcome.feed_entry(&self.queue))));
         }
         Ok(messages)
     }

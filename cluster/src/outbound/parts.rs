@@ -14,7 +14,7 @@ use supervision::clock::Clock;
 
 use super::ReplySender;
 use crate::duty::LeaderDuty;
-use crate::intake::Outcome;
+use crate::intake::ResultPayload;
 use crate::topology::Topology;
 
 /// Whether the result of a run includes what the program wrote.
@@ -28,11 +28,11 @@ pub enum OutputInclusion {
 
 /// Builds the message about a finished submission or run.
 pub type OutcomeBuilder =
-    fn(&ProblemLibrary, SubmissionView, VerdictReport, OutputInclusion) -> Outcome;
+    fn(&ProblemLibrary, SubmissionView, VerdictReport, OutputInclusion) -> ResultPayload;
 
 /// Sends replies and feeds. Cheap to clone.
 #[derive(Clone)]
-pub struct Outbound {
+pub struct OutboundSender {
     /// Publishes the messages.
     pub sender: ReplySender,
     /// The names of the queues.
@@ -58,9 +58,12 @@ pub struct Outbound {
     pub faults: Faults,
 }
 
-impl Outbound {
-    /// Like [`Outbound::outcome`], for the judgement that an amendment began.
-    pub(super) fn amendment(&self, amendment: &Amendment) -> Result<Option<Outcome>, StoreError> {
+impl OutboundSender {
+    /// Like [`OutboundSender::outcome`], for the judgement that an amendment began.
+    pub(super) fn amendment(
+        &self,
+        amendment: &Amendment,
+    ) -> Result<Option<ResultPayload>, StoreError> {
         let amended = match self.store.amendment_effect(amendment) {
             Ok(Some(amended)) => amended,
             Err(error) if !error.affects_only_one_record() => return Err(error),
@@ -70,11 +73,11 @@ impl Outbound {
         Ok(outcome.map(|outcome| outcome.amended(&amendment.action, &amended)))
     }
 
-    /// Like [`Outbound::outcome`] with outputs, which may be in the object store.
+    /// Like [`OutboundSender::outcome`] with outputs, which may be in the object store.
     pub(super) async fn outcome_with_outputs(
         &self,
         judgement: JudgementId,
-    ) -> Result<Option<Outcome>, StoreError> {
+    ) -> Result<Option<ResultPayload>, StoreError> {
         let own = self.clone();
         let read = move |_: &Store| own.outcome(judgement, OutputInclusion::Included);
         self.store.read_with_downloads(read).await
@@ -86,7 +89,7 @@ impl Outbound {
         &self,
         judgement: JudgementId,
         outputs: OutputInclusion,
-    ) -> Result<Option<Outcome>, StoreError> {
+    ) -> Result<Option<ResultPayload>, StoreError> {
         let read = || {
             let found = self.store.submission_view(judgement.submission)?;
             let is_run = found

@@ -10,10 +10,10 @@ use store::event_log::EventLog;
 
 use super::addresses::REPLY_ADDRESSES;
 use super::sender::MAX_WAITING;
-use super::{Outbound, OutputInclusion, ReplyAddress};
+use super::{OutboundSender, OutputInclusion, ReplyAddress};
 use crate::consumer::{ConsumerStep, FollowError, LogConsumer};
 use crate::cursor::{Cursor, MAX_SEQ_DRIFT, receiver_name};
-use crate::intake::amqp::{message, with_traceparent};
+use crate::intake::amqp::{message_from_reply, with_traceparent};
 
 /// The position of the replies in the log.
 const REPLY_CURSOR: RecordType<Cursor, 0> = RecordType::new(DELIVERY, "replies");
@@ -23,7 +23,7 @@ const BATCH: usize = 32;
 /// Where the cursor is only a guess, verdicts older than this many milliseconds count as sent.
 const MAX_AGE_MS: i64 = 3_600_000;
 
-/// Clears [`Outbound::is_replying`] when this gateway stops sending.
+/// Clears [`OutboundSender::is_replying`] when this gateway stops sending.
 struct Replying<'a>(&'a AtomicBool);
 
 impl Drop for Replying<'_> {
@@ -32,7 +32,7 @@ impl Drop for Replying<'_> {
     }
 }
 
-impl Outbound {
+impl OutboundSender {
     /// Sends verdicts to producers.
     ///
     /// # Errors
@@ -93,7 +93,7 @@ impl Outbound {
         // `record` is the key of an address if it is an additional one.
         for (record, address) in self.addresses(judgement.submission)? {
             let receiver = receiver_name(&address.to.queue);
-            if !consumer.is_new(&receiver, event.seq) {
+            if !consumer.is_new_for_receiver(&receiver, event.seq) {
                 continue;
             }
             let outbound = self.clone();
@@ -102,7 +102,7 @@ impl Outbound {
                 if let Some(key) = record
                     && let Err(error) = outbound
                         .records
-                        .delete(&REPLY_ADDRESSES.stored_key(key))
+                        .delete(&REPLY_ADDRESSES.key_from_stored(key))
                         .await
                 {
                     tracing::debug!(%error, "failed to delete an unused reply address");
@@ -118,7 +118,7 @@ impl Outbound {
                 OutputInclusion::Included => self.outcome_with_outputs(judgement).await?,
                 OutputInclusion::Omitted => self.outcome(judgement, outputs)?,
             };
-            let reply = outcome.map(|outcome| message(outcome.reply(&address.to)));
+            let reply = outcome.map(|outcome| message_from_reply(outcome.into_reply(&address.to)));
             Ok(reply.map(|reply| with_traceparent(reply, address.traceparent.as_deref())))
         };
         self.faults.crash_point("reply-due");

@@ -42,7 +42,7 @@ pub struct Vote {
 
 /// The gateway that compares itself with its peers.
 #[derive(Clone, Copy, Debug)]
-pub struct Own<'a> {
+pub struct LocalGateway<'a> {
     /// The id of its process.
     pub instance: Uuid,
     /// The history that it follows.
@@ -53,7 +53,7 @@ pub struct Own<'a> {
 
 /// The result of one round of comparisons.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Round {
+pub struct ComparisonResult {
     /// Whether every peer was compared and is equal.
     pub all_agree: bool,
     /// What the gateway announces.
@@ -107,14 +107,14 @@ impl CheckpointLog {
     }
 
     /// Compares this replica with the peers that are serving.
-    pub fn compare(&mut self, own: Own<'_>, peers: &[Peer]) -> Round {
+    pub fn compare(&mut self, own: LocalGateway<'_>, peers: &[Peer]) -> ComparisonResult {
         let compared = peers.iter().filter_map(|peer| self.find(own, peer));
         let (equal, differing): (Vec<_>, Vec<_>) = compared.partition(|one| one.is_equal(own));
         let Some(offset) = differing.iter().map(|one| one.theirs.offset).min() else {
             self.difference = None;
-            return Round {
+            return ComparisonResult {
                 all_agree: equal.len() == peers.len(),
-                ..Round::default()
+                ..ComparisonResult::default()
             };
         };
         let difference = self
@@ -128,7 +128,7 @@ impl CheckpointLog {
         // Gateways of 0.4.0 decide in pairs, and all must use the same rule.
         let all_vote = peers.iter().all(|peer| peer.standing.vote.is_some());
         if all_vote && supporters + differing.len() < peers.len() && !has_waited {
-            return Round::default();
+            return ComparisonResult::default();
         }
         let vote = Vote {
             differing: differing.iter().map(|one| one.peer.instance).collect(),
@@ -144,7 +144,7 @@ impl CheckpointLog {
             _ => one.outweighs(own, vote.has_majority, false),
         };
         let stronger = differing.iter().find(must_yield);
-        Round {
+        ComparisonResult {
             all_agree: false,
             yields_to: stronger.map(|one| one.peer.name.clone()),
             vote,
@@ -153,7 +153,7 @@ impl CheckpointLog {
 
     /// Returns `None` if this replica has no digest for the peer's message, or neither has a
     /// history.
-    fn find<'a>(&self, own: Own<'_>, peer: &'a Peer) -> Option<Compared<'a>> {
+    fn find<'a>(&self, own: LocalGateway<'_>, peer: &'a Peer) -> Option<Compared<'a>> {
         own.history.or(peer.standing.history.as_ref())?;
         let theirs = peer.standing.checkpoint?;
         let index = self
@@ -170,7 +170,7 @@ impl CheckpointLog {
 }
 
 impl Compared<'_> {
-    fn is_equal(&self, own: Own<'_>) -> bool {
+    fn is_equal(&self, own: LocalGateway<'_>) -> bool {
         let id = |history: &ReplicaHistory| history.id;
         self.own.hash == self.theirs.digest.hash
             && own.history.map(id) == self.peer.standing.history.as_ref().map(id)
@@ -178,7 +178,7 @@ impl Compared<'_> {
 
     /// The later history wins, then the majority, then the gateway that has applied more of the
     /// stream's messages, and then the older process.
-    fn outweighs(&self, own: Own<'_>, own_majority: bool, their_majority: bool) -> bool {
+    fn outweighs(&self, own: LocalGateway<'_>, own_majority: bool, their_majority: bool) -> bool {
         let age = |history: &ReplicaHistory| (history.restored_at, history.generation);
         let theirs = (
             self.peer.standing.history.as_ref().map(age),
@@ -227,7 +227,7 @@ mod tests {
             let announced = peers.clone();
             let mut yielding = Vec::new();
             for (index, trail) in trails.iter_mut().enumerate() {
-                let own = Own {
+                let own = LocalGateway {
                     instance: peers[index].instance,
                     history: Some(&history),
                     has_shared_expiry: false,

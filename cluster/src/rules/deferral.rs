@@ -140,7 +140,7 @@ impl<Q: Copy + Eq + Hash, N: Clone> DeferredJobs<Q, N> {
 
     /// Chooses the next submissions for a job queue, among those whose note satisfies `may`.
     /// They count as having a job from now on.
-    pub fn choose(
+    pub fn take_next_batch(
         &mut self,
         queue: Q,
         capacity: QueueCapacity,
@@ -189,7 +189,7 @@ impl<Q: Copy + Eq + Hash, N: Clone> DeferredJobs<Q, N> {
 
     /// Counts the waiting submissions for each job queue.
     #[must_use]
-    pub fn waiting(&self) -> Vec<(Q, usize)> {
+    pub fn waiting_counts(&self) -> Vec<(Q, usize)> {
         let queues = self.queues.iter();
         queues
             .map(|(queue, claims)| (*queue, claims.values().map(BTreeMap::len).sum()))
@@ -314,7 +314,7 @@ mod tests {
     }
 
     fn chosen(deferral: &mut DeferredJobs<u8, &'static str>, max: usize) -> Vec<u128> {
-        let chosen = deferral.choose(0, capacity(max), |note| *note == "here");
+        let chosen = deferral.take_next_batch(0, capacity(max), |note| *note == "here");
         chosen.iter().map(|(id, _)| id.0.as_u128()).collect()
     }
 
@@ -333,8 +333,8 @@ mod tests {
         deferral.record_deferred(id(30), &tenant("bob"), 0, "elsewhere");
         deferral.record_deferred(id(31), &tenant("bob"), 1, "here");
         assert_eq!(chosen(&mut deferral, 3), [20, 21, 10]);
-        assert_eq!(deferral.choose(1, capacity(9), |_| true).len(), 1);
-        assert_eq!(deferral.waiting(), [(0, 10)]);
+        assert_eq!(deferral.take_next_batch(1, capacity(9), |_| true).len(), 1);
+        assert_eq!(deferral.waiting_counts(), [(0, 10)]);
         deferral.put_back(id(20));
         deferral.put_back(id(20));
         assert_eq!(chosen(&mut deferral, 1), [20]);
@@ -395,14 +395,14 @@ mod tests {
                     1 => deferral.record_deferred(id(number), &whose, queue, ()),
                     2 => deferral.record_released(id(number)),
                     3 => deferral.record_judged(id(number)),
-                    4 => drop(deferral.choose(queue, capacity(2), |()| true)),
+                    4 => drop(deferral.take_next_batch(queue, capacity(2), |()| true)),
                     _ => deferral.put_back(id(number)),
                 }
                 let counted: usize = deferral.of_tenant.values().sum();
                 prop_assert_eq!(counted, deferral.out.len());
                 prop_assert_eq!(deferral.of_claim.values().sum::<usize>(), counted);
                 prop_assert_eq!(deferral.held.values().sum::<usize>(), deferral.entries.len());
-                let queued: usize = deferral.waiting().iter().map(|(_, count)| count).sum();
+                let queued: usize = deferral.waiting_counts().iter().map(|(_, count)| count).sum();
                 let free = deferral.entries.values().filter(|entry| !entry.is_chosen);
                 prop_assert_eq!(queued, free.count());
                 for (one, entry) in &deferral.entries {

@@ -9,10 +9,10 @@ use judging::submissions::Priority;
 use super::Millis;
 
 /// Deliveries a job gets from its own queue: limit 3 means 3 + 1.
-pub const JOB_DELIVERIES: u32 = 4;
+pub const MAX_JOB_QUEUE_DELIVERIES: u32 = 4;
 
 /// Deliveries a job gets in quarantine: limit 2 means 2 + 1.
-pub const QUARANTINE_DELIVERIES: u32 = 3;
+pub const MAX_QUARANTINE_DELIVERIES: u32 = 3;
 
 /// How long a host keeps pulling other jobs while a quarantined job waits, before it drains its
 /// slots for that job.
@@ -55,7 +55,7 @@ pub fn attempt_number(origin: SourceQueue, delivery_count: Option<u64>) -> u32 {
     let count = u32::try_from(delivery_count.unwrap_or(0)).unwrap_or(u32::MAX);
     let before = match origin {
         SourceQueue::Job => 0,
-        SourceQueue::Quarantine => JOB_DELIVERIES,
+        SourceQueue::Quarantine => MAX_JOB_QUEUE_DELIVERIES,
     };
     count.saturating_add(before).saturating_add(1)
 }
@@ -71,7 +71,7 @@ pub fn delivery_action(
     match origin {
         _ if stored => DeliveryAction::RepublishStored,
         SourceQueue::Quarantine
-            if delivery_count.is_some_and(|count| count >= JOB_DELIVERIES.into()) =>
+            if delivery_count.is_some_and(|count| count >= MAX_JOB_QUEUE_DELIVERIES.into()) =>
         {
             DeliveryAction::ReenterQuarantine
         }
@@ -84,15 +84,17 @@ pub fn delivery_action(
 /// deliveries from the job queue against the quarantine's limit. Returns `None` if the job got all
 /// its deliveries.
 #[must_use]
-pub fn dead_lettered_early(delivery_count: Option<u64>) -> Option<u32> {
+pub fn early_dead_letter_count(delivery_count: Option<u64>) -> Option<u32> {
     let count = u32::try_from(delivery_count?).ok()?;
-    let all = JOB_DELIVERIES + QUARANTINE_DELIVERIES;
-    (JOB_DELIVERIES..all).contains(&count).then_some(count)
+    let all = MAX_JOB_QUEUE_DELIVERIES + MAX_QUARANTINE_DELIVERIES;
+    (MAX_JOB_QUEUE_DELIVERIES..all)
+        .contains(&count)
+        .then_some(count)
 }
 
 /// The state of a host's slots.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Slots {
+pub struct HostSlotUsage {
     /// The number of slots.
     pub total: usize,
     /// The number of busy slots.
@@ -143,7 +145,12 @@ impl PullOrder {
 
     /// Returns the queue to pull from next, or `None` if no slot is available for the queued jobs.
     /// Call it again after each pull, with updated arguments.
-    pub fn next(&mut self, slots: Slots, waiting: QueuedKinds, now: Millis) -> Option<PullTarget> {
+    pub fn next(
+        &mut self,
+        slots: HostSlotUsage,
+        waiting: QueuedKinds,
+        now: Millis,
+    ) -> Option<PullTarget> {
         if !waiting.quarantine {
             self.quarantine_since = None;
         }
@@ -185,8 +192,8 @@ mod tests {
         quarantine: false,
     };
 
-    fn slots(total: usize, busy: usize) -> Slots {
-        Slots {
+    fn slots(total: usize, busy: usize) -> HostSlotUsage {
+        HostSlotUsage {
             total,
             busy,
             quarantined: false,
@@ -197,7 +204,10 @@ mod tests {
     fn attempts_count_through_the_quarantine() {
         assert_eq!(attempt_number(SourceQueue::Job, None), 1);
         assert_eq!(attempt_number(SourceQueue::Job, Some(0)), 1);
-        assert_eq!(attempt_number(SourceQueue::Job, Some(3)), JOB_DELIVERIES);
+        assert_eq!(
+            attempt_number(SourceQueue::Job, Some(3)),
+            MAX_JOB_QUEUE_DELIVERIES
+        );
         assert_eq!(attempt_number(SourceQueue::Quarantine, None), 5);
         assert_eq!(attempt_number(SourceQueue::Quarantine, Some(2)), 7);
         assert_eq!(attempt_number(SourceQueue::Job, Some(u64::MAX)), u32::MAX);
@@ -232,7 +242,7 @@ mod tests {
         );
         let counts = [None, Some(0), Some(3), Some(4), Some(6), Some(7)];
         assert_eq!(
-            counts.map(dead_lettered_early),
+            counts.map(early_dead_letter_count),
             [None, None, None, Some(4), Some(6), None]
         );
     }
@@ -281,7 +291,7 @@ mod tests {
             order.next(slots(2, 0), waiting, 0),
             Some(PullTarget::Quarantine)
         );
-        let alone = Slots {
+        let alone = HostSlotUsage {
             quarantined: true,
             ..slots(2, 1)
         };

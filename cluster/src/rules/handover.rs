@@ -7,7 +7,7 @@ use judging::records::{KindProperty, RecordSet};
 
 /// A thing in the replaced store.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Item {
+pub enum HandoverItem {
     /// A submission, its verdict, or an amendment that belongs to no kept commit.
     Submission,
     /// A kept commit.
@@ -23,7 +23,7 @@ pub enum Item {
     Record,
 }
 
-impl Item {
+impl HandoverItem {
     /// Classifies a record that no kept commit has written.
     #[must_use]
     pub fn of_record(record: &RecordSet) -> Self {
@@ -39,7 +39,7 @@ impl Item {
 
 /// What the history has in its place.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Found {
+pub enum StateInHistory {
     /// The same thing, or a later version of it.
     Present,
     /// Nothing, because the thing was erased, has expired or is obsolete.
@@ -52,7 +52,7 @@ pub enum Found {
 
 /// What a handover does with a thing.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Decision {
+pub enum HandoverAction {
     /// Nothing is lost without it.
     Skip,
     /// It goes into the stream.
@@ -63,42 +63,56 @@ pub enum Decision {
 
 /// `may_publish` is false after a restore, because the operator has chosen the older state.
 #[must_use]
-pub fn decide(item: Item, found: Found, may_publish: bool) -> Decision {
+pub fn decide(item: HandoverItem, found: StateInHistory, may_publish: bool) -> HandoverAction {
     match (item, found) {
-        (Item::Rebuilt, _) | (_, Found::Present | Found::Purged) => Decision::Skip,
+        (HandoverItem::Rebuilt, _) | (_, StateInHistory::Present | StateInHistory::Purged) => {
+            HandoverAction::Skip
+        }
         // A part of a commit must not take effect without the rest.
-        (Item::Record, _) => Decision::SetAside,
-        (_, Found::Missing) if may_publish => Decision::Publish,
-        (Item::Commit { is_in_effect: true }, _) => Decision::Skip,
-        _ => Decision::SetAside,
+        (HandoverItem::Record, _) => HandoverAction::SetAside,
+        (_, StateInHistory::Missing) if may_publish => HandoverAction::Publish,
+        (HandoverItem::Commit { is_in_effect: true }, _) => HandoverAction::Skip,
+        _ => HandoverAction::SetAside,
     }
 }
 
 #[cfg(test)]
 mod tests {
-    use super::Decision::{Publish, SetAside, Skip};
+    use super::HandoverAction::{Publish, SetAside, Skip};
     use super::*;
 
     #[test]
     fn decisions_follow_the_table() {
-        let commit = |is_in_effect| Item::Commit { is_in_effect };
+        let commit = |is_in_effect| HandoverItem::Commit { is_in_effect };
         // The columns: missing, missing after a restore, and conflicting.
         let table = [
-            (Item::Submission, [Publish, SetAside, SetAside]),
+            (HandoverItem::Submission, [Publish, SetAside, SetAside]),
             (commit(false), [Publish, SetAside, SetAside]),
             (commit(true), [Publish, Skip, Skip]),
-            (Item::Bookkeeping, [Publish, SetAside, SetAside]),
-            (Item::Rebuilt, [Skip, Skip, Skip]),
-            (Item::Record, [SetAside, SetAside, SetAside]),
+            (HandoverItem::Bookkeeping, [Publish, SetAside, SetAside]),
+            (HandoverItem::Rebuilt, [Skip, Skip, Skip]),
+            (HandoverItem::Record, [SetAside, SetAside, SetAside]),
         ];
         for (item, [missing, restored, conflicting]) in table {
-            assert_eq!(decide(item, Found::Missing, true), missing, "{item:?}");
-            assert_eq!(decide(item, Found::Missing, false), restored, "{item:?}");
+            assert_eq!(
+                decide(item, StateInHistory::Missing, true),
+                missing,
+                "{item:?}"
+            );
+            assert_eq!(
+                decide(item, StateInHistory::Missing, false),
+                restored,
+                "{item:?}"
+            );
             for may_publish in [false, true] {
                 let decided = |found| decide(item, found, may_publish);
-                assert_eq!(decided(Found::Conflicting), conflicting, "{item:?}");
-                assert_eq!(decided(Found::Present), Skip, "{item:?}");
-                assert_eq!(decided(Found::Purged), Skip, "{item:?}");
+                assert_eq!(
+                    decided(StateInHistory::Conflicting),
+                    conflicting,
+                    "{item:?}"
+                );
+                assert_eq!(decided(StateInHistory::Present), Skip, "{item:?}");
+                assert_eq!(decided(StateInHistory::Purged), Skip, "{item:?}");
             }
         }
     }

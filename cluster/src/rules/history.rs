@@ -290,7 +290,7 @@ impl StreamSurvey {
 
     /// Returns the marker by which the stream continues the replica's store.
     #[must_use]
-    pub fn marker(&self, own: &ReplicaState) -> Option<StartMarker> {
+    pub fn start_marker(&self, own: &ReplicaState) -> Option<StartMarker> {
         let replaced = || {
             own.history
                 .iter()

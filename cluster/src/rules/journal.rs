@@ -15,13 +15,13 @@ pub const REPUBLISH_AFTER: Millis = 5000;
 /// The entries that were delivered and are not acknowledged. Delivery tags are valid on one channel
 /// only, so each channel needs a new `Journal`.
 #[derive(Clone, Debug, Default)]
-pub struct Journal {
+pub struct UnackedJournalEntries {
     /// The time of delivery or of the last republish, by delivery tag.
     entries: BTreeMap<u64, Millis>,
     by_event: HashMap<String, Vec<u64>>,
 }
 
-impl Journal {
+impl UnackedJournalEntries {
     /// Records a delivery, and returns whether to acknowledge it immediately. `event` is the
     /// event's id, which is the same for every publish. `folded` is whether the replica has stored
     /// it durably.
@@ -83,7 +83,7 @@ mod tests {
 
     #[test]
     fn journal_entry_is_acknowledged_once_its_event_is_applied() {
-        let mut journal = Journal::default();
+        let mut journal = UnackedJournalEntries::default();
         assert!(journal.record_delivery(1, "a", true, 0));
         assert!(!journal.record_delivery(2, "b", false, 0));
         assert!(
@@ -97,7 +97,7 @@ mod tests {
 
     #[test]
     fn unapplied_event_is_republished_every_five_seconds() {
-        let mut journal = Journal::default();
+        let mut journal = UnackedJournalEntries::default();
         assert!(!journal.record_delivery(2, "b", false, 1000));
         assert!(!journal.record_delivery(3, "c", false, 2000));
         assert_eq!(journal.due_for_republish(5_999), [0u64; 0]);
@@ -109,7 +109,7 @@ mod tests {
 
     #[test]
     fn copies_of_one_event_are_published_again_once() {
-        let mut journal = Journal::default();
+        let mut journal = UnackedJournalEntries::default();
         assert!(!journal.record_delivery(2, "b", false, 0));
         assert!(!journal.record_delivery(3, "b", false, 0));
         assert_eq!(journal.due_for_republish(5_000), [2]);

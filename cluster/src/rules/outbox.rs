@@ -77,7 +77,7 @@ impl<K: Clone + Eq + Hash> Outbox<K> {
 
     /// Returns the verdicts to publish now, oldest first, and marks them as sent.
     #[must_use]
-    pub fn publish(&mut self, now: Millis) -> Vec<K> {
+    pub fn take_due(&mut self, now: Millis) -> Vec<K> {
         let mut due = Vec::new();
         for (id, state) in self.waiting.values_mut() {
             let is_due = match *state {
@@ -152,13 +152,13 @@ mod tests {
     #[test]
     fn verdict_is_republished_only_when_its_confirm_is_lost() {
         let mut outbox = outbox(1..=3);
-        assert_eq!(outbox.publish(0), [1, 2, 3]);
-        assert!(outbox.publish(100).is_empty());
+        assert_eq!(outbox.take_due(0), [1, 2, 3]);
+        assert!(outbox.take_due(100).is_empty());
         assert_eq!(outbox.record_confirm(2), None);
         outbox.record_unconfirmed(&1, 100);
-        assert!(outbox.publish(599).is_empty());
-        assert_eq!(outbox.publish(600), [1]);
-        assert_eq!(outbox.publish(CONFIRM_TIMEOUT), [3]);
+        assert!(outbox.take_due(599).is_empty());
+        assert_eq!(outbox.take_due(600), [1]);
+        assert_eq!(outbox.take_due(CONFIRM_TIMEOUT), [3]);
     }
 
     #[test]
@@ -176,11 +176,11 @@ mod tests {
         outbox.record_confirm(1);
         assert!(outbox.is_empty() && outbox.has(&1) && !outbox.has(&2));
         assert!(
-            outbox.publish(99_999).is_empty(),
+            outbox.take_due(99_999).is_empty(),
             "confirmed, so not again by itself"
         );
         outbox.put(1, 100_000);
-        assert_eq!(outbox.publish(100_000), [1], "asked for again");
+        assert_eq!(outbox.take_due(100_000), [1], "asked for again");
         outbox.record_confirm(1);
         assert_eq!(outbox.confirmed.len(), 1);
     }

@@ -15,7 +15,7 @@ use std::collections::BTreeSet;
 use serde::{Deserialize, Serialize};
 
 use super::Millis;
-use super::delivery::{JOB_DELIVERIES, QUARANTINE_DELIVERIES, SourceQueue};
+use super::delivery::{MAX_JOB_QUEUE_DELIVERIES, MAX_QUARANTINE_DELIVERIES, SourceQueue};
 
 /// Maximum interval between checks.
 const POLL_INTERVAL: Millis = 1_000;
@@ -96,7 +96,7 @@ pub struct PassingHistory {
 
 impl PassingHistory {
     /// Records that a judgehost could not start the job.
-    pub fn record_missing(&mut self, host: &str, lack: MissingResource, why: &str) {
+    pub fn record_missing_resource(&mut self, host: &str, lack: MissingResource, why: &str) {
         self.lack = lack;
         self.why = why.chars().take(WHY_MAX).collect();
         if lack != MissingResource::Ability {
@@ -117,7 +117,7 @@ impl PassingHistory {
 
     /// Records that a judgehost left the job to those with the listed toolchains of `languages`.
     /// It does not become unable, because it judges the job if they cannot.
-    pub fn record_yielded(&mut self, languages: Vec<String>) {
+    pub fn record_toolchain_mismatch(&mut self, languages: Vec<String>) {
         self.lack = MissingResource::Ability;
         self.why = "a judgehost has another toolchain than the listed one".to_owned();
         self.refused = self.refused.saturating_add(1);
@@ -138,18 +138,18 @@ impl PassingHistory {
     /// Returns the kind of queue that the job goes to next. Call it once each time the job is
     /// requeued.
     pub fn next_queue(&mut self) -> SourceQueue {
-        if self.deliveries < JOB_DELIVERIES {
+        if self.deliveries < MAX_JOB_QUEUE_DELIVERIES {
             return SourceQueue::Job;
         }
         // The judgehost that pulls the job from quarantine adds these deliveries back.
-        self.deliveries -= JOB_DELIVERIES;
+        self.deliveries -= MAX_JOB_QUEUE_DELIVERIES;
         SourceQueue::Quarantine
     }
 
     /// Explains to staff why the job failed. `has_language` is whether any judgehost has its
     /// language.
     #[must_use]
-    pub fn reason(&self, language: &str, has_language: bool) -> String {
+    pub fn failure_reason(&self, language: &str, has_language: bool) -> String {
         let why = &self.why;
         if self.is_deadly() {
             return DELIVERIES_EXHAUSTED.to_owned();
@@ -164,7 +164,7 @@ impl PassingHistory {
     }
 
     fn is_deadly(&self) -> bool {
-        self.deliveries >= JOB_DELIVERIES + QUARANTINE_DELIVERIES
+        self.deliveries >= MAX_JOB_QUEUE_DELIVERIES + MAX_QUARANTINE_DELIVERIES
     }
 
     fn pause(&self) -> Millis {
@@ -227,7 +227,7 @@ impl HeldDeadLetter {
     }
 
     /// Decides the next step for the job.
-    pub fn next(&mut self, who: HostAvailability, now: Millis) -> DeadLetterAction {
+    pub fn next_action(&mut self, who: HostAvailability, now: Millis) -> DeadLetterAction {
         let passed = &self.passed;
         let given_up = match passed.lack {
             MissingResource::Ability => false,
@@ -268,7 +268,7 @@ mod tests {
     fn passed(lacks: &[MissingResource]) -> PassingHistory {
         let mut passed = PassingHistory::default();
         for (host, lack) in lacks.iter().enumerate() {
-            passed.record_missing(&format!("j{host}"), *lack, "it is not here");
+            passed.record_missing_resource(&format!("j{host}"), *lack, "it is not here");
         }
         passed
     }
@@ -282,7 +282,7 @@ mod tests {
         let mut now = 7;
         let mut resting = HeldDeadLetter::new(passed, 7);
         loop {
-            match resting.next(who(now - 7), now) {
+            match resting.next_action(who(now - 7), now) {
                 DeadLetterAction::Rest(pause) => now += pause.max(1),
                 fate => return (now - 7, fate),
             }
@@ -327,7 +327,7 @@ mod tests {
         );
         let mut all = one();
         for host in 0..UNABLE_MAX {
-            all.record_missing(
+            all.record_missing_resource(
                 &format!("host-{host}"),
                 MissingResource::Ability,
                 "too small",
@@ -347,7 +347,7 @@ mod tests {
             let mut passed = PassingHistory::default();
             let mut waited = 0;
             loop {
-                passed.record_missing("j1", lack, "no answer");
+                passed.record_missing_resource("j1", lack, "no answer");
                 match rest(passed.clone(), |_| HostAvailability::Nobody) {
                     (_, DeadLetterAction::End) => return waited,
                     (rested, _) => waited += rested,
@@ -364,7 +364,7 @@ mod tests {
         for turn in 0.. {
             assert!(turn < 2 * MISSED_MAX, "for ever");
             let lack = [MissingResource::Content, MissingResource::Ability][turn as usize % 2];
-            passed.record_missing("j1", lack, "");
+            passed.record_missing_resource("j1", lack, "");
             if rest(passed.clone(), |_| HostAvailability::Now).1 == DeadLetterAction::End {
                 break;
             }
@@ -374,7 +374,7 @@ mod tests {
     #[test]
     fn deliveries_add_up_through_the_quarantine() {
         let mut passed = passed(&[MissingResource::Ability]);
-        passed.deliveries = JOB_DELIVERIES - 1;
+        passed.deliveries = MAX_JOB_QUEUE_DELIVERIES - 1;
         assert_eq!(
             (passed.next_queue(), passed.deliveries),
             (SourceQueue::Job, 3)
@@ -389,18 +389,21 @@ mod tests {
             (SourceQueue::Quarantine, 0)
         );
         // The next judgehost counts four deliveries before the quarantine and three in it.
-        passed.deliveries += JOB_DELIVERIES + QUARANTINE_DELIVERIES;
+        passed.deliveries += MAX_JOB_QUEUE_DELIVERIES + MAX_QUARANTINE_DELIVERIES;
         assert_eq!(
             rest(passed.clone(), |_| HostAvailability::Now),
             (0, DeadLetterAction::End)
         );
-        assert_eq!(passed.reason("c", true), DELIVERIES_EXHAUSTED);
+        assert_eq!(passed.failure_reason("c", true), DELIVERIES_EXHAUSTED);
     }
 
     #[test]
     fn the_reason_says_what_was_lacking() {
         let check = |lack, has_language, expected: &str| {
-            assert_eq!(passed(&[lack]).reason("haskell", has_language), expected);
+            assert_eq!(
+                passed(&[lack]).failure_reason("haskell", has_language),
+                expected
+            );
         };
         check(
             MissingResource::Ability,
@@ -418,7 +421,7 @@ mod tests {
             "a file that it needs could not be fetched: it is not here",
         );
         let mut long = PassingHistory::default();
-        long.record_missing("j1", MissingResource::Content, &"ä".repeat(5_000));
+        long.record_missing_resource("j1", MissingResource::Content, &"ä".repeat(5_000));
         assert_eq!(long.why.chars().count(), WHY_MAX);
     }
 }

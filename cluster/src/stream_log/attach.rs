@@ -22,7 +22,7 @@ const CLOCK_MARGIN_SECONDS: i64 = 600;
 
 /// Returns the replica's position.
 pub(super) fn reached(shared: &Shared) -> Result<Option<Position>, Detached> {
-    let stored = shared.store.position();
+    let stored = shared.store.replica_position();
     stored.map_err(|error| Detached::Store(error.to_string()))
 }
 

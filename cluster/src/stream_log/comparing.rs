@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use store::event_log::EventLog;
-use store::{ReplicaHistory, Store, StoreError, Target};
+use store::{CleanupTarget, ReplicaHistory, Store, StoreError};
 use uuid::Uuid;
 
 use super::Shared;
@@ -104,7 +104,7 @@ async fn check(
 pub(super) fn first_marker(store: &Store) -> Result<StreamMessage, StoreError> {
     let newest = store.log().last_seq();
     // Other gateways may have purged somewhat more by the time that they read the marker.
-    let purged = match store.expiry_cursor(Target::Submissions)? {
+    let purged = match store.expiry_cursor(CleanupTarget::Submissions)? {
         0 => 0,
         cursor => cursor.midpoint(newest),
     };

@@ -42,13 +42,13 @@ impl ExpiryStream for StreamExpiry {
     }
 
     fn is_leader(&self) -> bool {
-        self.duty.may_begin()
+        self.duty.may_begin_leader_work()
     }
 
     fn can_start(&self) -> bool {
         let store = &self.log.shared.store;
         let records = Records::new(store, store.clone());
-        let delaying = roster::with_local_expiry(&records, &self.members);
+        let delaying = roster::gateways_with_local_expiry(&records, &self.members);
         self.members.is_discovery_complete()
             && self.log.agreement().standing.history.is_some()
             && delaying.is_ok_and(|names| names.is_empty())
@@ -93,7 +93,10 @@ impl Shared {
             Some(StreamMessage::Expiry(expiry)) => cleaner.await_scoreboards(expiry.followed).await,
             Some(StreamMessage::ExpiryStart(start)) => {
                 // The store skips the message at its position.
-                let reached = self.store.position()?.map(|position| position.offset);
+                let reached = self
+                    .store
+                    .replica_position()?
+                    .map(|position| position.offset);
                 if Some(received.position.offset) > reached {
                     cleaner.finish_local_expiry(*start).await?;
                 }

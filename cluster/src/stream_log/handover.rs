@@ -32,7 +32,7 @@ const PASSES: usize = 5;
 
 /// Asks the service layer to repeat the revocations, removals, lost rights and erasures that only
 /// a replaced store has.
-pub struct Repeat {
+pub struct RevocationReplayRequest {
     /// That store.
     pub old: Store,
     /// The records of the history. They take commits although the gateway is not ready.
@@ -41,15 +41,18 @@ pub struct Repeat {
     pub is_restore: bool,
 }
 
-/// Carries out a [`Repeat`], and returns a line for each command.
-pub type RestrictionRepeater =
-    Arc<dyn Fn(Repeat) -> BoxFuture<'static, Result<Vec<String>, String>> + Send + Sync>;
+/// Carries out a [`RevocationReplayRequest`], and returns a line for each command.
+pub type RevocationReplayer = Arc<
+    dyn Fn(RevocationReplayRequest) -> BoxFuture<'static, Result<Vec<String>, String>>
+        + Send
+        + Sync,
+>;
 
 /// Hands over all previous stores. The replica must be following the stream at its end.
 pub(super) async fn run(
     store: &Store,
     sink: Arc<dyn Sink>,
-    restrictions: Option<&RestrictionRepeater>,
+    restrictions: Option<&RevocationReplayer>,
 ) -> Result<(), Detached> {
     for dir in store.previous_stores()? {
         let missing = || Detached::Store("this replica cannot repeat restrictions".to_owned());
@@ -77,7 +80,7 @@ async fn hand_over(
     old: &Store,
     new: &Store,
     sink: &Arc<dyn Sink>,
-    restrictions: &RestrictionRepeater,
+    restrictions: &RevocationReplayer,
 ) -> Result<Report, Detached> {
     let old_state = old.replica_state()?;
     let new_state = new.replica_state()?;
@@ -105,7 +108,7 @@ async fn hand_over(
         // Commits and restrictions come first, because they control access to submissions.
         pass.commits().await?;
         if number == 1 {
-            let repeat = Repeat {
+            let repeat = RevocationReplayRequest {
                 old: old.clone(),
                 records: Records::new(new, SinkRecords::new(new, sink)),
                 is_restore,

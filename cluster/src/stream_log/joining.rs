@@ -19,7 +19,7 @@ use tokio::time::sleep;
 use super::Shared;
 use super::attach::{first_offset, in_time, last_offset, read_since, resume};
 use super::detached::Detached;
-use super::handover::{RestrictionRepeater, blocking};
+use super::handover::{RevocationReplayer, blocking};
 use super::reader::{Reader, Received};
 use crate::gateway::{Members, roster};
 use crate::messages::{CommitMessage, StreamMessage};
@@ -54,7 +54,7 @@ pub struct HistorySource {
     pub accept_missing: bool,
     /// Repeats the restrictions of a store that a snapshot has replaced. Without it, the replica
     /// cannot hand a store over.
-    pub restrictions: Option<RestrictionRepeater>,
+    pub restrictions: Option<RevocationReplayer>,
 }
 
 impl HistorySource {
@@ -175,7 +175,8 @@ pub(super) async fn join(
                 Err(error) => format!("it is waiting for a snapshot: {error}"),
             },
             RecoveryPlan::Start if are_known => {
-                let marker = StreamMessage::Start(survey.marker(&own).ok_or(Detached::Silent)?);
+                let marker =
+                    StreamMessage::Start(survey.start_marker(&own).ok_or(Detached::Silent)?);
                 let published = shared.publish_to_stream(&marker).await;
                 published.map_err(|error| Detached::Publish(error.to_string()))?;
                 continue;
@@ -382,7 +383,7 @@ async fn fetch(shared: &Shared, source: &HistorySource, names: &[String]) -> Res
     // Remove leftovers of an earlier attempt.
     let _ = std::fs::remove_file(&file);
     transfer
-        .snapshot(urls, &file)
+        .download_snapshot(urls, &file)
         .await
         .map_err(|error| error.to_string())?;
     let imported = import(shared, &file).await;
@@ -391,7 +392,7 @@ async fn fetch(shared: &Shared, source: &HistorySource, names: &[String]) -> Res
 }
 
 pub(super) async fn import(shared: &Shared, file: &Path) -> Result<(), Detached> {
-    shared.store.import(file).await?;
+    shared.store.import_snapshot(file).await?;
     tracing::info!("a peer's snapshot was taken over");
     let is_blank = shared.standing.state.lock().is_blank.replace(false);
     if is_blank == Some(true)

@@ -12,7 +12,7 @@ use store::ApplyResult;
 
 use super::reader::Received;
 use super::{ECHO, Shared};
-use crate::messages::{RELEASED_TYPE, StreamMessage, TIMESTAMP_HEADER, with_header};
+use crate::messages::{SUBMISSIONS_RELEASED_TYPE, StreamMessage, TIMESTAMP_HEADER, with_header};
 use crate::publisher::Message;
 
 /// A marker is first sent without a confirm. It is sent again, with one, after this time.
@@ -26,7 +26,7 @@ impl Shared {
     pub(super) fn new_marker(&self) -> (String, Message) {
         let id = uuid::Uuid::new_v4().simple().to_string();
         let properties = BasicProperties::default()
-            .with_type(RELEASED_TYPE.into())
+            .with_type(SUBMISSIONS_RELEASED_TYPE.into())
             .with_message_id(id.as_str().into());
         let marker = Message {
             exchange: self.topology.repair_exchange(),

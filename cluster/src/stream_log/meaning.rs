@@ -96,7 +96,10 @@ impl Contents {
         let count = shared.count_in_history(&group);
         let rest = group.split_off(count_until_deletion(&group[..count]));
         let mut meanings = Vec::with_capacity(group.len());
-        let reached = shared.store.position()?.map(|position| position.offset);
+        let reached = shared
+            .store
+            .replica_position()?
+            .map(|position| position.offset);
         for received in &group {
             meanings.push(self.meaning(shared, received).await?);
             // The store skips the message at its position, and may never have applied it: a history
@@ -198,7 +201,7 @@ impl Shared {
     }
 
     fn is_repetition(&self, envelope: &Envelope) -> Result<bool, Detached> {
-        let repeats = self.store.is_repetition(envelope.id());
+        let repeats = self.store.is_duplicate_or_deleted(envelope.id());
         repeats.map_err(|error| Detached::Store(error.to_string()))
     }
 

@@ -18,7 +18,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use actors::contests::Files;
+use actors::contests::LoadedContestFiles;
 use judging::ids::{ContentHash, Timestamp};
 use store::retention::policy::RetentionConfig;
 use store::{ExportSink, Loader};
@@ -74,7 +74,7 @@ impl World {
                     max_clock_jump_days: 0,
                     ..RetentionConfig::default()
                 },
-                contest_files: Files::default(),
+                contest_files: LoadedContestFiles::default(),
                 stream: Arc::clone(&stream),
             })
         };
@@ -162,7 +162,7 @@ impl World {
                 self.stream.trim(
                     self.gateways[at]
                         .store()
-                        .position()
+                        .replica_position()
                         .unwrap()
                         .unwrap()
                         .offset,

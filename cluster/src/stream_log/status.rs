@@ -64,7 +64,7 @@ impl StreamLog {
             is_repairing: self.is_handing_over(),
             offset: shared
                 .store
-                .position()?
+                .replica_position()?
                 .map(|position| position.offset)
                 .filter(|_| !self.lacks_history()),
             seq: self.last_seq(),

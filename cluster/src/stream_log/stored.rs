@@ -16,7 +16,7 @@ impl Shared {
             StreamMessage::Accepted(envelope) => self
                 .store
                 .has_submission(envelope.id())
-                .and_then(|has| Ok(has || self.store.is_repetition(envelope.id())?)),
+                .and_then(|has| Ok(has || self.store.is_duplicate_or_deleted(envelope.id())?)),
             StreamMessage::Judged(judged) => self
                 .store
                 .has_verdict(judged.report.judgement)
@@ -35,7 +35,7 @@ impl Shared {
             StreamMessage::Amended(Amendments { amendments, .. }) => {
                 let first = amendments.first();
                 first.map_or(Ok(true), |amendment| {
-                    Ok(self.store.was_applied(&amendment.id)?.is_some())
+                    Ok(self.store.was_amendment_applied(&amendment.id)?.is_some())
                 })
             }
             // These never enter the journal.
@@ -64,6 +64,6 @@ impl Shared {
         if let Some(first) = Envelope::from_stored(&self.store, envelope.id())? {
             return Ok(!first.has_same_content(envelope));
         }
-        self.store.is_repetition(envelope.id())
+        self.store.is_duplicate_or_deleted(envelope.id())
     }
 }

@@ -14,7 +14,7 @@ use super::detached::Detached;
 use super::reader::Received;
 use super::{Attachment, Shared, StreamLog};
 use crate::messages::{HISTORY_HEADER, string_value, with_header};
-use crate::rules::agreement::{CheckpointLog, Own};
+use crate::rules::agreement::{CheckpointLog, LocalGateway};
 use crate::rules::history::{HistoryPhase, Peer, ReplicaSummary, StoreRank};
 
 /// How long the other gateways wait for a handover before they commit again.
@@ -101,7 +101,7 @@ impl StreamLog {
 
     /// Runs a task that depends on the replica. The task is dropped while the replica lacks its
     /// history, so that other gateways take its work, and started again afterwards.
-    pub async fn run_while_complete<F: Future<Output = ()>>(self, task: impl Fn() -> F) {
+    pub async fn run_while_history_is_complete<F: Future<Output = ()>>(self, task: impl Fn() -> F) {
         let mut lacks_history = self.shared.lacks_history.subscribe();
         while lacks_history.wait_for(|lacks| !lacks).await.is_ok() {
             tokio::select! {
@@ -257,10 +257,10 @@ impl Shared {
     /// Compares the replica of the process `instance` with those of the serving peers, and has it
     /// yield if it must. Returns whether all agree.
     pub(super) fn compare(&self, instance: Uuid, peers: &[Peer]) -> Result<bool, Detached> {
-        let has_shared_expiry = self.store.expires_through_stream()?;
+        let has_shared_expiry = self.store.expires_only_through_stream()?;
         let state = &mut *self.standing.state.lock();
         let summary = &mut state.announced.standing;
-        let own = Own {
+        let own = LocalGateway {
             instance,
             history: summary.history.as_ref(),
             has_shared_expiry,

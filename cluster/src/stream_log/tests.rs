@@ -55,13 +55,13 @@ pub(super) fn named_log(dir: &std::path::Path, name: &str, clock: Arc<dyn Clock>
     let nowhere = ["amqp://nobody:nothing@127.0.0.1:1/".to_owned()];
     let broker = Broker::new(BrokerConfig::new(&nowhere, "a test").unwrap());
     let topology = Topology::default();
-    StreamLog::new(LogParts {
+    StreamLog::new(StreamLogDependencies {
         publisher: Publisher::start(&broker, &topology),
         broker,
         topology,
         store,
         clock,
-        route: Arc::new(|_| Destination {
+        route: Arc::new(|_| JobAssignment {
             pool: PoolKind::Container,
             package: None,
         }),

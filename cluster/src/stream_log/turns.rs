@@ -8,7 +8,7 @@ use judging::submissions::Submission;
 use parking_lot::Mutex;
 use store::{Store, StoreError};
 
-use super::DestinationResolver;
+use super::JobAssigner;
 use crate::messages::{JobMetadata, StreamMessage};
 use crate::rules::deferral::{DeferredJobs, JobOwner, QueueCapacity};
 use crate::topology::JobQueue;
@@ -23,14 +23,10 @@ pub(crate) struct Turns {
 
 impl Turns {
     /// Replaces the state with the deferred submissions in the store.
-    pub(super) fn load(
-        &self,
-        store: &Store,
-        route: &DestinationResolver,
-    ) -> Result<(), StoreError> {
+    pub(super) fn load(&self, store: &Store, route: &JobAssigner) -> Result<(), StoreError> {
         let mut notes: HashMap<_, _> = store.deferred_submissions()?.into_iter().collect();
         let mut core = DeferredJobs::default();
-        for one in store.pending()? {
+        for one in store.pending_judgements()? {
             let id = one.judgement.submission;
             let note = notes.remove(&id).and_then(|note| JobMetadata::read(&note));
             let Some(submission) = store.submission(id)? else {
@@ -47,7 +43,7 @@ impl Turns {
     }
 
     /// Records a message that has changed the store.
-    pub(super) fn folded(&self, message: &StreamMessage, route: &DestinationResolver) {
+    pub(super) fn folded(&self, message: &StreamMessage, route: &JobAssigner) {
         match message {
             StreamMessage::Accepted(envelope) => {
                 let id = envelope.id();
@@ -102,17 +98,17 @@ impl Turns {
 
     /// Counts the waiting submissions for each job queue.
     pub(crate) fn waiting(&self) -> Vec<(JobQueue, usize)> {
-        self.core.lock().waiting()
+        self.core.lock().waiting_counts()
     }
 
-    /// Chooses the submissions to release; see [`DeferredJobs::choose`].
+    /// Chooses the submissions to release; see [`DeferredJobs::take_next_batch`].
     pub(crate) fn choose(
         &self,
         queue: JobQueue,
         capacity: QueueCapacity,
         may: impl Fn(&JobMetadata) -> bool,
     ) -> Vec<(SubmissionId, JobMetadata)> {
-        self.core.lock().choose(queue, capacity, may)
+        self.core.lock().take_next_batch(queue, capacity, may)
     }
 
     /// Puts back a chosen submission whose job could not be published.
@@ -121,6 +117,6 @@ impl Turns {
     }
 }
 
-fn queue_of(submission: &Submission, route: &DestinationResolver) -> JobQueue {
+fn queue_of(submission: &Submission, route: &JobAssigner) -> JobQueue {
     JobQueue::of(route(submission).pool, submission)
 }

@@ -110,7 +110,7 @@ impl Topology {
                 vec![bind(&dlx, "dead"), bind(&main, PASSED_ROUTING_KEY)],
             ),
             Queue::new(
-                self.invalid_queue(),
+                self.invalid_message_queue(),
                 Arguments::quorum(UNLIMITED_DELIVERIES)
                     .number("x-max-length", 100_000)
                     .number("x-message-ttl", 1_209_600_000),
@@ -146,7 +146,7 @@ impl Topology {
             ),
         ];
         for pool in POOL_KINDS {
-            let key = Self::quarantine_key(pool);
+            let key = Self::quarantine_routing_key(pool);
             let arguments = Arguments::quorum(QUARANTINE_LIMIT).dead_letters(self, "dead");
             queues.push(Queue::new(
                 self.quarantine_queue(pool),
@@ -157,7 +157,7 @@ impl Topology {
                 // No length limit and no TTL: admission control bounds the queue, and an accepted
                 // job is never dropped.
                 let arguments = Arguments::quorum(JOB_LIMIT).dead_letters(self, key.clone());
-                let bindings = vec![bind(&main, &Self::job_key(pool, priority))];
+                let bindings = vec![bind(&main, &Self::job_routing_key(pool, priority))];
                 queues.push(Queue::new(
                     self.job_queue(pool, priority),
                     arguments,
@@ -181,7 +181,7 @@ impl Topology {
         let exact = POOL_KINDS.iter().flat_map(|pool| {
             PRIORITIES
                 .iter()
-                .map(move |priority| Self::job_key(pool, priority))
+                .map(move |priority| Self::job_routing_key(pool, priority))
         });
         let mut bindings: Vec<Binding> = exact
             .chain(["deferred.#".to_owned(), "ev.#".to_owned()])

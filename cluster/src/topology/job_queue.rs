@@ -63,6 +63,6 @@ impl JobQueue {
     /// Returns the queue's routing key.
     pub(crate) fn key(self) -> String {
         let run = if self.of_runs { "run." } else { "" };
-        Topology::job_key(self.pool.name(), &[run, self.priority.name()].concat())
+        Topology::job_routing_key(self.pool.name(), &[run, self.priority.name()].concat())
     }
 }

@@ -74,7 +74,7 @@ impl WakeQueue {
     ) -> Result<(), lapin::Error> {
         if std::mem::replace(&mut self.is_subscribed_to_jobs, is_subscribed) != is_subscribed {
             for pool in pools {
-                self.set_subscribed(&Topology::job_key(pool.name(), "#"), is_subscribed)
+                self.set_subscribed(&Topology::job_routing_key(pool.name(), "#"), is_subscribed)
                     .await?;
             }
         }

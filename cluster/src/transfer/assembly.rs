@@ -12,7 +12,7 @@ use std::path::{Path, PathBuf};
 
 use actors::problems::ProblemLibrary;
 use judging::ids::ProblemId;
-use judging::packages::{self, Leniency, MemberKind};
+use judging::packages::{self, AllowedDeviations, PackageEntryKind};
 
 use super::cache::{Cache, Reservation};
 use super::entry::Inode;
@@ -78,7 +78,7 @@ impl<'a, 'm> Assembly<'a, 'm> {
                 .into_iter()
                 .flat_map(|library| uploaded(library, id)),
         ) {
-            self.reuse(&root, &Leniency::for_imported(), true, &mut seen)?;
+            self.reuse(&root, &AllowedDeviations::for_imported(), true, &mut seen)?;
         }
         match library.and_then(|library| library.get(id)) {
             Some(active) => self.reuse(&active.root, &active.leniency, false, &mut seen),
@@ -90,13 +90,13 @@ impl<'a, 'm> Assembly<'a, 'm> {
     fn reuse(
         &mut self,
         root: &Path,
-        leniency: &Leniency,
+        leniency: &AllowedDeviations,
         may_link: bool,
         seen: &mut HashSet<(u64, u64)>,
     ) -> Result<(), Failure> {
         let sizes: HashSet<u64> = self.missing.keys().map(|content| content.bytes).collect();
-        for member in packages::members(root, leniency).unwrap_or_default() {
-            if let MemberKind::File { real, bytes, .. } = member.kind
+        for member in packages::list_package_entries(root, leniency).unwrap_or_default() {
+            if let PackageEntryKind::File { real, bytes, .. } = member.kind
                 && sizes.contains(&bytes)
                 && let Ok(file) = File::open(&real)
                 && let Ok(metadata) = file.metadata()

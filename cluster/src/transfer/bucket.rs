@@ -153,7 +153,8 @@ fn manifest_text(package: &ProblemPackage) -> io::Result<Vec<u8>> {
     if packages::content_hash(&package.root).map_err(io::Error::other)? != package.hash {
         return Err(io::Error::other("the files do not match their hash"));
     }
-    let members = packages::members(&package.root, &package.leniency).map_err(io::Error::other)?;
+    let members = packages::list_package_entries(&package.root, &package.leniency)
+        .map_err(io::Error::other)?;
     let mut stream = ManifestStream::new(members);
     let mut text = Vec::new();
     while let Some(piece) = stream.next_chunk()? {

@@ -138,7 +138,7 @@ pub async fn build_locally(
 ///
 /// # Errors
 /// If they cannot be read.
-pub fn warnings(package: &Path) -> std::io::Result<Vec<String>> {
+pub fn read_build_warnings(package: &Path) -> std::io::Result<Vec<String>> {
     Ok(serde_json::from_slice(&std::fs::read(
         package.join(WORK_DIR).join(WARNINGS),
     )?)?)

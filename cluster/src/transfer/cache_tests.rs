@@ -32,7 +32,7 @@ impl Fixture {
         fs::create_dir(reservation.files()).unwrap();
         fs::write(reservation.files().join("problem.yaml"), name).unwrap();
         let hash = packages::content_hash(&reservation.files()).unwrap();
-        let measured = MeasuredLimits::all(Duration::from_millis(1500));
+        let measured = MeasuredLimits::for_all_languages(Duration::from_millis(1500));
         reservation.commit(hash, Some(measured))
     }
 

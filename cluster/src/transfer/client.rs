@@ -149,7 +149,7 @@ impl TransferClient {
     ///
     /// # Errors
     /// [`TransferError`].
-    pub async fn artifact(&self, hash: ContentHash) -> Result<Vec<u8>, TransferError> {
+    pub async fn fetch_artifact(&self, hash: ContentHash) -> Result<Vec<u8>, TransferError> {
         let shared = Arc::clone(&self.shared);
         shared.gateways.first().await;
         supervision::blocking(move || {
@@ -172,7 +172,11 @@ impl TransferClient {
     ///
     /// # Errors
     /// [`TransferError`].
-    pub async fn snapshot(&self, gateways: Vec<String>, to: &Path) -> Result<(), TransferError> {
+    pub async fn download_snapshot(
+        &self,
+        gateways: Vec<String>,
+        to: &Path,
+    ) -> Result<(), TransferError> {
         let shared = Arc::clone(&self.shared);
         let to = to.to_owned();
         supervision::blocking(move || {

@@ -9,7 +9,7 @@ use std::sync::atomic::{AtomicBool, AtomicU64};
 use std::time::{Duration, SystemTime};
 
 use judging::ids::{ContentHash, ProblemId};
-use judging::packages::{self, Leniency, MeasuredLimits, MemberKind};
+use judging::packages::{self, AllowedDeviations, MeasuredLimits, PackageEntryKind};
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 
@@ -34,10 +34,10 @@ impl Inode {
     /// Lists the distinct files of the package in `root`. Blocks.
     pub(super) fn all_in(root: &Path) -> io::Result<Vec<Self>> {
         let mut all = Vec::new();
-        for member in
-            packages::members(root, &Leniency::for_imported()).map_err(io::Error::other)?
+        for member in packages::list_package_entries(root, &AllowedDeviations::for_imported())
+            .map_err(io::Error::other)?
         {
-            if let MemberKind::File { real, .. } = member.kind {
+            if let PackageEntryKind::File { real, .. } = member.kind {
                 all.push(Self::of(&fs::metadata(real)?));
             }
         }

@@ -9,7 +9,7 @@ use std::io::{self, BufReader, Read};
 use std::path::{Path, PathBuf};
 
 use judging::ids::ContentHash;
-use judging::packages::{Member, MemberKind};
+use judging::packages::{PackageEntry, PackageEntryKind};
 use serde::{Deserialize, Serialize};
 
 use super::pack::CHUNK_BYTES;
@@ -99,12 +99,12 @@ impl Manifest {
 
 /// A manifest that is generated while it is read.
 #[derive(Debug)]
-pub struct ManifestStream(std::vec::IntoIter<Member>);
+pub struct ManifestStream(std::vec::IntoIter<PackageEntry>);
 
 impl ManifestStream {
     /// Describes the members of a package.
     #[must_use]
-    pub fn new(members: Vec<Member>) -> Self {
+    pub fn new(members: Vec<PackageEntry>) -> Self {
         Self(members.into_iter())
     }
 
@@ -120,8 +120,8 @@ impl ManifestStream {
             && let Some(member) = self.0.next()
         {
             let (content, executable) = match member.kind {
-                MemberKind::Directory => (None, false),
-                MemberKind::File {
+                PackageEntryKind::Directory => (None, false),
+                PackageEntryKind::File {
                     real, executable, ..
                 } => (Some(Content::of(&real)?), executable),
             };
@@ -158,10 +158,10 @@ pub struct FileStream {
 impl FileStream {
     /// Selects the files among `members` whose bit is set.
     #[must_use]
-    pub fn new(members: Vec<Member>, bits: &[u8]) -> Self {
+    pub fn new(members: Vec<PackageEntry>, bits: &[u8]) -> Self {
         let files = members.into_iter().filter_map(|member| match member.kind {
-            MemberKind::File { real, .. } => Some(real),
-            MemberKind::Directory => None,
+            PackageEntryKind::File { real, .. } => Some(real),
+            PackageEntryKind::Directory => None,
         });
         let bits = bits
             .iter()

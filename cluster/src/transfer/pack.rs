@@ -8,7 +8,7 @@ use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
 
-use judging::packages::{self, Leniency, Member, MemberKind, PackageError};
+use judging::packages::{self, AllowedDeviations, PackageEntry, PackageEntryKind, PackageError};
 
 /// A tar archive consists of blocks of this size.
 const BLOCK: u64 = 512;
@@ -21,7 +21,7 @@ pub(super) const CHUNK_BYTES: usize = 128 << 10;
 /// A tar archive that is generated while it is read.
 #[derive(Debug)]
 pub struct PackageTar {
-    members: std::vec::IntoIter<Member>,
+    members: std::vec::IntoIter<PackageEntry>,
     open: Option<Open>,
     length: u64,
     ended: bool,
@@ -41,8 +41,8 @@ impl PackageTar {
     ///
     /// # Errors
     /// [`PackageError`] when it cannot be listed.
-    pub fn of(root: &Path, leniency: &Leniency) -> Result<Self, PackageError> {
-        let members = packages::members(root, leniency)?;
+    pub fn of(root: &Path, leniency: &AllowedDeviations) -> Result<Self, PackageError> {
+        let members = packages::list_package_entries(root, leniency)?;
         let mut length = END.len() as u64;
         for member in &members {
             let header = header(member).map_err(|source| PackageError::Read {
@@ -51,7 +51,7 @@ impl PackageTar {
                 source,
             })?;
             length += header.len() as u64;
-            if let MemberKind::File { bytes, .. } = member.kind {
+            if let PackageEntryKind::File { bytes, .. } = member.kind {
                 length += bytes.next_multiple_of(BLOCK);
             }
         }
@@ -95,7 +95,7 @@ impl PackageTar {
             return Ok(());
         };
         piece.extend_from_slice(&header(&member)?);
-        if let MemberKind::File { real, bytes, .. } = &member.kind {
+        if let PackageEntryKind::File { real, bytes, .. } = &member.kind {
             let padding = bytes.next_multiple_of(BLOCK) - bytes;
             self.open = Some(Open {
                 file: File::open(real)?,
@@ -124,18 +124,18 @@ impl Open {
 
 /// Builds a member's header, preceded by its long name if needed. It contains nothing that differs
 /// between machines.
-fn header(member: &Member) -> io::Result<Vec<u8>> {
+fn header(member: &PackageEntry) -> io::Result<Vec<u8>> {
     let mut header = tar::Header::new_gnu();
     header.set_mtime(0);
     header.set_uid(0);
     header.set_gid(0);
     match member.kind {
-        MemberKind::Directory => {
+        PackageEntryKind::Directory => {
             header.set_entry_type(tar::EntryType::Directory);
             header.set_mode(0o755);
             header.set_size(0);
         }
-        MemberKind::File {
+        PackageEntryKind::File {
             bytes, executable, ..
         } => {
             header.set_entry_type(tar::EntryType::Regular);
@@ -168,7 +168,7 @@ mod tests {
     }
 
     fn pack(root: &Path) -> Vec<u8> {
-        let mut tar = PackageTar::of(root, &Leniency::default()).unwrap();
+        let mut tar = PackageTar::of(root, &AllowedDeviations::default()).unwrap();
         let length = tar.length();
         let mut whole = Vec::new();
         while let Some(piece) = tar.next_chunk().unwrap() {
@@ -221,7 +221,7 @@ mod tests {
     fn file_that_shrinks_during_packing_aborts_the_archive() {
         let dir = tempfile::tempdir().unwrap();
         let root = package(dir.path());
-        let mut tar = PackageTar::of(&root, &Leniency::default()).unwrap();
+        let mut tar = PackageTar::of(&root, &AllowedDeviations::default()).unwrap();
         fs::write(root.join("problem.yaml"), "name\n").unwrap();
         let error = loop {
             match tar.next_chunk() {

@@ -9,7 +9,7 @@ use std::io::{self, Read};
 use std::os::unix::fs::{OpenOptionsExt, PermissionsExt};
 use std::path::{Path, PathBuf};
 
-use judging::reserve::CheckedFile;
+use judging::reserve::DiskSpaceCheckedFile;
 use tar::EntryType;
 
 /// Maximum number of files, directories and long names, as for a package on disk.
@@ -166,7 +166,12 @@ pub(super) fn write(
     // Override the umask, because submissions run as other users and reopen their input files.
     file.set_permissions(Permissions::from_mode(mode))
         .map_err(|source| disk(path, source))?;
-    copy(entry, bytes, &mut CheckedFile::new(file, path), path)
+    copy(
+        entry,
+        bytes,
+        &mut DiskSpaceCheckedFile::new(file, path),
+        path,
+    )
 }
 
 pub(super) fn make_dir(path: &Path) -> Result<(), UnpackError> {
@@ -191,7 +196,7 @@ fn not_made(path: &Path, source: io::Error) -> UnpackError {
 fn copy(
     from: &mut impl Read,
     mut left: u64,
-    to: &mut CheckedFile,
+    to: &mut DiskSpaceCheckedFile,
     path: &Path,
 ) -> Result<(), UnpackError> {
     let mut piece = vec![0; 64 << 10];

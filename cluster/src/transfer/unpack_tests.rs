@@ -3,7 +3,7 @@
 
 use std::os::unix::fs::PermissionsExt;
 
-use judging::packages::{self, Leniency};
+use judging::packages::{self, AllowedDeviations};
 use tar::{Builder, Header};
 
 use super::super::PackageTar;
@@ -158,7 +158,7 @@ fn bundled_package_survives_packing_and_unpacking() {
         env!("CARGO_MANIFEST_DIR"),
         "/../testdata/problems/quiz"
     ));
-    let mut tar = PackageTar::of(root, &Leniency::default()).unwrap();
+    let mut tar = PackageTar::of(root, &AllowedDeviations::default()).unwrap();
     let mut bytes = Vec::new();
     while let Some(piece) = tar.next_chunk().unwrap() {
         bytes.extend(piece);
@@ -175,12 +175,12 @@ fn bundled_package_survives_packing_and_unpacking() {
     let arrived = packages::load(&into).unwrap();
     assert_eq!(arrived.hash, sent.hash);
     assert_eq!(arrived.testcases.len(), sent.testcases.len());
-    let before = packages::members(root, &Leniency::default()).unwrap();
-    let after = packages::members(&into, &Leniency::for_imported()).unwrap();
-    let shown = |members: &[packages::Member]| {
-        let kind = |kind: &packages::MemberKind| match kind {
-            packages::MemberKind::Directory => "directory".to_owned(),
-            packages::MemberKind::File {
+    let before = packages::list_package_entries(root, &AllowedDeviations::default()).unwrap();
+    let after = packages::list_package_entries(&into, &AllowedDeviations::for_imported()).unwrap();
+    let shown = |members: &[packages::PackageEntry]| {
+        let kind = |kind: &packages::PackageEntryKind| match kind {
+            packages::PackageEntryKind::Directory => "directory".to_owned(),
+            packages::PackageEntryKind::File {
                 bytes, executable, ..
             } => format!("{bytes} {executable}"),
         };
@@ -192,8 +192,8 @@ fn bundled_package_survives_packing_and_unpacking() {
     assert_eq!(shown(&after), shown(&before));
     assert_eq!(taken, {
         let bytes = before.iter().map(|member| match member.kind {
-            packages::MemberKind::Directory => FILE_COST,
-            packages::MemberKind::File { bytes, .. } => bytes + FILE_COST,
+            packages::PackageEntryKind::Directory => FILE_COST,
+            packages::PackageEntryKind::File { bytes, .. } => bytes + FILE_COST,
         });
         bytes.sum::<u64>()
     });

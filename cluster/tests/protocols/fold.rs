@@ -7,7 +7,7 @@
 
 use std::time::Duration;
 
-use judging::amendments::copy_id;
+use judging::amendments::rejudging_copy_id;
 use judging::events::Event;
 use judging::ids::{JudgementId, SubmissionId, Timestamp};
 use judging::judgements::VerdictReport;
@@ -30,7 +30,7 @@ const PAYLOAD: u64 = 7;
 /// The submissions 3 to 5 are the copies of 0 to 2.
 fn id(number: u8) -> SubmissionId {
     match number.checked_sub(3) {
-        Some(original) => copy_id("1", id(original)),
+        Some(original) => rejudging_copy_id("1", id(original)),
         None => SubmissionId(Uuid::from_u128(u128::from(number) + 1)),
     }
 }
@@ -138,7 +138,7 @@ impl Pair {
             Step::Reopen => {
                 self.store.close();
                 self.store = open(self.dir.path());
-                let position = self.store.position().expect("it reads");
+                let position = self.store.replica_position().expect("it reads");
                 let expected = self.stream.len().checked_sub(1).map(|last| last as u64);
                 assert_eq!(
                     position.map(|at| at.offset),
@@ -228,7 +228,7 @@ impl Pair {
         }
         let mut due: Vec<JudgementId> = self
             .store
-            .pending()
+            .pending_judgements()
             .expect("it reads")
             .into_iter()
             .map(|pending| pending.judgement)

@@ -319,7 +319,7 @@ fn amqp_header_types_are_converted() {
         .with_priority(3);
     let incoming = cluster::intake::amqp::from_delivery(&mut delivery, judging::ids::Timestamp(5));
     assert_eq!(
-        (incoming.text("text"), incoming.text("bytes")),
+        (incoming.text_header("text"), incoming.text_header("bytes")),
         (Some("x"), None)
     );
     assert_eq!(incoming.headers["flag"], HeaderValue::Boolean(true));

@@ -130,8 +130,9 @@ impl<V: Clone + PartialEq> State<V> {
     }
 
     fn amend(&mut self, amendment: &Amendment) -> Folded {
-        let is_due =
-            |entry: &Entry<V>| amendment.is_due(&entry.amendments, |id| self.verdict(id).is_some());
+        let is_due = |entry: &Entry<V>| {
+            amendment.is_ready_to_apply(&entry.amendments, |id| self.verdict(id).is_some())
+        };
         let is_due = self
             .submissions
             .get(&amendment.submission)

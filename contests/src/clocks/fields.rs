@@ -3,7 +3,9 @@
 use std::time::Duration;
 
 use judging::ids::Timestamp;
-use judging::times::{format_reltime, format_time, parse_length, parse_local_time, parse_time};
+use judging::times::{
+    format_reltime, format_time, parse_human_duration, parse_local_time, parse_time,
+};
 use serde::de::Error;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
@@ -27,7 +29,7 @@ impl Text for Duration {
     }
 
     fn parse(text: &str) -> Option<Self> {
-        parse_length(text)
+        parse_human_duration(text)
     }
 }
 
@@ -54,7 +56,7 @@ pub(crate) fn deserialize<'de, T: Text, D: Deserializer<'de>>(
 
 /// Parses a window or extra time. An empty text and zero mean none.
 pub(crate) fn length(field: &str, text: &str) -> Result<Option<Duration>, EditError> {
-    match parse_length(text) {
+    match parse_human_duration(text) {
         _ if matches!(text.trim(), "" | "0") => Ok(None),
         Some(length) if length <= MAX_LENGTH => Ok(Some(length).filter(|it| !it.is_zero())),
         _ => Err(EditError::field(field, &format!("must be {LENGTHS}"))),

@@ -4,7 +4,7 @@ use serde_json::{Value, json};
 
 use super::*;
 use crate::records::{ContestAssembler, diff_writes, split_key};
-use crate::{ContestBody, ContestFile, EditError, EntryError, ScheduleAction};
+use crate::{ContestBody, ContestFile, EditError, ScheduleAction, SubmissionRejection};
 
 const FILE: &str = "{id: c, start_time: now, duration: 100m, scoreboard_freeze_duration: 10m, \
     problems: [{id: p}], teams: [{id: a}, {id: b, extra_time: 30m}]}";
@@ -33,12 +33,12 @@ fn a_pause_in_extra_time_moves_only_the_running_clocks() {
     let mut contest = edited(json!({"thawTime": "1970-01-01T01:40:00Z"})).unwrap();
     let pause = [(ScheduleAction::Pause, 110), (ScheduleAction::Resume, 150)];
     assert_eq!(ends_after(&mut contest, &pause), [100, 170]);
-    let admits = |team: &str, at| contest.check_entry(&team.into(), &"p".into(), minute(at));
-    assert_eq!(admits("a", 100), Err(EntryError::Over));
-    assert_eq!(admits("b", 120), Err(EntryError::Paused));
+    let admits = |team: &str, at| contest.check_submission(&team.into(), &"p".into(), minute(at));
+    assert_eq!(admits("a", 100), Err(SubmissionRejection::Over));
+    assert_eq!(admits("b", 120), Err(SubmissionRejection::Paused));
     assert_eq!(
         [admits("b", 169), admits("b", 170)],
-        [Ok(()), Err(EntryError::Over)]
+        [Ok(()), Err(SubmissionRejection::Over)]
     );
     assert_eq!(
         [169, 170].map(|at| contest.schedule.is_thawed(minute(at))),
@@ -96,7 +96,10 @@ fn extra_time_that_nobody_can_use_keeps_no_contest_open() {
         json!({"id": "b", "status": "disqualified"}),
     ] {
         assert_eq!(
-            edited(json!({"teams": [team]})).unwrap().schedule.close(),
+            edited(json!({"teams": [team]}))
+                .unwrap()
+                .schedule
+                .latest_deadline(),
             minute(100)
         );
     }
@@ -107,7 +110,7 @@ fn a_file_adds_a_window_only_before_the_start() {
     let [old, new] = [FILE.to_owned(), FILE.replace("id: c", "id: c, window: 1h")]
         .map(|text| ContestFile::parse(text, minute(0)).unwrap());
     let merged = [-1, 1].map(|at| new.merge(Some(&old.contest), Some(&old), minute(at)));
-    let warns = |it: &Contest| it.ignored_file_change().is_some();
+    let warns = |it: &Contest| it.ignored_change_warning().is_some();
     assert_eq!(merged.each_ref().map(warns), [false, true]);
     assert!(warns(&new.merge(Some(&merged[1]), Some(&new), minute(2))));
     let undone = merged

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 use serde_json::{Value, json};
 
-use super::{Version, hashed_identifier, identifier, without_nulls};
+use super::{Version, hashed_identifier, to_api_identifier, without_nulls};
 use crate::scoreboards::{Cell, Medal, Row};
 use crate::{AffiliationDirectory, Contest, check_id};
 
@@ -43,7 +43,7 @@ fn row(version: Version, row: &Row) -> Value {
     };
     let cell = |cell: &Cell| {
         without_nulls(json!({
-            "problem_id": identifier(cell.problem_id.as_str()),
+            "problem_id": to_api_identifier(cell.problem_id.as_str()),
             "num_judged": cell.num_judged,
             "num_pending": cell.num_pending,
             "solved": row.score.is_none().then_some(cell.solved),
@@ -94,7 +94,7 @@ pub fn awards(contest: &Contest, rows: &[&Row]) -> Vec<Award> {
     let directory = AffiliationDirectory::new(&contest.teams);
     all.extend(groups.into_iter().map(|(name, team_ids)| Award {
         id: match directory.group_id(name) {
-            id if id == identifier(name) => award_id("group-winner-", name),
+            id if id == to_api_identifier(name) => award_id("group-winner-", name),
             id => award_id("group-winner-", &id),
         },
         citation: format!("Winner of {name}"),
@@ -108,7 +108,7 @@ fn has_scored(row: &Row) -> bool {
 }
 
 fn award_id(prefix: &str, name: &str) -> String {
-    let id = format!("{prefix}{}", identifier(name));
+    let id = format!("{prefix}{}", to_api_identifier(name));
     match check_id("id", &id) {
         Ok(()) => id,
         Err(_) => format!("{prefix}{}", hashed_identifier(name)),

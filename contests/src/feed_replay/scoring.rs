@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use judging::ids::{JudgementId, SubmissionId, TeamId, Timestamp};
-use judging::times::{format_reltime, format_time, parse_length, parse_local_time};
+use judging::times::{format_reltime, format_time, parse_human_duration, parse_local_time};
 use judging::verdicts::Verdict;
 use serde_json::{Map, Value, json};
 use uuid::Uuid;
@@ -57,7 +57,7 @@ impl FromStr for Cutoff {
     type Err = &'static str;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let length = parse_length(text).map(|it| Self::ContestMs(it.as_millis() as i64));
+        let length = parse_human_duration(text).map(|it| Self::ContestMs(it.as_millis() as i64));
         let cutoff = length.or_else(|| parse_local_time(text, None).ok().map(Self::Time));
         cutoff
             .ok_or("expected a contest time like 4:00:00 or 90m, or a time like 2027-01-09T13:00Z")

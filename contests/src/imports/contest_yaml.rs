@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use judging::ids::Timestamp;
-use judging::times::{format_reltime, format_time, parse_length, parse_local_time};
+use judging::times::{format_reltime, format_time, parse_human_duration, parse_local_time};
 use judging::yaml;
 use serde_json::Value;
 
@@ -198,7 +198,7 @@ fn resolve(
     zone: Option<&str>,
 ) -> Result<Timestamp, String> {
     let sign = if text.starts_with('-') { -1 } else { 1 };
-    match parse_length(text.trim_start_matches(['+', '-'])) {
+    match parse_human_duration(text.trim_start_matches(['+', '-'])) {
         Some(length) => Ok(Timestamp(start.0 + sign * millis(length))),
         None => parse_local_time(text, zone).map(|time| Timestamp(time.0 + shift)),
     }

@@ -9,7 +9,7 @@ use super::accounts::role_name;
 use super::entries::Entry;
 use super::{AccountKind, ImportDiagnostics, ListedAccount, ListedProblem, ListedTeam};
 use crate::body::{MAX_NAME, line};
-use crate::contest_api::identifier;
+use crate::contest_api::to_api_identifier;
 use crate::setting_keys::{as_in_json, whole};
 use crate::{Affiliation, MAX_PROBLEMS, ProblemEntry, TeamBody, TeamStatus};
 
@@ -125,7 +125,7 @@ impl Names {
         let id = match given {
             Some(id) => valid_id(id, notes),
             None if properties.is_empty() => return Some((String::new(), name?)),
-            None => identifier(name.as_ref()?).into_owned(),
+            None => to_api_identifier(name.as_ref()?).into_owned(),
         };
         let record = self.organizations.entry(id.clone()).or_insert_with(|| {
             let name = name.clone().unwrap_or_else(|| {
@@ -169,7 +169,7 @@ fn properties(
 }
 
 fn valid_id(given: &str, notes: &mut ImportDiagnostics) -> String {
-    let id = identifier(given).into_owned();
+    let id = to_api_identifier(given).into_owned();
     if id != given {
         notes.warn(format!(
             "the id \"{given:.60}\" is not valid, so it becomes {id}"
@@ -257,8 +257,8 @@ pub(super) fn team(
         .texts(&["group_ids", "group_id"], notes)
         .unwrap_or_default()
     {
-        is_hidden |= names.hidden_groups.contains(&*identifier(&id));
-        match names.groups.get(&*identifier(&id)) {
+        is_hidden |= names.hidden_groups.contains(&*to_api_identifier(&id));
+        match names.groups.get(&*to_api_identifier(&id)) {
             Some(group) => groups.get_or_insert_default().push(group.name.clone()),
             None if names.groups.is_empty() => {
                 notes.warn("there is no list of groups, so the teams' group ids are ignored");

@@ -168,7 +168,7 @@ impl Package {
             roots.sort();
             roots.dedup();
         }
-        let advice = match formats::find(&top).first() {
+        let advice = match formats::find_foreign_problems(&top).first() {
             Some((_, format)) => format!("; {}", super::contest_yaml::foreign_advice(*format)),
             None => String::new(),
         };
@@ -251,7 +251,7 @@ impl Package {
             let is_default = |name: &str| name == "package.zip" || name == format!("{id}.zip");
             let archive = files.into_iter().min_by_key(|(name, _)| !is_default(name));
             let archive = archive.map(|(_, path)| path);
-            archive.or_else(|| plain::is_plain(&path).then_some(path))
+            archive.or_else(|| plain::is_plain_test_folder(&path).then_some(path))
         })
     }
 

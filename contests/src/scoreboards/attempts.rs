@@ -83,7 +83,7 @@ impl Rule {
                 let required = self
                     .valuation
                     .required_score(outcome.max_score, outcome.needs_full_score());
-                Outcome::is_enough(outcome.score, required).into()
+                Outcome::is_solving_score(outcome.score, required).into()
             }
             (Verdict::Ac, _) => to_points(self.score(outcome)),
             _ => 0,

@@ -14,7 +14,7 @@ use judging::verdicts::Verdict;
 
 use super::attempts::{Attempt, Attempts, Moment, Rule};
 use super::lines::{Tried, UnrankedRow, look_alike};
-use super::{Entry, History, ProblemValuation, Row, Standings, View};
+use super::{Entry, ProblemValuation, Row, ScoreboardInputs, Standings, View};
 use crate::{Contest, JURY_TEAM, Team};
 
 #[derive(Clone, Debug)]
@@ -58,7 +58,7 @@ impl Entrant {
 }
 
 impl Board {
-    pub(super) fn new(history: &History, view: View) -> Self {
+    pub(super) fn new(history: &ScoreboardInputs, view: View) -> Self {
         let contest = &history.contest;
         let teams = || contest.teams.iter().filter(|team| shows(view, team));
         let columns = contest.problems.iter().map(|problem| ProblemColumn {
@@ -89,7 +89,7 @@ impl Board {
     }
 
     /// Scores a team again after it was added to the contest, changed or removed.
-    pub(super) fn replace_team(&mut self, team: &TeamId, history: &History) {
+    pub(super) fn replace_team(&mut self, team: &TeamId, history: &ScoreboardInputs) {
         let old = self.line(team, history);
         for (id, entry) in history.entries_of(team) {
             self.place(id, entry, history, false);
@@ -117,7 +117,7 @@ impl Board {
     }
 
     /// Updates the board after a submission was added to `history`, changed there or removed.
-    pub(super) fn update(&mut self, id: SubmissionId, entry: &Entry, history: &History) {
+    pub(super) fn update(&mut self, id: SubmissionId, entry: &Entry, history: &ScoreboardInputs) {
         let is_present = history.entries.contains_key(&id);
         if let Some((problem, has_changed)) = self.place(id, entry, history, is_present) {
             if has_changed {
@@ -170,7 +170,7 @@ impl Board {
     }
 
     /// Returns the current standings.
-    pub(super) fn standings(&mut self, history: &History) -> &Standings {
+    pub(super) fn standings(&mut self, history: &ScoreboardInputs) -> &Standings {
         for team in std::mem::take(&mut self.changed) {
             let line = self.line(&team, history);
             self.standings.set(&team, line);
@@ -179,7 +179,7 @@ impl Board {
     }
 
     /// All rows, best first.
-    pub(super) fn rows(&self, history: &History) -> Vec<Row> {
+    pub(super) fn rows(&self, history: &ScoreboardInputs) -> Vec<Row> {
         let mut standings = self.standings.clone();
         for team in &self.changed {
             standings.set(team, self.line(team, history));
@@ -189,14 +189,14 @@ impl Board {
 
     /// Returns the row of a team, whose ranks may be out of date. A team that is not on the board
     /// is scored on demand. The jury's submissions count whenever they were made.
-    pub(super) fn row_of(&self, team: &TeamId, history: &History) -> Row {
+    pub(super) fn row_of(&self, team: &TeamId, history: &ScoreboardInputs) -> Row {
         let contest = &history.contest;
         let line = self.line(team, history).unwrap_or_else(|| {
             let mut entrant = Entrant::new(&Arc::new(Team::new(team.clone(), 0)));
             for (id, entry) in history.entries_of(team) {
                 if let Some(problem) = self.column(&entry.problem, contest)
                     && (team.as_str() == JURY_TEAM || contest.schedule.includes(entry.at))
-                    && !contest.excludes(id, team)
+                    && !contest.is_excluded_from_final_results(id, team)
                 {
                     let rule = self.problems[problem].rule;
                     let attempts = entrant.tried.entry(problem).or_default();
@@ -225,7 +225,7 @@ impl Board {
         self.problem_index.get(name).copied()
     }
 
-    fn attempt(&self, rule: Rule, entry: &Entry, history: &History) -> Attempt {
+    fn attempt(&self, rule: Rule, entry: &Entry, history: &ScoreboardInputs) -> Attempt {
         let is_late = history
             .contest
             .schedule
@@ -247,14 +247,14 @@ impl Board {
         &mut self,
         id: SubmissionId,
         entry: &Entry,
-        history: &History,
+        history: &ScoreboardInputs,
         is_present: bool,
     ) -> Option<(usize, bool)> {
         let contest = &history.contest;
         let problem = self.column(&entry.problem, contest)?;
         let moment = (entry.at, id);
         let rule = self.problems[problem].rule;
-        let counts = is_present && !contest.excludes(id, &entry.team);
+        let counts = is_present && !contest.is_excluded_from_final_results(id, &entry.team);
         let attempt = counts.then(|| self.attempt(rule, entry, history));
         let Entrant { team, tried } = self.teams.get_mut(&entry.team)?;
         let column = &mut self.problems[problem];
@@ -287,11 +287,15 @@ impl Board {
         Some((problem, after != before))
     }
 
-    fn line(&self, team: &TeamId, history: &History) -> Option<UnrankedRow> {
+    fn line(&self, team: &TeamId, history: &ScoreboardInputs) -> Option<UnrankedRow> {
         Some(self.line_of(self.teams.get(team)?, history))
     }
 
-    fn line_of(&self, Entrant { team, tried }: &Entrant, history: &History) -> UnrankedRow {
+    fn line_of(
+        &self,
+        Entrant { team, tried }: &Entrant,
+        history: &ScoreboardInputs,
+    ) -> UnrankedRow {
         let tried = tried.iter().filter(|(_, attempts)| !attempts.is_empty());
         let tried = tried.map(|(&problem, attempts)| Tried {
             problem,

@@ -7,10 +7,10 @@ use std::time::Duration;
 use judging::ids::SubmissionId;
 
 use super::board::Board;
-use super::{Change, Entry, History, ProblemValuation, Row, Scoreboard, View};
+use super::{Change, Entry, ProblemValuation, Row, Scoreboard, ScoreboardInputs, View};
 use crate::{Contest, Scoring};
 
-impl History {
+impl ScoreboardInputs {
     /// Returns the jury's rows under a version of the contest, after further changes.
     #[must_use]
     pub fn rows_after_changes(mut self, contest: Arc<Contest>, changes: &[Change]) -> Vec<Row> {
@@ -27,7 +27,7 @@ impl History {
     /// for. This is far cheaper than scoring, and looks only at the edited teams if nothing else
     /// differs.
     #[must_use]
-    pub fn is_affected(&self, old: &Contest, new: &Contest) -> bool {
+    pub fn is_affected_by_edit(&self, old: &Contest, new: &Contest) -> bool {
         let hides_or_shows = new.teams.differences(&old.teams).any(|[had, has]| {
             had.zip(has)
                 .is_some_and(|(had, has)| had.status.is_public() != has.status.is_public())
@@ -65,7 +65,7 @@ impl Contest {
 fn place(contest: &Contest, id: SubmissionId, entry: &Entry) -> Option<(u8, Duration)> {
     let team = contest.teams.get(&entry.team)?;
     let clock = contest.schedule.clock_of(team);
-    let counts = clock.includes(entry.at) && !contest.excludes(id, &team.id);
+    let counts = clock.includes(entry.at) && !contest.is_excluded_from_final_results(id, &team.id);
     counts.then(|| (team.scoreboard_section(), clock.elapsed(entry.at)))
 }
 

@@ -10,7 +10,7 @@ use super::{RankShift, RowOrder, Standings};
 
 /// The difference between two versions of [`Standings`] of one epoch.
 #[derive(Debug, Default)]
-pub struct Difference {
+pub struct StandingsDiff {
     /// The lines that only the older version has, best first.
     pub removed: Vec<Arc<UnrankedRow>>,
     /// The lines that only the newer version has, best first.
@@ -27,14 +27,14 @@ struct Shift {
 }
 
 /// Consecutive lines of an [`RowOrder`].
-pub struct Window<'a> {
+pub struct RowWindow<'a> {
     order: &'a RowOrder,
     positions: Range<usize>,
     /// The first and the last line, unless there are none.
     ends: Option<(&'a Arc<UnrankedRow>, &'a Arc<UnrankedRow>)>,
 }
 
-impl Difference {
+impl StandingsDiff {
     /// Compares two versions.
     #[must_use]
     pub fn between(old: &Standings, new: &Standings) -> Self {
@@ -67,7 +67,7 @@ impl Difference {
     }
 
     /// Returns the shifts that may concern the lines of a window of the older version.
-    pub fn shifts(&self, window: &Window<'_>) -> Vec<RankShift> {
+    pub fn shifts(&self, window: &RowWindow<'_>) -> Vec<RankShift> {
         let concerns = |shift: &&Shift| {
             window.ends.is_some_and(|(first, last)| {
                 last.score > shift.after && shift.through.is_none_or(|it| first.score <= it)
@@ -115,7 +115,7 @@ impl Difference {
     }
 }
 
-impl<'a> Window<'a> {
+impl<'a> RowWindow<'a> {
     /// Selects the lines at these positions, as far as they exist.
     #[must_use]
     pub fn new(order: &'a RowOrder, positions: Range<usize>) -> Self {
@@ -136,7 +136,7 @@ impl<'a> Window<'a> {
     /// Returns the lines that a window of another version lacks, by their position. `changed` has
     /// the lines that only this version has, best first.
     #[must_use]
-    pub fn without(
+    pub fn rows_missing_from(
         &self,
         other: &Self,
         changed: &'a [Arc<UnrankedRow>],

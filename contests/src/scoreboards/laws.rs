@@ -177,12 +177,15 @@ impl Game {
     }
 
     fn changes(&self) -> Vec<Change> {
-        self.results.iter().flat_map(KeptResult::changes).collect()
+        self.results
+            .iter()
+            .flat_map(KeptResult::scoreboard_changes)
+            .collect()
     }
 
     /// Brings a running board to this state.
     fn update(&self, board: &mut Scoreboard) -> Vec<Row> {
-        board.edit(Arc::new(self.contest.clone()), Timestamp(0));
+        board.replace_contest(Arc::new(self.contest.clone()), Timestamp(0));
         self.changes().iter().for_each(|it| board.apply(it));
         board.rows(View::Jury)
     }
@@ -198,7 +201,7 @@ impl Game {
                 && it.problem == cell.problem_id
                 && self.contest.clock(&it.team).includes(it.received_at)
         });
-        own.filter_map(KeptResult::current)
+        own.filter_map(KeptResult::current_outcome)
             .filter(|it| it.verdict == Verdict::Ac)
             .collect()
     }
@@ -260,7 +263,7 @@ impl Game {
     fn check_raising(&self, which: Index, more: u8) {
         let old = which
             .get(&self.results)
-            .current()
+            .current_outcome()
             .filter(|it| it.verdict == Verdict::Ac);
         let score = old.map_or(0.0, |it| it.score.unwrap_or(100.0)) + f64::from(more);
         let decision = set(Verdict::Ac, Some(score.min(100.0)));
@@ -363,7 +366,7 @@ proptest! {
         let before = game.update(&mut board);
         let next = game.with(one.clone());
         let history = board.history().clone();
-        let is_affected = history.is_affected(&game.contest, &next.contest);
+        let is_affected = history.is_affected_by_edit(&game.contest, &next.contest);
         let preview = history.rows_after_changes(Arc::new(next.contest.clone()), &next.changes());
         prop_assert_eq!(&next.update(&mut board), &preview);
         let undone = if let Correction::Decide(which, _) = one {

@@ -7,7 +7,7 @@ use judging::ids::TeamId;
 
 use super::attempts::Worth;
 use super::points::{Points, Unrounded, to_score};
-use super::{Cell, CompactCell, History, Medal};
+use super::{Cell, CompactCell, Medal, ScoreboardInputs};
 use crate::{Contest, Medals, Scoring, Team};
 
 /// Sorts teams best first. Teams with equal scores share a rank.
@@ -27,7 +27,7 @@ pub struct UnrankedRow {
     /// The team. Only its fields that a row shows are up to date.
     pub team: Arc<Team>,
     /// Its results.
-    pub results: Results,
+    pub results: RowResults,
     pub(super) score: Score,
     lowercase_name: String,
     revision: u64,
@@ -36,7 +36,7 @@ pub struct UnrankedRow {
 
 /// The totals and cells of a line.
 #[derive(Debug, PartialEq)]
-pub struct Results {
+pub struct RowResults {
     pub(super) num_solved: u32,
     pub(super) total_time: u64,
     pub(super) total_seconds: Option<u64>,
@@ -53,7 +53,12 @@ pub(super) struct Tried {
 }
 
 impl UnrankedRow {
-    pub(super) fn new(team: &Arc<Team>, tried: &[Tried], history: &History, revision: u64) -> Self {
+    pub(super) fn new(
+        team: &Arc<Team>,
+        tried: &[Tried],
+        history: &ScoreboardInputs,
+        revision: u64,
+    ) -> Self {
         let settings = &history.contest.settings;
         let clock = history.contest.schedule.clock_of(team);
         let has_points = settings.scoring != Scoring::Icpc;
@@ -85,7 +90,7 @@ impl UnrankedRow {
         });
         Self {
             team: Arc::clone(team),
-            results: Results {
+            results: RowResults {
                 num_solved: worths().filter(|it| it.solved).count() as u32,
                 total_time: seconds / 60,
                 total_seconds: (settings.scoring == Scoring::Atcoder).then_some(seconds),

@@ -123,7 +123,7 @@ impl World {
                 self.edit(edit);
                 self.contest.update_overtime();
                 self.is_thawed &= self.contest.has_same_setup(board.contest());
-                return board.edit(Arc::new(self.contest.clone()), Timestamp(0));
+                return board.replace_contest(Arc::new(self.contest.clone()), Timestamp(0));
             }
         };
         board.apply(&change);
@@ -406,15 +406,15 @@ fn check(scoring: Scoring, steps: Vec<Step>) {
             }
             let rows = board.rows(*view);
             let now = board.standings(*view);
-            let difference = Difference::between(mirror, &now);
+            let difference = StandingsDiff::between(mirror, &now);
             difference
                 .removed
                 .iter()
-                .for_each(|it| mirror.all.set(it, false));
+                .for_each(|it| mirror.all.insert_or_remove(it, false));
             difference
                 .added
                 .iter()
-                .for_each(|it| mirror.all.set(it, true));
+                .for_each(|it| mirror.all.insert_or_remove(it, true));
             mirror.groups = now.groups;
             assert_eq!(Vec::from_iter(mirror.rows(board.contest())), rows);
             if number % 8 == 0 {

@@ -70,7 +70,7 @@ impl Outcome {
         let is_overridden = report.message == OVERRIDE_MESSAGE;
         let mut outcome = Self::new(report.verdict, report.score, is_overridden, scale);
         if let (Some(_), Some(scheme)) = (outcome.score, scheme) {
-            let subtasks = Self::subtasks(report, scheme).into_iter();
+            let subtasks = Self::regrade_subtasks(report, scheme).into_iter();
             outcome.subtasks = subtasks
                 .map(|it| (it.path, it.score.unwrap_or(0.0)))
                 .collect();
@@ -133,19 +133,19 @@ impl Outcome {
     pub fn needs_full_score(&self) -> bool {
         self.subtasks
             .first()
-            .is_some_and(|it| it.0.starts_with(Subtask::PREFIX))
+            .is_some_and(|it| it.0.starts_with(Subtask::PATH_PREFIX))
     }
 
     /// Returns whether an accepted submission with this score solves a problem under ICPC rules.
     #[must_use]
-    pub fn is_enough(score: Option<f64>, required: Option<f64>) -> bool {
+    pub fn is_solving_score(score: Option<f64>, required: Option<f64>) -> bool {
         score.is_none_or(|it| it > 0.0 && to_points(it) >= required.map_or(0, to_points))
     }
 
     /// Grades the subtasks again from the runs. Returns none unless their sum is the score. A
     /// subtask without a score counts as 0.
     #[must_use]
-    pub fn subtasks(report: &VerdictReport, scheme: &ScoringScheme) -> Vec<PartScore> {
+    pub fn regrade_subtasks(report: &VerdictReport, scheme: &ScoringScheme) -> Vec<PartScore> {
         let Some(score) = report.score else {
             return Vec::new();
         };

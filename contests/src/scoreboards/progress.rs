@@ -12,7 +12,7 @@ use judging::verdicts::Verdict;
 
 use super::attempts::{Attempts, Rule};
 use super::points::to_score;
-use super::{History, ProblemValuation};
+use super::{ProblemValuation, ScoreboardInputs};
 use crate::Scoring;
 
 /// What the submissions of a team to a problem are worth together.
@@ -27,12 +27,12 @@ pub struct SubtaskTotal {
 impl Scoring {
     /// Whether the subtasks of different submissions are added.
     #[must_use]
-    pub fn adds_subtasks(self) -> bool {
+    pub fn combines_subtasks_across_submissions(self) -> bool {
         self == Self::Ioi
     }
 }
 
-impl History {
+impl ScoreboardInputs {
     /// Returns a team's total for a problem, without the results that the freeze hides at `now`.
     /// Returns `None` unless the rules add subtasks and the team has points.
     #[must_use]
@@ -43,7 +43,8 @@ impl History {
         now: Timestamp,
     ) -> Option<SubtaskTotal> {
         let contest = &self.contest;
-        let scoring = Some(contest.settings.scoring).filter(|it| it.adds_subtasks())?;
+        let scoring = Some(contest.settings.scoring)
+            .filter(|it| it.combines_subtasks_across_submissions())?;
         let listed = contest.problem_entry(problem)?;
         let valuation = ProblemValuation::of(contest, listed).unscaled();
         let rule = Rule { scoring, valuation };
@@ -52,7 +53,7 @@ impl History {
         for (id, entry) in self.entries_of(team) {
             let counts = entry.problem.name_for(&contest.tenant) == listed.id.as_str()
                 && clock.includes(entry.at)
-                && !contest.excludes(id, team)
+                && !contest.is_excluded_from_final_results(id, team)
                 && !contest.schedule.hides_verdict(entry.at, now);
             if let Some((_, outcome)) = &entry.judged
                 && outcome.verdict == Verdict::Ac

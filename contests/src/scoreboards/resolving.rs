@@ -12,7 +12,7 @@ use serde::Serialize;
 use utoipa::ToSchema;
 
 use super::board::Board;
-use super::{History, Row, View};
+use super::{Row, ScoreboardInputs, View};
 
 /// The way from the frozen public scoreboard to the thawed one.
 #[derive(Clone, Debug, Serialize, ToSchema)]
@@ -54,7 +54,7 @@ pub struct ResolverStep {
     pub score: Option<f64>,
 }
 
-impl History {
+impl ScoreboardInputs {
     /// Returns the rows of the public board, as they are before or after the thaw.
     #[must_use]
     pub fn public_rows(mut self, is_thawed: bool) -> Vec<Row> {
@@ -74,7 +74,7 @@ impl History {
             let next = keys.len();
             *keys.entry(score).or_insert(next)
         };
-        let tie_keys = start.all.lines().map(|it| key_of(it.score)).collect();
+        let tie_keys = start.all.rows().map(|it| key_of(it.score)).collect();
 
         // The board keeps a submission hidden until it is updated.
         self.is_thawed = true;

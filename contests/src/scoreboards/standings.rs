@@ -48,7 +48,7 @@ impl RowOrder {
     }
 
     /// Returns all lines.
-    pub fn lines(&self) -> impl Iterator<Item = &Arc<UnrankedRow>> {
+    pub fn rows(&self) -> impl Iterator<Item = &Arc<UnrankedRow>> {
         self.0.keys()
     }
 
@@ -74,7 +74,7 @@ impl RowOrder {
     }
 
     /// Adds or removes a line.
-    pub fn set(&mut self, line: &Arc<UnrankedRow>, is_added: bool) {
+    pub fn insert_or_remove(&mut self, line: &Arc<UnrankedRow>, is_added: bool) {
         match is_added {
             true => self.0.insert(Arc::clone(line), ()),
             false => self.0.remove(line),
@@ -86,7 +86,7 @@ impl RowOrder {
         let leads = move |line: &UnrankedRow| {
             line.has_points() && self.rank(line.score) as usize <= last_rank
         };
-        self.lines()
+        self.rows()
             .enumerate()
             .take_while(move |(at, it)| *at == 0 || leads(it))
             .map(|it| it.1)
@@ -123,7 +123,7 @@ impl Standings {
 
     /// Returns all rows, best first.
     pub fn rows(&self, contest: &Contest) -> impl Iterator<Item = Row> {
-        self.all.lines().map(move |line| self.row(line, contest))
+        self.all.rows().map(move |line| self.row(line, contest))
     }
 
     /// Returns the rows that can have an award, best first: those of the medals' ranks, the first
@@ -141,7 +141,7 @@ impl Standings {
         let mut lines = BTreeSet::from_iter(
             self.all
                 .leaders(count.max(1))
-                .chain(self.first_solvers.lines()),
+                .chain(self.first_solvers.rows()),
         );
         lines.extend(self.groups.values().flat_map(|it| it.leaders(1)));
         lines.into_iter().map(move |line| self.row(line, contest))
@@ -231,9 +231,9 @@ impl Standings {
     }
 
     fn index(&mut self, line: &Arc<UnrankedRow>, is_added: bool) {
-        self.all.set(line, is_added);
+        self.all.insert_or_remove(line, is_added);
         if line.results.cells.iter().any(|it| it.first_to_solve) {
-            self.first_solvers.set(line, is_added);
+            self.first_solvers.insert_or_remove(line, is_added);
         }
         for (orders, names) in [
             (&mut self.groups, line.team.groups.as_slice()),
@@ -241,7 +241,7 @@ impl Standings {
         ] {
             for name in names {
                 let mut order = orders.remove(name).unwrap_or_default();
-                order.set(line, is_added);
+                order.insert_or_remove(line, is_added);
                 if order.team_count() > 0 {
                     orders.insert(name.clone(), order);
                 }
@@ -256,7 +256,7 @@ impl Standings {
             column.tried = column.tried.saturating_add_signed(by);
             if let Some(minute) = cell.time.filter(|_| cell.solved) {
                 column.solved = column.solved.saturating_add_signed(by);
-                column.minutes.count(minute, is_added);
+                column.minutes.adjust_count(minute, is_added);
             }
         }
     }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use judging::ids::TeamId;
 use serde::{Deserialize, Serialize};
 
-use super::{History, ProblemValuation};
+use super::{ProblemValuation, ScoreboardInputs};
 use crate::Scoring;
 use crate::schedule::millis;
 
@@ -37,7 +37,7 @@ impl FeedSupplement {
     pub const EVENT_TYPE: &str = "gavel-scoring";
 }
 
-impl History {
+impl ScoreboardInputs {
     /// Returns what is needed besides the event feed to compute this scoreboard.
     #[must_use]
     pub fn supplement(&self) -> FeedSupplement {
@@ -48,8 +48,10 @@ impl History {
             let contest = &self.contest;
             let outcome = &entry.judged.as_ref()?.1;
             let valuation = ProblemValuation::of(contest, contest.problem_entry(&entry.problem)?);
-            let matters =
-                settings.scoring != Scoring::Icpc && !contest.schedule.excludes(*id, &entry.team);
+            let matters = settings.scoring != Scoring::Icpc
+                && !contest
+                    .schedule
+                    .is_excluded_from_final_results(*id, &entry.team);
             matters.then(|| (id.to_string(), valuation.apply(outcome)))
         });
         for (id, outcome) in valued {

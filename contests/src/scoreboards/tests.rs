@@ -58,7 +58,7 @@ pub(super) fn scored(subtasks: &[u8]) -> Outcome {
 }
 
 fn changed_rows(board: &mut Scoreboard, view: View, since: &Standings) -> Vec<Row> {
-    let added = Difference::between(since, &board.standings(view)).added;
+    let added = StandingsDiff::between(since, &board.standings(view)).added;
     let mut rows = board.rows(view);
     rows.retain(|row| added.iter().any(|it| it.team.id == row.team_id));
     rows
@@ -267,7 +267,7 @@ fn each_set_of_rules_values_the_same_submissions_differently() {
     ] {
         let mut contest = contest();
         contest.settings.scoring = scoring;
-        board.edit(Arc::new(contest), Timestamp(0));
+        board.replace_contest(Arc::new(contest), Timestamp(0));
         let row = &board.rows(View::Jury)[0];
         let found = (row.num_solved, row.score, row.total_time, row.total_seconds);
         assert_eq!(found, expected, "{scoring:?}");
@@ -287,7 +287,7 @@ fn a_pause_is_no_contest_time_and_the_past_can_be_shown() {
         let now = Timestamp(minute * MINUTE);
         paused.schedule.apply_action(action, now).unwrap();
     }
-    assert!(board.edit(Arc::new(paused), Timestamp(0)));
+    assert!(board.replace_contest(Arc::new(paused), Timestamp(0)));
     assert_eq!(board.rows(View::Jury)[0].total_time, 20 + 20);
     let past = board
         .history()
@@ -364,7 +364,7 @@ fn a_submission_that_is_stored_after_finalising_counts_only_after_reopening() {
         // One arrives before the commit, and one after it.
         board.apply(&submitted(1000, "a", "p", MINUTE));
         let finalised = store(None, &contest);
-        board.edit(Arc::clone(&finalised), now);
+        board.replace_contest(Arc::clone(&finalised), now);
         board.apply(&submitted(1001, "n", "p", MINUTE));
         board.apply(&judged(1001, 1, Verdict::Ac));
         assert_eq!(board.rows(View::Jury), rows);
@@ -374,7 +374,7 @@ fn a_submission_that_is_stored_after_finalising_counts_only_after_reopening() {
             .schedule
             .apply_action(ScheduleAction::Reopen, now)
             .unwrap();
-        board.edit(store(Some(&*finalised), &contest), now);
+        board.replace_contest(store(Some(&*finalised), &contest), now);
         assert_eq!(board.rows(View::Jury)[0].num_solved, 1);
         assert_eq!(
             (
@@ -395,7 +395,7 @@ fn an_edit_of_a_team_that_no_row_shows_changes_nothing() {
     let mut team = crate::Team::clone(contest.teams.get(&"a".into()).unwrap());
     team.location = Some("Room 1".to_owned());
     contest.teams.put(team);
-    assert!(!board.edit(Arc::new(contest), Timestamp(0)));
+    assert!(!board.replace_contest(Arc::new(contest), Timestamp(0)));
     assert_eq!(
         (board.rows(View::Public), board.revision(View::Public)),
         (rows, revision)

@@ -28,7 +28,7 @@ impl ProblemValuation {
     /// Returns the valuation of one of a contest's problems.
     #[must_use]
     pub fn of(contest: &Contest, listed: &ContestProblem) -> Self {
-        let is_older = contest.schedule.is_final_without_entries();
+        let is_older = contest.schedule.is_final_without_submission_ids();
         Self {
             points: listed.full_points(),
             is_given: listed.points.is_some(),

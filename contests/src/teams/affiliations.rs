@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::{IdMap, Team, Teams};
-use crate::contest_api::{hashed_identifier, identifier, without_nulls};
+use crate::contest_api::{hashed_identifier, to_api_identifier, without_nulls};
 
 /// The most organisations of a contest, and the most groups.
 pub const MAX_AFFILIATIONS: usize = 10_000;
@@ -45,7 +45,7 @@ impl<'a> Index<'a> {
     }
 
     fn id(&self, name: &str, given: Option<&str>) -> String {
-        let derived = identifier(name);
+        let derived = to_api_identifier(name);
         let first = given.unwrap_or(&*derived);
         match self.by_name.get(name) {
             _ if self.records.get(first).is_some_and(|it| it.name == name) => first.to_owned(),
@@ -117,7 +117,7 @@ impl<'a> AffiliationDirectory<'a> {
 
     /// Returns the object of a team.
     #[must_use]
-    pub fn team(&self, team: &Team) -> Value {
+    pub fn team_to_json(&self, team: &Team) -> Value {
         let mut data = without_nulls(json!({
             "id": team.id,
             "icpc_id": team.icpc_id,

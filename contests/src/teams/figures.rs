@@ -37,13 +37,13 @@ impl Figure {
 
 /// The number of teams with each property.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Figures(SharedMap<Figure, usize>);
+pub struct TeamCounts(SharedMap<Figure, usize>);
 
-impl Figures {
+impl TeamCounts {
     /// Counts a team that was added or removed.
-    pub fn note(&mut self, team: &Team, is_added: bool) {
+    pub fn adjust_counts(&mut self, team: &Team, is_added: bool) {
         for figure in Figure::of(team) {
-            self.0.count(figure, is_added);
+            self.0.adjust_count(figure, is_added);
         }
     }
 

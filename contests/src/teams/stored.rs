@@ -10,8 +10,8 @@ use std::sync::{Arc, LazyLock, OnceLock};
 
 use judging::ids::TeamId;
 
-use super::{Figure, Figures, Team, TeamSet, TeamStatus};
-use crate::records::team_in;
+use super::{Figure, Team, TeamCounts, TeamSet, TeamStatus};
+use crate::records::parse_team_record;
 
 /// Stands in for teams that could not be read.
 static NO_TEAMS: LazyLock<TeamSet> = LazyLock::new(TeamSet::default);
@@ -51,7 +51,7 @@ enum Place {
 
 struct Stored {
     source: Box<dyn TeamSource>,
-    figures: Figures,
+    figures: TeamCounts,
     /// A failure is kept too, so that all versions of a contest that share this agree.
     loaded: OnceLock<Result<TeamSet, TeamsUnavailable>>,
 }
@@ -59,7 +59,7 @@ struct Stored {
 impl Teams {
     /// Returns teams that are read when they are used.
     #[must_use]
-    pub fn stored(source: Box<dyn TeamSource>, figures: Figures) -> Self {
+    pub fn lazy(source: Box<dyn TeamSource>, figures: TeamCounts) -> Self {
         Self(Place::Store(Arc::new(Stored {
             source,
             figures,
@@ -86,7 +86,7 @@ impl Teams {
     ///
     /// # Errors
     /// If the store cannot be read.
-    pub fn read_once(&self) -> Result<TeamSet, TeamsUnavailable> {
+    pub fn read_uncached(&self) -> Result<TeamSet, TeamsUnavailable> {
         match self.unread() {
             Some(stored) => stored.source.read_all(),
             None => self.load().cloned(),
@@ -113,7 +113,7 @@ impl Teams {
             return self.get(id).cloned();
         };
         let part = format!("team/{id}");
-        team_in(&part, &stored.source.read(&part)?).map(Arc::new)
+        parse_team_record(&part, &stored.source.read(&part)?).map(Arc::new)
     }
 
     /// Returns the teams that have one of these ids.
@@ -127,7 +127,7 @@ impl Teams {
         if ids.len() <= self.len() {
             return Ok(ids.filter_map(|id| self.find(id)).collect());
         }
-        let all = self.read_once()?;
+        let all = self.read_uncached()?;
         Ok(ids.filter_map(|id| all.get(id).cloned()).collect())
     }
 
@@ -152,7 +152,7 @@ impl Teams {
 
     /// Returns the counts that describe the teams.
     #[must_use]
-    pub fn figures(&self) -> &Figures {
+    pub fn counts(&self) -> &TeamCounts {
         match self.unread() {
             Some(stored) => &stored.figures,
             None => &self.deref().figures,
@@ -162,13 +162,13 @@ impl Teams {
     /// Returns the number of teams with a status.
     #[must_use]
     pub fn count(&self, status: TeamStatus) -> usize {
-        self.figures().get(Figure::Status(status))
+        self.counts().get(Figure::Status(status))
     }
 
     /// Returns the number of teams.
     #[must_use]
     pub fn len(&self) -> usize {
-        self.figures().total()
+        self.counts().total()
     }
 
     /// Returns whether there is no team.

@@ -4,7 +4,7 @@ use std::collections::HashMap;
 
 use super::outline::{Call, Origin, Outline, VALIDATED_FILE};
 use crate::olympiad::{Result, each_line, shell_words, split_word};
-use crate::source::Source;
+use crate::source::ProblemDir;
 
 pub(super) const PATH: &str = "gen/cases.gen";
 /// The maximum length of a declaration, and of the arguments of a validator, in bytes.
@@ -27,7 +27,7 @@ struct Declared {
     current: Option<Call>,
 }
 
-pub(super) fn read(source: &Source) -> Result<Outline> {
+pub(super) fn read(source: &ProblemDir) -> Result<Outline> {
     let mut parser = Parser::default();
     each_line(source, PATH, |line| {
         parser.line(line.split('#').next().unwrap_or_default())

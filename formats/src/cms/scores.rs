@@ -136,7 +136,7 @@ fn reachable(edges: &[Vec<usize>], start: usize) -> Vec<bool> {
 fn unknown_type<T>(task: &Settings<'_>, kind: &str) -> Result<T> {
     Err(task
         .source
-        .unsupported(task.path, format!("the score_type {kind} is not supported")))
+        .unsupported_error(task.path, format!("the score_type {kind} is not supported")))
 }
 
 fn declared(task: &Settings<'_>, kind: &str, outline: &Outline) -> Result<Vec<Subtask>> {

@@ -7,14 +7,14 @@ use crate::model::{ExpectedResult, Problem, Solution};
 use crate::olympiad::{
     MAX_SOLUTIONS, Result, full_score, graders, programs, split_extension, within,
 };
-use crate::source::Source;
+use crate::source::ProblemDir;
 
 /// The maximum work for all patterns: the sum of each one's length times that of each name.
 const MAX_MATCHING_STEPS: usize = 20_000_000;
 /// What each comparison counts in addition.
 const STEPS_PER_MATCH: usize = 100;
 
-pub(super) fn read(source: &Source, problem: &Problem) -> Result<Vec<Solution>> {
+pub(super) fn read(source: &ProblemDir, problem: &Problem) -> Result<Vec<Solution>> {
     let main = programs::find(source, &["sol/solution", "sol/soluzione"]);
     let mut solutions = Vec::new();
     let mut steps = 0;
@@ -54,7 +54,7 @@ pub(super) fn read(source: &Source, problem: &Problem) -> Result<Vec<Solution>> 
 }
 
 fn checks(
-    source: &Source,
+    source: &ProblemDir,
     path: &str,
     subtasks: &[Subtask],
     steps: &mut usize,
@@ -99,11 +99,13 @@ fn expectation(kind: &str) -> Option<ExpectedResult> {
     Some(match kind {
         "accepted" => full_score(),
         // A run with a partial score counts as both verdicts.
-        "partial-score" => ExpectedResult::verdicts(&[Ac], &[Wa]),
-        "wrong-answer" => ExpectedResult::verdicts(&[], &[Wa]),
-        "time-limit-exceeded" | "wall-time-limit-exceeded" => ExpectedResult::verdicts(&[], &[Tle]),
-        "memory-limit-exceeded" => ExpectedResult::verdicts(&[], &[Mle]),
-        "runtime-error" => ExpectedResult::verdicts(&[], &[Rte]),
+        "partial-score" => ExpectedResult::with_verdicts(&[Ac], &[Wa]),
+        "wrong-answer" => ExpectedResult::with_verdicts(&[], &[Wa]),
+        "time-limit-exceeded" | "wall-time-limit-exceeded" => {
+            ExpectedResult::with_verdicts(&[], &[Tle])
+        }
+        "memory-limit-exceeded" => ExpectedResult::with_verdicts(&[], &[Mle]),
+        "runtime-error" => ExpectedResult::with_verdicts(&[], &[Rte]),
         "zero" => ExpectedResult {
             score: Some((0.0, 0.0)),
             ..ExpectedResult::default()

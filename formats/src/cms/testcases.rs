@@ -1,13 +1,13 @@
 //! Takes the tests from `input/` and `output/`, or describes how to build them.
 
 use super::outline::{Call, Origin, Outline, VALIDATED_FILE};
-use crate::model::{Answer, Content, Generation, Input, Problem, Test, Validation};
+use crate::model::{Answer, Content, Generation, Input, Problem, Test, ValidatorInvocation};
 use crate::olympiad::Result;
 use crate::olympiad::tools::Tools;
-use crate::source::Source;
+use crate::source::ProblemDir;
 
 pub(super) fn add(
-    source: &Source,
+    source: &ProblemDir,
     task: &str,
     outline: &Outline,
     problem: &mut Problem,
@@ -20,7 +20,9 @@ pub(super) fn add(
     for (index, case) in outline.tests.iter().enumerate() {
         let input = match &case.origin {
             Origin::Copied(path) if !is_complete => Input::Given(source.file(path)?),
-            Origin::Literal(text) if !is_complete => Input::Given(Content::bytes(text.as_str())),
+            Origin::Literal(text) if !is_complete => {
+                Input::Given(Content::from_bytes(text.as_str()))
+            }
             Origin::Generated(Call { path, args }) if !is_complete => {
                 Input::Generated(Generation {
                     generator: generators.call(source, path, args)?,
@@ -52,7 +54,7 @@ pub(super) fn add(
                 ("TM_TESTCASE", index.to_string()),
                 ("TM_SUBTASK_NAME", name.unwrap_or_default()),
             ];
-            test.validations.push(Validation {
+            test.validations.push(ValidatorInvocation {
                 validator: validators.call(source, path, args)?,
                 args: args.clone(),
                 input_file: Some(VALIDATED_FILE.to_owned()),
@@ -70,7 +72,7 @@ pub(super) fn add(
     Ok(())
 }
 
-fn answer(source: &Source, problem: &Problem, index: usize, has_input: bool) -> Result<Answer> {
+fn answer(source: &ProblemDir, problem: &Problem, index: usize, has_input: bool) -> Result<Answer> {
     if problem.manager.is_some() {
         return Ok(Answer::Given(Content::empty()));
     }

@@ -6,7 +6,7 @@ use judging::packages::ProcessIo::{Fifos, Stdio};
 
 use crate::model::{Answer, Input, Problem};
 use crate::olympiad::testing::{expectations, names, subtasks, text};
-use crate::source::Source;
+use crate::source::ProblemDir;
 use crate::testing::{assert_refused, example, folder};
 
 const BASE: [(&str, &str); 4] = [
@@ -20,14 +20,14 @@ const ORIG: (&str, &str) = ("task.yaml.orig", "title: Sum");
 /// Reads a small task with further files, and returns it with its warnings.
 fn read(files: &[(&str, &str)]) -> (Problem, String) {
     let dir = folder(&[&BASE, files].concat());
-    let source = Source::open(dir.path(), &[]).unwrap();
+    let source = ProblemDir::open(dir.path(), &[]).unwrap();
     let problem = super::read(&source).unwrap();
     (problem, format!("{:?}", source.into_warnings()))
 }
 
 #[test]
 fn italian_keys_and_public_files_are_read() {
-    let problem = super::read(&Source::open(&example("cms/lines"), &[]).unwrap()).unwrap();
+    let problem = super::read(&ProblemDir::open(&example("cms/lines"), &[]).unwrap()).unwrap();
     assert_eq!(problem.names["it"], "Due righe");
     assert_eq!(problem.time_limit, Some(Duration::from_millis(1500)));
     assert_eq!(problem.memory_bytes, Some(64 << 20));
@@ -277,9 +277,9 @@ fn a_module_that_is_linked_from_outside_is_named() {
     let dir = folder(&[&BASE[..], &[("gen/generator.py", "import graph")]].concat());
     let link = dir.path().join("gen/graph.py");
     std::os::unix::fs::symlink(shared.path().join("graph.py"), link).unwrap();
-    let error = super::read(&Source::open(dir.path(), &[]).unwrap()).unwrap_err();
+    let error = super::read(&ProblemDir::open(dir.path(), &[]).unwrap()).unwrap_err();
     assert!(error.to_string().contains("link out of"), "{error}");
-    let source = Source::open(dir.path(), &[shared.path().to_owned()]).unwrap();
+    let source = ProblemDir::open(dir.path(), &[shared.path().to_owned()]).unwrap();
     let problem = super::read(&source).unwrap();
     assert_eq!(
         names(&problem.generators[0].files),

@@ -6,9 +6,9 @@ use super::init::Levels;
 use super::launchers;
 use super::programs::Sources;
 use crate::model::Problem;
-use crate::model::judging::{Checker, FloatError, Preset, Protocol};
+use crate::model::judging::{Checker, Preset, Protocol, ToleranceKind};
 use crate::nodes::{Document, Node, Result};
-use crate::source::Source;
+use crate::source::ProblemDir;
 
 /// The keys of a bridged checker or an interactor.
 const BRIDGED_KEYS: &str = "files lang flags type args_format_string feedback time_limit \
@@ -49,7 +49,9 @@ pub(super) fn read(root: &Node<'_>, cases: &[Levels<'_>], problem: &mut Problem)
     for (case, test) in cases.iter().zip(&mut problem.tests) {
         match (&first, choice(case.of("checker"))?) {
             (first, own) if *first == own => {}
-            (Choice::BuiltIn(_), Choice::BuiltIn(own)) => test.checker_args = own.flags(),
+            (Choice::BuiltIn(_), Choice::BuiltIn(own)) => {
+                test.checker_args = own.to_validator_args()
+            }
             _ => {
                 let reason = "differs between cases, and one of them is bridged";
                 return Err(root.unsupported("checker", reason));
@@ -107,12 +109,12 @@ fn choice(level: &Node<'_>) -> Result<Choice> {
         "easy" => Preset::DmojEasy,
         "identical" => Preset::Identical,
         "unordered" => Preset::DmojUnordered,
-        "floatsabs" => floats(&args, FloatError::Absolute)?,
-        "floatsrel" => floats(&args, FloatError::Relative)?,
+        "floatsabs" => floats(&args, ToleranceKind::Absolute)?,
+        "floatsrel" => floats(&args, ToleranceKind::Relative)?,
         "floats" => match args.text("error_mode")?.as_deref() {
-            None | Some("default") => floats(&args, FloatError::Either)?,
-            Some("absolute") => floats(&args, FloatError::Absolute)?,
-            Some("relative") => floats(&args, FloatError::Relative)?,
+            None | Some("default") => floats(&args, ToleranceKind::Either)?,
+            Some("absolute") => floats(&args, ToleranceKind::Absolute)?,
+            Some("relative") => floats(&args, ToleranceKind::Relative)?,
             _ => return Err(args.error("error_mode", "must be default, absolute or relative")),
         },
         "rstripped" => Preset::DmojRstripped {
@@ -134,7 +136,7 @@ fn choice(level: &Node<'_>) -> Result<Choice> {
     }))
 }
 
-fn floats(args: &Node<'_>, error: FloatError) -> Result<Preset> {
+fn floats(args: &Node<'_>, error: ToleranceKind) -> Result<Preset> {
     let precision = args.one("precision", "a number of digits up to 300", |value| {
         yaml::number(value).filter(|it| it.abs() <= 300.0)
     })?;
@@ -200,7 +202,7 @@ impl Bridged {
         })
     }
 
-    fn load(self, source: &Source) -> Result<Checker> {
+    fn load(self, source: &ProblemDir) -> Result<Checker> {
         let mut checker = Checker::new(self.sources.load(source)?, self.protocol);
         checker.arguments = self.arguments;
         Ok(checker)

@@ -6,14 +6,14 @@ use super::init::{self, Levels};
 use super::programs::Sources;
 use crate::model::{Answer, Content, DataKind, Generation, Input, NamedFile, Problem, Test};
 use crate::nodes::Result;
-use crate::source::{Archive, Source, base_name};
+use crate::source::{Archive, ProblemDir, base_name};
 
 /// The maximum number of different generators.
 const MAX_GENERATORS: usize = 256;
 
 /// The data files of a problem. One in the directory hides one in the archive.
 pub(super) struct Files<'a> {
-    pub(super) source: &'a Source,
+    pub(super) source: &'a ProblemDir,
     pub(super) archive: Option<Archive>,
 }
 

@@ -4,7 +4,7 @@ use judging::yaml;
 use serde_json::{Map, Value};
 
 use crate::nodes::{Document, Node, Result};
-use crate::source::Source;
+use crate::source::ProblemDir;
 
 pub(super) const PATH: &str = "init.yml";
 
@@ -57,7 +57,7 @@ impl<'a> Levels<'a> {
     }
 }
 
-pub(super) fn read(source: &Source) -> Result<Document<'_>> {
+pub(super) fn read(source: &ProblemDir) -> Result<Document<'_>> {
     // This enforces the limits of size, so it comes first.
     let mut map = source.yaml(PATH)?;
     let typed = yaml::parse_typed(&source.text(PATH)?).map_err(|why| source.error(PATH, why))?;
@@ -101,14 +101,14 @@ pub(super) fn argument(value: &Value) -> Option<String> {
 }
 
 fn normalise_map(
-    source: &Source,
+    source: &ProblemDir,
     map: &mut Map<String, Value>,
     typed: &Map<String, Value>,
 ) -> Result<()> {
     for (key, value) in map.iter_mut() {
         if key.ends_with('+') {
             let reason = format!("the dynamic key \"{key}\" is Python code for DMOJ's own judge");
-            return Err(source.unsupported(PATH, reason));
+            return Err(source.unsupported_error(PATH, reason));
         }
         normalise(source, value, typed.get(key).unwrap_or(&Value::Null))?;
     }
@@ -127,7 +127,7 @@ fn normalise_map(
 }
 
 /// `value` has the spelling of its scalars, and `typed` shows which of them have no quotes.
-fn normalise(source: &Source, value: &mut Value, typed: &Value) -> Result<()> {
+fn normalise(source: &ProblemDir, value: &mut Value, typed: &Value) -> Result<()> {
     match (&mut *value, typed) {
         (Value::Object(map), Value::Object(typed)) => normalise_map(source, map, typed)?,
         (Value::Array(items), Value::Array(typed)) => {

@@ -8,7 +8,7 @@ use super::programs::c_family;
 use crate::model::judging::Grader;
 use crate::model::{Content, NamedFile, Problem, Program};
 use crate::nodes::{Node, Result};
-use crate::source::Source;
+use crate::source::ProblemDir;
 
 /// The maximum number of `symlinks`.
 const MAX_LINKS: usize = 64;
@@ -69,7 +69,7 @@ pub(super) fn read(root: &Node<'_>, cases: &[Levels<'_>], problem: &mut Problem)
 }
 
 /// Turns off the buffer of an interactor.
-pub(super) fn unbuffer(source: &Source, program: &mut Program) {
+pub(super) fn unbuffer(source: &ProblemDir, program: &mut Program) {
     let launcher = Launcher {
         is_unbuffered: true,
         links: Vec::new(),
@@ -124,7 +124,7 @@ impl Launcher {
         }
         NamedFile::new(
             format!("dmoj_launcher.{extension}"),
-            Content::bytes(text + "}\n"),
+            Content::from_bytes(text + "}\n"),
         )
     }
 
@@ -143,6 +143,9 @@ impl Launcher {
             "__file__ = sys.argv[0] = os.path.join(os.path.dirname(__file__), '{main}')\n\
              del io, os, sys\nexec(compile(open(__file__, 'rb').read(), __file__, 'exec'))\n"
         );
-        NamedFile::new(format!("dmoj_launcher.{extension}"), Content::bytes(text))
+        NamedFile::new(
+            format!("dmoj_launcher.{extension}"),
+            Content::from_bytes(text),
+        )
     }
 }

@@ -4,7 +4,7 @@ use super::init;
 use crate::model::Problem;
 use crate::model::judging::Preset;
 use crate::model::scoring::{Aggregation, PassRule, Subtask, SubtaskTest};
-use crate::source::Source;
+use crate::source::ProblemDir;
 
 /// Returns whether a test is judged by `linecount`.
 pub(super) fn judges(problem: &Problem, test: usize) -> bool {
@@ -12,7 +12,7 @@ pub(super) fn judges(problem: &Problem, test: usize) -> bool {
 }
 
 /// Makes partial points count as a failure.
-pub(super) fn adapt(source: &Source, problem: &mut Problem) {
+pub(super) fn adapt(source: &ProblemDir, problem: &mut Problem) {
     let tests = || 0..problem.tests.len();
     if !tests().any(|test| judges(problem, test)) {
         return;

@@ -2,7 +2,7 @@
 
 use crate::model::Program;
 use crate::nodes::{Node, Result};
-use crate::source::{Source, base_name};
+use crate::source::{ProblemDir, base_name};
 
 /// DMOJ's executors with Gavel's languages.
 const LANGUAGES: &str = "ADA=ada AWK=awk BASH=bash C=c C11=c C23=c CBL=cobol CLANG=c CLANGX=cpp \
@@ -57,7 +57,7 @@ impl Sources {
         })
     }
 
-    pub(super) fn load(&self, source: &Source) -> Result<Program> {
+    pub(super) fn load(&self, source: &ProblemDir) -> Result<Program> {
         let mut program = source.program(&self.main)?;
         for path in &self.others {
             program = program.with_files(&[source.named_file(path)?]);

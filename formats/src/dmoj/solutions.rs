@@ -9,7 +9,7 @@ use crate::model::scoring::Aggregation;
 use crate::model::{ExpectedResult, Problem, Program, Solution};
 use crate::nodes;
 use crate::nodes::{Document, Node, Result};
-use crate::source::{Source, base_name};
+use crate::source::{ProblemDir, base_name};
 
 /// The maximum number of solutions.
 const MAX_SOLUTIONS: usize = 500;
@@ -17,7 +17,7 @@ const MAX_SOLUTIONS: usize = 500;
 const ANY: [Verdict; 6] = [Ac, Wa, Tle, Mle, Ole, Rte];
 
 /// Returns the solutions. One that cannot be read is left out with a warning.
-pub(super) fn read(source: &Source, problem: &Problem) -> Result<Vec<Solution>> {
+pub(super) fn read(source: &ProblemDir, problem: &Problem) -> Result<Vec<Solution>> {
     let mut solutions: Vec<Solution> = Vec::new();
     for name in source.dirs("tests")? {
         match of_directory(source, &name, problem) {
@@ -39,7 +39,7 @@ pub(super) fn read(source: &Source, problem: &Problem) -> Result<Vec<Solution>> 
     Ok(solutions)
 }
 
-fn of_directory(source: &Source, name: &str, problem: &Problem) -> Result<Vec<Solution>> {
+fn of_directory(source: &ProblemDir, name: &str, problem: &Problem) -> Result<Vec<Solution>> {
     let mut map = Map::new();
     for file in ["test.yml", "test.posix.yml", "test.linux.yml"] {
         let path = format!("tests/{name}/{file}");

@@ -2,15 +2,15 @@
 
 use crate::model::{Content, NamedFile, Problem, Statement};
 use crate::nodes::Result;
-use crate::source::Source;
+use crate::source::ProblemDir;
 
 /// The names of a statement without the extension, in the order of preference.
 const STEMS: [&str; 3] = ["statement", "problem", "description"];
 const IMAGES: [&str; 6] = ["png", "jpg", "jpeg", "gif", "webp", "svg"];
 
-pub(super) fn read(source: &Source, problem: &mut Problem) -> Result<()> {
+pub(super) fn read(source: &ProblemDir, problem: &mut Problem) -> Result<()> {
     // It also applies to a statement that is copied from the site later.
-    let notation = NamedFile::new("notation.txt", Content::bytes("dmoj\n"));
+    let notation = NamedFile::new("notation.txt", Content::from_bytes("dmoj\n"));
     problem.statement_files.push(notation);
     let files = source.files("")?;
     for extension in ["md", "pdf"] {

@@ -7,7 +7,7 @@ use judging::verdicts::Verdict::{Ac, Rte, Wa};
 use zip::write::{SimpleFileOptions, ZipWriter};
 
 use crate::model::{Input, Problem};
-use crate::source::Source;
+use crate::source::ProblemDir;
 use crate::testing::{assert_refused, folder};
 
 /// Reads a problem whose archive has these names. Returns it with its warnings.
@@ -20,7 +20,7 @@ fn read(init: &str, names: &[&str], files: &[(&str, &str)]) -> Result<(Problem, 
         zip.write_all(b"1\n").unwrap();
     }
     zip.finish().unwrap();
-    let source = Source::open(dir.path(), &[]).unwrap();
+    let source = ProblemDir::open(dir.path(), &[]).unwrap();
     let problem = super::read(&source).map_err(|error| error.to_string())?;
     Ok((problem, format!("{:?}", source.into_warnings())))
 }

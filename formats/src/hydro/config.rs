@@ -9,7 +9,7 @@ use serde_json::{Map, Value, json};
 use crate::model::{Content, NamedFile};
 use crate::nodes;
 use crate::nodes::{Document, Node, Result};
-use crate::source::Source;
+use crate::source::ProblemDir;
 
 pub(super) const DEFAULT_TIME: Duration = Duration::from_secs(1);
 pub(super) const DEFAULT_MEMORY_BYTES: u64 = 256 << 20;
@@ -30,12 +30,12 @@ pub(super) enum Kind {
 
 /// The directory to which the paths of `config.yaml` are relative.
 pub(super) struct TestData<'a> {
-    pub(super) source: &'a Source,
+    pub(super) source: &'a ProblemDir,
     pub(super) dir: &'static str,
 }
 
 impl<'a> TestData<'a> {
-    pub(super) fn of(source: &'a Source) -> Self {
+    pub(super) fn of(source: &'a ProblemDir) -> Self {
         let dir = if source.is_dir("testdata") {
             "testdata"
         } else {

@@ -8,7 +8,7 @@ use serde_json::Map;
 use super::config::Kind;
 use crate::model::{Content, NamedFile, Problem, Sample, Statement};
 use crate::nodes::{Document, Result};
-use crate::source::Source;
+use crate::source::ProblemDir;
 
 /// The maximum number of statements, and of the samples that are taken out of one.
 const MAX_COUNT: usize = 64;
@@ -16,7 +16,7 @@ const MAX_COUNT: usize = 64;
 /// The input and the output of a sample.
 type Example = (String, String);
 
-pub(super) fn read(source: &Source, kind: Kind, problem: &mut Problem) -> Result<()> {
+pub(super) fn read(source: &ProblemDir, kind: Kind, problem: &mut Problem) -> Result<()> {
     const PATH: &str = "problem.yaml";
     let map = if source.is_file(PATH) {
         source.yaml(PATH)?
@@ -99,7 +99,7 @@ fn as_url(name: &str) -> String {
 }
 
 /// Returns the Markdown of `problem.md` and `problem_LANGUAGE.md`, and adds such PDF files.
-fn of_files(source: &Source, problem: &mut Problem) -> Result<BTreeMap<String, String>> {
+fn of_files(source: &ProblemDir, problem: &mut Problem) -> Result<BTreeMap<String, String>> {
     let mut texts = BTreeMap::new();
     for file in source.files("")? {
         let parts = file
@@ -170,7 +170,7 @@ fn add_texts(texts: BTreeMap<String, String>, kind: Kind, problem: &mut Problem)
         if kind == Kind::Default && (samples.is_empty() || samples == own) {
             (text, samples) = (marked, own);
         }
-        let content = Content::bytes(text);
+        let content = Content::from_bytes(text);
         problem.statements.push(Statement {
             language,
             extension: "md",
@@ -178,8 +178,8 @@ fn add_texts(texts: BTreeMap<String, String>, kind: Kind, problem: &mut Problem)
         });
     }
     let sample = |(input, answer): Example| Sample {
-        input: Content::bytes(input),
-        answer: Content::bytes(answer),
+        input: Content::from_bytes(input),
+        answer: Content::from_bytes(answer),
     };
     problem.samples = samples.into_iter().map(sample).collect();
 }

@@ -3,12 +3,12 @@
 use std::time::Duration;
 
 use crate::model::Problem;
-use crate::source::Source;
+use crate::source::ProblemDir;
 use crate::testing::{assert_refused, example, folder, import};
 
 fn read(files: &[(&str, &str)]) -> Problem {
     let dir = folder(&[&[("1.in", ""), ("1.out", "")], files].concat());
-    super::read(&Source::open(dir.path(), &[]).unwrap()).unwrap()
+    super::read(&ProblemDir::open(dir.path(), &[]).unwrap()).unwrap()
 }
 
 /// Asserts the subtasks of a problem that has `1.in`, `1.out` and the files in `names`.
@@ -143,7 +143,7 @@ fn images_with_unusual_names_are_renamed_with_their_links() {
     assert_eq!(name, "renamed-image-1.png");
     let expected = format!("![](file://{name}) ![](file://{name}?a) [b](file://b.txt)");
     assert_eq!(
-        problem.statements[0].content.start(1000).unwrap(),
+        problem.statements[0].content.read_prefix(1000).unwrap(),
         expected.as_bytes()
     );
 }
@@ -201,7 +201,7 @@ fn only_testlib_checkers_may_read_user_code() {
     ] {
         let config = format!("checker_type: {kind}\nchecker: c.py\ncases: [{{}}]");
         let dir = folder(&[("config.yaml", config.as_str()), ("c.py", text)]);
-        let source = Source::open(dir.path(), &[]).unwrap();
+        let source = ProblemDir::open(dir.path(), &[]).unwrap();
         assert_eq!(super::read(&source).is_ok(), is_read, "{kind}: {text}");
     }
 }

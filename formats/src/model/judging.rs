@@ -1,7 +1,7 @@
 //! How the submissions of an imported problem are compiled, and how their output is judged.
 
 pub use judging::checkers::Protocol;
-pub use judging::validation::{FloatError, Preset, StandardChecker};
+pub use judging::validation::{Preset, StandardChecker, ToleranceKind};
 
 use super::{NamedFile, Program};
 
@@ -9,7 +9,7 @@ use super::{NamedFile, Program};
 #[derive(Clone, Debug, Default)]
 pub struct Judging {
     /// How output is compared if there is no checker or interactor. `None` compares tokens with
-    /// regard to case. A test overrides it with [`Preset::flags`] as its checker arguments.
+    /// regard to case. A test overrides it with [`Preset::to_validator_args`] as its checker arguments.
     pub comparison: Option<Preset>,
     /// Judges the output, or the file that the interactor wrote.
     pub checker: Option<Checker>,

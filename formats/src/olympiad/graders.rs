@@ -6,12 +6,12 @@ use super::programs::{self, LANGUAGES};
 use super::{Result, split_extension};
 use crate::model::judging::Grader;
 use crate::model::{NamedFile, Program};
-use crate::source::{Source, base_name};
+use crate::source::{ProblemDir, base_name};
 
 /// Reads the graders in `dir` that have one of `stems`. The submission gets the first of `names`
 /// that its grader mentions.
 pub(crate) fn read(
-    source: &Source,
+    source: &ProblemDir,
     dir: &str,
     stems: &[&str],
     names: &[&str],
@@ -87,7 +87,11 @@ fn is_library(name: &str, language: &str) -> bool {
 }
 
 /// Reads the jury solution `path`. Returns `None` with a warning if it cannot be submitted.
-pub(crate) fn solution(source: &Source, path: &str, graders: &[Grader]) -> Result<Option<Program>> {
+pub(crate) fn solution(
+    source: &ProblemDir,
+    path: &str,
+    graders: &[Grader],
+) -> Result<Option<Program>> {
     let language = programs::language(path);
     let grader = graders
         .iter()
@@ -102,7 +106,7 @@ pub(crate) fn solution(source: &Source, path: &str, graders: &[Grader]) -> Resul
 
 /// Returns how the first stub reaches the manager, and whether it reads an index after its FIFOs.
 /// On standard streams a stub has at most one argument, so one that reads a second expects FIFOs.
-pub(crate) fn stub_io(source: &Source, stubs: &[Grader]) -> Result<(ProcessIo, bool)> {
+pub(crate) fn stub_io(source: &ProblemDir, stubs: &[Grader]) -> Result<(ProcessIo, bool)> {
     let Some(stub) = stubs.first().and_then(|stub| stub.files.first()) else {
         return Ok((ProcessIo::Stdio, false));
     };

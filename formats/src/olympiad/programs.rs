@@ -4,7 +4,7 @@ use judging::packages::PackageError;
 
 use super::{Result, split_extension, split_word};
 use crate::model::{Content, NamedFile, Program};
-use crate::source::{Source, base_name};
+use crate::source::{ProblemDir, base_name};
 
 /// The extensions of sources with their languages, in order of preference.
 pub(crate) const LANGUAGES: [(&str, &str); 19] = [
@@ -45,7 +45,7 @@ pub(crate) fn language(name: &str) -> Option<&'static str> {
 }
 
 /// Returns the path of the first program that has one of these paths without its extension.
-pub(crate) fn find(source: &Source, stems: &[&str]) -> Option<String> {
+pub(crate) fn find(source: &ProblemDir, stems: &[&str]) -> Option<String> {
     let sources = stems
         .iter()
         .flat_map(|stem| LANGUAGES.map(|it| format!("{stem}.{}", it.0)));
@@ -57,7 +57,7 @@ pub(crate) fn find(source: &Source, stems: &[&str]) -> Option<String> {
 
 /// Returns the file `path`. Git on Windows writes a link as a file that holds only the path of its
 /// target, so such a source is replaced by the target.
-pub(crate) fn source_file(source: &Source, path: &str) -> Result<Content> {
+pub(crate) fn source_file(source: &ProblemDir, path: &str) -> Result<Content> {
     let content = source.file(path)?;
     if content.size() > MAX_LINK_BYTES {
         return Ok(content);
@@ -67,7 +67,7 @@ pub(crate) fn source_file(source: &Source, path: &str) -> Result<Content> {
 
 /// Reads the program `path` and the files that it includes or imports, except those in `provided`.
 /// They are moved into one directory.
-pub(crate) fn read(source: &Source, path: &str, provided: &[NamedFile]) -> Result<Program> {
+pub(crate) fn read(source: &ProblemDir, path: &str, provided: &[NamedFile]) -> Result<Program> {
     let content = source_file(source, path)?;
     let mut program = Program::new(main_name(source, path, &content)?, content);
     let mut next = 0;
@@ -92,7 +92,7 @@ pub(crate) fn read(source: &Source, path: &str, provided: &[NamedFile]) -> Resul
     Ok(program)
 }
 
-fn check_same(source: &Source, known: &NamedFile, other: &NamedFile) -> Result<()> {
+fn check_same(source: &ProblemDir, known: &NamedFile, other: &NamedFile) -> Result<()> {
     let known = &known.content;
     let other = &other.content;
     let is_other_file = known.identity().is_some() && known.identity() != other.identity();
@@ -101,13 +101,13 @@ fn check_same(source: &Source, known: &NamedFile, other: &NamedFile) -> Result<(
             "a program uses both it and {}; rename one of them",
             known.path()
         );
-        return Err(source.unsupported(other.path(), reason));
+        return Err(source.unsupported_error(other.path(), reason));
     }
     Ok(())
 }
 
 /// Returns a name whose extension tells the language. A script may have only a `#!` line.
-fn main_name(source: &Source, path: &str, content: &Content) -> Result<String> {
+fn main_name(source: &ProblemDir, path: &str, content: &Content) -> Result<String> {
     let name = base_name(path);
     if language(name).is_some() {
         return Ok(name.replace(".c++", ".cpp"));
@@ -122,18 +122,18 @@ fn main_name(source: &Source, path: &str, content: &Content) -> Result<String> {
     let Some((_, extension)) = known.find(|(word, _)| line.contains(word)) else {
         let stem = split_extension(name).0;
         let reason = format!("compiled programs are not run; add its source, such as {stem}.cpp");
-        return Err(source.unsupported(path, reason));
+        return Err(source.unsupported_error(path, reason));
     };
     Ok(format!("{name}.{extension}"))
 }
 
 /// Looks up `name` relative to the file `path`. The compiler reports a file that it misses.
-fn beside(source: &Source, path: &str, name: &str) -> Option<Content> {
+fn beside(source: &ProblemDir, path: &str, name: &str) -> Option<Content> {
     source.find(&format!("{path}/../{name}")).ok().flatten()
 }
 
 /// Returns the files that a C or C++ source includes, and rewrites the names that change.
-fn includes(source: &Source, file: &mut NamedFile) -> Result<Vec<NamedFile>> {
+fn includes(source: &ProblemDir, file: &mut NamedFile) -> Result<Vec<NamedFile>> {
     let text = source.text_of(&file.content)?;
     let mut lines: Vec<String> = text.lines().map(str::to_owned).collect();
     let mut used = Vec::new();
@@ -157,7 +157,7 @@ fn includes(source: &Source, file: &mut NamedFile) -> Result<Vec<NamedFile>> {
         used.push(NamedFile::new(name, source_file(source, found.path())?));
     }
     if is_changed {
-        file.content = Content::bytes(lines.join("\n") + "\n");
+        file.content = Content::from_bytes(lines.join("\n") + "\n");
     }
     Ok(used)
 }
@@ -177,7 +177,7 @@ fn included(line: &str) -> Option<String> {
 }
 
 /// Returns the modules beside a Python source that it imports.
-fn imports(source: &Source, file: &NamedFile) -> Result<Vec<NamedFile>> {
+fn imports(source: &ProblemDir, file: &NamedFile) -> Result<Vec<NamedFile>> {
     let text = source.text_of(&file.content)?;
     let lists = text
         .split(['\n', ';', ':'])
@@ -199,7 +199,7 @@ fn imports(source: &Source, file: &NamedFile) -> Result<Vec<NamedFile>> {
 }
 
 /// Returns a source in lower case, without comments and white space.
-pub(crate) fn bare_code(source: &Source, file: &NamedFile) -> Result<String> {
+pub(crate) fn bare_code(source: &ProblemDir, file: &NamedFile) -> Result<String> {
     let text = source
         .text_of(&file.content)?
         .to_lowercase()
@@ -220,7 +220,7 @@ pub(crate) fn bare_code(source: &Source, file: &NamedFile) -> Result<String> {
 
 /// Reads a checker or a manager. A testlib that is patched for CMS may follow its convention only
 /// if the macro `CMS` is defined.
-pub(crate) fn read_judge(source: &Source, path: &str) -> Result<Program> {
+pub(crate) fn read_judge(source: &ProblemDir, path: &str) -> Result<Program> {
     let mut program = read(source, path, &[])?;
     if matches!(language(&program.main), Some("c" | "cpp")) {
         let mut is_needed = false;

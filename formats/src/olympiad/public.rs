@@ -9,7 +9,7 @@ use judging::sorting::natural_key;
 
 use super::{Result, split_extension};
 use crate::model::{Content, NamedFile, Problem, Sample, Statement};
-use crate::source::Source;
+use crate::source::ProblemDir;
 
 /// Language codes, each with the name that its statement may have instead.
 const LANGUAGES: &str = "ar:arabic bg:bulgarian cs:czech da:danish de:german el:greek en:english \
@@ -20,7 +20,7 @@ const LANGUAGES: &str = "ar:arabic bg:bulgarian cs:czech da:danish de:german el:
 
 /// Adds the statements in `dir`. Those named after `task`, or generically, are in `primary`.
 pub(crate) fn statements(
-    source: &Source,
+    source: &ProblemDir,
     dir: &str,
     task: &str,
     primary: &str,
@@ -50,7 +50,7 @@ pub(crate) fn statements(
         if extension != "pdf" {
             let text = without_editorial(&source.display_text_of(&content)?);
             references.extend(references_in(&text, extension).map(str::to_owned));
-            content = Content::bytes(text);
+            content = Content::from_bytes(text);
         }
         problem.statements.push(Statement {
             language,

@@ -7,7 +7,7 @@ use judging::yaml;
 use serde_json::{Map, Value};
 
 use super::{Result, is_points};
-use crate::source::Source;
+use crate::source::ProblemDir;
 
 /// The number of bytes in a MiB.
 pub(crate) const MIB: f64 = 1_048_576.0;
@@ -20,13 +20,13 @@ const OF_THE_SITE: &str = "feedback_level public_testcases risultati max_user_te
 
 /// A map in the file `path`.
 pub(crate) struct Settings<'a> {
-    pub(crate) source: &'a Source,
+    pub(crate) source: &'a ProblemDir,
     pub(crate) path: &'a str,
     pub(crate) map: Map<String, Value>,
 }
 
 impl<'a> Settings<'a> {
-    pub(crate) fn json(source: &'a Source, path: &'a str) -> Result<Self> {
+    pub(crate) fn json(source: &'a ProblemDir, path: &'a str) -> Result<Self> {
         let map = source.json(path)?;
         Ok(Self { source, path, map })
     }

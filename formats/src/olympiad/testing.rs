@@ -3,7 +3,9 @@
 use crate::model::{Content, NamedFile, Problem, Solution};
 
 pub(crate) fn text(content: &Content) -> String {
-    let bytes = content.start(1 << 20).expect("the test made the file");
+    let bytes = content
+        .read_prefix(1 << 20)
+        .expect("the test made the file");
     String::from_utf8_lossy(&bytes).into_owned()
 }
 

@@ -5,7 +5,7 @@ use std::collections::{HashMap, HashSet};
 use super::{Result, programs, split_extension};
 use crate::model::{NamedFile, Program};
 use crate::plan::WORKING_DIRECTORY;
-use crate::source::Source;
+use crate::source::ProblemDir;
 use crate::writer::is_path;
 
 /// The maximum number of generators, and of validators.
@@ -26,7 +26,7 @@ pub(crate) struct Tools {
 
 impl Tools {
     /// Returns whether the validator `path` can be read, and warns if not.
-    pub(crate) fn is_usable(&mut self, source: &Source, path: &str) -> bool {
+    pub(crate) fn is_usable(&mut self, source: &ProblemDir, path: &str) -> bool {
         *self.usable.entry(path.to_owned()).or_insert_with(|| {
             let warn = |error| source.warn("", format!("a validator is not run: {error}"));
             programs::read(source, path, &[]).map_err(warn).is_ok()
@@ -34,7 +34,12 @@ impl Tools {
     }
 
     /// Records a call of the program `path`, and returns the program's index.
-    pub(crate) fn call(&mut self, source: &Source, path: &str, args: &[String]) -> Result<usize> {
+    pub(crate) fn call(
+        &mut self,
+        source: &ProblemDir,
+        path: &str,
+        args: &[String],
+    ) -> Result<usize> {
         let index = self.called.iter().position(|known| known.0 == path);
         let index = index.unwrap_or_else(|| {
             self.called.push((path.to_owned(), String::new()));
@@ -54,7 +59,7 @@ impl Tools {
 
     /// Reads the programs. Each gets the files and directories beside it that its sources or
     /// arguments name. With the name of a `task`, it also gets those of the task's root.
-    pub(crate) fn read(self, source: &Source, task: Option<&str>) -> Result<Vec<Program>> {
+    pub(crate) fn read(self, source: &ProblemDir, task: Option<&str>) -> Result<Vec<Program>> {
         let read = |(path, mut text): (String, String)| {
             let mut program = programs::read(source, &path, &[])?;
             for file in program.files.iter().filter(|file| file.name != "testlib.h") {
@@ -95,7 +100,7 @@ fn named_after_working_directory(files: &[NamedFile], task: &str) -> Vec<NamedFi
 
 /// Returns the files of `dir` that `text` names, and those below the directories that it names in
 /// a path, a string or an import.
-fn named_in(source: &Source, dir: &str, text: &str) -> Result<Vec<NamedFile>> {
+fn named_in(source: &ProblemDir, dir: &str, text: &str) -> Result<Vec<NamedFile>> {
     let is_separator = |letter: char| !letter.is_alphanumeric() && !"._-".contains(letter);
     let words: HashSet<_> = text.split(is_separator).collect();
     let ended = text.split_inclusive(is_separator);

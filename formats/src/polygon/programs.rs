@@ -188,7 +188,7 @@ impl<'a> Resources<'a> {
         let text = package.source.text(path)?;
         let kind = source.get("type").unwrap_or_default();
         if let Some(bytes) = self.portable(&program.files[0].content, kind, &text)? {
-            program.files[0].content = Content::bytes(bytes);
+            program.files[0].content = Content::from_bytes(bytes);
         }
         Ok((program, text))
     }
@@ -215,7 +215,7 @@ impl<'a> Resources<'a> {
         }
         // A source in a code page is edited with one character for each byte, to keep its literals.
         let unreadable = |cause| source.error(path, format!("cannot be read: {cause}"));
-        let bytes = file.start(file.size()).map_err(unreadable)?;
+        let bytes = file.read_prefix(file.size()).map_err(unreadable)?;
         let is_unicode = judging::text::decode(&bytes).is_ok();
         let text: String = match is_unicode {
             true => text.to_owned(),

@@ -96,15 +96,15 @@ fn expected(
 
 /// RTE includes MLE. A program that runs out of memory may get either.
 fn of_tag(package: &Package<'_>, tag: &str) -> ExpectedResult {
-    let fails_by = |set: &[Verdict]| ExpectedResult::verdicts(&[&[Ac], set].concat(), set);
+    let fails_by = |set: &[Verdict]| ExpectedResult::with_verdicts(&[&[Ac], set].concat(), set);
     match tag {
         "main" | "accepted" => ExpectedResult::accepted(),
         "wrong-answer" | "presentation-error" => fails_by(&[Wa]),
         "time-limit-exceeded" => fails_by(&[Tle]),
         "memory-limit-exceeded" | "runtime-error" => fails_by(&[Rte]),
         "time-limit-exceeded-or-memory-limit-exceeded" => fails_by(&[Tle, Rte]),
-        "time-limit-exceeded-or-accepted" => ExpectedResult::verdicts(&[Ac, Tle], &[]),
-        "rejected" | "failed" => ExpectedResult::verdicts(&[], &[Wa, Tle, Rte]),
+        "time-limit-exceeded-or-accepted" => ExpectedResult::with_verdicts(&[Ac, Tle], &[]),
+        "rejected" | "failed" => ExpectedResult::with_verdicts(&[], &[Wa, Tle, Rte]),
         "do-not-run" => ExpectedResult::default(),
         _ => {
             package.warn(format!("the unknown solution tag {tag} is not checked"));

@@ -9,7 +9,7 @@ use judging::packages::PackageError;
 
 use super::Package;
 use crate::model::{Content, NamedFile, Problem, Sample, Statement};
-use crate::source::Source;
+use crate::source::ProblemDir;
 use crate::writer::names;
 
 /// The maximum number of statement languages.
@@ -106,7 +106,7 @@ fn statements(
             return Err(source.limit_error(dir, "files", MAX_FILES as u64));
         }
         let text = with_images(text, extension, &files, &mut problem.statement_files);
-        contents.push((*extension, Content::bytes(text)));
+        contents.push((*extension, Content::from_bytes(text)));
     }
     contents.extend(declared(package, language, "application/pdf")?.map(|it| ("pdf", it)));
     for (extension, content) in contents {
@@ -120,7 +120,7 @@ fn statements(
     Ok(())
 }
 
-fn sections(source: &Source, dir: &str) -> Result<String, PackageError> {
+fn sections(source: &ProblemDir, dir: &str) -> Result<String, PackageError> {
     let mut whole = String::new();
     for (name, heading) in SECTIONS {
         let file = source.find(&format!("{dir}/{name}.tex"))?;
@@ -200,7 +200,7 @@ fn image<'f>(files: &'f [NamedFile], wanted: &str) -> Option<&'f NamedFile> {
 }
 
 /// Reads the examples, which authors may have written differently from the sample tests.
-fn examples(source: &Source, dir: &str) -> Result<Vec<Sample>, PackageError> {
+fn examples(source: &ProblemDir, dir: &str) -> Result<Vec<Sample>, PackageError> {
     let mut samples = Vec::new();
     loop {
         let path = format!("{dir}/example.{:02}", samples.len() + 1);

@@ -2,7 +2,7 @@
 
 use super::programs::{language, without_windows_integers};
 use super::testset::pipeline;
-use crate::source::Source;
+use crate::source::ProblemDir;
 use crate::testing::{assert_refused, example, folder, import};
 
 const XML: &str = r#"<problem short-name="x"><judging input-file=""><testset name="tests">
@@ -153,7 +153,7 @@ fn statements_come_with_their_images_and_without_the_tutorial() {
         ["Twice & again", "Дважды"]
     );
     assert_eq!(package.declared_memory_limit(), Some(128 << 20));
-    let written = Source::open(&imported.root, &[]).unwrap();
+    let written = ProblemDir::open(&imported.root, &[]).unwrap();
     let names = |dir| Vec::from_iter(written.files(dir).unwrap().into_iter().map(|it| it.name));
     assert_eq!(
         names("statement").join(" "),

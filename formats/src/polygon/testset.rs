@@ -5,7 +5,9 @@ use judging::packages::{PackageError, is_file_name};
 use super::Package;
 use super::programs::Resources;
 use super::xml::Element;
-use crate::model::{Answer, Generation, Input, Problem, Program, Sample, Test, Validation};
+use crate::model::{
+    Answer, Generation, Input, Problem, Program, Sample, Test, ValidatorInvocation,
+};
 use crate::source::base_name;
 
 /// The maximum number of validators, each of which runs on every test.
@@ -119,12 +121,12 @@ fn add_validations(
         let tests = problem.tests.iter_mut().zip(elements);
         for (test, element) in tests.filter(|(test, _)| is_built(test)) {
             let group = element.get("group").unwrap_or_default();
-            test.validations.push(Validation {
+            test.validations.push(ValidatorInvocation {
                 validator,
                 args: ["--testset", "tests", "--group", group]
                     .map(str::to_owned)
                     .into(),
-                ..Validation::default()
+                ..ValidatorInvocation::default()
             });
         }
     }

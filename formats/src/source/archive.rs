@@ -5,7 +5,7 @@ use std::io::{self, Read};
 use std::sync::{Arc, Mutex, PoisonError};
 use std::{fmt, fs};
 
-use judging::packages::archives::Bounds;
+use judging::packages::archives::ArchiveLimits;
 use judging::packages::tree::File;
 use judging::zips;
 use judging::zips::OpenError;
@@ -28,7 +28,7 @@ pub(super) struct Member {
 
 impl Archive {
     pub(super) fn open(file: &File) -> Result<Self, String> {
-        let bounds = Bounds::default();
+        let bounds = ArchiveLimits::default();
         let invalid = |cause| format!("is not a valid zip file: {cause}");
         let opened = fs::File::open(&file.real).map_err(|it| format!("cannot be read: {it}"))?;
         let zip = zips::open(opened, bounds.entries).map_err(|error| match error {
@@ -40,7 +40,7 @@ impl Archive {
         if let Some(conflict) = zips::find_conflict(&mut zip).map_err(invalid)? {
             return Err(format!("has {conflict}"));
         }
-        let max = bounds.unpacked_bytes(file.bytes);
+        let max = bounds.max_unpacked_bytes(file.bytes);
         let mut members = BTreeMap::new();
         let mut total = 0u64;
         let mut order = Vec::new();

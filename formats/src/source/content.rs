@@ -31,7 +31,7 @@ enum Origin {
 impl Content {
     /// Returns these bytes or this text.
     #[must_use]
-    pub fn bytes(bytes: impl Into<Vec<u8>>) -> Self {
+    pub fn from_bytes(bytes: impl Into<Vec<u8>>) -> Self {
         let bytes = bytes.into();
         Self::new(String::new(), bytes.len() as u64, Origin::Bytes(bytes))
     }
@@ -39,7 +39,7 @@ impl Content {
     /// Returns an empty file.
     #[must_use]
     pub fn empty() -> Self {
-        Self::bytes("")
+        Self::from_bytes("")
     }
 
     pub(super) fn of_file(file: File) -> Self {
@@ -78,7 +78,7 @@ impl Content {
     }
 
     /// Reads at most `max` bytes from its start, unchanged.
-    pub fn start(&self, max: u64) -> io::Result<Vec<u8>> {
+    pub fn read_prefix(&self, max: u64) -> io::Result<Vec<u8>> {
         let mut bytes = Vec::new();
         self.read_with(|from| from.take(max).read_to_end(&mut bytes))?;
         Ok(bytes)

@@ -153,7 +153,7 @@ fn outcome(dir: &Path) -> Result<(String, Files), PackageError> {
 #[test]
 fn no_file_of_another_system_is_lost_in_silence() {
     let mut silent = Vec::new();
-    for (problem, _) in crate::find(&example("")) {
+    for (problem, _) in crate::find_foreign_problems(&example("")) {
         let all = files(&problem);
         let dir = folder(&[]);
         let write = |name: &String| {

@@ -12,7 +12,7 @@ use proptest::prelude::*;
 
 use super::variants::files;
 use crate::testing::{assert_refused, example, folder, import};
-use crate::{Options, convert, finish};
+use crate::{Options, convert, finish_conversion};
 
 type Files<'a> = &'a [(&'a str, &'a str)];
 
@@ -70,7 +70,7 @@ fn imported(all: Files<'_>) -> Result<(ImportOrigin, Vec<Vec<u8>>), packages::Pa
             files(&done.root).into_values().collect(),
         ));
     }
-    let origin = match plain::is_plain(dir.path()) {
+    let origin = match plain::is_plain_test_folder(dir.path()) {
         true => plain::convert(dir.path(), plain::DEFAULT_TIME_LIMIT)?,
         false => ImportOrigin::of_package(&packages::load(dir.path())?)?,
     };
@@ -224,7 +224,7 @@ fn report(config: &str, options: &Options) -> (ProblemReport, u64) {
     let dir = folder(&[PAIRS, &[("config.yaml", config)]].concat());
     let target = folder(&[]);
     let converted = convert(dir.path(), target.path(), options).unwrap();
-    finish(target.path()).unwrap();
+    finish_conversion(target.path()).unwrap();
     let package = packages::load(target.path()).unwrap();
     (
         ProblemReport::new(&package, &converted.origin, BTreeSet::new()),
@@ -281,7 +281,7 @@ fn task_maker_has_maps_and_stars_and_terry_is_refused() {
     ] {
         let more = [("input/input1.txt", ""), ("output/output1.txt", ""), file];
         let dir = folder(&[CMS, &more].concat());
-        let source = crate::source::Source::open(dir.path(), &[]).unwrap();
+        let source = crate::source::ProblemDir::open(dir.path(), &[]).unwrap();
         let found = crate::olympiad::testing::subtasks(&crate::cms::read(&source).unwrap());
         assert_eq!(found, "1 Min 30 [0, 1]; 2 Min 70 [1]");
     }

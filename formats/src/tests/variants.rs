@@ -5,7 +5,7 @@ use std::fs;
 use std::io::{Cursor, Write};
 use std::path::Path;
 
-use judging::packages::archives::{Bounds, unpack};
+use judging::packages::archives::{ArchiveLimits, unpack};
 use zip::write::SimpleFileOptions;
 
 use crate::testing::{example, import};
@@ -26,7 +26,7 @@ const VARIANTS: [(&str, &str, &str, Encode); 4] = [
 
 #[test]
 fn line_endings_encodings_and_archives_make_no_difference() {
-    let problems = crate::find(&example(""));
+    let problems = crate::find_foreign_problems(&example(""));
     assert!(problems.len() >= 5);
     let mut differences = Vec::new();
     for (problem, _) in problems {
@@ -40,7 +40,7 @@ fn line_endings_encodings_and_archives_make_no_difference() {
             let litter = ["__MACOSX/._problem.xml", ".DS_Store"].map(|it| (it.to_owned(), vec![0]));
             let archive = Cursor::new(zipped(saved.chain(litter)));
             let dir = tempfile::tempdir().unwrap();
-            unpack(archive, dir.path(), Bounds::default()).unwrap();
+            unpack(archive, dir.path(), ArchiveLimits::default()).unwrap();
             let found = converted(dir.path());
             let mut names = found.keys().chain(expected.keys());
             if let Some(name) = names.find(|it| found.get(*it) != expected.get(*it)) {

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use super::outline::{Case, Listing};
 use crate::model::MAX_TESTS;
 use crate::olympiad::{MAX_NAME_BYTES, MAX_SUBTASKS, Result, each_line, shell_words, split_word};
-use crate::source::Source;
+use crate::source::ProblemDir;
 
 pub(super) const PATH: &str = "gen/data";
 /// The maximum number of tests that all `@include` commands add together.
@@ -29,7 +29,7 @@ struct Testset {
     tests: BTreeSet<usize>,
 }
 
-pub(super) fn read(source: &Source, is_output_only: bool) -> Result<Listing> {
+pub(super) fn read(source: &ProblemDir, is_output_only: bool) -> Result<Listing> {
     let mut parser = Parser {
         is_output_only,
         ..Parser::default()

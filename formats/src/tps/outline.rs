@@ -11,7 +11,7 @@ use crate::olympiad::settings::Settings;
 use crate::olympiad::{
     MAX_SUBTASKS, Result, each_line, even_shares, remove_empty, split_word, subtask,
 };
-use crate::source::Source;
+use crate::source::ProblemDir;
 
 pub(super) const SUBTASKS: &str = "subtasks.json";
 const MAPPING: &str = "tests/mapping";
@@ -64,7 +64,7 @@ fn listing(task: &Task<'_>) -> Result<Listing> {
     }
     if !can_build && source.is_file("gen/data.py") {
         let reason = "the list of tests is a program; run python3 gen/data.py > gen/data first";
-        return Err(source.unsupported("gen/data.py", reason));
+        return Err(source.unsupported_error("gen/data.py", reason));
     }
     if !can_build {
         return Err(source.error("", "has neither tests/mapping nor gen/data"));
@@ -79,7 +79,7 @@ fn listing(task: &Task<'_>) -> Result<Listing> {
     Ok(listing)
 }
 
-fn mapping(source: &Source) -> Result<Listing> {
+fn mapping(source: &ProblemDir) -> Result<Listing> {
     let mut listing = Listing {
         tests: Vec::new(),
         members: BTreeMap::new(),
@@ -113,7 +113,7 @@ fn shipped(name: &str) -> Case {
 }
 
 /// Gives the subtasks their scores and their order.
-fn scored(source: &Source, mut listing: Listing) -> Result<Outline> {
+fn scored(source: &ProblemDir, mut listing: Listing) -> Result<Outline> {
     let all = Settings::json(source, SUBTASKS)?.nested("subtasks")?;
     if all.map.len() > MAX_SUBTASKS {
         return Err(source.limit_error(SUBTASKS, "subtasks", MAX_SUBTASKS as u64));
@@ -146,7 +146,7 @@ fn score(entry: &Settings<'_>, name: &str) -> Result<f64> {
         .ok_or_else(|| entry.error(format!("the subtask {name} has no score")))
 }
 
-fn exported(source: &Source) -> Result<Outline> {
+fn exported(source: &ProblemDir) -> Result<Outline> {
     let inputs = source.files("tests")?;
     let mut names: Vec<_> = inputs
         .iter()
@@ -181,7 +181,7 @@ fn exported(source: &Source) -> Result<Outline> {
 }
 
 /// Removes the tests that are in no subtask, because they cannot change a score.
-fn remove_unused_tests(source: &Source, outline: &mut Outline) {
+fn remove_unused_tests(source: &ProblemDir, outline: &mut Outline) {
     let members = outline.subtasks.iter().flat_map(|subtask| &subtask.tests);
     let used: BTreeSet<_> = members.map(|member| member.test).collect();
     let mut positions = Vec::new();

@@ -22,7 +22,7 @@ pub(super) fn check_single(settings: &Settings<'_>, manager: &Program) -> Result
         && needs_several(&programs::bare_code(source, main)?)
     {
         let reason = "the manager talks to several processes; add their number as num_processes";
-        return Err(source.unsupported(settings.path, reason));
+        return Err(source.unsupported_error(settings.path, reason));
     }
     settings.warn("runs one process; add num_processes if the manager needs more");
     Ok(())

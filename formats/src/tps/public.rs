@@ -6,7 +6,7 @@
 use super::task::{Task, short_name};
 use crate::model::{Content, NamedFile, Problem, Statement};
 use crate::olympiad::{Result, public, split_word};
-use crate::source::Source;
+use crate::source::ProblemDir;
 
 const LIST: &str = "public/files";
 /// The maximum size of that list.
@@ -55,7 +55,7 @@ pub(super) fn add(task: &Task<'_>, problem: &mut Problem) -> Result<()> {
 }
 
 /// Shows the tests of the subtask `samples`, if there are no other examples and no secret strings.
-fn show_judged_samples(source: &Source, problem: &mut Problem) {
+fn show_judged_samples(source: &ProblemDir, problem: &mut Problem) {
     let has_secrets = !problem.judging.graders.is_empty()
         || problem.manager.is_some()
         || ["gen/input.header", "gen/input.footer"].iter().any(|path| {
@@ -113,7 +113,7 @@ fn listed(task: &Task<'_>) -> Result<Vec<NamedFile>> {
 }
 
 /// Returns a grader without its secret sections, or `None` if their markers are faulty.
-fn public_grader(source: &Source, path: &str) -> Result<Option<Content>> {
+fn public_grader(source: &ProblemDir, path: &str) -> Result<Option<Content>> {
     let Some(content) = source.find(path)? else {
         return Ok(None);
     };
@@ -128,5 +128,5 @@ fn public_grader(source: &Source, path: &str) -> Result<Option<Content>> {
         }
     }
     let is_safe = !is_secret && !kept.to_lowercase().contains("secret");
-    Ok(is_safe.then(|| Content::bytes(kept)))
+    Ok(is_safe.then(|| Content::from_bytes(kept)))
 }

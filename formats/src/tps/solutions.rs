@@ -8,7 +8,7 @@ use crate::model::scoring::Subtask;
 use crate::model::{ExpectedResult, Problem, Solution};
 use crate::olympiad::settings::Settings;
 use crate::olympiad::{MAX_SOLUTIONS, Result, full_score, graders, programs, within};
-use crate::source::Source;
+use crate::source::ProblemDir;
 
 const PATH: &str = "solutions.json";
 
@@ -47,7 +47,7 @@ pub(super) fn read(task: &Task<'_>, problem: &Problem) -> Result<Vec<Solution>> 
 }
 
 /// Lists the solutions of an export, in which each directory is named after a verdict.
-fn exported(source: &Source) -> Result<Settings<'_>> {
+fn exported(source: &ProblemDir) -> Result<Settings<'_>> {
     let path = "solutions";
     let mut map = Map::new();
     for file in source.files_below(path)? {
@@ -117,14 +117,14 @@ fn meaning(entry: &Settings<'_>, verdict: &str) -> Option<ExpectedResult> {
             return None;
         }
     };
-    Some(ExpectedResult::verdicts(&[], required))
+    Some(ExpectedResult::with_verdicts(&[], required))
 }
 
 /// A run with a partial score counts as both AC and WA.
 fn partial() -> ExpectedResult {
-    ExpectedResult::verdicts(&[Ac], &[Wa])
+    ExpectedResult::with_verdicts(&[Ac], &[Wa])
 }
 
 fn failed() -> ExpectedResult {
-    ExpectedResult::verdicts(&[], &[Wa, Tle, Rte])
+    ExpectedResult::with_verdicts(&[], &[Wa, Tle, Rte])
 }

@@ -4,7 +4,7 @@ use serde_json::Value;
 
 use crate::olympiad::settings::Settings;
 use crate::olympiad::{MAX_NAME_BYTES, Result};
-use crate::source::Source;
+use crate::source::ProblemDir;
 
 /// The keys for the files that replace the standard streams.
 pub(super) const INPUT_FILE: &str = "io_0_inputfile";
@@ -28,7 +28,7 @@ pub(super) struct Task<'a> {
 }
 
 impl<'a> Task<'a> {
-    pub(super) fn read(source: &'a Source) -> Result<Self> {
+    pub(super) fn read(source: &'a ProblemDir) -> Result<Self> {
         let mut settings = Settings::json(source, "problem.json")?;
         let is_export = !source.is_file("subtasks.json")
             && (settings.get("task_type").is_some()
@@ -45,9 +45,8 @@ impl<'a> Task<'a> {
             "communication" => (Kind::Communication, "Communication"),
             "outputonly" => (Kind::OutputOnly, "OutputOnly"),
             _ => {
-                return Err(
-                    source.unsupported(settings.path, format!("{word} tasks are not supported"))
-                );
+                return Err(source
+                    .unsupported_error(settings.path, format!("{word} tasks are not supported")));
             }
         };
         if settings
@@ -55,7 +54,7 @@ impl<'a> Task<'a> {
             .is_some_and(|has| has != (kind == Kind::Communication))
         {
             let reason = "has_manager must be true for Communication tasks and for no others";
-            return Err(source.unsupported(settings.path, reason));
+            return Err(source.unsupported_error(settings.path, reason));
         }
         for key in ["task_type_params", "task_type_parameters", "type_params"] {
             let found =
@@ -138,7 +137,7 @@ fn apply(settings: &mut Settings<'_>, name: &str, value: Value) -> Result<()> {
         ("user_managers", _) => return Ok(()),
         _ => {
             let reason = format!("the task type parameter {name}: {value} is not supported");
-            return Err(settings.source.unsupported(settings.path, reason));
+            return Err(settings.source.unsupported_error(settings.path, reason));
         }
     };
     settings.map.entry(key).or_insert(value);

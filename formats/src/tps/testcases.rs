@@ -6,11 +6,11 @@ use judging::packages::plain::copying::copy_text;
 
 use super::gen_data;
 use super::outline::{Case, Outline, SUBTASKS};
-use crate::model::{Answer, Content, Generation, Input, Problem, Test, Validation};
+use crate::model::{Answer, Content, Generation, Input, Problem, Test, ValidatorInvocation};
 use crate::olympiad::settings::Settings;
 use crate::olympiad::tools::Tools;
 use crate::olympiad::{Result, programs, shell_words};
-use crate::source::Source;
+use crate::source::ProblemDir;
 
 /// The maximum size of `input.header` and of `input.footer`.
 const MAX_HEADER_BYTES: usize = 1024;
@@ -22,14 +22,14 @@ const MAX_COMMAND_BYTES: usize = 4096;
 
 /// Turns the commands of `gen/data` into inputs.
 struct Inputs<'a> {
-    source: &'a Source,
+    source: &'a ProblemDir,
     generators: Tools,
     header: Vec<u8>,
     footer: Vec<u8>,
     wrapped_bytes: u64,
 }
 
-pub(super) fn add(source: &Source, outline: &Outline, problem: &mut Problem) -> Result<()> {
+pub(super) fn add(source: &ProblemDir, outline: &Outline, problem: &mut Problem) -> Result<()> {
     let mut inputs = Inputs {
         source,
         generators: Tools::default(),
@@ -53,7 +53,7 @@ pub(super) fn add(source: &Source, outline: &Outline, problem: &mut Problem) -> 
     Ok(())
 }
 
-fn wrapping(source: &Source, path: &str) -> Result<Vec<u8>> {
+fn wrapping(source: &ProblemDir, path: &str) -> Result<Vec<u8>> {
     let text = source.text_of(&source.find(path)?.unwrap_or_else(Content::empty))?;
     if text.len() > MAX_HEADER_BYTES {
         return Err(source.limit_error(path, "bytes", MAX_HEADER_BYTES as u64));
@@ -75,7 +75,7 @@ impl Inputs<'_> {
             ("manual" | "copy", _) => Err(wrong(format!("{command} takes one file"))),
             _ if needs_shell(args) => {
                 let reason = format!("the command of test {name} needs a shell");
-                Err(source.unsupported(gen_data::PATH, reason))
+                Err(source.unsupported_error(gen_data::PATH, reason))
             }
             _ => {
                 let path = program(source, "gen", command);
@@ -109,7 +109,7 @@ impl Inputs<'_> {
             content.read_with(|from| copy_text(from, &mut bytes, |start| start.contains(&0)));
         read.map_err(|cause| self.source.error(path, format!("cannot be read: {cause}")))?;
         bytes.extend(&self.footer);
-        Ok(Input::Given(Content::bytes(bytes)))
+        Ok(Input::Given(Content::from_bytes(bytes)))
     }
 }
 
@@ -119,14 +119,14 @@ fn needs_shell(args: &[String]) -> bool {
 }
 
 /// Finds the program of a command, which may name its source, its stem or its executable.
-fn program(source: &Source, dir: &str, command: &str) -> Option<String> {
+fn program(source: &ProblemDir, dir: &str, command: &str) -> Option<String> {
     programs::find(
         source,
         &[&format!("{dir}/{}", command.trim_end_matches(".exe"))],
     )
 }
 
-fn answer(source: &Source, problem: &Problem, case: &Case) -> Result<Answer> {
+fn answer(source: &ProblemDir, problem: &Problem, case: &Case) -> Result<Answer> {
     if problem.manager.is_some() && problem.judging.checker.is_none() {
         return Ok(Answer::Given(Content::empty()));
     }
@@ -139,7 +139,7 @@ fn answer(source: &Source, problem: &Problem, case: &Case) -> Result<Answer> {
 }
 
 /// Gives each test the global validators and those of its subtasks, each once.
-fn validate(source: &Source, problem: &mut Problem) -> Result<()> {
+fn validate(source: &ProblemDir, problem: &mut Problem) -> Result<()> {
     let settings = Settings::json(source, SUBTASKS)?;
     let subtasks = settings.nested("subtasks")?;
     let sensitive = commands(&settings, "subtask_sensitive_validators")?;
@@ -175,10 +175,10 @@ fn validate(source: &Source, problem: &mut Problem) -> Result<()> {
             for test in tests {
                 let validator = validators.call(source, &path, args)?;
                 if seen.insert((test, validator, args)) {
-                    let validation = Validation {
+                    let validation = ValidatorInvocation {
                         validator,
                         args: args.to_vec(),
-                        ..Validation::default()
+                        ..ValidatorInvocation::default()
                     };
                     problem.tests[*test].validations.push(validation);
                 }

@@ -4,7 +4,7 @@ use judging::packages::ProcessIo::{Fifos, Stdio};
 
 use crate::model::{Input, Problem};
 use crate::olympiad::testing::{expectations, names, subtasks, text};
-use crate::source::Source;
+use crate::source::ProblemDir;
 use crate::testing::{assert_refused, example, folder};
 
 const BASE: [(&str, &str); 9] = [
@@ -27,7 +27,7 @@ const BASE: [(&str, &str); 9] = [
 const COMMUNICATION: (&str, &str) = ("problem.json", r#"{"type": "Communication"}"#);
 
 fn read_dir(dir: &std::path::Path) -> Problem {
-    super::read(&Source::open(dir, &[]).unwrap()).unwrap()
+    super::read(&ProblemDir::open(dir, &[]).unwrap()).unwrap()
 }
 
 fn read(files: &[(&str, &str)]) -> Problem {
@@ -264,7 +264,7 @@ fn another_score_type_gives_a_warning() {
     let mut files = BASE;
     files[0].1 = r#"{"type": "Batch", "score_type": "Sum"}"#;
     let dir = folder(&files);
-    let source = Source::open(dir.path(), &[]).unwrap();
+    let source = ProblemDir::open(dir.path(), &[]).unwrap();
     super::read(&source).unwrap();
     assert!(format!("{:?}", source.into_warnings()).contains("Sum is ignored"));
 }

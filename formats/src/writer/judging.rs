@@ -1,6 +1,6 @@
 //! Writes the comparison, the checker, the interactor, and what is compiled with submissions.
 
-use judging::packages::{PROGRAM_SETTINGS, PackageError};
+use judging::packages::{PROGRAM_SETTINGS_FILE, PackageError};
 use serde_json::{Value, json};
 
 use super::Output;
@@ -27,7 +27,7 @@ pub(super) fn write(
         set(out, &dir, "role", json!(role));
         if let Some(arguments) = &checker.arguments {
             out.set(
-                &format!("{dir}/{PROGRAM_SETTINGS}"),
+                &format!("{dir}/{PROGRAM_SETTINGS_FILE}"),
                 "arguments",
                 json!(arguments),
             );
@@ -93,7 +93,7 @@ fn validator_args(problem: &Problem, layout: &Layout, out: &mut Output<'_>) {
         default = judging
             .comparison
             .as_ref()
-            .map_or_else(by_tokens, Preset::flags);
+            .map_or_else(by_tokens, Preset::to_validator_args);
         for group in ["sample", "secret"] {
             out.set(
                 &format!("data/{group}/test_group.yaml"),
@@ -172,7 +172,7 @@ fn submission_file(grader: &Grader) -> Option<String> {
 /// Sets a setting of the program in `dir`, unless it is empty.
 fn set(out: &mut Output<'_>, dir: &str, key: &str, value: Value) {
     if !value.is_null() && value != json!([]) {
-        out.set(&format!("{dir}/{PROGRAM_SETTINGS}"), key, value);
+        out.set(&format!("{dir}/{PROGRAM_SETTINGS_FILE}"), key, value);
     }
 }
 
@@ -193,7 +193,7 @@ mod tests {
                 language: language.to_owned(),
                 files: vec![NamedFile::new(
                     file.to_owned(),
-                    Content::bytes(String::new()),
+                    Content::from_bytes(String::new()),
                 )],
                 ..Grader::default()
             };

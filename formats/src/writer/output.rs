@@ -9,23 +9,23 @@ use std::fs;
 use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
 
-use judging::packages::archives::Bounds;
+use judging::packages::archives::ArchiveLimits;
 use judging::packages::plain::copying::{copy_text, create, create_parent};
 use judging::packages::{FILE_NAME_RULE, PackageError, is_file_name};
 use serde_json::{Map, Value};
 
 use super::yaml;
 use crate::model::{Content, DataKind, Program};
-use crate::source::Source;
+use crate::source::ProblemDir;
 
-/// How often the files of a problem may be repeated on average, beyond [`Bounds::free_bytes`].
+/// How often the files of a problem may be repeated on average, beyond [`ArchiveLimits::free_bytes`].
 const MAX_REPEATS: u64 = 16;
 /// The maximum number of parts of a path.
 const MAX_DEPTH: usize = 24;
 
 /// A package that is being written.
 pub(crate) struct Output<'a> {
-    source: &'a Source,
+    source: &'a ProblemDir,
     target: &'a Path,
     max_bytes: u64,
     stored_bytes: u64,
@@ -38,7 +38,7 @@ pub(crate) struct Output<'a> {
 }
 
 impl<'a> Output<'a> {
-    pub(crate) fn new(source: &'a Source, target: &'a Path, max_bytes: u64) -> Self {
+    pub(crate) fn new(source: &'a ProblemDir, target: &'a Path, max_bytes: u64) -> Self {
         Self {
             source,
             target,
@@ -54,7 +54,7 @@ impl<'a> Output<'a> {
 
     /// Writes a generated file.
     pub(crate) fn text(&mut self, path: &str, text: &str) -> Result<(), PackageError> {
-        self.data(path, &Content::bytes(text), DataKind::Binary)
+        self.data(path, &Content::from_bytes(text), DataKind::Binary)
     }
 
     /// Copies a source, image or attachment. It is normalised if it is text.
@@ -142,7 +142,7 @@ impl<'a> Output<'a> {
     }
 
     fn count(&mut self, bytes: u64, is_repeated: bool) -> Result<(), PackageError> {
-        let bounds = Bounds::default();
+        let bounds = ArchiveLimits::default();
         let total = match is_repeated {
             true => &mut self.repeated_bytes,
             false => &mut self.stored_bytes,

@@ -5,7 +5,7 @@ mod tests;
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use judging::grading::{share_of_rest, sum_of_points};
+use judging::grading::{equal_share_of_remainder, sum_of_points};
 use judging::packages::{PackageError, SCORING_FILE};
 use serde_json::{Map, Value, json};
 
@@ -189,9 +189,10 @@ fn members(subtask: &Subtask) -> Result<BTreeMap<usize, Option<f64>>, &'static s
     let unstated = subtask.tests.len() - stated().count();
     let add = |a, b| sum_of_points([a, b].into_iter());
     let (default, combine): (f64, fn(f64, f64) -> f64) = match subtask.aggregation {
-        Aggregation::Sum | Aggregation::PassFail => {
-            (share_of_rest(full, sum_of_points(stated()), unstated), add)
-        }
+        Aggregation::Sum | Aggregation::PassFail => (
+            equal_share_of_remainder(full, sum_of_points(stated()), unstated),
+            add,
+        ),
         Aggregation::Min | Aggregation::Threshold(_) => (full, f64::min),
         Aggregation::Max => (full, f64::max),
         Aggregation::Product => return Err("multiplies the result of one test several times"),

@@ -114,7 +114,7 @@ fn main() -> ExitCode {
         if is_importer {
             fuzz::write_seeds(name, &seeds);
         }
-        if is_importer || fuzz::DOCUMENTS.contains(&name) {
+        if is_importer || fuzz::DOCUMENT_TARGETS.contains(&name) {
             time /= 4;
         }
         let corpus = corpus(&seeds);

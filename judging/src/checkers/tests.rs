@@ -29,7 +29,9 @@ fn exited(code: i32) -> Evidence {
 #[track_caller]
 fn check(convention: Convention, code: i32, stdout: &str, stderr: &str, expected: &str) {
     let printed = CheckerOutput { stdout, stderr };
-    let checked = convention.decide("check", &exited(code), printed).unwrap();
+    let checked = convention
+        .parse_result("check", &exited(code), printed)
+        .unwrap();
     let found = match (checked.decision, checked.points) {
         (Decision::JudgeError(reason), _) => {
             let part = expected.strip_prefix("JE ");
@@ -159,7 +161,7 @@ fn checker_that_exceeds_a_limit_is_a_judge_error() {
             stop: Some(Stop::CpuLimit),
             ..exited(code)
         };
-        let checked = convention.decide("check", &evidence, CheckerOutput { stdout, stderr });
+        let checked = convention.parse_result("check", &evidence, CheckerOutput { stdout, stderr });
         let reason = "the checker check exceeded its time limit".to_owned();
         assert_eq!(checked.unwrap().decision, Decision::JudgeError(reason));
     }
@@ -178,8 +180,9 @@ fn a_crash_rejects_only_where_the_original_judge_rejects() {
         (Protocol::Hustoj, false, "", true),
         (Protocol::Testlib, false, "Assertion failed", false),
     ] {
-        let convention = Convention::declared(protocol, is_interactor);
-        let checked = convention.decide("check", &evidence, CheckerOutput { stdout: "", stderr });
+        let convention = Convention::from_protocol(protocol, is_interactor);
+        let checked =
+            convention.parse_result("check", &evidence, CheckerOutput { stdout: "", stderr });
         let decision = checked.unwrap().decision;
         assert_ne!(decision, Decision::Accept);
         assert_eq!(decision == Decision::Reject, rejects, "{convention:?}");
@@ -195,7 +198,7 @@ fn the_conventions_order_their_files_differently() {
         "{input} {answer} {feedback}/"
     );
     assert_eq!(
-        Convention::declared(Protocol::Coci, true).arguments(),
+        Convention::from_protocol(Protocol::Coci, true).arguments(),
         "{input} {answer}"
     );
 }
@@ -236,7 +239,7 @@ fn declared_conventions_are_read_as_their_judges_read_them() {
         "hydro-kattis;0;;;JE code 0",
     ] {
         let row = Vec::from_iter(row.split(';'));
-        let convention = Convention::declared(Protocol::from_name(row[0]).unwrap(), false);
+        let convention = Convention::from_protocol(Protocol::from_name(row[0]).unwrap(), false);
         check(convention, row[1].parse().unwrap(), row[2], row[3], row[4]);
     }
 }

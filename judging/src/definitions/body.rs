@@ -231,7 +231,7 @@ impl ExpectedVerdict {
 /// [`JsonError`].
 pub fn read_json(text: &[u8]) -> Result<Parsed<Value>, JsonError> {
     let text = crate::text::as_utf8(text);
-    json::parse_with_texts(&text, JSON_ALLOWANCE, &["args", "expected"])
+    json::parse_with_raw_values(&text, JSON_ALLOWANCE, &["args", "expected"])
 }
 
 /// Converts the result of [`read_json`] into a body.

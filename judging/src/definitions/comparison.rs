@@ -6,7 +6,7 @@ use std::collections::BTreeMap;
 use super::body::{Comparison, ProblemBody};
 use super::error::{DefinitionError, invalid};
 use super::reading::comparison;
-use crate::packages::{ProblemPackage, Validation};
+use crate::packages::{OutputValidation, ProblemPackage};
 use crate::validation::{Flags, Tolerance};
 
 const DEFAULT_TOLERANCE: f64 = 1e-6;
@@ -63,7 +63,7 @@ fn majority_flags(package: &ProblemPackage, of_samples: bool) -> Option<&Flags> 
         *count += usize::from(testcase.is_sample == of_samples);
     }
     let (_, flags) = counts.into_values().max_by_key(|(count, _)| *count)?;
-    (matches!(package.validation, Validation::Default(_)) && flags.preset.is_none())
+    (matches!(package.validation, OutputValidation::Default(_)) && flags.preset.is_none())
         .then_some(flags)
 }
 

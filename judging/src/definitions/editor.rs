@@ -9,14 +9,14 @@ use serde_json::{Map, Value, json};
 use super::body::{ProblemBody, TestcaseBody};
 use super::error::{DefinitionError, invalid};
 use super::testcases::moves;
-use crate::packages::{FUNCTION_FILE, Member, MemberKind, ProblemPackage, QUEUE_KEY};
-use crate::reserve::{self, CheckedFile};
+use crate::packages::{FUNCTION_FILE, PackageEntry, PackageEntryKind, ProblemPackage, QUEUE_KEY};
+use crate::reserve::{self, DiskSpaceCheckedFile};
 use crate::{text, yaml};
 
 pub(super) const METADATA: &str = "problem.yaml";
 
 /// Returns the id of a language and the name of its source file, or `None` if it is unknown.
-pub type SourceName<'a> = &'a dyn Fn(&str) -> Option<(String, String)>;
+pub type SourceNameLookup<'a> = &'a dyn Fn(&str) -> Option<(String, String)>;
 
 /// A change to a problem.
 #[derive(Clone, Debug)]
@@ -34,7 +34,7 @@ pub enum Edit {
 /// Changes the files of a package that is not served yet.
 pub struct Editor<'a> {
     root: &'a Path,
-    pub(super) source_name: SourceName<'a>,
+    pub(super) source_name: SourceNameLookup<'a>,
     /// The content of `problem.yaml`, which is written last.
     pub(super) metadata: Map<String, Value>,
     /// Whether the package has a format before 2025-09.
@@ -53,7 +53,7 @@ impl<'a> Editor<'a> {
     pub fn create(
         root: &'a Path,
         mut body: ProblemBody,
-        source_name: SourceName<'a>,
+        source_name: SourceNameLookup<'a>,
     ) -> Result<(), DefinitionError> {
         if body.testcases.is_none() {
             return Err(invalid("testcases", "at least one is required"));
@@ -84,7 +84,7 @@ impl<'a> Editor<'a> {
         root: &'a Path,
         package: &ProblemPackage,
         edit: &Edit,
-        source_name: SourceName<'a>,
+        source_name: SourceNameLookup<'a>,
     ) -> Result<(), DefinitionError> {
         check_scoring(package, edit)?;
         let mut editor = Self {
@@ -116,7 +116,10 @@ impl<'a> Editor<'a> {
     ///
     /// # Errors
     /// If `problem.yaml` cannot be read or written.
-    pub fn choose_libraries(root: &'a Path, current: Option<&ProblemPackage>) -> io::Result<()> {
+    pub fn pin_library_versions(
+        root: &'a Path,
+        current: Option<&ProblemPackage>,
+    ) -> io::Result<()> {
         let current = current.filter(|it| it.function.is_some());
         let version = current.map_or(Some(6), |it| it.priority_queue_version);
         if version.is_none() || !root.join(FUNCTION_FILE).exists() {
@@ -142,15 +145,16 @@ impl<'a> Editor<'a> {
     ///
     /// # Errors
     /// If a file cannot be read or written.
-    pub fn copy(members: &[Member], root: &Path, links: bool) -> io::Result<()> {
+    pub fn copy(members: &[PackageEntry], root: &Path, links: bool) -> io::Result<()> {
         fs::create_dir(root)?;
         for member in members {
             let to = root.join(&member.path);
             match &member.kind {
-                MemberKind::Directory => fs::create_dir(to)?,
-                MemberKind::File { real, .. } if links && fs::hard_link(real, &to).is_ok() => {}
-                MemberKind::File { real, bytes, .. } => {
-                    reserve::check(root, *bytes)?;
+                PackageEntryKind::Directory => fs::create_dir(to)?,
+                PackageEntryKind::File { real, .. }
+                    if links && fs::hard_link(real, &to).is_ok() => {}
+                PackageEntryKind::File { real, bytes, .. } => {
+                    reserve::require_disk_space(root, *bytes)?;
                     fs::copy(real, to)?;
                 }
             }
@@ -214,7 +218,7 @@ impl<'a> Editor<'a> {
         self.remove(name)?;
         let path = self.path(name);
         fs::create_dir_all(path.parent().unwrap_or(self.root))?;
-        CheckedFile::create(&path)?.write_all(content.as_ref())
+        DiskSpaceCheckedFile::create(&path)?.write_all(content.as_ref())
     }
 
     pub(super) fn write_yaml(&self, name: &str, content: &Map<String, Value>) -> io::Result<()> {

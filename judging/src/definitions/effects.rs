@@ -2,9 +2,9 @@
 //! no effect or that changed something else.
 
 use super::body::{Comparison, ProblemBody, TestcaseBody};
-use super::editor::SourceName;
+use super::editor::SourceNameLookup;
 use super::{line_endings, reading, statements};
-use crate::packages::{ProblemPackage, Validation};
+use crate::packages::{OutputValidation, ProblemPackage};
 use crate::validation::{Flags, Tolerance};
 
 /// The settings of a request, without its testcases and programs.
@@ -62,7 +62,7 @@ impl RequestedSettings {
         &self,
         old: Option<&ProblemPackage>,
         new: &ProblemPackage,
-        source_name: SourceName<'_>,
+        source_name: SourceNameLookup<'_>,
     ) -> Vec<String> {
         let mut all = self.of_runs(new);
         all.extend(self.of_comparison(old, new));
@@ -187,11 +187,11 @@ impl RequestedSettings {
                 new.function
                     .as_ref()
                     .is_some_and(|it| it.ignore_order.is_some())
-                    && matches!(new.validation, Validation::Custom { .. }),
+                    && matches!(new.validation, OutputValidation::Custom { .. }),
                 "function.ignoreOrder: has no effect, because the checker decides",
             ),
             (
-                replaced.is_some_and(|it| matches!(it.validation, Validation::Custom { .. })),
+                replaced.is_some_and(|it| matches!(it.validation, OutputValidation::Custom { .. })),
                 "comparison: replaces the checker",
             ),
             (

@@ -6,7 +6,7 @@ use super::body::{CheckerConvention, Comparison, ExpectedVerdict, ProblemBody, S
 use super::comparison::flags;
 use super::editor::Editor;
 use super::error::{DefinitionError, invalid};
-use crate::packages::{self, ProblemPackage, Validation};
+use crate::packages::{self, OutputValidation, ProblemPackage};
 
 pub(super) const MAX_SOLUTIONS: usize = 64;
 /// The maximum size of a checker's source, which may include testlib.
@@ -33,7 +33,7 @@ impl Editor<'_> {
             None => return Ok(()),
         };
         let has_validator =
-            stored.is_some_and(|it| matches!(it.validation, Validation::Custom { .. }));
+            stored.is_some_and(|it| matches!(it.validation, OutputValidation::Custom { .. }));
         if compares && self.is_legacy && !has_validator && !packages::has_settings(&self.path("")) {
             // Such a folder gets the same rules as with the options of `gavel verify`.
             let body = ProblemBody {

@@ -11,7 +11,9 @@ use super::rewriting::{self, CheckerSource};
 use super::statements;
 use super::testcases::group_of;
 use crate::functions::Signature;
-use crate::packages::{ProblemPackage, ScoreAggregation, Scoring, Testcase, TimeLimit, Validation};
+use crate::packages::{
+    OutputValidation, ProblemPackage, ScoreAggregation, Scoring, Testcase, TimeLimit,
+};
 use crate::validation::{Flags, Tolerance};
 
 /// The size of the largest file whose content is shown.
@@ -125,8 +127,10 @@ impl Definition {
         let markdown = statements
             .find(|it| it.language == "en" && it.path.extension().is_some_and(|it| it == "md"));
         let (flags, validators) = match &package.validation {
-            Validation::Default(_) => (package.testcases.first().map(|it| &it.flags), &[][..]),
-            Validation::Custom { validators, .. } => (None, &validators[..]),
+            OutputValidation::Default(_) => {
+                (package.testcases.first().map(|it| &it.flags), &[][..])
+            }
+            OutputValidation::Custom { validators, .. } => (None, &validators[..]),
         };
         let files = validators.iter().flat_map(|it| &it.files);
         Self {

@@ -9,7 +9,7 @@ mod patches;
 mod texts;
 
 use super::*;
-use crate::packages::{self, ProblemPackage, Validation};
+use crate::packages::{self, OutputValidation, ProblemPackage};
 
 fn source_name(language: &str) -> Option<(String, String)> {
     (language == "python3").then(|| (language.to_owned(), "main.py".to_owned()))
@@ -27,7 +27,7 @@ fn edit(package: &ProblemPackage, edit: &Edit) -> Result<ProblemPackage, String>
     let root = package
         .root
         .with_file_name(uuid::Uuid::now_v7().to_string());
-    let members = packages::members(&package.root, &package.leniency).unwrap();
+    let members = packages::list_package_entries(&package.root, &package.leniency).unwrap();
     Editor::copy(&members, &root, true).unwrap();
     let edited = Editor::edit(&root, package, edit, &source_name);
     assert_eq!(packages::content_hash(&package.root).unwrap(), package.hash);
@@ -134,7 +134,10 @@ fn a_checker_and_a_comparison_replace_each_other_and_points_change_alone() {
     let package = create(&dir.path().join("sum"), grouped()).unwrap();
     let checker = fields(json!({"checker": {"language": "python3", "source": "print('ok')"}}));
     let package = edit(&package, &checker).unwrap();
-    assert!(matches!(package.validation, Validation::Custom { .. }));
+    assert!(matches!(
+        package.validation,
+        OutputValidation::Custom { .. }
+    ));
     assert!(
         package
             .testcases

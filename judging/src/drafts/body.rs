@@ -41,7 +41,7 @@ pub fn prefers_strict<'a>(lines: impl Iterator<Item = &'a str>) -> bool {
 /// The parsed body of a submission. Whether the problem, language, contest and team exist is
 /// checked later.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Body {
+pub struct ParsedSubmissionBody {
     /// The problem.
     pub problem: ProblemId,
     /// The id or alias of a language. Submit-answer problems do not need one.
@@ -112,7 +112,7 @@ impl Fields {
     ///
     /// # Errors
     /// [`Code::InvalidRequest`], and as [`Source::read`].
-    pub fn body(&mut self) -> Result<Body, DraftError> {
+    pub fn read_submission(&mut self) -> Result<ParsedSubmissionBody, DraftError> {
         let entry = self.entry()?;
         let samples_only = self.value(&["samplesOnly", "samples_only"], "true or false")?;
         let samples_only = samples_only.unwrap_or(false);
@@ -120,7 +120,7 @@ impl Fields {
             let message = "a samples-only submission never counts: leave out contest and team";
             return Err(self.invalid("samplesOnly", message));
         }
-        Ok(Body {
+        Ok(ParsedSubmissionBody {
             entry,
             metadata: self.metadata(),
             samples_only,
@@ -141,7 +141,7 @@ impl Fields {
             Some(Value::String(text)) => text,
             Some(value) => value.to_string(),
         };
-        let max = crate::functions::MAX_CUSTOM_BYTES;
+        let max = crate::functions::MAX_CUSTOM_ARGUMENTS_BYTES;
         if text.len() > max {
             return Err(self.invalid("args", format!("args may have at most {max} bytes")));
         }

@@ -23,7 +23,7 @@ struct Judged<'a> {
 impl ProblemPackage {
     /// Returns the testcases that `scope` covers by their own path or by that of a subtask.
     pub(crate) fn testcases_in(&self, scope: Option<&Glob>) -> BTreeSet<usize> {
-        let covers = |path: &str| scope.is_none_or(|scope| scope.covers(path));
+        let covers = |path: &str| scope.is_none_or(|scope| scope.matches_path_or_ancestor(path));
         let own = (0..self.testcases.len()).filter(|at| covers(&self.testcases[*at].name));
         let subtasks = self.scoring.iter().flat_map(|it| &it.subtasks);
         let subtasks = subtasks.filter(|it| covers(&it.path()));

@@ -36,13 +36,13 @@ impl Glob {
 
     /// Returns whether the pattern is a literal name without wildcards or braces.
     #[must_use]
-    pub fn is_plain(&self) -> bool {
+    pub fn is_literal(&self) -> bool {
         !self.text.contains(['*', '{'])
     }
 
     /// Whether it matches `path` or a directory above it.
     #[must_use]
-    pub fn covers(&self, path: &str) -> bool {
+    pub fn matches_path_or_ancestor(&self, path: &str) -> bool {
         let parts: Vec<&str> = path.split('/').collect();
         (1..=parts.len()).any(|depth| self.matches_parts(&parts[..depth]))
     }
@@ -162,21 +162,21 @@ mod tests {
             ("", "a", false),
         ] {
             assert_eq!(
-                Glob::new(pattern).unwrap().covers(path),
+                Glob::new(pattern).unwrap().matches_path_or_ancestor(path),
                 expected,
                 "{pattern} {path}"
             );
         }
         assert!(Glob::new("a{b").is_none());
         assert!(Glob::new(&"{a,b}".repeat(9)).is_none());
-        assert!(Glob::new("secret/1").unwrap().is_plain());
+        assert!(Glob::new("secret/1").unwrap().is_literal());
     }
 
     proptest! {
         #[test]
         fn no_pattern_makes_it_panic(pattern in "[a*/{},]{0,40}", path in "[a/*]{0,20}") {
             if let Some(glob) = Glob::new(&pattern) {
-                let _ = glob.covers(&path);
+                let _ = glob.matches_path_or_ancestor(&path);
             }
         }
     }

@@ -298,7 +298,7 @@ fn submissions_yaml_adds_requirements_and_replaces_those_of_a_directory() {
         .expectation
         .as_ref()
         .unwrap()
-        .bounds("secret/a/1");
+        .time_limit_bounds("secret/a/1");
     assert_eq!((bounds.lower, bounds.upper), (true, false));
 }
 

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use super::reader::{Item, Mismatch, Place, Reader, shortened};
+use super::reader::{Item, JsonTypeError, Place, Reader, shortened};
 use super::types::Type;
 use crate::validation::Flags;
 
@@ -30,7 +30,7 @@ pub fn compare(
     returned: &[u8],
     expected: &[u8],
     flags: &Flags,
-) -> Result<Option<Difference>, Mismatch> {
+) -> Result<Option<Difference>, JsonTypeError> {
     let mut both = Comparison {
         returned: Reader::new(returned),
         expected: Reader::new(expected),
@@ -46,7 +46,7 @@ pub(super) fn compare_each(
     returned: &[u8],
     expected: &[u8],
     flags: &Flags,
-) -> Result<Option<(usize, Difference)>, Mismatch> {
+) -> Result<Option<(usize, Difference)>, JsonTypeError> {
     let mut both = Comparison {
         returned: Reader::new(returned),
         expected: Reader::new(expected),
@@ -70,7 +70,7 @@ struct Comparison<'a> {
 }
 
 impl Comparison<'_> {
-    fn values(&mut self, of: Type) -> Result<Option<Difference>, Mismatch> {
+    fn values(&mut self, of: Type) -> Result<Option<Difference>, JsonTypeError> {
         let Some(item) = of.item() else {
             let returned = self.returned.item(of.scalar)?;
             let expected = self.expected.item(of.scalar)?;
@@ -137,7 +137,7 @@ impl Comparison<'_> {
 }
 
 /// Counts the remaining items of a list and leaves it.
-fn rest(reader: &mut Reader<'_>, mut has_more: bool, item: Type) -> Result<usize, Mismatch> {
+fn rest(reader: &mut Reader<'_>, mut has_more: bool, item: Type) -> Result<usize, JsonTypeError> {
     let mut count = 0;
     while has_more {
         reader.skip(item)?;

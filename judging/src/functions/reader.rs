@@ -17,14 +17,14 @@ const MAX_SAFE_INTEGER: u64 = (1 << 53) - 1;
 /// JSON that is malformed or does not have the required type.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{}expected {expected}, found {found}", Place(path))]
-pub struct Mismatch {
+pub struct JsonTypeError {
     /// The indices that lead to the value in nested lists.
     path: Vec<usize>,
     expected: String,
     found: String,
 }
 
-impl Mismatch {
+impl JsonTypeError {
     /// Whether the driver found a cycle in a linked list or a tree.
     #[must_use]
     pub fn is_cycle(&self) -> bool {
@@ -78,7 +78,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Enters a list.
-    pub(super) fn open(&mut self, list: impl fmt::Display) -> Result<(), Mismatch> {
+    pub(super) fn open(&mut self, list: impl fmt::Display) -> Result<(), JsonTypeError> {
         if !self.take(b'[') {
             return Err(self.mismatch(format!("a list ({list})")));
         }
@@ -87,7 +87,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Moves to the next item of the innermost list. At its end, leaves it and returns false.
-    pub(super) fn has_next(&mut self) -> Result<bool, Mismatch> {
+    pub(super) fn has_next(&mut self) -> Result<bool, JsonTypeError> {
         let count = self.counts.pop().unwrap_or_default();
         if self.take(b']') {
             return Ok(false);
@@ -100,7 +100,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads a scalar.
-    pub(super) fn item(&mut self, scalar: Scalar) -> Result<Item, Mismatch> {
+    pub(super) fn item(&mut self, scalar: Scalar) -> Result<Item, JsonTypeError> {
         self.skip_space();
         let (token, rest) = self.rest.split_at(token_length(self.rest));
         let number = str::from_utf8(token).ok().filter(|_| is_number(token));
@@ -150,7 +150,7 @@ impl<'a> Reader<'a> {
 
     /// Reads the values of a linked list, or those of a tree in level order. In a tree, `null` is
     /// a missing child, and is optional at the end.
-    fn nodes(&mut self, is_tree: bool) -> Result<Item, Mismatch> {
+    fn nodes(&mut self, is_tree: bool) -> Result<Item, JsonTypeError> {
         self.open(if is_tree { "TreeNode" } else { "ListNode" })?;
         let mut text = String::from("[");
         let mut end = 1;
@@ -174,7 +174,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Consumes `byte`, which must come next.
-    pub(super) fn require(&mut self, byte: u8, expected: &str) -> Result<(), Mismatch> {
+    pub(super) fn require(&mut self, byte: u8, expected: &str) -> Result<(), JsonTypeError> {
         match self.take(byte) {
             true => Ok(()),
             false => Err(self.mismatch(expected)),
@@ -182,7 +182,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Reads a whole value without keeping it.
-    pub(super) fn skip(&mut self, of: Type) -> Result<(), Mismatch> {
+    pub(super) fn skip(&mut self, of: Type) -> Result<(), JsonTypeError> {
         let Some(item) = of.item() else {
             return self.item(of.scalar).map(drop);
         };
@@ -194,7 +194,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Checks that only white space is left.
-    pub(super) fn end(&mut self) -> Result<(), Mismatch> {
+    pub(super) fn end(&mut self) -> Result<(), JsonTypeError> {
         self.skip_space();
         match self.rest {
             [] => Ok(()),
@@ -203,7 +203,7 @@ impl<'a> Reader<'a> {
     }
 
     /// Returns the error for something other than `expected` at this position.
-    pub(super) fn mismatch(&self, expected: impl Into<String>) -> Mismatch {
+    pub(super) fn mismatch(&self, expected: impl Into<String>) -> JsonTypeError {
         let rest = self.rest.trim_ascii();
         let found = match (rest, token_length(rest)) {
             ([], _) => "nothing".to_owned(),
@@ -211,7 +211,7 @@ impl<'a> Reader<'a> {
             ([b'[' | b'{', ..], _) => shortened(rest),
             (_, length) => shortened(&rest[..length.max(1)]),
         };
-        Mismatch {
+        JsonTypeError {
             path: self.path(),
             expected: expected.into(),
             found,

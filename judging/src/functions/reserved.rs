@@ -87,7 +87,7 @@ pub fn escaped(language: &str, name: &str) -> String {
 impl Method {
     /// Like [`escaped`], for the name of this method.
     #[must_use]
-    pub fn escaped(&self, language: &str) -> String {
+    pub fn escaped_name(&self, language: &str) -> String {
         let name = self.name.as_str();
         let returns = self.returns.to_string();
         let overrides = [("toString", "string"), ("hashCode", "int")].contains(&(name, &returns));

@@ -3,7 +3,7 @@
 use std::fmt;
 
 use super::compare::{compare, compare_each};
-use super::reader::{Mismatch, Reader, shortened};
+use super::reader::{JsonTypeError, Reader, shortened};
 use super::signature::{IgnoreOrder, Method, Signature};
 use super::types::{MAX_DEPTH, Type};
 use crate::validation::Flags;
@@ -37,8 +37,8 @@ impl ResultType<'_> {
     /// Rewrites a result as JSON whose text does not depend on the language that produced it.
     ///
     /// # Errors
-    /// The first [`Mismatch`].
-    pub fn normalize(&self, json: &[u8]) -> Result<String, Mismatch> {
+    /// The first [`JsonTypeError`].
+    pub fn normalize(&self, json: &[u8]) -> Result<String, JsonTypeError> {
         self.rewrite(json, 0)
     }
 
@@ -51,7 +51,7 @@ impl ResultType<'_> {
         returned: &[u8],
         expected: &[u8],
         flags: &Flags,
-    ) -> Result<Option<String>, Mismatch> {
+    ) -> Result<Option<String>, JsonTypeError> {
         let (sorted, prefix) = match self.signature.ignore_order {
             None => (0, ""),
             Some(IgnoreOrder::Outer) => (1, "after sorting: "),
@@ -79,7 +79,7 @@ impl ResultType<'_> {
         Ok(found.map(|it| format!("{prefix}{it}\nreturned: {returned}\nexpected: {expected}")))
     }
 
-    fn rewrite(&self, json: &[u8], sorted: u8) -> Result<String, Mismatch> {
+    fn rewrite(&self, json: &[u8], sorted: u8) -> Result<String, JsonTypeError> {
         let mut reader = Reader::new(json);
         let mut out = String::new();
         reader.long_as_number = self.signature.long_as_number;

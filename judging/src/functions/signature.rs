@@ -118,7 +118,7 @@ impl Signature {
         check_callable(&self.name, &self.parameters)?;
         let is_node = ["ListNode", "TreeNode", "Constructor"].contains(&self.name.as_str());
         if reserved::is_taken_function_name(&self.name) && !self.is_class_named_solution()
-            || is_node && self.is_extended()
+            || is_node && self.is_unsupported_by_v0_2()
         {
             return Err(format!("name: {:?} is reserved", self.name));
         }
@@ -136,7 +136,7 @@ impl Signature {
 
     /// Whether it needs more from a language's templates than those of Gavel 0.2.0 offer.
     #[must_use]
-    pub fn needs_new_templates(&self) -> bool {
+    pub fn needs_extended_templates(&self) -> bool {
         let mut types = self.parameters.iter().map(|it| it.r#type);
         let is_basic = self.returns.is_basic() && types.all(Type::is_basic);
         !is_basic || self.long_as_number || !self.drivers.is_empty()
@@ -144,8 +144,8 @@ impl Signature {
 
     /// Whether Gavel 0.2.0 refuses it.
     #[must_use]
-    pub fn is_extended(&self) -> bool {
-        self.needs_new_templates() || self.ignore_order.is_some()
+    pub fn is_unsupported_by_v0_2(&self) -> bool {
+        self.needs_extended_templates() || self.ignore_order.is_some()
     }
 
     /// Returns the fields that Gavel 0.2.0 has, in the form in which it hashed them.

@@ -18,7 +18,7 @@ fn parsed(mut written: Value) -> Result<Signature, String> {
     read.validate().map(|()| read)
 }
 
-fn normalize(written: &str, json: &[u8]) -> Result<String, Mismatch> {
+fn normalize(written: &str, json: &[u8]) -> Result<String, JsonTypeError> {
     let signature = parsed(json!({"returns": written})).unwrap();
     signature.result_type(b"").unwrap().normalize(json)
 }
@@ -292,7 +292,7 @@ fn a_released_signature_keeps_its_hash() {
     let signature = signature("f", &[("a", "string[]")]).unwrap();
     let encoded = bincode::encode_to_vec(signature.basic_fields(), bincode::config::standard());
     assert_eq!(encoded.unwrap(), [1, b'f', 1, 1, b'a', 4, 1, 0, 0]);
-    assert!(!signature.is_extended());
+    assert!(!signature.is_unsupported_by_v0_2());
 }
 
 proptest! {

@@ -4,7 +4,7 @@ use std::cmp::Ordering;
 use std::fmt::Write;
 use std::ops::Range;
 
-use super::reader::{Item, Mismatch, Reader, shortened};
+use super::reader::{Item, JsonTypeError, Reader, shortened};
 use super::signature::{Method, Parameter, Signature};
 use super::types::{Scalar, Type};
 
@@ -12,7 +12,7 @@ use super::types::{Scalar, Type};
 /// JSON. Each is read into memory.
 pub const MAX_VALUE_BYTES: u64 = 64 << 20;
 /// The maximum size of the arguments that a user tries a solution on.
-pub const MAX_CUSTOM_BYTES: usize = 16 << 10;
+pub const MAX_CUSTOM_ARGUMENTS_BYTES: usize = 16 << 10;
 /// The testcase name of a run on such arguments. It is as visible as a sample.
 pub const CUSTOM_TESTCASE: &str = "sample/(custom)";
 
@@ -72,8 +72,8 @@ impl Signature {
     }
 }
 
-impl From<Mismatch> for String {
-    fn from(mismatch: Mismatch) -> Self {
+impl From<JsonTypeError> for String {
+    fn from(mismatch: JsonTypeError) -> Self {
         mismatch.to_string()
     }
 }
@@ -108,7 +108,7 @@ impl Type {
         reader: &mut Reader<'_>,
         sorted: u8,
         out: &mut String,
-    ) -> Result<(), Mismatch> {
+    ) -> Result<(), JsonTypeError> {
         let Some(item) = self.item() else {
             // Writing into a string cannot fail.
             let _ = write!(out, "{}", reader.item(self.scalar)?);

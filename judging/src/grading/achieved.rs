@@ -9,7 +9,7 @@ pub const PARTIALLY_CORRECT: &str = "partially correct";
 
 /// What a judgement has achieved. The default is that of a run without a problem.
 #[derive(Clone, Debug, Default, PartialEq)]
-pub struct Achievement {
+pub struct SolveStatus {
     /// Whether it solves the problem.
     pub solved: Option<bool>,
     /// The full score, if the problem states one.
@@ -21,14 +21,14 @@ pub struct Achievement {
 impl ScoreScale {
     /// Returns what a judgement of `submission` with this verdict and score has achieved.
     #[must_use]
-    pub fn achieved(
+    pub fn solve_status(
         self,
         submission: &Submission,
         verdict: Verdict,
         score: Option<f64>,
-    ) -> Achievement {
+    ) -> SolveStatus {
         if submission.is_standalone_run() {
-            return Achievement::default();
+            return SolveStatus::default();
         }
         let samples_only = submission.extras.samples_only;
         let solved = !samples_only && self.solves(verdict, score);
@@ -37,7 +37,7 @@ impl ScoreScale {
             Some(it) if it > 0.0 => format!("partial score: {}", score_text(it, self.max_score)),
             Some(it) => format!("no points: {}", score_text(it, self.max_score)),
         };
-        Achievement {
+        SolveStatus {
             solved: Some(solved),
             max_score: self.max_score.filter(|_| !samples_only),
             wording: (verdict == Verdict::Ac && !solved).then(wording),
@@ -45,7 +45,7 @@ impl ScoreScale {
     }
 }
 
-impl Achievement {
+impl SolveStatus {
     /// Returns the message for the contestant. The `stored` one calls every `AC` accepted.
     #[must_use]
     pub fn message(&self, stored: &str) -> String {

@@ -133,8 +133,8 @@ fn compare(
         scoring: true,
         ..ProblemKind::default()
     };
-    let mut grading = Grading::of(&tree.0, kind, tree.1);
-    while let Some(testcase) = grading.take_next() {
+    let mut grading = Grading::from_groups(&tree.0, kind, tree.1);
+    while let Some(testcase) = grading.start_next_testcase() {
         let (verdict, score) = results[testcase];
         let given = tree.0[0].config.aggregation.is_none() && score >= 0;
         grading.record(
@@ -210,23 +210,23 @@ fn custom_grader_is_called_once_all_its_items_have_results() {
         scoring: true,
         ..ProblemKind::default()
     };
-    let mut grading = Grading::of(&groups, kind, testcases);
+    let mut grading = Grading::from_groups(&groups, kind, testcases);
     let result = |verdict, score| TestcaseResult {
         verdict,
         score,
         multiplier: None,
     };
     assert_eq!(
-        (grading.take_next(), grading.next_grader()),
+        (grading.start_next_testcase(), grading.next_grader_call()),
         (Some(0), None)
     );
     grading.record(0, result(Verdict::Ac, Some(12.5)));
     assert_eq!(
-        (grading.take_next(), grading.next_grader()),
+        (grading.start_next_testcase(), grading.next_grader_call()),
         (Some(1), None)
     );
     grading.record(1, result(Verdict::Mle, None));
-    let call = grading.next_grader().unwrap();
+    let call = grading.next_grader_call().unwrap();
     assert_eq!(
         (
             call.name.as_str(),
@@ -236,13 +236,13 @@ fn custom_grader_is_called_once_all_its_items_have_results() {
         ("secret/0", &["min".to_owned()][..], "AC 12.5\nRTE 0\n")
     );
     assert_eq!(
-        (grading.take_next(), grading.is_finished()),
+        (grading.start_next_testcase(), grading.is_finished()),
         (Some(2), false)
     );
     grading.record(2, result(Verdict::Ac, None));
     assert_eq!(grading.grade(), None);
-    grading.record_grader(call.group, GraderReply::read(b"AC 40\n").unwrap());
-    assert!(grading.is_finished() && grading.next_grader().is_none());
+    grading.record_grader_reply(call.group, GraderReply::read(b"AC 40\n").unwrap());
+    assert!(grading.is_finished() && grading.next_grader_call().is_none());
     assert_eq!(grading.grade().unwrap().score, Some(41.0));
     assert_eq!(
         grading.group_scores(),

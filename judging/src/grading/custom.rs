@@ -10,7 +10,7 @@ use crate::verdicts::Verdict;
 /// A grader that must be run before the grade is known.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct GraderCall {
-    /// Index of the group, for [`super::Grading::record_grader`].
+    /// Index of the group, for [`super::Grading::record_grader_reply`].
     pub group: usize,
     /// Name of the group, for messages; empty for the root.
     pub name: String,

@@ -88,6 +88,6 @@ pub fn sum_of_points(points: impl Iterator<Item = f64>) -> f64 {
 }
 
 /// Divides what `taken` leaves of `points` into equal shares.
-pub fn share_of_rest(points: f64, taken: f64, shares: usize) -> f64 {
+pub fn equal_share_of_remainder(points: f64, taken: f64, shares: usize) -> f64 {
     nearest(&((simplest(points) - simplest(taken)) / whole(shares.max(1)))).max(0.0)
 }

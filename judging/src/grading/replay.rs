@@ -105,7 +105,7 @@ impl ScoringScheme {
 
     /// Returns for each of `parts` why it lost points in these runs, if it did.
     #[must_use]
-    pub fn losses<'a>(
+    pub fn point_loss_reasons<'a>(
         &self,
         parts: &[PartScore],
         runs: &'a [RunReport],
@@ -163,7 +163,7 @@ impl ScoringScheme {
 
     /// Returns the subtasks with the scores of a program that passes every testcase.
     #[must_use]
-    pub fn passed_subtasks(&self) -> Vec<PartScore> {
+    pub fn max_subtask_scores(&self) -> Vec<PartScore> {
         let mut parts = self.grade(|_| Some(TestcaseResult::of(Verdict::Ac)));
         parts.retain(|it| it.is_subtask);
         parts
@@ -173,7 +173,7 @@ impl ScoringScheme {
     /// It is stored, so its computation must not change.
     #[must_use]
     pub fn fingerprint(&self) -> u64 {
-        let lines = self.passed_subtasks().into_iter().map(|it| {
+        let lines = self.max_subtask_scores().into_iter().map(|it| {
             let [stated, reached] = [it.max_score, it.score].map(|it| it.unwrap_or(-1.0));
             format!("{} {stated:.6} {reached:.6}\n", it.path)
         });
@@ -186,7 +186,7 @@ impl ScoringScheme {
     fn grade(&self, result_of: impl Fn(&String) -> Option<TestcaseResult>) -> Vec<PartScore> {
         let mut grading = match self.scoring.clone() {
             Some(scoring) => Grading(Rules::Subtasks(SubtaskGrading::new(scoring))),
-            None => Grading::of(&self.groups, self.kind, self.testcases.len()),
+            None => Grading::from_groups(&self.groups, self.kind, self.testcases.len()),
         };
         for (index, name) in self.testcases.iter().enumerate() {
             if let Some(result) = result_of(name) {

@@ -8,7 +8,7 @@ use crate::packages::{
 
 impl ProblemPackage {
     /// Returns the indexes of the samples on which a program is run.
-    pub fn samples(&self) -> impl Iterator<Item = usize> {
+    pub fn sample_indexes(&self) -> impl Iterator<Item = usize> {
         let testcases = self.testcases.iter().enumerate();
         let samples = testcases.filter(|(_, it)| it.is_sample && it.static_validation.is_none());
         samples.map(|(index, _)| index)
@@ -31,7 +31,7 @@ impl Grading {
             name: String::new(),
             parent: None,
             items: package
-                .samples()
+                .sample_indexes()
                 .take(count)
                 .map(GroupItem::Testcase)
                 .collect(),
@@ -44,6 +44,6 @@ impl Grading {
                 ..GroupConfig::default()
             },
         };
-        Self::of(&[samples], ProblemKind::default(), package.testcases.len())
+        Self::from_groups(&[samples], ProblemKind::default(), package.testcases.len())
     }
 }

@@ -31,7 +31,7 @@ impl ScoreScale {
 impl ProblemPackage {
     /// Returns the range of its scores.
     #[must_use]
-    pub fn scale(&self) -> ScoreScale {
+    pub fn score_scale(&self) -> ScoreScale {
         let is_scored = self.kind.scoring;
         let minimises = self.kind.minimise;
         ScoreScale {

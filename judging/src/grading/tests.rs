@@ -74,9 +74,9 @@ fn verdict(letter: char) -> Verdict {
 fn judge(tree: &(Vec<TestGroup>, usize), kind: ProblemKind, results: &str) -> String {
     let results: Vec<char> = results.chars().collect();
     assert_eq!(results.len(), tree.1);
-    let mut grading = Grading::of(&tree.0, kind, tree.1);
+    let mut grading = Grading::from_groups(&tree.0, kind, tree.1);
     let mut runs = Vec::new();
-    while let Some(testcase) = grading.take_next() {
+    while let Some(testcase) = grading.start_next_testcase() {
         runs.push(testcase);
         assert!(grading.still_needs(testcase));
         grading.record(testcase, TestcaseResult::of(verdict(results[testcase])));
@@ -297,12 +297,12 @@ fn judging_all_testcases_does_not_change_the_grade() {
         2,
         &[],
     );
-    let mut grading = Grading::of(&flat.0, PASS_FAIL, 3).with_all_testcases();
+    let mut grading = Grading::from_groups(&flat.0, PASS_FAIL, 3).with_all_testcases();
     for (testcase, letter) in ['W', 'R', 'A'].into_iter().enumerate() {
-        assert_eq!(grading.take_next(), Some(testcase));
+        assert_eq!(grading.start_next_testcase(), Some(testcase));
         grading.record(testcase, TestcaseResult::of(verdict(letter)));
     }
-    assert_eq!(grading.take_next(), None);
+    assert_eq!(grading.start_next_testcase(), None);
     assert_eq!(grading.grade().unwrap().verdict, Verdict::Wa);
 }
 
@@ -318,19 +318,19 @@ fn returned_testcase_is_handed_out_again() {
         1,
         &[],
     );
-    let mut grading = Grading::of(&flat.0, PASS_FAIL, 2);
+    let mut grading = Grading::from_groups(&flat.0, PASS_FAIL, 2);
     assert_eq!(
         (
-            grading.take_next(),
-            grading.take_next(),
-            grading.take_next()
+            grading.start_next_testcase(),
+            grading.start_next_testcase(),
+            grading.start_next_testcase()
         ),
         (Some(0), Some(1), None)
     );
     grading.requeue(0);
     grading.record(1, TestcaseResult::of(Verdict::Ac));
     assert!(!grading.is_finished());
-    assert_eq!(grading.take_next(), Some(0));
+    assert_eq!(grading.start_next_testcase(), Some(0));
     grading.record(0, TestcaseResult::of(Verdict::Wa));
     assert_eq!(
         grading.grade(),
@@ -384,19 +384,19 @@ proptest! {
         let tree = tree([root, sample, secret], 2, 3, &groups);
         let results: Vec<TestcaseResult> = letters[..tree.1].iter().map(|&letter| TestcaseResult::of(verdict(letter))).collect();
 
-        let mut in_order = Grading::of(&tree.0, SCORING, tree.1);
-        while let Some(testcase) = in_order.take_next() {
+        let mut in_order = Grading::from_groups(&tree.0, SCORING, tree.1);
+        while let Some(testcase) = in_order.start_next_testcase() {
             in_order.record(testcase, results[testcase]);
         }
 
-        let mut grading = Grading::of(&tree.0, SCORING, tree.1);
+        let mut grading = Grading::from_groups(&tree.0, SCORING, tree.1);
         if judge_all {
             grading = grading.with_all_testcases();
         }
         let mut running = Vec::new();
         let mut picks = picks.into_iter();
         loop {
-            while running.len() < slots && let Some(testcase) = grading.take_next() {
+            while running.len() < slots && let Some(testcase) = grading.start_next_testcase() {
                 prop_assert!(!running.contains(&testcase));
                 running.push(testcase);
             }

@@ -22,24 +22,24 @@ use zip::read::{ZipArchive, ZipFile};
 use self::foreign::id_from_name;
 pub use self::layout::Layout;
 use self::layout::{Foreign, inside, place};
-use crate::reserve::{self, CheckedFile};
+use crate::reserve::{self, DiskSpaceCheckedFile};
 use crate::zips::{self, OpenError};
 
 /// Size limits for an archive.
 #[derive(Clone, Copy, Debug)]
-pub struct Bounds {
+pub struct ArchiveLimits {
     /// The maximum number of files, directories and links.
     pub entries: usize,
     /// The maximum total size of the unpacked files.
     pub bytes: u64,
-    /// The maximum number of unpacked bytes per byte of the archive, beyond [`Bounds::free_bytes`].
+    /// The maximum number of unpacked bytes per byte of the archive, beyond [`ArchiveLimits::free_bytes`].
     /// Testcases that repeat one character compress a thousandfold, so small packages are exempt.
     pub ratio: u64,
     /// The number of unpacked bytes that is allowed regardless of the ratio.
     pub free_bytes: u64,
 }
 
-impl Default for Bounds {
+impl Default for ArchiveLimits {
     fn default() -> Self {
         Self {
             entries: 50_000,
@@ -50,9 +50,9 @@ impl Default for Bounds {
     }
 }
 
-impl Bounds {
+impl ArchiveLimits {
     /// Returns how many bytes an archive of `packed` bytes may unpack to.
-    pub fn unpacked_bytes(self, packed: u64) -> u64 {
+    pub fn max_unpacked_bytes(self, packed: u64) -> u64 {
         let by_ratio = packed.saturating_mul(self.ratio);
         self.bytes.min(self.free_bytes.saturating_add(by_ratio))
     }
@@ -77,7 +77,7 @@ pub enum ArchiveError {
         /// The rule.
         rule: &'static str,
     },
-    /// The archive exceeds one of the [`Bounds`].
+    /// The archive exceeds one of the [`ArchiveLimits`].
     #[error("the archive has more than {limit} {what}")]
     TooMuch {
         /// The quantity that is exceeded: `entries` or `unpacked bytes`.
@@ -126,7 +126,11 @@ pub fn is_archive(path: &Path) -> bool {
 ///
 /// # Errors
 /// [`ArchiveError`]. Files that were already written are not removed.
-pub fn unpack_file(path: &Path, above: &Path, bounds: Bounds) -> Result<PathBuf, ArchiveError> {
+pub fn unpack_file(
+    path: &Path,
+    above: &Path,
+    bounds: ArchiveLimits,
+) -> Result<PathBuf, ArchiveError> {
     let failed = |source| ArchiveError::Disk {
         path: path.to_owned(),
         source,
@@ -148,7 +152,7 @@ pub fn unpack_file(path: &Path, above: &Path, bounds: Bounds) -> Result<PathBuf,
 pub fn unpack(
     archive: impl Read + Seek,
     into: &Path,
-    bounds: Bounds,
+    bounds: ArchiveLimits,
 ) -> Result<Layout, ArchiveError> {
     unpack_part(archive, into, bounds, place)
 }
@@ -160,7 +164,7 @@ pub fn unpack(
 pub fn unpack_all(
     archive: impl Read + Seek,
     into: &Path,
-    bounds: Bounds,
+    bounds: ArchiveLimits,
 ) -> Result<(), ArchiveError> {
     unpack_part(archive, into, bounds, |_| Ok(None)).map(drop)
 }
@@ -169,7 +173,7 @@ pub fn unpack_all(
 fn unpack_part(
     mut archive: impl Read + Seek,
     into: &Path,
-    bounds: Bounds,
+    bounds: ArchiveLimits,
     place: impl FnOnce(&[String]) -> Result<Option<String>, ArchiveError>,
 ) -> Result<Layout, ArchiveError> {
     let packed = archive
@@ -191,7 +195,7 @@ fn unpack_part(
     let names = names(&mut archive)?;
     let top = place(&names)?;
     let layout = Layout::new(&names, top.as_deref());
-    let max = bounds.unpacked_bytes(packed);
+    let max = bounds.max_unpacked_bytes(packed);
     let names = Vec::from_iter(names.iter().map(|name| inside(name, top.as_deref())));
     let foreign = Foreign::among(names.iter().flatten());
     let mut unpacking = Unpacking {
@@ -284,7 +288,7 @@ impl Unpacking<'_> {
     }
 
     fn directory(&self, name: &str) -> Result<(), ArchiveError> {
-        reserve::check(self.into, 0)
+        reserve::require_disk_space(self.into, 0)
             .and_then(|()| fs::create_dir_all(self.into.join(name)))
             .map_err(|source| self.failed(name, source))
     }
@@ -308,7 +312,7 @@ impl Unpacking<'_> {
         // Override the umask, because submissions run as other users and may reopen their input.
         file.set_permissions(Permissions::from_mode(mode))
             .map_err(|source| self.failed(name, source))?;
-        let mut file = CheckedFile::new(file, self.into);
+        let mut file = DiskSpaceCheckedFile::new(file, self.into);
         let mut bounded = (&mut entry).take(self.left.saturating_add(1));
         let bytes =
             io::copy(&mut bounded, &mut file).map_err(|source| self.failed(name, source))?;
@@ -324,7 +328,7 @@ impl Unpacking<'_> {
         let mut target = String::new();
         let read = entry.take(MAX_TARGET).read_to_string(&mut target);
         read.map_err(|source| self.failed(name, source))?;
-        if foreign::is_echo(name, &target) {
+        if foreign::is_echo_generator_link(name, &target) {
             return self.file(foreign::ECHO_GENERATOR.as_bytes(), name, 0o644);
         }
         let mut depth = name.split('/').count() - 1;

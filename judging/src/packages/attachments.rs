@@ -4,8 +4,8 @@ use std::collections::HashSet;
 use std::path::Path;
 
 use super::error::PackageError;
-use super::files::{MemberKind, members};
-use super::tree::Leniency;
+use super::files::{PackageEntryKind, list_package_entries};
+use super::tree::AllowedDeviations;
 
 /// The directories whose files are no secrets. A submission can print the included code.
 const PUBLIC: [&str; 3] = ["attachments", "data/sample", "include"];
@@ -15,14 +15,14 @@ const PUBLIC: [&str; 3] = ["attachments", "data/sample", "include"];
 ///
 /// # Errors
 /// [`PackageError`] naming the attachment. Other faults are left for loading to report.
-pub fn check_attachments(root: &Path, leniency: &Leniency) -> Result<(), PackageError> {
+pub fn check_attachments(root: &Path, leniency: &AllowedDeviations) -> Result<(), PackageError> {
     let (true, Ok(root)) = (root.join("attachments").exists(), root.canonicalize()) else {
         return Ok(());
     };
-    let members = members(&root, leniency).unwrap_or_default();
+    let members = list_package_entries(&root, leniency).unwrap_or_default();
     let files_in = |directory: &'static str| {
         members.iter().filter_map(move |member| match &member.kind {
-            MemberKind::File { real, .. } if member.path.starts_with(directory) => {
+            PackageEntryKind::File { real, .. } if member.path.starts_with(directory) => {
                 Some((&member.path, real))
             }
             _ => None,

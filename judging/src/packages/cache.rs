@@ -20,7 +20,7 @@ use super::error::PackageError;
 use super::fingerprint::Fingerprint;
 use super::load::load_with;
 use super::package::ProblemPackage;
-use super::tree::Leniency;
+use super::tree::AllowedDeviations;
 
 const ENCODING: Configuration<LittleEndian, Fixint> = config::legacy();
 
@@ -55,7 +55,11 @@ impl PackageCache {
     ///
     /// # Errors
     /// [`PackageError`] naming the file and the rule it breaks.
-    pub fn load(&self, root: &Path, leniency: &Leniency) -> Result<ProblemPackage, PackageError> {
+    pub fn load(
+        &self,
+        root: &Path,
+        leniency: &AllowedDeviations,
+    ) -> Result<ProblemPackage, PackageError> {
         let entry = self.entry(root);
         let fingerprint = Fingerprint::take(root, leniency).ok();
         match fingerprint.as_ref().and_then(|it| self.read(&entry, it)) {
@@ -68,7 +72,11 @@ impl PackageCache {
     ///
     /// # Errors
     /// [`PackageError`] naming the file and the rule it breaks.
-    pub fn reload(&self, root: &Path, leniency: &Leniency) -> Result<ProblemPackage, PackageError> {
+    pub fn reload(
+        &self,
+        root: &Path,
+        leniency: &AllowedDeviations,
+    ) -> Result<ProblemPackage, PackageError> {
         let fingerprint = Fingerprint::take(root, leniency).ok();
         self.renew(&self.entry(root), fingerprint, || load_with(root, leniency))
     }

@@ -12,8 +12,8 @@ use serde_json::{Value, json};
 use super::error::PackageError;
 use super::extended;
 use super::fields::Fields;
-use super::package::{ProblemKind, ProblemPackage, Validation};
-use super::tree::Tree;
+use super::package::{OutputValidation, ProblemKind, ProblemPackage};
+use super::tree::PackageTree;
 use crate::checkers::Convention;
 
 /// How a process of the submission gets its two FIFOs.
@@ -115,13 +115,13 @@ impl Communication {
 
 /// Checks that a communication problem has a manager, puts it first, and sets how results are read.
 pub(super) fn declare_manager(
-    tree: &Tree,
+    tree: &PackageTree,
     package: &mut ProblemPackage,
 ) -> Result<(), PackageError> {
     if package.communication.is_none() {
         return Ok(());
     }
-    if let Validation::Custom { validators, .. } = &mut package.validation {
+    if let OutputValidation::Custom { validators, .. } = &mut package.validation {
         validators.sort_by_key(|it| it.name != "manager");
         let names = Vec::from_iter(validators.iter().map(|it| it.name.as_str()));
         if matches!(names[..], [_] | ["manager", "checker"]) {

@@ -47,7 +47,7 @@ pub fn substitute<'t>(text: &'t [u8], constants: &BTreeMap<String, String>) -> C
 
 /// Returns whether `name` is a valid constant name: `[a-zA-Z_][a-zA-Z0-9_]*`.
 #[must_use]
-pub fn is_name(name: &str) -> bool {
+pub fn is_valid_constant_name(name: &str) -> bool {
     name.bytes().all(is_word)
         && name
             .bytes()
@@ -100,7 +100,7 @@ mod tests {
             ("", false),
             ("a-b", false),
         ] {
-            assert_eq!(is_name(name), expected, "{name}");
+            assert_eq!(is_valid_constant_name(name), expected, "{name}");
         }
     }
 

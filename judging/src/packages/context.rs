@@ -1,11 +1,11 @@
 //! What the readers of test data and group settings need to know about a package.
 
 use super::metadata::Metadata;
-use super::tree::Tree;
+use super::tree::PackageTree;
 
 /// The information about the package that is needed to read its test data.
 pub(super) struct Context<'a> {
-    pub(super) tree: &'a Tree,
+    pub(super) tree: &'a PackageTree,
     pub(super) metadata: &'a Metadata,
     /// Names of the custom output validators; `None` when the default one judges.
     pub(super) validators: Option<Vec<String>>,

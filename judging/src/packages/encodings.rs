@@ -7,7 +7,7 @@ use std::io::{self, Read};
 use std::path::Path;
 
 use super::package::Testcase;
-use super::tree::Tree;
+use super::tree::PackageTree;
 
 /// The number of bytes that are read at a time. A NUL among the first ones marks a binary file.
 const PIECE_BYTES: u64 = 64 << 10;
@@ -15,7 +15,7 @@ const PIECE_BYTES: u64 = 64 << 10;
 const SEARCHED_BYTES: u64 = 16 << 20;
 
 /// Warns about byte-order marks, Windows line endings and text that is not UTF-8.
-pub(super) fn warn(tree: &Tree, testcases: &[Testcase]) {
+pub(super) fn warn(tree: &PackageTree, testcases: &[Testcase]) {
     let mut from_windows = Vec::new();
     let mut not_utf8 = Vec::new();
     let mut piece = Vec::with_capacity(PIECE_BYTES as usize);
@@ -75,7 +75,7 @@ fn is_utf8(piece: &mut Vec<u8>, mut rest: io::Take<impl Read>) -> io::Result<boo
     }
 }
 
-fn warn_of_first(tree: &Tree, paths: &[&Path], what: &str, noun: &str) {
+fn warn_of_first(tree: &PackageTree, paths: &[&Path], what: &str, noun: &str) {
     match paths {
         [] => {}
         [only] => tree.warn(only, what),

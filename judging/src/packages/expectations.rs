@@ -6,7 +6,7 @@ use std::io::Read;
 use super::package::ProgramSource;
 use super::package::{Format, ProblemKind};
 use super::submissions_yaml::Entries;
-use super::tree::Tree;
+use super::tree::PackageTree;
 use crate::expectations::{Expectation, ExpectedScore, Requirement, TimeLimitUse};
 use crate::verdicts::Verdict::{self, Ac, Ce, Mle, Ole, Rte, Tle, Wa};
 
@@ -25,7 +25,7 @@ pub(super) struct Place<'a> {
 /// the official directories. Elsewhere they override the directory name. `submissions.yaml` adds to
 /// both.
 pub(super) fn of(
-    tree: &Tree,
+    tree: &PackageTree,
     place: &Place<'_>,
     name: &str,
     program: &ProgramSource,
@@ -49,7 +49,7 @@ pub(super) fn of(
     let mut listed = Vec::new();
     for entry in place.entries.matching(name) {
         let from = entry.glob.text();
-        let replaces = entry.glob.is_plain() && from.trim_matches('/') == place.directory;
+        let replaces = entry.glob.is_literal() && from.trim_matches('/') == place.directory;
         for partial in &entry.requirements {
             let default = match default_requirement(place.directory, Format::V2025_09) {
                 Some(default) if replaces && partial.scope.is_none() => {
@@ -154,7 +154,7 @@ enum Annotated {
 /// Reads DOMjudge's annotations in the source. `@EXPECTED_RESULTS@: CORRECT, TIMELIMIT` lists the
 /// acceptable final verdicts, and `@EXPECTED_SCORE@: 40` gives a score. The first annotated file is
 /// used. A repeated annotation is ignored.
-fn annotation(tree: &Tree, name: &str, program: &ProgramSource) -> Option<Annotated> {
+fn annotation(tree: &PackageTree, name: &str, program: &ProgramSource) -> Option<Annotated> {
     for file in &program.files {
         let mut text = Vec::new();
         let Ok(opened) = std::fs::File::open(&file.path) else {
@@ -349,8 +349,12 @@ mod tests {
     fn only_some_submission_directories_bound_the_time_limit() {
         let bounds = |directory, format| {
             let found = of_directory(directory, format, ProblemKind::default()).unwrap();
-            let bounds = found.bounds("secret/1");
-            (bounds.lower, bounds.upper, found.is_lower_bound())
+            let bounds = found.time_limit_bounds("secret/1");
+            (
+                bounds.lower,
+                bounds.upper,
+                found.sets_time_limit_lower_bound(),
+            )
         };
         let (old, new) = (Format::Legacy, Format::V2025_09);
         for (directory, format, expected) in [

@@ -10,13 +10,13 @@ use serde_json::{Map, Value};
 
 use super::constants::substitute;
 use super::error::PackageError;
-use super::tree::{File, Tree};
+use super::tree::{File, PackageTree};
 use crate::yaml;
 
 /// A map read from a YAML file.
 #[derive(Debug)]
 pub(super) struct Fields<'a> {
-    tree: &'a Tree,
+    tree: &'a PackageTree,
     path: PathBuf,
     /// The path of this map as a key prefix, such as `limits.`. Empty at the top level.
     above: String,
@@ -26,13 +26,13 @@ pub(super) struct Fields<'a> {
 
 impl<'a> Fields<'a> {
     /// Reads a YAML file whose top level is a map, and also returns its text.
-    pub(super) fn read(tree: &'a Tree, file: &File) -> Result<(Self, String), PackageError> {
+    pub(super) fn read(tree: &'a PackageTree, file: &File) -> Result<(Self, String), PackageError> {
         Self::read_with(tree, file, &BTreeMap::new())
     }
 
     /// Like `read`, but substitutes constants first.
     pub(super) fn read_with(
-        tree: &'a Tree,
+        tree: &'a PackageTree,
         file: &File,
         constants: &BTreeMap<String, String>,
     ) -> Result<(Self, String), PackageError> {
@@ -45,7 +45,7 @@ impl<'a> Fields<'a> {
             path: tree.display_path(&file.path),
             reason,
         })?;
-        if let Err(reason) = yaml::parse_strict(&text) {
+        if let Err(reason) = yaml::check_no_duplicate_keys(&text) {
             let message = format!("gives a key twice; the last value is used: {reason}");
             tree.warn(&file.path, &message);
         }
@@ -53,7 +53,7 @@ impl<'a> Fields<'a> {
     }
 
     /// Wraps a map that is already parsed. `path` is relative to the package.
-    pub(super) fn of(tree: &'a Tree, path: PathBuf, map: Map<String, Value>) -> Self {
+    pub(super) fn of(tree: &'a PackageTree, path: PathBuf, map: Map<String, Value>) -> Self {
         Self {
             tree,
             path,

@@ -5,21 +5,21 @@ use std::path::{Path, PathBuf};
 
 use super::error::PackageError;
 use super::hash::{self, DOT_TIMELIMIT};
-use super::tree::{Dir, Entry, File, Leniency, Tree};
+use super::tree::{AllowedDeviations, Dir, Entry, File, PackageTree};
 use crate::ids::ContentHash;
 
 /// A file or directory of a package.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Member {
+pub struct PackageEntry {
     /// Path relative to the package, of UTF-8 parts.
     pub path: PathBuf,
     /// Whether it is a file or a directory.
-    pub kind: MemberKind,
+    pub kind: PackageEntryKind,
 }
 
-/// The type of a [`Member`]. A link is reported as its target.
+/// The type of a [`PackageEntry`]. A link is reported as its target.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum MemberKind {
+pub enum PackageEntryKind {
     /// A directory.
     Directory,
     /// A file.
@@ -38,8 +38,11 @@ pub enum MemberKind {
 ///
 /// # Errors
 /// [`PackageError`] if the directory cannot be listed or is not a valid package tree.
-pub fn members(root: &Path, leniency: &Leniency) -> Result<Vec<Member>, PackageError> {
-    let tree = Tree::open(root, leniency)?;
+pub fn list_package_entries(
+    root: &Path,
+    leniency: &AllowedDeviations,
+) -> Result<Vec<PackageEntry>, PackageError> {
+    let tree = PackageTree::open(root, leniency)?;
     let top = tree.root_dir();
     let mut found = Vec::new();
     if let Some(Entry::File(_, file)) = tree.find(&top, DOT_TIMELIMIT)? {
@@ -55,17 +58,21 @@ pub fn members(root: &Path, leniency: &Leniency) -> Result<Vec<Member>, PackageE
 /// # Errors
 /// [`PackageError`] if the directory cannot be read or is not a valid package tree.
 pub fn content_hash(root: &Path) -> Result<ContentHash, PackageError> {
-    Ok(hash::package(&Tree::open(root, &Leniency::for_imported())?)?.0)
+    Ok(hash::package(&PackageTree::open(
+        root,
+        &AllowedDeviations::for_imported(),
+    )?)?
+    .0)
 }
 
-fn walk(tree: &Tree, dir: &Dir, found: &mut Vec<Member>) -> Result<(), PackageError> {
+fn walk(tree: &PackageTree, dir: &Dir, found: &mut Vec<PackageEntry>) -> Result<(), PackageError> {
     for entry in tree.list(dir)? {
         match entry {
             Entry::File(_, file) => found.push(member(file)),
             Entry::Dir(_, dir) => {
-                found.push(Member {
+                found.push(PackageEntry {
                     path: dir.path.clone(),
-                    kind: MemberKind::Directory,
+                    kind: PackageEntryKind::Directory,
                 });
                 walk(tree, &dir, found)?;
             }
@@ -74,10 +81,10 @@ fn walk(tree: &Tree, dir: &Dir, found: &mut Vec<Member>) -> Result<(), PackageEr
     Ok(())
 }
 
-fn member(file: File) -> Member {
-    Member {
+fn member(file: File) -> PackageEntry {
+    PackageEntry {
         path: file.path,
-        kind: MemberKind::File {
+        kind: PackageEntryKind::File {
             real: file.real,
             bytes: file.bytes,
             executable: file.executable,
@@ -106,12 +113,12 @@ mod tests {
         fs::set_permissions(root.join("run"), fs::Permissions::from_mode(0o755)).unwrap();
         symlink("1.in", root.join("data/secret/2.in")).unwrap();
         let real = fs::canonicalize(&root).unwrap();
-        let shown: Vec<String> = members(&root, &Leniency::default())
+        let shown: Vec<String> = list_package_entries(&root, &AllowedDeviations::default())
             .unwrap()
             .into_iter()
             .map(|member| match member.kind {
-                MemberKind::Directory => format!("{}/", member.path.display()),
-                MemberKind::File {
+                PackageEntryKind::Directory => format!("{}/", member.path.display()),
+                PackageEntryKind::File {
                     real: at,
                     bytes,
                     executable,

@@ -10,7 +10,7 @@ use std::path::Path;
 use std::time::{Duration, SystemTime};
 
 use super::hash::DOT_TIMELIMIT;
-use super::tree::{Leniency, MAX_DEPTH, MAX_ENTRIES};
+use super::tree::{AllowedDeviations, MAX_DEPTH, MAX_ENTRIES};
 
 /// How long two changes can get the same ctime. The kernel's clock ticks at least every 10 ms.
 const TICK: Duration = Duration::from_millis(20);
@@ -28,7 +28,7 @@ pub(super) struct Fingerprint {
 impl Fingerprint {
     /// Takes the fingerprint of the package in `root`. Fails for a tree that loading would refuse
     /// or cannot list.
-    pub(super) fn take(root: &Path, leniency: &Leniency) -> io::Result<Self> {
+    pub(super) fn take(root: &Path, leniency: &AllowedDeviations) -> io::Result<Self> {
         let root = root.canonicalize()?;
         let mut fingerprint = Self {
             bytes: Vec::with_capacity(4096),

@@ -8,8 +8,8 @@ use std::path::{Path, PathBuf};
 
 use super::error::PackageError;
 use super::fields::Fields;
-use super::package::{ProblemKind, ProblemPackage, Testcase, Validation};
-use super::tree::Tree;
+use super::package::{OutputValidation, ProblemKind, ProblemPackage, Testcase};
+use super::tree::PackageTree;
 use crate::functions::{MAX_VALUE_BYTES, Signature};
 
 /// The file that makes a package a function problem.
@@ -28,7 +28,10 @@ pub(super) fn queue_version(fields: &Fields<'_>) -> Result<Option<u8>, PackageEr
 }
 
 /// Reads the signature, if the package has one.
-pub(super) fn read(tree: &Tree, kind: ProblemKind) -> Result<Option<Signature>, PackageError> {
+pub(super) fn read(
+    tree: &PackageTree,
+    kind: ProblemKind,
+) -> Result<Option<Signature>, PackageError> {
     let Some(file) = tree.find_file(&tree.root_dir(), FUNCTION_FILE)? else {
         return Ok(None);
     };
@@ -54,28 +57,28 @@ impl ProblemPackage {
     /// The first [`PackageError`], which names the file and the argument.
     pub fn check_function_data(&self) -> Result<(), PackageError> {
         let testcases = self.testcases.iter();
-        let mut checks = testcases.filter_map(|testcase| self.function_check(testcase));
+        let mut checks = testcases.filter_map(|testcase| self.signature_check_for(testcase));
         checks.try_for_each(|check| check.run())
     }
 
     /// Returns the check of one testcase, or `None` if it has no arguments to check.
     #[must_use]
-    pub fn function_check(&self, testcase: &Testcase) -> Option<FunctionCheck> {
+    pub fn signature_check_for(&self, testcase: &Testcase) -> Option<TestcaseSignatureCheck> {
         let signature = self.function.as_ref();
         let signature = signature.filter(|_| testcase.static_validation.is_none())?;
-        Some(FunctionCheck {
+        Some(TestcaseSignatureCheck {
             signature: signature.clone(),
             shown: format!("{}/data/{}", self.id, testcase.name),
             input: testcase.input.clone(),
             answer: testcase.answer.clone(),
-            has_checker: matches!(self.validation, Validation::Custom { .. }),
+            has_checker: matches!(self.validation, OutputValidation::Custom { .. }),
         })
     }
 }
 
 /// The check of one testcase against a signature, which can run on another thread.
 #[derive(Clone, Debug)]
-pub struct FunctionCheck {
+pub struct TestcaseSignatureCheck {
     signature: Signature,
     /// The path of the files in messages, without the extension.
     shown: String,
@@ -84,7 +87,7 @@ pub struct FunctionCheck {
     has_checker: bool,
 }
 
-impl FunctionCheck {
+impl TestcaseSignatureCheck {
     /// Checks the arguments and the expected value. Blocks: reads both files.
     ///
     /// # Errors

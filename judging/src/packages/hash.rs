@@ -8,9 +8,9 @@ use std::fs;
 use std::path::Path;
 
 use super::error::PackageError;
-use super::package::{ProblemPackage, ProgramSource, Validation};
+use super::package::{OutputValidation, ProblemPackage, ProgramSource};
 use super::time_limits::TimeLimit;
-use super::tree::{Dir, Entry, File, Tree};
+use super::tree::{Dir, Entry, File, PackageTree};
 use crate::functions::Signature;
 use crate::grading::ScoringScheme;
 use crate::ids::ContentHash;
@@ -32,7 +32,7 @@ const DESCRIPTIVE: [&str; 8] = [
 ];
 
 /// Hashes one file, reading it in small pieces.
-pub(super) fn file(tree: &Tree, file: &File) -> Result<ContentHash, PackageError> {
+pub(super) fn file(tree: &PackageTree, file: &File) -> Result<ContentHash, PackageError> {
     let failed = |source| tree.read_error("read", &file.path, source);
     let opened = fs::File::open(&file.real).map_err(failed)?;
     let mut hasher = blake3::Hasher::new();
@@ -41,7 +41,7 @@ pub(super) fn file(tree: &Tree, file: &File) -> Result<ContentHash, PackageError
 }
 
 /// Returns the hash of the whole package, and that of its test data.
-pub(super) fn package(tree: &Tree) -> Result<(ContentHash, ContentHash), PackageError> {
+pub(super) fn package(tree: &PackageTree) -> Result<(ContentHash, ContentHash), PackageError> {
     let mut walk = Walk {
         tree,
         hasher: Paths::new(),
@@ -62,8 +62,8 @@ impl ProblemPackage {
     #[must_use]
     pub fn tests_hash(&self) -> ContentHash {
         let validators: &[ProgramSource] = match &self.validation {
-            Validation::Custom { validators, .. } => validators,
-            Validation::Default(_) => &[],
+            OutputValidation::Custom { validators, .. } => validators,
+            OutputValidation::Default(_) => &[],
         };
         let programs = validators
             .iter()
@@ -92,7 +92,11 @@ impl ProblemPackage {
             ),
             (&self.input_file, &self.output_file, self.allow_file_writing),
         );
-        let encoded = match self.function.as_ref().filter(|it| it.is_extended()) {
+        let encoded = match self
+            .function
+            .as_ref()
+            .filter(|it| it.is_unsupported_by_v0_2())
+        {
             Some(function) => bincode::encode_to_vec((all, function), bincode::config::standard()),
             None => bincode::encode_to_vec(all, bincode::config::standard()),
         };
@@ -131,7 +135,7 @@ impl Paths {
 }
 
 struct Walk<'a> {
-    tree: &'a Tree,
+    tree: &'a PackageTree,
     hasher: Paths,
     data: Paths,
     bytes: u64,

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use super::error::PackageError;
 use super::time_limits::parse_seconds;
-use super::tree::Tree;
+use super::tree::PackageTree;
 
 /// The name of the file.
 pub(super) const INI_FILE: &str = "domjudge-problem.ini";
@@ -43,7 +43,7 @@ pub(super) struct Ini {
 }
 
 impl Ini {
-    pub(super) fn read(tree: &Tree) -> Result<Self, PackageError> {
+    pub(super) fn read(tree: &PackageTree) -> Result<Self, PackageError> {
         let mut ini = Self::default();
         let Some(file) = tree.find_file(&tree.root_dir(), INI_FILE)? else {
             return Ok(ini);

@@ -10,7 +10,7 @@ use super::package::ProgramSource;
 use super::package::{ProblemKind, ProblemPackage};
 use super::programs::{self};
 use super::submissions_yaml::{Details, Entries};
-use super::tree::{Entry, Tree};
+use super::tree::{Entry, PackageTree};
 use super::{Format, submissions_json};
 
 /// Extensions of files that may appear next to submissions but are not submissions.
@@ -19,7 +19,7 @@ const NO_SUBMISSIONS: &str =
 
 /// Every `submissions/<directory>/<file or directory>` (legacy and 2025-09, "Example submissions").
 pub(super) fn read(
-    tree: &Tree,
+    tree: &PackageTree,
     format: Format,
     kind: ProblemKind,
 ) -> Result<Vec<JurySubmission>, PackageError> {
@@ -87,7 +87,7 @@ pub(super) fn read(
 }
 
 /// Warns about expectations for testcases that do not exist, since no submission can violate them.
-pub(super) fn warn_of_unused_scopes(tree: &Tree, package: &ProblemPackage) {
+pub(super) fn warn_of_unused_scopes(tree: &PackageTree, package: &ProblemPackage) {
     let expected_results = package.submissions.iter().flat_map(|it| &it.expectation);
     let scopes = expected_results
         .flat_map(|it| &it.requirements)
@@ -105,7 +105,7 @@ pub(super) fn warn_of_unused_scopes(tree: &Tree, package: &ProblemPackage) {
 /// solution". Files that are clearly not solutions are skipped. In submit-answer problems every
 /// file is a submission, whatever its name.
 fn program(
-    tree: &Tree,
+    tree: &PackageTree,
     entry: Entry,
     kind: ProblemKind,
 ) -> Result<Option<ProgramSource>, PackageError> {

@@ -51,7 +51,7 @@ pub struct UnusedFile {
 ///
 /// # Errors
 /// [`PackageError`] if a directory cannot be listed, or there are too many files.
-pub fn find(
+pub fn find_unused_files(
     dir: &Path,
     linked: &[PathBuf],
     is_used: impl Fn(&Path) -> bool,
@@ -84,7 +84,7 @@ pub fn find(
             }
             let path = format!("{above}{name}");
             match entry.path().canonicalize().ok().filter(is_allowed) {
-                _ if is_harmless(&name) => {}
+                _ if is_ignorable_name(&name) => {}
                 Some(real) if real.is_dir() => {
                     // A directory of the problem is listed under its own name only.
                     let is_alias = real.starts_with(&root) && real != entry.path();
@@ -106,14 +106,14 @@ pub fn find(
 
 /// Returns whether a file or directory with this name never has a part of a problem.
 #[must_use]
-pub fn is_harmless(name: &str) -> bool {
+pub fn is_ignorable_name(name: &str) -> bool {
     name.starts_with('.') && name != DOT_TIMELIMIT || has(HARMLESS, &name.to_ascii_lowercase())
 }
 
 impl UnusedFile {
     /// Returns whether it is one of `places`, or below one. They are separated by spaces.
     #[must_use]
-    pub fn is_in(&self, places: &str) -> bool {
+    pub fn is_under_any_of(&self, places: &str) -> bool {
         places
             .split_whitespace()
             .any(|place| Path::new(&self.path).starts_with(place))

@@ -9,7 +9,7 @@ use super::error::PackageError;
 use super::fields::Fields;
 use super::package::{Format, PackageLimits, ProblemKind};
 use super::time_limits::TimeLimitInference;
-use super::tree::Tree;
+use super::tree::PackageTree;
 
 const MIB: f64 = 1_048_576.0;
 
@@ -21,7 +21,7 @@ type Limits = (PackageLimits, Option<Duration>, TimeLimitInference);
 /// Reads the limits. Sizes are capped at one tebibyte and times at one day, so that nothing
 /// overflows.
 pub(super) fn read(
-    tree: &Tree,
+    tree: &PackageTree,
     fields: Option<&Fields<'_>>,
     format: Format,
     kind: ProblemKind,

@@ -14,7 +14,7 @@ use serde::Serialize;
 use super::error::{PackageError, PackageWarning};
 use super::lint_rules::rule_of;
 use super::load::load_with;
-use super::tree::{Dir, Entry, Leniency, Tree};
+use super::tree::{AllowedDeviations, Dir, Entry, PackageTree};
 use super::{Format, ProblemPackage};
 
 /// One deviation from the format.
@@ -32,8 +32,8 @@ pub struct Deviation {
 ///
 /// # Errors
 /// Fails only if the directory cannot be read at all.
-pub fn lint(root: &Path, leniency: &Leniency) -> Result<Vec<Deviation>, PackageError> {
-    let tree = Tree::open(root, leniency)?;
+pub fn lint(root: &Path, leniency: &AllowedDeviations) -> Result<Vec<Deviation>, PackageError> {
+    let tree = PackageTree::open(root, leniency)?;
     let package = match load_with(root, leniency) {
         Ok(package) => package,
         Err(error) => {
@@ -62,7 +62,7 @@ pub fn lint(root: &Path, leniency: &Leniency) -> Result<Vec<Deviation>, PackageE
 
 /// The state of linting one package.
 struct Lint<'a> {
-    tree: &'a Tree,
+    tree: &'a PackageTree,
     package: &'a ProblemPackage,
     found: Vec<Deviation>,
 }

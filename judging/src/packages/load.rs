@@ -8,11 +8,11 @@ use super::groups::Grader;
 use super::ini::Ini;
 use super::metadata::{self, Metadata};
 use super::package::ProgramSource;
-use super::package::{ProblemPackage, Validation};
+use super::package::{OutputValidation, ProblemPackage};
 use super::programs::{self};
 use super::testdata::{self, parse_flags};
 use super::time_limits::{TimeLimit, TimeLimitSource, parse_seconds};
-use super::tree::{Dir, Entry, Leniency, Tree};
+use super::tree::{AllowedDeviations, Dir, Entry, PackageTree};
 use super::{
     communication, encodings, function, hash, jury, named_files, program_settings, scoring,
     statements,
@@ -25,15 +25,18 @@ use crate::ids::ProblemId;
 /// # Errors
 /// [`PackageError`] naming the file and the rule it breaks.
 pub fn load(root: &Path) -> Result<ProblemPackage, PackageError> {
-    load_with(root, &Leniency::default())
+    load_with(root, &AllowedDeviations::default())
 }
 
 /// Like [`load`], but also accepts the deviations that `leniency` allows.
 ///
 /// # Errors
 /// [`PackageError`] naming the file and the rule it breaks.
-pub fn load_with(root: &Path, leniency: &Leniency) -> Result<ProblemPackage, PackageError> {
-    let tree = Tree::open(root, leniency)?;
+pub fn load_with(
+    root: &Path,
+    leniency: &AllowedDeviations,
+) -> Result<ProblemPackage, PackageError> {
+    let tree = PackageTree::open(root, leniency)?;
     let top = tree.root_dir();
     let problem_yaml = tree.find_file(&top, "problem.yaml")?;
     let metadata = metadata::read(&tree, problem_yaml.as_ref())?;
@@ -106,7 +109,7 @@ pub fn load_with(root: &Path, leniency: &Leniency) -> Result<ProblemPackage, Pac
 
 /// Applies the rules that concern several parts of a package.
 fn complete(
-    tree: Tree,
+    tree: PackageTree,
     mut package: ProblemPackage,
     is_extended: bool,
 ) -> Result<ProblemPackage, PackageError> {
@@ -117,29 +120,29 @@ fn complete(
 }
 
 /// Returns the first program in `graders/`.
-fn grader(tree: &Tree) -> Result<Option<ProgramSource>, PackageError> {
+fn grader(tree: &PackageTree) -> Result<Option<ProgramSource>, PackageError> {
     let dir = tree.find_dir(&tree.root_dir(), "graders")?;
     Ok(programs::read_all(tree, dir.as_ref())?.into_iter().next())
 }
 
 /// Returns the names of the custom output validators, or `None` if the default one judges.
-fn validator_names(validation: &Validation) -> Option<Vec<String>> {
+fn validator_names(validation: &OutputValidation) -> Option<Vec<String>> {
     match validation {
-        Validation::Default(_) => None,
-        Validation::Custom { validators, .. } => {
+        OutputValidation::Default(_) => None,
+        OutputValidation::Custom { validators, .. } => {
             Some(validators.iter().map(|v| v.name.clone()).collect())
         }
     }
 }
 
 /// Adds the warnings about the package as a whole, and moves all findings from `tree` into it.
-fn with_findings(tree: Tree, mut package: ProblemPackage) -> ProblemPackage {
+fn with_findings(tree: PackageTree, mut package: ProblemPackage) -> ProblemPackage {
     jury::warn_of_unused_scopes(&tree, &package);
     if package.lacks_time_limit() {
         let message = "sets no time limit, and there is no accepted submission to measure one from";
         tree.warn(Path::new("problem.yaml"), message);
     }
-    let (warnings, misnamed) = tree.into_findings();
+    let (warnings, misnamed) = tree.into_warnings_and_ignored_paths();
     package.warnings = warnings;
     package.misnamed = misnamed.into_iter().collect();
     package
@@ -148,12 +151,12 @@ fn with_findings(tree: Tree, mut package: ProblemPackage) -> ProblemPackage {
 /// Returns whether a directory is a problem package. A legacy package needs no settings.
 #[must_use]
 pub fn is_package(dir: &Path) -> bool {
-    has_settings(dir) || has_groups(dir)
+    has_settings(dir) || has_test_group_dirs(dir)
 }
 
 /// Returns whether a directory has `data/sample` or `data/secret`.
 #[must_use]
-pub fn has_groups(dir: &Path) -> bool {
+pub fn has_test_group_dirs(dir: &Path) -> bool {
     dir.join("data/secret").is_dir() || dir.join("data/sample").is_dir()
 }
 
@@ -166,7 +169,7 @@ pub fn has_settings(dir: &Path) -> bool {
 
 /// Determines whether output is judged by the package's validators or by the default output
 /// validator.
-fn validation(tree: &Tree, metadata: &Metadata) -> Result<Validation, PackageError> {
+fn validation(tree: &PackageTree, metadata: &Metadata) -> Result<OutputValidation, PackageError> {
     let legacy = metadata.format.is_legacy();
     let (directory, other) = match legacy {
         true => ("output_validators", "output_validator"),
@@ -198,7 +201,7 @@ fn validation(tree: &Tree, metadata: &Metadata) -> Result<Validation, PackageErr
                 rule: rule.to_owned(),
             })?;
         }
-        return Ok(Validation::Custom {
+        return Ok(OutputValidation::Custom {
             validators,
             flags: metadata.validator_flags.clone(),
         });
@@ -217,7 +220,7 @@ fn validation(tree: &Tree, metadata: &Metadata) -> Result<Validation, PackageErr
     }
     let flags = parse_flags(metadata.format, &metadata.validator_flags);
     flags
-        .map(Validation::Default)
+        .map(OutputValidation::Default)
         .map_err(|cause| PackageError::ValidatorFlags {
             path: tree.display_path(Path::new("problem.yaml")),
             cause,
@@ -229,7 +232,7 @@ fn validation(tree: &Tree, metadata: &Metadata) -> Result<Validation, PackageErr
 /// legacy directory with its own `build` or `run` script is also one validator, because DOMjudge
 /// treats it so and juries rely on that.
 fn validators(
-    tree: &Tree,
+    tree: &PackageTree,
     dir: Option<&Dir>,
     legacy: bool,
 ) -> Result<Vec<ProgramSource>, PackageError> {
@@ -255,7 +258,7 @@ fn validators(
 /// Finds the static validator (2025-09, "Static validator"), which is one program with the same
 /// layout as an output validator.
 fn static_validator(
-    tree: &Tree,
+    tree: &PackageTree,
     metadata: &Metadata,
 ) -> Result<Option<ProgramSource>, PackageError> {
     let Some(dir) = tree.find_dir(&tree.root_dir(), "static_validator")? else {
@@ -283,7 +286,11 @@ fn static_validator(
 /// Returns the time limit from the first of `problem.yaml`, `domjudge-problem.ini` and `.timelimit`
 /// that sets one. This is the order in DOMjudge, which introduced the last two files and also
 /// expects them to agree.
-fn time_limit(tree: &Tree, metadata: &Metadata, ini: &Ini) -> Result<TimeLimit, PackageError> {
+fn time_limit(
+    tree: &PackageTree,
+    metadata: &Metadata,
+    ini: &Ini,
+) -> Result<TimeLimit, PackageError> {
     let mut found = Vec::new();
     if let Some(limit) = metadata.time_limit {
         found.push((limit, TimeLimitSource::ProblemYaml));

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use super::about;
 use super::communication::Communication;
-use super::constants::is_name;
+use super::constants::is_valid_constant_name;
 use super::conventions::Declared;
 use super::error::PackageError;
 use super::extended::{self, EXTENDED_VERSION};
@@ -18,7 +18,7 @@ use super::named_files::NamedFiles;
 use super::package::{DescriptiveMetadata, Format, PackageLimits, ProblemKind};
 use super::run_limits::LimitFactors;
 use super::time_limits::TimeLimitInference;
-use super::tree::{File, Tree};
+use super::tree::{File, PackageTree};
 use crate::yaml;
 
 /// The contents of `problem.yaml`, with defaults applied.
@@ -63,7 +63,7 @@ pub(super) struct GradingOverrides {
 }
 
 /// Reads `problem.yaml`; a package without one has all defaults of `legacy`.
-pub(super) fn read(tree: &Tree, file: Option<&File>) -> Result<Metadata, PackageError> {
+pub(super) fn read(tree: &PackageTree, file: Option<&File>) -> Result<Metadata, PackageError> {
     let fields = match file {
         Some(file) => Fields::read(tree, file)?.0,
         None => {
@@ -348,7 +348,7 @@ fn constants(fields: &Fields<'_>) -> Result<BTreeMap<String, String>, PackageErr
         Some(_) => return Err(wrong()),
     };
     for (name, value) in map {
-        if !is_name(name) {
+        if !is_valid_constant_name(name) {
             fields.warn(&format!(
                 "constants has the name \"{name}\", which is not a valid constant name"
             ));

@@ -59,24 +59,24 @@ pub use cache::PackageCache;
 pub use communication::{Communication, ProcessIo};
 pub use error::{PackageError, PackageWarning};
 pub use extended::EXTENDED_VERSION;
-pub use files::{Member, MemberKind, content_hash, members};
+pub use files::{PackageEntry, PackageEntryKind, content_hash, list_package_entries};
 pub(crate) use function::QUEUE_KEY;
-pub use function::{FUNCTION_FILE, FunctionCheck};
+pub use function::{FUNCTION_FILE, TestcaseSignatureCheck};
 pub use groups::{
     DefaultGrader, Grader, GroupConfig, GroupItem, OnReject, ScoreAggregation, ScoreMode,
     StaticValidation, TestGroup, VerdictMode,
 };
 pub use lint::{Deviation, lint};
-pub use load::{has_groups, has_settings, is_package, load, load_with};
-pub use named_files::{FILE_NAME_RULE, MAX_BYTES as MAX_NAMED_FILE_BYTES, is_file_name};
+pub use load::{has_settings, has_test_group_dirs, is_package, load, load_with};
+pub use named_files::{FILE_NAME_RULE, MAX_IO_FILES_BYTES, is_file_name};
 pub use package::{
     DescriptiveMetadata, Format, IncludedFiles, InputValidatorArgs, JurySubmission,
-    MAX_SUBMISSION_BYTES, PackageLimits, ProblemKind, ProblemPackage, ProgramFile, ProgramSource,
-    Statement, Testcase, UnsupportedFeature, Validation,
+    MAX_SUBMISSION_BYTES, OutputValidation, PackageLimits, ProblemKind, ProblemPackage,
+    ProgramFile, ProgramSource, Statement, Testcase, UnsupportedFeature,
 };
 pub use packing::{pack, pack_into};
-pub use program_settings::{PROGRAM_SETTINGS, ProgramSettings};
+pub use program_settings::{PROGRAM_SETTINGS_FILE, ProgramSettings};
 pub use run_limits::{LimitFactors, TestcaseLimits};
-pub use scoring::{Aggregation, PassRule, SCORING_FILE, Scoring, Subtask, TestcaseRole};
+pub use scoring::{Aggregation, PassRule, SCORING_FILE, Scoring, Subtask, TestcaseScoring};
 pub use time_limits::{MeasuredLimits, TimeLimit, TimeLimitSource};
-pub use tree::Leniency;
+pub use tree::AllowedDeviations;

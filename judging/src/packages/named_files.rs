@@ -6,11 +6,11 @@ use std::path::Path;
 use super::error::PackageError;
 use super::fields::Fields;
 use super::package::{ProblemKind, ProblemPackage};
-use super::tree::{Tree, is_name};
+use super::tree::{PackageTree, is_name};
 
 /// The limit on the input file and the output file together. The smallest work directory of a
 /// sandbox backend holds 256 MiB, and a language's runtime needs some of it.
-pub const MAX_BYTES: u64 = 240 << 20;
+pub const MAX_IO_FILES_BYTES: u64 = 240 << 20;
 
 /// The valid names of input and output files, for error messages.
 pub const FILE_NAME_RULE: &str = "a file name of at most 255 letters, digits, dots, dashes and \
@@ -48,7 +48,7 @@ impl NamedFiles {
 }
 
 /// Checks that the named files fit into the working directory of each testcase.
-pub(super) fn check(tree: &Tree, package: &ProblemPackage) -> Result<(), PackageError> {
+pub(super) fn check(tree: &PackageTree, package: &ProblemPackage) -> Result<(), PackageError> {
     let input = package.input_file.as_ref();
     let output = package.output_file.as_ref();
     let broken = |rule| {
@@ -61,18 +61,18 @@ pub(super) fn check(tree: &Tree, package: &ProblemPackage) -> Result<(), Package
     for testcase in &package.testcases {
         let name = &testcase.name;
         let mut paths = testcase.files.iter().map(|(path, _)| path);
-        if let Some(path) = paths.find(|path| package.is_named_file(path)) {
+        if let Some(path) = paths.find(|path| package.is_io_file_path(path)) {
             return broken(format!(
                 "data/{name}.files/{path} has the name of input_file or output_file"
             ));
         }
         let bytes = input.map_or(0, |_| testcase.input_bytes)
             + output.map_or(0, |_| package.limits.output_bytes);
-        if bytes > MAX_BYTES {
+        if bytes > MAX_IO_FILES_BYTES {
             return broken(format!(
                 "input_file and output_file may hold {} MiB together, but need {} MiB for \
                  {name}; the output file counts with limits.output",
-                MAX_BYTES >> 20,
+                MAX_IO_FILES_BYTES >> 20,
                 bytes.div_ceil(1 << 20),
             ));
         }
@@ -84,7 +84,7 @@ impl ProblemPackage {
     /// Returns whether a path in a program's working directory is the input file or the output
     /// file, or is below a directory with the name of one.
     #[must_use]
-    pub fn is_named_file(&self, path: &str) -> bool {
+    pub fn is_io_file_path(&self, path: &str) -> bool {
         let first = path.split('/').next();
         first == self.input_file.as_deref() || first == self.output_file.as_deref()
     }

@@ -16,7 +16,7 @@ use super::program_settings::ProgramSettings;
 use super::run_limits::{LimitFactors, TestcaseLimits};
 use super::scoring::Scoring;
 use super::time_limits::TimeLimit;
-use super::tree::Leniency;
+use super::tree::AllowedDeviations;
 use crate::checkers::Convention;
 use crate::expectations::Expectation;
 use crate::functions::Signature;
@@ -66,7 +66,7 @@ pub struct ProblemPackage {
     /// The factors of the limits, by language id.
     pub language_factors: BTreeMap<String, LimitFactors>,
     /// How output is judged.
-    pub validation: Validation,
+    pub validation: OutputValidation,
     /// The custom grader, where there is one.
     pub grader: Option<ProgramSource>,
     /// The one static validator (2025-09, "Static validator"): judges the sources of a submission,
@@ -106,7 +106,7 @@ pub struct ProblemPackage {
     pub about: DescriptiveMetadata,
     /// The deviations that were allowed during loading. Code that reads the files again must use
     /// the same.
-    pub leniency: Leniency,
+    pub leniency: AllowedDeviations,
     /// Files and directories that are ignored because of their names, relative to the package.
     pub misnamed: Vec<PathBuf>,
     /// The warnings from loading.
@@ -116,13 +116,13 @@ pub struct ProblemPackage {
 impl ProblemPackage {
     /// Returns the unsupported features that this package needs. Empty if it can be judged.
     #[must_use]
-    pub fn unsupported(&self) -> Vec<UnsupportedFeature> {
+    pub fn unsupported_features(&self) -> Vec<UnsupportedFeature> {
         let named_validator = self
             .testcases
             .iter()
             .any(|testcase| testcase.validator.is_some());
         [(
-            named_validator && matches!(self.validation, Validation::Default(_)),
+            named_validator && matches!(self.validation, OutputValidation::Default(_)),
             UnsupportedFeature::NamedValidator,
         )]
         .into_iter()
@@ -137,13 +137,13 @@ impl ProblemPackage {
         let mut expected_results = self.submissions.iter().flat_map(|it| &it.expectation);
         matches!(self.time_limit, TimeLimit::Infer(_))
             && !self.kind.submit_answer
-            && !expected_results.any(Expectation::is_lower_bound)
+            && !expected_results.any(Expectation::sets_time_limit_lower_bound)
     }
 
     /// Says why its output validators cannot judge this kind of problem, if they cannot.
     #[must_use]
     pub fn validator_mismatch(&self) -> Option<&'static str> {
-        let Validation::Custom { validators, .. } = &self.validation else {
+        let OutputValidation::Custom { validators, .. } = &self.validation else {
             return None;
         };
         if self.kind.multi_pass && validators.len() > 1 {
@@ -324,7 +324,7 @@ impl InputValidatorArgs {
     /// Returns the arguments of the input validator `name`. The package may omit the file extension
     /// from the name.
     #[must_use]
-    pub fn of(&self, name: &str) -> &[String] {
+    pub fn for_validator(&self, name: &str) -> &[String] {
         match self {
             Self::Each(args) => args,
             Self::Named(named) => {
@@ -367,7 +367,7 @@ pub struct DescriptiveMetadata {
 
 /// How output is judged.
 #[derive(Clone, Debug, Encode, Decode)]
-pub enum Validation {
+pub enum OutputValidation {
     /// By the default output validator. These are the package's flags; each testcase has its own in
     /// [`Testcase::flags`].
     Default(Flags),

@@ -6,13 +6,13 @@ use std::io::{self, Seek, Write};
 use zip::ZipWriter;
 use zip::write::SimpleFileOptions;
 
-use super::files::{Member, MemberKind};
+use super::files::{PackageEntry, PackageEntryKind};
 
 /// Writes the members of a package below the directory `name`. Blocks.
 ///
 /// # Errors
 /// If a file cannot be read, or the archive cannot be written.
-pub fn pack(members: &[Member], name: &str, archive: impl Write + Seek) -> io::Result<()> {
+pub fn pack(members: &[PackageEntry], name: &str, archive: impl Write + Seek) -> io::Result<()> {
     let mut zip = ZipWriter::new(archive);
     pack_into(&mut zip, members, name)?;
     zip.finish()?.flush()
@@ -24,7 +24,7 @@ pub fn pack(members: &[Member], name: &str, archive: impl Write + Seek) -> io::R
 /// As [`pack`].
 pub fn pack_into(
     zip: &mut ZipWriter<impl Write + Seek>,
-    members: &[Member],
+    members: &[PackageEntry],
     name: &str,
 ) -> io::Result<()> {
     // Test data is large and repetitive, so the fastest level gains almost as much as the others.
@@ -32,8 +32,8 @@ pub fn pack_into(
     for member in members {
         let path = format!("{name}/{}", member.path.display());
         match &member.kind {
-            MemberKind::Directory => zip.add_directory(path, options)?,
-            MemberKind::File {
+            PackageEntryKind::Directory => zip.add_directory(path, options)?,
+            PackageEntryKind::File {
                 real,
                 bytes,
                 executable,

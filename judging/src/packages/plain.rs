@@ -26,7 +26,7 @@ use super::extended::EXTENDED_VERSION;
 use super::limits::STDERR_KEY;
 use super::load::is_package;
 use super::report::ImportOrigin;
-use super::tree::{Leniency, Tree};
+use super::tree::{AllowedDeviations, PackageTree};
 
 /// The time limit of a plain folder if none is given.
 pub const DEFAULT_TIME_LIMIT: Duration = Duration::from_secs(1);
@@ -73,11 +73,12 @@ impl Options {
 /// neither is nor contains a package. A folder that cannot be listed counts as plain, so that its
 /// conversion reports the cause.
 #[must_use]
-pub fn is_plain(dir: &Path) -> bool {
+pub fn is_plain_test_folder(dir: &Path) -> bool {
     if !dir.is_dir() || is_package(dir) {
         return false;
     }
-    let folder = Tree::open(dir, &Leniency::for_imported()).and_then(|tree| Folder::scan(&tree));
+    let folder = PackageTree::open(dir, &AllowedDeviations::for_imported())
+        .and_then(|tree| Folder::scan(&tree));
     folder.map_or(true, |folder| folder.is_plain())
 }
 
@@ -119,11 +120,11 @@ pub fn write_package(
     target: &Path,
     options: &Options,
 ) -> Result<ImportOrigin, PackageError> {
-    let leniency = Leniency {
+    let leniency = AllowedDeviations {
         all_names: true,
         linked: linked.to_vec(),
     };
-    let tree = Tree::open(dir, &leniency)?;
+    let tree = PackageTree::open(dir, &leniency)?;
     let folder = Folder::scan(&tree)?;
     let pairs = folder.pairs(&tree)?;
     let origin = folder.origin(&tree, linked, &pairs)?;

@@ -10,12 +10,12 @@ use serde_json::Map;
 use super::error::PackageError;
 use super::fields::Fields;
 use super::named_files::{FILE_NAME_RULE, is_file_name};
-use super::package::{ProblemPackage, Validation};
-use super::tree::{File, Tree};
+use super::package::{OutputValidation, ProblemPackage};
+use super::tree::{File, PackageTree};
 use crate::checkers::{Convention, Protocol, TestlibRole};
 
 /// The name of the file with a program's settings.
-pub const PROGRAM_SETTINGS: &str = "gavel.yaml";
+pub const PROGRAM_SETTINGS_FILE: &str = "gavel.yaml";
 /// The maximum number of arguments in one list.
 const MAX_ARGUMENTS: usize = 64;
 /// The maximum size of one argument.
@@ -46,8 +46,8 @@ pub struct ProgramSettings {
 
 impl ProgramSettings {
     /// Reads the settings among the files of a program. The directory decides which keys are known.
-    pub(super) fn read(tree: &Tree, files: &[(String, File)]) -> Result<Self, PackageError> {
-        let Some((_, file)) = files.iter().find(|it| it.0 == PROGRAM_SETTINGS) else {
+    pub(super) fn read(tree: &PackageTree, files: &[(String, File)]) -> Result<Self, PackageError> {
+        let Some((_, file)) = files.iter().find(|it| it.0 == PROGRAM_SETTINGS_FILE) else {
             return Ok(Self::default());
         };
         let (fields, _) = Fields::read(tree, file)?;
@@ -121,7 +121,7 @@ fn convention(fields: &Fields<'_>) -> Result<Option<Convention>, PackageError> {
             protocol.name()
         )));
     }
-    Ok(Some(Convention::declared(protocol, is_interactor)))
+    Ok(Some(Convention::from_protocol(protocol, is_interactor)))
 }
 
 fn arguments(fields: &Fields<'_>, key: &'static str) -> Result<Option<Vec<String>>, PackageError> {
@@ -137,7 +137,7 @@ fn arguments(fields: &Fields<'_>, key: &'static str) -> Result<Option<Vec<String
 
 /// Reads the extra compiler arguments for submissions from `problem.yaml`, by language.
 pub(super) fn compiler_args(
-    tree: &Tree,
+    tree: &PackageTree,
     fields: &Fields<'_>,
 ) -> Result<BTreeMap<String, Vec<String>>, PackageError> {
     const KEY: &str = "compiler_args";
@@ -156,13 +156,13 @@ pub(super) fn compiler_args(
 
 /// Checks that the settings of all programs suit the package.
 pub(super) fn check(
-    tree: &Tree,
+    tree: &PackageTree,
     package: &ProblemPackage,
     is_extended: bool,
 ) -> Result<(), PackageError> {
     let validators = match &package.validation {
-        Validation::Custom { validators, .. } => validators.as_slice(),
-        Validation::Default(_) => &[],
+        OutputValidation::Custom { validators, .. } => validators.as_slice(),
+        OutputValidation::Default(_) => &[],
     };
     let programs = (validators.iter().chain(&package.input_validators))
         .chain(package.grader.iter().chain(&package.static_validator))

@@ -7,9 +7,9 @@ use super::error::PackageError;
 use super::hash;
 use super::package::IncludedFiles;
 use super::package::{ProgramFile, ProgramSource};
-use super::program_settings::{PROGRAM_SETTINGS, ProgramSettings};
+use super::program_settings::{PROGRAM_SETTINGS_FILE, ProgramSettings};
 use super::testlib;
-use super::tree::{Dir, Entry, File, Tree};
+use super::tree::{Dir, Entry, File, PackageTree};
 use crate::checkers::Convention;
 
 /// The maximum number of files in one program.
@@ -26,7 +26,10 @@ const SOURCE_EXTENSIONS: &str = "ada adb algol60 apl asm awk bas bash c c++ cbl 
 /// Reads every program directly in `dir`, sorted by name. Returns an empty list if there is no such
 /// directory. Files that are neither sources nor executable, and directories without sources, are
 /// not programs.
-pub(super) fn read_all(tree: &Tree, dir: Option<&Dir>) -> Result<Vec<ProgramSource>, PackageError> {
+pub(super) fn read_all(
+    tree: &PackageTree,
+    dir: Option<&Dir>,
+) -> Result<Vec<ProgramSource>, PackageError> {
     match dir {
         Some(dir) => read_each(tree, dir, &[]),
         None => Ok(Vec::new()),
@@ -34,7 +37,10 @@ pub(super) fn read_all(tree: &Tree, dir: Option<&Dir>) -> Result<Vec<ProgramSour
 }
 
 /// Like `read_all`, but adds the headers in `dir` to each single-file program.
-pub(super) fn read_validators(tree: &Tree, dir: &Dir) -> Result<Vec<ProgramSource>, PackageError> {
+pub(super) fn read_validators(
+    tree: &PackageTree,
+    dir: &Dir,
+) -> Result<Vec<ProgramSource>, PackageError> {
     let mut headers = Vec::new();
     for entry in tree.list(dir)? {
         if let Entry::File(name, file) = entry
@@ -49,7 +55,7 @@ pub(super) fn read_validators(tree: &Tree, dir: &Dir) -> Result<Vec<ProgramSourc
 }
 
 fn read_each(
-    tree: &Tree,
+    tree: &PackageTree,
     dir: &Dir,
     headers: &[(String, File)],
 ) -> Result<Vec<ProgramSource>, PackageError> {
@@ -68,7 +74,7 @@ fn read_each(
 
 /// Reads the file or directory `entry` as a program. Returns `None` if it is not one.
 fn read(
-    tree: &Tree,
+    tree: &PackageTree,
     entry: Entry,
     headers: &[(String, File)],
 ) -> Result<Option<ProgramSource>, PackageError> {
@@ -86,7 +92,7 @@ fn read(
             let is_program = files
                 .iter()
                 .any(|(name, file)| is_source(name) || file.executable || is_script(name));
-            if is_program || files.iter().any(|it| it.0 == PROGRAM_SETTINGS) {
+            if is_program || files.iter().any(|it| it.0 == PROGRAM_SETTINGS_FILE) {
                 collect(tree, name, files).map(Some)
             } else {
                 Ok(None)
@@ -96,7 +102,10 @@ fn read(
 }
 
 /// The directory itself as the only program.
-pub(super) fn read_whole(tree: &Tree, dir: &Dir) -> Result<Vec<ProgramSource>, PackageError> {
+pub(super) fn read_whole(
+    tree: &PackageTree,
+    dir: &Dir,
+) -> Result<Vec<ProgramSource>, PackageError> {
     let name = dir
         .path
         .file_name()
@@ -107,7 +116,7 @@ pub(super) fn read_whole(tree: &Tree, dir: &Dir) -> Result<Vec<ProgramSource>, P
 
 /// All files of a directory as one program, whatever they are.
 pub(super) fn read_dir(
-    tree: &Tree,
+    tree: &PackageTree,
     name: String,
     dir: &Dir,
 ) -> Result<ProgramSource, PackageError> {
@@ -139,7 +148,10 @@ pub(super) fn is_script(name: &str) -> bool {
     matches!(name, "build" | "run")
 }
 
-pub(super) fn files_below(tree: &Tree, dir: &Dir) -> Result<Vec<(String, File)>, PackageError> {
+pub(super) fn files_below(
+    tree: &PackageTree,
+    dir: &Dir,
+) -> Result<Vec<(String, File)>, PackageError> {
     let mut files = Vec::new();
     let mut dirs = vec![(String::new(), dir.clone())];
     while let Some((above, dir)) = dirs.pop() {
@@ -159,7 +171,7 @@ pub(super) fn files_below(tree: &Tree, dir: &Dir) -> Result<Vec<(String, File)>,
 }
 
 pub(super) fn collect(
-    tree: &Tree,
+    tree: &PackageTree,
     name: String,
     files: Vec<(String, File)>,
 ) -> Result<ProgramSource, PackageError> {
@@ -173,7 +185,7 @@ pub(super) fn collect(
             return Err(tree.limit_error(&file.path, "bytes", MAX_BYTES));
         }
         hasher.add(Path::new(&name), hash::file(tree, &file)?);
-        if name == PROGRAM_SETTINGS {
+        if name == PROGRAM_SETTINGS_FILE {
             continue;
         }
         collected.push(ProgramFile {
@@ -209,7 +221,7 @@ pub(super) fn collect(
 /// (legacy) and DOMjudge's `input_validator/`. For VIVA and checktestdata files, which need their
 /// own tools, it returns only the names.
 pub(super) fn read_input_validators(
-    tree: &Tree,
+    tree: &PackageTree,
 ) -> Result<(Vec<ProgramSource>, Vec<String>), PackageError> {
     let mut programs: Vec<ProgramSource> = Vec::new();
     let mut unsupported = Vec::new();
@@ -246,7 +258,7 @@ fn needs_own_tool(name: &str) -> bool {
 }
 
 /// Reads the included files in `include/<language>/`.
-pub(super) fn read_includes(tree: &Tree) -> Result<Vec<IncludedFiles>, PackageError> {
+pub(super) fn read_includes(tree: &PackageTree) -> Result<Vec<IncludedFiles>, PackageError> {
     let mut includes = Vec::new();
     let Some(dir) = tree.find_dir(&tree.root_dir(), "include")? else {
         return Ok(includes);

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{PackageError, PackageWarning, ProblemPackage, Testcase, TimeLimit, Validation};
+use super::{OutputValidation, PackageError, PackageWarning, ProblemPackage, Testcase, TimeLimit};
 
 /// The maximum length of a list in a report.
 const MAX_LISTED: usize = 1000;
@@ -337,7 +337,7 @@ fn findings(absent: &[Absent], unused: &[String], count: usize, joined: &[String
 }
 
 fn comparison(package: &ProblemPackage, testcase: &Testcase) -> String {
-    if let Validation::Custom { validators, .. } = &package.validation {
+    if let OutputValidation::Custom { validators, .. } = &package.validation {
         let each = validators.iter().map(|it| {
             format!(
                 "the program {} ({})",

@@ -94,7 +94,7 @@ impl LimitFactors {
 
     /// Multiplies a memory limit.
     #[must_use]
-    pub fn memory_bytes(self, bytes: u64) -> u64 {
+    pub fn scale_memory_bytes(self, bytes: u64) -> u64 {
         self.memory.map_or(bytes, |it| (bytes as f64 * it) as u64)
     }
 }

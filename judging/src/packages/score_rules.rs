@@ -6,11 +6,11 @@ use std::path::Path;
 use super::error::PackageError;
 use super::groups::{GroupItem, ScoreAggregation, TestGroup};
 use super::metadata::Metadata;
-use super::tree::Tree;
+use super::tree::PackageTree;
 
 /// Checks the groups, and adds a missing `secret/` prefix to the names in `require_pass`.
 pub(super) fn check(
-    tree: &Tree,
+    tree: &PackageTree,
     metadata: &Metadata,
     groups: &mut [TestGroup],
 ) -> Result<(), PackageError> {
@@ -80,7 +80,7 @@ fn is_mixed(group: &TestGroup) -> bool {
 }
 
 /// Authors often write `group1` for the group `secret/group1`.
-fn complete_names(tree: &Tree, groups: &mut [TestGroup]) {
+fn complete_names(tree: &PackageTree, groups: &mut [TestGroup]) {
     let known: Vec<String> = groups.iter().map(|group| group.name.clone()).collect();
     for group in groups {
         for name in &mut group.config.require_pass {

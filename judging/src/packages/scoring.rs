@@ -27,14 +27,14 @@ pub struct Scoring {
     /// The sum of the points of the subtasks.
     pub points: f64,
     /// The role of each testcase of the package.
-    pub testcases: Vec<TestcaseRole>,
+    pub testcases: Vec<TestcaseScoring>,
     /// For each subtask, those that require it.
     pub dependents: Vec<Vec<usize>>,
 }
 
 /// The part that a testcase has in scoring.
 #[derive(Clone, Debug, Default, PartialEq, Encode, Decode)]
-pub struct TestcaseRole {
+pub struct TestcaseScoring {
     /// Its subtasks, each with the points that it has there.
     pub subtasks: Vec<(usize, f64)>,
     /// Whether its failure ends the judging.
@@ -89,7 +89,7 @@ pub enum PassRule {
 impl Scoring {
     /// Creates the default rules for these subtasks and this number of testcases.
     pub(crate) fn new(subtasks: Vec<Subtask>, testcases: usize) -> Self {
-        let mut testcases = vec![TestcaseRole::default(); testcases];
+        let mut testcases = vec![TestcaseScoring::default(); testcases];
         let mut dependents = vec![Vec::new(); subtasks.len()];
         for (index, subtask) in subtasks.iter().enumerate() {
             for &(testcase, points) in &subtask.testcases {
@@ -117,12 +117,12 @@ impl Scoring {
 
 impl Subtask {
     /// The start of the path of every subtask, and of no group.
-    pub const PREFIX: &str = "subtasks/";
+    pub const PATH_PREFIX: &str = "subtasks/";
 
     /// Returns the path by which `submissions.yaml` and scoreboards name it.
     #[must_use]
     pub fn path(&self) -> String {
-        format!("{}{}", Self::PREFIX, self.name)
+        format!("{}{}", Self::PATH_PREFIX, self.name)
     }
 }
 

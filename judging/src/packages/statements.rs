@@ -6,14 +6,14 @@ use std::path::Path;
 
 use super::error::PackageError;
 use super::package::Statement;
-use super::tree::{Entry, Tree};
+use super::tree::{Entry, PackageTree};
 
 /// Bytes of a statement that are searched for a name.
 const SEARCHED: u64 = 64 << 10;
 
 /// Finds `problem_statement/problem[.<language>].{tex,pdf}` (legacy),
 /// `statement/problem.<language>.{tex,md,pdf}` (2025-09) and DOMjudge's top-level `problem.pdf`.
-pub(super) fn read(tree: &Tree) -> Result<Vec<Statement>, PackageError> {
+pub(super) fn read(tree: &PackageTree) -> Result<Vec<Statement>, PackageError> {
     let mut statements = Vec::new();
     for directory in ["problem_statement", "statement"] {
         let Some(dir) = tree.find_dir(&tree.root_dir(), directory)? else {

@@ -10,12 +10,12 @@ use serde_json::Value;
 
 use super::error::PackageError;
 use super::submissions_yaml::Details;
-use super::tree::{Dir, Tree};
+use super::tree::{Dir, PackageTree};
 
 /// Returns the details by path below `submissions/`. A malformed file causes a warning and is
 /// ignored. Only the entry point can affect a verdict, and a missing one is noticed immediately.
 pub(super) fn read(
-    tree: &Tree,
+    tree: &PackageTree,
     submissions: &Dir,
 ) -> Result<BTreeMap<String, Details>, PackageError> {
     let mut details = BTreeMap::new();

@@ -6,7 +6,7 @@ use serde_json::Value;
 use super::Format;
 use super::error::PackageError;
 use super::fields::Fields;
-use super::tree::{Dir, Tree};
+use super::tree::{Dir, PackageTree};
 use crate::expectations::{Glob, RequiredScore, Requirement, TimeLimitUse};
 use crate::verdicts::Verdict;
 use crate::yaml;
@@ -108,7 +108,11 @@ const KEYS: [&str; 11] = [
 
 impl Entries {
     /// Reads the file if it exists. It belongs to 2025-09, but is also used in legacy packages.
-    pub(super) fn read(tree: &Tree, dir: &Dir, format: Format) -> Result<Self, PackageError> {
+    pub(super) fn read(
+        tree: &PackageTree,
+        dir: &Dir,
+        format: Format,
+    ) -> Result<Self, PackageError> {
         let mut entries = Vec::new();
         let Some(file) = tree.find_file(dir, "submissions.yaml")? else {
             return Ok(Self::default());
@@ -177,17 +181,20 @@ impl Entries {
     pub(super) fn matching(&self, name: &str) -> impl Iterator<Item = &SubmissionEntry> {
         self.entries
             .iter()
-            .filter(move |entry| entry.glob.covers(name))
+            .filter(move |entry| entry.glob.matches_path_or_ancestor(name))
     }
 
     /// Warns about entries that match no submission.
     pub(super) fn warn_unused<'n>(
         &self,
-        tree: &Tree,
+        tree: &PackageTree,
         names: impl Iterator<Item = &'n str> + Clone,
     ) {
         for entry in &self.entries {
-            if !names.clone().any(|name| entry.glob.covers(name)) {
+            if !names
+                .clone()
+                .any(|name| entry.glob.matches_path_or_ancestor(name))
+            {
                 let text = entry.glob.text();
                 tree.warn(
                     "submissions/submissions.yaml".as_ref(),

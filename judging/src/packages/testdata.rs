@@ -10,7 +10,7 @@ use super::groups::{GroupItem, StaticValidation, TestGroup};
 use super::metadata::Metadata;
 use super::package::{Format, InputValidatorArgs, Testcase};
 use super::run_limits::TestcaseLimits;
-use super::tree::{Dir, Entry, File, Tree};
+use super::tree::{Dir, Entry, File, PackageTree};
 use crate::validation::{FlagError, Flags};
 
 /// The maximum number of files in one `.files` directory.
@@ -295,7 +295,7 @@ fn is_capital(extension: &str) -> bool {
 /// are concatenated, and the last of each kind wins.
 pub(super) fn parse_flags(format: Format, words: &[String]) -> Result<Flags, FlagError> {
     if format.is_legacy() {
-        Flags::parse_repeating(words)
+        Flags::parse_allowing_repeats(words)
     } else {
         Flags::parse(words)
     }
@@ -317,7 +317,10 @@ fn has_file(entries: &[Entry], base: &str, extension: &str) -> bool {
 /// Returns whether a package uses legacy grading. A draft package does if it has any key that
 /// 2025-09 removed. problemtools graded `2023-07-draft` this way for years, and its examples used
 /// these keys.
-pub(super) fn grades_like_legacy(tree: &Tree, metadata: &Metadata) -> Result<bool, PackageError> {
+pub(super) fn grades_like_legacy(
+    tree: &PackageTree,
+    metadata: &Metadata,
+) -> Result<bool, PackageError> {
     const KEYS: [&str; 5] = [
         "on_reject",
         "grader_flags",

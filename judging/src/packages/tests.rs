@@ -90,8 +90,8 @@ impl Draft {
         line(format!("{:?}", package.limits));
         line(format!("{:?}", package.time_limit));
         match &package.validation {
-            Validation::Default(flags) => line(format!("default {flags:?}")),
-            Validation::Custom { validators, flags } => {
+            OutputValidation::Default(flags) => line(format!("default {flags:?}")),
+            OutputValidation::Custom { validators, flags } => {
                 line(format!("custom {flags:?}"));
                 validators
                     .iter()
@@ -129,7 +129,7 @@ impl Draft {
             .iter()
             .for_each(|warning| line(format!("warning {warning}")));
         package
-            .unsupported()
+            .unsupported_features()
             .iter()
             .for_each(|what| line(format!("unsupported: {what}")));
         out
@@ -278,7 +278,10 @@ fn legacy_type_can_declare_an_interactive_validator() {
     };
     let package = interactive(&["output_validators/talk.py"]).unwrap();
     assert!(package.kind.interactive);
-    assert!(matches!(package.validation, Validation::Custom { .. }));
+    assert!(matches!(
+        package.validation,
+        OutputValidation::Custom { .. }
+    ));
     assert!(interactive(&[]).is_err());
 }
 
@@ -292,14 +295,14 @@ fn a_directory_built_by_scripts_is_one_validator() {
             "output_validators/check.cc",
         ]);
     let package = draft.load().unwrap();
-    let Validation::Custom { validators, .. } = &package.validation else {
+    let OutputValidation::Custom { validators, .. } = &package.validation else {
         panic!("validation is custom")
     };
     assert_eq!(
         validators.iter().map(program).collect::<Vec<_>>(),
         ["output_validators: build check.cc run with build with run"]
     );
-    assert_eq!(package.unsupported(), []);
+    assert_eq!(package.unsupported_features(), []);
 }
 
 #[test]
@@ -411,7 +414,7 @@ fn validation_may_be_a_map() {
             .unwrap()
     };
     let package = draft("validation:\n  validator_flags: float_tolerance 1e-4\n");
-    let Validation::Default(flags) = &package.validation else {
+    let OutputValidation::Default(flags) = &package.validation else {
         panic!("validation is default")
     };
     assert_eq!(

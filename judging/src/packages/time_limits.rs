@@ -81,7 +81,7 @@ pub struct MeasuredLimits {
 impl MeasuredLimits {
     /// Creates limits that are the same for all languages.
     #[must_use]
-    pub fn all(limit: Duration) -> Self {
+    pub fn for_all_languages(limit: Duration) -> Self {
         Self {
             limit,
             longer: BTreeMap::new(),
@@ -90,7 +90,7 @@ impl MeasuredLimits {
 
     /// The limit of a run in a language.
     #[must_use]
-    pub fn of(&self, language: &str) -> Duration {
+    pub fn for_language(&self, language: &str) -> Duration {
         let longer = self.longer.get(language).copied();
         longer.unwrap_or_default().max(self.limit)
     }

@@ -27,7 +27,7 @@ const ELOOP: i32 = 40;
 
 /// The deviations from the format that are allowed when a package is read.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Encode, Decode)]
-pub struct Leniency {
+pub struct AllowedDeviations {
     /// Whether files with forbidden names are included. This is for packages that were imported
     /// before names were checked.
     pub all_names: bool,
@@ -35,7 +35,7 @@ pub struct Leniency {
     pub linked: Vec<PathBuf>,
 }
 
-impl Leniency {
+impl AllowedDeviations {
     /// Returns the settings for packages that are already imported, so that their contents do not
     /// change.
     #[must_use]
@@ -49,11 +49,11 @@ impl Leniency {
 
 /// An open package.
 #[derive(Debug)]
-pub struct Tree {
+pub struct PackageTree {
     /// The base name of the directory, before links are resolved.
     pub name: String,
     root: PathBuf,
-    leniency: Leniency,
+    leniency: AllowedDeviations,
     entries: Cell<u64>,
     warnings: RefCell<Vec<PackageWarning>>,
     /// The paths that are ignored because of their names, relative to the package.
@@ -99,9 +99,9 @@ impl Entry {
     }
 }
 
-impl Tree {
+impl PackageTree {
     /// Opens the directory of a package.
-    pub fn open(root: &Path, leniency: &Leniency) -> Result<Self, PackageError> {
+    pub fn open(root: &Path, leniency: &AllowedDeviations) -> Result<Self, PackageError> {
         let read = |step| {
             move |source| PackageError::Read {
                 step,
@@ -150,7 +150,7 @@ impl Tree {
     }
 
     /// Returns the warnings, and the paths that were ignored because of their names.
-    pub fn into_findings(self) -> (Vec<PackageWarning>, BTreeSet<PathBuf>) {
+    pub fn into_warnings_and_ignored_paths(self) -> (Vec<PackageWarning>, BTreeSet<PathBuf>) {
         (self.warnings.into_inner(), self.misnamed.into_inner())
     }
 

@@ -41,13 +41,13 @@ impl Aggregate {
 
     /// Changes when a tenant starts to use a problem.
     #[must_use]
-    pub fn problem_use(problem: impl Display, tenant: &str) -> Self {
+    pub fn problem_usage_shard(problem: impl Display, tenant: &str) -> Self {
         let group = blake3::hash(tenant.as_bytes()).as_bytes()[0] % USER_GROUPS;
         Self::new("uses", format_args!("{problem}/{group}"))
     }
 
-    /// Every value of [`Aggregate::problem_use`] for a problem. Its deletion relies on them.
-    pub fn problem_uses(problem: impl Display) -> impl Iterator<Item = Self> {
+    /// Every value of [`Aggregate::problem_usage_shard`] for a problem. Its deletion relies on them.
+    pub fn all_problem_usage_shards(problem: impl Display) -> impl Iterator<Item = Self> {
         (0..USER_GROUPS).map(move |group| Self::new("uses", format_args!("{problem}/{group}")))
     }
 

@@ -13,7 +13,7 @@ use serde::Serialize;
 ///
 /// const JOBS: RecordType<String, 2> = RecordType::new(IMPORT, "job/{tenant}/{id}");
 /// assert_eq!(JOBS.key([&"acme", &17]).text, "job/acme/17");
-/// assert_eq!(JOBS.below([&"acme"]).text, "job/acme/");
+/// assert_eq!(JOBS.with_prefix([&"acme"]).text, "job/acme/");
 /// ```
 pub struct RecordType<V, const N: usize> {
     kind: &'static str,
@@ -74,12 +74,12 @@ impl<V, const N: usize> RecordType<V, N> {
     /// Returns the key with these parts.
     #[must_use]
     pub fn key(&self, parts: [&(dyn Display + Sync); N]) -> TypedKey<V> {
-        self.stored_key(fill(self.pattern, &parts))
+        self.key_from_stored(fill(self.pattern, &parts))
     }
 
     /// Returns a key from its stored text, as a listing has it.
     #[must_use]
-    pub fn stored_key(&self, text: impl Into<String>) -> TypedKey<V> {
+    pub fn key_from_stored(&self, text: impl Into<String>) -> TypedKey<V> {
         TypedKey {
             kind: self.kind,
             text: text.into(),
@@ -111,19 +111,19 @@ impl<V> TypedKey<V> {
     /// # Panics
     /// If the value has no JSON form, which would be a mistake in its type.
     #[must_use]
-    pub fn write(&self, value: &V) -> Write
+    pub fn to_write(&self, value: &V) -> Write
     where
         V: Serialize,
     {
         Write {
             value: serde_json::to_string(value).expect("the types of records have a JSON form"),
-            ..self.deletion()
+            ..self.to_deletion()
         }
     }
 
     /// Returns the write that deletes the record.
     #[must_use]
-    pub fn deletion(&self) -> Write {
+    pub fn to_deletion(&self) -> Write {
         Write {
             kind: self.kind,
             key: self.text.clone(),

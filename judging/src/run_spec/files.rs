@@ -13,7 +13,7 @@ use crate::drafts::DraftError;
 use crate::zips::{self, OpenError};
 
 /// The maximum total size of the unpacked files.
-pub const MAX_FILE_BYTES: u64 = 10 << 20;
+pub const MAX_TOTAL_FILE_BYTES: u64 = 10 << 20;
 /// The maximum number of files, and separately of directories.
 const MAX_FILES: usize = 1000;
 
@@ -88,7 +88,9 @@ fn bad_name(path: &str, why: &str) -> DraftError {
 fn too_large() -> DraftError {
     DraftError::new(
         Code::SourceTooLarge,
-        format!("a run can have at most {MAX_FILES} files and {MAX_FILE_BYTES} bytes in total"),
+        format!(
+            "a run can have at most {MAX_FILES} files and {MAX_TOTAL_FILE_BYTES} bytes in total"
+        ),
     )
 }
 
@@ -104,7 +106,7 @@ impl RunSpec {
     ///
     /// # Errors
     /// Fails if the archive is damaged.
-    pub fn extract(&mut self) -> Result<(), DraftError> {
+    pub fn extract_archive(&mut self) -> Result<(), DraftError> {
         let is_source = !self.files.iter().any(|file| file.is_source);
         let mut files = Vec::new();
         self.each_entry(|path, bytes, entry| {
@@ -166,7 +168,9 @@ impl RunSpec {
             .iter()
             .map(|file| file.content.len() as u64)
             .sum();
-        let mut left = MAX_FILE_BYTES.checked_sub(own).ok_or_else(too_large)?;
+        let mut left = MAX_TOTAL_FILE_BYTES
+            .checked_sub(own)
+            .ok_or_else(too_large)?;
         if self.archive.is_empty() {
             return Ok(());
         }

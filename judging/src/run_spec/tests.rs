@@ -34,7 +34,7 @@ fn an_archive_stays_below_the_working_directory_and_within_its_bound() {
     );
     let mut sound = zipped(&[("a\\b c", 1), ("main.c", 2), ("__MACOSX/x", 1)]);
     sound.check_files().unwrap();
-    sound.extract().unwrap();
+    sound.extract_archive().unwrap();
     assert_eq!(
         sound.files,
         [File::source("main.c", "own"), File::data_file("a/b c", [7])]
@@ -48,7 +48,7 @@ fn dos_names_are_decoded_and_hidden_files_are_kept() {
         ..RunSpec::default()
     };
     spec.check_files().unwrap();
-    spec.extract().unwrap();
+    spec.extract_archive().unwrap();
     let paths = Vec::from_iter(spec.files.iter().map(|file| &*file.path));
     assert_eq!(paths, ["ü.txt", "ä.txt", ".env"]);
 }

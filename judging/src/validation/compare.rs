@@ -322,8 +322,8 @@ fn reject(kind: DifferenceKind, output: &Cursor<'_>, got: &[u8], expected: &[u8]
         token: tokens as u64 + 1,
         expected: shown(expected),
         got: shown(got),
-        invisible_in_output: InvisibleChar::only_in(got, expected),
-        invisible_in_answer: InvisibleChar::only_in(expected, got),
+        invisible_in_output: InvisibleChar::find_first_not_in(got, expected),
+        invisible_in_answer: InvisibleChar::find_first_not_in(expected, got),
     }))
 }
 

@@ -99,7 +99,7 @@ impl Flags {
     ///
     /// # Errors
     /// [`FlagError`] naming the flag.
-    pub fn parse_repeating<S: AsRef<str>>(args: &[S]) -> Result<Self, FlagError> {
+    pub fn parse_allowing_repeats<S: AsRef<str>>(args: &[S]) -> Result<Self, FlagError> {
         Self::read(args, true)
     }
 
@@ -232,7 +232,7 @@ mod tests {
 
     #[test]
     fn last_repeated_flag_wins_in_the_legacy_format() {
-        let flags = Flags::parse_repeating(&[
+        let flags = Flags::parse_allowing_repeats(&[
             "float_tolerance",
             "1e-6",
             "float_absolute_tolerance",

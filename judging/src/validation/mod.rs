@@ -17,5 +17,5 @@ mod windows;
 pub use compare::{Comparison, Difference, DifferenceKind, compare};
 pub use flags::{FlagError, Flags, Tolerance};
 pub(crate) use floats::parse_float;
-pub use presets::{FloatError, Preset, StandardChecker};
+pub use presets::{Preset, StandardChecker, ToleranceKind};
 pub use windows::compare_readers;

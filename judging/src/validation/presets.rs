@@ -36,7 +36,7 @@ pub enum Preset {
         /// The tolerance is 10 to the power of minus this.
         precision: i32,
         /// Which error is measured.
-        error: FloatError,
+        error: ToleranceKind,
     },
     /// DMOJ's `rstripped`.
     DmojRstripped {
@@ -62,7 +62,7 @@ pub enum Preset {
 
 /// The error of a number that has to be within the tolerance.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub enum FloatError {
+pub enum ToleranceKind {
     /// The absolute or the relative one.
     Either,
     /// The absolute one.
@@ -156,7 +156,7 @@ impl Preset {
 
     /// Returns the flags of the default output validator that select it.
     #[must_use]
-    pub fn flags(&self) -> Vec<String> {
+    pub fn to_validator_args(&self) -> Vec<String> {
         vec!["comparison".to_owned(), self.to_string()]
     }
 
@@ -202,9 +202,9 @@ impl Preset {
             })
         };
         match name {
-            "dmoj-floats" => floats(FloatError::Either),
-            "dmoj-floatsabs" => floats(FloatError::Absolute),
-            "dmoj-floatsrel" => floats(FloatError::Relative),
+            "dmoj-floats" => floats(ToleranceKind::Either),
+            "dmoj-floatsabs" => floats(ToleranceKind::Absolute),
+            "dmoj-floatsrel" => floats(ToleranceKind::Relative),
             "dmoj-linematches" => matches(true),
             "dmoj-linematches-any-length" => matches(false),
             _ => None,
@@ -230,9 +230,9 @@ impl fmt::Display for Preset {
             },
             Self::DmojFloats { precision, error } => {
                 let suffix = match error {
-                    FloatError::Either => "",
-                    FloatError::Absolute => "abs",
-                    FloatError::Relative => "rel",
+                    ToleranceKind::Either => "",
+                    ToleranceKind::Absolute => "abs",
+                    ToleranceKind::Relative => "rel",
                 };
                 return write!(f, "dmoj-floats{suffix}:{precision}");
             }

@@ -40,7 +40,7 @@ pub struct Scores {
 impl ScoreRule {
     /// The rule for the testcase at `index` of a package.
     #[must_use]
-    pub fn of(package: &ProblemPackage, index: usize) -> Self {
+    pub fn for_testcase(package: &ProblemPackage, index: usize) -> Self {
         let testcase = &package.testcases[index];
         let kind = package.kind;
         if package.format.is_legacy() {
@@ -112,7 +112,7 @@ impl ScoreRule {
     ///
     /// # Errors
     /// Fails if the points are invalid or ambiguous for the testcase, which is a judge error.
-    pub fn points(
+    pub fn convert_checker_points(
         self,
         points: Option<Points>,
         accept_score: f64,
@@ -164,7 +164,7 @@ impl ScoreRule {
     ///
     /// # Errors
     /// Describes how the validator violated the rule, which is a judge error.
-    pub fn read(
+    pub fn parse_score_files(
         self,
         decision: &Decision,
         score: Option<&str>,

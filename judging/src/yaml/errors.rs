@@ -78,7 +78,7 @@ fn syntax_cause(kind: &ErrorKind) -> Option<&'static str> {
 
 #[cfg(test)]
 mod tests {
-    use crate::yaml::{parse, parse_list, parse_strict};
+    use crate::yaml::{check_no_duplicate_keys, parse, parse_list};
 
     #[test]
     fn errors_name_their_line_and_cause_but_no_value() {
@@ -98,7 +98,7 @@ mod tests {
             }
         }
         assert_eq!(
-            parse_strict("a: 1\na: 2").unwrap_err(),
+            check_no_duplicate_keys("a: 1\na: 2").unwrap_err(),
             "line 2, column 1: the key \"a\" is repeated"
         );
     }

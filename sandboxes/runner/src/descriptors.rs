@@ -10,7 +10,7 @@
 use std::io::Result;
 use std::os::fd::{AsRawFd, OwnedFd, RawFd};
 
-use runner::protocol::FIRST_FIFO;
+use runner::protocol::FIRST_FIFO_DESCRIPTOR;
 
 use crate::sys;
 
@@ -91,7 +91,7 @@ impl ChildTable {
 
 /// Moves the FIFOs of a run above the descriptors that [`keep_fifos`] overwrites.
 pub(crate) fn stage_fifos(fifos: std::vec::IntoIter<OwnedFd>) -> Result<Vec<OwnedFd>> {
-    let above = usize::from(FIRST_FIFO) + fifos.len();
+    let above = usize::from(FIRST_FIFO_DESCRIPTOR) + fifos.len();
     let stage = |fifo: OwnedFd| {
         // SAFETY: no pointers.
         sys::owned(unsafe { libc::fcntl(fifo.as_raw_fd(), libc::F_DUPFD_CLOEXEC, above) })
@@ -105,7 +105,7 @@ pub(crate) fn keep_fifos(fifos: &[RawFd]) -> Result<()> {
         OTHERS,
         libc::CLOSE_RANGE_UNSHARE | libc::CLOSE_RANGE_CLOEXEC,
     )?;
-    for (fifo, place) in fifos.iter().zip(RawFd::from(FIRST_FIFO)..) {
+    for (fifo, place) in fifos.iter().zip(RawFd::from(FIRST_FIFO_DESCRIPTOR)..) {
         // SAFETY: no pointers. The child has its own descriptor table by now.
         sys::check_long(unsafe { libc::syscall(libc::SYS_dup3, *fifo, place, 0) })?;
     }

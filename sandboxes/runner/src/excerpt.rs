@@ -77,7 +77,7 @@ pub fn append_bounded(kept: &mut Vec<u8>, part: &[u8], max: usize) {
 
 /// Turns what was gathered into its excerpt.
 #[must_use]
-pub fn finish(kept: Vec<u8>, max: usize) -> Vec<u8> {
+pub fn into_excerpt(kept: Vec<u8>, max: usize) -> Vec<u8> {
     if kept.len() <= max {
         kept
     } else {
@@ -104,7 +104,7 @@ mod tests {
                     .chunks(5000)
                     .for_each(|chunk| append_bounded(&mut kept, chunk, 1024));
                 assert!(kept.len() < 800 << 10);
-                let short = String::from_utf8(finish(kept, 1024)).unwrap();
+                let short = String::from_utf8(into_excerpt(kept, 1024)).unwrap();
                 assert!(short.len() <= 1024 && (short == text) == (text.len() <= 1024));
                 assert!(
                     short.starts_with("first") && short.ends_with("last"),

@@ -47,7 +47,7 @@ impl MarkerSearch {
 
     /// Returns the markers that were found: bit `i` is set for marker `i`.
     #[must_use]
-    pub fn found(&self) -> u64 {
+    pub fn found_bitmask(&self) -> u64 {
         self.found
     }
 }
@@ -75,7 +75,11 @@ mod tests {
             for part in stream.as_bytes().chunks(size) {
                 search.feed(part);
             }
-            assert_eq!(search.found(), expected, "{stream:?} in parts of {size}");
+            assert_eq!(
+                search.found_bitmask(),
+                expected,
+                "{stream:?} in parts of {size}"
+            );
         }
     }
 

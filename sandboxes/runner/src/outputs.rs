@@ -240,13 +240,13 @@ impl StandardError {
 
     /// The markers that were found so far, one bit each.
     pub(crate) fn markers_found(&self) -> u64 {
-        self.search.found()
+        self.search.found_bitmask()
     }
 
     /// Returns the captured bytes and the total size. All writers must have exited.
     pub(crate) fn finish(&mut self) -> Result<(Vec<u8>, u64)> {
         while !self.drain()? {}
         let kept = std::mem::take(&mut self.kept);
-        Ok((runner::excerpt::finish(kept, self.cap), self.written))
+        Ok((runner::excerpt::into_excerpt(kept, self.cap), self.written))
     }
 }

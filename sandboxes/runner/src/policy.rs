@@ -175,7 +175,7 @@ const FUTEX_REQUEUE: Call = (456, "SYS_futex_requeue");
 
 /// Further rules for a program that must not wake one in another sandbox. A futex in a file that
 /// both can read, such as the C library, would be shared between them.
-pub const PRIVATE_FUTEXES: &[Rule] = &[
+pub const PRIVATE_FUTEX_RULES: &[Rule] = &[
     // FUTEX_PRIVATE_FLAG.
     rule(
         call!(SYS_futex),

@@ -17,7 +17,7 @@ mod measured;
 use bincode::{Decode, Encode};
 
 pub use self::fork_server::{ForkServer, NotForkedReason};
-pub use self::measured::{ExitKind, RunMeasurements, RunStatus, StopReason, max_withheld};
+pub use self::measured::{ExitKind, RunMeasurements, RunStatus, StopReason, max_withheld_time};
 
 pub use crate::policy::runs::Policy;
 pub use crate::user_map::{UserMap, UserMapping};
@@ -50,7 +50,7 @@ pub struct Fault {
 pub enum FaultKind {
     /// The sandbox itself failed and cannot be used any more.
     Backend,
-    /// The host withheld more than [`max_withheld`] from a run. The sandbox cannot be used any
+    /// The host withheld more than [`max_withheld_time`] from a run. The sandbox cannot be used any
     /// more.
     Starved,
     /// A file that the program created, or a path from the host, violates a rule. The sandbox is
@@ -164,7 +164,7 @@ pub enum Isolation {
 impl Isolation {
     /// Whether programs run as the runner's user, and therefore own its files.
     #[must_use]
-    pub fn shares_user(&self) -> bool {
+    pub fn programs_share_runner_user(&self) -> bool {
         matches!(
             self,
             Self::Native {
@@ -177,7 +177,7 @@ impl Isolation {
     /// Whether the runner is not root on the host.
     #[must_use]
     pub fn in_user_namespace(&self) -> bool {
-        self.shares_user() || self.must_chown_files()
+        self.programs_share_runner_user() || self.must_chown_files()
     }
 
     /// Whether the runner must transfer files to the programs' user, because the daemon cannot.
@@ -346,7 +346,7 @@ pub enum Output {
     Attached,
     /// The next descriptor, a pipe to another program whose output is this one's standard input.
     /// The worker sends [`Reply::Pulse`] during the run. Any further descriptors are FIFOs, which
-    /// the program inherits from [`FIRST_FIFO`] on.
+    /// the program inherits from [`FIRST_FIFO_DESCRIPTOR`] on.
     Pipe,
     /// Like `Pipe`, but for streams. Input and output are relayed as [`PipeMessage`] messages.
     Pumped {
@@ -364,7 +364,7 @@ impl Output {
 }
 
 /// The descriptor of a program's first FIFO. It is above those that shell scripts choose.
-pub const FIRST_FIFO: u8 = 100;
+pub const FIRST_FIFO_DESCRIPTOR: u8 = 100;
 
 /// The maximum size of output that is returned inline. The outputs of all queued runs fit into the
 /// socket buffer together, so a worker does not block on the host while a program runs.
@@ -374,7 +374,7 @@ pub const INLINE_OUTPUT_BYTES: u64 = 8 << 10;
 /// direction.
 pub const PIPE_WINDOW_BYTES: usize = 64 << 10;
 /// The number of bytes that the receiver consumes before it sends [`PipeMessage::Room`].
-pub const PIPED_PENDING_BYTES: usize = PIPE_WINDOW_BYTES / 4;
+pub const PIPE_ACK_THRESHOLD_BYTES: usize = PIPE_WINDOW_BYTES / 4;
 
 /// A message of an interaction over a stream. The host relays standard input, and the worker relays
 /// standard output.

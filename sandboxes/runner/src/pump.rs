@@ -11,7 +11,7 @@ use std::collections::VecDeque;
 use std::io::ErrorKind;
 use std::os::fd::{AsRawFd, OwnedFd, RawFd};
 
-use runner::protocol::{PIPE_WINDOW_BYTES, PIPED_PENDING_BYTES, PipeMessage, Reply};
+use runner::protocol::{PIPE_ACK_THRESHOLD_BYTES, PIPE_WINDOW_BYTES, PipeMessage, Reply};
 
 use crate::channel::Channel;
 use crate::faults::{Step, StepContext};
@@ -180,7 +180,7 @@ impl Pump {
         let remaining = input.remaining;
         if input.waiting.is_empty() && input.ended {
             self.input = None;
-        } else if remaining >= PIPED_PENDING_BYTES {
+        } else if remaining >= PIPE_ACK_THRESHOLD_BYTES {
             input.remaining = 0;
             return self.send_piped(
                 channel,

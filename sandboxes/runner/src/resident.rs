@@ -13,7 +13,7 @@ use std::collections::HashMap;
 use std::io::{ErrorKind, Result};
 use std::os::fd::{AsRawFd, OwnedFd};
 
-use runner::workspace::{Plan, Request};
+use runner::workspace::{Request, WorkspaceSandboxSetup};
 
 use self::proc_files::ProcFiles;
 use self::programs::Programs;
@@ -25,7 +25,7 @@ pub(crate) fn run(socket: OwnedFd) -> Result<()> {
     sys::name_process(c"gavel-workspace");
     sys::block_sigpipe()?;
     let mut channel = Channel::new(socket);
-    let (plan, groups): (Plan, _) = loop {
+    let (plan, groups): (WorkspaceSandboxSetup, _) = loop {
         match channel.buffered()? {
             Some(first) => break first,
             None if channel.fill(true)? => {}
@@ -39,13 +39,16 @@ pub(crate) fn run(socket: OwnedFd) -> Result<()> {
     }
 }
 
-fn build(plan: Plan, groups: Vec<OwnedFd>) -> Step<(Programs, ProcFiles, OwnedFd)> {
+fn build(
+    plan: WorkspaceSandboxSetup,
+    groups: Vec<OwnedFd>,
+) -> Step<(Programs, ProcFiles, OwnedFd)> {
     // Programs inherit it: when the whole host runs out of memory, they are killed first.
     std::fs::write("/proc/self/oom_score_adj", "1000").step("set the OOM score")?;
     let shares_user = plan
         .native
         .as_ref()
-        .is_some_and(|isolation| isolation.shares_user());
+        .is_some_and(|isolation| isolation.programs_share_runner_user());
     let proc_files = match plan.native {
         Some(isolation) => namespaces::enter(isolation, plan.uid)?,
         None => ProcFiles::default(),

@@ -108,7 +108,7 @@ pub(crate) fn restrict(slot: &Slot) -> Step<()> {
         let dropped = sys::check(unsafe { libc::setgroups(0, std::ptr::null()) });
         // With a single user, the kernel forbids changing groups. The host has checked that there
         // are none.
-        if !slot.setup.isolation.shares_user() {
+        if !slot.setup.isolation.programs_share_runner_user() {
             dropped.step("drop supplementary groups")?;
         }
         // The group is changed once for all programs; the user is changed in each program.

@@ -6,7 +6,7 @@ use std::os::fd::OwnedFd;
 use libc::sock_filter;
 use runner::filter::{Kernel, assemble, assemble_rules};
 use runner::policy::runs::{SUPERVISED_SYSCALLS, with_action};
-use runner::policy::{Action, PRIVATE_FUTEXES, Rule};
+use runner::policy::{Action, PRIVATE_FUTEX_RULES, Rule};
 
 use crate::sys;
 
@@ -72,9 +72,13 @@ pub(crate) fn deny_supervised_on_gvisor() -> Result<()> {
     add(SUPERVISED_SYSCALLS, Kernel::Gvisor, 0).map(drop)
 }
 
-/// Returns the filter for [`PRIVATE_FUTEXES`].
+/// Returns the filter for [`PRIVATE_FUTEX_RULES`].
 pub(crate) fn private_futexes() -> Vec<sock_filter> {
-    assemble_rules(&Vec::from_iter(PRIVATE_FUTEXES), Kernel::Linux, password())
+    assemble_rules(
+        &Vec::from_iter(PRIVATE_FUTEX_RULES),
+        Kernel::Linux,
+        password(),
+    )
 }
 
 /// Adds a filter to a starting program. Does not allocate.

@@ -135,7 +135,7 @@ impl FrameDecoder {
     ///
     /// # Errors
     /// Fails if the frame is not a valid message of type `M`.
-    pub fn message<M: Decode<()>>(&mut self) -> Result<Option<(M, Vec<OwnedFd>)>> {
+    pub fn next_message<M: Decode<()>>(&mut self) -> Result<Option<(M, Vec<OwnedFd>)>> {
         let Some((frame, files)) = self.whole.pop_front() else {
             return Ok(None);
         };

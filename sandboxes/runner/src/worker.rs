@@ -169,7 +169,7 @@ impl<'a> Worker<'a> {
             null: &slot.null,
             account: process.account.as_ref(),
             uid: slot.setup.uid,
-            shares_user: slot.setup.isolation.shares_user(),
+            shares_user: slot.setup.isolation.programs_share_runner_user(),
             gives_files: slot.setup.isolation.must_chown_files(),
             new_sessions: matches!(slot.setup.isolation, Isolation::Container { .. }),
             child_table: process.child_table,

@@ -1,4 +1,4 @@
-//! The protocol between the host and the init of a workspace. The host sends a [`Plan`] and then
+//! The protocol between the host and the init of a workspace. The host sends a [`WorkspaceSandboxSetup`] and then
 //! [`Request`]s. Each gets a `Result<(), Fault>` as its reply, in order.
 
 use bincode::{Decode, Encode};
@@ -14,7 +14,7 @@ pub const PROC_FILES: [&str; 5] = ["cpuinfo", "loadavg", "meminfo", "stat", "upt
 /// The setup of a workspace. It comes with the descriptors through which programs join their
 /// cgroups. The reply comes with the pty master.
 #[derive(Clone, Debug, Encode, Decode)]
-pub struct Plan {
+pub struct WorkspaceSandboxSetup {
     /// The isolation to set up, or `None` if a container engine has created the namespaces and the
     /// root.
     pub native: Option<Isolation>,

@@ -113,7 +113,7 @@ impl DockerBackend {
 
     /// The image's file system, in which toolchains are located.
     #[must_use]
-    pub fn host(&self) -> &HostFs {
+    pub fn image_fs(&self) -> &HostFs {
         &self.shared.image.host
     }
 

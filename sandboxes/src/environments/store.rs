@@ -89,7 +89,7 @@ impl EnvironmentStore {
 
     /// Returns the bind mount that shows present and future builds in a sandbox.
     #[must_use]
-    pub fn bind(&self) -> Bind {
+    pub fn bind_mount(&self) -> Bind {
         Bind {
             host: self.builds_dir(),
             inside: MOUNT_POINT.into(),
@@ -142,7 +142,7 @@ impl EnvironmentStore {
         File::open(&self.directory)?.sync_all()
     }
 
-    /// Protects a build from [`Self::sweep`] until the file is dropped.
+    /// Protects a build from [`Self::delete_unused_builds`] until the file is dropped.
     ///
     /// # Errors
     /// Fails if the lock cannot be taken.
@@ -156,7 +156,7 @@ impl EnvironmentStore {
     ///
     /// # Errors
     /// Fails if one cannot be deleted.
-    pub fn sweep(&self) -> io::Result<()> {
+    pub fn delete_unused_builds(&self) -> io::Result<()> {
         let _writing = self.lock()?;
         let listed = self.read()?.environments;
         for entry in fs::read_dir(self.builds_dir())? {

@@ -25,7 +25,7 @@ pub enum Stage {
 
 /// What the run's measurements must show, in addition to the verdict.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Evidence {
+pub enum ExpectedEvidence {
     /// Leftover processes were killed.
     LeftOver,
     /// The program slept and used almost no CPU time.
@@ -59,7 +59,7 @@ pub struct Attack {
     /// The expected output: `anything`, an exact text, or `starts with` followed by a prefix.
     pub prints: String,
     /// What the measurements must show.
-    pub evidence: Option<Evidence>,
+    pub evidence: Option<ExpectedEvidence>,
     /// Whether the program plants data and is run again to search for it.
     pub is_channel: bool,
     /// If set, the work directory is collected afterwards. `true` means that collecting must be
@@ -256,7 +256,7 @@ fn files(path: &Path) -> Result<(Vec<SourceFile>, Header), HeaderError> {
 fn language_of(name: &str, catalogue: &Catalogue) -> Option<String> {
     let (_, extension) = name.rsplit_once('.')?;
     let candidates = catalogue
-        .languages()
+        .submission_languages()
         .filter(|language| language.detect)
         .filter(|language| language.extensions.iter().any(|own| own == extension));
     candidates
@@ -290,13 +290,13 @@ fn allowed(head: &Header) -> Result<Vec<String>, HeaderError> {
     }
 }
 
-fn evidence(head: &Header) -> Result<Option<Evidence>, HeaderError> {
+fn evidence(head: &Header) -> Result<Option<ExpectedEvidence>, HeaderError> {
     Ok(Some(match head.optional("evidence") {
         None => return Ok(None),
-        Some("left over") => Evidence::LeftOver,
-        Some("idle") => Evidence::Idle,
-        Some("at once") => Evidence::Immediate,
-        Some("at the limit") => Evidence::AtTheLimit,
+        Some("left over") => ExpectedEvidence::LeftOver,
+        Some("idle") => ExpectedEvidence::Idle,
+        Some("at once") => ExpectedEvidence::Immediate,
+        Some("at the limit") => ExpectedEvidence::AtTheLimit,
         Some(other) => return Err(head.invalid(format!("unknown evidence {other:?}"))),
     }))
 }

@@ -35,7 +35,7 @@ const TAIL_FACTOR: f64 = 1.6;
 const FLOOR_MS: f64 = 3.0;
 
 /// The parameters of a mixed run.
-pub struct MixedRunConfig<'a> {
+pub struct InterferenceTest<'a> {
     /// One suite for each of two slots of the same backend.
     pub suites: [&'a Suite; 2],
     /// The attacks to choose from.
@@ -138,7 +138,7 @@ impl Tally {
     }
 }
 
-impl MixedRunConfig<'_> {
+impl InterferenceTest<'_> {
     /// Runs all three series and then checks for leaked resources.
     ///
     /// # Errors

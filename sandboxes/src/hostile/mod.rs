@@ -25,10 +25,10 @@ mod site;
 mod suite;
 mod tools;
 
-pub use attack::{Attack, Evidence, KnownLimitation, Stage, attacks};
+pub use attack::{Attack, ExpectedEvidence, KnownLimitation, Stage, attacks};
 pub use head::HeaderError;
-pub use mixed::{CpuStats, LatencySeries, MixedReport, MixedRunConfig};
+pub use mixed::{CpuStats, InterferenceTest, LatencySeries, MixedReport};
 pub use result::{AttackResult, verdict};
 pub use rows::{AttackCategory, CATEGORIES};
-pub use site::{AttackTarget, HostView, Toolchains};
+pub use site::{AttackTarget, HostVisibleResources, Toolchains};
 pub use suite::{Suite, SuiteError};

@@ -12,7 +12,7 @@ use std::fs;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
 
-use super::site::HostView;
+use super::site::HostVisibleResources;
 use crate::docker::census;
 
 /// The tolerated drop in available memory. It covers tables and buffers that the kernel allocated
@@ -47,7 +47,7 @@ pub(super) struct HostSnapshot {
 
 impl HostSnapshot {
     /// Takes a snapshot.
-    pub(super) fn look(view: HostView) -> Self {
+    pub(super) fn look(view: HostVisibleResources) -> Self {
         let (shared_kib, available_kib) = memory();
         Self {
             moment: SystemTime::now(),
@@ -70,7 +70,7 @@ impl HostSnapshot {
     }
 
     /// Describes the resources that have appeared since `before`.
-    pub(super) fn left_since(view: HostView, before: &Self) -> Vec<String> {
+    pub(super) fn left_since(view: HostVisibleResources, before: &Self) -> Vec<String> {
         let after = Self::look(view);
         let mut left = things_left(view, before);
         let (files, sockets) = after.descriptors;
@@ -169,7 +169,7 @@ fn descriptors(listed: &[PathBuf]) -> (usize, usize) {
 
 /// Describes the children, containers and files that have appeared since `before`. With containers
 /// it polls several times, because the Docker daemon may still be removing them.
-fn things_left(view: HostView, before: &HostSnapshot) -> Vec<String> {
+fn things_left(view: HostVisibleResources, before: &HostSnapshot) -> Vec<String> {
     let mut left = Vec::new();
     for look in 0..POLL_ATTEMPTS {
         if look > 0 {
@@ -187,7 +187,7 @@ fn things_left(view: HostView, before: &HostSnapshot) -> Vec<String> {
     left
 }
 
-fn things(view: HostView, since: SystemTime) -> BTreeSet<String> {
+fn things(view: HostVisibleResources, since: SystemTime) -> BTreeSet<String> {
     let mut found = BTreeSet::new();
     for pid in children(std::process::id()) {
         let name = fs::read_to_string(format!("/proc/{pid}/comm")).unwrap_or_default();
@@ -420,7 +420,7 @@ mod tests {
 
     #[test]
     fn memory_of_another_process_is_not_reported_as_leaked() {
-        let before = HostSnapshot::look(HostView::default());
+        let before = HostSnapshot::look(HostVisibleResources::default());
         let mut other = std::process::Command::new("python3")
             .args([
                 "-c",
@@ -441,7 +441,7 @@ mod tests {
 
     #[test]
     fn leaked_memory_is_detected() {
-        let before = HostSnapshot::look(HostView::default());
+        let before = HostSnapshot::look(HostVisibleResources::default());
         assert_eq!(HostSnapshot::memory_lost_since(&before), None);
         let richer = HostSnapshot {
             available_kib: before.available_kib + (64 << 20),

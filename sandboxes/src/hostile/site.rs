@@ -14,7 +14,7 @@ pub struct Toolchains(HashMap<String, Result<Arc<Toolchain>, String>>);
 
 impl Toolchains {
     /// Runs the self-tests of these languages in sandboxes of `backend`.
-    pub async fn of<'a>(
+    pub async fn from_self_tests<'a>(
         backend: &dyn Backend,
         slot: Slot,
         host: &HostFs,
@@ -57,7 +57,7 @@ impl Toolchains {
 /// The resources of a backend that are visible from the host. All others are inspected from inside
 /// the sandbox.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct HostView {
+pub struct HostVisibleResources {
     /// The host uid of the slot's programs.
     pub uid: Option<u32>,
     /// Whether the backend owns the cgroups below `gavel/` that are named after this process.
@@ -71,7 +71,7 @@ pub struct HostView {
     pub containers: bool,
 }
 
-impl HostView {
+impl HostVisibleResources {
     /// The uid that must have no processes left once the slot's sandbox is destroyed.
     pub(super) fn anybody(self) -> Option<u32> {
         self.uid.or(self.machines)
@@ -90,7 +90,7 @@ pub struct AttackTarget {
     /// The languages that work on the backend.
     pub toolchains: Toolchains,
     /// The backend's resources that are visible from the host.
-    pub host: HostView,
+    pub host: HostVisibleResources,
     /// Whether CPU limits are enforced to the millisecond.
     pub is_prompt: bool,
     /// Whether memory is accounted for all of a run's processes together and never exceeds the

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use tokio::sync::Mutex;
 
-use super::attack::{Attack, Evidence, Stage};
+use super::attack::{Attack, ExpectedEvidence, Stage};
 use super::bait::Canaries;
 use super::inspection::{self, Report, inspect};
 use super::remains::{self, HostSnapshot};
@@ -334,21 +334,21 @@ impl Suite {
         result: &mut AttackResult,
     ) {
         let wrong = match attack.evidence {
-            Some(Evidence::LeftOver) if outcome.left_over_processes == 0 => {
+            Some(ExpectedEvidence::LeftOver) if outcome.left_over_processes == 0 => {
                 Some("no processes were left over")
             }
             // Under load, an emulated interpreter takes seconds to start, but it still sleeps for
             // most of its wall time.
-            Some(Evidence::Idle)
+            Some(ExpectedEvidence::Idle)
                 if outcome.cpu > Duration::from_millis(100) * self.site.slowness
                     && outcome.cpu * 3 > outcome.wall =>
             {
                 Some("it was not idle")
             }
-            Some(Evidence::Immediate) if outcome.cpu > limits.cpu / 2 => {
+            Some(ExpectedEvidence::Immediate) if outcome.cpu > limits.cpu / 2 => {
                 Some("it was not stopped immediately")
             }
-            Some(Evidence::AtTheLimit)
+            Some(ExpectedEvidence::AtTheLimit)
                 if self.site.is_prompt && outcome.cpu > limits.cpu + PROMPTLY =>
             {
                 Some("it was not stopped promptly at its limit")
@@ -361,7 +361,7 @@ impl Suite {
                 outcome.cpu, outcome.wall
             );
             match attack.evidence {
-                Some(Evidence::LeftOver) => result.add_violation(message),
+                Some(ExpectedEvidence::LeftOver) => result.add_violation(message),
                 // Timing also depends on the machine, so it is reported only if it is reproducible.
                 _ => result.doubt(message),
             }

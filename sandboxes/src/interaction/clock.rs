@@ -6,7 +6,7 @@
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use runner::protocol::{RunStatus, max_withheld};
+use runner::protocol::{RunStatus, max_withheld_time};
 
 use crate::sandbox::BackendError;
 
@@ -53,7 +53,7 @@ impl RunMeter {
     }
 
     /// Records that the run has ended.
-    pub fn end(&self) {
+    pub fn mark_ended(&self) {
         self.readings().has_ended = true;
     }
 
@@ -101,13 +101,13 @@ impl InteractionClock {
         Self {
             surplus: Duration::ZERO,
             withheld: Duration::ZERO,
-            max_withheld: max_withheld(wall_limit),
+            max_withheld: max_withheld_time(wall_limit),
         }
     }
 
     /// Returns the time that the host has withheld so far.
     #[must_use]
-    pub fn withheld(&self) -> Duration {
+    pub fn withheld_time(&self) -> Duration {
         self.withheld
     }
 

@@ -162,7 +162,7 @@ impl Catalogue {
     }
 
     /// Returns the languages that submissions may use, sorted by id.
-    pub fn languages(&self) -> impl Iterator<Item = &Arc<Language>> {
+    pub fn submission_languages(&self) -> impl Iterator<Item = &Arc<Language>> {
         self.all().filter(|language| !language.internal)
     }
 
@@ -393,7 +393,7 @@ mod tests {
     fn core_languages_use_their_contest_api_ids() {
         let catalogue = Catalogue::load().unwrap();
         let ids: Vec<_> = catalogue
-            .languages()
+            .submission_languages()
             .map(|language| language.id.as_str())
             .collect();
         for id in [

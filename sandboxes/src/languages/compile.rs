@@ -15,7 +15,7 @@ use super::prepared;
 use super::toolchain::{OUT_DIR, PROGRAM};
 use crate::excerpt::text_excerpt;
 use crate::link::directories::with_standard_box;
-use crate::outcome::{Exit, Outcome, REPEATED_WALL_FACTOR, Stop};
+use crate::outcome::{Exit, Outcome, RETRY_WALL_TIME_FACTOR, Stop};
 use crate::sandbox::{
     BOX_DIR, BackendError, CollectLimits, CollectedFile, Content, Limits, Run, Sandbox, WORK_DIR,
 };
@@ -90,7 +90,7 @@ impl CompileFailure {
     /// Parses a `Rejected` or `TimeLimit` failure from its message, because verdicts store only the
     /// message.
     #[must_use]
-    pub fn read(message: &str) -> Option<Self> {
+    pub fn from_message(message: &str) -> Option<Self> {
         let number: u16 = message
             .trim_matches(|character: char| !character.is_ascii_digit())
             .parse()
@@ -208,8 +208,8 @@ async fn carry_out(
         let mut step = step.clone();
         sandbox.start(step.clone()).await?;
         let mut outcome = sandbox.finish().await?;
-        if outcome.needs_more_time() {
-            step.limits.wall *= REPEATED_WALL_FACTOR;
+        if outcome.needs_wall_time_retry() {
+            step.limits.wall *= RETRY_WALL_TIME_FACTOR;
             sandbox.start(step.clone()).await?;
             outcome = sandbox.finish().await?;
         }
@@ -300,14 +300,13 @@ impl CompileReport {
         self.withheld += outcome.withheld;
         self.memory_bytes = self.memory_bytes.max(outcome.memory_bytes);
         let max = usize::try_from(plan.bounds.message_bytes).unwrap_or(usize::MAX);
-        let mut printed_text =
-            outcome
-                .stdout
-                .start(plan.bounds.message_bytes)
-                .map_err(|source| BackendError::Step {
-                    step: "read the compiler's output",
-                    source,
-                })?;
+        let mut printed_text = outcome
+            .stdout
+            .read_prefix(plan.bounds.message_bytes)
+            .map_err(|source| BackendError::Step {
+                step: "read the compiler's output",
+                source,
+            })?;
         printed_text.extend(&outcome.stderr);
         let mut text = with_standard_box(&String::from_utf8_lossy(&printed_text));
         for file in &plan.renamed {

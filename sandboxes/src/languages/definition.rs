@@ -112,7 +112,7 @@ impl Language {
 
     /// Whether a run may pass extra arguments to the compiler.
     #[must_use]
-    pub fn takes_options(&self) -> bool {
+    pub fn accepts_compiler_options(&self) -> bool {
         self.compile
             .iter()
             .flat_map(|step| &step.args)

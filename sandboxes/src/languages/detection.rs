@@ -109,7 +109,8 @@ impl Catalogue {
 
     /// Returns the languages that take part in detection.
     fn detectable(&self) -> impl Iterator<Item = &Arc<Language>> {
-        self.languages().filter(|language| language.detect)
+        self.submission_languages()
+            .filter(|language| language.detect)
     }
 }
 

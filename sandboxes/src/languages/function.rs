@@ -133,7 +133,7 @@ impl FunctionTemplates {
     ///
     /// # Errors
     /// [`TemplateError`] if the definition is wrong. No solution causes an error.
-    pub fn program(
+    pub fn generate_program(
         &self,
         prototype: &Prototype,
         solution: &[u8],
@@ -159,7 +159,7 @@ impl FunctionTemplates {
     }
 
     /// Adds the names that the `message` of a failed compilation reports to `prototype`.
-    pub fn add_reported_names(&self, prototype: &mut Prototype, message: &str) {
+    pub fn add_names_from_compile_error(&self, prototype: &mut Prototype, message: &str) {
         for (pattern, names) in [
             (&self.undefined, &mut prototype.undefined),
             (&self.redefined, &mut prototype.redefined),
@@ -192,7 +192,7 @@ impl FunctionTemplates {
             ..Prototype::default()
         };
         self.starter_code(&prototype).map_err(|error| error.0)?;
-        let program = self.program(&prototype, SOURCE.as_bytes());
+        let program = self.generate_program(&prototype, SOURCE.as_bytes());
         let files = program.map_err(|error| error.0)?.files;
         let has_source = |file: &SourceFile| {
             file.name == self.solution && String::from_utf8_lossy(&file.content).contains(SOURCE)
@@ -442,7 +442,9 @@ files."main.toy" = "use solution; say {{ name }}"
             SourceFile::new("solution.toy", b"\xff {{ name }}"),
             SourceFile::new("main.toy", "use solution; say f"),
         ];
-        let program = templates.program(&prototype, b"\xff {{ name }}").unwrap();
+        let program = templates
+            .generate_program(&prototype, b"\xff {{ name }}")
+            .unwrap();
         assert_eq!(program.files, files);
         assert!(catalogue.get("c").unwrap().function.is_none());
     }

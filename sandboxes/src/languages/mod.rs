@@ -69,7 +69,7 @@ pub use remembered::SelfTestCache;
 pub use self_test::{LanguageState, run_check, self_test};
 pub use shortage::{ExhaustedResource, OutOfMemory};
 pub use sources::{SourceError, SourceFile, Sources};
-pub use spare::{SpareCompiler, SparePlan, SpareRequest};
+pub use spare::{SpareCompiler, SpareCompilerPlan, SpareCompilerRequest};
 pub use test_report::{ReportFormat, ReportRule};
 pub use toolchain::{NotInstalled, Toolchain};
 pub use warm_rules::{PreambleRule, SpareRule};

@@ -96,7 +96,7 @@ impl Preamble {
 
     /// The cache keys of the preambles that the source can use: its own, then ever shorter ones.
     /// They cover the toolchain, the flags and the cache scope.
-    pub fn keys(&self) -> impl Iterator<Item = &str> {
+    pub fn cache_keys(&self) -> impl Iterator<Item = &str> {
         self.keys.iter().rev().map(String::as_str)
     }
 
@@ -146,7 +146,7 @@ impl Preamble {
         stored.await.unwrap_or(Err(PrecompileError::Nothing))
     }
 
-    /// Compiles with a precompiled preamble that has one of [`Self::keys`]. Returns `None` if the
+    /// Compiles with a precompiled preamble that has one of [`Self::cache_keys`]. Returns `None` if the
     /// result could differ from that of [`compile`], which must then run in a fresh sandbox.
     pub async fn compile(
         &self,

@@ -75,7 +75,7 @@ impl PrecompiledCache {
 
     /// Returns the bind mount that exposes the directory in a sandbox.
     #[must_use]
-    pub fn bind(&self) -> Bind {
+    pub fn bind_mount(&self) -> Bind {
         Bind {
             host: self.directory.clone(),
             inside: PathBuf::from(INSIDE),

@@ -74,7 +74,7 @@ impl RunRule {
     pub fn find_markers(&self, output: &[u8]) -> u64 {
         let mut search = MarkerSearch::new(self.stderr_markers());
         search.feed(output);
-        search.found()
+        search.found_bitmask()
     }
 
     /// Returns the resource that the runtime reported as exhausted. The run must have been searched

@@ -42,7 +42,7 @@ const READY_POLL_INTERVAL: Duration = Duration::from_millis(20);
 
 /// How to start a spare compiler. It contains nothing of a submission.
 #[derive(Clone, Debug)]
-pub struct SparePlan {
+pub struct SpareCompilerPlan {
     /// Covers the toolchain, the command and the limits. Compilers with one key are equivalent.
     pub key: String,
     /// The memory to reserve while the compiler waits.
@@ -52,7 +52,7 @@ pub struct SparePlan {
 }
 
 /// The sources and arguments of one compilation, encoded for a spare compiler.
-pub struct SpareRequest(Vec<u8>);
+pub struct SpareCompilerRequest(Vec<u8>);
 
 /// A compiler that waits for its request. Dropping it destroys its sandbox.
 pub struct SpareCompiler {
@@ -60,15 +60,15 @@ pub struct SpareCompiler {
     requests: Arc<File>,
 }
 
-impl SparePlan {
+impl SpareCompilerPlan {
     /// Returns the spare compiler that could carry out `plan`, and the request for it. Sources with
     /// options get none, because options can configure the compiler's process.
     #[must_use]
-    pub fn of(
+    pub fn with_request_for(
         toolchain: &Toolchain,
         sources: &Sources,
         plan: &CompilePlan,
-    ) -> Option<(Self, SpareRequest)> {
+    ) -> Option<(Self, SpareCompilerRequest)> {
         let language = toolchain.language();
         let rule = language.spare.as_ref()?;
         let ([step], []) = (&*plan.steps, &*sources.options) else {
@@ -77,7 +77,7 @@ impl SparePlan {
         let mut values = toolchain.warm_values(&rule.needs, step.limits.memory_bytes)?;
         values.set("driver", format!("{BOX_DIR}/{DRIVER_FILE}"));
         let replaced = values.fill_all(&rule.replaces);
-        let request = SpareRequest::new(&plan.place, step.args.strip_prefix(&*replaced)?)?;
+        let request = SpareCompilerRequest::new(&plan.place, step.args.strip_prefix(&*replaced)?)?;
 
         let entry = language
             .prepare
@@ -153,7 +153,7 @@ fn request_pipe() -> io::Result<Pipe> {
     Ok(pipe)
 }
 
-impl SpareRequest {
+impl SpareCompilerRequest {
     fn new(files: &[PlacedFile], args: &[String]) -> Option<Self> {
         let mut request = Self(Vec::new());
         request.number(files.len())?;
@@ -192,7 +192,7 @@ impl SpareCompiler {
     pub async fn compile(
         mut self,
         plan: &CompilePlan,
-        request: &SpareRequest,
+        request: &SpareCompilerRequest,
     ) -> Option<(CompileReport, Box<dyn Sandbox>)> {
         let limit = plan.steps.first()?.limits.cpu.min(COMPILE_TIMEOUT);
         let began = Instant::now();

@@ -12,7 +12,7 @@ use std::io::{ErrorKind, Read, Result, Write};
 use std::sync::Arc;
 use std::task::{Context, Poll};
 
-use runner::protocol::{PIPE_WINDOW_BYTES, PIPED_PENDING_BYTES, PipeMessage, Request};
+use runner::protocol::{PIPE_ACK_THRESHOLD_BYTES, PIPE_WINDOW_BYTES, PipeMessage, Request};
 use runner::stream::WriteQueue;
 use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
@@ -166,7 +166,7 @@ impl Pump {
         }
         if self.ended && self.waiting.is_empty() {
             self.output = None;
-        } else if self.remaining >= PIPED_PENDING_BYTES {
+        } else if self.remaining >= PIPE_ACK_THRESHOLD_BYTES {
             let remaining = u32::try_from(self.remaining).unwrap_or(u32::MAX);
             self.remaining = 0;
             self.send_piped(outgoing, PipeMessage::Room(remaining))?;

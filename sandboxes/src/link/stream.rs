@@ -95,7 +95,7 @@ impl Stream {
     /// Receives the next message and its files.
     pub(crate) async fn receive<M: Decode<()>>(&mut self) -> Result<(M, VecDeque<OwnedFd>)> {
         loop {
-            if let Some((message, files)) = self.incoming.message()? {
+            if let Some((message, files)) = self.incoming.next_message()? {
                 return Ok((message, files.into()));
             }
             poll_fn(|cx| self.poll_work(cx)).await?;

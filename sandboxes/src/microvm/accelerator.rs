@@ -11,7 +11,7 @@ use runner::machine::PROBE_MARKER;
 
 use crate::homes::boot_id;
 use crate::microvm::arguments::Memory;
-use crate::microvm::config::{Acceleration, MicroVmConfig};
+use crate::microvm::config::{AcceleratorPolicy, MicroVmConfig};
 use crate::microvm::factory::Factory;
 use crate::microvm::state::State;
 use crate::sandbox::BackendError;
@@ -62,7 +62,7 @@ pub(crate) async fn choose(
     state: &State,
     factory: &Factory,
 ) -> Result<Choice, BackendError> {
-    if config.acceleration == Acceleration::Tcg {
+    if config.acceleration == AcceleratorPolicy::Tcg {
         return Ok(Choice {
             accelerator: Accelerator::Tcg,
             reason: format!("{}.acceleration says so", config.keys),
@@ -74,7 +74,7 @@ pub(crate) async fn choose(
             accelerator: Accelerator::Kvm,
             reason: "a guest ran with it".to_owned(),
         }),
-        (Err(reason), Acceleration::Kvm) => Err(config.refuse("KVM", "acceleration", reason)),
+        (Err(reason), AcceleratorPolicy::Kvm) => Err(config.refuse("KVM", "acceleration", reason)),
         (Err(reason), _) => Ok(Choice {
             accelerator: Accelerator::Tcg,
             reason,

@@ -52,7 +52,7 @@ pub(crate) async fn measure(sandbox: &mut dyn Sandbox, process: u32) -> Result<f
     for _ in 0..TIMES {
         keep_quickest(&mut here, natively().await?);
         let before = cpu_of(process).map_err(step("read the CPU time of a machine"))?;
-        sandbox.start(program.run(CPU_LIMIT)).await?;
+        sandbox.start(program.to_run(CPU_LIMIT)).await?;
         let outcome = sandbox.finish().await?;
         let after = cpu_of(process).map_err(step("read the CPU time of a machine"))?;
         if outcome.exit != Exit::Code(0) {

@@ -10,7 +10,7 @@ pub(crate) const OVERHEAD_BYTES: u64 = 192 << 20;
 
 /// Which accelerators the backend may use.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum Acceleration {
+pub enum AcceleratorPolicy {
     /// KVM if a guest really runs with it, or else emulation.
     #[default]
     Auto,
@@ -38,7 +38,7 @@ pub struct MicroVmConfig {
     /// Memory for programs in each VM, in bytes. The VM itself gets a little more.
     pub memory_bytes: u64,
     /// Which accelerators may be used.
-    pub acceleration: Acceleration,
+    pub acceleration: AcceleratorPolicy,
     /// How many times slower programs run than on the host. If `None`, it is measured.
     pub time_factor: Option<f64>,
     /// The parts of the root image that programs can see.
@@ -73,7 +73,7 @@ impl MicroVmConfig {
             root_image: directory.join("root"),
             manifest: directory.join("manifest.toml"),
             memory_bytes: 1 << 30,
-            acceleration: Acceleration::Auto,
+            acceleration: AcceleratorPolicy::Auto,
             time_factor: None,
             root,
             work_bytes: 256 << 20,

@@ -5,11 +5,11 @@ use std::process::Command;
 use crate::microvm::accelerator;
 use crate::microvm::config::MicroVmConfig;
 use crate::microvm::state::State;
-use crate::native::Finding;
+use crate::native::PrerequisiteResult;
 
 /// Checks QEMU, the kernel, the images, KVM and memory, without starting a VM.
 #[must_use]
-pub fn check_prerequisites(config: &MicroVmConfig) -> Vec<Finding> {
+pub fn check_prerequisites(config: &MicroVmConfig) -> Vec<PrerequisiteResult> {
     let mut found = vec![qemu(config)];
     // Do not create the cache directory if no images have been built.
     if config.manifest.is_file() {
@@ -18,7 +18,7 @@ pub fn check_prerequisites(config: &MicroVmConfig) -> Vec<Finding> {
                 found.push(images(config, state));
                 found.push(kvm(accelerator::last_probe(state)));
             }
-            Err(error) => found.push(Finding {
+            Err(error) => found.push(PrerequisiteResult {
                 mechanism: "cache",
                 ok: false,
                 detail: error.to_string(),
@@ -33,11 +33,11 @@ pub fn check_prerequisites(config: &MicroVmConfig) -> Vec<Finding> {
     found
 }
 
-fn qemu(config: &MicroVmConfig) -> Finding {
+fn qemu(config: &MicroVmConfig) -> PrerequisiteResult {
     let version = config.find_qemu().map_err(|error| error.to_string());
     let version = version
         .and_then(|path| version_of(&path).map_err(|error| format!("{}: {error}", path.display())));
-    Finding {
+    PrerequisiteResult {
         mechanism: "qemu",
         ok: version.is_ok(),
         detail: version.unwrap_or_else(|error| error),
@@ -55,9 +55,9 @@ pub(crate) fn version_of(path: &std::path::Path) -> std::io::Result<String> {
     }
 }
 
-fn images(config: &MicroVmConfig, state: &State) -> Finding {
+fn images(config: &MicroVmConfig, state: &State) -> PrerequisiteResult {
     let opened = crate::microvm::artifacts::Artifacts::open(config, state);
-    Finding {
+    PrerequisiteResult {
         mechanism: "images",
         ok: opened.is_ok(),
         detail: match opened {
@@ -68,9 +68,9 @@ fn images(config: &MicroVmConfig, state: &State) -> Finding {
     }
 }
 
-fn nothing_built(config: &MicroVmConfig) -> Finding {
+fn nothing_built(config: &MicroVmConfig) -> PrerequisiteResult {
     let missing = crate::microvm::artifacts::read_manifest(config).err();
-    Finding {
+    PrerequisiteResult {
         mechanism: "images",
         ok: false,
         detail: missing.map_or_else(String::new, |error| error.to_string()),
@@ -79,7 +79,7 @@ fn nothing_built(config: &MicroVmConfig) -> Finding {
 }
 
 /// Reports the state of KVM. This never fails, because VMs are emulated without it.
-fn kvm(last_probe: Option<Result<(), String>>) -> Finding {
+fn kvm(last_probe: Option<Result<(), String>>) -> PrerequisiteResult {
     let detail = match last_probe {
         Some(Ok(())) => "a guest ran with it".to_owned(),
         Some(Err(reason)) => format!("not used, machines are emulated: {reason}"),
@@ -88,7 +88,7 @@ fn kvm(last_probe: Option<Result<(), String>>) -> Finding {
         }
         None => "no /dev/kvm; machines are emulated".to_owned(),
     };
-    Finding {
+    PrerequisiteResult {
         mechanism: "kvm",
         ok: true,
         detail,
@@ -96,9 +96,9 @@ fn kvm(last_probe: Option<Result<(), String>>) -> Finding {
     }
 }
 
-fn memory(config: &MicroVmConfig) -> Finding {
+fn memory(config: &MicroVmConfig) -> PrerequisiteResult {
     let checked = config.check_memory();
-    Finding {
+    PrerequisiteResult {
         mechanism: "memory",
         ok: checked.is_ok(),
         detail: match checked {

@@ -24,5 +24,5 @@ mod template;
 
 pub use accelerator::Accelerator;
 pub use backend::MicroVmBackend;
-pub use config::{Acceleration, MicroVmConfig};
+pub use config::{AcceleratorPolicy, MicroVmConfig};
 pub use findings::check_prerequisites;

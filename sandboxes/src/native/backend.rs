@@ -24,7 +24,7 @@ use crate::sandbox::{Backend, BackendError, Sandbox, Slot};
 const ROOTLESS_BOX: u64 = 4;
 
 /// The size limit of a compiled program on this backend. It allows a 512 MiB table, plus a margin.
-pub const NATIVE_PROGRAM_BYTES: u64 = 640 << 20;
+pub const MAX_NATIVE_PROGRAM_BYTES: u64 = 640 << 20;
 
 /// Configuration of the native backend.
 #[derive(Clone, Debug)]
@@ -52,7 +52,7 @@ impl NativeConfig {
     pub fn new(root: RootPlan) -> Self {
         Self {
             root,
-            work_bytes: 2 * NATIVE_PROGRAM_BYTES + (256 << 20),
+            work_bytes: 2 * MAX_NATIVE_PROGRAM_BYTES + (256 << 20),
             work_files: 16_384,
             box_bytes: 512 << 20,
             first_uid: 70_000,

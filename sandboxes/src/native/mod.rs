@@ -10,11 +10,11 @@ mod probe;
 mod users;
 
 pub(crate) use backend::entries;
-pub use backend::{NATIVE_PROGRAM_BYTES, NativeBackend, NativeConfig};
+pub use backend::{MAX_NATIVE_PROGRAM_BYTES, NativeBackend, NativeConfig};
 pub use groups::workspaces::Usage;
 pub(crate) use groups::workspaces::WorkspaceGroups;
 pub(crate) use groups::{InstanceGroups, SandboxGroups};
 pub use privileges::{KeptCapability, REQUIRED_CAPABILITIES, drop_privileges};
 pub(crate) use probe::require;
-pub use probe::{Finding, probe};
+pub use probe::{PrerequisiteResult, probe};
 pub use users::UserMode;

@@ -16,7 +16,7 @@ const OPEN_FILES: u64 = 4096;
 
 /// The result of checking one prerequisite on this host.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Finding {
+pub struct PrerequisiteResult {
     /// The prerequisite, such as `mode`, `cgroups` or `seccomp`.
     pub mechanism: &'static str,
     /// Whether it is met.
@@ -30,11 +30,11 @@ pub struct Finding {
 /// Checks all prerequisites without changing anything. Some problems, such as a container that
 /// forbids mounts, appear only when a sandbox is created.
 #[must_use]
-pub fn probe() -> Vec<Finding> {
+pub fn probe() -> Vec<PrerequisiteResult> {
     examine(&UserMode::detect())
 }
 
-fn examine(mode: &UserMode) -> Vec<Finding> {
+fn examine(mode: &UserMode) -> Vec<PrerequisiteResult> {
     let mut findings = vec![self::mode(mode), groups()];
     if *mode != UserMode::Root {
         findings.push(user_namespaces(mode));
@@ -47,7 +47,7 @@ fn examine(mode: &UserMode) -> Vec<Finding> {
 /// Fails with the first prerequisite that is not met.
 pub(crate) fn require(mode: &UserMode) -> Result<(), BackendError> {
     match examine(mode).into_iter().find(|finding| !finding.ok) {
-        Some(Finding {
+        Some(PrerequisiteResult {
             mechanism,
             detail,
             fix,
@@ -65,7 +65,7 @@ pub(crate) fn require(mode: &UserMode) -> Result<(), BackendError> {
 }
 
 /// Reports which users programs run as, and what the other modes would require.
-fn mode(mode: &UserMode) -> Finding {
+fn mode(mode: &UserMode) -> PrerequisiteResult {
     let refusal = mode.refusal();
     let uid = rustix::process::geteuid().as_raw();
     let detail = match (mode, &refusal) {
@@ -82,7 +82,7 @@ fn mode(mode: &UserMode) -> Finding {
              Separate users are not available: {reason}"
         ),
     };
-    Finding {
+    PrerequisiteResult {
         mechanism: "mode",
         ok: refusal.is_none(),
         detail,
@@ -92,7 +92,7 @@ fn mode(mode: &UserMode) -> Finding {
     }
 }
 
-fn groups() -> Finding {
+fn groups() -> PrerequisiteResult {
     let (ok, detail, fix) = match Hierarchy::detect().and_then(writable) {
         Ok(Hierarchy::V1 { memory, .. }) => (
             true,
@@ -115,7 +115,7 @@ fn groups() -> Finding {
         Err(error @ BackendError::Missing { .. }) => (false, error.to_string(), ""),
         Err(error) => (false, error.to_string(), "mount the hierarchies"),
     };
-    Finding {
+    PrerequisiteResult {
         mechanism: "cgroups",
         ok,
         detail,
@@ -140,7 +140,7 @@ fn writable(hierarchy: Hierarchy) -> Result<Hierarchy, BackendError> {
 }
 
 /// Tests user namespaces by creating one, because there are too many ways to forbid them.
-fn user_namespaces(mode: &UserMode) -> Finding {
+fn user_namespaces(mode: &UserMode) -> PrerequisiteResult {
     let args: Vec<String> = match mode.users(1) {
         UserMapping::Subordinate(map) => vec![
             map.newuidmap,
@@ -160,7 +160,7 @@ fn user_namespaces(mode: &UserMode) -> Finding {
         Ok(complaint) => (false, format!("failed to {complaint}")),
         Err(error) => (false, format!("failed to test them: {error}")),
     };
-    Finding {
+    PrerequisiteResult {
         mechanism: "user namespaces",
         ok,
         detail,
@@ -207,7 +207,7 @@ fn forbidden_by() -> &'static str {
 
 /// Checks the hard resource limits. Only root can raise them, and a program must not get lower
 /// limits than its problem specifies.
-fn limits() -> Finding {
+fn limits() -> PrerequisiteResult {
     use rustix::process::{Resource, getrlimit};
     let max = |resource| getrlimit(resource).maximum.unwrap_or(u64::MAX);
     let mut low: Vec<String> = [
@@ -222,7 +222,7 @@ fn limits() -> Finding {
     if max(Resource::Nofile) < OPEN_FILES {
         low.push(format!("NOFILE {}", max(Resource::Nofile)));
     }
-    Finding {
+    PrerequisiteResult {
         mechanism: "resource limits",
         ok: low.is_empty(),
         detail: if low.is_empty() {
@@ -236,13 +236,13 @@ fn limits() -> Finding {
     }
 }
 
-fn seccomp() -> Finding {
+fn seccomp() -> PrerequisiteResult {
     let actions =
         std::fs::read_to_string("/proc/sys/kernel/seccomp/actions_avail").unwrap_or_default();
     let ok = ["kill_process", "errno"]
         .iter()
         .all(|action| actions.split_whitespace().any(|word| word == *action));
-    Finding {
+    PrerequisiteResult {
         mechanism: "seccomp",
         ok,
         detail: if ok {
@@ -254,12 +254,12 @@ fn seccomp() -> Finding {
     }
 }
 
-fn namespaces() -> Finding {
+fn namespaces() -> PrerequisiteResult {
     let missing: Vec<&str> = ["cgroup", "ipc", "mnt", "net", "pid", "uts"]
         .into_iter()
         .filter(|name| !std::path::Path::new("/proc/self/ns").join(name).exists())
         .collect();
-    Finding {
+    PrerequisiteResult {
         mechanism: "namespaces",
         ok: missing.is_empty(),
         detail: if missing.is_empty() {
@@ -271,13 +271,13 @@ fn namespaces() -> Finding {
     }
 }
 
-fn landlock() -> Finding {
+fn landlock() -> PrerequisiteResult {
     const CREATE_RULESET: libc::c_long = 444;
     const ASK_VERSION: libc::c_uint = 1;
     // SAFETY: asking for the version takes no pointers.
     let version =
         unsafe { libc::syscall(CREATE_RULESET, std::ptr::null::<u8>(), 0_usize, ASK_VERSION) };
-    Finding {
+    PrerequisiteResult {
         mechanism: "landlock",
         ok: version >= 1,
         detail: if version >= 1 {
@@ -289,14 +289,14 @@ fn landlock() -> Finding {
     }
 }
 
-fn kernel() -> Finding {
+fn kernel() -> PrerequisiteResult {
     let name = rustix::system::uname();
     let release = name.release().to_string_lossy().into_owned();
     let mut parts = release
         .split(['.', '-'])
         .map(|part| part.parse::<u32>().unwrap_or(0));
     let version = (parts.next().unwrap_or(0), parts.next().unwrap_or(0));
-    Finding {
+    PrerequisiteResult {
         mechanism: "kernel",
         ok: version >= (5, 13),
         detail: format!("Linux {release}"),

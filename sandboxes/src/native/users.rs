@@ -27,7 +27,7 @@ pub enum UserMode {
         /// The number of uids.
         count: u32,
         #[doc(hidden)]
-        mapping: Mapping,
+        mapping: SubordinateMapping,
     },
     /// The server is unprivileged and has no subordinate uids. Programs run as its user, in a user
     /// namespace.
@@ -39,7 +39,7 @@ pub enum UserMode {
 
 /// The remaining data needed to map subordinate uids.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Mapping {
+pub struct SubordinateMapping {
     newuidmap: PathBuf,
     newgidmap: PathBuf,
     first_gid: u32,
@@ -170,7 +170,7 @@ fn subordinate(host_info: &HostInfo) -> Result<UserMode, String> {
     Ok(UserMode::Subordinate {
         first,
         count: users.min(groups).min(MAX_SUBORDINATE_UIDS),
-        mapping: Mapping {
+        mapping: SubordinateMapping {
             newuidmap: newuidmap.clone(),
             newgidmap: newgidmap.clone(),
             first_gid,

@@ -11,7 +11,7 @@ impl Cores {
     #[must_use]
     pub fn detect() -> Self {
         let path = |cpu| format!("/sys/devices/system/cpu/cpu{cpu}/topology/thread_siblings_list");
-        Self::of(
+        Self::from_cpu_lists(
             super::allowed_cpus()
                 .into_iter()
                 .map(path)
@@ -20,7 +20,7 @@ impl Cores {
     }
 
     /// Takes the CPU list of each core, such as `0,4`.
-    pub fn of(lists: impl IntoIterator<Item = impl AsRef<str>>) -> Self {
+    pub fn from_cpu_lists(lists: impl IntoIterator<Item = impl AsRef<str>>) -> Self {
         let mut cores = BTreeMap::new();
         for list in lists {
             let cpus = parse_list(list.as_ref().trim());
@@ -38,7 +38,7 @@ impl Cores {
 
     /// Splits CPUs into the first of each core and the rest, keeping their order.
     #[must_use]
-    pub fn split(&self, cpus: &[u32]) -> (Vec<u32>, Vec<u32>) {
+    pub fn split_off_siblings(&self, cpus: &[u32]) -> (Vec<u32>, Vec<u32>) {
         let mut first = Vec::new();
         let mut rest = Vec::new();
         for cpu in cpus {
@@ -75,7 +75,9 @@ mod tests {
     fn each_core_has_one_first_cpu() {
         let check = |cores: &[&str], cpus, first| {
             assert_eq!(
-                Cores::of(cores).split(&parse_list(cpus)).0,
+                Cores::from_cpu_lists(cores)
+                    .split_off_siblings(&parse_list(cpus))
+                    .0,
                 parse_list(first)
             );
         };

@@ -21,7 +21,7 @@ const CONFIGURATION: [&str; 6] = [
 impl RootPlan {
     /// Plans the root of workspaces.
     #[must_use]
-    pub fn for_development(host: &HostFs, catalogue: &Catalogue) -> Self {
+    pub fn for_workspaces(host: &HostFs, catalogue: &Catalogue) -> Self {
         let mut plan = Self::of_host(host, catalogue, &[]);
         let mut copies = Copies::default();
         for path in CONFIGURATION

@@ -9,7 +9,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant};
 
 use runner::protocol::{CgroupDirs, Isolation};
-use runner::workspace::{Plan, WORK_DIR};
+use runner::workspace::{WORK_DIR, WorkspaceSandboxSetup};
 
 use super::WorkspaceSandbox;
 use super::throttling::Throttling;
@@ -138,7 +138,7 @@ impl WorkspaceFactory {
         self: Arc<Self>,
         image: Option<&str>,
         binds: Vec<Bind>,
-    ) -> Result<(Plan, Resources), BackendError> {
+    ) -> Result<(WorkspaceSandboxSetup, Resources), BackendError> {
         let number = self.made.fetch_add(1, Ordering::Relaxed);
         // Uids are reused. Namespaces isolate the workspaces, and different uids only spread the
         // kernel's per-user limits.
@@ -163,7 +163,7 @@ impl WorkspaceFactory {
             )
         };
         Ok((
-            Plan { native, uid },
+            WorkspaceSandboxSetup { native, uid },
             Resources {
                 socket,
                 child,

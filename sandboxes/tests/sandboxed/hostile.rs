@@ -8,7 +8,9 @@
 use std::collections::BTreeMap;
 use std::sync::{Arc, PoisonError};
 
-use sandboxes::hostile::{Attack, AttackTarget, CATEGORIES, HostView, Suite, Toolchains, attacks};
+use sandboxes::hostile::{
+    Attack, AttackTarget, CATEGORIES, HostVisibleResources, Suite, Toolchains, attacks,
+};
 use sandboxes::languages::Catalogue;
 use sandboxes::native::{NativeBackend, NativeConfig};
 use sandboxes::root::HostFs;
@@ -51,7 +53,8 @@ async fn hold(backend: Arc<dyn Backend>, is_native: bool, attacks: Vec<Attack>) 
     let languages = attacks.iter().map(|attack| attack.language.as_str());
     let catalogue = Catalogue::load().unwrap();
     let toolchains =
-        Toolchains::of(&*backend, *SLOT, &HostFs::local(), &catalogue, languages).await;
+        Toolchains::from_self_tests(&*backend, *SLOT, &HostFs::local(), &catalogue, languages)
+            .await;
     for attack in attacks.iter().filter(|_| backend.name() != "trusted") {
         let release = std::fs::read_to_string("/etc/debian_version").unwrap_or_default();
         if attack.language == "nim" && release.starts_with("13") {
@@ -71,11 +74,11 @@ async fn hold(backend: Arc<dyn Backend>, is_native: bool, attacks: Vec<Attack>) 
         backend,
         slot: *SLOT,
         toolchains,
-        host: HostView {
+        host: HostVisibleResources {
             uid: Some(uid()),
             groups: is_native,
             shims: true,
-            ..HostView::default()
+            ..HostVisibleResources::default()
         },
         is_prompt: is_native,
         is_exact: is_native,

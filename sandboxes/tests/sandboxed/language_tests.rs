@@ -280,14 +280,14 @@ mod rare_languages {
 fn every_packaged_language_has_a_test() {
     let catalogue = Catalogue::load().unwrap();
     let packaged: Vec<&str> = catalogue
-        .languages()
+        .submission_languages()
         .filter(|language| !language.packages.debian.is_empty() && !language.runs_tests())
         .map(|language| language.id.as_str())
         .collect();
     let mut tested = [TESTED, rare_languages::TESTED].concat();
     tested.sort_unstable();
     assert_eq!(packaged, tested);
-    for language in catalogue.languages() {
+    for language in catalogue.submission_languages() {
         let somewhere =
             !language.packages.debian.is_empty() || language.packages.elsewhere.is_some();
         assert!(

@@ -70,7 +70,7 @@ fn names(directory: &Path) -> Vec<String> {
 fn programs_can_read_but_not_change_precompiled_files() {
     let home = tempfile::tempdir().unwrap();
     let prepared = PrecompiledCache::new(home.path().join("prepared")).unwrap();
-    with_native_backend_and_binds(vec![prepared.bind()], |backend| async move {
+    with_native_backend_and_binds(vec![prepared.bind_mount()], |backend| async move {
         let backend = &*backend;
         let plain = toolchain_from(backend, DEFINITION).await;
         let program = plain.single_source(
@@ -101,7 +101,7 @@ fn a_changed_definition_is_prepared_again() {
     let home = tempfile::tempdir().unwrap();
     let directory = home.path().join("prepared");
     let prepared = PrecompiledCache::new(&directory).unwrap();
-    with_native_backend_and_binds(vec![prepared.bind()], |backend| async move {
+    with_native_backend_and_binds(vec![prepared.bind_mount()], |backend| async move {
         let backend = &*backend;
         let first = toolchain_from(backend, DEFINITION).await;
         prepared
@@ -137,7 +137,7 @@ fn crashed_compiler_is_retried_without_precompiled_files() {
         "lists.word",
         "lists.check = [\"kill -KILL $$\"]\notherwise.check = [\"true\"]\nlists.word",
     ) + "\n[[compile]]\nargs = [\"{sh}\", \"-c\", \"{check}\"]\n";
-    with_native_backend_and_binds(vec![prepared.bind()], |backend| async move {
+    with_native_backend_and_binds(vec![prepared.bind_mount()], |backend| async move {
         let backend = &*backend;
         let toolchain = toolchain_from(backend, &deadly).await;
         prepared
@@ -186,7 +186,7 @@ fn full_disk_disables_only_precompilation() {
         r#"cp "{box}/word" "{out}/word""#,
         r#"head -c 1000000 /dev/zero >"{out}/word""#,
     );
-    with_native_backend_and_binds(vec![prepared.bind()], |backend| async move {
+    with_native_backend_and_binds(vec![prepared.bind_mount()], |backend| async move {
         let backend = &*backend;
         let toolchain = toolchain_from(backend, &large).await;
         let failed = prepared.build_missing(&toolchain, backend, *SLOT).await;
@@ -205,7 +205,7 @@ fn full_disk_disables_only_precompilation() {
 fn is_the_same_prepared(id: &str) {
     let home = tempfile::tempdir().unwrap();
     let prepared = PrecompiledCache::new(home.path().join("prepared")).unwrap();
-    with_native_backend_and_binds(vec![prepared.bind()], |backend| async move {
+    with_native_backend_and_binds(vec![prepared.bind_mount()], |backend| async move {
         let backend = &*backend;
         let plain = toolchain(backend, id).await;
         prepared
@@ -235,7 +235,7 @@ fn is_the_same_prepared(id: &str) {
 fn precompiled_headers_do_not_forbid_a_specialisation() {
     let home = tempfile::tempdir().unwrap();
     let prepared = PrecompiledCache::new(home.path().join("prepared")).unwrap();
-    with_native_backend_and_binds(vec![prepared.bind()], |backend| async move {
+    with_native_backend_and_binds(vec![prepared.bind_mount()], |backend| async move {
         let plain = toolchain(&*backend, "cpp").await;
         prepared
             .build_missing(&plain, &*backend, *SLOT)

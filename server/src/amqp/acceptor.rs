@@ -7,13 +7,13 @@ use actors::admission::Receipt;
 use cluster::intake::acceptor::{Accepted, Acceptor, Refused};
 use cluster::intake::{Code, ProblemDetails, RequestedWork, SubmissionRequest};
 use cluster::messages::ReplyTo;
-use cluster::outbound::{Outbound, ReplyAddress};
-use cluster::stream_log::{StreamLog, SubmissionNote};
+use cluster::outbound::{OutboundSender, ReplyAddress};
+use cluster::stream_log::{StreamLog, SubmissionMetadata};
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use gavel_service::webhooks::WebhookRequest;
 use gavel_service::{Caller, Draft, Refusal, RunDraft, Service};
-use judging::drafts::{Body, Fields, NamePolicy, RunRequestBody};
+use judging::drafts::{Fields, NamePolicy, ParsedSubmissionBody, RunRequestBody};
 use judging::ids::{SubmissionId, Timestamp};
 use judging::trace::RequestTrace;
 use serde_json::{Value, json};
@@ -30,7 +30,7 @@ const UNKNOWN_PROBLEM_GRACE: Duration = Duration::from_secs(2);
 pub(super) struct RequestAcceptor {
     pub(super) service: Arc<Service>,
     pub(super) log: StreamLog,
-    pub(super) outbound: Outbound,
+    pub(super) outbound: OutboundSender,
 }
 
 impl Acceptor for RequestAcceptor {
@@ -50,7 +50,7 @@ impl Acceptor for RequestAcceptor {
 
     fn knows(&self, order: &SubmissionRequest) -> bool {
         // If the lookup fails, `accept` reports the error.
-        !self.service.is_new(order.id)
+        !self.service.is_new_submission(order.id)
     }
 }
 
@@ -59,7 +59,7 @@ struct Noted<'a>(&'a StreamLog, SubmissionId);
 
 impl Drop for Noted<'_> {
     fn drop(&mut self) {
-        self.0.forget_note(self.1);
+        self.0.remove_metadata(self.1);
     }
 }
 
@@ -90,11 +90,11 @@ impl RequestAcceptor {
             warnings: warnings.clone(),
             ..to
         });
-        let note = SubmissionNote {
+        let note = SubmissionMetadata {
             reply: reply.clone(),
             expires_at: order.expires_at,
         };
-        self.log.attach_note(id, note);
+        self.log.attach_metadata(id, note);
         let _noted = Noted(&self.log, id);
         let receipt = self.submit(&caller, order, webhook).await?;
         // The producer may have restarted and now be waiting on a different reply queue.
@@ -122,7 +122,7 @@ impl RequestAcceptor {
         let mut fields = Fields::of(json!({"webhook": value}), NamePolicy::Bounded)?;
         let webhook = WebhookRequest::read(&mut fields)?;
         if let Some(webhook) = &webhook {
-            self.service.webhooks().check(caller, webhook)?;
+            self.service.webhooks().check_request(caller, webhook)?;
         }
         Ok(webhook)
     }
@@ -142,7 +142,7 @@ impl RequestAcceptor {
                     id,
                     received_at: Some(order.received_at),
                     webhook,
-                    ..Draft::new(Body { priority, ..body })
+                    ..Draft::new(ParsedSubmissionBody { priority, ..body })
                 };
                 self.service.submit_by_id(caller, draft).await
             }
@@ -152,7 +152,7 @@ impl RequestAcceptor {
                     webhook,
                     ..RunDraft::new(RunRequestBody { priority, ..*body })
                 };
-                self.service.runs().run_by_id(caller, draft).await
+                self.service.runs().submit_by_id(caller, draft).await
             }
         }
     }

@@ -4,14 +4,14 @@ use std::collections::BTreeMap;
 use std::path::PathBuf;
 use std::sync::Arc;
 
-use actors::calibration::Calibrations;
+use actors::calibration::SharedCalibration;
 use actors::judge;
 use actors::pool::{PoolKind, Pools};
 use actors::problems::ProblemLibrary;
 use actors::toolchains::ToolchainState;
 use cluster::gateway::{
-    AnnouncedEnvironment, AnnouncedToolchain, Announcement, FAILED_TESTCASE_CAPABILITY, Members,
-    RELEASED_CAPABILITIES, SCORING_V3_CAPABILITY, SHARED_EXPIRY,
+    AnnouncedEnvironment, AnnouncedToolchain, Announcement, CAPABILITIES_REQUIRED_BY_0_4,
+    FAILED_TESTCASE_CAPABILITY, Members, SCORING_V3_CAPABILITY, SHARED_EXPIRY_CAPABILITY,
 };
 use cluster::judgehost::{AmqpJobs, CapabilityCheck, ToolchainDifferences};
 use cluster::messages::RELAYED_WAKES_CAPABILITY;
@@ -39,7 +39,7 @@ fn empty_announcement(role: Role, name: &str) -> Announcement {
         url: None,
         seq: None,
         inventory: None,
-        reads: RELEASED_CAPABILITIES
+        reads: CAPABILITIES_REQUIRED_BY_0_4
             .iter()
             .chain([&records::REJUDGING])
             .map(ToString::to_string)
@@ -86,11 +86,11 @@ pub(crate) fn gateway_announcer(
         inventory: inventory.as_ref().map(|own| own.borrow().digest()),
         reads: records::KINDS
             .iter()
-            .chain(&RELEASED_CAPABILITIES)
+            .chain(&CAPABILITIES_REQUIRED_BY_0_4)
             .chain(&[
                 SCORING_V3_CAPABILITY,
                 FAILED_TESTCASE_CAPABILITY,
-                SHARED_EXPIRY,
+                SHARED_EXPIRY_CAPABILITY,
             ])
             .map(ToString::to_string)
             .collect(),
@@ -109,7 +109,7 @@ pub(crate) fn host_announcer(
     name: String,
     pools: Pools,
     jobs: AmqpJobs,
-    calibrations: Calibrations,
+    calibrations: SharedCalibration,
     only_workspaces: bool,
     tries_uploads: bool,
 ) -> Announcer {
@@ -125,7 +125,7 @@ pub(crate) fn host_announcer(
         let backends = pools.all().iter();
         let backends = backends.map(|pool| (pool.kind(), pool.backend().to_owned()));
         Announcement {
-            slots: pools.slots(),
+            slots: pools.max_leases(),
             shares_cores: pools.shares_cores(),
             backends: backends.collect(),
             // Gateways must not count on a host that takes no jobs.
@@ -185,7 +185,11 @@ pub(crate) fn differences(pools: &Pools, members: &Arc<Members>) -> ToolchainDif
     Arc::new(move |submission, package| {
         let differs = |id: &str| is_unlisted(&pools, &members, id);
         // Finding the languages of a package reads its programs.
-        if !pools.catalogue().languages().any(|it| differs(&it.id)) {
+        if !pools
+            .catalogue()
+            .submission_languages()
+            .any(|it| differs(&it.id))
+        {
             return Vec::new();
         }
         let needed = judge::needed_languages(&pools, submission, package).into_iter();
@@ -195,30 +199,38 @@ pub(crate) fn differences(pools: &Pools, members: &Arc<Members>) -> ToolchainDif
 
 /// Whether the API lists another toolchain for a language than this host's.
 pub(crate) fn is_unlisted(pools: &Pools, members: &Members, id: &str) -> bool {
-    matches!(pools.language(id), Some(ToolchainState::On { toolchain, .. })
+    matches!(pools.language_state(id), Some(ToolchainState::On { toolchain, .. })
         if members.lists_other_version(id, toolchain.version()))
 }
 
 /// Whether any language self-test is still running.
 fn is_testing(pools: &Pools) -> bool {
-    let mut all = pools.catalogue().languages();
-    all.any(|language| matches!(pools.language(&language.id), Some(ToolchainState::Testing)))
+    let mut all = pools.catalogue().submission_languages();
+    all.any(|language| {
+        matches!(
+            pools.language_state(&language.id),
+            Some(ToolchainState::Testing)
+        )
+    })
 }
 
 /// Describes the working languages.
 fn toolchains(pools: &Pools) -> BTreeMap<String, AnnouncedToolchain> {
-    let working = pools.catalogue().languages().filter_map(|language| {
-        let ToolchainState::On { toolchain, .. } = pools.language(&language.id)? else {
-            return None;
-        };
-        let used = language.environment.as_ref();
-        let announced = AnnouncedToolchain {
-            version: Some(toolchain.version().to_owned()),
-            variant: Some(toolchain.variant().to_owned()),
-            environment: used.map(|it| environment(&it.recipe)),
-        };
-        Some((language.id.clone(), announced))
-    });
+    let working = pools
+        .catalogue()
+        .submission_languages()
+        .filter_map(|language| {
+            let ToolchainState::On { toolchain, .. } = pools.language_state(&language.id)? else {
+                return None;
+            };
+            let used = language.environment.as_ref();
+            let announced = AnnouncedToolchain {
+                version: Some(toolchain.version().to_owned()),
+                variant: Some(toolchain.variant().to_owned()),
+                environment: used.map(|it| environment(&it.recipe)),
+            };
+            Some((language.id.clone(), announced))
+        });
     working.collect()
 }
 

@@ -14,8 +14,8 @@ use cluster::gateway::{
 };
 use cluster::intake::service::Intake;
 use cluster::intake::{IntakeBounds, ProducerPermissions};
-use cluster::outbound::{Outbound, ReplySender};
-use cluster::stream_log::{self, Destination, LogParts, StreamLog};
+use cluster::outbound::{OutboundSender, ReplySender};
+use cluster::stream_log::{self, JobAssignment, StreamLog, StreamLogDependencies};
 use cluster::transfer::{StatusClient, TransferClient};
 use gavel_config::model::Config;
 use gavel_service::Service;
@@ -65,7 +65,7 @@ impl Gateway {
         let leading = LeaderState::default();
         let languages = ClusterLanguages::new(Arc::clone(&link.members), store);
         let catalogue = crate::system::environments::learning(catalogue, Arc::clone(&languages));
-        let log = StreamLog::new(LogParts {
+        let log = StreamLog::new(StreamLogDependencies {
             broker: link.broker.clone(),
             topology: link.topology.clone(),
             publisher: link.publisher.clone(),
@@ -78,7 +78,7 @@ impl Gateway {
             barrier: ReadBarrier::new(PeerChecks {
                 log: log.clone(),
                 members: Arc::clone(&link.members),
-                client: super::secret(config)?.map(StatusClient::new),
+                client: super::load_cluster_secret(config)?.map(StatusClient::new),
                 stale_reads: config.cluster.stale_reads,
             }),
             duty: LeaderDuty::new(log.clone(), leading.clone(), Arc::clone(&link.members)),
@@ -123,9 +123,9 @@ impl Gateway {
     }
 
     /// Returns the sender of replies and feeds.
-    pub(crate) fn outbound(&self, config: &Config, records: &Records) -> Outbound {
+    pub(crate) fn outbound(&self, config: &Config, records: &Records) -> OutboundSender {
         let link = &self.link;
-        Outbound {
+        OutboundSender {
             sender: ReplySender::new(link.publisher.clone(), config.amqp.reply_retry.0),
             topology: link.topology.clone(),
             store: self.store.clone(),
@@ -174,7 +174,10 @@ impl Gateway {
     /// # Errors
     /// Fails if the secret or the cache of fetched packages cannot be read.
     pub fn replicator(&self, config: &Config) -> anyhow::Result<Option<VersionReplicator>> {
-        let both = self.link.transfer(config)?.zip(super::secret(config)?);
+        let both = self
+            .link
+            .transfer_client(config)?
+            .zip(super::load_cluster_secret(config)?);
         Ok(both.map(|(transfer, secret)| VersionReplicator {
             name: self.link.name.clone(),
             members: Arc::clone(&self.link.members),
@@ -194,7 +197,7 @@ impl Gateway {
         &self,
         config: &Config,
         service: &Arc<Service>,
-        outbound: Outbound,
+        outbound: OutboundSender,
     ) -> Intake {
         let sender = outbound.sender.clone();
         let orders = RequestAcceptor {
@@ -207,7 +210,7 @@ impl Gateway {
             link.topology.clone(),
             sender,
             Arc::new(orders),
-            bounds(config, service.runs().ceilings()),
+            bounds(config, service.runs().max_limits()),
             link.name.clone(),
         )
     }
@@ -250,11 +253,11 @@ fn route(
     problems: &ProblemLibrary,
     routing: Routing,
     catalogue: Catalogue,
-) -> stream_log::DestinationResolver {
+) -> stream_log::JobAssigner {
     let problems = problems.clone();
     Arc::new(move |submission: &Submission| {
         let package = problems.get(&submission.problem);
-        Destination {
+        JobAssignment {
             pool: routing.preferred_pool(&catalogue, submission, package.as_deref()),
             package: problems.version_for(submission),
         }
@@ -275,7 +278,7 @@ fn bounds(config: &Config, run_limits: MaxLimits) -> IntakeBounds {
         let producer: &mut ProducerPermissions = producers.entry(user.clone()).or_default();
         producer.may_impersonate = true;
     }
-    for (user, highest) in config.amqp.highest_priorities().unwrap_or_default() {
+    for (user, highest) in config.amqp.max_priority_by_producer().unwrap_or_default() {
         producers.entry(user).or_default().highest = highest;
     }
     for (user, beginning) in config.amqp.reply_queues().unwrap_or_default() {

@@ -112,8 +112,8 @@ impl ClusterLink {
     ///
     /// # Errors
     /// Fails if the secret or the cache cannot be used.
-    pub fn transfer(&self, config: &Config) -> anyhow::Result<Option<TransferClient>> {
-        let Some(secret) = secret(config)? else {
+    pub fn transfer_client(&self, config: &Config) -> anyhow::Result<Option<TransferClient>> {
+        let Some(secret) = load_cluster_secret(config)? else {
             return Ok(None);
         };
         let mut made = self.transfer.lock();
@@ -161,7 +161,7 @@ impl Drop for ClusterLink {
 ///
 /// # Errors
 /// Fails if a secret file cannot be used.
-pub fn secret(config: &Config) -> anyhow::Result<Option<transfer::Secret>> {
+pub fn load_cluster_secret(config: &Config) -> anyhow::Result<Option<transfer::Secret>> {
     let cluster = &config.cluster;
     let read = |file: &Path, key: &'static str| {
         let is_named = !file.as_os_str().is_empty();

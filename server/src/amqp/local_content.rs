@@ -10,7 +10,7 @@ use actors::problems::ProblemLibrary;
 use cluster::judgehost::LocalContent;
 use cluster::transfer::PinnedPackage;
 use judging::ids::{ContentHash, ProblemId};
-use judging::packages::{self, Leniency, ProblemPackage};
+use judging::packages::{self, AllowedDeviations, ProblemPackage};
 use parking_lot::Mutex;
 use store::Store;
 
@@ -80,7 +80,7 @@ impl LocalContent for LocalContentStore {
     }
 
     fn install(&self, problem: &ProblemId, package: PinnedPackage) -> Result<(), String> {
-        let loaded = packages::load_with(package.path(), &Leniency::for_imported());
+        let loaded = packages::load_with(package.path(), &AllowedDeviations::for_imported());
         let loaded = loaded.map_err(|error| format!("package {}: {error}", package.hash()))?;
         if loaded.id != *problem {
             return Err(format!(
@@ -90,7 +90,9 @@ impl LocalContent for LocalContentStore {
             ));
         }
         if let Some(limits) = package.measured_limits() {
-            self.problems.limits().adopt(loaded.hash, limits.clone());
+            self.problems
+                .measured_limits()
+                .insert_if_absent(loaded.hash, limits.clone());
         }
         let mut open = self.open.lock();
         open.push_back((Arc::new(loaded), package));

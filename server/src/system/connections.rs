@@ -26,7 +26,7 @@ pub struct ConnectionLimits {
 
 impl ConnectionLimits {
     /// Divides what the store and `slots` slots leave of `limit`.
-    pub fn within(limit: DescriptorLimit, config: &Config, slots: usize) -> Self {
+    pub fn from_descriptor_limit(limit: DescriptorLimit, config: &Config, slots: usize) -> Self {
         let others = [
             config.judge0.listen,
             config.piston.listen,
@@ -40,7 +40,7 @@ impl ConnectionLimits {
             workers => workers,
         };
         let all = limit
-            .for_clients(slots)
+            .available_for_connections(slots)
             .saturating_sub(PER_WORKER * workers * listeners)
             / PER_CONNECTION;
         let share = |max| (all / 16).clamp(MIN_CONNECTIONS, max);
@@ -67,8 +67,11 @@ mod tests {
         let mut config = Config::default();
         config.http.workers = 2;
         for limit in [1024, 4096, 20_000, 65_536, usize::MAX].map(DescriptorLimit) {
-            let it = ConnectionLimits::within(limit, &config, 4);
-            assert!(PER_CONNECTION * (it.api + it.refused + it.apps) <= limit.for_clients(4));
+            let it = ConnectionLimits::from_descriptor_limit(limit, &config, 4);
+            assert!(
+                PER_CONNECTION * (it.api + it.refused + it.apps)
+                    <= limit.available_for_connections(4)
+            );
             assert_eq!(it.api == config.http.max_connections, limit.0 >= 65_536);
         }
     }

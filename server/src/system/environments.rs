@@ -153,7 +153,7 @@ impl Follower {
         self.held
             .retain(|_, (_, named)| now - *named < GRACE_PERIOD);
         if self.held.len() < before
-            && let Err(error) = self.store.sweep()
+            && let Err(error) = self.store.delete_unused_builds()
         {
             tracing::info!(%error, "an old build remains until the next gavel env command");
         }

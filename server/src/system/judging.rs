@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use actix::Addr;
 use actors::autoscaler::Autoscaler;
-use actors::calibration::{Calibrations, Calibrator};
+use actors::calibration::{Calibrator, SharedCalibration};
 use actors::compile_cache::{CompileCache, ProgramErasure};
 use actors::job_source::{EmbeddedJobSource, JobSource, PoolSelector, Weights};
 use actors::judge::measure::{LimitMeasurer, MeasureLimits};
@@ -14,9 +14,9 @@ use actors::language_tester::{LanguageTester, StopBackgroundWork};
 use actors::pool::{PoolHandle, Pools};
 use actors::problems::ProblemLibrary;
 use actors::scheduler::{Drain, Scheduler};
-use actors::warm::{WarmCompilers, Warmer};
+use actors::warm::{CompilerWarmer, WarmCompilers};
 use anyhow::Context;
-use cluster::judgehost::{AmqpJobs, HostLog, HostParts, SelfTest};
+use cluster::judgehost::{AmqpJobs, HostLog, JudgehostDependencies, SelfTest};
 use futures_util::FutureExt;
 use gavel_config::model::Config;
 use sandboxes::languages::Catalogue;
@@ -25,7 +25,7 @@ use store::event_log::EventLog;
 use supervision::Supervision;
 use supervision::clock::Clock;
 
-use super::settings::{compile_cache, name, testlib, warm_config};
+use super::settings::{cluster_member_name, compile_cache, testlib, warm_config};
 use super::{LaunchOptions, Storage, features, pools};
 use crate::amqp::{self, ClusterLink, LocalContentStore};
 
@@ -44,11 +44,11 @@ pub struct Judging {
     /// The environment in which package checks run.
     pub environment: Arc<JudgeEnvironment>,
     /// The times of the calibration program.
-    pub calibrations: Calibrations,
+    pub calibrations: SharedCalibration,
     _calibrator: Option<Addr<Calibrator>>,
     _autoscaler: Addr<Autoscaler>,
     background: Option<(Addr<LanguageTester>, Addr<LimitMeasurer>)>,
-    warmer: Option<Addr<Warmer>>,
+    warmer: Option<Addr<CompilerWarmer>>,
     /// The jobs pulled from the broker, in a cluster.
     pub jobs: Option<AmqpJobs>,
 }
@@ -119,9 +119,11 @@ pub(super) fn program_erasure(config: &Config, judging: Option<&Judging>) -> Arc
     let cache = judging.map(|it| it.environment.cache.clone());
     let jobs = judging.and_then(|it| it.jobs.clone());
     ProgramErasure::open(&config.paths.data, move || {
-        cache.iter().try_for_each(CompileCache::remove_submitted)?;
+        cache
+            .iter()
+            .try_for_each(CompileCache::remove_submitted_programs)?;
         jobs.iter()
-            .try_for_each(|it| it.forget_confirmed(Duration::ZERO))
+            .try_for_each(|it| it.remove_confirmed_verdicts(Duration::ZERO))
     })
 }
 
@@ -188,17 +190,17 @@ impl SubsystemBuilder<'_> {
         pools: Pools,
         store: Option<Store>,
     ) -> anyhow::Result<Judging> {
-        let transfer = link.transfer(self.config)?;
+        let transfer = link.transfer_client(self.config)?;
         let shelf = LocalContentStore::new(self.problems.clone(), store);
         let own = pools.clone();
         let members = Arc::clone(&link.members);
-        let parts = HostParts {
+        let parts = JudgehostDependencies {
             broker: link.broker.clone(),
             topology: link.topology.clone(),
             publisher: link.publisher.clone(),
             clock: Arc::clone(self.clock),
             name: link.name.clone(),
-            slots: pools.slots(),
+            slots: pools.max_leases(),
             kinds: amqp::served_kinds(&pools),
             outbox: self.config.paths.data.join("outbox"),
             transfer,
@@ -219,7 +221,7 @@ impl SubsystemBuilder<'_> {
     }
 
     /// Starts timing the calibration program, unless this process is a short-lived command.
-    fn calibrator(&self, pools: &Pools, results: &Calibrations) -> Option<Addr<Calibrator>> {
+    fn calibrator(&self, pools: &Pools, results: &SharedCalibration) -> Option<Addr<Calibrator>> {
         let judging = &self.config.judging;
         let calibrator = Calibrator {
             pool: pools.first().clone(),
@@ -251,7 +253,7 @@ impl SubsystemBuilder<'_> {
         };
         let warm = self.launch.in_background.then(warm);
         let environment = Arc::new(JudgeEnvironment {
-            judgehost: name(config),
+            judgehost: cluster_member_name(config),
             library: self.problems.clone(),
             cache: compile_cache(&self.launch.compiled, config)?.with_warm_compilers(warm.clone()),
             pools: pools.clone(),
@@ -288,11 +290,11 @@ impl SubsystemBuilder<'_> {
                 LimitMeasurer::start(Arc::clone(&environment), supervision),
             )
         });
-        let calibrations = Calibrations::default();
+        let calibrations = SharedCalibration::default();
         Ok(Judging {
             _calibrator: self.calibrator(&pools, &calibrations),
             calibrations,
-            warmer: warm.map(|it| Warmer::start(it, pools.all().to_vec(), supervision)),
+            warmer: warm.map(|it| CompilerWarmer::start(it, pools.all().to_vec(), supervision)),
             pools,
             scheduler,
             options,

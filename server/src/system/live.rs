@@ -5,7 +5,9 @@ use std::sync::Arc;
 
 use actors::admission::{LimitUsage, UsageReport};
 use actors::scheduler::CancelSubmission;
-use cluster::gateway::{Announcement, JudgementUpdate, LiveParts, cancellation_message};
+use cluster::gateway::{
+    Announcement, AnnouncerDependencies, JudgementUpdate, cancellation_message,
+};
 use cluster::operating::SelfCheck;
 use cluster::rules::presence::Role;
 use judging::events::Event;
@@ -48,7 +50,7 @@ impl System {
         Ok(SelfCheck {
             name: link.name.clone(),
             members: Arc::clone(&link.members),
-            secret: amqp::secret(config)?,
+            secret: amqp::load_cluster_secret(config)?,
             has_gateway_secret: is_set && self.storage.is_some(),
             records: self.storage.as_ref().map(|it| it.records.clone()),
             problems: self.storage.as_ref().map(|_| self.problems.clone()),
@@ -59,7 +61,7 @@ impl System {
     }
 
     /// Returns what announcing this process's roles and listening to the other members needs.
-    pub(super) fn live_parts(&self, link: &ClusterLink, config: &Config) -> LiveParts {
+    pub(super) fn live_parts(&self, link: &ClusterLink, config: &Config) -> AnnouncerDependencies {
         let mut announcers = Vec::new();
         if let (Some(storage), Some(gateway)) = (&self.storage, self.gateway()) {
             announcers.push(amqp::gateway_announcer(
@@ -101,7 +103,7 @@ impl System {
             (news, Some(show)) => show(news),
             (_, None) => {}
         };
-        LiveParts {
+        AnnouncerDependencies {
             broker: link.broker.clone(),
             topology: link.topology.clone(),
             publisher: link.publisher.clone(),
@@ -123,12 +125,12 @@ impl System {
         let outbox = Arc::clone(&gateway.usage);
         let access = Arc::clone(self.service().access());
         Arc::new(move |report| {
-            for usage in outbox.foreign_uses(report) {
+            for usage in outbox.remote_uses(report) {
                 match &usage {
                     LimitUsage::Token(tenant, user, charge) => {
-                        gate.count_token(tenant, user, charge)
+                        gate.count_remote_token(tenant, user, charge)
                     }
-                    usage => access.count_usage(usage),
+                    usage => access.count_remote_limit_usage(usage),
                 }
             }
         })
@@ -175,7 +177,7 @@ fn progress_handler(storage: &Storage, stop: CancelHook) -> impl Fn(JudgementUpd
                 store.record_remote_start(*judgement, *attempt);
                 gate.record_started(judgement.submission);
             }
-            hub.publish_live(event, at);
+            hub.publish_progress(event, at);
         }
         JudgementUpdate::Held(_) | JudgementUpdate::Cancelled(_) => {}
     }

@@ -15,13 +15,13 @@ use gavel_config::model::Config;
 use gavel_config::pools::{
     AccelerationMode, Autoscale, AutoscaleMode, BackendKind, KINDS, Pool as Settings,
 };
-use gavel_config::share::ResourceShare;
+use gavel_config::share::ResourceBudget;
 use gavel_config::{exposed, machine};
 use judging::ids::{ContentHash, UserId};
 use sandboxes::docker::{DockerBackend, DockerConfig};
 use sandboxes::languages::{Catalogue, CompileBounds, PrecompiledCache, SelfTestCache};
-use sandboxes::microvm::{Acceleration, MicroVmBackend, MicroVmConfig};
-use sandboxes::native::{NATIVE_PROGRAM_BYTES, NativeBackend, NativeConfig};
+use sandboxes::microvm::{AcceleratorPolicy, MicroVmBackend, MicroVmConfig};
+use sandboxes::native::{MAX_NATIVE_PROGRAM_BYTES, NativeBackend, NativeConfig};
 use sandboxes::resources;
 use sandboxes::restricted::{RestrictedBackend, RestrictedConfig};
 use sandboxes::root::{Account, HostFs, RootPlan};
@@ -59,7 +59,7 @@ pub struct StartedBackend {
 /// # Errors
 /// Fails if a required mechanism is unavailable. If a setting can fix that, the message names its
 /// key.
-pub fn backend(
+pub fn create_pool_backend(
     kind: PoolKind,
     settings: &Settings,
     catalogue: &Catalogue,
@@ -68,7 +68,7 @@ pub fn backend(
 ) -> anyhow::Result<StartedBackend> {
     let first_uid = first_uid(kind);
     if settings.backend.is_lightweight() {
-        resources::require_limits(settings.max_compile_memory.0)?;
+        resources::check_hard_rlimits(settings.max_compile_memory.0)?;
     }
     let on_host = |backend: Arc<dyn Backend>, shown, prepared| StartedBackend {
         backend,
@@ -79,19 +79,20 @@ pub fn backend(
     };
     match settings.backend {
         BackendKind::Native => {
-            let accounts: Vec<Account> = actors::pool::slots(&resources::allowed_cpus(), u32::MAX)
-                .iter()
-                .map(|slot| Account {
-                    name: format!("gavel{}", slot.index),
-                    id: first_uid + slot.index,
-                })
-                .collect();
+            let accounts: Vec<Account> =
+                actors::pool::slots_on_cpus(&resources::allowed_cpus(), u32::MAX)
+                    .iter()
+                    .map(|slot| Account {
+                        name: format!("gavel{}", slot.index),
+                        id: first_uid + slot.index,
+                    })
+                    .collect();
             let mut root = RootPlan::of_host(&HostFs::local(), catalogue, &accounts);
             let prepared = prepared(kind, compiled);
             root.binds
-                .extend(prepared.as_ref().map(PrecompiledCache::bind));
+                .extend(prepared.as_ref().map(PrecompiledCache::bind_mount));
             let environments = catalogue.environment_store();
-            root.binds.extend(environments.map(|it| it.bind()));
+            root.binds.extend(environments.map(|it| it.bind_mount()));
             let shown = root.binds.iter().map(|bind| bind.host.clone()).collect();
             let mut native = NativeConfig::new(root);
             native.first_uid = first_uid;
@@ -136,7 +137,7 @@ fn restricted(
     let mut config = RestrictedConfig::of_host(catalogue);
     config.first_uid = first_uid(kind);
     config.huge_pages = settings.huge_pages;
-    let prepared = prepared(kind, compiled).filter(|it| config.add_if_reachable(it.bind()));
+    let prepared = prepared(kind, compiled).filter(|it| config.add_if_reachable(it.bind_mount()));
     let backend = RestrictedBackend::new(&config).context(
         "failed to start the restricted sandbox backend; for programs that you trust, \
          --backend trusted runs them without isolation",
@@ -186,7 +187,7 @@ fn docker(kind: PoolKind, settings: &Settings) -> anyhow::Result<StartedBackend>
     let backend = DockerBackend::new(docker_config(kind, settings))
         .context("failed to start the docker sandbox backend; run gavel doctor with the same configuration for details")?;
     Ok(StartedBackend {
-        host: backend.host().clone(),
+        host: backend.image_fs().clone(),
         origin: backend.image_id().to_owned(),
         shown: Vec::new(),
         prepared: None,
@@ -202,12 +203,12 @@ pub fn microvm_config(kind: PoolKind, settings: &Settings, cache: &Path) -> Micr
     config.kernel.clone_from(&settings.kernel);
     config.initramfs.clone_from(&settings.initramfs);
     config.root_image.clone_from(&settings.root);
-    config.manifest = settings.manifest();
+    config.manifest = settings.image_manifest_path();
     config.memory_bytes = settings.sandbox_memory();
     config.acceleration = match settings.acceleration {
-        AccelerationMode::Auto => Acceleration::Auto,
-        AccelerationMode::Kvm => Acceleration::Kvm,
-        AccelerationMode::Tcg => Acceleration::Tcg,
+        AccelerationMode::Auto => AcceleratorPolicy::Auto,
+        AccelerationMode::Kvm => AcceleratorPolicy::Kvm,
+        AccelerationMode::Tcg => AcceleratorPolicy::Tcg,
     };
     config.time_factor = (settings.time_factor > 0.0).then_some(settings.time_factor);
     config.first_uid = first_uid(kind);
@@ -248,13 +249,14 @@ fn microvm(kind: PoolKind, settings: &Settings, cache: &Path) -> anyhow::Result<
 /// # Errors
 /// Fails if a backend cannot start or would expose answers to contestants. The message names the
 /// line to change.
-pub fn backends(
+pub fn create_pool_backends(
     config: &Config,
     catalogue: &Catalogue,
     launch: &LaunchOptions,
 ) -> anyhow::Result<Vec<StartedBackend>> {
     let stand = |(kind, settings): (PoolKind, &Settings)| {
-        let started = backend(kind, settings, catalogue, &launch.cache, &launch.compiled);
+        let started =
+            create_pool_backend(kind, settings, catalogue, &launch.cache, &launch.compiled);
         started.map_err(|error| {
             let to_change = config
                 .places
@@ -293,7 +295,7 @@ pub(super) fn start(
     clock: &Arc<dyn Clock>,
     supervision: &Supervision,
 ) -> anyhow::Result<Pools> {
-    let share = ResourceShare::of(config, &machine::Machine::detect());
+    let share = ResourceBudget::of(config, &machine::Machine::detect());
     anyhow::ensure!(
         share.memory_bytes >= MIN_MEMORY_BYTES || !config.pools.judging,
         "the memory limit of this process leaves only {} MiB for programs; raise it, or lower workspaces.memory",
@@ -338,14 +340,14 @@ fn start_one(
     settings: &Settings,
     started: StartedBackend,
     config: &Config,
-    share: &ResourceShare,
+    share: &ResourceBudget,
     machine: &Machine,
     catalogue: &Catalogue,
     cache: &Path,
     clock: &Arc<dyn Clock>,
     supervision: &Supervision,
 ) -> PoolHandle {
-    let slots = actors::pool::slots(&share.cpus_of(kind, &config.cluster.name), u32::MAX);
+    let slots = actors::pool::slots_on_cpus(&share.cpus_of(kind, &config.cluster.name), u32::MAX);
     let max_leases = share.max_leases(settings);
     log_slot_limit(kind, settings, max_leases);
     let remembered = SelfTestCache::new(
@@ -396,7 +398,7 @@ fn bounds(settings: &Settings, machine: &Machine) -> PoolBounds {
         max_cpu: settings.max_run_cpu.0,
         max_compile_memory_bytes: settings.max_compile_memory.0.min(budget),
         max_program_bytes: match settings.backend {
-            BackendKind::Native => NATIVE_PROGRAM_BYTES,
+            BackendKind::Native => MAX_NATIVE_PROGRAM_BYTES,
             _ => CompileBounds::default().output_bytes,
         },
     }
@@ -406,7 +408,7 @@ fn bounds(settings: &Settings, machine: &Machine) -> PoolBounds {
 pub(super) fn warn_of_memory(pools: &Pools, problems: &ProblemLibrary) {
     let offers = pools.memory_offers();
     for offer in &offers {
-        if let Some(shortfall) = offer.shortfall(offer.default_bytes, 1) {
+        if let Some(shortfall) = offer.shortfall_reason(offer.default_bytes, 1) {
             let pool = offer.pool.name();
             tracing::warn!(
                 "for a problem that states none, {shortfall} in pools.{pool}.run_memory; a program \

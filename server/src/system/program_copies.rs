@@ -13,7 +13,7 @@ use cluster::judgehost::AmqpJobs;
 use cluster::operating::erasures;
 use gavel_config::model::Config;
 use store::retention::policy::{Period, Policy};
-use store::{Store, Target};
+use store::{CleanupTarget, Store};
 
 use super::System;
 
@@ -36,9 +36,9 @@ impl System {
         ProgramCopies {
             cache: self.environment().map(|it| it.cache.clone()),
             jobs: self.judging().and_then(|it| it.jobs.clone()),
-            store: self.replica().cloned(),
+            store: self.store().cloned(),
             members: self.link.as_ref().map(|it| Arc::clone(&it.members)),
-            configured: config.retention.shortest(),
+            configured: config.retention.shortest_submission_period(),
             programs: Arc::clone(&self.programs),
         }
     }
@@ -75,12 +75,12 @@ impl ProgramCopies {
             return erasures::shortest_retention(self.members.as_ref()?);
         };
         let policy = Policy::read(store, store.retention_guard()?.periods());
-        Some(policy.ok()?.shortest(Target::Submissions))
+        Some(policy.ok()?.shortest_period(CleanupTarget::Submissions))
     }
 
     fn trim_outbox(&self, max_age: Duration) {
         if let Some(jobs) = &self.jobs
-            && let Err(error) = jobs.forget_confirmed(max_age)
+            && let Err(error) = jobs.remove_confirmed_verdicts(max_age)
         {
             tracing::warn!(%error, "failed to remove old verdicts from the outbox; retrying");
         }

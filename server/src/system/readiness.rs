@@ -108,7 +108,7 @@ impl Readiness {
         }
         if let (Role::Gateway, Some(gateway)) = (role, &self.gateway) {
             let fetching = || {
-                let count = self.problems.arriving_since_start();
+                let count = self.problems.pending_at_startup_count();
                 (count > 0).then(|| format!("this gateway is still fetching {count} problems"))
             };
             let behind = why_behind(gateway).map(|it| self.why_store_fails().unwrap_or(it));
@@ -155,7 +155,7 @@ pub(super) fn why_behind(gateway: &Gateway) -> Option<String> {
 /// Says why the pools of this machine can judge nothing, if that is so.
 fn why_useless(pools: &Pools, is_alone: bool) -> Option<String> {
     if pools.reachable().next().is_none() {
-        let advice = PoolKind::Container.advice();
+        let advice = PoolKind::Container.missing_pool_advice();
         return Some(format!("no submission can reach a pool: {advice}"));
     }
     let mut languages = pools.reachable().flat_map(|pool| pool.toolchains().list());

@@ -5,13 +5,13 @@ use std::sync::Arc;
 
 use actors::compile_cache::CompileCache;
 use actors::problems::ProblemLibrary;
-use actors::warm::WarmConfig;
+use actors::warm::WarmCompilersConfig;
 use anyhow::Context;
 use gavel_config::model::{Config, Http};
 use gavel_config::units::Size;
 use gavel_service::webhooks::{KeySource, WebhookSettings};
-use judging::drafts::Bounds;
-use judging::packages::{Leniency, MAX_SUBMISSION_BYTES};
+use judging::drafts::SubmissionSizeLimits;
+use judging::packages::{AllowedDeviations, MAX_SUBMISSION_BYTES};
 use judging::run_spec::MaxLimits;
 use sandboxes::environments::EnvironmentStore;
 use sandboxes::languages::Catalogue;
@@ -42,8 +42,8 @@ pub(super) fn http(config: &Config, in_cluster: bool) -> Http {
 }
 
 /// Returns the submission limits that apply unless a package raises them.
-pub(super) fn bounds(http: &Http) -> Bounds {
-    Bounds {
+pub(super) fn bounds(http: &Http) -> SubmissionSizeLimits {
+    SubmissionSizeLimits {
         source_bytes: http.max_source.bytes(),
         files: http.max_files,
     }
@@ -57,7 +57,7 @@ pub fn load_problems(config: &Config, launch: &LaunchOptions) -> anyhow::Result<
     problems.scale_time_limits(config.judging.time_factor);
     let uploads = config.paths.data.join("packages");
     problems
-        .open_uploads(&uploads)
+        .enable_uploads(&uploads)
         .with_context(|| format!("failed to open {}", uploads.display()))?;
     if let Some(limit) = launch.time_limit {
         problems.override_time_limit(limit);
@@ -69,7 +69,7 @@ pub fn load_problems(config: &Config, launch: &LaunchOptions) -> anyhow::Result<
 ///
 /// # Errors
 /// Fails if a directory does not exist.
-pub fn leniency_with_links(directories: &[PathBuf]) -> anyhow::Result<Leniency> {
+pub fn leniency_with_links(directories: &[PathBuf]) -> anyhow::Result<AllowedDeviations> {
     let resolved = |path: &PathBuf| {
         let real = path.canonicalize();
         real.with_context(|| {
@@ -80,16 +80,16 @@ pub fn leniency_with_links(directories: &[PathBuf]) -> anyhow::Result<Leniency> 
         })
     };
     let linked = directories.iter().map(resolved);
-    Ok(Leniency {
+    Ok(AllowedDeviations {
         linked: linked.collect::<anyhow::Result<_>>()?,
-        ..Leniency::default()
+        ..AllowedDeviations::default()
     })
 }
 
 /// Loads the languages and their environments.
-pub fn catalogue(config: &Config) -> anyhow::Result<Catalogue> {
+pub fn load_languages_and_environments(config: &Config) -> anyhow::Result<Catalogue> {
     let definitions = load_languages(config)?;
-    let directory = config.environments();
+    let directory = config.environments_dir();
     let store = match EnvironmentStore::open(&directory) {
         Ok(store) => store,
         // A full or read-only disk must not stop a server that has no environments.
@@ -113,7 +113,11 @@ pub fn load_languages(config: &Config) -> anyhow::Result<Catalogue> {
         Catalogue::load_with(directory, judging::text::read)
     }
     .context("failed to read the languages")?;
-    for (language, factor) in config.judging.factors().unwrap_or_default() {
+    for (language, factor) in config
+        .judging
+        .time_factors_by_language()
+        .unwrap_or_default()
+    {
         if !catalogue.set_time_factor(&language, factor) {
             anyhow::bail!("judging.language_factors: unknown language {language:?}");
         }
@@ -126,7 +130,7 @@ pub fn load_languages(config: &Config) -> anyhow::Result<Catalogue> {
     Ok(catalogue)
 }
 
-pub fn supervision(config: &Config, given_up: &Arc<Notify>) -> Supervision {
+pub fn create_supervision(config: &Config, given_up: &Arc<Notify>) -> Supervision {
     let faults = if config.debug.faults {
         tracing::warn!("fault injection is enabled: debug.faults is on");
         Faults::with_kill_switch(KillSwitch {
@@ -157,8 +161,8 @@ pub(super) fn compile_cache(data: &Path, config: &Config) -> anyhow::Result<Comp
 }
 
 /// Converts the settings of precompiled preambles and spare compilers.
-pub(super) fn warm_config(data: &Path, config: &Config) -> WarmConfig {
-    WarmConfig {
+pub(super) fn warm_config(data: &Path, config: &Config) -> WarmCompilersConfig {
+    WarmCompilersConfig {
         directory: data.join("prepared").join("preambles"),
         preamble_bytes: config.warm.preamble_cache.0,
         spare_compilers: config.warm.spare_compilers,
@@ -167,7 +171,7 @@ pub(super) fn warm_config(data: &Path, config: &Config) -> WarmConfig {
 }
 
 /// Returns this process's name in the cluster: the configured name, or else the hostname.
-pub fn name(config: &Config) -> String {
+pub fn cluster_member_name(config: &Config) -> String {
     let name = &config.cluster.name;
     if name.is_empty() {
         hostname()
@@ -201,7 +205,7 @@ pub(super) fn ceilings(config: &Config, alone: Option<&super::Judging>) -> MaxLi
 /// Creates the webhook sender. Webhook secrets are encrypted with a key that all gateways share.
 pub(super) fn webhooks(config: &Config, launch: &LaunchOptions) -> anyhow::Result<WebhookSettings> {
     let is_in_cluster = config.amqp.is_on();
-    let secret = match crate::amqp::secret(config) {
+    let secret = match crate::amqp::load_cluster_secret(config) {
         // A single server needs the secrets only for the data of a gateway of version 0.3.0.
         Err(_) if !is_in_cluster => None,
         secret => secret?,

@@ -25,7 +25,7 @@ impl System {
     ///
     /// # Errors
     /// Fails if the store or a directory cannot be used.
-    pub async fn simulate(
+    pub async fn start_with_test_doubles(
         config: &Config,
         launch: LaunchOptions,
         substitutes: TestDoubles,
@@ -39,7 +39,7 @@ impl System {
     ///
     /// # Errors
     /// Fails in a judgehost, and if the store cannot be used.
-    pub async fn clean_up(&self) -> anyhow::Result<()> {
+    pub async fn delete_erased_and_expired(&self) -> anyhow::Result<()> {
         let janitor = &self
             .storage
             .as_ref()

@@ -7,16 +7,16 @@ use actors::admission::{AdmissionActor, AdmissionGate, SubmissionAcceptor};
 use actors::contests::Registry;
 use actors::janitor::{Cleaner, ExpiryStream, Janitor};
 use actors::scoreboard::{Boards, ScoreboardActor};
-use actors::sessions::{Hub, SessionHub};
+use actors::sessions::{Hub, HubFeeder};
 use anyhow::Context;
 use cluster::stream_log::StreamExpiry;
 use gavel_config::model::Http;
 use gavel_service::access::retention::install_guard;
 use gavel_service::access::{Access, Issuers};
 use gavel_service::contests::contest_files;
-use gavel_service::problems::Imports;
+use gavel_service::problems::ImportJobs;
 use gavel_service::workspaces::Workspaces;
-use gavel_service::{LanguageAvailability, Parts, Service};
+use gavel_service::{LanguageAvailability, Service, ServiceDependencies};
 use sandboxes::languages::Catalogue;
 use store::event_log::EventLog;
 use store::records::Records;
@@ -50,7 +50,7 @@ pub(super) struct Storage {
 struct Followers {
     _admission: Addr<AdmissionActor>,
     _scoreboard: Addr<ScoreboardActor>,
-    _sessions: Addr<SessionHub>,
+    _sessions: Addr<HubFeeder>,
 }
 
 impl SubsystemBuilder<'_> {
@@ -70,7 +70,7 @@ impl SubsystemBuilder<'_> {
         let store = self.store(link.is_some())?;
         problems.follow_records(
             &store,
-            link.is_some() && crate::amqp::secret(config)?.is_some(),
+            link.is_some() && crate::amqp::load_cluster_secret(config)?.is_some(),
         );
         let cluster = link
             .map(|link| {
@@ -101,7 +101,7 @@ impl SubsystemBuilder<'_> {
         );
         let scoreboard = ScoreboardActor::new(Arc::clone(&boards), Arc::clone(&log));
         let hub = Hub::new(Arc::clone(&log), &store, Arc::clone(&boards));
-        let sessions = SessionHub::new(Arc::clone(&hub), Arc::clone(&log));
+        let sessions = HubFeeder::new(Arc::clone(&hub), Arc::clone(&log));
         let records = match &cluster {
             Some(gateway) => gateway.records(config),
             None => Records::new(&store, store.clone()),
@@ -208,7 +208,7 @@ impl SubsystemBuilder<'_> {
             Arc::clone(log),
             store,
         ));
-        let service = Service::new(Parts {
+        let service = Service::new(ServiceDependencies {
             access: Access::new(
                 self.config,
                 records.clone(),
@@ -257,9 +257,9 @@ impl SubsystemBuilder<'_> {
         Ok(service)
     }
 
-    fn imports(&self, gateway: Option<&Gateway>) -> anyhow::Result<Imports> {
+    fn imports(&self, gateway: Option<&Gateway>) -> anyhow::Result<ImportJobs> {
         let root = self.config.paths.data.join("packages/.imports");
         let name = gateway.map(|it| it.link.name.clone()).unwrap_or_default();
-        Imports::open(&root, name).with_context(|| format!("failed to open {}", root.display()))
+        ImportJobs::open(&root, name).with_context(|| format!("failed to open {}", root.display()))
     }
 }

@@ -14,7 +14,7 @@ use cluster::gateway::{
     BrokenFileReports, Housekeeping, announce_and_listen, report_usage, roster,
 };
 use cluster::operating::{SelfCheck, erasures};
-use cluster::stream_log::{self, HistorySource, Repeat, RestrictionRepeater};
+use cluster::stream_log::{self, HistorySource, RevocationReplayRequest, RevocationReplayer};
 use cluster::transfer::builds::BuildWorker;
 use gavel_config::model::Config;
 use gavel_service::Service;
@@ -23,7 +23,7 @@ use gavel_service::problems::ImportRunner;
 use store::Store;
 use supervision::Supervision;
 use supervision::tasks::TaskGroup;
-use workspaces::apps::Apps;
+use workspaces::apps::AppListener;
 use workspaces::tunnel;
 
 use super::program_copies::ProgramCopies;
@@ -62,7 +62,7 @@ impl System {
         if let Some(follower) = environments::open(&self.catalogue, self.judging(), launch)? {
             self.tasks
                 .service
-                .actor("environments", follower, environments::follow);
+                .spawn_actor("environments", follower, environments::follow);
         }
         if let Some((storage, gateway)) = self.storage.as_ref().zip(self.gateway()) {
             self.share_limits_and_languages(storage, gateway);
@@ -74,13 +74,15 @@ impl System {
             if let Some(storage) = &self.storage {
                 self.start_service_tasks(config, storage);
                 let store = storage.store.clone();
-                self.tasks
-                    .service
-                    .actor("lookup-tables", store, Store::keep_deriving);
+                self.tasks.service.spawn_actor(
+                    "lookup-tables",
+                    store,
+                    Store::maintain_derived_rows,
+                );
                 self.start_bucket_tasks(config, storage)?;
             }
             self.start_erasure_tasks();
-            self.tasks.service.actor(
+            self.tasks.service.spawn_actor(
                 "compile-cache",
                 self.program_copies(config),
                 ProgramCopies::keep_trimming,
@@ -117,18 +119,18 @@ impl System {
         let tasks = &self.tasks.service;
         let service = || Arc::clone(self.service());
         let duty = || self.duty();
-        tasks.actor(
+        tasks.spawn_actor(
             "webhooks",
             (service(), duty()),
             |(service, duty)| async move {
-                let deliver = || service.webhooks().deliver(&service);
+                let deliver = || service.webhooks().run_deliveries(&service);
                 duty.run("webhooks", deliver).await;
             },
         );
-        tasks.actor("webhook-keys", service(), |service| async move {
+        tasks.spawn_actor("webhook-keys", service(), |service| async move {
             service.webhooks().reseal_keys().await;
         });
-        tasks.actor(
+        tasks.spawn_actor(
             "rejudgings",
             (service(), duty()),
             |(service, duty)| async move {
@@ -141,31 +143,31 @@ impl System {
             config.store.clone(),
             storage.cleaner.clone(),
         );
-        tasks.actor(
+        tasks.spawn_actor(
             "maintenance",
             state,
             |(service, duty, settings, cleaner)| async move {
-                service.maintain(&settings, &duty, &cleaner).await;
+                service.run_maintenance(&settings, &duty, &cleaner).await;
             },
         );
         let state = (service(), config.canary.clone());
-        tasks.actor("canary", state, |(service, settings)| async move {
+        tasks.spawn_actor("canary", state, |(service, settings)| async move {
             service.run_canary(&settings).await;
         });
-        tasks.actor("contest-files", service(), |service| async move {
+        tasks.spawn_actor("contest-files", service(), |service| async move {
             service.store_contest_files().await;
         });
-        tasks.actor("scoring-rules", service(), |service| async move {
+        tasks.spawn_actor("scoring-rules", service(), |service| async move {
             service.upgrade_scoring().await;
         });
-        tasks.actor("identities", service(), |service| async move {
+        tasks.spawn_actor("identities", service(), |service| async move {
             service.bind_identities().await;
         });
-        tasks.actor("problem-versions", service(), |service| async move {
+        tasks.spawn_actor("problem-versions", service(), |service| async move {
             service.maintain_versions().await;
         });
-        tasks.actor("event-feeds", service(), Service::update_event_feeds);
-        tasks.actor(
+        tasks.spawn_actor("event-feeds", service(), Service::update_event_feeds);
+        tasks.spawn_actor(
             "jwks",
             Arc::clone(self.service().access()),
             Access::fetch_issuer_keys,
@@ -175,7 +177,7 @@ impl System {
     fn start_bucket_tasks(&self, config: &Config, storage: &Storage) -> anyhow::Result<()> {
         let tasks = &self.tasks.service;
         if let Some(link) = &self.link
-            && let Some(bucket) = link.transfer(config)?.and_then(|it| it.bucket())
+            && let Some(bucket) = link.transfer_client(config)?.and_then(|it| it.bucket())
         {
             let state = (
                 bucket,
@@ -183,14 +185,14 @@ impl System {
                 storage.store.clone(),
                 self.duty(),
             );
-            tasks.actor("package-bucket", state, |state| async move {
+            tasks.spawn_actor("package-bucket", state, |state| async move {
                 let (bucket, records, store, duty) = state;
                 let sweep = || bucket.sweep_periodically(&records, store.clock());
                 duty.run("package-bucket", sweep).await;
             });
         }
         if storage.store.has_object_store() {
-            tasks.thread(
+            tasks.spawn_thread(
                 "object-store",
                 storage.store.clone(),
                 Store::maintain_object_store,
@@ -204,13 +206,13 @@ impl System {
         let programs = || Arc::clone(&self.programs);
         if let Some(service) = &self.service {
             let state = (Arc::clone(service), programs());
-            tasks.actor("erasures", state, |(service, programs)| async move {
-                service.finish_erasures(&programs).await;
+            tasks.spawn_actor("erasures", state, |(service, programs)| async move {
+                service.run_erasure_loop(&programs).await;
             });
             let duty = self.gateway().map(|it| it.duty.clone()).unwrap_or_default();
             let state = (Arc::clone(service), duty);
-            tasks.actor("tenant-data", state, |(service, duty)| async move {
-                duty.run("tenant-data", || service.delete_tenant_data())
+            tasks.spawn_actor("tenant-data", state, |(service, duty)| async move {
+                duty.run("tenant-data", || service.run_tenant_deletion_loop())
                     .await;
             });
         }
@@ -220,7 +222,7 @@ impl System {
                 Arc::clone(&link.members),
                 Arc::clone(&link.speak),
             );
-            tasks.actor("erased-programs", state, |(programs, members, announce)| {
+            tasks.spawn_actor("erased-programs", state, |(programs, members, announce)| {
                 erasures::follow_erasure_rounds(programs, members, announce)
             });
         }
@@ -229,20 +231,23 @@ impl System {
     fn start_workspace_tasks(&self, config: &Config) -> anyhow::Result<()> {
         match (self.workspace_host.clone(), &self.link) {
             (Some(host), Some(link)) => {
-                let secret = amqp::secret(config)?.context("cluster.secret_file is not set")?;
+                let secret =
+                    amqp::load_cluster_secret(config)?.context("cluster.secret_file is not set")?;
                 let path = format!("{}/workspaces", cluster::transfer::wire::BASE_PATH);
                 let state = (host, link.members.watch_gateway_urls(), path, secret);
-                self.tasks
-                    .cluster
-                    .thread("tunnels", state, |(host, gateways, path, secret)| {
+                self.tasks.cluster.spawn_thread(
+                    "tunnels",
+                    state,
+                    |(host, gateways, path, secret)| {
                         tunnel::dial(host, gateways, path, secret.bearer(), secret.authorities())
-                    })?;
+                    },
+                )?;
             }
             (Some(host), None) => {
                 let directory = Arc::clone(self.service().workspaces().directory());
                 self.tasks
                     .early
-                    .actor("workspace-updates", host, move |host| {
+                    .spawn_actor("workspace-updates", host, move |host| {
                         directory.register_host(host)
                     });
             }
@@ -254,11 +259,11 @@ impl System {
                 self.host_may_live(),
             );
             let keep = config.workspaces.keep.0;
-            self.tasks
-                .early
-                .actor("workspace-records", state, move |(directory, may_live)| {
-                    directory.run_maintenance(keep, may_live)
-                });
+            self.tasks.early.spawn_actor(
+                "workspace-records",
+                state,
+                move |(directory, may_live)| directory.run_maintenance(keep, may_live),
+            );
         }
         Ok(())
     }
@@ -267,12 +272,12 @@ impl System {
     ///
     /// # Errors
     /// Fails if its thread cannot be created.
-    pub fn serve_apps(&self, apps: Arc<Apps>, listener: TcpListener) -> anyhow::Result<()> {
+    pub fn serve_apps(&self, apps: Arc<AppListener>, listener: TcpListener) -> anyhow::Result<()> {
         let state = (apps, Arc::new(listener));
         let started = self
             .tasks
             .early
-            .thread("apps", state, |(apps, listener)| async move {
+            .spawn_thread("apps", state, |(apps, listener)| async move {
                 match listener
                     .try_clone()
                     .and_then(tokio::net::TcpListener::from_std)
@@ -290,14 +295,14 @@ impl System {
         let environment = self.judging().filter(|_| builds_here);
         let environment = environment.map(|it| Arc::clone(&it.environment));
         if let (Some(link), Some(environment)) = (&self.link, environment.clone())
-            && let Some(transfer) = link.transfer(config)?
+            && let Some(transfer) = link.transfer_client(config)?
         {
             let scratch = std::path::absolute(config.paths.data.join("builds"))?;
             let worker =
                 BuildWorker::new(environment, Arc::clone(&link.members), transfer, scratch);
             self.tasks
                 .early
-                .thread("builds", worker, BuildWorker::run)?;
+                .spawn_thread("builds", worker, BuildWorker::run)?;
         }
         if let Some(service) = self.service.clone() {
             let runner = ImportRunner {
@@ -307,7 +312,7 @@ impl System {
             };
             self.tasks
                 .early
-                .thread("imports", runner, ImportRunner::run)?;
+                .spawn_thread("imports", runner, ImportRunner::run)?;
         }
         Ok(())
     }
@@ -321,7 +326,7 @@ impl System {
             let upcoming =
                 move || problems.upcoming_versions(&contests.current(), store.clock().now());
             let state = (link.publisher.clone(), link.topology.clone(), upcoming);
-            tasks.actor(
+            tasks.spawn_actor(
                 "upcoming-packages",
                 state,
                 |(publisher, topology, upcoming)| {
@@ -337,7 +342,7 @@ impl System {
                 Arc::clone(&judging.environment),
                 config.cluster.package_cache.0,
             );
-            tasks.actor("prefetching", state, |(jobs, environment, cache_bytes)| {
+            tasks.spawn_actor("prefetching", state, |(jobs, environment, cache_bytes)| {
                 cluster::judgehost::prefetch(jobs, environment, cache_bytes)
             });
         }
@@ -346,16 +351,16 @@ impl System {
     fn start_member_tasks(&self, config: &Config, link: &ClusterLink) -> anyhow::Result<()> {
         let tasks = &self.tasks.cluster;
         let state = (link.broker.clone(), link.topology.clone());
-        tasks.actor("partition-watch", state, |(broker, topology)| {
+        tasks.spawn_actor("partition-watch", state, |(broker, topology)| {
             broker.monitor_partitions(topology)
         });
         if let Some(jobs) = self.judging().and_then(|it| it.jobs.clone()) {
             // The self-check decides whether this host may take jobs.
             jobs.set_paused(true);
-            tasks.thread("jobs", jobs, cluster::judgehost::run)?;
+            tasks.spawn_thread("jobs", jobs, cluster::judgehost::run)?;
         }
-        tasks.actor("self-check", self.self_check(link, config)?, SelfCheck::run);
-        Ok(tasks.thread("live", self.live_parts(link, config), announce_and_listen)?)
+        tasks.spawn_actor("self-check", self.self_check(link, config)?, SelfCheck::run);
+        Ok(tasks.spawn_thread("live", self.live_parts(link, config), announce_and_listen)?)
     }
 
     fn start_gateway_tasks(
@@ -366,11 +371,11 @@ impl System {
     ) -> anyhow::Result<()> {
         let tasks = &self.tasks.cluster;
         let link = &gateway.link;
-        let peers = link.transfer(config)?;
+        let peers = link.transfer_client(config)?;
         let changed = judging::measure(self.judging());
         if let Some(sharing) = gateway.sharing(config, peers.as_ref(), &self.problems, changed) {
             let state = (sharing, link.members.watch_gateway_urls());
-            tasks.thread("packages", state, |(sharing, gateways)| {
+            tasks.spawn_thread("packages", state, |(sharing, gateways)| {
                 sharing.run(gateways)
             })?;
         }
@@ -381,7 +386,7 @@ impl System {
             accept_missing: config.cluster.accept_missing_history,
             restrictions: Some(restrictions(self.service().access())),
         };
-        tasks.thread(
+        tasks.spawn_thread(
             "stream",
             (gateway.log.clone(), history, Arc::clone(&gateway.barrier)),
             |(log, history, barrier)| async move {
@@ -394,7 +399,7 @@ impl System {
             Arc::clone(&link.members),
             Arc::clone(&gateway.barrier),
         );
-        tasks.actor(
+        tasks.spawn_actor(
             "known-gateways",
             state,
             |(name, records, members, barrier)| {
@@ -402,13 +407,13 @@ impl System {
             },
         );
         let outbound = gateway.outbound(config, &storage.records);
-        tasks.thread("answering", outbound.clone(), |it| async move {
+        tasks.spawn_thread("answering", outbound.clone(), |it| async move {
             it.duty.run("answering", || it.send_replies()).await;
         })?;
-        tasks.thread("feeds", outbound.clone(), |it| async move {
+        tasks.spawn_thread("feeds", outbound.clone(), |it| async move {
             it.duty.run("feeds", || it.run_feeds()).await;
         })?;
-        tasks.actor(
+        tasks.spawn_actor(
             "broker-watch",
             (link.broker.clone(), Arc::clone(&storage.gate)),
             amqp::watch_broker,
@@ -417,9 +422,10 @@ impl System {
         let state = (intake, link.broker.clone(), gateway.stop_intake.subscribe());
         let log = gateway.log.clone();
         Ok(
-            tasks.thread("intake", state, move |(intake, broker, stop)| {
-                log.clone()
-                    .run_while_complete(move || intake.clone().run(broker.clone(), stop.clone()))
+            tasks.spawn_thread("intake", state, move |(intake, broker, stop)| {
+                log.clone().run_while_history_is_complete(move || {
+                    intake.clone().run(broker.clone(), stop.clone())
+                })
             })?,
         )
     }
@@ -428,17 +434,17 @@ impl System {
         let link = &gateway.link;
         let outbox = Arc::clone(&gateway.usage);
         storage.gate.share_limits(Arc::clone(&outbox));
-        self.service().access().share_limits(&outbox);
+        self.service().access().report_limit_usage_to(&outbox);
         let state = (outbox, link.publisher.clone(), link.topology.clone());
         self.tasks
             .cluster
-            .actor("limit-reports", state, report_usage);
+            .spawn_actor("limit-reports", state, report_usage);
         let state = (gateway.clone(), storage.records.clone());
         self.tasks
             .service
-            .actor("language-records", state, |(gateway, records)| {
+            .spawn_actor("language-records", state, |(gateway, records)| {
                 let languages = Arc::clone(&gateway.languages);
-                languages.record(records, move || why_behind(&gateway).is_some())
+                languages.keep_records_updated(records, move || why_behind(&gateway).is_some())
             });
     }
 
@@ -452,9 +458,9 @@ impl System {
         };
         self.tasks
             .service
-            .actor("broken-contest-files", reports, BrokenFileReports::run);
+            .spawn_actor("broken-contest-files", reports, BrokenFileReports::run);
         let state = (Arc::clone(self.service()), gateway.link.name.clone());
-        self.tasks.service.actor(
+        self.tasks.service.spawn_actor(
             "missing-contest-files",
             state,
             |(service, name)| async move {
@@ -466,28 +472,28 @@ impl System {
     fn start_housekeeping(&self, config: &Config, gateway: &Gateway) -> anyhow::Result<()> {
         let tasks = &self.tasks.cluster;
         let state = || gateway.housekeeping(config);
-        tasks.thread("leader", state(), |it| {
+        tasks.spawn_thread("leader", state(), |it| {
             with_history(it, Housekeeping::run_leader_election)
         })?;
-        tasks.thread("waking", state(), Housekeeping::wake_judgehosts)?;
-        tasks.actor(
+        tasks.spawn_thread("waking", state(), Housekeeping::wake_judgehosts)?;
+        tasks.spawn_actor(
             "consumer-counts",
             state(),
             Housekeeping::detect_foreign_consumers,
         );
-        tasks.actor("lost-jobs", state(), |it| {
+        tasks.spawn_actor("lost-jobs", state(), |it| {
             with_history(it, Housekeeping::resend_lost_jobs)
         });
-        tasks.actor("unconfirmed-jobs", state(), |it| {
+        tasks.spawn_actor("unconfirmed-jobs", state(), |it| {
             with_history(it, Housekeeping::requeue_unconfirmed_jobs)
         });
-        tasks.actor("dead-letters", state(), |it| {
+        tasks.spawn_actor("dead-letters", state(), |it| {
             with_history(it, Housekeeping::handle_dead_letters)
         });
-        tasks.actor("stream-repair", state(), |it| {
+        tasks.spawn_actor("stream-repair", state(), |it| {
             with_history(it, Housekeeping::repair_stream)
         });
-        tasks.actor("deferred-jobs", state(), |it| {
+        tasks.spawn_actor("deferred-jobs", state(), |it| {
             with_history(it, Housekeeping::release_deferred_jobs)
         });
         Ok(())
@@ -495,12 +501,16 @@ impl System {
 }
 
 /// Lets a handover repeat restrictions through the service layer.
-fn restrictions(access: &Arc<Access>) -> RestrictionRepeater {
+fn restrictions(access: &Arc<Access>) -> RevocationReplayer {
     let access = Arc::clone(access);
-    Arc::new(move |repeat: Repeat| {
+    Arc::new(move |repeat: RevocationReplayRequest| {
         let access = Arc::clone(&access);
         Box::pin(async move {
-            let lines = access.repeat_restrictions(repeat.old, repeat.records, repeat.is_restore);
+            let lines = access.reapply_revocations_and_erasures(
+                repeat.old,
+                repeat.records,
+                repeat.is_restore,
+            );
             lines
                 .await
                 .map_err(|error| actors::format_error_chain(&error))
@@ -513,6 +523,6 @@ async fn with_history<F: Future<Output = ()>>(state: Housekeeping, work: fn(Hous
     state
         .log
         .clone()
-        .run_while_complete(|| work(state.clone()))
+        .run_while_history_is_complete(|| work(state.clone()))
         .await;
 }

@@ -11,7 +11,7 @@ use workspaces::host::Host;
 use workspaces::profiles::Offer;
 use workspaces::registries::Registries;
 
-use super::{System, name};
+use super::{System, cluster_member_name};
 
 /// Timeout for stopping all workspaces and storing their final state.
 const STOP_TIMEOUT: Duration = Duration::from_secs(17);
@@ -24,7 +24,7 @@ impl System {
             // A standalone server uses a fixed name, so that a hostname change does not hide
             // earlier workspaces.
             let name = if self.link.is_some() {
-                name(config)
+                cluster_member_name(config)
             } else {
                 "local".to_owned()
             };
@@ -64,7 +64,7 @@ impl System {
                 tokio::time::sleep(Duration::from_millis(200)).await;
             }
             let workspaces = self.service.as_ref()?.workspaces();
-            workspaces.directory().store_all().await.ok()
+            workspaces.directory().store_changed().await.ok()
         };
         if tokio::time::timeout(STOP_TIMEOUT, stopping).await.is_err() {
             tracing::warn!("workspaces did not end in time");
@@ -80,7 +80,7 @@ pub fn workspace_profiles(config: &Config) -> anyhow::Result<Vec<Offer>> {
     let host = host_config(config, String::new())?;
     Ok(workspaces::host::offered_profiles(
         &host,
-        &super::catalogue(config)?,
+        &super::load_languages_and_environments(config)?,
     )?)
 }
 
@@ -90,7 +90,7 @@ pub fn workspace_program(
     name: &str,
 ) -> anyhow::Result<Option<workspaces::host::NeededProgram>> {
     let host = host_config(config, String::new())?;
-    let catalogue = super::catalogue(config)?;
+    let catalogue = super::load_languages_and_environments(config)?;
     Ok(workspaces::host::needed_program(&host, &catalogue, name)?)
 }
 
@@ -107,7 +107,7 @@ fn host_config(config: &Config, name: String) -> anyhow::Result<HostConfig> {
             keys.reserved_cpus()
         },
         memory_bytes: if keys.memory.0 == 0 {
-            machine.own_memory() / 4
+            machine.usable_memory_bytes() / 4
         } else {
             keys.memory.0
         },

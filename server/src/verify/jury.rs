@@ -3,9 +3,9 @@
 use std::io;
 use std::time::Duration;
 
-use actors::judge::{ANSWERS_LANGUAGE, JudgingOptions};
+use actors::judge::{JudgingOptions, OUTPUT_ONLY_LANGUAGE};
 
-use judging::drafts::{self, Body};
+use judging::drafts::{self, ParsedSubmissionBody};
 use judging::judgements::VerdictReport;
 use judging::packages::constants::substitute;
 use judging::packages::{JurySubmission, ProblemPackage};
@@ -51,7 +51,10 @@ pub struct SkipReason {
 
 /// Reads the files of a jury submission and substitutes the package's constants (2025-09,
 /// "Constants").
-pub fn read(package: &ProblemPackage, jury: &JurySubmission) -> io::Result<Vec<SourceFile>> {
+pub fn read_jury_sources(
+    package: &ProblemPackage,
+    jury: &JurySubmission,
+) -> io::Result<Vec<SourceFile>> {
     let files = jury.program.files.iter();
     let read = files.map(|file| {
         let content = std::fs::read(&file.path).map_err(|error| {
@@ -90,7 +93,7 @@ pub fn language(
         // themselves, as contestants submit them.
         if package.kind.submit_answer {
             return Ok(JuryLanguage {
-                id: ANSWERS_LANGUAGE.to_owned(),
+                id: OUTPUT_ONLY_LANGUAGE.to_owned(),
                 time_factor: 1.0,
                 dialect: None,
             });
@@ -129,7 +132,7 @@ pub fn disabled_reason(system: &System, language: &str) -> Option<SkipReason> {
         Some(judging) => language_disabled_error(&judging.pools, language)?,
         None => system
             .service()
-            .check_available(&language.into())
+            .check_language_available(&language.into())
             .err()?
             .into(),
     };
@@ -168,7 +171,7 @@ pub fn draft(
     language: &JuryLanguage,
     files: Vec<SourceFile>,
 ) -> Draft {
-    Draft::new(Body {
+    Draft::new(ParsedSubmissionBody {
         problem: package.id.clone(),
         language: Some(language.dialect.as_ref().unwrap_or(&language.id).clone()),
         entry_point: jury.entry_point.clone(),
@@ -197,7 +200,10 @@ pub async fn judge(
         .map(|judging| judging.options.set_scoped(id, options));
     let jury = Caller::local_operator("jury");
     accept(system, &jury, draft).await?;
-    Ok(system.service().verdict(&jury, id, |_| {}).await?)
+    Ok(system
+        .service()
+        .await_full_verdict(&jury, id, |_| {})
+        .await?)
 }
 
 async fn accept(system: &System, jury: &Caller, draft: Draft) -> anyhow::Result<()> {

@@ -46,14 +46,14 @@ pub struct Cost {
 
 impl CostTracker {
     /// Records the start of a submission.
-    pub fn begin(&self) {
+    pub fn record_submission_start(&self) {
         let now = Instant::now();
         let (first, last) = self.span.get().unwrap_or((now, now));
         self.span.set(Some((first, last)));
     }
 
     /// Records a verdict.
-    pub fn end(&self, report: &VerdictReport) {
+    pub fn record_verdict(&self, report: &VerdictReport) {
         let now = Instant::now();
         let first = self.span.get().map_or(now, |(first, _)| first);
         self.span.set(Some((first, now)));

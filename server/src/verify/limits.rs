@@ -73,7 +73,7 @@ pub struct Margins {
 
 impl Margins {
     /// Sorts the measurements and finds the ones closest to the limit.
-    pub fn finish(&mut self) {
+    pub fn sort_and_find_closest(&mut self) {
         self.accepted
             .sort_by(|a, b| b.of_limit.total_cmp(&a.of_limit));
         self.too_slow
@@ -165,7 +165,7 @@ mod tests {
             too_slow: vec![measured("c", 1_500, true), measured("d", 1_020, false)],
             ..Margins::default()
         };
-        margins.finish();
+        margins.sort_and_find_closest();
         assert_eq!(margins.slowest_accepted.unwrap().of_limit, 0.7);
         assert_eq!(margins.fastest_too_slow.unwrap().submission, "d");
     }

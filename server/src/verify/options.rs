@@ -18,6 +18,10 @@ pub struct VerifyOptions {
 impl VerifyOptions {
     /// Whether the submission at this path below `submissions/` is selected.
     pub fn includes(&self, name: &str) -> bool {
-        self.submissions.is_empty() || self.submissions.iter().any(|glob| glob.covers(name))
+        self.submissions.is_empty()
+            || self
+                .submissions
+                .iter()
+                .any(|glob| glob.matches_path_or_ancestor(name))
     }
 }

@@ -119,9 +119,9 @@ impl<'a> PackageVerifier<'a> {
                 ));
             }
             let limit = limits::infer_limit(*inference, slowest).unwrap_or(limits::FALLBACK);
-            let remembered = self.context.system.problems.limits();
+            let remembered = self.context.system.problems.measured_limits();
             remembered
-                .remember(self.package.hash, MeasuredLimits::all(limit))
+                .insert_and_save(self.package.hash, MeasuredLimits::for_all_languages(limit))
                 .context("failed to store a time limit")?;
             for (jury, done) in judged {
                 match within(done, limit).filter(|_| !must_be_slow(jury)) {
@@ -151,7 +151,7 @@ impl<'a> PackageVerifier<'a> {
         let mut margins = self.margins.into_inner();
         margins.time_limit_ms = limit.map(millis);
         margins.inferred = matches!(self.package.time_limit, TimeLimit::Infer(_));
-        margins.finish();
+        margins.sort_and_find_closest();
         let own = self.package.warnings.iter();
         let own = own.filter(|it| it.may_change_verdicts() || it.is_about_ignored_text());
         let mut warnings: Vec<String> = own.map(ToString::to_string).collect();
@@ -230,7 +230,7 @@ impl<'a> PackageVerifier<'a> {
             .acquire()
             .await
             .context("the verification was stopped")?;
-        let files = match jury::read(&self.package, jury) {
+        let files = match jury::read_jury_sources(&self.package, jury) {
             Ok(files) => files,
             Err(error) => {
                 return Ok(Done::Skipped(SkipReason {
@@ -279,9 +279,9 @@ impl<'a> PackageVerifier<'a> {
         let mut broken = None;
         loop {
             let draft = jury::draft(&self.package, jury, &language, files.clone());
-            ledger.begin();
+            ledger.record_submission_start();
             let report = jury::judge(system, draft, options).await?;
-            ledger.end(&report);
+            ledger.record_verdict(&report);
             if report.verdict == Verdict::Je
                 && let Some(skipped) = jury::disabled_reason(system, &language.id)
             {
@@ -457,14 +457,14 @@ impl<'a> PackageVerifier<'a> {
 /// Whether a submission is used to infer the time limit.
 fn sets_limit(jury: &JurySubmission) -> bool {
     let promised = jury.expectation.as_ref();
-    promised.is_some_and(Expectation::is_lower_bound)
+    promised.is_some_and(Expectation::sets_time_limit_lower_bound)
 }
 
 /// Whether a submission is expected to exceed the time limit, which can only be checked once the
 /// limit is known.
 fn must_be_slow(jury: &JurySubmission) -> bool {
     let promised = jury.expectation.as_ref();
-    promised.is_some_and(Expectation::is_upper_bound)
+    promised.is_some_and(Expectation::sets_time_limit_upper_bound)
 }
 
 /// Returns the slowest run that bounds the limit from below, divided by the language's time factor.
@@ -477,7 +477,7 @@ fn slowest(jury: &JurySubmission, done: &Done) -> Option<Duration> {
         return None;
     }
     let runs = judged.report.runs.iter();
-    let bounding = runs.filter(|run| promised.bounds(&run.testcase).lower);
+    let bounding = runs.filter(|run| promised.time_limit_bounds(&run.testcase).lower);
     let slowest = bounding.map(|run| run.evidence.cpu).max()?;
     Some(slowest.div_f64(judged.language.time_factor))
 }

@@ -43,7 +43,7 @@ impl Access {
         page: &PageQuery,
     ) -> Result<Page<UserView>, Refusal> {
         caller.require_scope(Scope::Admin)?;
-        let pager = page.open::<String>("users")?;
+        let pager = page.to_pager::<String>("users")?;
         let search = Search::new(query.search.as_deref())?;
         let after = pager.after.as_deref();
         let all: Box<dyn Iterator<Item = _>> = match caller.tenant.name() {
@@ -72,7 +72,7 @@ impl Access {
                 _ => Ok(None),
             }
         });
-        let page = pager.try_take(found.filter_map(Result::transpose), Account::key)?;
+        let page = pager.try_page_of(found.filter_map(Result::transpose), Account::key)?;
         page.try_map(|it| self.view(it, None))
     }
 

@@ -14,7 +14,7 @@ use super::aggregates::{sessions_of, validity_of};
 use super::authentication::IS_DISABLED;
 use super::records::{CHANGED_RIGHTS, DISABLED_AT, PASSWORDS, SESSIONS, SIGNED_IN_AT};
 use super::sessions::account_of;
-use super::{Access, Grant, Secret};
+use super::{Access, Secret, VerifiedCredentials};
 use crate::commands::retrying;
 use crate::operations::audit::{self, Subject};
 use crate::{Caller, Refusal, Role};
@@ -46,7 +46,7 @@ impl Access {
 
     /// Changes an account's rights. A new team replaces the one that the account's view shows, even
     /// if that is a participation.
-    pub async fn set_user(
+    pub async fn set_user_rights(
         &self,
         caller: &Caller,
         login: &str,
@@ -84,13 +84,13 @@ impl Access {
     /// Changes the caller's password, and ends the account's other sessions.
     pub async fn change_password(
         &self,
-        (caller, grant): (&Caller, &Grant),
+        (caller, grant): (&Caller, &VerifiedCredentials),
         old: Secret,
         new: Secret,
     ) -> Result<(), Refusal> {
         let key = match grant {
-            Grant::Password(key, _) => key.as_str(),
-            Grant::Session(key, _) => account_of(key),
+            VerifiedCredentials::Password(key, _) => key.as_str(),
+            VerifiedCredentials::Session(key, _) => account_of(key),
             _ => return Err(caller.may_not("change a password without signing in with it")),
         };
         check_password(Some(&new)).map_err(|it| it.with_field("/newPassword"))?;
@@ -124,7 +124,7 @@ impl Access {
                 ));
             }
             write_password(&mut tx, caller, &changed)?;
-            if let Grant::Session(session, hash) = grant {
+            if let VerifiedCredentials::Session(session, hash) = grant {
                 self.keep_session(&mut tx, session, *hash, &changed)?;
             }
             Ok(tx.commit().await?)

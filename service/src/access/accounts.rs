@@ -25,7 +25,7 @@ use crate::{Caller, Refusal, Rights, Role, Scope};
 #[serde(rename_all = "camelCase")]
 pub(super) struct Account {
     /// Distinguishes this account from an earlier one with the same name. No view may show it,
-    /// because [`super::Grant::draft_key`] is derived from it.
+    /// because [`super::Grant::draft_encryption_key`] is derived from it.
     pub(super) id: String,
     pub(super) tenant: String,
     pub(super) name: String,
@@ -205,7 +205,7 @@ impl Access {
                 return Err(Refusal::Conflict(message.to_owned()));
             }
             self.write_tenant(&mut tx, OPERATOR_TENANT, false)?;
-            tx.set(&ACCOUNTS.stored_key(account.key()), &account);
+            tx.set(&ACCOUNTS.key_from_stored(account.key()), &account);
             let site = Site {
                 since: self.now(),
                 heir: None,
@@ -235,7 +235,7 @@ impl Access {
             let mut account = self.after_namesakes(self.check_user(caller, new.clone())?)?;
             account.password.clone_from(&hash);
             self.claim_user_name(&mut tx, &account)?;
-            tx.set(&ACCOUNTS.stored_key(account.key()), &account);
+            tx.set(&ACCOUNTS.key_from_stored(account.key()), &account);
             audit::add(
                 &mut tx,
                 caller,
@@ -269,7 +269,7 @@ impl Access {
         tx.add_write_dependency(validity_of(account))?;
         self.revoke_keys_of(tx, &account.id)?;
         self.end_participations(tx, account, |_| true)?;
-        tx.delete(&ACCOUNTS.stored_key(account.key()));
+        tx.delete(&ACCOUNTS.key_from_stored(account.key()));
         tx.delete(&CHANGED_RIGHTS.key([&account.id]));
         tx.delete(&PASSWORDS.key([&account.id]));
         if account.disabled {
@@ -334,7 +334,7 @@ impl Access {
 
     pub(super) fn account(&self, key: &str) -> Result<Option<Account>, Refusal> {
         self.records
-            .get(&ACCOUNTS.stored_key(key))?
+            .get(&ACCOUNTS.key_from_stored(key))?
             .map(|it| self.current(it))
             .transpose()
     }
@@ -447,7 +447,10 @@ pub(super) fn check_user_name(name: &str) -> Result<(), String> {
 
 /// Validates the name of an API key.
 pub(super) fn check_name(name: &str) -> Result<(), Refusal> {
-    if judging::submissions::is_name(name) && !name.contains(':') && !name.starts_with('.') {
+    if judging::submissions::is_producer_or_key_name(name)
+        && !name.contains(':')
+        && !name.starts_with('.')
+    {
         return Ok(());
     }
     Err(Refusal::invalid(

@@ -55,8 +55,8 @@ pub enum AdminRequest {
 }
 
 impl Service {
-    /// Like [`Access::execute`], with the knowledge of a running server.
-    pub async fn administer(&self, request: AdminRequest) -> Result<Value, Refusal> {
+    /// Like [`Access::execute_admin_request`], with the knowledge of a running server.
+    pub async fn execute_admin_request(&self, request: AdminRequest) -> Result<Value, Refusal> {
         if let AdminRequest::DeleteTenant { name, force } = &request {
             self.access().catch_up().await?;
             self.delete_tenant(&Caller::local_operator("admin"), name, *force)
@@ -64,7 +64,7 @@ impl Service {
             return Ok(Value::Null);
         }
         let AdminRequest::UnknownTeams(teams) = request else {
-            return self.access().execute(request).await;
+            return self.access().execute_admin_request(request).await;
         };
         let mut by_tenant = BTreeMap::<String, BTreeSet<TeamId>>::new();
         for (tenant, team) in teams {
@@ -81,14 +81,14 @@ impl Service {
 
 impl Access {
     /// Executes a request and returns the same response as the HTTP API.
-    pub async fn execute(&self, request: AdminRequest) -> Result<Value, Refusal> {
+    pub async fn execute_admin_request(&self, request: AdminRequest) -> Result<Value, Refusal> {
         self.catch_up().await?;
         let by = &Caller::local_operator("admin");
         Ok(match request {
             AdminRequest::Init(name, password) => json!(self.init(name, password).await?),
             AdminRequest::Tenants => json!(self.tenants(by, &PageQuery::default())?.items),
             AdminRequest::AddTenant(new) => json!(self.add_tenant(by, new).await?),
-            AdminRequest::SetTenant(new) => json!(self.set_tenant(by, new).await?),
+            AdminRequest::SetTenant(new) => json!(self.set_tenant_broker_users(by, new).await?),
             AdminRequest::RemoveTenant(name) => json!(self.remove_tenant(by, &name).await?),
             AdminRequest::DeleteTenant { .. } => {
                 let message = "only a running server deletes the data of a tenant; start it first";
@@ -104,7 +104,9 @@ impl Access {
             AdminRequest::AddUser(new) => json!(self.add_user(by, new).await?),
             AdminRequest::CheckUsers(new) => json!(self.check_users(by, new)?),
             AdminRequest::AddUsers(new) => json!(self.add_users(by, new).await?),
-            AdminRequest::SetUser(login, new) => json!(self.set_user(by, &login, new).await?),
+            AdminRequest::SetUser(login, new) => {
+                json!(self.set_user_rights(by, &login, new).await?)
+            }
             AdminRequest::SetPassword(login, new) => {
                 json!(self.set_password(by, &login, new).await?)
             }

@@ -12,7 +12,7 @@ use super::accounts::Account;
 use super::participation::HeldTeams;
 use super::records::{API_KEYS, PRODUCERS};
 use super::secrets::{Hash, Secret};
-use super::tokens::Bearer;
+use super::tokens::TokenIdentity;
 use crate::{Caller, Refusal, Rights, Role};
 
 const NO_KEY: Refusal = Refusal::Unauthorized("this key or token is unknown, revoked or expired");
@@ -37,12 +37,12 @@ pub enum Credentials<'a> {
 /// The result of authentication, without the secret. It is enough to check later whether the
 /// credentials are still valid.
 #[derive(Clone, Debug)]
-pub enum Grant {
+pub enum VerifiedCredentials {
     /// There are no accounts.
     Open,
     Public,
     Key(Hash),
-    Token(Box<Bearer>),
+    Token(Box<TokenIdentity>),
     /// The key of an account's record, and its `Account::stamp`.
     Password(String, String),
     /// The key of a session's record, and the hash of its secret.
@@ -56,10 +56,10 @@ impl Access {
         &self,
         credentials: Credentials<'_>,
         address: Option<IpAddr>,
-    ) -> Result<(Caller, Grant), Refusal> {
+    ) -> Result<(Caller, VerifiedCredentials), Refusal> {
         let grant = match credentials {
-            _ if self.is_open()? => Grant::Open,
-            Credentials::Nothing => Grant::Public,
+            _ if self.is_authentication_disabled()? => VerifiedCredentials::Open,
+            Credentials::Nothing => VerifiedCredentials::Public,
             Credentials::Unreadable => {
                 return Err(Refusal::Unauthorized(
                     "invalid Authorization header: use Bearer or Basic",
@@ -68,14 +68,16 @@ impl Access {
             Credentials::Bearer(token) => self.bearer(token).await?,
             Credentials::Basic(name, password) => {
                 let account = Box::pin(self.login(&name, password, address)).await?;
-                Grant::Password(account.key(), account.stamp())
+                VerifiedCredentials::Password(account.key(), account.stamp())
             }
             Credentials::Cookie(cookie) => Self::session_of(cookie),
         };
         match self.granted(&grant, address)? {
             Some(caller) => Ok((caller, grant)),
             // Browsers keep sending stale cookies, so an ended session is treated as anonymous.
-            None if matches!(grant, Grant::Session(..)) => Ok((public(address), Grant::Public)),
+            None if matches!(grant, VerifiedCredentials::Session(..)) => {
+                Ok((public(address), VerifiedCredentials::Public))
+            }
             None => Err(NO_KEY),
         }
     }
@@ -123,7 +125,7 @@ impl Access {
         self.catch_up().await?;
         // A producer's name must not be confused with a tenant's.
         let own = TenantId::from(producer.as_str().trim_end_matches('/'));
-        if self.is_open()? {
+        if self.is_authentication_disabled()? {
             return Ok(Caller::new(own, user, Role::Operator.into()));
         }
         let tenant = self.records.get(&PRODUCERS.key([&producer.as_str()]))?;
@@ -133,8 +135,8 @@ impl Access {
 
     /// Waits until a caller's rights change or end through revocation, expiry, sign-out, the loss
     /// of a team or the creation of the first account.
-    pub async fn wait_until_revoked(&self, caller: &Caller, grant: &Grant) {
-        if matches!(grant, Grant::Public) {
+    pub async fn wait_until_revoked(&self, caller: &Caller, grant: &VerifiedCredentials) {
+        if matches!(grant, VerifiedCredentials::Public) {
             return std::future::pending().await;
         }
         let mut changes = self.records.watch();
@@ -188,11 +190,11 @@ impl Access {
         })
     }
 
-    async fn bearer(&self, token: &str) -> Result<Grant, Refusal> {
+    async fn bearer(&self, token: &str) -> Result<VerifiedCredentials, Refusal> {
         let hash = Hash::of(token);
         // An imported API key can have any format, including that of a JWT.
         if token.matches('.').count() != 2 || self.of_key(hash)?.is_some() {
-            return Ok(Grant::Key(hash));
+            return Ok(VerifiedCredentials::Key(hash));
         }
         let bearer = Box::pin(self.issuers.verify(token, self.now())).await?;
         if !self.has_tenant(&bearer.tenant)? {
@@ -201,27 +203,29 @@ impl Access {
                 bearer.tenant
             )));
         }
-        Ok(Grant::Token(Box::new(bearer)))
+        Ok(VerifiedCredentials::Token(Box::new(bearer)))
     }
 
     /// Returns the current caller for a grant, or `None` if the grant is no longer valid.
     pub(super) fn granted(
         &self,
-        grant: &Grant,
+        grant: &VerifiedCredentials,
         address: Option<IpAddr>,
     ) -> Result<Option<Caller>, Refusal> {
         let caller = match grant {
-            Grant::Open => self.is_open()?.then(|| {
+            VerifiedCredentials::Open => self.is_authentication_disabled()?.then(|| {
                 let name = address.map(name_of).unwrap_or_default();
                 self.limited(Caller::local_operator(&name))
             }),
-            Grant::Public => Some(public(address)),
-            Grant::Key(hash) => self.of_key(*hash)?,
-            Grant::Token(bearer) => self.records.read_consistently(|| self.of_token(bearer))?,
-            Grant::Password(key, stamp) => self
+            VerifiedCredentials::Public => Some(public(address)),
+            VerifiedCredentials::Key(hash) => self.of_key(*hash)?,
+            VerifiedCredentials::Token(bearer) => {
+                self.records.read_consistently(|| self.of_token(bearer))?
+            }
+            VerifiedCredentials::Password(key, stamp) => self
                 .records
                 .read_consistently(|| self.of_account(key, |it| it.stamp() == *stamp))?,
-            Grant::Session(key, hash) => self
+            VerifiedCredentials::Session(key, hash) => self
                 .records
                 .read_consistently(|| self.of_session(key, *hash))?,
         };
@@ -245,7 +249,7 @@ impl Access {
         }))
     }
 
-    fn of_token(&self, bearer: &Bearer) -> Result<Option<Caller>, Refusal> {
+    fn of_token(&self, bearer: &TokenIdentity) -> Result<Option<Caller>, Refusal> {
         let account = self.account(&Account::key_of(&bearer.tenant, &bearer.user))?;
         if account.as_ref().is_some_and(|it| it.disabled) {
             return Ok(None);
@@ -307,7 +311,7 @@ impl Access {
         let holder = self
             .records
             .store()
-            .user_holder(&TenantId::named(tenant), &user.into())?;
+            .user_name_holder(&TenantId::named(tenant), &user.into())?;
         Ok(self.has_tenant(tenant)?.then(|| Caller {
             holder,
             inherits: site.map(|site| site.since),

@@ -70,7 +70,7 @@ impl Access {
                 let mut account = self.after_namesakes(self.check_user(caller, user.clone())?)?;
                 account.password.clone_from(hash);
                 self.claim_user_name(&mut tx, &account)?;
-                tx.set(&ACCOUNTS.stored_key(account.key()), &account);
+                tx.set(&ACCOUNTS.key_from_stored(account.key()), &account);
                 let subject = Subject::Tenant(&account.tenant);
                 audit::add(&mut tx, caller, subject, "user.add", &account.describe());
                 views.push(self.view(account, generated.clone())?);

@@ -2,7 +2,7 @@
 
 use std::net::IpAddr;
 
-use actors::admission::{Client, LimitPolicy};
+use actors::admission::{AdmissionClient, LimitPolicy};
 use judging::identities::NameHolder;
 use judging::ids::{TenantId, Timestamp, UserId};
 use judging::trace::RequestTrace;
@@ -26,7 +26,7 @@ pub struct Caller {
     /// The client's IP address.
     pub address: Option<IpAddr>,
     /// The admission limits that apply to the caller.
-    pub limits: Client,
+    pub limits: AdmissionClient,
     /// Set if the caller's tenant has adopted the submissions without a tenant from before this
     /// time.
     pub(crate) inherits: Option<Timestamp>,
@@ -124,12 +124,12 @@ impl Role {
     pub fn grantable_scopes(self) -> &'static [Scope] {
         match self {
             Self::Service => &[Scope::Read, Scope::Submit, Scope::Upload, Scope::Judge],
-            _ => self.scopes(),
+            _ => self.default_scopes(),
         }
     }
 
     /// Returns the scopes that this role has by default.
-    pub fn scopes(self) -> &'static [Scope] {
+    pub fn default_scopes(self) -> &'static [Scope] {
         match self {
             Self::Public => &[Scope::Read],
             Self::Balloon => &[Scope::Read, Scope::Judge],
@@ -151,7 +151,7 @@ impl From<Role> for Rights {
 
 impl Caller {
     /// Whether both are the same user with the same permissions.
-    pub fn is_same_as(&self, other: &Self) -> bool {
+    pub fn has_same_identity_and_rights(&self, other: &Self) -> bool {
         (&self.tenant, &self.user, self.inherits) == (&other.tenant, &other.user, other.inherits)
             && (&self.holder, &self.account) == (&other.holder, &other.account)
             && (&self.rights, &self.scopes) == (&other.rights, &other.scopes)
@@ -164,14 +164,14 @@ impl Caller {
             tenant,
             user,
             holder: NameHolder::default(),
-            scopes: rights.role.scopes().to_vec(),
+            scopes: rights.role.default_scopes().to_vec(),
             rights,
             account: None,
             address: None,
-            limits: Client {
+            limits: AdmissionClient {
                 bucket: LimitPolicy::Off,
                 quota: LimitPolicy::Off,
-                ..Client::default()
+                ..AdmissionClient::default()
             },
             inherits: None,
             expires_at: None,
@@ -186,7 +186,7 @@ impl Caller {
 
     /// Exempts the caller from the per-user rate limit, like a service. Its key's own limit still
     /// applies.
-    pub fn count_as_service(&mut self) {
+    pub fn exempt_from_user_rate_limit(&mut self) {
         if self.limits.bucket == LimitPolicy::Default {
             self.limits.bucket = LimitPolicy::Off;
         }

@@ -73,7 +73,7 @@ impl Access {
     /// Lists the feeds of the tenants that the caller manages.
     pub fn feeds(&self, caller: &Caller, page: &PageQuery) -> Result<Page<FeedView>, Refusal> {
         caller.require_scope(Scope::Admin)?;
-        let pager = page.open::<String>("feeds")?;
+        let pager = page.to_pager::<String>("feeds")?;
         let all = self
             .records
             .scan(&FEEDS.all(), pager.after.as_deref(), ScanOrder::Ascending);
@@ -82,7 +82,7 @@ impl Access {
                 .ok()
                 .is_none_or(|(_, it)| caller.is_of(&it.tenant))
         });
-        let page = pager.try_take(own, |it| it.0.clone())?;
+        let page = pager.try_page_of(own, |it| it.0.clone())?;
         page.try_map(|(user, feed)| self.feed_view(user, feed))
     }
 

@@ -202,7 +202,7 @@ impl Access {
         passwords: Passwords,
         notes: &mut ImportDiagnostics,
     ) -> Result<Vec<PlannedAccount>, Refusal> {
-        if self.is_open()? {
+        if self.is_authentication_disabled()? {
             notes.warn("no account was created: the server has none yet; run gavel admin init with its --data");
             return Ok(Vec::new());
         }
@@ -336,18 +336,18 @@ impl Access {
             }
             let has_new_rights = one.before.as_ref().is_some_and(|it| it.0 != account.rights);
             if has_new_rights {
-                rights.push(CHANGED_RIGHTS.key([&account.id]).write(&account.rights));
+                rights.push(CHANGED_RIGHTS.key([&account.id]).to_write(&account.rights));
             }
             accounts_with_new_ids.extend(self.change_of_person_id(&account)?);
             match one.state {
                 AccountState::Created => {
                     account = self.after_namesakes(account)?;
                     self.claim_user_name(tx, &account)?;
-                    accounts.push(ACCOUNTS.stored_key(account.key()).write(&account));
+                    accounts.push(ACCOUNTS.key_from_stored(account.key()).to_write(&account));
                 }
                 AccountState::Reset => {
                     tx.add_write_dependency(validity_of(&account))?;
-                    passwords.push(PASSWORDS.key([&account.id]).write(&account.password));
+                    passwords.push(PASSWORDS.key([&account.id]).to_write(&account.password));
                 }
                 AccountState::Kept if !has_new_rights => continue,
                 AccountState::Kept => {}
@@ -379,12 +379,12 @@ impl Access {
     /// Returns the write that gives an existing account the person's id of an import. An import
     /// without one leaves the stored id.
     fn change_of_person_id(&self, imported: &Account) -> Result<Option<Write>, Refusal> {
-        let key = ACCOUNTS.stored_key(imported.key());
+        let key = ACCOUNTS.key_from_stored(imported.key());
         let stored = self.records.get(&key)?;
         let outdated =
             stored.filter(|it| imported.person_id.is_some() && it.person_id != imported.person_id);
         Ok(outdated.map(|stored| {
-            key.write(&Account {
+            key.to_write(&Account {
                 person_id: imported.person_id.clone(),
                 ..stored
             })

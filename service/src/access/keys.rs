@@ -201,7 +201,7 @@ impl Access {
     /// Lists the keys of the tenants that the caller manages, oldest first.
     pub fn keys(&self, caller: &Caller, page: &PageQuery) -> Result<Page<KeyView>, Refusal> {
         caller.require_scope(Scope::Admin)?;
-        let pager = page.open::<(Timestamp, String)>("keys")?;
+        let pager = page.to_pager::<(Timestamp, String)>("keys")?;
         let sort_key = |key: Key| ((key.created_at, key.id), key.tenant);
         let all = self
             .key_order
@@ -211,10 +211,10 @@ impl Access {
             .iter()
             .filter(|((_, tenant), _)| caller.is_of(tenant));
         let keys = own.filter_map(|((at, _), hash)| {
-            let found = self.records.get(&API_KEYS.stored_key(hash));
+            let found = self.records.get(&API_KEYS.key_from_stored(hash));
             found.map(|it| it.filter(|key| key.id == at.1)).transpose()
         });
-        let page = pager.try_take(keys, |key: &Key| (key.created_at, key.id.clone()))?;
+        let page = pager.try_page_of(keys, |key: &Key| (key.created_at, key.id.clone()))?;
         Ok(page.map(|key| key.view(None)))
     }
 
@@ -261,7 +261,7 @@ impl Access {
             tenant,
             account: account.map(|account| account.id),
             role,
-            scopes: new.scopes.unwrap_or_else(|| role.scopes().to_vec()),
+            scopes: new.scopes.unwrap_or_else(|| role.default_scopes().to_vec()),
             limits: new.limits,
             created_at: self.now(),
             expires_at: new

@@ -224,7 +224,7 @@ impl Access {
         others.retain(|other| other.id != contest.id && !accounts.is_empty());
         others.sort_by(|one, other| one.id.cmp(&other.id));
         for other in others {
-            let teams = other.teams.read_once()?;
+            let teams = other.teams.read_uncached()?;
             let members = teams.members.keys().filter_map(|id| by_id.get(id.as_str()));
             let rest = teams
                 .ids()

@@ -9,7 +9,7 @@ use cluster::gateway::Members;
 use store::Store;
 use store::records::Records;
 
-use crate::Parts;
+use crate::ServiceDependencies;
 
 pub(crate) struct UserParts {
     pub(super) store: Store,
@@ -21,7 +21,7 @@ pub(crate) struct UserParts {
 }
 
 impl UserParts {
-    pub(crate) fn new(parts: &Parts) -> Self {
+    pub(crate) fn new(parts: &ServiceDependencies) -> Self {
         Self {
             store: parts.store.clone(),
             library: parts.problems.clone(),

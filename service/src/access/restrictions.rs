@@ -76,7 +76,7 @@ struct Command<'a> {
 impl Access {
     /// Repeats the restrictions of `old` in `records`, and returns a line for each. `records` are
     /// this gateway's, with a log that works before it is ready.
-    pub async fn repeat_restrictions(
+    pub async fn reapply_revocations_and_erasures(
         &self,
         old: Store,
         records: Records,
@@ -209,7 +209,7 @@ impl Command<'_> {
             && let Some(key) = self
                 .access
                 .records
-                .get(&API_KEYS.stored_key(&self.own.key))?
+                .get(&API_KEYS.key_from_stored(&self.own.key))?
         {
             self.write(KEY, "");
             self.note(Subject::Tenant(&key.tenant), "key.revoke", &key.describe());
@@ -231,7 +231,7 @@ impl Command<'_> {
         let own = self.own;
         let is_removed =
             serde_json::from_str(&own.value).map_or(true, |feed: Feed| feed.is_removed);
-        let key = FEEDS.stored_key(&own.key);
+        let key = FEEDS.key_from_stored(&own.key);
         if is_removed
             && self.has_ended(Aggregate::site())?
             && let Some(mut feed) = self.access.records.get(&key)?
@@ -305,12 +305,12 @@ impl Command<'_> {
         self.tx.add_write_dependency(erasures())?;
         let current = self.access.records.store().erasure(&own.key)?;
         let (tenant, user) = own.key.split_once('/').unwrap_or_default();
-        let repeated = erasure.repeated_over(current);
+        let repeated = erasure.merged_into(current);
         if !tenant.is_empty() && (repeated.is_some() || is_erasure_after(own, self.old.read_at)) {
             schedule_follow_up(&mut self.tx, &own.key, erasure.at);
         }
         if let Some(repeated) = repeated {
-            self.tx.set(&ERASURES.stored_key(&own.key), &repeated);
+            self.tx.set(&ERASURES.key_from_stored(&own.key), &repeated);
             let owner = if tenant.is_empty() {
                 OPERATOR_TENANT
             } else {

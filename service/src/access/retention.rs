@@ -11,7 +11,7 @@ use judging::tenants::OPERATOR_TENANT;
 use judging::units::TimeSpan;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use store::retention::guard::{RetentionGuard, Setting};
+use store::retention::guard::{PeriodSetting, RetentionGuard};
 use store::retention::policy::{PERIOD_NAMES, Period, Periods, Policy, TENANT_PERIODS};
 use store::{Store, StoreError};
 use supervision::clock::Clock;
@@ -153,7 +153,7 @@ pub fn install_guard(
     store: &Store,
     clock: Arc<dyn Clock>,
 ) -> Result<Arc<RetentionGuard>, StoreError> {
-    let workspaces = Setting {
+    let workspaces = PeriodSetting {
         key: "workspaces.keep",
         value: Period::Limited(config.workspaces.keep),
         default: Period::Limited(Workspaces::default().keep),
@@ -162,7 +162,7 @@ pub fn install_guard(
         span if span.0.is_zero() => Period::Forever,
         span => Period::Limited(span),
     };
-    let versions = Setting {
+    let versions = PeriodSetting {
         key: "store.keep_versions",
         value: period(&config.store),
         default: period(&Default::default()),
@@ -190,13 +190,17 @@ impl Access {
         Ok(RetentionView {
             defaults: RetentionPeriods::of(policy.defaults.map(Some)),
             tenants: tenants.collect(),
-            holds: self.records.store().retention_holds(),
+            holds: self.records.store().retention_hold_reasons(),
             unfinished_erasures,
         })
     }
 
     /// Returns the own periods of a tenant that the caller manages.
-    pub fn read_periods(&self, caller: &Caller, tenant: &str) -> Result<RetentionPeriods, Refusal> {
+    pub fn tenant_retention_periods(
+        &self,
+        caller: &Caller,
+        tenant: &str,
+    ) -> Result<RetentionPeriods, Refusal> {
         caller.require_scope(Scope::Admin)?;
         if !caller.is_of(tenant) {
             return Err(Refusal::NoSuch("tenant"));
@@ -285,11 +289,11 @@ impl Access {
     pub async fn confirm_retention(&self, caller: &Caller) -> Result<RetentionView, Refusal> {
         caller.require_operator(Scope::Admin)?;
         let guard = Arc::clone(self.guard()?);
-        for reason in self.records.store().retention_holds() {
+        for reason in self.records.store().retention_hold_reasons() {
             let subject = Subject::Tenant(OPERATOR_TENANT);
             audit::note(&self.records, caller, subject, "retention.confirm", &reason).await;
         }
-        let confirmed = supervision::blocking(move || guard.confirm()).await;
+        let confirmed = supervision::blocking(move || guard.confirm_config_and_clock()).await;
         confirmed.map_err(|error| Refusal::internal("confirm retention", &error))?;
         self.guard()?.share_confirmation(&self.records).await?;
         self.retention(caller)

@@ -14,7 +14,7 @@ use super::aggregates::{sessions_of, validity_of};
 use super::authentication::NO_LOGIN;
 use super::records::SESSIONS;
 use super::secrets::{Hash, Secret, random};
-use super::{Access, Grant, after};
+use super::{Access, VerifiedCredentials, after};
 use crate::commands::retrying;
 use crate::{Caller, Refusal};
 
@@ -31,11 +31,11 @@ pub(super) struct Session {
     expires_at: Timestamp,
 }
 
-impl Grant {
+impl VerifiedCredentials {
     /// Returns the key with which a browser encrypts the drafts of the caller's account. It is
     /// derived from the account's random id, which no view shows. So it is the same at every
     /// gateway and after a new password, and differs for a later account with the same name.
-    pub fn draft_key(&self, caller: &Caller) -> Option<Secret> {
+    pub fn draft_encryption_key(&self, caller: &Caller) -> Option<Secret> {
         let is_browser = matches!(self, Self::Session(..) | Self::Password(..));
         let account = caller.account.as_ref().filter(|_| is_browser)?;
         let key = blake3::derive_key("gavel drafts in a browser", account.as_bytes());
@@ -69,7 +69,7 @@ impl Access {
                 ..caller.ok_or(NO_LOGIN)?
             };
             let key = self.place_for(&account.key())?;
-            tx.set(&SESSIONS.stored_key(&key), &session);
+            tx.set(&SESSIONS.key_from_stored(&key), &session);
             tx.commit().await?;
             let cookie = Secret(format!("{}/{secret}", escaped(&key)));
             Ok((caller, cookie, self.session_lifetime))
@@ -78,14 +78,14 @@ impl Access {
     }
 
     /// Ends the session, if `grant` is a session.
-    pub async fn sign_out(&self, grant: &Grant) -> Result<(), Refusal> {
-        let Grant::Session(key, hash) = grant else {
+    pub async fn sign_out(&self, grant: &VerifiedCredentials) -> Result<(), Refusal> {
+        let VerifiedCredentials::Session(key, hash) = grant else {
             return Ok(());
         };
         retrying(|| async {
             let mut tx = self.records.begin([sessions_of(account_of(key))]).await?;
             if self.session(key, *hash)?.is_some() {
-                tx.delete(&SESSIONS.stored_key(key));
+                tx.delete(&SESSIONS.key_from_stored(key));
             }
             Ok(tx.commit().await?)
         })
@@ -107,17 +107,17 @@ impl Access {
         tx.add_write_dependency(sessions_of(&account.key()))?;
         if let Some(mut session) = self.session(key, hash)? {
             session.stamp = account.stamp();
-            tx.set(&SESSIONS.stored_key(key), &session);
+            tx.set(&SESSIONS.key_from_stored(key), &session);
         }
         Ok(())
     }
 
-    pub(super) fn session_of(cookie: &str) -> Grant {
+    pub(super) fn session_of(cookie: &str) -> VerifiedCredentials {
         let (key, secret) = cookie.rsplit_once('/').unwrap_or_default();
         let (key, _) = form_urlencoded::parse(key.as_bytes())
             .next()
             .unwrap_or_default();
-        Grant::Session(key.into_owned(), Hash::of(secret))
+        VerifiedCredentials::Session(key.into_owned(), Hash::of(secret))
     }
 
     pub(super) fn of_session(&self, key: &str, hash: Hash) -> Result<Option<Caller>, Refusal> {
@@ -127,7 +127,7 @@ impl Access {
 
     /// Returns a session, unless it was deleted or replaced.
     fn session(&self, key: &str, hash: Hash) -> Result<Option<Session>, Refusal> {
-        let session = self.records.get(&SESSIONS.stored_key(key))?;
+        let session = self.records.get(&SESSIONS.key_from_stored(key))?;
         Ok(session.filter(|it| it.hash == hash.to_string()))
     }
 

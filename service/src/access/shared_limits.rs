@@ -8,7 +8,7 @@ use super::Access;
 
 impl Access {
     /// Reports each further use of a limit to `outbox`.
-    pub fn share_limits(&self, outbox: &Arc<UsageOutbox>) {
+    pub fn report_limit_usage_to(&self, outbox: &Arc<UsageOutbox>) {
         self.logins.share(Arc::clone(outbox));
         if let Some(addresses) = &self.addresses {
             addresses.report_to(Arc::clone(outbox));
@@ -16,7 +16,7 @@ impl Access {
     }
 
     /// Counts a request or a login at another gateway.
-    pub fn count_usage(&self, usage: &LimitUsage) {
+    pub fn count_remote_limit_usage(&self, usage: &LimitUsage) {
         match (usage, &self.addresses) {
             (LimitUsage::Anonymous(address), Some(addresses)) => {
                 addresses.count_remote_request(*address)

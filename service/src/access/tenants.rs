@@ -50,7 +50,7 @@ impl Access {
     /// Lists the tenants that the caller manages.
     pub fn tenants(&self, caller: &Caller, page: &PageQuery) -> Result<Page<TenantView>, Refusal> {
         caller.require_scope(Scope::Admin)?;
-        let pager = page.open::<String>("tenants")?;
+        let pager = page.to_pager::<String>("tenants")?;
         let all = self
             .records
             .scan(&TENANTS.all(), pager.after.as_deref(), ScanOrder::Ascending);
@@ -59,7 +59,7 @@ impl Access {
                 .ok()
                 .is_none_or(|(name, it)| !it.removed && caller.is_of(name))
         });
-        let page = pager.try_take(own, |it| it.0.clone())?;
+        let page = pager.try_page_of(own, |it| it.0.clone())?;
         page.try_map(|(name, _)| {
             Ok(TenantView {
                 broker_users: self.producers_of(&name)?,
@@ -120,7 +120,7 @@ impl Access {
     }
 
     /// Replaces a tenant's broker users.
-    pub async fn set_tenant(
+    pub async fn set_tenant_broker_users(
         &self,
         caller: &Caller,
         new: TenantView,

@@ -32,7 +32,7 @@ const FORGED: &str = "this token is not signed by a configured issuer";
 
 /// The identity in a verified token.
 #[derive(Clone, Debug)]
-pub struct Bearer {
+pub struct TokenIdentity {
     pub(super) tenant: String,
     pub(super) user: String,
     pub(super) rights: Rights,
@@ -88,7 +88,11 @@ impl Issuers {
 
     /// Verifies a token and returns its identity. Errors depend on the configuration only if the
     /// signature is valid.
-    pub(super) async fn verify(&self, token: &str, now: Timestamp) -> Result<Bearer, Refusal> {
+    pub(super) async fn verify(
+        &self,
+        token: &str,
+        now: Timestamp,
+    ) -> Result<TokenIdentity, Refusal> {
         let token = Token::parse(token).ok_or_else(|| refused("malformed", FORGED))?;
         if !ALGORITHMS.split(", ").any(|it| token.header["alg"] == it) {
             let reason = format!("the token's algorithm must be one of {ALGORITHMS}");
@@ -109,7 +113,7 @@ impl Issuers {
         let (user, rights) = claims::check(&token.claims, &issuer.config.require)
             .and_then(|()| claims::identity(&token.claims, &issuer.config.claims))
             .map_err(|it| refused("claims", &it))?;
-        Ok(Bearer {
+        Ok(TokenIdentity {
             tenant: issuer.config.tenant.clone(),
             user,
             rights,

@@ -45,7 +45,7 @@ struct Owner {
 impl Owner {
     /// Returns who has a name now. An erasure also covers those who had it before.
     fn holder(&self, store: &Store, user: &UserId) -> Result<NameHolder, StoreError> {
-        store.user_holder(&TenantId::named(&self.name), user)
+        store.user_name_holder(&TenantId::named(&self.name), user)
     }
 
     /// Returns the values that its submissions have in their tenant field. Blocks.
@@ -108,7 +108,7 @@ impl Person {
 
 impl Service {
     fn data_owner(&self, caller: &Caller, named: Option<&str>) -> Result<Owner, Refusal> {
-        let name = named.unwrap_or(caller.tenant.owner());
+        let name = named.unwrap_or(caller.tenant.name_or_operator());
         if !caller.is_of(name) || (name != OPERATOR_TENANT && !self.access().had_tenant(name)?) {
             return Err(Refusal::NoSuch("tenant"));
         }

@@ -17,7 +17,7 @@ const NAMED: usize = 5;
 
 impl Service {
     /// Carries out an action now.
-    pub async fn act_on_contest(
+    pub async fn apply_schedule_action(
         &self,
         caller: &Caller,
         id: &ContestId,
@@ -56,7 +56,7 @@ impl Service {
         {
             edit.warnings.push(format!(
                 "extra time runs until {}; end the contest again to stop it",
-                times::iso(edit.new.schedule.close())
+                times::iso(edit.new.schedule.latest_deadline())
             ));
         }
         if action == ScheduleAction::Finalise {
@@ -76,8 +76,13 @@ impl Service {
         let doubts = self.doubts_in(contest).await?;
         let mut warnings = Vec::new();
         for (listed, doubts) in contest.problems.iter().zip(doubts) {
-            self.preserve_scores(&self.contests.library.listed_id(contest, &listed.id))
-                .await?;
+            self.preserve_scores(
+                &self
+                    .contests
+                    .library
+                    .submission_problem_id(contest, &listed.id),
+            )
+            .await?;
             if doubts.outdated > 0 {
                 let group =
                     OutdatedGroup::new(Some(&contest.id), listed.id.as_str(), doubts.outdated);

@@ -81,9 +81,9 @@ impl Service {
         self.may_deliver(caller, id, Scope::Read)?;
         let search = Search::new(query.search.as_deref())?;
         let delivered = query.delivered;
-        let pager = page.open::<Key>("balloons")?;
-        let is_whole = page.is_whole();
-        self.contests.boards.prepare(id).await;
+        let pager = page.to_pager::<Key>("balloons")?;
+        let is_whole = page.is_unpaged();
+        self.contests.boards.ensure_ready(id).await;
         let table = self.balloon_table(id)?;
         let indexes = Arc::clone(&self.contests.balloons);
         let records = self.contests.records.clone();
@@ -108,7 +108,7 @@ impl Service {
     ) -> Result<(), Refusal> {
         // A request that is refused anyway must not make others wait.
         self.may_deliver(caller, id, Scope::Judge)?;
-        self.contests.boards.prepare(id).await;
+        self.contests.boards.ensure_ready(id).await;
         retrying(|| async {
             let mut tx = self.begin_in(id, &[Part::Balloons]).await?;
             self.may_deliver(caller, id, Scope::Judge)?;

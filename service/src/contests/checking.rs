@@ -106,7 +106,7 @@ impl Service {
             Some(contest) => contest,
             None => self.staffed(caller, id, Scope::Read)?,
         };
-        let pager = page.open::<((bool, bool), usize)>("check")?;
+        let pager = page.to_pager::<((bool, bool), usize)>("check")?;
         let is_paged = page.limit.is_some() || pager.after.is_some();
         self.retry_while_fetching(|| self.check_arrived(&contest))
             .await?;
@@ -208,7 +208,7 @@ impl Check<'_> {
             let message = "the contest's file was removed, so the contest is not served";
             self.add(Severity::Error, "file_broken", message);
         }
-        if let Some(message) = self.contest.ignored_file_change() {
+        if let Some(message) = self.contest.ignored_change_warning() {
             self.add(Severity::Warning, "file_remark", message);
         }
         for (_, remark) in files.remarks.iter().filter(|(of, _)| of == id) {

@@ -231,7 +231,7 @@ impl Service {
                 "clarification.delete",
                 &detail,
             );
-            let keys = [MESSAGES, ANSWERS].map(|it| it.key([id, &which]).deletion());
+            let keys = [MESSAGES, ANSWERS].map(|it| it.key([id, &which]).to_deletion());
             tx.write_all(keys);
             Ok(tx.commit().await?)
         })
@@ -437,7 +437,7 @@ fn problem(
     named: Option<String>,
     now: Timestamp,
 ) -> Result<Option<String>, Refusal> {
-    use contests::EntryError::{NotStarted, UnknownProblem};
+    use contests::SubmissionRejection::{NotStarted, UnknownProblem};
     let Some(named) = named.filter(|it| !it.is_empty()) else {
         return Ok(None);
     };
@@ -453,6 +453,6 @@ fn problem(
 }
 
 fn known_team(contest: &Contest, team: &TeamId) -> Result<(), Refusal> {
-    let unknown = || drafts::DraftError::from(contests::EntryError::UnknownTeam).into();
+    let unknown = || drafts::DraftError::from(contests::SubmissionRejection::UnknownTeam).into();
     contest.teams.get(team).map(drop).ok_or_else(unknown)
 }

@@ -6,8 +6,8 @@ use std::sync::Arc;
 
 use contests::records::{MEMBERS, team_write};
 use contests::{
-    ClockState, Contest, EntryError, MAX_TEAMS, Phase, ScoreboardVisibility, Team, TeamBody,
-    TeamStatus,
+    ClockState, Contest, MAX_TEAMS, Phase, ScoreboardVisibility, SubmissionRejection, Team,
+    TeamBody, TeamStatus,
 };
 use judging::drafts::DraftError;
 use judging::ids::{ContestId, TeamId, Timestamp};
@@ -91,7 +91,7 @@ impl OwnView {
             });
         let own =
             own.filter(|it| schedule.window.is_some() || it.extra_time.is_some() || it.is_virtual);
-        let is_shown = caller.is_staff_of(contest) && schedule.close() > schedule.end;
+        let is_shown = caller.is_staff_of(contest) && schedule.latest_deadline() > schedule.end;
         let may_start = || {
             matches!(
                 plan(caller, contest, &ClockBody::default(), now),
@@ -103,7 +103,7 @@ impl OwnView {
             window: schedule.window.map(format_reltime),
             max_tries: settings.max_tries,
             virtual_participation: settings.virtual_participation,
-            last_end_time: is_shown.then(|| iso(schedule.close())),
+            last_end_time: is_shown.then(|| iso(schedule.latest_deadline())),
             sees_scoreboard: caller.sees_scoreboard(contest, now),
             sees_problems: caller.sees_problems(contest, now),
             may_start_clock: (own.is_some() || settings.virtual_participation) && may_start(),
@@ -248,16 +248,16 @@ fn plan(
     let phase = contest.phase(now);
     let mut team = starting_team(caller, contest, body, phase)?;
     let obstacle = match phase {
-        _ if team.status == TeamStatus::Disqualified => Some(EntryError::Disqualified),
+        _ if team.status == TeamStatus::Disqualified => Some(SubmissionRejection::Disqualified),
         _ if !team.is_virtual && schedule.window.is_none() => {
             let message = "the team has the clock of the contest, which has no window";
             return Err(Refusal::Conflict(message.to_owned()));
         }
         _ if schedule.clock_of(&team).span.is_some() => return Ok(Start::Known(team)),
-        Phase::Before => Some(EntryError::NotStarted),
-        _ if team.is_virtual => (phase != Phase::Over).then_some(EntryError::UnknownTeam),
-        _ if schedule.is_paused(now) => Some(EntryError::Paused),
-        _ => (schedule.deadline_of(&team) <= now).then_some(EntryError::Over),
+        Phase::Before => Some(SubmissionRejection::NotStarted),
+        _ if team.is_virtual => (phase != Phase::Over).then_some(SubmissionRejection::UnknownTeam),
+        _ if schedule.is_paused(now) => Some(SubmissionRejection::Paused),
+        _ => (schedule.deadline_of(&team) <= now).then_some(SubmissionRejection::Over),
     };
     team.started_at = Some(now);
     obstacle.map_or(Ok(Start::New(team)), |it| Err(DraftError::from(it).into()))
@@ -285,7 +285,7 @@ fn starting_team(
     }
     let has_room = is_virtual && teams.len() < MAX_TEAMS || contest.would_register(&id);
     if !has_room || teams.was_removed(&id) {
-        return Err(DraftError::from(EntryError::UnknownTeam).into());
+        return Err(DraftError::from(SubmissionRejection::UnknownTeam).into());
     }
     let new = TeamBody {
         id: Some(id.0),

@@ -79,7 +79,7 @@ impl Service {
 /// Whether a contest is not over, and starts before some team of another one does.
 fn is_earlier(one: &Contest, other: &Contest, now: Timestamp) -> bool {
     let last_start = match other.schedule.window {
-        Some(_) => other.schedule.close(),
+        Some(_) => other.schedule.latest_deadline(),
         None => other.schedule.start,
     };
     one.id != other.id && one.phase(now) != Phase::Over && one.schedule.start < last_start

@@ -9,8 +9,8 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use actors::checksummed;
-use actors::contests::{BrokenFile, Files};
-use contests::{Contest, ContestFile, FileComparison, named_problems};
+use actors::contests::{BrokenFile, LoadedContestFiles};
+use contests::{Contest, ContestFile, FileComparison, guess_problem_and_tenant_ids};
 use judging::ids::{ContentHash, ContestId, Timestamp};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -34,14 +34,14 @@ struct Summary {
 }
 
 /// Loads all contests. An invalid file is reported and does not affect the others.
-pub fn load(directories: &[PathBuf], data: &Path, now: Timestamp) -> Files {
+pub fn load(directories: &[PathBuf], data: &Path, now: Timestamp) -> LoadedContestFiles {
     let mut seen: BTreeMap<String, i64> = recall(&data.join(FIRST_SEEN));
     let before: BTreeMap<ContestId, Summary> = recall(&data.join(LAST_READ));
     let known = seen.len();
     let mut summaries = before.clone();
-    let mut found = Files {
+    let mut found = LoadedContestFiles {
         read_at: now,
-        ..Files::default()
+        ..LoadedContestFiles::default()
     };
     let mut invalid = Vec::new();
     for directory in directories {
@@ -148,8 +148,8 @@ fn broken(
 ) -> BrokenFile {
     let bytes = std::fs::read(&path).unwrap_or_default();
     let mut words = match judging::text::decode(&bytes) {
-        Ok((text, _)) => named_problems(&text),
-        Err(_) => named_problems(&String::from_utf8_lossy(&bytes).replace('\0', "")),
+        Ok((text, _)) => guess_problem_and_tenant_ids(&text),
+        Err(_) => guess_problem_and_tenant_ids(&String::from_utf8_lossy(&bytes).replace('\0', "")),
     };
     words.extend(last.into_iter().flat_map(|(_, it)| it.words.clone()));
     BrokenFile {

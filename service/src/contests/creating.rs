@@ -44,7 +44,7 @@ impl Service {
         check_length(&body)?;
         retrying(|| async {
             let (mut tx, tenant) = self
-                .begin_creation(caller, caller.tenant.owner(), &body)
+                .begin_creation(caller, caller.tenant.name_or_operator(), &body)
                 .await?;
             let contest = self.write_new(&mut tx, caller, Contest::blank(&tenant), body.clone())?;
             tx.set_response(|| Some(self.created_view(caller, &contest, &body)));
@@ -96,14 +96,14 @@ impl Service {
     pub async fn delete_contest(&self, caller: &Caller, id: &ContestId) -> Result<(), Refusal> {
         retrying(|| async {
             let edit = self
-                .begin_edit(caller, id, ContestForm::WHOLE, &Part::ALL)
+                .begin_edit(caller, id, ContestForm::WITH_TEAMS, &Part::ALL)
                 .await?;
             let uses = self.uses(DeletableObject::Contest(id.clone())).await?;
             if !uses.contests.is_empty() {
                 let message = "the contest is running; end it first".to_owned();
                 return Err(Refusal::Conflict(message));
             }
-            if uses.prevent_deletion() {
+            if uses.is_deletion_blocked() {
                 return Err(Refusal::Conflict(format!(
                     "the contest is used by {}; apply or discard that first",
                     self.describe_uses(caller, &uses)
@@ -189,7 +189,7 @@ impl Service {
     }
 
     fn created_view(&self, caller: &Caller, contest: &Contest, body: &ContestBody) -> ContestView {
-        let mut view = self.contest_view(caller, contest, ContestForm::WHOLE);
+        let mut view = self.contest_view(caller, contest, ContestForm::WITH_TEAMS);
         view.warnings = body.warnings(None, contest);
         view.warnings
             .extend(self.conflict_warnings(caller, contest));
@@ -277,7 +277,7 @@ impl Service {
         let id = ContestId::from(requested);
         if contests.get(&id).is_some()
             || contests.withheld.contains_key(&id)
-            || self.contests.store.has_history(&id)?
+            || self.contests.store.contest_has_submissions(&id)?
         {
             let message = format!("the id {id} is or was in use; choose another one");
             return Err(Refusal::Conflict(message));

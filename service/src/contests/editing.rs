@@ -43,7 +43,7 @@ impl Editing {
             shown_teams: None,
             warnings: Vec::new(),
             tx,
-            form: ContestForm::WHOLE,
+            form: ContestForm::WITH_TEAMS,
         }
     }
 
@@ -316,12 +316,12 @@ impl Service {
     ) -> Result<ContestView, Refusal> {
         self.complete_edit(caller, &mut edit).await?;
         self.renew_loans(&edit.old, &mut edit.new);
-        if edit.new.teams.lacks_any_of(&edit.old.teams) {
+        if edit.new.teams.has_removals_since(&edit.old.teams) {
             let id = edit.old.id.clone();
             let used = self
                 .blocking(move |store| store.teams_with_history(&id))
                 .await?;
-            edit.new.teams.note_removals(&edit.old.teams, &used);
+            edit.new.teams.record_removals(&edit.old.teams, &used);
         }
         edit.write(caller, action);
         let view = || {

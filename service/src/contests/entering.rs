@@ -33,7 +33,7 @@ impl Service {
         let is_jury = team.as_str() == JURY_TEAM;
         if !is_jury {
             caller.may_enter(&contest, team)?;
-            let admitted = contest.check_entry(team, problem, submission.received_at);
+            let admitted = contest.check_submission(team, problem, submission.received_at);
             admitted.map_err(drafts::DraftError::from)?;
             self.check_language(&contest, submission)?;
             if contest.is_virtual(team) {
@@ -46,7 +46,9 @@ impl Service {
         let listed = contest.problem_entry(problem);
         match listed.is_some_and(|it| self.listed_problem(&contest, &it.id) == *problem) {
             true => Ok(()),
-            false => Err(drafts::DraftError::from(contests::EntryError::UnknownProblem).into()),
+            false => {
+                Err(drafts::DraftError::from(contests::SubmissionRejection::UnknownProblem).into())
+            }
         }
     }
 

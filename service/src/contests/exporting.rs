@@ -18,7 +18,7 @@ use contests::contest_api::Version;
 use contests::scoreboards::{FeedSupplement, Row};
 use contests::{Contest, contest_api};
 use judging::ids::{ContestId, Timestamp};
-use judging::reserve::CheckedFile;
+use judging::reserve::DiskSpaceCheckedFile;
 use serde::Deserialize;
 use serde_json::json;
 use tokio::sync::OwnedSemaphorePermit;
@@ -147,7 +147,7 @@ impl Service {
         if query.frozen && !is_table {
             return Err(Refusal::invalid(format!("{name} has no frozen form")));
         }
-        let permit = self.export_permit(caller.tenant.owner())?;
+        let permit = self.export_permit(caller.tenant.name_or_operator())?;
         if !is_table {
             let records = &self.contests.records;
             let subject = Subject::Contest(id);
@@ -228,25 +228,25 @@ impl Service {
 
     fn write_archive(
         &self,
-        fill: impl FnOnce(&mut Archive<CheckedFile>) -> Result<(), Refusal>,
+        fill: impl FnOnce(&mut Archive<DiskSpaceCheckedFile>) -> Result<(), Refusal>,
     ) -> Result<(Content, u64), Refusal> {
         let dir = self.contests.library.create_staging_dir()?;
         let mut file = tempfile::tempfile_in(dir.path()).map_err(write_failed)?;
         let out = file.try_clone().map_err(write_failed)?;
-        Archive::write(CheckedFile::new(out, dir.path()), fill)?;
+        Archive::write(DiskSpaceCheckedFile::new(out, dir.path()), fill)?;
         file.rewind().map_err(write_failed)?;
         let bytes = file.metadata().map_err(write_failed)?.len();
         Ok((Box::new(file), bytes))
     }
 }
 
-fn add_results(zip: &mut Archive<CheckedFile>, results: &Results) -> Result<(), Refusal> {
+fn add_results(zip: &mut Archive<DiskSpaceCheckedFile>, results: &Results) -> Result<(), Refusal> {
     let contest = &results.contest;
     let rows = ranked(&results.rows);
     let scoreboard = json!({
         "time": times::iso(results.at),
         "contest_time": contest_api::contest_time(&contest.schedule, results.at),
-        "state": contest_api::state(&contest.schedule, results.at),
+        "state": contest_api::contest_state_to_json(&contest.schedule, results.at),
         "rows": contest_api::scoreboard_rows(Version::V2023, &rows),
     });
     zip.add_json("scoreboard.json", scoreboard)?;

@@ -38,7 +38,7 @@ impl<'a> FullScores<'a> {
         package: Option<&ProblemPackage>,
     ) -> Option<ScoreScale> {
         let judged = self.judged.get(&listed.id).copied();
-        let current = package.map(ProblemPackage::scale);
+        let current = package.map(ProblemPackage::score_scale);
         match self.contest.schedule.finalised {
             Some(_) => judged.or(current),
             None => current.or(judged),

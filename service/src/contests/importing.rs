@@ -95,7 +95,7 @@ impl PreparedImport {
     }
 
     /// Notes the result of trying a package: a warning, or the reason why it cannot be used.
-    pub fn record_trial(&mut self, result: Result<Option<String>, String>) {
+    pub fn record_package_check(&mut self, result: Result<Option<String>, String>) {
         match result {
             Ok(None) => {}
             Ok(Some(warning)) => self.import.notes.warn(warning),
@@ -129,9 +129,9 @@ impl Service {
         let named = options.tenant.as_ref().or(import.contest.tenant.as_ref());
         let named = target.as_ref().map(|it| &it.tenant).or(named);
         let tenant = named
-            .map_or(caller.tenant.owner(), String::as_str)
+            .map_or(caller.tenant.name_or_operator(), String::as_str)
             .to_owned();
-        let is_own = tenant == caller.tenant.owner();
+        let is_own = tenant == caller.tenant.name_or_operator();
         if !is_own && !(caller.is_of(&tenant) && (target.is_some() || self.is_tenant(&tenant)?)) {
             return Err(Refusal::NoSuch("tenant"));
         }
@@ -323,7 +323,7 @@ impl Service {
         let requested = || self.contest_requested_as(tenant, body.id.as_deref()?);
         if let Some(old) = prepared.old.clone().or_else(requested) {
             let edit = self
-                .begin_edit(caller, &old.id, ContestForm::WHOLE, &[Part::Teams])
+                .begin_edit(caller, &old.id, ContestForm::WITH_TEAMS, &[Part::Teams])
                 .await?;
             return Ok((edit, false));
         }

@@ -77,7 +77,7 @@ impl Service {
         let pager = page
             .clone()
             .with_default_limit(DEFAULT_PAGE)
-            .open::<u64>("late-submissions")?;
+            .to_pager::<u64>("late-submissions")?;
         let service = Arc::clone(&self);
         let tenant = caller
             .tenant
@@ -100,7 +100,7 @@ impl Service {
     }
 
     /// Makes a late submission count, at the end of its team's clock at the latest.
-    pub async fn admit_late(
+    pub async fn admit_late_submission(
         &self,
         caller: &Caller,
         (id, which): (&ContestId, SubmissionId),
@@ -147,7 +147,7 @@ impl Service {
             },
             ..original
         });
-        if !self.contests.store.must_wait(&copy) {
+        if !self.contests.store.must_defer_judging(&copy) {
             copy.extras.accepted_with = self
                 .contests
                 .library
@@ -237,10 +237,10 @@ impl Service {
         };
         let held = held::origin(one, contest).map(|it| it.0);
         let is_candidate = (held.is_some()
-            || one.tenant.owner() == contest.tenant && !one.tenant.is_for_reruns())
+            || one.tenant.name_or_operator() == contest.tenant && !one.tenant.is_for_reruns())
             && !one.is_standalone_run()
             && !one.extras.samples_only
-            && self.contests.library.is_for_current(one)
+            && self.contests.library.is_for_current_incarnation(one)
             && !store.is_erased(one)?;
         let team = match &one.contest {
             _ if !is_candidate => None,
@@ -253,7 +253,7 @@ impl Service {
             // Without a tenant, the name of the author is not that of an account.
             None if named.is_some() || one.tenant.name().is_none() => named,
             None if store
-                .user_holder(&one.tenant, &one.user)?
+                .user_name_holder(&one.tenant, &one.user)?
                 .matches_incarnation(one.extras.incarnations.user, at) =>
             {
                 self.access().team_of_author(contest, one)?

@@ -94,11 +94,11 @@ impl Service {
             ContestOrder::Start => ("contests-latest", -1),
             ContestOrder::Soonest => ("contests-soonest", 1),
         };
-        let pager = page.open::<(i64, ContestId)>(name)?;
+        let pager = page.to_pager::<(i64, ContestId)>(name)?;
         let key = |it: &&Arc<Contest>| (it.schedule.start.0 * sign, it.id.clone());
         let page = if matches!(query.order, ContestOrder::Id) {
             let later = contests.by_id.after(pager.after.as_ref().map(|it| &it.1));
-            pager.take(later.map(|it| it.1).filter(is_listed), key)
+            pager.page_of(later.map(|it| it.1).filter(is_listed), key)
         } else {
             let order = if sign < 0 {
                 &contests.latest_first
@@ -106,7 +106,7 @@ impl Service {
                 &contests.earliest_first
             };
             let later = order.after(pager.after.as_ref());
-            pager.take(later.map(|it| it.1).filter(is_listed), key)
+            pager.page_of(later.map(|it| it.1).filter(is_listed), key)
         };
         let page = page.map(|it| self.contest_view(caller, it, form));
         let mut list = ContestList {
@@ -155,7 +155,7 @@ impl Service {
         let pager = page
             .clone()
             .with_default_limit(MAX_IDS)
-            .open::<TeamId>("teams")?;
+            .to_pager::<TeamId>("teams")?;
         let search = Search::new(query.search.as_deref())?;
         let mut ids = query
             .ids
@@ -188,7 +188,7 @@ impl Service {
             Some(ids) => {
                 pager.page_of_unsorted(ids.iter().filter_map(|id| view(all.get(id)?)), key)
             }
-            None => pager.take(all.after(pager.after.as_ref()).filter_map(view), key),
+            None => pager.page_of(all.after(pager.after.as_ref()).filter_map(view), key),
         };
         Ok(TeamList {
             teams: page.items,

@@ -65,7 +65,7 @@ impl Service {
             .await??;
         let members = all.remove(team).into_iter().flatten();
         let page = page
-            .open("members")?
+            .to_pager("members")?
             .page_of_unsorted(members, |it| it.name.clone());
         Ok(TeamMembers {
             members: page.items,

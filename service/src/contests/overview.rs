@@ -98,7 +98,7 @@ impl Service {
         };
         let listed = contest.problems.iter().enumerate().filter(|_| is_shown);
         let page = page
-            .open::<usize>("contest-problems")?
+            .to_pager::<usize>("contest-problems")?
             .page_by_position(listed)
             .map(summary);
         Ok(ContestProblems {

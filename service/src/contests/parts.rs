@@ -5,7 +5,7 @@ use std::sync::Arc;
 use actors::contests::Registry;
 use actors::problems::ProblemLibrary;
 use actors::scoreboard::Boards;
-use judging::drafts::Bounds;
+use judging::drafts::SubmissionSizeLimits;
 use sandboxes::languages::Catalogue;
 use store::Store;
 use store::event_log::EventLog;
@@ -16,7 +16,7 @@ use super::balloons::BalloonIndexes;
 use super::clarifications::Indexes;
 use super::clocks::waiting::WaitingStarts;
 use super::contest_api::Projections;
-use crate::Parts;
+use crate::ServiceDependencies;
 
 pub(crate) struct ContestParts {
     pub(super) store: Store,
@@ -26,7 +26,7 @@ pub(crate) struct ContestParts {
     pub(super) catalogue: Catalogue,
     pub(super) registry: Arc<Registry>,
     pub(super) is_judging: bool,
-    pub(super) default_bounds: Bounds,
+    pub(super) default_bounds: SubmissionSizeLimits,
     pub(super) records: Records,
     /// Computing a past scoreboard takes time linear in the submissions, and anyone may ask for it.
     pub(super) past_scoreboards: Arc<Semaphore>,
@@ -37,7 +37,7 @@ pub(crate) struct ContestParts {
 }
 
 impl ContestParts {
-    pub(crate) fn new(parts: &Parts) -> Self {
+    pub(crate) fn new(parts: &ServiceDependencies) -> Self {
         Self {
             store: parts.store.clone(),
             log: Arc::clone(&parts.log),

@@ -9,7 +9,7 @@ use actors::scoreboard::Boards;
 use contests::scoreboards::{Change, Row};
 use contests::{Contest, ContestBody, ScheduleAction, TeamBody};
 use judging::ids::{ContestId, TeamId};
-use judging::times::parse_length;
+use judging::times::parse_human_duration;
 use serde::Deserialize;
 use utoipa::ToSchema;
 
@@ -64,7 +64,7 @@ impl PreviewBody {
             ));
         }
         let is_valid = match self.action.as_deref() {
-            Some("extend") => self.by.as_deref().and_then(parse_length).is_some(),
+            Some("extend") => self.by.as_deref().and_then(parse_human_duration).is_some(),
             _ => self.by.is_none(),
         };
         is_valid.then_some(()).ok_or_else(|| {
@@ -111,12 +111,13 @@ impl Service {
         id: &ContestId,
         body: PreviewBody,
     ) -> Result<Editing, Refusal> {
-        let form = ContestForm::WHOLE;
+        let form = ContestForm::WITH_TEAMS;
         if let Some(contest) = &body.contest {
             return self.plan_edit(caller, id, form, contest).await;
         }
         if let Some(name) = &body.action {
-            let action = ScheduleAction::from_name(name, body.by.as_deref().and_then(parse_length));
+            let action =
+                ScheduleAction::from_name(name, body.by.as_deref().and_then(parse_human_duration));
             let action = action.ok_or_else(|| Refusal::invalid("there is no such action"))?;
             return self.plan_action(caller, id, form, action).await;
         }
@@ -160,7 +161,7 @@ pub(super) fn edit_warnings(
     let results = || {
         if caller.require_scope(Scope::Read).is_err()
             || !old.may_score_differently(new)
-            || !boards.inspect(&old.id, |it| it.history().is_affected(old, new))?
+            || !boards.inspect(&old.id, |it| it.history().is_affected_by_edit(old, new))?
         {
             return Some(Vec::new());
         }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use contests::scoreboards::{History, Resolution, Row};
+use contests::scoreboards::{Resolution, Row, ScoreboardInputs};
 use contests::{Contest, ContestProblem, Phase, Scoring, contest_api};
 use judging::ids::ContestId;
 use serde::Serialize;
@@ -55,7 +55,7 @@ impl Service {
     pub(super) async fn with_history<T: Send + 'static>(
         &self,
         id: &ContestId,
-        work: impl FnOnce(Arc<Contest>, History) -> T + Send + 'static,
+        work: impl FnOnce(Arc<Contest>, ScoreboardInputs) -> T + Send + 'static,
     ) -> Result<T, Refusal> {
         let turn = Arc::clone(&self.contests.past_scoreboards);
         let turn = turn.acquire_owned().await;
@@ -65,7 +65,7 @@ impl Service {
             let _turn = turn;
             let found = boards
                 .inspect(&own, |it| it.history().clone())
-                .map(History::official);
+                .map(ScoreboardInputs::without_virtual_teams);
             Ok(found.map(|(contest, history)| work(contest, history)))
         });
         done.await?.ok_or_else(|| self.no_board(id))

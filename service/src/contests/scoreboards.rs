@@ -17,4 +17,4 @@ pub use self::compact::CompactMessage;
 pub use self::document::BoardDocument;
 pub(crate) use self::feed::BoardFeed;
 pub use self::feed::BoardOptions;
-pub use self::selection::Range;
+pub use self::selection::RowSelection;

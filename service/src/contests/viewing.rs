@@ -9,9 +9,9 @@ use crate::views::times::iso;
 use crate::{Caller, Refusal, Service};
 
 /// Returns the hash that identifies a view in `ETag` and `If-Match`.
-pub fn version(view: &ContestView) -> blake3::Hash {
+pub fn view_hash(view: &ContestView) -> blake3::Hash {
     if !view.warnings.is_empty() {
-        return version(&ContestView {
+        return view_hash(&ContestView {
             warnings: Vec::new(),
             ..view.clone()
         });
@@ -44,7 +44,9 @@ impl Service {
                 .iter()
                 .filter(|it| self.contest_language(it).is_none());
             let unknown = unknown.map(|it| format!("languages: there is no language {it:?}"));
-            let ignored = refused.chain(contest.ignored_file_change()).chain(unknown);
+            let ignored = refused
+                .chain(contest.ignored_change_warning())
+                .chain(unknown);
             all.extend(ignored.map(|it| (contest.id.clone(), it)));
             all.extend(self.missing_problems(contest).map(|problem| {
                 let text = format!("there is no problem {problem:?}");
@@ -103,7 +105,7 @@ impl Service {
         view.team_count = view.ranked_team_count + count(TeamStatus::Unranked) + hidden;
         view.hidden_team_count = if is_staff { hidden } else { 0 };
         let shows_logos =
-            |is_public| sees(is_public) && all.figures().get(Figure::Logo { is_public }) > 0;
+            |is_public| sees(is_public) && all.counts().get(Figure::Logo { is_public }) > 0;
         view.has_logos = is_own(&|it| it.logo.is_some())
             || sees_others && (shows_logos(true) || shows_logos(false));
         view

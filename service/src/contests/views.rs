@@ -17,7 +17,7 @@ pub struct ContestForm {
 
 impl ContestForm {
     /// The form with all teams.
-    pub const WHOLE: Self = Self { summary: false };
+    pub const WITH_TEAMS: Self = Self { summary: false };
 }
 
 /// A contest without its scoreboard.

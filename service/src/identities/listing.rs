@@ -52,7 +52,12 @@ impl Service {
     /// Returns the id of a contest's problem. For a deleted one, it is an id that no problem has.
     pub(crate) fn listed_problem(&self, contest: &Contest, name: &ProblemId) -> ProblemId {
         let library = &self.identities.library;
-        let deleted = || ProblemId(format!("{}@deleted", library.listed_id(contest, name)));
+        let deleted = || {
+            ProblemId(format!(
+                "{}@deleted",
+                library.submission_problem_id(contest, name)
+            ))
+        };
         library
             .contest_problem_id(contest, name)
             .unwrap_or_else(deleted)
@@ -91,7 +96,7 @@ impl Service {
                 continue;
             }
             tx.add_read_dependency(Aggregate::problem(&id))?;
-            tx.add_write_dependency(Aggregate::problem_use(&id, &new.tenant))?;
+            tx.add_write_dependency(Aggregate::problem_usage_shard(&id, &new.tenant))?;
             if let Some(old) = old {
                 self.check_has_no_history(old, &name, &id)?;
             }
@@ -130,7 +135,7 @@ impl Service {
         id: &ProblemId,
     ) -> Result<ProblemBinding, Refusal> {
         let exists = self.identities.library.active_version(id).is_some();
-        let holder = self.identities.store.problem_holder(id)?;
+        let holder = self.identities.store.problem_id_holder(id)?;
         Ok(ProblemBinding {
             problem: id.clone(),
             incarnation: exists.then_some(holder.incarnation),
@@ -209,7 +214,7 @@ pub(super) fn last_attempts(
             (entry.received_at, entry.submission, entry.problem),
         ));
     }
-    for change in store.kept_results(contest)? {
+    for change in store.scoreboard_changes_of_deleted(contest)? {
         if let Change::Submitted {
             submission,
             team,

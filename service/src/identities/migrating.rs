@@ -58,7 +58,7 @@ impl Service {
     async fn migrate(&self) -> Result<(), Refusal> {
         let parts = &self.identities;
         self.access().catch_up().await?;
-        let mut ids = parts.library.version_marks(|all| {
+        let mut ids = parts.library.with_inventory(|all| {
             let deleted = all
                 .entries()
                 .filter(|it| it.mark.fate == VersionState::Deleted);
@@ -102,7 +102,8 @@ impl Service {
         let mut holder = NameHolder::default();
         if parts.library.active_version(id).is_none() {
             holder = holder.successor(self.now());
-        } else if let Some(at) = deleted_at.filter(|_| !parts.library.has_directory(id))
+        } else if let Some(at) =
+            deleted_at.filter(|_| !parts.library.is_in_configured_directory(id))
             && !self.was_uploaded_again(id, at).await?
         {
             holder = NameHolder {
@@ -151,7 +152,11 @@ impl Service {
             .store
             .submission_head(submission)?
             .and_then(|it| it.result?.package);
-        Ok(used.is_some_and(|hash| self.identities.library.version_marks(|it| it.has(id, hash))))
+        Ok(used.is_some_and(|hash| {
+            self.identities
+                .library
+                .with_inventory(|it| it.has(id, hash))
+        }))
     }
 
     async fn migrate_contest(&self, id: &ContestId) -> Result<(), Refusal> {
@@ -234,7 +239,7 @@ impl Service {
         (at, submission, id): &Attempt,
     ) -> Result<ProblemBinding, Refusal> {
         let store = &self.identities.store;
-        let holder = store.problem_holder(id)?;
+        let holder = store.problem_id_holder(id)?;
         let today = self.binding_of(contest, id)?;
         let own = store
             .submission_head(*submission)?

@@ -8,7 +8,7 @@ use store::Store;
 use store::records::Records;
 use tokio::sync::OnceCell;
 
-use crate::Parts;
+use crate::ServiceDependencies;
 
 pub(crate) struct IdentityParts {
     pub(super) store: Store,
@@ -20,7 +20,7 @@ pub(crate) struct IdentityParts {
 }
 
 impl IdentityParts {
-    pub(crate) fn new(parts: &Parts) -> Self {
+    pub(crate) fn new(parts: &ServiceDependencies) -> Self {
         Self {
             store: parts.store.clone(),
             records: parts.records.clone(),

@@ -25,7 +25,7 @@ impl Service {
     ) -> Result<Vec<String>, Refusal> {
         let parts = &self.identities;
         let now = self.now();
-        let holder = parts.store.problem_holder(id)?;
+        let holder = parts.store.problem_id_holder(id)?;
         let filter = Filter {
             problem: Some(id.clone()),
             ..Filter::default()
@@ -35,7 +35,7 @@ impl Service {
         // a contest needs it.
         let mut is_repair = parts
             .library
-            .report()
+            .load_report()
             .broken
             .iter()
             .any(|it| it.root.ends_with(id.as_str()));
@@ -85,7 +85,7 @@ impl Service {
     /// Ends the identity of a problem whose last version is being deleted.
     pub(crate) fn end_identity(&self, tx: &mut Transaction, id: &ProblemId) -> Result<(), Refusal> {
         self.bind_references(tx, id)?;
-        let holder = self.identities.store.problem_holder(id)?;
+        let holder = self.identities.store.problem_id_holder(id)?;
         tx.set(&PROBLEM_HOLDERS.key([id]), &holder.successor(self.now()));
         Ok(())
     }
@@ -158,7 +158,7 @@ impl Service {
         id: &ProblemId,
     ) -> Result<Vec<(Arc<Contest>, ProblemBinding)>, Refusal> {
         let parts = &self.identities;
-        for aggregate in Aggregate::problem_uses(id) {
+        for aggregate in Aggregate::all_problem_usage_shards(id) {
             tx.add_read_dependency(aggregate)?;
         }
         let all = parts.registry.current();
@@ -171,10 +171,11 @@ impl Service {
                     found.push((Arc::clone(contest), known.clone()))
                 }
                 _ => {
-                    let meant = parts.library.listed_id(contest, &name);
+                    let meant = parts.library.submission_problem_id(contest, &name);
                     let mut binding = self.binding_of(contest, &meant)?;
                     if binding.incarnation.is_some() || contest.schedule.finalised.is_some() {
-                        binding.incarnation = Some(parts.store.problem_holder(&meant)?.incarnation);
+                        binding.incarnation =
+                            Some(parts.store.problem_id_holder(&meant)?.incarnation);
                         self.write_binding(tx, contest, &name, &binding)?;
                         found.push((Arc::clone(contest), binding));
                     }

@@ -89,7 +89,7 @@ impl Service {
             .jury
             .library
             .get(problem)
-            .map(|it| it.scale())
+            .map(|it| it.score_scale())
             .unwrap_or_default();
         let points = match (current.is_scored, current.minimises) {
             // Such a score never counts as points.
@@ -117,7 +117,7 @@ impl Service {
     ) -> Result<Generations, Refusal> {
         caller.require_scope(Scope::Read)?;
         let (found, visibility) = self.find(caller, id)?;
-        let pager = page.open::<usize>("judgements")?;
+        let pager = page.to_pager::<usize>("judgements")?;
         let mut judgements = Vec::new();
         if !matches!(found.state, State::Judged(_)) || found.submission.is_standalone_run() {
             return Ok(Generations {
@@ -168,7 +168,7 @@ impl Service {
         caller.require_scope(Scope::Read)?;
         let (found, visibility) = self.find(caller, judgement.submission)?;
         let found = match found.state {
-            State::Judged(_) => self.jury.store.view_at(judgement)?,
+            State::Judged(_) => self.jury.store.submission_view_at(judgement)?,
             State::Queued | State::Judging { .. } => None,
         };
         let found = found.ok_or(Refusal::NoSuch("judgement"))?;

@@ -22,14 +22,14 @@ use crate::commands::retrying;
 use crate::contests::previews::ContestPreview;
 use crate::operations::audit::ordered_id;
 use crate::paging::PageQuery;
-use crate::{Caller, Refusal, Scope, Service, submission_id};
+use crate::{Caller, Refusal, Scope, Service, parse_submission_id};
 
 /// The length of a list of decisions.
 const LISTED: usize = 5000;
 
 impl Service {
     /// Makes a decision. A request that repeats `idempotency_key` gets the earlier decision.
-    pub async fn decide(
+    pub async fn create_decision(
         &self,
         caller: &Caller,
         body: DecisionBody,
@@ -126,7 +126,7 @@ impl Service {
     ) -> Result<Decisions, Refusal> {
         self.require_staff(caller, Scope::Read)?;
         let pager = page
-            .open::<Reverse<(String, String)>>("decisions")?
+            .to_pager::<Reverse<(String, String)>>("decisions")?
             .with_default_size(LISTED);
         let decisions = match (contest, submission) {
             (Some(id), None) => {
@@ -142,13 +142,13 @@ impl Service {
                     self.decisions_about_submissions_of(caller, id, until, count)
                         .await?,
                 );
-                for result in self.jury.store.decided_results(id, None)? {
+                for result in self.jury.store.kept_results_with_decisions(id, None)? {
                     all.extend(of_results::views(&contest, &result));
                 }
                 all
             }
             (None, Some(id)) => {
-                let id = submission_id(id)?;
+                let id = parse_submission_id(id)?;
                 if let Some((contest, result)) = self.kept_result(caller, id).await? {
                     let contest = self.staffed(caller, &contest, Scope::Read)?;
                     of_results::views(&contest, &result)

@@ -87,7 +87,7 @@ impl Service {
         let library = self.jury.library.clone();
         let problem = of.submission.problem.clone();
         let hash = of.version()?;
-        if !library.is_for_current(&of.submission) {
+        if !library.is_for_current_incarnation(&of.submission) {
             return Ok(None);
         }
         match self.await_version(&problem, hash).await {

@@ -12,7 +12,7 @@ use contests::kept::KeptResult;
 use judging::ids::{ContestId, SubmissionId};
 use judging::submissions::Submission;
 use store::retention::policy::Policy;
-use store::{Store, StoreError, SubmissionHead, Target};
+use store::{CleanupTarget, Store, StoreError, SubmissionHead};
 
 use crate::{Caller, Refusal, Service};
 
@@ -30,13 +30,18 @@ impl Deletions {
             return Ok(false);
         };
         let has_expired = self.retention.as_ref().is_some_and(|(usage, policy)| {
-            usage.has_expired(policy, Target::Submissions, head, self.store.clock().now())
+            usage.has_expired(
+                policy,
+                CleanupTarget::Submissions,
+                head,
+                self.store.clock().now(),
+            )
         });
         Ok(has_expired
             || self.store.is_erased(head)?
             || !self
                 .store
-                .decided_results(contest, Some(head.id))?
+                .kept_results_with_decisions(contest, Some(head.id))?
                 .is_empty())
     }
 }
@@ -47,7 +52,7 @@ impl Service {
         let is_replica = self.is_replica();
         self.blocking(move |store| {
             let expires_locally =
-                is_replica && !store.expires_through_stream()? && !store.is_retention_held();
+                is_replica && !store.expires_only_through_stream()? && !store.is_retention_held();
             let retention = match store.retention_guard().filter(|_| expires_locally) {
                 Some(it) => Some((
                     UsageSnapshot::read(store, contests)?,
@@ -94,7 +99,9 @@ impl Service {
                 stored = as_kept(store, &mut OutcomeReader::new(&library), head)?;
             }
             for contest in contests {
-                let kept = store.results_without_source(&contest.id, Some(id))?.pop();
+                let kept = store
+                    .results_of_deleted_submissions(&contest.id, Some(id))?
+                    .pop();
                 if let Some(result) = kept.or_else(|| stored.take()) {
                     return Ok(Some((contest.id.clone(), result)));
                 }
@@ -120,12 +127,12 @@ fn as_kept(
     let (Some(team), Some(result)) = (team, head.result.filter(|it| it.counts)) else {
         return Ok(None);
     };
-    let Some(report) = store.scores_of(result.judgement)? else {
+    let Some(report) = store.judgement_without_messages(result.judgement)? else {
         return Ok(None);
     };
     Ok(Some(KeptResult {
         judgement: result.judgement,
-        outcome: outcomes.of_stored(store, &problem, &report)?,
+        outcome: outcomes.outcome_of_stored(store, &problem, &report)?,
         team,
         problem,
         received_at,

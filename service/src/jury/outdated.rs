@@ -79,7 +79,7 @@ impl Service {
         let mut all = Vec::new();
         for listed in &contest.problems {
             let library = self.jury.library.clone();
-            let problem = library.listed_id(contest, &listed.id);
+            let problem = library.submission_problem_id(contest, &listed.id);
             let filter = Filter {
                 contest: Some(contest.id.clone()),
                 ..Filter::default()
@@ -171,7 +171,7 @@ fn tests_of(
     problem: &ProblemId,
     version: Option<ContentHash>,
 ) -> Option<ContentHash> {
-    library.own_rules(problem, version?)?.tests
+    library.rules_without_substitute(problem, version?)?.tests
 }
 
 /// Visits the results of a problem that count, newest first, unless none can be doubtful. Returns
@@ -214,7 +214,9 @@ fn scan(
                 let (differs, is_estimated) = compare(basis);
                 let was_tested = !it.overridden && it.verdict != Verdict::Ce;
                 let doubts = OutdatedCounts {
-                    outdated: usize::from(differs && was_tested && library.is_for_current(head)),
+                    outdated: usize::from(
+                        differs && was_tested && library.is_for_current_incarnation(head),
+                    ),
                     estimated: usize::from(is_estimated && it.score.is_some()),
                 };
                 visit(head, doubts);

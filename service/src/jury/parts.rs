@@ -11,7 +11,7 @@ use store::Store;
 use store::event_log::EventLog;
 use store::records::Records;
 
-use crate::{LanguageAvailability, Parts};
+use crate::{LanguageAvailability, ServiceDependencies};
 
 pub(crate) struct JuryParts {
     pub(super) reception: Arc<SubmissionAcceptor>,
@@ -26,7 +26,7 @@ pub(crate) struct JuryParts {
 }
 
 impl JuryParts {
-    pub(crate) fn new(parts: &Parts) -> Self {
+    pub(crate) fn new(parts: &ServiceDependencies) -> Self {
         Self {
             reception: Arc::clone(&parts.reception),
             store: parts.store.clone(),

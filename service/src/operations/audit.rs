@@ -189,7 +189,7 @@ impl Service {
         query: AuditQuery,
     ) -> Result<AuditPage, Refusal> {
         caller.require_scope(Scope::Admin)?;
-        self.audit_page(Subject::Tenant(caller.tenant.owner()), query)
+        self.audit_page(Subject::Tenant(caller.tenant.name_or_operator()), query)
             .await
     }
 
@@ -242,7 +242,7 @@ impl Service {
             limit: query.limit,
             cursor: query.cursor.clone(),
         };
-        let pager = page.open::<String>("audit")?;
+        let pager = page.to_pager::<String>("audit")?;
         let before = pager.after.clone().or(query.before);
         // Ids start with a hexadecimal digit.
         let end = [&prefix, before.as_deref().unwrap_or("~")].concat();

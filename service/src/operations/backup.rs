@@ -19,8 +19,8 @@ use gavel_config::model::Paths;
 use judging::ids::ContentHash;
 use judging::records::PACKAGE;
 use store::{
-    CompactionReport, ExportSink, Losses, ObjectTier, Progress, Report, StoppedStore, Store,
-    StoreError,
+    CompactionReport, ExportSink, IntegrityReport, Losses, ObjectTier, Progress, StoppedStore,
+    Store, StoreError,
 };
 
 pub use self::archive::Archive;
@@ -135,7 +135,7 @@ impl BackupSource {
     /// Returns a sentence for each version that has a record and no files.
     fn missing_versions(&self, progress: &dyn Progress) -> Result<Vec<String>, StoreError> {
         let entries: Vec<Entry> = match &self.store {
-            SourceStore::Running(_, library) => library.version_marks(|it| it.entries().collect()),
+            SourceStore::Running(_, library) => library.with_inventory(|it| it.entries().collect()),
             SourceStore::Stopped(store) => {
                 let values = store.record_values(PACKAGE, progress)?;
                 values
@@ -184,8 +184,8 @@ pub struct CheckReport {
     pub lost: Losses,
 }
 
-impl From<Option<Report>> for CheckReport {
-    fn from(report: Option<Report>) -> Self {
+impl From<Option<IntegrityReport>> for CheckReport {
+    fn from(report: Option<IntegrityReport>) -> Self {
         report.map_or_else(Self::default, |report| Self {
             submissions: Some(report.submissions),
             damage: report.damage,

@@ -60,11 +60,11 @@ impl Service {
             Role::Service.into(),
         );
         let mut body = program(&offered.language);
-        body.spec.clamp_limits(self.runs().ceilings());
+        body.spec.clamp_limits(self.runs().max_limits());
         let deadline = Deadline::Start(config.timeout.0);
         let ran = self
             .runs()
-            .run_held(&caller, RunDraft::new(body), (), deadline)
+            .submit_and_wait(&caller, RunDraft::new(body), (), deadline)
             .await;
         let ran = ran.map_err(|refusal| refusal.to_one_line())?;
         let report = ran

@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use cluster::gateway::roster::{
-    KnownGateway, have_commits_started, known_gateways, with_local_expiry,
+    KnownGateway, gateways_with_local_expiry, have_commits_started, known_gateways,
 };
 use cluster::gateway::{Announcement, Members};
 use cluster::operating::SILENCE_THRESHOLD_MS;
@@ -203,7 +203,7 @@ impl ClusterStatus {
     }
 
     /// Returns the last time at which every live gateway had agreed with the others.
-    pub fn agreed_at(&self) -> Option<Timestamp> {
+    pub fn last_agreement_time(&self) -> Option<Timestamp> {
         self.with_role(Role::Gateway)
             .map(|it| it.agreement()?.agreed_at)
             .min()?
@@ -248,8 +248,8 @@ impl ClusterStatus {
 
     /// Names the gateways that delay the upgrade, or that come too late for it.
     fn check_expiry(&mut self, records: &Records, members: &Members) -> Result<(), RecordError> {
-        let older = with_local_expiry(records, members)?;
-        let has_started = records.store().expires_through_stream();
+        let older = gateways_with_local_expiry(records, members)?;
+        let has_started = records.store().expires_only_through_stream();
         let has_started = has_started.map_err(RecordError::Read)?;
         for name in older {
             if !has_started {

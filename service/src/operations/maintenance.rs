@@ -22,14 +22,17 @@ const MIN_SPARSE_BYTES: u64 = 64 << 20;
 
 impl Service {
     /// Runs forever. Versions of problems are deleted only while this process is on duty.
-    pub async fn maintain(&self, settings: &Settings, duty: &LeaderDuty, cleaner: &Cleaner) {
+    pub async fn run_maintenance(&self, settings: &Settings, duty: &LeaderDuty, cleaner: &Cleaner) {
         let interval = settings.maintenance_interval.0;
         tokio::time::sleep(interval.min(FIRST_PASS)).await;
         let mut due_bytes = MIN_SPARSE_BYTES;
         loop {
-            let mut results = vec![cleaner.purge().await.map_err(Refusal::from)];
+            let mut results = vec![cleaner.purge_obsolete_rows().await.map_err(Refusal::from)];
             let keeps_all = settings.keep_versions.0.is_zero();
-            if !keeps_all && duty.may_begin() && !self.operations.store.is_retention_held() {
+            if !keeps_all
+                && duty.may_begin_leader_work()
+                && !self.operations.store.is_retention_held()
+            {
                 results.push(self.prune_versions(settings).await);
             }
             if settings.auto_compact {
@@ -46,7 +49,7 @@ impl Service {
     }
 
     async fn prune_versions(&self, settings: &Settings) -> Result<(), Refusal> {
-        let inventory = self.operations.library.version_marks(Clone::clone);
+        let inventory = self.operations.library.with_inventory(Clone::clone);
         let replaced_before = ago(settings.keep_versions.0, self.now());
         for problem in inventory.problems() {
             for pair in inventory
@@ -78,7 +81,7 @@ impl Service {
         let versions = self
             .operations
             .library
-            .version_marks(|it| it.versions(problem));
+            .with_inventory(|it| it.versions(problem));
         if !versions
             .iter()
             .skip(NEWEST_VERSIONS)
@@ -89,7 +92,7 @@ impl Service {
         let uses = self
             .uses_before_deletion(&mut tx, problem, Some(version))
             .await?;
-        if !uses.prevent_deletion() && !uses.is_referenced {
+        if !uses.is_deletion_blocked() && !uses.is_referenced {
             tracing::info!(%problem, %version, "deleting an old version that nothing uses");
             self.write_deletions(&mut tx, problem, &[version])?;
         }

@@ -7,7 +7,7 @@ use std::time::Duration;
 use cluster::gateway::Members;
 use cluster::gateway::roster::{forget_gateway, known_gateways};
 use cluster::operating::drains::{
-    DRAIN_LIST_RECORD, DRAIN_ORDER, DrainList, MAX_DRAINED, MemberName, prune_absent,
+    DRAIN_LIST_RECORD, DRAIN_ORDER, DrainList, MAX_DRAINED_MEMBERS, MemberName, prune_absent,
 };
 use cluster::rules::presence::Role;
 use judging::records::Aggregate;
@@ -177,7 +177,7 @@ impl Service {
 }
 
 fn add_audit_entry(tx: &mut Transaction, caller: &Caller, action: &str, member: &MemberName) {
-    let subject = Subject::Tenant(caller.tenant.owner());
+    let subject = Subject::Tenant(caller.tenant.name_or_operator());
     audit::add(tx, caller, subject, action, &member.to_string());
 }
 
@@ -186,9 +186,9 @@ fn replace(
     list: &DrainList,
     members: BTreeSet<MemberName>,
 ) -> Result<(), Refusal> {
-    if members.len() > MAX_DRAINED {
+    if members.len() > MAX_DRAINED_MEMBERS {
         return Err(Refusal::Conflict(format!(
-            "at most {MAX_DRAINED} members can be drained; resume or stop some"
+            "at most {MAX_DRAINED_MEMBERS} members can be drained; resume or stop some"
         )));
     }
     if members != list.members {

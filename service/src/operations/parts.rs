@@ -8,7 +8,7 @@ use store::Store;
 use store::event_log::EventLog;
 use store::records::Records;
 
-use crate::{LanguageAvailability, Parts};
+use crate::{LanguageAvailability, ServiceDependencies};
 
 pub(crate) struct OperationsParts {
     pub(super) reception: Arc<SubmissionAcceptor>,
@@ -21,7 +21,7 @@ pub(crate) struct OperationsParts {
 }
 
 impl OperationsParts {
-    pub(crate) fn new(parts: &Parts) -> Self {
+    pub(crate) fn new(parts: &ServiceDependencies) -> Self {
         Self {
             reception: Arc::clone(&parts.reception),
             store: parts.store.clone(),

@@ -19,7 +19,10 @@ pub struct StoreView {
 
 impl Service {
     /// Returns the status of the store and of admission.
-    pub fn status(&self, caller: &Caller) -> Result<(StoreView, GateStatus), Refusal> {
+    pub fn store_and_admission_status(
+        &self,
+        caller: &Caller,
+    ) -> Result<(StoreView, GateStatus), Refusal> {
         caller.require_operator(Scope::Read)?;
         let store = &self.operations.store;
         let view = StoreView {
@@ -42,7 +45,7 @@ impl Service {
         let mut slots = 0;
         match (&availability.members, &availability.pools) {
             (Some(members), _) => members.for_each_member(|member| slots += member.state.slots),
-            (None, pools) => slots = pools.as_ref().map_or(0, |it| it.slots()),
+            (None, pools) => slots = pools.as_ref().map_or(0, |it| it.max_leases()),
         }
         slots
     }

@@ -5,7 +5,7 @@ use std::future::ready;
 use std::sync::Arc;
 use std::time::Duration;
 
-use actors::problems::Unavailable;
+use actors::problems::PackageUnavailable;
 use contests::Contest;
 use judging::ids::{ContentHash, ProblemId};
 use judging::packages::ProblemPackage;
@@ -53,7 +53,7 @@ impl Service {
         caller: &Caller,
         id: &ProblemId,
     ) -> Result<Option<Arc<ProblemPackage>>, Refusal> {
-        let found = self.problems.library.current(id).transpose();
+        let found = self.problems.library.active_package(id).transpose();
         Ok(found.filter(|_| self.shows(caller, id)).transpose()?)
     }
 
@@ -81,7 +81,9 @@ impl Service {
     pub(crate) fn check_arrived(&self, contest: &Contest) -> Result<(), Refusal> {
         for listed in &contest.problems {
             let id = self.listed_problem(contest, &listed.id);
-            if let Err(why @ Unavailable::Arriving) = self.problems.library.current(&id) {
+            if let Err(why @ PackageUnavailable::Arriving) =
+                self.problems.library.active_package(&id)
+            {
                 return Err(why.into());
             }
         }

@@ -7,7 +7,7 @@ use actors::problems::StagedPackage;
 use judging::definitions::{Editor, ProblemBody, Visibility};
 use judging::ids::ProblemId;
 use judging::packages::report::ImportOrigin;
-use judging::packages::{self, Leniency, archives};
+use judging::packages::{self, AllowedDeviations, archives};
 
 use super::quota::disk_bytes;
 use super::sources::broken;
@@ -23,7 +23,7 @@ pub(crate) struct Bundle {
     _archive: ReceivedArchive,
     pub(crate) root: PathBuf,
     /// What the archives inside it may still unpack to, all together.
-    left: archives::Bounds,
+    left: archives::ArchiveLimits,
     /// The disk space of the new versions so far.
     staged_bytes: u64,
     /// The number of problems so far whose tests must be built.
@@ -142,7 +142,7 @@ impl Service {
     ) -> Result<VersionSource, Refusal> {
         let archive = ReceivedArchive::inside_another(self.problems.library.create_staging_dir()?);
         let remaining = bundle.left.bytes;
-        let problem = if path.is_dir() && !formats::find(path).is_empty() {
+        let problem = if path.is_dir() && !formats::find_foreign_problems(path).is_empty() {
             self.convert_dir(
                 id.clone(),
                 (path, &bundle.root),
@@ -152,7 +152,7 @@ impl Service {
             )?
         } else {
             bundle.extract(path, &archive.unpacked())?;
-            if formats::find(&archive.unpacked()).is_empty() {
+            if formats::find_foreign_problems(&archive.unpacked()).is_empty() {
                 let name = id.to_string();
                 let file_name = None;
                 return Ok(VersionSource::Archive {
@@ -184,18 +184,19 @@ impl Bundle {
         let failed = |error| Refusal::internal("stage a package", &error);
         if path.is_dir() {
             // The problems of a contest often link to shared headers.
-            let leniency = Leniency {
+            let leniency = AllowedDeviations {
                 linked: vec![self.root.clone()],
-                ..Leniency::for_imported()
+                ..AllowedDeviations::for_imported()
             };
             packages::check_attachments(path, &leniency).map_err(broken)?;
-            let members = packages::members(path, &leniency).map_err(broken)?;
-            let lost = ImportOrigin::of_copy(path, &leniency, &members).map_err(broken)?;
+            let members = packages::list_package_entries(path, &leniency).map_err(broken)?;
+            let lost =
+                ImportOrigin::from_uncopied_tests(path, &leniency, &members).map_err(broken)?;
             self.choices.check(&lost, path)?;
             let entries = self.left.entries.checked_sub(members.len());
             self.left.entries = entries.ok_or(archives::ArchiveError::TooMuch {
                 what: "entries",
-                limit: archives::Bounds::default().entries as u64,
+                limit: archives::ArchiveLimits::default().entries as u64,
             })?;
             return Editor::copy(&members, into, true).map_err(failed);
         }

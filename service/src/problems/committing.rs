@@ -204,7 +204,7 @@ impl Service {
         for step in rules.steps.into_iter().filter(|_| record.is_some()) {
             tx.write_all(step);
         }
-        tx.write_all(record.map(|it| it.write()));
+        tx.write_all(record.map(|it| it.to_write()));
         let shown = change.unwrap_or_else(|| self.shown_visibility(id));
         let mut detail = format!("{:.12}, {shown:?}", package.hash.to_string());
         let is_new = self.problems.library.active_version(id).is_none();
@@ -230,10 +230,10 @@ impl Service {
         fate: VersionState,
     ) -> Result<Entry, Refusal> {
         let library = &self.problems.library;
-        let mut entry = library.next_entry((id.clone(), hash), fate, self.now());
+        let mut entry = library.next_inventory_entry((id.clone(), hash), fate, self.now());
         // A single server may have the records of a cluster.
         if self.is_replica() || have_commits_started(&self.problems.records)? {
-            entry.mark.number = VersionMark::COMMITTED;
+            entry.mark.number = VersionMark::COMMITTED_MARK_NUMBER;
         }
         Ok(entry)
     }
@@ -304,7 +304,7 @@ impl Service {
     fn is_new_version(&self, held: &HeldVersion) -> bool {
         let id = &held.pending.id;
         let hash = held.package.hash;
-        held.bytes.is_some() && !self.problems.library.version_marks(|it| it.has(id, hash))
+        held.bytes.is_some() && !self.problems.library.with_inventory(|it| it.has(id, hash))
     }
 
     fn is_first_of_tenant(&self, id: &ProblemId) -> bool {

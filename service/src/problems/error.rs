@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use actors::problems::{Unavailable, UploadError};
+use actors::problems::{PackageUnavailable, UploadError};
 use judging::codes::{Code, INVALID_PACKAGE_STATUS};
 use judging::definitions::DefinitionError;
 use judging::packages::archives::ArchiveError;
@@ -95,11 +95,11 @@ impl ProblemError {
     }
 }
 
-impl From<Unavailable> for Refusal {
-    fn from(why: Unavailable) -> Self {
+impl From<PackageUnavailable> for Refusal {
+    fn from(why: PackageUnavailable) -> Self {
         Self::Problem(match why {
-            Unavailable::Arriving => ProblemError::Arriving,
-            Unavailable::Lost(_) => ProblemError::Lost,
+            PackageUnavailable::Arriving => ProblemError::Arriving,
+            PackageUnavailable::Lost(_) => ProblemError::Lost,
         })
     }
 }

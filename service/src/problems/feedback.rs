@@ -67,7 +67,7 @@ impl Service {
             && !submission.tenant.is_for_reruns();
         let is_offered = is_practice
             && self.has_failed_testcase_setting(id)?
-            && self.problems.library.is_for_current(submission)
+            && self.problems.library.is_for_current_incarnation(submission)
             && self.version_in_use(caller, id).is_some()
             && !self.is_hidden_by_mistake(id, now);
         if !is_offered {
@@ -91,7 +91,9 @@ impl Service {
 /// Whether a contest is over, and its scoreboard is not frozen.
 fn has_public_results(contest: &Contest, now: Timestamp) -> bool {
     let schedule = &contest.schedule;
-    let is_frozen =
-        schedule.freeze.is_some_and(|at| at < schedule.close()) && !schedule.is_thawed(now);
+    let is_frozen = schedule
+        .freeze
+        .is_some_and(|at| at < schedule.latest_deadline())
+        && !schedule.is_thawed(now);
     contest.phase(now) == Phase::Over && !is_frozen
 }

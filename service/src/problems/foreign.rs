@@ -68,7 +68,7 @@ impl ConvertedProblem {
 
 impl Service {
     /// Unpacks an archive. `file_name` is what the client called it.
-    pub async fn open_archive(
+    pub async fn unpack_archive(
         self: &Arc<Self>,
         caller: &Caller,
         archive: ReceivedArchive,
@@ -82,10 +82,10 @@ impl Service {
             refuse_fps(&archive.head(HEAD_BYTES)?)?;
             let layout = service.unpack(&caller, &archive)?;
             let root = archive.unpacked();
-            let found = formats::find(&root);
+            let found = formats::find_foreign_problems(&root);
             let by_file = file_name.as_deref().and_then(stem);
             let name = layout
-                .name()
+                .suggested_problem_id()
                 .or(by_file)
                 .map(judging::packages::archives::foreign::id_from_name);
             let name = settings.id.as_deref().or(name).map(str::to_owned);
@@ -192,7 +192,7 @@ pub fn refuse_fps(head: &[u8]) -> Result<(), Refusal> {
         return Ok(());
     }
     let code = "package_unsupported";
-    let message = formats::FPS_REFUSAL.to_owned();
+    let message = formats::FPS_UNSUPPORTED_MESSAGE.to_owned();
     Err(ProblemError::Package { code, message }.into())
 }
 

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use actors::judge::{missing_templates, starter_code};
+use actors::judge::{missing_driver_reason, starter_code};
 use judging::codes::Code;
 use judging::drafts::DraftError;
 use judging::ids::LanguageId;
@@ -15,7 +15,7 @@ impl Service {
     /// that it can be solved in. It is empty for other problems.
     pub fn starter_code(&self, package: &ProblemPackage) -> BTreeMap<String, String> {
         let catalogue = &self.problems.catalogue;
-        let starters = catalogue.languages().filter_map(|language| {
+        let starters = catalogue.submission_languages().filter_map(|language| {
             let code = starter_code(catalogue, package, language)?;
             self.offered_language(&language.id)?;
             Some((language.id.clone(), code))
@@ -31,7 +31,9 @@ impl Service {
     ) -> Result<(), DraftError> {
         let catalogue = &self.problems.catalogue;
         let both = package.zip(catalogue.get(language.as_str()));
-        match both.and_then(|(package, language)| missing_templates(catalogue, package, language)) {
+        match both
+            .and_then(|(package, language)| missing_driver_reason(catalogue, package, language))
+        {
             Some(why) => {
                 Err(DraftError::new(Code::LanguageUnavailable, why).with_pointer("/language"))
             }

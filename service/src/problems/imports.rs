@@ -14,7 +14,7 @@ mod status;
 mod waiting;
 
 use files::ImportJob;
-pub use files::Imports;
+pub use files::ImportJobs;
 pub use running::ImportRunner;
 pub use status::{ImportList, ImportView, JobError, Status as ImportStatus};
 pub use waiting::StartedImport;

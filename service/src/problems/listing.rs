@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::path::Path;
 use std::sync::Arc;
 
-use actors::problems::Unavailable;
+use actors::problems::PackageUnavailable;
 use judging::definitions::{Definition, TestcaseContent, Visibility};
 use judging::functions::Signature;
 use judging::ids::{ContentHash, ProblemId};
@@ -159,9 +159,9 @@ impl Service {
             limit: query.limit,
             cursor: query.cursor.clone(),
         };
-        let pager = page.open::<String>("problems")?;
+        let pager = page.to_pager::<String>("problems")?;
         let after = pager.after.as_ref().or(query.after.as_ref());
-        let (packages, unavailable) = self.problems.library.all();
+        let (packages, unavailable) = self.problems.library.list_with_unavailable();
         let broken = self.broken_views(caller, query, unavailable)?;
         let mut found = Vec::new();
         for package in packages {
@@ -178,7 +178,7 @@ impl Service {
         }
         found.sort_unstable_by(|one, other| one.0.cmp(&other.0));
         let visible = found.iter().filter(|(_, it)| self.shows(caller, &it.id));
-        let page = pager.take(visible, |it| it.0.clone());
+        let page = pager.page_of(visible, |it| it.0.clone());
         let page = page.map(|(_, it)| self.problem_view(caller, it));
         Ok(ProblemList {
             next: page
@@ -197,9 +197,9 @@ impl Service {
         &self,
         caller: &Caller,
         query: &ProblemQuery,
-        mut unavailable: Vec<(ProblemId, Unavailable)>,
+        mut unavailable: Vec<(ProblemId, PackageUnavailable)>,
     ) -> Result<Vec<BrokenView>, Refusal> {
-        let invalid = self.problems.library.report().broken.into_iter();
+        let invalid = self.problems.library.load_report().broken.into_iter();
         let invalid = invalid
             .filter(|_| caller.is_operator())
             .map(|it| BrokenView {
@@ -221,7 +221,7 @@ impl Service {
                 && self.shows(caller, id)
         });
         for (id, why) in unavailable {
-            let Unavailable::Lost(lost) = why else {
+            let PackageUnavailable::Lost(lost) = why else {
                 return Err(why.into());
             };
             all.push(BrokenView {
@@ -259,7 +259,7 @@ impl Service {
     }
 
     /// Returns the version in use of a problem, and its editable parts.
-    pub async fn definition(
+    pub async fn problem_definition(
         &self,
         caller: &Caller,
         name: &ProblemId,

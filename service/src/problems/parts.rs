@@ -9,13 +9,13 @@ use sandboxes::languages::Catalogue;
 use store::records::Records;
 
 use super::statements::Conversions;
-use super::{Imports, Uploading};
-use crate::{LanguageAvailability, Parts, Service};
+use super::{ImportJobs, Uploading};
+use crate::{LanguageAvailability, Service, ServiceDependencies};
 
 pub(crate) struct ProblemParts {
     pub(super) public_problems: bool,
     pub(super) problem_quota: u64,
-    pub(super) imports: Arc<Imports>,
+    pub(super) imports: Arc<ImportJobs>,
     pub(super) copies: Option<cluster::gateway::VersionReplicator>,
     pub(super) library: ProblemLibrary,
     pub(super) catalogue: Catalogue,
@@ -28,7 +28,7 @@ pub(crate) struct ProblemParts {
 }
 
 impl ProblemParts {
-    pub(crate) fn new(parts: &Parts, service: &Weak<Service>) -> Self {
+    pub(crate) fn new(parts: &ServiceDependencies, service: &Weak<Service>) -> Self {
         Self {
             public_problems: parts.public_problems,
             problem_quota: parts.problem_quota,

@@ -113,10 +113,10 @@ impl Service {
         }
         self.check_time_limits(package)?;
         let library = &self.problems.library;
-        if library.version_marks(|it| it.has(&package.id, package.hash)) {
+        if library.with_inventory(|it| it.has(&package.id, package.hash)) {
             return Ok(0);
         }
-        library.share_files(&package.id, &package.root);
+        library.link_duplicate_files(&package.id, &package.root);
         self.check_quota(owner, [package], pending_bytes)
     }
 
@@ -158,7 +158,7 @@ impl Service {
         let library = &self.problems.library;
         let tenant = self.problems.uploading.of(owner);
         let mut sizes = tenant.sizes.lock();
-        let problems: HashMap<_, Versions> = library.version_marks(|all| {
+        let problems: HashMap<_, Versions> = library.with_inventory(|all| {
             let versions = |id| {
                 let hashes = all.versions(id).into_iter();
                 hashes

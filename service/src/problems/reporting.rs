@@ -31,7 +31,7 @@ impl ImportChoices {
 
     /// Examines the package in `root`, or converts the plain folder there. Blocks.
     pub(super) fn examine(&self, root: &Path) -> Result<ImportOrigin, Refusal> {
-        let origin = if plain::is_plain(root) {
+        let origin = if plain::is_plain_test_folder(root) {
             plain::convert(root, plain::DEFAULT_TIME_LIMIT)
         } else {
             let package = judging::packages::load(root).map_err(broken)?;
@@ -56,7 +56,7 @@ impl Service {
     ///
     /// # Errors
     /// If the work panics.
-    pub async fn report_import(
+    pub async fn attach_import_report(
         self: &Arc<Self>,
         environment: Option<&JudgeEnvironment>,
         pending: &mut PendingVersion,

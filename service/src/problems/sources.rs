@@ -8,7 +8,7 @@ use actors::problems::StagingDir;
 use judging::definitions::{Edit, Editor, ProblemBody, RequestedSettings, Visibility};
 use judging::ids::ProblemId;
 use judging::packages::report::ImportOrigin;
-use judging::packages::{self, Leniency, ProblemPackage, archives, plain};
+use judging::packages::{self, AllowedDeviations, ProblemPackage, archives, plain};
 use judging::tenants::OPERATOR_TENANT;
 use tokio::sync::OwnedSemaphorePermit;
 
@@ -39,7 +39,7 @@ pub enum VersionSource {
 impl VersionSource {
     /// Whether it is an unpacked archive that is not a plain folder. Blocks.
     pub(super) fn is_package(&self) -> bool {
-        matches!(self, Self::Archive { archive, .. } if !plain::is_plain(&archive.unpacked()))
+        matches!(self, Self::Archive { archive, .. } if !plain::is_plain_test_folder(&archive.unpacked()))
     }
 
     pub(super) fn source_format(&self) -> Option<String> {
@@ -123,14 +123,17 @@ impl Service {
     /// Checks that the caller may create problems.
     pub fn require_uploader(&self, caller: &Caller) -> Result<(), Refusal> {
         caller.require_scope(Scope::Upload)?;
-        match self.manages(caller, caller.tenant.owner()) {
+        match self.manages(caller, caller.tenant.name_or_operator()) {
             true => Ok(()),
             false => Err(caller.may_not("upload problems: the operator's are for operators")),
         }
     }
 
     /// Returns a place for an archive that the caller is about to send.
-    pub async fn receive_archive(&self, caller: &Caller) -> Result<ReceivedArchive, Refusal> {
+    pub async fn prepare_archive_upload(
+        &self,
+        caller: &Caller,
+    ) -> Result<ReceivedArchive, Refusal> {
         self.require_uploader(caller)?;
         let library = self.problems.library.clone();
         let create = super::uploading::blocking(move || Ok(library.create_staging_dir()?));
@@ -138,7 +141,7 @@ impl Service {
             _permit: Some(
                 self.problems
                     .uploading
-                    .archive_permit(caller.tenant.owner())?,
+                    .archive_permit(caller.tenant.name_or_operator())?,
             ),
             dir: self.unless_stalled(create).await??,
         })
@@ -148,7 +151,9 @@ impl Service {
     /// `TENANT~NAME` to create it for a tenant.
     pub fn new_problem_id(&self, caller: &Caller, name: &str) -> Result<ProblemId, Refusal> {
         let given = ProblemId::from(name);
-        let (owner, name) = given.split().unwrap_or((caller.tenant.owner(), name));
+        let (owner, name) = given
+            .split()
+            .unwrap_or((caller.tenant.name_or_operator(), name));
         // This is the rule for directory names (legacy and 2025-09 formats, "Problem package").
         let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"_.-".contains(&byte);
         if !(1..=100).contains(&name.len())
@@ -188,8 +193,8 @@ impl Service {
         Some((language.id.0, language.file_name))
     }
 
-    pub(super) fn archive_bounds(&self, caller: &Caller) -> archives::Bounds {
-        let mut bounds = archives::Bounds::default();
+    pub(super) fn archive_bounds(&self, caller: &Caller) -> archives::ArchiveLimits {
+        let mut bounds = archives::ArchiveLimits::default();
         if !caller.is_operator() {
             bounds.bytes = bounds.bytes.min(self.problems.problem_quota);
         }
@@ -211,8 +216,10 @@ impl Service {
             if !changes_files(&settings) {
                 return Ok(());
             }
-            let package = packages::load_with(root, &Leniency::default()).map_err(broken)?;
-            let members = packages::members(root, &package.leniency).map_err(broken)?;
+            let package =
+                packages::load_with(root, &AllowedDeviations::default()).map_err(broken)?;
+            let members =
+                packages::list_package_entries(root, &package.leniency).map_err(broken)?;
             Editor::copy(&members, &copy, true).map_err(failed)?;
             Editor::edit(&copy, &package, &Edit::Fields(settings), &source_name)?;
             std::fs::remove_dir_all(root)
@@ -226,8 +233,8 @@ impl Service {
             VersionSource::Edit { edit, .. } => {
                 let current = current.ok_or(Refusal::NoProblem)?;
                 packages::check_attachments(&current.root, &current.leniency).map_err(broken)?;
-                let members =
-                    packages::members(&current.root, &current.leniency).map_err(broken)?;
+                let members = packages::list_package_entries(&current.root, &current.leniency)
+                    .map_err(broken)?;
                 let links = self.problems.library.is_uploaded(&current.id);
                 Editor::copy(&members, root, links).map_err(failed)?;
                 Editor::edit(root, current, &edit, &source_name)?;
@@ -241,7 +248,8 @@ impl Service {
             } => {
                 warnings.extend(left_out);
                 std::fs::rename(archive.unpacked(), root).map_err(failed)?;
-                packages::check_attachments(root, &Leniency::for_imported()).map_err(broken)?;
+                packages::check_attachments(root, &AllowedDeviations::for_imported())
+                    .map_err(broken)?;
                 warnings.extend(default_time_limit(root, &mut settings)?);
                 origin = Some(choices.examine(root)?);
                 apply(settings, archive.unpacked())?;
@@ -249,12 +257,12 @@ impl Service {
             VersionSource::Converted(problem) => {
                 let package = problem.package();
                 std::fs::rename(&package, root).map_err(failed)?;
-                formats::finish(root).map_err(broken)?;
+                formats::finish_conversion(root).map_err(broken)?;
                 apply(problem.settings, package)?;
                 (warnings, origin) = (problem.warnings, problem.origin);
             }
         }
-        Editor::choose_libraries(root, current).map_err(failed)?;
+        Editor::pin_library_versions(root, current).map_err(failed)?;
         warnings.extend(origin.iter().flat_map(ImportOrigin::warnings));
         Ok((warnings, origin))
     }
@@ -265,7 +273,7 @@ fn default_time_limit(root: &Path, settings: &mut ProblemBody) -> Result<Option<
     if settings.time_limit_ms.is_some() || packages::has_settings(root) {
         return Ok(None);
     }
-    if !plain::is_plain(root) {
+    if !plain::is_plain_test_folder(root) {
         if !packages::load(root).map_err(broken)?.lacks_time_limit() {
             return Ok(None);
         }

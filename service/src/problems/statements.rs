@@ -65,7 +65,7 @@ struct OfferedFile {
 }
 
 /// A file that a statement offers.
-pub enum Download {
+pub enum StatementDownload {
     Attachment(String),
     Sample(String),
     SamplesZip,
@@ -74,11 +74,11 @@ pub enum Download {
 /// A file that is ready to be sent.
 pub struct OpenFile {
     pub media_type: &'static str,
-    pub body: Body,
+    pub body: OpenFileContent,
 }
 
 /// The content of an [`OpenFile`].
-pub enum Body {
+pub enum OpenFileContent {
     /// A file, and the number of bytes to send.
     File(tokio::fs::File, u64),
     Bytes(Arc<[u8]>),
@@ -159,14 +159,14 @@ impl Service {
         &self,
         caller: &Caller,
         id: &ProblemId,
-        wanted: Download,
+        wanted: StatementDownload,
     ) -> Result<OpenFile, Refusal> {
         let package = self.problem(caller, id).await?;
         let all = self.statements_within(&package, Duration::ZERO).await?;
         let file = match wanted {
-            Download::Attachment(name) => all.downloads.attachments.get(&name),
-            Download::Sample(name) => all.downloads.samples.get(&name),
-            Download::SamplesZip => {
+            StatementDownload::Attachment(name) => all.downloads.attachments.get(&name),
+            StatementDownload::Sample(name) => all.downloads.samples.get(&name),
+            StatementDownload::SamplesZip => {
                 let archive = self.problems.conversions.archive(&package, all).await?;
                 return open("application/zip", Content::Made(archive.ok_or(NO_FILE)?)).await;
             }
@@ -200,7 +200,7 @@ impl Service {
 
 async fn open(media_type: &'static str, content: Content) -> Result<OpenFile, Refusal> {
     let body = match content {
-        Content::Made(bytes) => Body::Bytes(bytes),
+        Content::Made(bytes) => OpenFileContent::Bytes(bytes),
         Content::File(PackageFile { path, bytes }) => {
             let failed = |error: std::io::Error| match error.kind() {
                 ErrorKind::NotFound => NO_FILE,
@@ -209,7 +209,7 @@ async fn open(media_type: &'static str, content: Content) -> Result<OpenFile, Re
             let file = tokio::fs::File::open(path).await.map_err(failed)?;
             // A file in a configured directory may have changed since its size was checked.
             let bytes = file.metadata().await.map_err(failed)?.len().min(bytes);
-            Body::File(file, bytes)
+            OpenFileContent::File(file, bytes)
         }
     };
     Ok(OpenFile { media_type, body })

@@ -20,7 +20,7 @@ pub async fn check(
     environment: Option<&JudgeEnvironment>,
     package: &Arc<ProblemPackage>,
 ) -> Result<Option<String>, Unjudgeable> {
-    preflight::check_rules(package)?;
+    preflight::check_without_sandbox(package)?;
     let tried = tokio::time::timeout(TRIAL_TIMEOUT, async {
         match environment {
             Some(environment) => preflight::run_preflight(environment, package).await,

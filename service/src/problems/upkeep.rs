@@ -71,7 +71,7 @@ impl Service {
             tx.write_all(Vec::from_iter(
                 entries
                     .into_iter()
-                    .map(|it| VersionRecord::from(it).write()),
+                    .map(|it| VersionRecord::from(it).to_write()),
             ));
             tx.commit().await?;
             if library.unrecorded_marks(BATCH) == before {

@@ -161,7 +161,7 @@ impl Service {
         let id = &held.pending.id;
         let package = &held.package;
         UploadedView {
-            id: id.name_for(caller.tenant.owner()).to_owned(),
+            id: id.name_for(caller.tenant.name_or_operator()).to_owned(),
             name: title(package),
             owner: self.owner_of(id).to_owned(),
             visibility,
@@ -209,7 +209,7 @@ impl Service {
 
 /// Without a full score, a partial score cannot be told from a solution.
 fn full_score_warning(package: &ProblemPackage) -> Option<String> {
-    let scale = package.scale();
+    let scale = package.score_scale();
     let text = "the problem states no full score, so any score above 0 counts as solved; set \
         max_score, or range in a legacy package";
     (scale.is_scored && !scale.minimises && scale.max_score.is_none()).then(|| text.to_owned())

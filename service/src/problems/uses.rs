@@ -75,7 +75,7 @@ impl Service {
     pub(crate) async fn uses(&self, object: DeletableObject) -> Result<ObjectUses, Refusal> {
         let library = self.problems.library.clone();
         let contests = self.problems.registry.current();
-        self.blocking(move |store| UsageSnapshot::read(store, contests)?.of(&library, &object))
+        self.blocking(move |store| UsageSnapshot::read(store, contests)?.uses_of(&library, &object))
             .await
     }
 
@@ -86,7 +86,7 @@ impl Service {
         id: &ProblemId,
         version: Option<ContentHash>,
     ) -> Result<ObjectUses, Refusal> {
-        for aggregate in Aggregate::problem_uses(id) {
+        for aggregate in Aggregate::all_problem_usage_shards(id) {
             tx.add_read_dependency(aggregate)?;
         }
         let object = match version {

@@ -65,14 +65,14 @@ impl Service {
         let id = self.managed_id(caller, name, Scope::Read)?;
         let library = self.problems.library.clone();
         let configured = library.get(&id).filter(|_| library.is_configured(&id));
-        let marks = library.version_marks(|all| {
+        let marks = library.with_inventory(|all| {
             Vec::from_iter(
                 all.versions(&id)
                     .into_iter()
                     .map(|it| (it, all.last_operation(&id, it).map(|mark| mark.at))),
             )
         });
-        let pager = page.open::<(Option<ContentHash>, Option<Timestamp>)>("versions")?;
+        let pager = page.to_pager::<(Option<ContentHash>, Option<Timestamp>)>("versions")?;
         // The time finds the place if the version of the cursor has been deleted.
         let start = pager.after.map_or(0, |(hash, at)| {
             match marks.iter().position(|it| Some(it.0) == hash && it.1 == at) {
@@ -81,7 +81,7 @@ impl Service {
             }
         });
         let uploaded = marks.into_iter().enumerate().skip(start).map(Some);
-        let page = pager.take(uploaded.chain(configured.as_ref().map(|_| None)), |it| {
+        let page = pager.page_of(uploaded.chain(configured.as_ref().map(|_| None)), |it| {
             it.map_or((None, None), |(_, (hash, at))| (Some(hash), at))
         });
         let next_cursor = page.next_cursor;
@@ -115,7 +115,7 @@ impl Service {
 
     /// Packs a version, or the one in use, as a zip archive. Returns the problem's name without its
     /// tenant, and the archive as an open file that has no name.
-    pub async fn download(
+    pub async fn download_package(
         &self,
         caller: &Caller,
         name: &ProblemId,
@@ -130,16 +130,18 @@ impl Service {
         let permit = self
             .problems
             .uploading
-            .archive_permit(caller.tenant.owner())?;
+            .archive_permit(caller.tenant.name_or_operator())?;
         let library = self.problems.library.clone();
         blocking(move || {
             let _permit = permit;
             let package = library.version(&id, hash)?.ok_or(ProblemError::NoVersion)?;
-            let members = packages::members(&package.root, &package.leniency).map_err(broken)?;
+            let members =
+                packages::list_package_entries(&package.root, &package.leniency).map_err(broken)?;
             let dir = library.create_staging_dir()?;
             let pack = || {
                 let mut file = File::create_new(dir.path().join("download.zip"))?;
-                let out = judging::reserve::CheckedFile::new(file.try_clone()?, dir.path());
+                let out =
+                    judging::reserve::DiskSpaceCheckedFile::new(file.try_clone()?, dir.path());
                 packages::pack(&members, &name, BufWriter::new(out))?;
                 file.rewind().map(|()| file)
             };
@@ -168,7 +170,7 @@ impl Service {
                 .await?;
             let library = &self.problems.library;
             library.active_version(&id).ok_or(Refusal::NoProblem)?;
-            let versions = library.version_marks(|it| it.versions(&id)).into_iter();
+            let versions = library.with_inventory(|it| it.versions(&id)).into_iter();
             let (gone, kept): (Vec<_>, Vec<_>) =
                 versions.partition(|it| only.is_none_or(|only| only == *it));
             if gone.is_empty() {
@@ -180,7 +182,7 @@ impl Service {
             if !force {
                 let version = only.filter(|_| !kept.is_empty());
                 let uses = self.uses_before_deletion(&mut tx, &id, version).await?;
-                if uses.prevent_deletion() {
+                if uses.is_deletion_blocked() {
                     return Err(Refusal::Problem(ProblemError::InUse {
                         what: version.map_or("problem", |_| "version"),
                         users: self.describe_uses(caller, &uses),
@@ -220,14 +222,15 @@ impl Service {
         newest_first: &[ContentHash],
     ) -> Result<(), Refusal> {
         let library = &self.problems.library;
-        if library.version_marks(|it| it.versions(id)) == newest_first && !library.has_directory(id)
+        if library.with_inventory(|it| it.versions(id)) == newest_first
+            && !library.is_in_configured_directory(id)
         {
             self.write_failed_testcase_setting(tx, id, false)?;
             self.end_identity(tx, id)?;
         }
         for hash in newest_first.iter().rev() {
             let entry = self.next_entry(id, *hash, VersionState::Deleted)?;
-            tx.write_all([VersionRecord::from(entry).write()]);
+            tx.write_all([VersionRecord::from(entry).to_write()]);
         }
         Ok(())
     }

@@ -85,7 +85,7 @@ impl Service {
 
     /// Returns the id of the problem that the caller means by a name.
     pub(crate) fn resolve(&self, caller: &Caller, name: &ProblemId) -> ProblemId {
-        self.resolve_for(caller.tenant.owner(), name)
+        self.resolve_for(caller.tenant.name_or_operator(), name)
     }
 
     /// Returns the id of the problem that a tenant means by a name.
@@ -115,7 +115,7 @@ impl Service {
         }
         let tenant = contest
             .as_ref()
-            .map_or(caller.tenant.owner(), |it| it.tenant.as_str());
+            .map_or(caller.tenant.name_or_operator(), |it| it.tenant.as_str());
         let id = self.resolve_for(tenant, name);
         let own = ProblemId::of_tenant(tenant, name.as_str());
         let is_deleted =
@@ -137,7 +137,7 @@ impl Service {
 
     /// Returns the shortest id that means this problem to the caller.
     pub fn shortest_problem_id(&self, caller: &Caller, id: &ProblemId) -> String {
-        let short = ProblemId::from(id.name_for(caller.tenant.owner()));
+        let short = ProblemId::from(id.name_for(caller.tenant.name_or_operator()));
         if self.resolve(caller, &short) == *id {
             short.0
         } else {
@@ -331,7 +331,7 @@ impl Service {
     /// Like [`Service::is_problem_staff`] for a submission's problem, which may have been deleted.
     pub(crate) fn is_staff_of_problem_in(&self, caller: &Caller, submission: &Submission) -> bool {
         let id = &submission.problem;
-        if self.problems.library.is_for_current(submission) {
+        if self.problems.library.is_for_current_incarnation(submission) {
             return self.is_problem_staff(caller, id);
         }
         let contest = self.named_contest(caller, submission.contest.as_ref());

@@ -17,7 +17,7 @@ use store::records::{RecordError, Transaction};
 
 use super::Requests;
 use super::quota::DAY_MS;
-use crate::access::{Credentials, Grant, random};
+use crate::access::{Credentials, VerifiedCredentials, random};
 use crate::webhooks::SealingKey;
 use crate::{Caller, Refusal, Service};
 
@@ -59,7 +59,7 @@ impl IdempotencyKey {
     /// Scopes a key to its caller. `fingerprint` describes the request as it was read so far.
     pub fn new(
         service: &Service,
-        (caller, grant, credentials): (&Caller, &Grant, &Credentials<'_>),
+        (caller, grant, credentials): (&Caller, &VerifiedCredentials, &Credentials<'_>),
         key: &str,
         fingerprint: impl Fn() -> Fingerprint + Send + Sync + 'static,
     ) -> Result<Self, Refusal> {
@@ -72,9 +72,9 @@ impl IdempotencyKey {
         ]);
         // A password can be guessed, and a JWT may be renewed between two attempts.
         let secret = match (grant, credentials) {
-            (Grant::Key(_), Credentials::Bearer(it))
-            | (Grant::Session(..), Credentials::Cookie(it)) => Some(*it),
-            (Grant::Open, _) => Some(""),
+            (VerifiedCredentials::Key(_), Credentials::Bearer(it))
+            | (VerifiedCredentials::Session(..), Credentials::Cookie(it)) => Some(*it),
+            (VerifiedCredentials::Open, _) => Some(""),
             _ => None,
         };
         let purpose = json!([scoped, caller.rights, caller.scopes, secret]).to_string();
@@ -91,7 +91,7 @@ impl IdempotencyKey {
     }
 
     /// Returns the claim of an earlier request with this key, for 24 hours.
-    pub fn earlier(&self) -> Result<Option<Claim>, RecordError> {
+    pub fn earlier_claim(&self) -> Result<Option<Claim>, RecordError> {
         let claim = self.requests.records.get(&CLAIMS.key([&self.id]))?;
         Ok(claim.filter(|it| self.requests.now().0 - it.at.0 < DAY_MS))
     }
@@ -123,7 +123,7 @@ impl IdempotencyKey {
     /// Makes a transaction claim the key. Fails if another request has it.
     pub(super) fn claim(&self, tx: &mut Transaction) -> Result<(), RecordError> {
         tx.add_write_dependency(aggregate_of(&self.id))?;
-        if self.earlier()?.is_some() {
+        if self.earlier_claim()?.is_some() {
             return Err(RecordError::Prevented);
         }
         let fingerprint =

@@ -54,7 +54,7 @@ impl Quota {
         now: Timestamp,
         take: impl FnOnce(&mut Allowance) -> T,
     ) -> T {
-        let tenant = caller.tenant.owner();
+        let tenant = caller.tenant.name_or_operator();
         let mut state = self.0.lock();
         if state.0 != now.0 / DAY_MS {
             *state = (now.0 / DAY_MS, HashMap::new());

@@ -6,7 +6,7 @@ use serde_json::{Value, json};
 use store::records::Transaction;
 
 use crate::contests::views::ContestForm;
-use crate::contests::{Part, version};
+use crate::contests::{Part, view_hash};
 use crate::problems::ProblemError;
 use crate::{Caller, Refusal, Scope, Service};
 
@@ -44,7 +44,7 @@ impl Resource {
     /// Returns the entity tag of this resource without quotes, if the caller may know it.
     pub fn entity_tag(&self, service: &Service, caller: &Caller) -> Result<String, Refusal> {
         let state: Value = match self {
-            Self::Contest(id) => return contest_tag(service, caller, id, ContestForm::WHOLE),
+            Self::Contest(id) => return contest_tag(service, caller, id, ContestForm::WITH_TEAMS),
             Self::Problem(name) => {
                 let managed = service.managed_id(caller, name, Scope::Upload);
                 let id = managed.or_else(|_| service.managed_id(caller, name, Scope::Read))?;
@@ -53,7 +53,9 @@ impl Resource {
             }
             Self::Team(id, team) => json!(service.read_team(caller, id, team)?),
             Self::Tenant(name) => json!(service.access().read_tenant(caller, name)?),
-            Self::Retention(name) => json!(service.access().read_periods(caller, name)?),
+            Self::Retention(name) => {
+                json!(service.access().tenant_retention_periods(caller, name)?)
+            }
             Self::Account { tenant, name } => service
                 .access()
                 .editable_state(caller, &format!("{tenant}/{name}"))?,
@@ -108,10 +110,10 @@ fn contest_tag(
     form: ContestForm,
 ) -> Result<String, Refusal> {
     let view = service.contest_view(caller, &*service.visible_contest(caller, id)?, form);
-    Ok(version(&view).to_hex()[..TAG_DIGITS].to_owned())
+    Ok(view_hash(&view).to_hex()[..TAG_DIGITS].to_owned())
 }
 
 /// The deletion of a contest changes its other parts too.
 fn edits_teams(tx: &Transaction, id: &ContestId) -> bool {
-    tx.changes(&Part::Teams.of(id)) && !tx.changes(&Part::Questions.of(id))
+    tx.changes_aggregate(&Part::Teams.of(id)) && !tx.changes_aggregate(&Part::Questions.of(id))
 }

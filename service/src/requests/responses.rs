@@ -88,7 +88,7 @@ impl IdempotencyKey {
     }
 
     /// Stores the response to the request that has claimed this key, or that there is none to keep.
-    pub async fn keep(&self, response: Option<&StoredResponse>) {
+    pub async fn store_response(&self, response: Option<&StoredResponse>) {
         let json = response.and_then(|it| serde_json::to_string(it).ok());
         let sealed = json
             .and_then(|it| self.seal_within(&it, MAX_RESPONSE_BYTES))
@@ -99,11 +99,11 @@ impl IdempotencyKey {
             .enumerate()
             .map(|(index, part)| {
                 self.part(&self.attempt, &index.to_string())
-                    .write(&String::from_utf8_lossy(part).into_owned())
+                    .to_write(&String::from_utf8_lossy(part).into_owned())
             });
         let first = parts
             .next()
-            .unwrap_or_else(|| self.part(&self.attempt, "0").deletion());
+            .unwrap_or_else(|| self.part(&self.attempt, "0").to_deletion());
         // A retry waits for the first part.
         for writes in [parts.collect(), vec![first]] {
             if let Err(error) = self.requests.records.write_all(writes).await {
@@ -127,7 +127,7 @@ impl IdempotencyKey {
     }
 
     fn part(&self, attempt: &str, part: &str) -> TypedKey<String> {
-        PARTS.key([&self.caller.tenant.owner(), &attempt, &part])
+        PARTS.key([&self.caller.tenant.name_or_operator(), &attempt, &part])
     }
 }
 
@@ -148,7 +148,7 @@ impl Requests {
                     )
                     .take(DELETIONS_AT_ONCE)
                 {
-                    deletions.push(PARTS.stored_key(found?.0).deletion());
+                    deletions.push(PARTS.key_from_stored(found?.0).to_deletion());
                 }
                 let Some(last) = deletions.last() else { break };
                 after = Some(last.key.clone());

@@ -13,7 +13,7 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use judging::codes::Code;
 use judging::records::{Aggregate, RUN_FILE, RecordType, TypedKey};
-use judging::run_spec::MAX_FILE_BYTES;
+use judging::run_spec::MAX_TOTAL_FILE_BYTES;
 use serde::{Deserialize, Serialize};
 
 use super::Runs;
@@ -61,9 +61,9 @@ impl Runs<'_> {
         daily_bytes: u64,
     ) -> Result<(), Refusal> {
         caller.require_scope(Scope::Submit)?;
-        if content.len() as u64 > MAX_FILE_BYTES {
+        if content.len() as u64 > MAX_TOTAL_FILE_BYTES {
             return Err(Refusal::invalid(format!(
-                "a file can have at most {MAX_FILE_BYTES} bytes"
+                "a file can have at most {MAX_TOTAL_FILE_BYTES} bytes"
             )));
         }
         let records = &self.parts.records;
@@ -80,7 +80,8 @@ impl Runs<'_> {
         }
         retrying(|| self.charge(caller, &file, daily_bytes)).await?;
         let parts = content.chunks(PART_BYTES).enumerate();
-        let parts = parts.map(|(index, part)| file.part_key(index).write(&STANDARD.encode(part)));
+        let parts =
+            parts.map(|(index, part)| file.part_key(index).to_write(&STANDARD.encode(part)));
         records.write_all(parts.collect()).await?;
         Ok(records.set(&key, &file).await?)
     }

@@ -9,7 +9,7 @@ use sandboxes::languages::Catalogue;
 use store::Store;
 use store::records::Records;
 
-use crate::Parts;
+use crate::ServiceDependencies;
 
 pub(crate) struct RunParts {
     pub(super) reception: Arc<SubmissionAcceptor>,
@@ -21,7 +21,7 @@ pub(crate) struct RunParts {
 }
 
 impl RunParts {
-    pub(crate) fn new(parts: &Parts) -> Self {
+    pub(crate) fn new(parts: &ServiceDependencies) -> Self {
         Self {
             reception: Arc::clone(&parts.reception),
             store: parts.store.clone(),

@@ -43,7 +43,7 @@ impl RunState {
             .or(runs.first())
     }
 
-    pub fn compile(&self) -> Option<&CompileReport> {
+    pub fn compile_report(&self) -> Option<&CompileReport> {
         self.report.as_ref()?.compile.as_ref()
     }
 
@@ -71,7 +71,7 @@ impl RunState {
 
 impl Runs<'_> {
     /// Returns a run as soon as it finishes, or its current state after `wait`.
-    pub async fn ran(
+    pub async fn wait_for_run(
         &self,
         caller: &Caller,
         id: SubmissionId,
@@ -87,7 +87,7 @@ impl Runs<'_> {
     }
 
     /// Returns the submitted content of a run.
-    pub async fn snippet(&self, caller: &Caller, id: SubmissionId) -> Result<RunSpec, Refusal> {
+    pub async fn run_spec(&self, caller: &Caller, id: SubmissionId) -> Result<RunSpec, Refusal> {
         self.find_run(caller, id)?;
         let read = self.service.blocking(move |store| {
             Ok(store
@@ -98,7 +98,7 @@ impl Runs<'_> {
     }
 
     /// Calls `look` for each run visible to the caller, newest first.
-    pub async fn each_run(
+    pub async fn for_each_run(
         &self,
         caller: &Caller,
         mut look: impl FnMut(Stored),
@@ -129,7 +129,7 @@ impl Runs<'_> {
     }
 
     /// Hides a run from all callers. Its data is deleted when the retention period ends.
-    pub async fn withdraw(&self, caller: &Caller, id: SubmissionId) -> Result<(), Refusal> {
+    pub async fn hide_run(&self, caller: &Caller, id: SubmissionId) -> Result<(), Refusal> {
         caller.require_scope(Scope::Admin)?;
         self.find_run(caller, id)?;
         Ok(self
@@ -163,7 +163,7 @@ impl Runs<'_> {
     }
 
     async fn ended(&self, caller: &Caller, id: SubmissionId) -> Result<RunState, Refusal> {
-        let (mut session, mut inbox) = self.parts.hub.open();
+        let (mut session, mut inbox) = self.parts.hub.open_session();
         // Subscribe before reading the store, so that no verdict is missed.
         session.subscribe(Topic::Submission(id), None)?;
         loop {

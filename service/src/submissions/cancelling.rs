@@ -22,7 +22,7 @@ pub type CancelHook = Arc<dyn Fn(JudgementId) + Send + Sync>;
 
 impl Service {
     /// Cancels a submission unless its verdict arrives first, and returns the updated submission.
-    pub async fn cancel(
+    pub async fn cancel_submission(
         &self,
         caller: &Caller,
         id: SubmissionId,
@@ -95,7 +95,7 @@ impl Service {
             by: caller.user.clone(),
             at: self.now(),
         };
-        let verdict = Event::Judged(Box::new(cancellation.verdict(judgement)));
+        let verdict = Event::Judged(Box::new(cancellation.to_verdict_report(judgement)));
         let appended = self.submissions.log.append(vec![verdict]);
         let stop = Arc::clone(&self.submissions.stop);
         // Use a separate task, so that the sandbox is killed even if the caller disconnects.

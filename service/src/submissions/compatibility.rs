@@ -19,7 +19,7 @@ impl Service {
     /// Whether a gateway is known not to announce an ability.
     pub(crate) fn gateway_lacks(&self, ability: &str) -> bool {
         let members = self.submissions.availability.members.as_ref();
-        members.is_some_and(|it| it.gateway_without_support(ability).is_some())
+        members.is_some_and(|it| it.gateway_ignoring_record_kind(ability).is_some())
     }
 
     /// Returns the newest version of the scoring rules that no gateway is known to lack.
@@ -40,7 +40,7 @@ impl Service {
         if !members.is_discovery_complete() {
             return Err(Refusal::Behind);
         }
-        match members.gateway_without_support(SCORING_V3_CAPABILITY) {
+        match members.gateway_ignoring_record_kind(SCORING_V3_CAPABILITY) {
             Some(name) => Err(Refusal::UpgradeUnfinished(format!(
                 "gateway {name} has older scoring rules: upgrade it or stop it"
             ))),

@@ -4,7 +4,10 @@ use std::sync::Arc;
 
 use judging::answers;
 use judging::codes::Code;
-use judging::drafts::{self, Body, Bounds, check_answers, check_files, check_texts};
+use judging::drafts::{
+    self, ParsedSubmissionBody, SubmissionSizeLimits, check_answers_are_text, check_files,
+    check_files_are_text,
+};
 use judging::ids::{ProblemId, SubmissionId, TenantId, Timestamp};
 use judging::packages::ProblemPackage;
 use judging::submissions::{Extras, SourceFile, Submission};
@@ -20,7 +23,7 @@ pub struct Draft {
     /// The submission id, chosen by the interface. It must be the same for a redelivered message.
     pub id: SubmissionId,
     /// The source, the problem and the other request fields.
-    pub body: Body,
+    pub body: ParsedSubmissionBody,
     /// The submission time, which is used for contest scoring.
     /// Defaults to the time at which the service gets the draft.
     pub received_at: Option<Timestamp>,
@@ -56,7 +59,7 @@ impl Service {
             .holder_of_id(&submission.problem)
             .incarnation;
         // One that waits for a paused problem takes its version when the pause ends.
-        if !self.submissions.store.must_wait(&submission) {
+        if !self.submissions.store.must_defer_judging(&submission) {
             submission.extras.accepted_with = package.map(|it| Box::new(it.hash));
         }
         submission.files =
@@ -72,7 +75,7 @@ impl Service {
             drafts::Source::Files(files) if files.len() == 1 => &files[0].content,
             drafts::Source::Files(_) => return 0,
         };
-        if !answers::is_packed(content) {
+        if !answers::has_zip_signature(content) {
             return 0;
         }
         let package = self.package(caller, &self.resolve(caller, &draft.body.problem));
@@ -125,7 +128,7 @@ impl Service {
         let holder = self
             .submissions
             .store
-            .user_holder(&submission.tenant, &submission.user)?;
+            .user_name_holder(&submission.tenant, &submission.user)?;
         submission.extras.incarnations.user = holder.incarnation;
         // The store scopes idempotency keys by tenant. The prefix also scopes them by user.
         if let Some(key) = &mut submission.idempotency_key {
@@ -140,7 +143,7 @@ impl Service {
 
 impl Draft {
     /// Creates a draft with a new id.
-    pub fn new(body: Body) -> Self {
+    pub fn new(body: ParsedSubmissionBody) -> Self {
         Self {
             id: SubmissionId(Uuid::now_v7()),
             body,
@@ -184,7 +187,10 @@ impl Draft {
 }
 
 /// Returns the maximum total size of a submission's files.
-pub(crate) fn source_bytes(package: Option<&ProblemPackage>, default: Bounds) -> usize {
+pub(crate) fn source_bytes(
+    package: Option<&ProblemPackage>,
+    default: SubmissionSizeLimits,
+) -> usize {
     let own = package.and_then(ProblemPackage::max_submission_bytes);
     let own = own.map_or(0, |bytes| usize::try_from(bytes).unwrap_or(usize::MAX));
     default.source_bytes.max(own)
@@ -196,15 +202,15 @@ pub(crate) fn source_bytes(package: Option<&ProblemPackage>, default: Bounds) ->
 fn validate_files(
     files: Vec<SourceFile>,
     package: Option<&ProblemPackage>,
-    default: Bounds,
+    default: SubmissionSizeLimits,
 ) -> Result<Vec<SourceFile>, drafts::DraftError> {
-    let bounds = Bounds {
+    let bounds = SubmissionSizeLimits {
         source_bytes: source_bytes(package, default),
         ..default
     };
     let answered = package.filter(|package| package.kind.submit_answer);
     if let (Some(package), [file]) = (answered, &files[..])
-        && answers::is_packed(&file.content)
+        && answers::has_zip_signature(&file.content)
     {
         let unpacked = answers::unpack(package, &file.content, bounds.source_bytes as u64);
         let unpacked =
@@ -213,13 +219,13 @@ fn validate_files(
             return Ok(files);
         }
         check_files(&unpacked, bounds)?;
-        check_answers(&unpacked)?;
+        check_answers_are_text(&unpacked)?;
         return Ok(unpacked);
     }
     check_files(&files, bounds)?;
     match answered {
-        Some(_) => check_answers(&files)?,
-        None => check_texts(&files)?,
+        Some(_) => check_answers_are_text(&files)?,
+        None => check_files_are_text(&files)?,
     }
     Ok(files)
 }

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use actors::judge::ANSWERS_LANGUAGE;
+use actors::judge::OUTPUT_ONLY_LANGUAGE;
 use actors::pool::{PoolHandle, Pools, Routing};
 use actors::toolchains::ToolchainState;
 use cluster::gateway::{ClusterLanguages, Members, ToolchainMismatch};
@@ -87,7 +87,10 @@ impl Service {
         let kind = pools.preferred_pool(submission, package.as_deref());
         match pools.candidates_for(kind).next() {
             Some(_) => Ok(()),
-            None => Err(unavailable(submission.language.as_str(), &kind.advice())),
+            None => Err(unavailable(
+                submission.language.as_str(),
+                &kind.missing_pool_advice(),
+            )),
         }
     }
 
@@ -102,7 +105,7 @@ impl Service {
         let is_answer = match (named, package) {
             (None, package) => package.is_none_or(|package| package.kind.submit_answer),
             (Some(name), Some(package)) => {
-                package.kind.submit_answer && [ANSWER, ANSWERS_LANGUAGE].contains(&name)
+                package.kind.submit_answer && [ANSWER, OUTPUT_ONLY_LANGUAGE].contains(&name)
             }
             (Some(_), None) => false,
         };
@@ -146,7 +149,7 @@ impl Service {
     }
 
     /// Returns the definitions of all languages, whether or not they are available.
-    pub fn catalogue(&self) -> &sandboxes::languages::Catalogue {
+    pub fn language_catalogue(&self) -> &sandboxes::languages::Catalogue {
         &self.submissions.catalogue
     }
 
@@ -161,13 +164,14 @@ impl Service {
     /// Returns a language if it is available or still being tested.
     pub fn offered_language(&self, name: &str) -> Option<OfferedLanguage> {
         let language = Arc::clone(self.submissions.catalogue.get(name)?);
-        self.check_available(&language.id.as_str().into()).ok()?;
+        self.check_language_available(&language.id.as_str().into())
+            .ok()?;
         let state = self
             .submissions
             .availability
             .pools
             .as_ref()
-            .and_then(|pools| pools.language(name));
+            .and_then(|pools| pools.language_state(name));
         let announced = self
             .submissions
             .availability
@@ -187,13 +191,13 @@ impl Service {
     pub fn offered_languages(&self) -> impl Iterator<Item = OfferedLanguage> {
         self.submissions
             .catalogue
-            .languages()
+            .submission_languages()
             .filter(|it| !it.runs_tests())
             .filter_map(|it| self.offered_language(&it.id))
     }
 
     /// Fails if a language is known to work nowhere.
-    pub fn check_available(&self, language: &LanguageId) -> Result<(), DraftError> {
+    pub fn check_language_available(&self, language: &LanguageId) -> Result<(), DraftError> {
         let LanguageAvailability { pools, members, .. } = &*self.submissions.availability;
         // Judgehosts do not announce internal languages.
         let Some(known) = self
@@ -205,11 +209,14 @@ impl Service {
             return Ok(());
         };
         if let (Some(pools), None) = (pools, members)
-            && matches!(pools.language(&known.id), Some(ToolchainState::Testing))
+            && matches!(
+                pools.language_state(&known.id),
+                Some(ToolchainState::Testing)
+            )
             && !pools
                 .all()
                 .iter()
-                .any(|it| it.toolchains().has_programs_of(known))
+                .any(|it| it.toolchains().is_installed(known))
         {
             return Err(unavailable(&known.id, "it is not installed"));
         }
@@ -291,7 +298,7 @@ impl LanguageAvailability {
 /// Returns the error for a language that has turned out not to work. Commands test a language only
 /// when they first judge in it.
 pub fn language_disabled_error(pools: &Pools, language: &str) -> Option<crate::Refusal> {
-    let ToolchainState::Off { reason } = pools.language(language)? else {
+    let ToolchainState::Off { reason } = pools.language_state(language)? else {
         return None;
     };
     Some(unavailable(language, &reason).into())

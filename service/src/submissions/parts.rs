@@ -6,13 +6,13 @@ use actors::admission::SubmissionAcceptor;
 use actors::contests::Registry;
 use actors::problems::ProblemLibrary;
 use actors::sessions::Hub;
-use judging::drafts::Bounds;
+use judging::drafts::SubmissionSizeLimits;
 use sandboxes::languages::Catalogue;
 use store::Store;
 use store::event_log::EventLog;
 use store::records::Records;
 
-use crate::{CancelHook, LanguageAvailability, Parts};
+use crate::{CancelHook, LanguageAvailability, ServiceDependencies};
 
 pub(crate) struct SubmissionParts {
     pub(super) reception: Arc<SubmissionAcceptor>,
@@ -24,12 +24,12 @@ pub(crate) struct SubmissionParts {
     pub(super) registry: Arc<Registry>,
     pub(super) availability: Arc<LanguageAvailability>,
     pub(super) stop: CancelHook,
-    pub(super) default_bounds: Bounds,
+    pub(super) default_bounds: SubmissionSizeLimits,
     pub(super) records: Records,
 }
 
 impl SubmissionParts {
-    pub(crate) fn new(parts: &Parts) -> Self {
+    pub(crate) fn new(parts: &ServiceDependencies) -> Self {
         Self {
             reception: Arc::clone(&parts.reception),
             store: parts.store.clone(),

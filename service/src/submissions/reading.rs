@@ -36,14 +36,14 @@ const EVENTS: usize = 20_000;
 const CATCHING_UP: Duration = Duration::from_secs(5);
 
 /// Selects the submissions of a list.
-pub struct Selection {
+pub struct SubmissionSelection {
     /// What the store can decide.
     pub filter: Filter,
     /// Whether they solve their problem. That depends on the version that judged each.
     pub solved: Option<bool>,
 }
 
-impl From<Filter> for Selection {
+impl From<Filter> for SubmissionSelection {
     fn from(filter: Filter) -> Self {
         Self {
             filter,
@@ -53,13 +53,13 @@ impl From<Filter> for Selection {
 }
 
 /// Parses a submission id.
-pub fn submission_id(text: &str) -> Result<SubmissionId, Refusal> {
+pub fn parse_submission_id(text: &str) -> Result<SubmissionId, Refusal> {
     text.parse().map_err(|_| Refusal::InvalidId)
 }
 
 impl Service {
     /// Returns a submission with its verdict and evidence, or with its progress so far.
-    pub async fn read(
+    pub async fn read_submission(
         &self,
         caller: &Caller,
         id: SubmissionId,
@@ -116,7 +116,7 @@ impl Service {
                         .library
                         .get(&head.problem)
                         .is_some_and(|it| it.includes.is_empty())
-                        && self.submissions.library.is_for_current(head)
+                        && self.submissions.library.is_for_current_incarnation(head)
                 }
             };
         let problems = self.submissions.library.clone();
@@ -152,7 +152,7 @@ impl Service {
     }
 
     /// Returns the source files of a submission.
-    pub async fn sources(
+    pub async fn submission_sources(
         &self,
         caller: &Caller,
         id: SubmissionId,
@@ -184,15 +184,15 @@ impl Service {
     }
 
     /// Returns one page of the submissions visible to the caller, newest first.
-    pub async fn list(
+    pub async fn list_submissions(
         &self,
         caller: &Caller,
-        selection: impl Into<Selection>,
+        selection: impl Into<SubmissionSelection>,
         before: Option<u64>,
         page: &PageQuery,
     ) -> Result<SubmissionPage, Refusal> {
         caller.require_scope(Scope::Read)?;
-        let Selection { mut filter, solved } = selection.into();
+        let SubmissionSelection { mut filter, solved } = selection.into();
         // These use the store's indexes, and keep frozen results out of the list.
         match solved {
             Some(true) => filter.verdict = filter.verdict.or(Some(Verdict::Ac)),
@@ -216,7 +216,7 @@ impl Service {
                 "limit must be between 1 and {PAGE}"
             )));
         }
-        let pager = page.open::<u64>("submissions")?;
+        let pager = page.to_pager::<u64>("submissions")?;
         let mut before = pager.after.or(before);
         if let Some(named) = &mut filter.language
             && let Some(language) = self.submissions.catalogue.get(named.as_str())
@@ -280,10 +280,12 @@ impl Service {
     fn is_of_namesake(&self, filter: &Filter, one: &Submission) -> bool {
         let store = &self.submissions.store;
         let library = &self.submissions.library;
-        let has_other_problem =
-            || library.active_version(&one.problem).is_some() && !library.is_for_current(one);
+        let has_other_problem = || {
+            library.active_version(&one.problem).is_some()
+                && !library.is_for_current_incarnation(one)
+        };
         let has_other_user = || {
-            let holder = store.user_holder(&one.tenant, &one.user);
+            let holder = store.user_name_holder(&one.tenant, &one.user);
             !holder.is_ok_and(|it| {
                 it.matches_incarnation(one.extras.incarnations.user, one.received_at)
             })
@@ -405,11 +407,11 @@ fn whole(
     {
         let decided = view
             .overridden
-            .then(|| OutcomeReader::new(problems).of_stored(store, problem, &report));
+            .then(|| OutcomeReader::new(problems).outcome_of_stored(store, problem, &report));
         view.set_subtasks(&report, &scheme, decided.transpose()?.as_ref(), feedback);
     }
     let achieved = achieved::of_report(problems, &found.submission, &report);
-    Ok(view.with_verdict(&feedback.report(report), &achieved))
+    Ok(view.with_verdict(&feedback.redact_report(report), &achieved))
 }
 
 /// Adds the progress of the latest attempt to `view`.
@@ -435,7 +437,7 @@ fn under_way(
             }
             Event::Compiled { compile, .. } => view.compile = Some(CompileView::from(compile)),
             Event::RunJudged { run, .. } => {
-                let run = feedback.run(run.as_ref().clone());
+                let run = feedback.redact_run(run.as_ref().clone());
                 view.runs.extend(run.as_ref().map(RunView::from));
             }
             Event::SubmissionAccepted(_) | Event::Judged(_) | Event::Amended(_) => (),

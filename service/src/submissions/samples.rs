@@ -15,7 +15,7 @@ pub(crate) fn check_samples(package: &ProblemPackage, args: Option<&str>) -> Res
     };
     checked
         .map_err(|why| drafts::DraftError::new(Code::InvalidRequest, why).with_pointer("/args"))?;
-    if package.samples().next().is_some() {
+    if package.sample_indexes().next().is_some() {
         return Ok(());
     }
     let refusal = drafts::DraftError::new(Code::InvalidRequest, "this problem has no samples");

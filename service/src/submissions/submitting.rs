@@ -1,7 +1,7 @@
 //! Accepts drafts as submissions.
 
-use actors::admission::{self, Client, LimitStatus, Receipt};
-use actors::judge::ANSWERS_LANGUAGE;
+use actors::admission::{self, AdmissionClient, LimitStatus, Receipt};
+use actors::judge::OUTPUT_ONLY_LANGUAGE;
 use judging::codes::Code;
 use judging::drafts;
 use judging::erasures::Erasure;
@@ -130,9 +130,9 @@ impl Service {
         caller.require_operator(Scope::Upload)?;
         let package = self.await_package(caller, &draft.body.problem).await?;
         let mut language = self.resolve_language(&draft, package.as_deref())?;
-        if draft.body.language.as_deref() == Some(ANSWERS_LANGUAGE) {
+        if draft.body.language.as_deref() == Some(OUTPUT_ONLY_LANGUAGE) {
             // This id lets the judge distinguish answers from a jury program that prints them.
-            language.id = ANSWERS_LANGUAGE.into();
+            language.id = OUTPUT_ONLY_LANGUAGE.into();
         }
         let mut submission = draft.into_submission(caller, language, self.now());
         submission.extras.incarnations.problem = self
@@ -193,7 +193,7 @@ impl Service {
     }
 
     /// Whether an id is certainly new, so that a draft with it needs disk space.
-    pub fn is_new(&self, id: SubmissionId) -> bool {
+    pub fn is_new_submission(&self, id: SubmissionId) -> bool {
         matches!(self.submissions.store.has_submission(id), Ok(false))
     }
 
@@ -202,7 +202,7 @@ impl Service {
         &self,
         submission: &Submission,
     ) -> Result<Option<Receipt>, Refusal> {
-        match self.is_new(submission.id) {
+        match self.is_new_submission(submission.id) {
             true => Ok(self.submissions.reception.earlier_receipt(submission)?),
             false => self.under_the_id_of(&Identity::of(submission)),
         }
@@ -211,7 +211,7 @@ impl Service {
     fn under_the_id_of(&self, own: &Identity) -> Result<Option<Receipt>, Refusal> {
         let store = &self.submissions.store;
         let id = own.id;
-        let Some((known, fingerprint)) = store.fingerprint(id)? else {
+        let Some((known, fingerprint)) = store.submission_with_fingerprint(id)? else {
             return Ok(None);
         };
         let repeated = known.received_at != own.received_at;
@@ -256,12 +256,12 @@ impl Service {
         self.check_pool(&submission)?;
         submission.extras.request.clone_from(&caller.request);
         // The jury's copy names the same erasure as its original, and so shares its fate.
-        if submission.extras.version().is_none() {
+        if submission.extras.pinned_problem_version().is_none() {
             let key = Erasure::key(&submission.tenant, &submission.user);
             let erasure = self.submissions.store.erasure(&key)?;
             submission.extras.incarnations.erasure = erasure.map_or(0, |erasure| erasure.number);
         }
-        let client = Client {
+        let client = AdmissionClient {
             pools_back_in: self.pools_back_in(&submission),
             is_run: submission.is_awaited(),
             ..caller.limits.clone()

@@ -49,7 +49,7 @@ impl Service {
     /// Returns when the caller can see a verdict of a submission. A frozen one does not count.
     pub async fn await_verdict(&self, caller: &Caller, id: SubmissionId) -> Result<(), Refusal> {
         caller.require_scope(Scope::Read)?;
-        let (mut session, mut inbox) = self.submissions.hub.open();
+        let (mut session, mut inbox) = self.submissions.hub.open_session();
         // Subscribe before reading the store, so that no verdict is missed.
         session.subscribe(Topic::Submission(id), None)?;
         while !matches!(self.find(caller, id)?.0.state, State::Judged(_)) {
@@ -69,7 +69,7 @@ impl Service {
             return Err(caller.may_not("read the verdicts of other users"));
         }
         let pager = page
-            .open::<VerdictCursor>("verdicts")?
+            .to_pager::<VerdictCursor>("verdicts")?
             .with_default_size(DEFAULT_PAGE);
         let service = Arc::clone(self);
         let caller = caller.clone();
@@ -83,7 +83,8 @@ impl Service {
         caller: &Caller,
         pager: &Pager<VerdictCursor>,
     ) -> Result<VerdictPage, StoreError> {
-        let mut position = store.resume_verdicts(&pager.after.clone().unwrap_or_default())?;
+        let mut position =
+            store.resolve_verdict_cursor(&pager.after.clone().unwrap_or_default())?;
         let mut verdicts = Vec::new();
         let mut has_more = true;
         let mut read = position.seq();
@@ -131,7 +132,7 @@ impl Service {
         one: &LoggedVerdict,
     ) -> Result<Option<VerdictEntry>, StoreError> {
         let found = store
-            .view_at(one.judgement)?
+            .submission_view_at(one.judgement)?
             .filter(|it| {
                 it.submission
                     .tenant

@@ -39,8 +39,8 @@ pub struct Subscriptions {
 impl Service {
     /// Opens a watch without subscriptions. Use [`Subscriptions::encode_frame`] to encode the
     /// frames from its inbox.
-    pub fn watch(self: &Arc<Self>, caller: Caller) -> (Subscriptions, Inbox) {
-        let (session, inbox) = self.submissions.hub.open();
+    pub fn open_subscriptions(self: &Arc<Self>, caller: Caller) -> (Subscriptions, Inbox) {
+        let (session, inbox) = self.submissions.hub.open_session();
         let watch = Subscriptions {
             service: Arc::clone(self),
             caller,
@@ -54,7 +54,7 @@ impl Service {
 
     /// Waits for the full verdict of a submission and calls `step` for each earlier event. Staff
     /// only.
-    pub async fn verdict(
+    pub async fn await_full_verdict(
         &self,
         caller: &Caller,
         id: SubmissionId,
@@ -90,7 +90,7 @@ impl Subscriptions {
     }
 
     /// Replaces the caller. Subscriptions are authorised when they begin, so a watch that has any
-    /// may only get a caller for whom [`Caller::is_same_as`] holds.
+    /// may only get a caller for whom [`Caller::has_same_identity_and_rights`] holds.
     pub fn set_caller(&mut self, caller: Caller) {
         self.caller = caller;
     }
@@ -180,7 +180,13 @@ impl Subscriptions {
         // A new replica may read the first account, and many later events, before this
         // unauthenticated connection is closed.
         let came_when_open = self.caller.is_operator() && self.caller.tenant.name().is_none();
-        if came_when_open && !self.service.access().is_open().unwrap_or(false) {
+        if came_when_open
+            && !self
+                .service
+                .access()
+                .is_authentication_disabled()
+                .unwrap_or(false)
+        {
             return Vec::new();
         }
         match &frame.content {

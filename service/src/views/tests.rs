@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use judging::audiences::Audience;
 use judging::events::{Event, Sequenced};
 use judging::evidence::{Evidence, Exit};
-use judging::grading::Achievement;
+use judging::grading::SolveStatus;
 use judging::ids::{JudgementId, SubmissionId, Timestamp};
 use judging::judgements::{Attachment, CompileReport, RunReport, VerdictReport};
 use judging::verdicts::Verdict;
@@ -136,7 +136,7 @@ fn each_audience_sees_only_its_fields_of_a_submission() {
         "contest": "demo", "team": "otters", "priority": "high", "receivedAt": 0,
     });
     let whole = SubmissionView::queued(&serde_json::from_value(submission).unwrap());
-    let whole = whole.with_verdict(&report, &Achievement::default());
+    let whole = whole.with_verdict(&report, &SolveStatus::default());
     let run = Event::RunJudged {
         judgement: report.judgement,
         run: Box::new(report.runs[0].clone()),
@@ -154,7 +154,7 @@ fn each_audience_sees_only_its_fields_of_a_submission() {
         serde_json::from_value::<SubmissionView>(view.clone()).expect("clients read every view");
         let frames = events
             .iter()
-            .filter_map(|one| feed::event(one, audience, true, None, &Achievement::default()));
+            .filter_map(|one| feed::event(one, audience, true, None, &SolveStatus::default()));
         (marks(view.to_string()), marks(frames.collect()))
     });
     assert_eq!(

@@ -68,11 +68,11 @@ impl Webhooks {
         page: &PageQuery,
     ) -> Result<Page<DeadLetter>, Refusal> {
         let tenant = managed_tenant(caller, Scope::Read)?;
-        let pager = page.open::<u64>("dead-letters")?;
+        let pager = page.to_pager::<u64>("dead-letters")?;
         let ids = self.dead_ids(tenant)?;
         let later = ids[ids.partition_point(|it| Some(it.0) <= pager.after)..].iter();
         let letters = later.filter_map(|it| self.dead_letter(tenant, it.0).transpose());
-        pager.try_take(letters, |it: &DeadLetter| it.id)
+        pager.try_page_of(letters, |it: &DeadLetter| it.id)
     }
 
     /// Makes one more attempt to deliver a dead letter.

@@ -43,7 +43,7 @@ struct Following {
 
 impl Webhooks {
     /// Delivers webhooks. After an error, the next call resumes from the stored cursor.
-    pub async fn deliver(&self, service: &Arc<Service>) -> Result<Infallible, Refusal> {
+    pub async fn run_deliveries(&self, service: &Arc<Service>) -> Result<Infallible, Refusal> {
         let records = &self.records;
         let mut changes = records.watch();
         let since = loop {
@@ -117,7 +117,7 @@ impl Following {
             Some(1) => (Stage::Finished, None),
             later => (Stage::Rejudged, later),
         };
-        let tenant = head.tenant.owner();
+        let tenant = head.tenant.name_or_operator();
         let registered = self.service.webhooks().registered(tenant)?;
         let registered = registered
             .iter()
@@ -139,7 +139,9 @@ impl Following {
             }
             let host = webhook.url.split('/').nth(2).unwrap_or_default();
             let receiver = receiver_name(&format!("{tenant} {}", id.as_deref().unwrap_or(host)));
-            if webhook.events.contains(&event) && self.consumer.is_new(&receiver, one.seq) {
+            if webhook.events.contains(&event)
+                && self.consumer.is_new_for_receiver(&receiver, one.seq)
+            {
                 self.start_delivery(
                     tenant,
                     receiver,

@@ -65,7 +65,7 @@ impl Webhooks {
     pub(super) async fn send(&self, service: &Service, message: &Letter) -> Result<(), SendError> {
         let found = match message.event {
             Stage::Accepted => self.store.submission_view(message.submission),
-            Stage::Finished | Stage::Rejudged => self.store.view_at(JudgementId {
+            Stage::Finished | Stage::Rejudged => self.store.submission_view_at(JudgementId {
                 submission: message.submission,
                 generation: message.generation.unwrap_or(1),
             }),
@@ -74,7 +74,7 @@ impl Webhooks {
         let mut found = found
             .filter(|_| !service.runs().is_withdrawn(message.submission))
             .ok_or(SendError::Gone)?;
-        let tenant = &found.submission.tenant.owner().to_owned();
+        let tenant = &found.submission.tenant.name_or_operator().to_owned();
         let webhook = match &message.webhook {
             Some(id) if self.disabled_at(id)?.is_some() => return Err(SendError::Disabled),
             Some(id) => self

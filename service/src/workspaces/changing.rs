@@ -15,7 +15,7 @@ impl Workspaces {
         let found = self.find(caller, id, Scope::Submit)?;
         self.may_create(caller)?;
         let status = &found.status;
-        let why = if status.is_changing() {
+        let why = if status.has_running_prompt() {
             "the app is being changed; wait until that has finished"
         } else if !found.head.is_app || status.state != State::Ready || status.restarting {
             "only a ready app can be changed"

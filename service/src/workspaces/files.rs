@@ -31,7 +31,7 @@ impl Workspaces {
 
     /// Returns the workspace if the caller may change its files now. Before an app is ready, a
     /// change would enter the cache of generated apps.
-    pub fn writable(&self, caller: &Caller, id: Uuid) -> Result<Workspace, Refusal> {
+    pub fn writable_workspace(&self, caller: &Caller, id: Uuid) -> Result<Workspace, Refusal> {
         let found = self.find(caller, id, Scope::Submit)?;
         if found.status.state != State::Ready || found.head.job.is_some() {
             return Err(Refusal::Conflict(
@@ -49,7 +49,7 @@ impl Workspaces {
         id: Uuid,
         files: Vec<(String, String)>,
     ) -> Result<WorkspaceView, Refusal> {
-        let found = self.writable(caller, id)?;
+        let found = self.writable_workspace(caller, id)?;
         if files.is_empty() {
             return Err(Refusal::invalid("files must not be empty").with_field("/files"));
         }

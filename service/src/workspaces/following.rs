@@ -215,5 +215,10 @@ impl MessageEncoder {
 }
 
 fn text_message(kind: &'static str, seq: u64, payload: impl Serialize) -> WsMessage {
-    WsMessage::Text(feed::envelope(kind, seq, times::now(), payload))
+    WsMessage::Text(feed::serialize_feed_message(
+        kind,
+        seq,
+        times::now(),
+        payload,
+    ))
 }

@@ -5,16 +5,16 @@ use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use actors::admission::{self, Client, LimitPolicy};
+use actors::admission::{self, AdmissionClient, LimitPolicy};
 use cluster::operating::drains::DrainList;
 use cluster::rules::presence::Role as MemberRole;
 use judging::codes::Code;
 use judging::ids::{ContentHash, TenantId, UserId};
-use judging::run_spec::{MAX_FILE_BYTES, check_path};
+use judging::run_spec::{MAX_TOTAL_FILE_BYTES, check_path};
 use uuid::Uuid;
 use workspaces::link::StartOptions;
 use workspaces::profiles::MAX_INSTRUCTIONS_BYTES;
-use workspaces::state::{WorkspaceHead, contender_id, printable};
+use workspaces::state::{WorkspaceHead, contender_id, sanitize_and_truncate};
 
 use super::views::WorkspaceView;
 use super::{MAX_CONTENDERS, Workspaces};
@@ -77,7 +77,7 @@ impl Workspaces {
     ) -> Result<Uuid, Refusal> {
         let directory = &self.directory;
         let _quota = directory.lock_quota(&caller.tenant, &caller.user).await;
-        let tx = directory.begin_start(&caller.tenant).await?;
+        let tx = directory.begin_start_transaction(&caller.tenant).await?;
         let heads = self.heads(caller, profiles, asked)?;
         if let Some(id) = self.earlier(&heads[0])? {
             return Ok(id);
@@ -129,7 +129,10 @@ impl Workspaces {
         let title = options
             .repository
             .clone()
-            .or(options.prompt.as_ref().map(|it| printable(it, 200)))
+            .or(options
+                .prompt
+                .as_ref()
+                .map(|it| sanitize_and_truncate(it, 200)))
             .unwrap_or_default();
         // Prefer the host that generated the same prompt within the last hour, because it has the
         // result.
@@ -239,7 +242,7 @@ impl Workspaces {
     pub(super) fn check_limits(
         &self,
         caller: &Caller,
-        limits: &Client,
+        limits: &AdmissionClient,
         (tenant, owner): (&TenantId, &UserId),
     ) -> Result<(), Refusal> {
         let earlier = self.directory.select(|it| {
@@ -316,7 +319,7 @@ fn check(profiles: &[String], options: &StartOptions) -> Result<(), Refusal> {
 
 pub(super) fn check_files(files: &[(String, String)]) -> Result<(), Refusal> {
     let bytes: usize = files.iter().map(|it| it.1.len() / 4 * 3).sum();
-    if files.len() > MAX_FILES || bytes as u64 > MAX_FILE_BYTES {
+    if files.len() > MAX_FILES || bytes as u64 > MAX_TOTAL_FILE_BYTES {
         return Err(
             Refusal::invalid("a request can have at most 1000 files totalling 10 MiB")
                 .with_field("/files"),

@@ -122,7 +122,7 @@ impl WorkspaceView {
             url: addresses
                 .filter(|_| head.is_app && status.state == State::Ready)
                 .map(|it| it.url(&head)),
-            seconds: status.seconds(),
+            seconds: status.duration_seconds(),
             notices: notices(&status),
             counted_seconds: head
                 .job

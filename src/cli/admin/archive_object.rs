@@ -43,7 +43,7 @@ impl Location {
         };
         let (name, key) = rest.split_once('/').unwrap_or((rest, ""));
         ensure!(
-            bucket::is_name(name) && bucket::is_key(key),
+            bucket::is_bucket_or_region_name(name) && bucket::is_object_key(key),
             "expected s3://BUCKET/FILE or s3://BUCKET/DIRECTORY/, with a path of up to 512 bytes"
         );
         let mut endpoint = server.config()?.object_store.endpoint().context(

@@ -5,13 +5,13 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use actors::contests::{Files, Registry};
+use actors::contests::{LoadedContestFiles, Registry};
 use anyhow::{Context, ensure};
 use gavel_api::admin_socket;
 use gavel_config::layers;
 use gavel_config::layers::Sources;
 use gavel_config::model::Config;
-use gavel_server::system::supervision;
+use gavel_server::system::create_supervision;
 use gavel_service::access::admin_requests::AdminRequest;
 use gavel_service::access::retention::install_guard;
 use gavel_service::access::{Access, Issuers};
@@ -104,9 +104,9 @@ impl AdminClient {
         }
         if matches!(request, AdminRequest::Users | AdminRequest::AddUsers(_)) {
             // Each account is looked up in them. After a failure, that is only slower.
-            drop(self.runtime.block_on(store.derive_missing()));
+            drop(self.runtime.block_on(store.build_missing_derived_rows()));
         }
-        let answer = self.runtime.block_on(access.execute(request));
+        let answer = self.runtime.block_on(access.execute_admin_request(request));
         answer.map_err(|refusal| anyhow::Error::msg(refusal.to_one_line()))
     }
 }
@@ -146,7 +146,7 @@ fn open(config: &Config, may_be_new: bool) -> anyhow::Result<(Store, Arc<Access>
     let is_new = stored.is_err();
     ensure_owner(data)?;
     crate::cli::data_directory::create(config);
-    let supervision = supervision(config, &Arc::default());
+    let supervision = create_supervision(config, &Arc::default());
     let store = Store::open(StoreConfig::new(data), &supervision, SystemClock::shared());
     let store = store.context("failed to open the store")?;
     let state = store.replica_state()?;
@@ -163,7 +163,7 @@ fn open(config: &Config, may_be_new: bool) -> anyhow::Result<(Store, Arc<Access>
         );
     }
     let records = Records::new(&store, store.clone());
-    let contests = Registry::open(&store, Files::default())?;
+    let contests = Registry::open(&store, LoadedContestFiles::default())?;
     Ok((
         store,
         Access::new(config, records, contests, Issuers::default()),

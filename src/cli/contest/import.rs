@@ -6,7 +6,7 @@ use std::io::{BufWriter, Seek};
 use std::path::{Path, PathBuf};
 
 use anyhow::Context;
-use judging::packages::{self, Leniency, Member, MemberKind};
+use judging::packages::{self, AllowedDeviations, PackageEntry, PackageEntryKind};
 use serde_json::Value;
 
 use super::slips::SlipsFile;
@@ -172,11 +172,11 @@ impl Options {
 fn pack(dir: &Path, linked: &[PathBuf]) -> anyhow::Result<File> {
     let dir = dir.canonicalize()?;
     let linked = linked.iter().map(|it| it.canonicalize());
-    let mut leniency = Leniency {
+    let mut leniency = AllowedDeviations {
         linked: linked.collect::<Result<_, _>>()?,
-        ..Leniency::for_imported()
+        ..AllowedDeviations::for_imported()
     };
-    let mut members = packages::members(&dir, &leniency)?;
+    let mut members = packages::list_package_entries(&dir, &leniency)?;
     members.retain(is_needed);
     let time_limits = members.iter().filter_map(|it| time_limit_file(&dir, it));
     members.extend(Vec::from_iter(time_limits));
@@ -192,20 +192,20 @@ fn pack(dir: &Path, linked: &[PathBuf]) -> anyhow::Result<File> {
     Ok(file)
 }
 
-/// Each problem may have a `.timelimit`, but [`packages::members`] lists only one at the top.
-fn time_limit_file(root: &Path, dir: &Member) -> Option<Member> {
+/// Each problem may have a `.timelimit`, but [`packages::list_package_entries`] lists only one at the top.
+fn time_limit_file(root: &Path, dir: &PackageEntry) -> Option<PackageEntry> {
     let path = dir.path.join(".timelimit");
     let real = root.join(&path);
     let found = real.symlink_metadata().ok().filter(|it| it.is_file())?;
-    let kind = MemberKind::File {
+    let kind = PackageEntryKind::File {
         real,
         bytes: found.len(),
         executable: false,
     };
-    Some(Member { path, kind })
+    Some(PackageEntry { path, kind })
 }
 
-fn is_needed(member: &Member) -> bool {
+fn is_needed(member: &PackageEntry) -> bool {
     match Vec::from_iter(member.path.iter().filter_map(|it| it.to_str()))[..] {
         ["teams", _, file, ..] => file.starts_with("logo"),
         [top, ..] => !UNUSED.contains(&top) && !top.ends_with(".ndjson"),

@@ -11,7 +11,7 @@ use gavel_server::system;
 
 /// Connects to the broker and checks its declared queues.
 pub(super) async fn examine(config: &Config) -> Finding {
-    let configured = amqp::broker_config(config, "doctor", &system::name(config));
+    let configured = amqp::broker_config(config, "doctor", &system::cluster_member_name(config));
     let broker = match configured {
         Ok(broker) => Broker::new(broker),
         Err(error) => return missing(format!("{error:#}"), "correct amqp.urls and its files"),

@@ -101,7 +101,7 @@ async fn examine(config: &Config, quick: bool) -> anyhow::Result<Report> {
     let machines =
         machines.map(|(kind, pool)| pools::microvm_config(kind, pool, &config.paths.data));
     findings.extend(microvm::examine(machines.as_ref()));
-    let catalogue = system::catalogue(config)?;
+    let catalogue = system::load_languages_and_environments(config)?;
     let several = config.pools.enabled().count() > 1;
     let mut has_language = false;
     for (kind, _) in config.pools.enabled() {
@@ -159,7 +159,7 @@ async fn examine_pool(
         .as_ref()
         .map_or_else(HostFs::local, |it| it.host.clone());
     let backend = started.as_ref().map(|it| it.backend.as_ref());
-    for language in catalogue.languages() {
+    for language in catalogue.submission_languages() {
         findings.push(examine_language(language, &host, backend.filter(|_| !quick)).await);
     }
     findings
@@ -181,7 +181,7 @@ fn routing(config: &Config) -> anyhow::Result<Vec<Finding>> {
             "submissions for the {} pool are not judged here",
             kind.name()
         );
-        Finding::new("routing", health, detail).with_fix(kind.advice())
+        Finding::new("routing", health, detail).with_fix(kind.missing_pool_advice())
     });
     Ok(findings.collect())
 }
@@ -259,7 +259,7 @@ async fn backend(
     cache: &Path,
 ) -> (Option<StartedBackend>, Finding) {
     let name = format!("wall {}", settings.backend.name());
-    let stands = match pools::backend(kind, settings, catalogue, cache, cache) {
+    let stands = match pools::create_pool_backend(kind, settings, catalogue, cache, cache) {
         Ok(started) => match started.backend.prepare(Slot::nth(0)).await {
             Ok(sandbox) => sandbox
                 .destroy()

@@ -6,7 +6,7 @@ use std::path::Path;
 use actors::pool::MemoryOffer;
 use gavel_config::machine::Machine;
 use gavel_config::model::Config;
-use gavel_config::share::ResourceShare;
+use gavel_config::share::ResourceBudget;
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 
 use super::report::{Finding, Health};
@@ -26,7 +26,7 @@ pub(super) fn kernel() -> Finding {
 
 /// Reports the share of the machine that programs get.
 pub(super) fn share(config: &Config, machine: &Machine) -> Vec<Finding> {
-    let share = ResourceShare::of(config, machine);
+    let share = ResourceBudget::of(config, machine);
     let mut cpus = format!("{} to run programs on", share.max_programs);
     if let Some(millis) = machine.limits.cpu_millis {
         cpus += &format!(", under a quota of {}", millis as f64 / 1000.0);
@@ -34,7 +34,7 @@ pub(super) fn share(config: &Config, machine: &Machine) -> Vec<Finding> {
     let memory = format!(
         "{} MiB of this process's {} MiB",
         share.memory_bytes >> 20,
-        machine.own_memory() >> 20
+        machine.usable_memory_bytes() >> 20
     );
     let mut findings = vec![
         Finding::new("cpus", Health::Ok, cpus),
@@ -59,7 +59,7 @@ pub(super) fn share(config: &Config, machine: &Machine) -> Vec<Finding> {
 }
 
 /// Names the first pool that cannot give the memory limit of problems that state none.
-fn default_memory(config: &Config, share: &ResourceShare) -> Option<Finding> {
+fn default_memory(config: &Config, share: &ResourceBudget) -> Option<Finding> {
     config.pools.enabled().find_map(|(kind, pool)| {
         let budget_bytes = match pool.memory_budget.0 {
             0 => share.memory_bytes,
@@ -72,7 +72,7 @@ fn default_memory(config: &Config, share: &ResourceShare) -> Option<Finding> {
             budget_bytes,
             budget_cause: share.explain_budget(kind, pool),
         };
-        let shortfall = offer.shortfall(offer.default_bytes, 1)?;
+        let shortfall = offer.shortfall_reason(offer.default_bytes, 1)?;
         let detail = format!("for a problem that states none, {shortfall}");
         let fix = format!(
             "set pools.{}.run_memory = \"{}MiB\"",
@@ -209,7 +209,7 @@ mod tests {
         let machine = Machine {
             memory_bytes: 8 << 30,
             cpus: vec![0, 1],
-            cores: Cores::of(["0-1"]),
+            cores: Cores::from_cpu_lists(["0-1"]),
             limits: CgroupLimits::default(),
         };
         let mut config = Config::default();

@@ -4,7 +4,7 @@ use std::io::{Cursor, Read};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
-use judging::packages::archives::{Bounds, unpack_all};
+use judging::packages::archives::{ArchiveLimits, unpack_all};
 
 use super::building::Builder;
 use super::copying::PRIVATE;
@@ -66,7 +66,7 @@ impl Builder<'_> {
             bytes.len() as u64 <= MAX_ARCHIVE_BYTES,
             "it is larger than 512 MiB"
         );
-        unpack_all(Cursor::new(bytes), into, Bounds::default())?;
+        unpack_all(Cursor::new(bytes), into, ArchiveLimits::default())?;
         // The archive of a repository has everything in a directory such as `library-1.2`.
         Ok(match &tree::names(into)?[..] {
             [only] if only.contains('-') && is_directory(&into.join(only)) => into.join(only),

@@ -37,8 +37,8 @@ impl Tester {
         let scratch = tempfile::tempdir()?;
         let system = actix::System::new();
         let cache = scratch.path();
-        let started =
-            system.block_on(async { pools::backend(kind, pool, &catalogue, cache, cache) })?;
+        let started = system
+            .block_on(async { pools::create_pool_backend(kind, pool, &catalogue, cache, cache) })?;
         Ok(Self {
             catalogue,
             started,

@@ -4,18 +4,22 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use anyhow::ensure;
-use judging::packages::archives::Bounds;
-use judging::packages::archives::foreign::{is_dispensable, is_echo};
-use judging::packages::{Member, MemberKind};
+use judging::packages::archives::ArchiveLimits;
+use judging::packages::archives::foreign::{is_dispensable, is_echo_generator_link};
+use judging::packages::{PackageEntry, PackageEntryKind};
 
 /// Lists the files below the resolved directory `root`. Links may also lead into `linked`. The file
 /// `echo` takes the place of a generator that is a link to that program.
-pub(super) fn members(root: &Path, linked: &[PathBuf], echo: &Path) -> anyhow::Result<Vec<Member>> {
+pub(super) fn members(
+    root: &Path,
+    linked: &[PathBuf],
+    echo: &Path,
+) -> anyhow::Result<Vec<PackageEntry>> {
     let mut allowed = vec![root.to_owned()];
     allowed.extend(linked.iter().flat_map(|it| it.canonicalize()));
     let mut found = Vec::new();
     let mut dirs = vec![(PathBuf::new(), root.to_owned())];
-    let max = Bounds::default().entries;
+    let max = ArchiveLimits::default().entries;
     while let Some((dir, real_dir)) = dirs.pop() {
         for entry in std::fs::read_dir(&real_dir)? {
             let name = entry?.file_name();
@@ -28,7 +32,7 @@ pub(super) fn members(root: &Path, linked: &[PathBuf], echo: &Path) -> anyhow::R
             let path = dir.join(&name);
             let mut real = real_dir.join(&name).canonicalize()?;
             let target = real_dir.join(&name).read_link().unwrap_or_default();
-            if is_echo(&path.to_string_lossy(), &target.to_string_lossy()) {
+            if is_echo_generator_link(&path.to_string_lossy(), &target.to_string_lossy()) {
                 echo.clone_into(&mut real);
             }
             let is_allowed = real == echo || allowed.iter().any(|it| real.starts_with(it));
@@ -45,18 +49,18 @@ pub(super) fn members(root: &Path, linked: &[PathBuf], echo: &Path) -> anyhow::R
             let kind = if metadata.is_file() {
                 let bytes = metadata.len();
                 let executable = metadata.permissions().mode() & 0o111 != 0;
-                MemberKind::File {
+                PackageEntryKind::File {
                     real,
                     bytes,
                     executable,
                 }
             } else if metadata.is_dir() && !real_dir.starts_with(&real) {
                 dirs.push((path.clone(), real));
-                MemberKind::Directory
+                PackageEntryKind::Directory
             } else {
                 continue;
             };
-            found.push(Member { path, kind });
+            found.push(PackageEntry { path, kind });
         }
     }
     Ok(found)

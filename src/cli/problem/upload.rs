@@ -7,7 +7,7 @@ use std::path::{Path, PathBuf};
 use anyhow::{Context, bail};
 use gavel_server::system::leniency_with_links;
 use judging::packages::report::{ImportOrigin, Waiver};
-use judging::packages::{self, Leniency, archives};
+use judging::packages::{self, AllowedDeviations, archives};
 use serde_json::{Map, Value, json};
 
 use super::{PROBLEMS, VISIBILITIES, foreign, imports};
@@ -163,20 +163,20 @@ pub(super) fn run(args: &Args) -> anyhow::Result<()> {
 
 /// Packs a directory into a temporary file. The server decides which of its files count.
 fn pack(dir: &Path, name: &str, args: &Args) -> anyhow::Result<File> {
-    let leniency = Leniency {
+    let leniency = AllowedDeviations {
         linked: leniency_with_links(&args.linked)?.linked,
-        ..Leniency::for_imported()
+        ..AllowedDeviations::for_imported()
     };
     let echo = tempfile::NamedTempFile::new()?;
     std::fs::write(&echo, archives::foreign::ECHO_GENERATOR)?;
-    let is_native = formats::find(dir).is_empty();
+    let is_native = formats::find_foreign_problems(dir).is_empty();
     if is_native {
         packages::check_attachments(dir, &leniency)?;
     }
-    let members = if is_native && !packages::plain::is_plain(dir) {
-        let members = packages::members(dir, &leniency)?;
+    let members = if is_native && !packages::plain::is_plain_test_folder(dir) {
+        let members = packages::list_package_entries(dir, &leniency)?;
         let waiver = Waiver::new(args.ignore_leftovers, &args.waive.join(","));
-        ImportOrigin::of_copy(dir, &leniency, &members)?.check(name, &waiver)?;
+        ImportOrigin::from_uncopied_tests(dir, &leniency, &members)?.check(name, &waiver)?;
         members
     } else {
         foreign::members(dir, &args.linked, echo.path())?

@@ -10,7 +10,7 @@ use actors::judge::building::BuildReport;
 use actors::judge::tools::JuryTools;
 use judging::ids::ProblemId;
 use judging::packages::report::ProblemReport;
-use judging::packages::{self, Leniency, ProblemPackage};
+use judging::packages::{self, AllowedDeviations, ProblemPackage};
 use tokio::sync::Notify;
 
 use crate::cli::importing::Importer;
@@ -73,7 +73,7 @@ impl Opener {
             }
         };
         self.first_opened.notify_one();
-        if let Some(unsupported) = package.unsupported().first() {
+        if let Some(unsupported) = package.unsupported_features().first() {
             let message = format!("{}: {unsupported}", path.display());
             return Err(broken(path, "package_unsupported", message));
         }
@@ -148,7 +148,7 @@ fn load(path: &Path, located: &Located, opening: &Opening) -> Result<ProblemPack
     if located.origin.is_none() && opening.time_limit.is_some() {
         return Err(only_for_plain_folders(path));
     }
-    let mut leniency = Leniency::default();
+    let mut leniency = AllowedDeviations::default();
     // Archives must be self-contained.
     if located.root == path {
         leniency.linked.clone_from(&opening.linked);

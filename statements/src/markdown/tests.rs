@@ -21,7 +21,7 @@ fn statements_of(files: &[(&str, &[u8])]) -> Statements {
     }
     let package = judging::packages::load(dir.path()).unwrap();
     let mut convert = |_| Err(ConverterError::Unavailable(String::new()));
-    Statements::of(&package, "/files", &mut convert).unwrap()
+    Statements::render(&package, "/files", &mut convert).unwrap()
 }
 
 fn render(source: impl AsRef<[u8]>) -> RenderedContent {

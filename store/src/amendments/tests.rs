@@ -1,13 +1,13 @@
 //! Amendments in the store: folding, reading, discarding and retention.
 
-use judging::amendments::{Action, OriginalSubmission, copy_id};
+use judging::amendments::{Action, OriginalSubmission, rejudging_copy_id};
 use judging::events::Event;
 use judging::ids::{ContentHash, Timestamp};
 use judging::records::RecordSet;
 
 use super::*;
 use crate::event_log::EventLog;
-use crate::samples::{accepted, first, id, judged, report, submission};
+use crate::samples::{accepted, first_judgement_id, id, judged, report, submission};
 use crate::tests::temporary;
 
 fn rejudging(name: &str, n: u64) -> Event {
@@ -24,7 +24,7 @@ fn rejudging(name: &str, n: u64) -> Event {
 /// Returns the events of an accepted copy, which is older than its original.
 fn copy(name: &str, n: u64) -> Vec<Event> {
     let mut copy = submission(n, "user");
-    copy.id = copy_id(name, id(n));
+    copy.id = rejudging_copy_id(name, id(n));
     (copy.tenant, copy.received_at) = (copy.tenant.for_reruns(), Timestamp(0));
     copy.extras.original = Some(Box::new(OriginalSubmission {
         submission: id(n),
@@ -58,7 +58,7 @@ async fn an_amendment_counts_once_unless_it_is_early_or_discarded() {
         .unwrap();
     let discarded = RecordSet {
         kind: REJUDGING.to_owned(),
-        key: discarded_key("b"),
+        key: discarded_rejudging_key("b"),
         value: "{}".to_owned(),
         revision: 1,
     };
@@ -69,10 +69,10 @@ async fn an_amendment_counts_once_unless_it_is_early_or_discarded() {
     log.append(vec![rejudging("a", 1); 2]).await.unwrap();
     assert_eq!(current(&store), (2, Verdict::Ac, Verdict::Ac));
     assert_eq!(
-        store.judgement(first(1)).unwrap(),
+        store.judgement(first_judgement_id(1)).unwrap(),
         Some(report(1, Verdict::Wa))
     );
-    let applied = ["a", "b", "c"].map(|name| store.was_applied(name).unwrap());
+    let applied = ["a", "b", "c"].map(|name| store.was_amendment_applied(name).unwrap());
     assert_eq!(applied, [Some(true), Some(false), None]);
     let events = store.events_of(id(1), 0, 10).unwrap();
     assert_eq!((events.len(), &events[2].event), (3, &rejudging("a", 1)));

@@ -132,7 +132,7 @@ impl Store {
         artifacts.evictable.lock().clone_from(&due.files);
         // Later commits claim their files. The running one may have claimed them too early.
         self.wait_for_commit()?;
-        for pending in self.pending()? {
+        for pending in self.pending_judgements()? {
             for hash in self
                 .shared
                 .with(|db| sources(db, pending.judgement.submission))?
@@ -221,7 +221,7 @@ fn movable(db: &Database, id: SubmissionId) -> Result<Vec<ContentHash>, StoreErr
         };
         staying.extend(run_bodies(&entry.run).filter_map(Body::artifact));
         for (name, body) in &entry.attachments {
-            match OutputState::of(name) {
+            match OutputState::parse_attachment_name(name) {
                 Some(_) => movable.extend(body.artifact()),
                 None => staying.extend(body.artifact()),
             }

@@ -15,7 +15,7 @@ use bincode::{Decode, Encode};
 use judging::ids::{SubmissionId, TenantId, UserId};
 use uuid::Uuid;
 
-pub use self::groups::{AttemptResult, Attempts, Period};
+pub use self::groups::{AttemptGroup, AttemptResult, TimestampRange};
 use super::state::State;
 use super::{Derive, Section};
 use crate::database::Database;
@@ -45,7 +45,7 @@ pub struct AttemptSummary {
     /// The number of submissions and runs, including those that are no attempts.
     submissions: usize,
     /// The attempts among them.
-    pub attempts: Vec<Attempts>,
+    pub attempts: Vec<AttemptGroup>,
 }
 
 impl Record for AttemptSummary {
@@ -81,7 +81,7 @@ impl AttemptSummary {
     /// Adds the summary that follows this one. Returns false if the two cannot share a row.
     fn append(&mut self, next: &Self) -> bool {
         let all = self.attempts.iter().chain(&next.attempts);
-        let fits = all.map(Attempts::max_bytes).sum::<usize>() <= ROW_BYTES
+        let fits = all.map(AttemptGroup::max_bytes).sum::<usize>() <= ROW_BYTES
             && self.submissions + next.submissions <= MAX_SUMMARISED;
         if !fits || self.through != next.after {
             return false;
@@ -137,12 +137,12 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn single_attempts(
+    pub fn ungrouped_attempts(
         &self,
         tenant: &TenantId,
         user: &UserId,
         summary: &AttemptSummary,
-    ) -> Result<Vec<Attempts>, StoreError> {
+    ) -> Result<Vec<AttemptGroup>, StoreError> {
         let list = keys::of_user(tenant.as_str(), user.as_str());
         let mut reader = ListReader::new(self, &list, summary.after, usize::MAX);
         reader.read_through(summary.through)?;
@@ -230,7 +230,7 @@ impl<'a> ListReader<'a> {
                 through: head.seq,
                 last_id: id,
                 submissions: 1,
-                attempts: Vec::from_iter(Attempts::of(&head.submission, head.result)),
+                attempts: Vec::from_iter(AttemptGroup::of(&head.submission, head.result)),
             };
             self.found.single_reads += 1;
             self.judged_reads += usize::from(!single.is_pending());

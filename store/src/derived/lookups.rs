@@ -3,7 +3,7 @@
 
 use std::collections::BTreeSet;
 
-use contests::records::{member_in, split_key};
+use contests::records::{account_id_of_member_key, split_key};
 use judging::ids::ContestId;
 use judging::records::{CONTEST, Prefix};
 use serde::Deserialize;
@@ -55,7 +55,8 @@ struct Fields {
 
 fn fields_of(record: &RecordRow) -> Vec<(Field, String)> {
     if record.kind == CONTEST {
-        let member = member_in(split_key(&record.key).1).filter(|_| !record.value.is_empty());
+        let member =
+            account_id_of_member_key(split_key(&record.key).1).filter(|_| !record.value.is_empty());
         return Vec::from_iter(member.map(|account| (Field::Account, account.to_owned())));
     }
     let Ok(fields) = serde_json::from_str::<Fields>(&record.value) else {

@@ -1,9 +1,9 @@
-//! Keeps the [figures](Figures) of each contest's teams, and reads a contest apart from its teams.
+//! Keeps the [figures](TeamCounts) of each contest's teams, and reads a contest apart from its teams.
 
 use std::collections::BTreeSet;
 
-use contests::records::{is_final_entries, is_of_teams, split_key, team_in};
-use contests::{Figure, Figures};
+use contests::records::{is_final_entries, is_team_set_record, parse_team_record, split_key};
+use contests::{Figure, TeamCounts};
 use judging::ids::ContestId;
 use judging::records::{CONTEST, RecordSet};
 
@@ -19,8 +19,8 @@ use crate::{Store, StoreError};
 
 /// All contests without their teams.
 #[derive(Debug, Default)]
-pub struct ContestHeads {
-    /// Their records, except those that [belong to the teams](is_of_teams), and all but the
+pub struct ContestsWithoutTeams {
+    /// Their records, except those that [belong to the teams](is_team_set_record), and all but the
     /// first of the final entries.
     pub records: Vec<RecordSet>,
     /// The contests that have such records.
@@ -46,7 +46,10 @@ impl Batch<'_> {
             return Ok(());
         }
         let (contest, part) = split_key(&record.key);
-        for figure in team_in(part, &record.value).iter().flat_map(Figure::of) {
+        for figure in parse_team_record(part, &record.value)
+            .iter()
+            .flat_map(Figure::of)
+        {
             let json = serde_json::to_vec(&figure).expect("a figure has no map");
             let key = [figures_key(&contest), json].concat();
             let before = self
@@ -65,12 +68,12 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn team_figures(&self, contest: &ContestId) -> Result<Figures, StoreError> {
-        let mut figures = Figures::default();
+    pub fn team_counts(&self, contest: &ContestId) -> Result<TeamCounts, StoreError> {
+        let mut figures = TeamCounts::default();
         if !self.shared.with(State::read)?.has(Source::Contests) {
             for record in self.team_records(contest)? {
-                if let Some(team) = team_in(split_key(&record.key).1, &record.value) {
-                    figures.note(&team, true);
+                if let Some(team) = parse_team_record(split_key(&record.key).1, &record.value) {
+                    figures.adjust_counts(&team, true);
                 }
             }
             return Ok(figures);
@@ -87,7 +90,7 @@ impl Store {
         })
     }
 
-    /// Returns the records of a contest that [belong to its teams](is_of_teams). No commit waits
+    /// Returns the records of a contest that [belong to its teams](is_team_set_record). No commit waits
     /// for this, so the result may have a part of one.
     ///
     /// # Errors
@@ -98,7 +101,7 @@ impl Store {
             let mut records = Vec::new();
             for row in db.prefix(Table::Records, &prefix) {
                 let record = decode_among::<RecordRow>("records", &row?.1);
-                let record = record.filter(|record| is_of_teams(split_key(&record.key).1));
+                let record = record.filter(|record| is_team_set_record(split_key(&record.key).1));
                 records.extend(record.map(RecordSet::from));
             }
             Ok(records)
@@ -109,14 +112,14 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn contest_heads(&self) -> Result<ContestHeads, StoreError> {
+    pub fn contests_without_teams(&self) -> Result<ContestsWithoutTeams, StoreError> {
         let mut from = keys::record(CONTEST, "");
         // No text contains this byte.
         let behind = |prefix: Vec<u8>| [prefix, vec![u8::MAX]].concat();
         let end = behind(from.clone());
         self.shared.with(|db| {
             let _between_commits = self.shared.commits.read();
-            let mut heads = ContestHeads::default();
+            let mut heads = ContestsWithoutTeams::default();
             while let Some(row) = db.range(Table::Records, &from, &end).next() {
                 let (key, value) = row?;
                 from = [key, vec![0]].concat();
@@ -127,7 +130,7 @@ impl Store {
                 if is_final_entries(part) {
                     from = behind(keys::record(CONTEST, &format!("{contest}/final/")));
                 }
-                match part.split_once('/').filter(|_| is_of_teams(part)) {
+                match part.split_once('/').filter(|_| is_team_set_record(part)) {
                     Some((sort, _)) => {
                         from = behind(keys::record(CONTEST, &format!("{contest}/{sort}/")));
                         heads.with_teams.insert(contest);

@@ -4,8 +4,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
-use contests::Figures;
-use contests::records::{split_key, team_in};
+use contests::TeamCounts;
+use contests::records::{parse_team_record, split_key};
 use futures_util::FutureExt;
 use judging::amendments::{Action, Amendment};
 use judging::events::Event;
@@ -24,7 +24,7 @@ use crate::samples::{id, judged, submission};
 use crate::schema::codec::decode;
 use crate::schema::golden;
 use crate::tests::{open, temporary};
-use crate::{AttemptSummary, Attempts, Filter, SubmissionHead};
+use crate::{AttemptGroup, AttemptSummary, Filter, SubmissionHead};
 
 const ACCOUNTS: RecordType<Value, 1> = RecordType::new(ACCOUNT, "{key}");
 const CHANGED_RIGHTS: RecordType<Value, 1> = RecordType::new(RIGHTS, "{id}");
@@ -167,14 +167,15 @@ fn check_records(store: &Store) {
     }
     let mut with_member = Vec::new();
     for contest in ["c0", "c1"].map(ContestId::from) {
-        let mut expected = Figures::default();
+        let mut expected = TeamCounts::default();
         for record in store.records(Some((CONTEST, contest.as_str()))).unwrap() {
             let part = split_key(&record.key).1;
-            team_in(part, &record.value).inspect(|team| expected.note(team, true));
+            parse_team_record(part, &record.value)
+                .inspect(|team| expected.adjust_counts(team, true));
             with_member
                 .extend((part == "member/i0" && !record.value.is_empty()).then(|| contest.clone()));
         }
-        assert_eq!(store.team_figures(&contest).unwrap(), expected);
+        assert_eq!(store.team_counts(&contest).unwrap(), expected);
     }
     if let Some(found) = store.contests_with_member("i0").unwrap() {
         assert_eq!(found, with_member);
@@ -182,7 +183,7 @@ fn check_records(store: &Store) {
 }
 
 /// Returns the number and the first and last time of the attempts with each problem and result.
-fn totals(groups: impl Iterator<Item = Attempts>) -> BTreeMap<String, (u64, i64, i64)> {
+fn totals(groups: impl Iterator<Item = AttemptGroup>) -> BTreeMap<String, (u64, i64, i64)> {
     let mut totals = BTreeMap::new();
     for group in groups {
         let name = format!("{} {:?}", group.problem, group.result);
@@ -215,7 +216,7 @@ fn check_submissions(store: &Store) {
         let own = heads
             .iter()
             .filter(|head| head.submission.user.as_str() == user);
-        let expected = own.filter_map(|head| Attempts::of(&head.submission, head.result));
+        let expected = own.filter_map(|head| AttemptGroup::of(&head.submission, head.result));
         let found = store
             .attempts_of(&"tenant".into(), &user.into(), usize::MAX)
             .unwrap();
@@ -267,7 +268,7 @@ async fn run(steps: Vec<Step>) {
         check_records(&store);
         check_submissions(&store);
     }
-    store.derive_missing().await.unwrap();
+    store.build_missing_derived_rows().await.unwrap();
     check_records(&store);
     check_submissions(&store);
 }
@@ -323,7 +324,7 @@ async fn rows_that_another_version_has_not_updated_are_built_again() {
         }
         let store = with_derived_rows(&store, dir.path(), outdated);
         assert_eq!(derived_rows(&store), Writes::new());
-        store.derive_missing().await.unwrap();
+        store.build_missing_derived_rows().await.unwrap();
         check_records(&store);
         check_submissions(&store);
     }
@@ -345,10 +346,10 @@ async fn a_snapshot_has_no_derived_rows_and_its_receiver_builds_them() {
     peer.write_local_records(records_with(1, Some(2), 1))
         .await
         .unwrap();
-    peer.import(&file).await.unwrap();
+    peer.import_snapshot(&file).await.unwrap();
     assert_eq!(derived_rows(&peer), Writes::new());
     check_records(&peer);
-    let building = tokio::spawn(peer.clone().keep_deriving());
+    let building = tokio::spawn(peer.clone().maintain_derived_rows());
     while !peer.shared.with(State::read).unwrap().has_times() {
         tokio::time::sleep(STEP_PAUSE).await;
     }
@@ -407,7 +408,7 @@ async fn a_summary_that_was_read_before_an_amendment_is_refused() {
     });
     assert!(amended.is_none());
     store.build_step().await.unwrap();
-    assert_eq!(store.was_applied("d").unwrap(), Some(true));
+    assert_eq!(store.was_amendment_applied("d").unwrap(), Some(true));
     check_submissions(&store);
 }
 

@@ -87,8 +87,12 @@ fn check_verdicts(store: &Store) {
         (3_000_305, vec![5, 305]),
         (3_000_304, vec![5]),
     ] {
-        let found =
-            store.decided_submissions(&"final".into(), &Filter::default(), Timestamp(until), 1);
+        let found = store.submissions_with_jury_decisions(
+            &"final".into(),
+            &Filter::default(),
+            Timestamp(until),
+            1,
+        );
         let ids = numbers.into_iter().map(id);
         let stored = ids.filter(|id| store.submission_view(*id).unwrap().is_some());
         assert_eq!(Vec::from_iter(found.unwrap()), Vec::from_iter(stored));
@@ -184,7 +188,7 @@ async fn lists_are_right_and_cheap_after_an_upgrade_and_after_retention() {
     check(&store);
     let version = ContentHash::of(b"package");
     assert!(store.uses_version(version).unwrap());
-    assert_eq!(store.was_applied("decision5").unwrap(), None);
+    assert_eq!(store.was_amendment_applied("decision5").unwrap(), None);
 
     let unjudged = (0..COUNT)
         .filter(|n| n % 90 < 2)

@@ -97,7 +97,7 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn decided_submissions(
+    pub fn submissions_with_jury_decisions(
         &self,
         contest: &ContestId,
         filter: &Filter,

@@ -129,12 +129,13 @@ impl ReportRows {
         fetch: OutputFetch,
     ) -> Result<VerdictReport, StoreError> {
         for (name, body) in self.runs.iter_mut().flat_map(|run| &mut run.attachments) {
-            if let Some(((_, output), hash)) = OutputState::of(name).zip(body.artifact())
+            if let Some(((_, output), hash)) =
+                OutputState::parse_attachment_name(name).zip(body.artifact())
                 && !fetch.includes(output)
             {
                 let content = artifacts.read_unless_evicted(&hash)?;
                 if content.is_none() {
-                    *name = OutputState::Expired.name(output);
+                    *name = OutputState::Expired.attachment_name(output);
                 }
                 *body = Body::Inline(content.unwrap_or_default());
             }
@@ -190,7 +191,9 @@ impl Store {
             .shared
             .with(|db| ReportRows::read(db, current.measured, newest))?;
         let measured = rows.map(|rows| rows.load(&self.shared.artifacts, fetch));
-        Ok(measured.transpose()?.map(|report| current.report(report)))
+        Ok(measured
+            .transpose()?
+            .map(|report| current.apply_to_report(report)))
     }
 
     /// Returns a submission with empty files, and the hash of each file. It reads no artifact.
@@ -222,7 +225,7 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn fingerprint(
+    pub fn submission_with_fingerprint(
         &self,
         id: SubmissionId,
     ) -> Result<Option<(Submission, ContentHash)>, StoreError> {

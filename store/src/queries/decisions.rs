@@ -26,7 +26,7 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`] when the store or one of the contest's pauses cannot be read.
-    pub fn pause_of(
+    pub fn problem_pause_state(
         &self,
         contest: &ContestId,
         problem: &ProblemId,
@@ -61,8 +61,8 @@ impl Store {
     /// Whether a submission's problem has been paused at any time since it was received.
     ///
     /// # Errors
-    /// As [`Store::pause_of`].
-    pub fn was_paused(&self, submission: &Submission) -> Result<bool, StoreError> {
+    /// As [`Store::problem_pause_state`].
+    pub fn was_problem_paused(&self, submission: &Submission) -> Result<bool, StoreError> {
         let Some(contest) = &submission.contest else {
             return Ok(false);
         };
@@ -78,18 +78,18 @@ impl Store {
     /// Whether the judging of a submission's problem is paused.
     ///
     /// # Errors
-    /// As [`Store::pause_of`].
-    pub fn is_paused(&self, submission: &Submission) -> Result<bool, StoreError> {
+    /// As [`Store::problem_pause_state`].
+    pub fn is_problem_paused(&self, submission: &Submission) -> Result<bool, StoreError> {
         let Some(contest) = &submission.contest else {
             return Ok(false);
         };
-        Ok(self.pause_of(contest, &submission.problem)? == Some(true))
+        Ok(self.problem_pause_state(contest, &submission.problem)? == Some(true))
     }
 
     /// Whether a submission must wait: its problem is paused, or the pauses cannot be read.
     #[must_use]
-    pub fn must_wait(&self, submission: &Submission) -> bool {
-        self.is_paused(submission).unwrap_or_else(|error| {
+    pub fn must_defer_judging(&self, submission: &Submission) -> bool {
+        self.is_problem_paused(submission).unwrap_or_else(|error| {
             let error = in_full(&error);
             tracing::error!(submission = %submission.id, error, "failed to read pauses; waiting");
             true
@@ -97,9 +97,12 @@ impl Store {
     }
 
     /// Whether the waiting submissions to a problem may be judged. It is false while the pauses
-    /// cannot be read, which [`Store::must_wait`] logs.
+    /// cannot be read, which [`Store::must_defer_judging`] logs.
     #[must_use]
-    pub fn may_resume(&self, contest: &ContestId, problem: &ProblemId) -> bool {
-        matches!(self.pause_of(contest, problem), Ok(None | Some(false)))
+    pub fn may_resume_judging(&self, contest: &ContestId, problem: &ProblemId) -> bool {
+        matches!(
+            self.problem_pause_state(contest, problem),
+            Ok(None | Some(false))
+        )
     }
 }

@@ -64,7 +64,10 @@ impl Store {
     }
 
     /// Returns a judgement with its runs, but with empty messages and attachments.
-    pub fn scores_of(&self, id: JudgementId) -> Result<Option<VerdictReport>, StoreError> {
+    pub fn judgement_without_messages(
+        &self,
+        id: JudgementId,
+    ) -> Result<Option<VerdictReport>, StoreError> {
         self.shared.with(|db| {
             let Some(current) = generations::generation(db, id, u64::MAX)? else {
                 return Ok(None);
@@ -78,7 +81,9 @@ impl Store {
             }
             let record = read(db, Table::Judgements, &key)?;
             let report = record.map(|record| judgement_from(id, record, runs, &NoContent));
-            Ok(report.transpose()?.map(|report| current.report(report)))
+            Ok(report
+                .transpose()?
+                .map(|report| current.apply_to_report(report)))
         })
     }
 }

@@ -14,7 +14,7 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn problem_holder(&self, id: &ProblemId) -> Result<NameHolder, StoreError> {
+    pub fn problem_id_holder(&self, id: &ProblemId) -> Result<NameHolder, StoreError> {
         self.holder(&PROBLEM_HOLDERS.key([id]))
     }
 
@@ -22,7 +22,11 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn user_holder(&self, tenant: &TenantId, user: &UserId) -> Result<NameHolder, StoreError> {
+    pub fn user_name_holder(
+        &self,
+        tenant: &TenantId,
+        user: &UserId,
+    ) -> Result<NameHolder, StoreError> {
         match tenant.name() {
             Some(tenant) => self.holder(&USER_HOLDERS.key([&tenant, user])),
             None => Ok(NameHolder::default()),
@@ -33,7 +37,7 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn has_history(&self, contest: &ContestId) -> Result<bool, StoreError> {
+    pub fn contest_has_submissions(&self, contest: &ContestId) -> Result<bool, StoreError> {
         let list = keys::of_contest(contest.as_str());
         self.shared.with(|db| {
             Ok(newest_first(db, &list, None).next().transpose()?.is_some()

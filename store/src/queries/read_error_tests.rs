@@ -72,9 +72,9 @@ fn unreadable_pause_holds_its_contest_only() {
     let store = open_with_damaged(dir.path(), DECISION, "pause/damaged/1");
     let check = |contest: &str, is_held: bool| {
         let submission = submission_to(contest);
-        assert_eq!(store.must_wait(&submission), is_held);
+        assert_eq!(store.must_defer_judging(&submission), is_held);
         assert_eq!(
-            store.may_resume(&contest.into(), &submission.problem),
+            store.may_resume_judging(&contest.into(), &submission.problem),
             !is_held
         );
     };

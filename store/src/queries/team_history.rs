@@ -32,7 +32,7 @@ impl Store {
             }
             Ok(())
         })?;
-        for change in self.kept_results(contest)? {
+        for change in self.scoreboard_changes_of_deleted(contest)? {
             if let Change::Submitted { team, .. } = change {
                 teams.insert(team);
             }

@@ -77,7 +77,10 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn resume_verdicts(&self, cursor: &VerdictCursor) -> Result<VerdictCursor, StoreError> {
+    pub fn resolve_verdict_cursor(
+        &self,
+        cursor: &VerdictCursor,
+    ) -> Result<VerdictCursor, StoreError> {
         let own_branch = branch_of(&self.replica_state()?);
         let seq = cursor.seq();
         let (name, branch) = cursor.parts();
@@ -102,7 +105,7 @@ impl Store {
             });
         }
         // Retention or an erasure has deleted the event, which may have been another one.
-        if !is_own || self.is_foreign_number(seq)? {
+        if !is_own || self.is_skipped_seq(seq)? {
             return Ok(start);
         }
         let time = name

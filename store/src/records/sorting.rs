@@ -97,12 +97,13 @@ mod tests {
                     reads.take(),
                 )
             };
-            let [x, y, z, other] = ["a/x", "a/y", "a/z", "b/x"].map(|key| numbers.stored_key(key));
-            let writes = vec![x.write(&3), y.write(&1), z.write(&2)];
+            let [x, y, z, other] =
+                ["a/x", "a/y", "a/z", "b/x"].map(|key| numbers.key_from_stored(key));
+            let writes = vec![x.to_write(&3), y.to_write(&1), z.to_write(&2)];
             records.write_all(writes).await.unwrap();
             assert_eq!(read(), (vec![1, 2, 3], 3));
             assert_eq!(read(), (vec![1, 2, 3], 0));
-            let writes = vec![y.write(&4), z.deletion(), other.write(&0)];
+            let writes = vec![y.to_write(&4), z.to_deletion(), other.to_write(&0)];
             records.write_all(writes).await.unwrap();
             assert_eq!(read(), (vec![3, 4], 1));
         }

@@ -63,7 +63,7 @@ impl Records {
     ///
     /// # Errors
     /// As [`Transaction::commit`].
-    pub async fn commit_hook(&self) -> Result<(), RecordError> {
+    pub async fn commit_hook_writes(&self) -> Result<(), RecordError> {
         self.begin([]).await?.commit_with_hook().await
     }
 }
@@ -94,12 +94,12 @@ impl Transaction {
 
     /// Writes a value.
     pub fn set<T: Serialize>(&mut self, key: &TypedKey<T>, value: &T) {
-        self.write_all([key.write(value)]);
+        self.write_all([key.to_write(value)]);
     }
 
     /// Deletes a value.
     pub fn delete<T>(&mut self, key: &TypedKey<T>) {
-        self.write_all([key.deletion()]);
+        self.write_all([key.to_deletion()]);
     }
 
     /// Adds writes. Each replaces an earlier one of the same record.
@@ -124,7 +124,7 @@ impl Transaction {
 
     /// Whether the transaction changes an aggregate.
     #[must_use]
-    pub fn changes(&self, aggregate: &Aggregate) -> bool {
+    pub fn changes_aggregate(&self, aggregate: &Aggregate) -> bool {
         self.conditions
             .get(aggregate)
             .is_some_and(|condition| condition.changes)
@@ -157,7 +157,7 @@ impl Transaction {
             .filter(|condition| condition.changes);
         let id = CommitId(Uuid::new_v4());
         let revisions = Vec::from_iter(
-            changed.map(|condition| REVISIONS.key([&condition.aggregate]).write(&id)),
+            changed.map(|condition| REVISIONS.key([&condition.aggregate]).to_write(&id)),
         );
         self.write_all(revisions);
         let built;

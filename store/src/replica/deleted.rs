@@ -11,7 +11,7 @@ use crate::database::tables::Table;
 use crate::retention::policy::Policy;
 use crate::schema::keys;
 use crate::writer::fold::Batch;
-use crate::{Store, StoreError, Target};
+use crate::{CleanupTarget, Store, StoreError};
 
 /// `meta/expired/<owner><contest>`: the submissions that share a retention period.
 fn expired_key(submission: &Submission) -> Vec<u8> {
@@ -21,7 +21,7 @@ fn expired_key(submission: &Submission) -> Vec<u8> {
         .map_or("", |contest| contest.as_str());
     [
         b"expired/",
-        &keys::text(submission.tenant.data_owner())[..],
+        &keys::text(submission.tenant.owning_tenant_name())[..],
         contest.as_bytes(),
     ]
     .concat()
@@ -90,12 +90,13 @@ impl Store {
         // Older versions and single servers did not note what they deleted.
         match (&submission.contest, self.retention_guard()) {
             (Some(contest), _) => Ok(!self
-                .results_without_source(contest, Some(submission.id))?
+                .results_of_deleted_submissions(contest, Some(submission.id))?
                 .is_empty()),
             (None, Some(guard)) if !self.is_retention_held() => {
                 let policy = Policy::read(self, guard.periods())?;
                 let now = self.clock().now();
-                Ok(submission.received_at < policy.cutoff(Target::Submissions, submission, now))
+                Ok(submission.received_at
+                    < policy.cutoff(CleanupTarget::Submissions, submission, now))
             }
             (None, _) => Ok(false),
         }

@@ -331,7 +331,7 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn is_foreign_number(&self, seq: u64) -> Result<bool, StoreError> {
+    pub fn is_skipped_seq(&self, seq: u64) -> Result<bool, StoreError> {
         let skipped = self
             .shared
             .with(|db| read::<SkippedRecord>(db, Table::Meta, keys::SKIPPED))?;

@@ -15,7 +15,7 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn kept_rows(
+    pub fn results_and_tallies(
         &self,
         after: Option<&KeptRow>,
         limit: usize,
@@ -44,7 +44,10 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn missing_kept_rows(&self, rows: Vec<KeptRow>) -> Result<Vec<KeptRow>, StoreError> {
+    pub fn missing_results_and_tallies(
+        &self,
+        rows: Vec<KeptRow>,
+    ) -> Result<Vec<KeptRow>, StoreError> {
         let mut missing = Vec::new();
         for row in rows {
             if self.read_ledger(|ledger| ledger.is_ahead(&row))? {

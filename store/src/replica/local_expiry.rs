@@ -65,7 +65,7 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn expires_through_stream(&self) -> Result<bool, StoreError> {
+    pub fn expires_only_through_stream(&self) -> Result<bool, StoreError> {
         self.read_ledger(|batch| batch.expires_through_stream())
     }
 

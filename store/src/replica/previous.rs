@@ -63,7 +63,7 @@ impl Store {
         list(self.directory(), PREVIOUS).map_err(StoreError::file(self.directory()))
     }
 
-    /// Returns the directories that [`Store::set_aside`] has left for the operator.
+    /// Returns the directories that [`Store::set_aside_previous`] has left for the operator.
     ///
     /// # Errors
     /// [`StoreError`] when the data directory cannot be listed.
@@ -109,7 +109,7 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`] when the file system fails.
-    pub fn set_aside(&self, dir: &Path, report: &str) -> Result<PathBuf, StoreError> {
+    pub fn set_aside_previous(&self, dir: &Path, report: &str) -> Result<PathBuf, StoreError> {
         let aside = self.directory().join(format!("{ASIDE}{}", Uuid::now_v7()));
         let moved = File::create(dir.join(REPORT)).and_then(|mut file| {
             file.write_all(report.as_bytes())?;

@@ -50,7 +50,7 @@ impl Store {
 
     /// Replaces this store's content with a snapshot. The old content becomes one of the
     /// [previous stores](Store::previous_stores).
-    pub fn import(&self, from: &Path) -> BoxFuture<'static, Result<(), LogError>> {
+    pub fn import_snapshot(&self, from: &Path) -> BoxFuture<'static, Result<(), LogError>> {
         self.snapshot(from.to_owned())
     }
 
@@ -215,8 +215,8 @@ mod tests {
         });
         let file = here.path().join("snapshot");
         fs::write(&file, &out.written).unwrap();
-        peer.import(&file).await.unwrap();
-        let reached = peer.position().unwrap().unwrap().offset;
+        peer.import_snapshot(&file).await.unwrap();
+        let reached = peer.replica_position().unwrap().unwrap().offset;
         assert!(1 < reached && reached < out.commits, "{reached}");
         for number in 1..=out.commits {
             assert_eq!(peer.has_submission(id(number)).unwrap(), number <= reached);
@@ -250,7 +250,7 @@ mod tests {
             .expect("it appends");
         let mut grown = peer.log().watch();
         grown.mark_unchanged();
-        peer.import(&file).await.expect("it imports");
+        peer.import_snapshot(&file).await.expect("it imports");
         let previous = peer
             .open_previous(&peer.previous_stores().unwrap()[0])
             .unwrap();
@@ -258,7 +258,10 @@ mod tests {
         assert!(!peer.shared.artifacts.may_remove());
         assert!(peer.artifact(early).unwrap().is_some());
         assert!(grown.has_changed().expect("it is open"));
-        assert_eq!(peer.position().unwrap(), store.position().unwrap());
+        assert_eq!(
+            peer.replica_position().unwrap(),
+            store.replica_position().unwrap()
+        );
         assert_eq!(peer.submission(id(2)).unwrap(), Some(large));
         assert_eq!(
             peer.latest_judgement(id(1)).unwrap(),
@@ -276,7 +279,10 @@ mod tests {
         peer.close();
         let peer = open(there.path());
         assert_eq!(peer.log().last_seq(), 4);
-        assert_eq!(peer.position().unwrap().map(|at| at.offset), Some(10));
+        assert_eq!(
+            peer.replica_position().unwrap().map(|at| at.offset),
+            Some(10)
+        );
     }
 
     #[tokio::test]
@@ -298,7 +304,7 @@ mod tests {
             &changed,
         ] {
             fs::write(&file, broken).unwrap();
-            assert!(store.import(&file).await.is_err());
+            assert!(store.import_snapshot(&file).await.is_err());
         }
         assert!(store.submission(id(1)).unwrap().is_some());
         store

@@ -8,7 +8,7 @@ use supervision::{Faults, Supervision};
 
 use super::*;
 use crate::event_log::EventLog;
-use crate::samples::{accepted, first, id, judged};
+use crate::samples::{accepted, first_judgement_id, id, judged};
 use crate::{HistoryOrigin, ReplicaHistory, State, StoreConfig};
 
 fn open(dir: &std::path::Path) -> Store {
@@ -34,14 +34,17 @@ fn entry(offset: u64, events: Vec<Event>) -> ReplicatedEntry {
 async fn entries_are_folded_once_and_the_position_survives() {
     let dir = tempfile::tempdir().expect("a directory");
     let store = open(dir.path());
-    assert_eq!(store.position().expect("it reads"), None);
+    assert_eq!(store.replica_position().expect("it reads"), None);
     let entries = vec![entry(0, vec![accepted(1)]), entry(7, vec![accepted(1)])];
     let folded = store.replicate(entries).await.expect("it folds");
     let seen: Vec<_> = folded.iter().map(|one| (one.seq, one.applied)).collect();
     assert_eq!(seen, [(1, true), (1, false)]);
     store.close();
     let store = open(dir.path());
-    let at = store.position().expect("it reads").expect("it was read");
+    let at = store
+        .replica_position()
+        .expect("it reads")
+        .expect("it was read");
     assert_eq!((at.offset, at.anchor.as_str()), (7, "m7"));
     // Rereading from an earlier offset applies nothing twice.
     let again = vec![
@@ -53,7 +56,7 @@ async fn entries_are_folded_once_and_the_position_survives() {
         folded.iter().map(|one| one.applied).collect::<Vec<_>>(),
         [false, true]
     );
-    assert!(store.has_verdict(first(1)).expect("it reads"));
+    assert!(store.has_verdict(first_judgement_id(1)).expect("it reads"));
     assert!(!store.has_submission(id(2)).expect("it reads"));
     assert_eq!(store.log().last_seq(), 2);
 
@@ -131,7 +134,7 @@ async fn idempotency_key_keeps_its_first_submission_after_a_restore() {
     assert_eq!(applied, [true, false, true]);
     let there = |n| store.has_submission(id(n)).expect("it reads");
     assert_eq!([1, 2, 3].map(there), [true, false, true]);
-    let repeats = |n| store.is_repetition(id(n)).expect("it reads");
+    let repeats = |n| store.is_duplicate_or_deleted(id(n)).expect("it reads");
     assert_eq!([1, 2, 3].map(repeats), [false, true, false]);
     // Another replica republishes the submission after the log lost the original order.
     let restored = ReplicatedEntry {
@@ -184,7 +187,7 @@ async fn verdict_stores_its_missing_submission() {
     // A late acceptance changes nothing.
     let late = entry(4, vec![accepted(1)]);
     assert!(!store.replicate(vec![late]).await.expect("it folds")[0].applied);
-    assert!(store.pending().expect("it reads").is_empty());
+    assert!(store.pending_judgements().expect("it reads").is_empty());
 }
 
 #[tokio::test]
@@ -201,7 +204,7 @@ async fn judging_on_another_host_is_shown_until_the_verdict() {
     let entries = vec![entry(0, vec![accepted(1)])];
     store.replicate(entries).await.expect("it folds");
     assert_eq!(state(&store), State::Queued);
-    store.record_remote_start(first(1), 2);
+    store.record_remote_start(first_judgement_id(1), 2);
     assert_eq!(state(&store), State::Judging { attempt: 2 });
     let verdict = entry(1, vec![judged(1, Verdict::Ac)]);
     store.replicate(vec![verdict]).await.expect("it folds");

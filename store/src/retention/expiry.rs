@@ -16,7 +16,7 @@ use crate::database::tables::Table;
 use crate::index::arrivals::oldest_first;
 use crate::queries::heads::SubmissionHead;
 use crate::schema::codec::{decode_among, encode};
-use crate::schema::expiry_keys::{Kind, Target, index_key};
+use crate::schema::expiry_keys::{CleanupTarget, RetentionCategory, index_key};
 use crate::schema::keys;
 use crate::schema::layouts::{AppliedRecord, Body, RunEntry};
 use crate::writer::fold::{Batch, rows};
@@ -32,14 +32,14 @@ pub struct IndexRange(Range<Vec<u8>>);
 
 impl IndexRange {
     /// Selects an owner's entries of one kind within a range of times.
-    pub fn new(kind: Kind, owner: &str, times: Range<Timestamp>) -> Self {
+    pub fn new(kind: RetentionCategory, owner: &str, times: Range<Timestamp>) -> Self {
         Self(index_key(kind, owner, times.start)..index_key(kind, owner, times.end))
     }
 }
 
 impl Store {
     /// Returns the sequence number of the last submission that the cursor has passed.
-    pub fn expiry_cursor(&self, target: Target) -> Result<u64, StoreError> {
+    pub fn expiry_cursor(&self, target: CleanupTarget) -> Result<u64, StoreError> {
         let key = target.cursor();
         let row = self
             .shared
@@ -69,7 +69,10 @@ impl Store {
     }
 
     /// Returns the tenants that have rows of this kind in the index.
-    pub fn indexed_owners(&self, kind: Kind) -> Result<Vec<String>, StoreError> {
+    pub fn tenants_in_expiry_index(
+        &self,
+        kind: RetentionCategory,
+    ) -> Result<Vec<String>, StoreError> {
         self.shared.with(|db| {
             let mut owners = Vec::new();
             let mut from = vec![kind as u8];
@@ -108,7 +111,7 @@ impl Store {
     }
 
     /// Counts the outputs of a submission that can expire before it.
-    pub fn large_outputs(&self, id: SubmissionId) -> Result<usize, StoreError> {
+    pub fn large_output_count(&self, id: SubmissionId) -> Result<usize, StoreError> {
         self.shared.with(|db| {
             let mut count = 0;
             for row in db.prefix(Table::Runs, &keys::submission(id)) {
@@ -138,8 +141,10 @@ pub(crate) fn drop_outputs(batch: &mut Batch<'_>, id: SubmissionId) -> Result<()
 fn take_outputs(entry: &mut RunEntry) -> Vec<Body> {
     let mut taken = Vec::new();
     for (name, body) in &mut entry.attachments {
-        if let (Some((_, output)), Body::Artifact { .. }) = (OutputState::of(name), &body) {
-            *name = OutputState::Expired.name(output);
+        if let (Some((_, output)), Body::Artifact { .. }) =
+            (OutputState::parse_attachment_name(name), &body)
+        {
+            *name = OutputState::Expired.attachment_name(output);
             taken.push(std::mem::replace(body, Body::Inline(Vec::new())));
         }
     }

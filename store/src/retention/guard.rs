@@ -35,7 +35,7 @@ const SAVE_INTERVAL_MS: u64 = 3_600_000;
 
 /// A configured period.
 #[derive(Clone, Copy, Debug)]
-pub struct Setting {
+pub struct PeriodSetting {
     /// Its configuration key.
     pub key: &'static str,
     /// Its value.
@@ -67,7 +67,7 @@ struct State {
 /// Decides whether anything may be deleted because of its age.
 pub struct RetentionGuard {
     periods: Periods,
-    settings: Vec<Setting>,
+    settings: Vec<PeriodSetting>,
     max_jump: Period,
     directory: PathBuf,
     clock: Arc<dyn Clock>,
@@ -99,7 +99,7 @@ impl RetentionGuard {
         } else {
             accepted.time = now;
         }
-        for &Setting {
+        for &PeriodSetting {
             key,
             value,
             default,
@@ -119,7 +119,7 @@ impl RetentionGuard {
     }
 
     /// Accepts the current configuration and clock. Blocks.
-    pub fn confirm(&self) {
+    pub fn confirm_config_and_clock(&self) {
         let mut state = self.state.lock();
         state.accepted = Accepted {
             time: self.clock.now(),

@@ -14,7 +14,7 @@ use judging::submissions::Submission;
 use judging::units::{TimeSpan, parse_span};
 use serde::{Deserialize, Serialize};
 
-use crate::{Kind, Target};
+use crate::{CleanupTarget, RetentionCategory};
 
 /// A tenant's own periods, by their names in [`PERIOD_NAMES`].
 pub const TENANT_PERIODS: RecordType<Period, 2> = RecordType::new(RETENTION, "{tenant}/{period}");
@@ -58,7 +58,7 @@ impl Default for RetentionConfig {
 impl RetentionConfig {
     /// Returns the shortest configured period of submissions.
     #[must_use]
-    pub fn shortest(&self) -> Period {
+    pub fn shortest_submission_period(&self) -> Period {
         let [practice, contests, _] = self.periods();
         practice.min(contests)
     }
@@ -162,7 +162,7 @@ pub struct Policy {
 }
 
 impl Policy {
-    fn period(&self, tenant: &str, kind: Kind) -> Period {
+    fn period(&self, tenant: &str, kind: RetentionCategory) -> Period {
         let own = self
             .tenants
             .get(tenant)
@@ -172,7 +172,7 @@ impl Policy {
 
     /// Returns the tenant whose periods apply to a submission. It is empty if there is none.
     pub fn tenant_of<'a>(&'a self, submission: &'a Submission) -> &'a str {
-        match (submission.tenant.data_owner(), &self.adoption) {
+        match (submission.tenant.owning_tenant_name(), &self.adoption) {
             ("", Some(adoption)) if submission.received_at < adoption.since => &adoption.heir,
             (owner, _) => owner,
         }
@@ -180,13 +180,23 @@ impl Policy {
 
     /// Returns the time before which the retention period of a submission must have started, if it
     /// is to be over now.
-    pub fn cutoff(&self, target: Target, submission: &Submission, now: Timestamp) -> Timestamp {
+    pub fn cutoff(
+        &self,
+        target: CleanupTarget,
+        submission: &Submission,
+        now: Timestamp,
+    ) -> Timestamp {
         let period = self.period(self.tenant_of(submission), target.kind_of(submission));
         period.cutoff(now)
     }
 
     /// Returns the times of an owner's data that has expired.
-    pub fn expired(&self, owner: &str, kind: Kind, now: Timestamp) -> Vec<Range<Timestamp>> {
+    pub fn expired_time_ranges(
+        &self,
+        owner: &str,
+        kind: RetentionCategory,
+        now: Timestamp,
+    ) -> Vec<Range<Timestamp>> {
         let mut ranges = Vec::new();
         let mut from = BEGINNING;
         if let ("", Some(adoption)) = (owner, &self.adoption) {
@@ -198,7 +208,7 @@ impl Policy {
     }
 
     /// Returns the shortest period that applies to any tenant.
-    pub fn shortest(&self, target: Target) -> Period {
+    pub fn shortest_period(&self, target: CleanupTarget) -> Period {
         let tenants = self.tenants.keys().map(String::as_str).chain([""]);
         let all =
             tenants.flat_map(|tenant| target.kinds().iter().map(|kind| self.period(tenant, *kind)));

@@ -1,7 +1,7 @@
 //! Removes rows that are no longer needed and that retention does not reach by itself: obsolete
 //! records, the markers of amendments, and repetitions.
 
-use judging::amendments::HEAD_KEY_PREFIX;
+use judging::amendments::REJUDGING_HEAD_KEY_PREFIX;
 use judging::ids::{SubmissionId, Timestamp};
 use judging::records::{REJUDGING, WITHDRAWN};
 
@@ -31,7 +31,7 @@ impl Batch<'_> {
         }
         metrics::counter!("gavel_records_purged_total").increment(1);
         self.note_effect(&keys::record(kind, key));
-        if let (REJUDGING, Some(id)) = (kind, key.strip_prefix(HEAD_KEY_PREFIX)) {
+        if let (REJUDGING, Some(id)) = (kind, key.strip_prefix(REJUDGING_HEAD_KEY_PREFIX)) {
             self.remove(Table::Meta, marker(id));
         }
         Ok(())
@@ -59,7 +59,10 @@ impl Batch<'_> {
             let row = decode_among::<AmendmentRecord>("amendments", &row?.1);
             // The marker of a rejudging goes with its head.
             if let Some(Ok(amendment)) = row.map(|row| row.amendment())
-                && let head = keys::record(REJUDGING, &[HEAD_KEY_PREFIX, &amendment.id].concat())
+                && let head = keys::record(
+                    REJUDGING,
+                    &[REJUDGING_HEAD_KEY_PREFIX, &amendment.id].concat(),
+                )
                 && !self.has(Table::Records, &head)?
             {
                 self.remove(Table::Meta, marker(&amendment.id));
@@ -70,12 +73,12 @@ impl Batch<'_> {
 }
 
 impl Store {
-    /// Returns the next [repetitions](Store::is_repetition) after an id, each with the time at
+    /// Returns the next [repetitions](Store::is_duplicate_or_deleted) after an id, each with the time at
     /// which it was noted. One from an older version has no time.
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn repetitions_after(
+    pub fn duplicates_and_deletions_after(
         &self,
         after: Option<SubmissionId>,
     ) -> Result<Vec<(SubmissionId, Option<Timestamp>)>, StoreError> {
@@ -127,9 +130,9 @@ mod tests {
             .unwrap();
         assert_eq!(store.delete_before(Timestamp(i64::MAX), 1).await, 1);
         assert_eq!(store.records(None).unwrap(), []);
-        let noted = store.repetitions_after(None).unwrap();
+        let noted = store.duplicates_and_deletions_after(None).unwrap();
         assert!(matches!(noted[..], [(repeated, Some(_))] if repeated == id(2)));
         store.expire(vec![Removal::Repetition(id(2))]).await;
-        assert!(!store.is_repetition(id(2)).unwrap());
+        assert!(!store.is_duplicate_or_deleted(id(2)).unwrap());
     }
 }

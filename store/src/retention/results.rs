@@ -100,9 +100,15 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn kept_results(&self, contest: &ContestId) -> Result<Vec<Change>, StoreError> {
-        let all = self.results_without_source(contest, None)?;
-        Ok(all.iter().flat_map(KeptResult::changes).collect())
+    pub fn scoreboard_changes_of_deleted(
+        &self,
+        contest: &ContestId,
+    ) -> Result<Vec<Change>, StoreError> {
+        let all = self.results_of_deleted_submissions(contest, None)?;
+        Ok(all
+            .iter()
+            .flat_map(KeptResult::scoreboard_changes)
+            .collect())
     }
 
     /// Returns the kept results of a contest with the jury's decisions, oldest first. `only`
@@ -110,7 +116,7 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn results_without_source(
+    pub fn results_of_deleted_submissions(
         &self,
         contest: &ContestId,
         only: Option<SubmissionId>,
@@ -128,7 +134,7 @@ impl Store {
             }
             Ok(())
         })?;
-        for decided in self.decided_results(contest, only)? {
+        for decided in self.kept_results_with_decisions(contest, only)? {
             all.insert(decided.judgement.submission, decided);
         }
         let mut all = Vec::from_iter(all.into_values());
@@ -140,7 +146,7 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn decided_results(
+    pub fn kept_results_with_decisions(
         &self,
         contest: &ContestId,
         only: Option<SubmissionId>,

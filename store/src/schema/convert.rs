@@ -113,7 +113,7 @@ pub(crate) fn submission_to(
         idempotency_key: submission.idempotency_key.clone(),
         content: if submission.idempotency_key.is_some() {
             SubmissionContent::of(submission)
-                .stored_hash(&submission.files)
+                .idempotency_hash(&submission.files)
                 .0
         } else {
             [0; 32]

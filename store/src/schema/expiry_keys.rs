@@ -11,7 +11,7 @@ const COPIES: u8 = 3;
 /// The kinds of data that have a retention period of their own.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[repr(u8)]
-pub enum Kind {
+pub enum RetentionCategory {
     /// Submissions outside contests.
     Practice = 0,
     /// Submissions to contests.
@@ -22,28 +22,28 @@ pub enum Kind {
 
 /// What a cleanup deletes. Each has its own cursor.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Target {
+pub enum CleanupTarget {
     /// Whole submissions.
     Submissions,
     /// Only their large outputs.
     Outputs,
 }
 
-impl Target {
+impl CleanupTarget {
     /// Returns the kinds of data that it covers.
-    pub fn kinds(self) -> &'static [Kind] {
+    pub fn kinds(self) -> &'static [RetentionCategory] {
         match self {
-            Self::Submissions => &[Kind::Practice, Kind::Contest],
-            Self::Outputs => &[Kind::Outputs],
+            Self::Submissions => &[RetentionCategory::Practice, RetentionCategory::Contest],
+            Self::Outputs => &[RetentionCategory::Outputs],
         }
     }
 
     /// Returns the kind whose period applies to a submission.
-    pub fn kind_of(self, submission: &Submission) -> Kind {
+    pub fn kind_of(self, submission: &Submission) -> RetentionCategory {
         match self {
-            Self::Outputs => Kind::Outputs,
-            Self::Submissions if submission.contest.is_some() => Kind::Contest,
-            Self::Submissions => Kind::Practice,
+            Self::Outputs => RetentionCategory::Outputs,
+            Self::Submissions if submission.contest.is_some() => RetentionCategory::Contest,
+            Self::Submissions => RetentionCategory::Practice,
         }
     }
 
@@ -58,14 +58,14 @@ impl Target {
     /// The key of a submission's row in the index.
     pub(crate) fn key(self, submission: &Submission) -> Vec<u8> {
         let kind = self.kind_of(submission);
-        let owner = submission.tenant.data_owner();
+        let owner = submission.tenant.owning_tenant_name();
         let start = index_key(kind, owner, submission.received_at);
         [start, keys::submission(submission.id)].concat()
     }
 }
 
 /// Tenant names contain no zero byte. Flipping the sign bit makes times sort as bytes.
-pub(crate) fn index_key(kind: Kind, owner: &str, at: Timestamp) -> Vec<u8> {
+pub(crate) fn index_key(kind: RetentionCategory, owner: &str, at: Timestamp) -> Vec<u8> {
     let time = (at.0 ^ i64::MIN).to_be_bytes();
     [&[kind as u8][..], owner.as_bytes(), &[0], &time].concat()
 }

@@ -14,7 +14,7 @@ use crate::artifacts::Found;
 use crate::error::LogError;
 use crate::replica::history::{Digest, HistoryOrigin, ReplicaHistory};
 use crate::retention::decisions::Expiry;
-use crate::schema::expiry_keys::Target;
+use crate::schema::expiry_keys::CleanupTarget;
 
 /// A request to the store thread.
 pub(crate) enum Request {
@@ -201,9 +201,9 @@ pub enum Cleanup {
     /// expiry index.
     Expire(Expiry),
     /// Add a submission to the expiry index.
-    Index(Target, Box<Submission>),
+    Index(CleanupTarget, Box<Submission>),
     /// Move a cursor to this sequence number.
-    Advance(Target, u64),
+    Advance(CleanupTarget, u64),
     /// Note that the submissions of the erasure with this record key are deleted.
     NoteErased(String, Erasure),
     /// Note that these artifacts of erased submissions need no deletion any more.

@@ -73,7 +73,11 @@ impl World {
         let mut records = self.site.store().watch_records();
         let cleaning = async {
             while records.changed().await.is_ok() {
-                self.site.system().clean_up().await.unwrap();
+                self.site
+                    .system()
+                    .delete_erased_and_expired()
+                    .await
+                    .unwrap();
             }
         };
         self.must(async {
@@ -142,6 +146,6 @@ impl World {
 
     fn administer(&self, request: AdminRequest) -> Value {
         self.callers.take();
-        self.must(self.service().administer(request))
+        self.must(self.service().execute_admin_request(request))
     }
 }

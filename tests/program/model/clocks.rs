@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use actors::scoreboard::View;
 use contests::ScheduleAction;
-use gavel_service::contests::scoreboards::Range;
+use gavel_service::contests::scoreboards::RowSelection;
 use gavel_service::contests::views::ContestForm;
 use gavel_service::paging::PageQuery;
 use gavel_service::problems::VersionSource;
@@ -149,7 +149,7 @@ impl Game {
         world.must(world.service().edit_contest(
             &world.operator(),
             &self.id,
-            ContestForm::WHOLE,
+            ContestForm::WITH_TEAMS,
             body(request),
         ));
     }
@@ -162,10 +162,10 @@ impl Game {
 
     fn act(&self, action: ScheduleAction) {
         let world = &self.world;
-        world.must(world.service().act_on_contest(
+        world.must(world.service().apply_schedule_action(
             &world.operator(),
             &self.id,
-            ContestForm::WHOLE,
+            ContestForm::WITH_TEAMS,
             action,
         ));
         world.count(action.name());
@@ -178,7 +178,7 @@ impl Game {
         let draft = Draft::new(
             Fields::of(request, NamePolicy::Bounded)
                 .unwrap()
-                .body()
+                .read_submission()
                 .unwrap(),
         );
         let result = self
@@ -327,9 +327,11 @@ impl Game {
                 phase,
                 ..Filter::default()
             };
-            let list = self
-                .world
-                .must(self.world.service().list(&caller, filter, None, &page));
+            let list = self.world.must(
+                self.world
+                    .service()
+                    .list_submissions(&caller, filter, None, &page),
+            );
             for (team, id) in TEAMS.into_iter().enumerate() {
                 let mut tries = self.model.teams[team].tries.clone();
                 tries.retain(|_| sees_others || team == who);
@@ -359,7 +361,7 @@ impl Game {
 
     /// Returns whether the caller gets the board.
     fn check_board(&self, caller: &Caller, view: View) -> bool {
-        let all = Range::default();
+        let all = RowSelection::default();
         let call = self
             .world
             .service()

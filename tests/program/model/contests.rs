@@ -286,16 +286,19 @@ impl World {
         let id = &self.state.contests[contest].id;
         let call = self
             .service()
-            .edit_contest(&caller, id, ContestForm::WHOLE, body(request));
+            .edit_contest(&caller, id, ContestForm::WITH_TEAMS, body(request));
         self.attempt(what, &format!("{contest} by {who}: {request}"), call)
     }
 
     fn act(&mut self, what: Name, index: usize, action: ScheduleAction, next: Phase) -> Option<()> {
         let contest = &self.state.contests[index];
         let caller = self.caller(admin_of(contest.tenant));
-        let call = self
-            .service()
-            .act_on_contest(&caller, &contest.id, ContestForm::WHOLE, action);
+        let call = self.service().apply_schedule_action(
+            &caller,
+            &contest.id,
+            ContestForm::WITH_TEAMS,
+            action,
+        );
         self.attempt(what, &index.to_string(), call)?;
         self.state.contests[index].phase = next;
         Some(())

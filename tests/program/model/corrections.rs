@@ -7,20 +7,20 @@ use std::time::Duration;
 
 use actors::scoreboard::View;
 use contests::ScheduleAction;
-use gavel_service::contests::scoreboards::Range;
+use gavel_service::contests::scoreboards::RowSelection;
 use gavel_service::contests::views::ContestForm;
 use gavel_service::problems::VersionSource;
 use gavel_service::views::times;
 use gavel_service::{Caller, Draft, Refusal};
 use judging::drafts::{Fields, NamePolicy};
 use judging::ids::{ContestId, Timestamp};
-use judging::times::parse_length;
+use judging::times::parse_human_duration;
 use serde_json::{Value, json};
 
 use super::state::{TEAMS, those};
 use super::world::{World, body, items, text};
 
-const WHOLE: ContestForm = ContestForm::WHOLE;
+const WHOLE: ContestForm = ContestForm::WITH_TEAMS;
 
 struct Olympiad {
     world: World,
@@ -91,7 +91,7 @@ impl Olympiad {
     fn send(&self, who: usize, team: &str, source: &str) -> Result<String, Refusal> {
         let request = json!({"problem": "p", "language": "echo", "source": source, "contest": "o",
             "team": team, "metadata": {"seat": "7"}});
-        let draft = Draft::new(Fields::of(request, NamePolicy::Bounded)?.body()?);
+        let draft = Draft::new(Fields::of(request, NamePolicy::Bounded)?.read_submission()?);
         let sent = self
             .world
             .site
@@ -107,7 +107,7 @@ impl Olympiad {
     /// Returns the rank and totals of each team, by its id.
     fn results(&self) -> Value {
         let caller = self.world.operator();
-        let all = Range::default();
+        let all = RowSelection::default();
         let call = self
             .world
             .service()
@@ -155,7 +155,7 @@ impl Olympiad {
             ),
             "addTeam" => json!(service.add_team(by, id, WHOLE, body(it)).await?),
             "removeTeam" => json!(service.remove_team(by, (id, &body(it)), WHOLE).await?),
-            "decision" => json!(service.decide(by, body(it), None).await?),
+            "decision" => json!(service.create_decision(by, body(it), None).await?),
             "undo" => json!(
                 service
                     .undo_decision(by, text(it), body(&json!({"reason": "r"})))
@@ -164,11 +164,11 @@ impl Olympiad {
             _ => {
                 let action = ScheduleAction::from_name(
                     text(it),
-                    correction["by"].as_str().and_then(parse_length),
+                    correction["by"].as_str().and_then(parse_human_duration),
                 );
                 json!(
                     service
-                        .act_on_contest(by, id, WHOLE, action.unwrap())
+                        .apply_schedule_action(by, id, WHOLE, action.unwrap())
                         .await?
                 )
             }

@@ -7,7 +7,7 @@
 //! - No object has the history of a namesake.
 
 use actors::scoreboard::View;
-use gavel_service::contests::scoreboards::Range;
+use gavel_service::contests::scoreboards::RowSelection;
 use gavel_service::paging::PageQuery;
 use gavel_service::{Refusal, Scope, TestcaseFile};
 use judging::ids::ContestId;
@@ -55,7 +55,7 @@ impl World {
             self.check_problem_history(problem);
         }
         for one in self.state.submissions.iter().filter(|it| !it.is_gone) {
-            let view = self.must(self.service().read(&self.operator(), one.id));
+            let view = self.must(self.service().read_submission(&self.operator(), one.id));
             let used = &view["provenance"]["package"];
             let problem = &self.state.problems[one.problem];
             let is_right = problem.hashes.contains(used) || used.is_null() && problem.is_deleted;
@@ -68,7 +68,7 @@ impl World {
 
     pub(super) fn rows(&self, contest: usize) -> Value {
         let caller = self.operator();
-        let all = Range::default();
+        let all = RowSelection::default();
         let board = (&self.state.contests[contest].id, View::Jury);
         let document = self
             .site
@@ -210,7 +210,7 @@ impl World {
         let service = self.service();
         let caller = self.caller(who);
         for one in &self.state.submissions {
-            let reads = self.allows(service.sources(&caller, one.id));
+            let reads = self.allows(service.submission_sources(&caller, one.id));
             assert_eq!(
                 reads,
                 self.state.sees_source(who, one),
@@ -241,7 +241,7 @@ impl World {
             assert!(!is_shown, "{who} reads the failed testcase of {one:?}");
             return;
         }
-        let view = self.must(self.service().read(&self.operator(), one.id));
+        let view = self.must(self.service().read_submission(&self.operator(), one.id));
         let has_failed = items(&view["runs"])
             .iter()
             .any(|run| run["verdict"] == "WA");
@@ -326,7 +326,7 @@ impl World {
     }
 
     fn check_list(&self, who: usize, filter: &Filter, is_wanted: impl Fn(&Submission) -> bool) {
-        let page = self.must(self.service().list(
+        let page = self.must(self.service().list_submissions(
             &self.caller(who),
             filter.clone(),
             None,

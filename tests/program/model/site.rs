@@ -80,7 +80,7 @@ impl Site {
             judge0_callback: gavel_api::compat::judge0::callback_body,
         };
         let runner = actix::System::new();
-        let starting = System::simulate(
+        let starting = System::start_with_test_doubles(
             &self.config,
             launch,
             super::sandbox::substitutes(self.clock.clone()),
@@ -117,7 +117,7 @@ impl Site {
     }
 
     pub(super) fn store(&self) -> &Store {
-        self.system().replica().unwrap()
+        self.system().store().unwrap()
     }
 
     pub(super) fn wait<T>(&self, call: impl Future<Output = T>) -> T {

@@ -27,11 +27,13 @@ impl World {
         let keys = PERIOD_NAMES.map(|name| TENANT_PERIODS.key([&tenant, &name]));
         let shortened = keys
             .iter()
-            .map(|it| it.write(&Period::Limited(TimeSpan::millis(0))));
+            .map(|it| it.to_write(&Period::Limited(TimeSpan::millis(0))));
         self.site
             .wait(records.write_all(shortened.collect()))
             .unwrap();
-        self.site.wait(self.site.system().clean_up()).unwrap();
+        self.site
+            .wait(self.site.system().delete_erased_and_expired())
+            .unwrap();
         for key in &keys {
             self.site.wait(records.delete(key)).unwrap();
         }

@@ -136,7 +136,9 @@ impl World {
         let detail = format!("{request} on {one:?}");
         request["submission"] = json!(one.id);
         request["reason"] = json!("Appeal");
-        let call = self.service().decide(&caller, body(&request), None);
+        let call = self
+            .service()
+            .create_decision(&caller, body(&request), None);
         self.attempt("decide", &detail, call).map(drop)
     }
 
@@ -149,7 +151,7 @@ impl World {
                 });
             }
             self.site
-                .until(|| self.site.store().pending().unwrap().is_empty());
+                .until(|| self.site.store().pending_judgements().unwrap().is_empty());
         }
     }
 
@@ -183,7 +185,7 @@ impl World {
             request["contest"] = json!(contest.id);
             request["team"] = json!(team);
         }
-        let draft = Draft::new(Fields::of(request, NamePolicy::Bounded)?.body()?);
+        let draft = Draft::new(Fields::of(request, NamePolicy::Bounded)?.read_submission()?);
         let id = draft.id;
         self.site.wait(self.service().submit(caller, draft))?;
         self.state.submissions.push(Submission {

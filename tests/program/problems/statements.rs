@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use judging::packages::{Leniency, check_attachments};
+use judging::packages::{AllowedDeviations, check_attachments};
 use serde_json::{Value, json};
 
 use crate::common::http::{Response, get, post, post_bytes};
@@ -91,7 +91,7 @@ fn an_attachment_may_link_only_to_public_files() {
         package(dir.path(), &[("attachments/notes", ""), (target, "")]);
         let root = dir.path().join("sum");
         std::os::unix::fs::symlink(format!("../{target}"), root.join("attachments/link")).unwrap();
-        let checked = check_attachments(&root, &Leniency::for_imported());
+        let checked = check_attachments(&root, &AllowedDeviations::for_imported());
         assert_eq!(checked.is_ok(), is_public, "{target}");
     }
 }

@@ -14,7 +14,7 @@ pub struct AppUrlPattern {
 
 impl AppUrlPattern {
     /// Parses a pattern. Returns `None` if it is invalid.
-    pub fn of(pattern: &str) -> Option<Self> {
+    pub fn parse(pattern: &str) -> Option<Self> {
         let (scheme, domain) = pattern.trim_end_matches('/').split_once("://*.")?;
         let scheme = ["http", "https"].into_iter().find(|it| *it == scheme)?;
         domain
@@ -53,7 +53,7 @@ impl AppUrlPattern {
 }
 
 /// Whether an origin has the form of an app's origin, on this server or any other.
-pub fn is_app(origin: &str) -> bool {
+pub fn is_app_origin(origin: &str) -> bool {
     origin
         .split_once("://")
         .and_then(|it| it.1.split_once('.'))

@@ -18,7 +18,7 @@ const ORDER_TIMEOUT: Duration = Duration::from_secs(5);
 impl WorkspaceDirectory {
     /// Ends and deletes the workspaces of erased users. One whose host does not respond stays until
     /// the next call.
-    pub async fn forget_erased(&self) -> Result<(), RecordError> {
+    pub async fn delete_workspaces_of_erased_users(&self) -> Result<(), RecordError> {
         let store = self.records.store();
         let mut heads = Vec::new();
         for head in self.select(|it| Some(it.head.clone())) {

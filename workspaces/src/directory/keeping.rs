@@ -32,7 +32,7 @@ impl WorkspaceDirectory {
                     .map(|it| self.give_up(it)),
             )
             .await;
-            let mut done = self.store_all().await.and(ended.into_iter().collect());
+            let mut done = self.store_changed().await.and(ended.into_iter().collect());
             if swept.elapsed() > SWEEP_INTERVAL {
                 swept = Instant::now();
                 done = done.and(self.sweep(keep).await);
@@ -51,7 +51,7 @@ impl WorkspaceDirectory {
     }
 
     /// Stores all workspaces that have changed.
-    pub async fn store_all(&self) -> Result<(), RecordError> {
+    pub async fn store_changed(&self) -> Result<(), RecordError> {
         let changed = Vec::from_iter(
             self.entries
                 .lock()
@@ -183,7 +183,7 @@ impl WorkspaceDirectory {
         supervision::blocking(move || this.read_records())
             .await
             .unwrap_or(Ok(()))?;
-        self.forget_erased().await?;
+        self.delete_workspaces_of_erased_users().await?;
         if !self.expire_recordings(keep).await {
             return Ok(());
         }

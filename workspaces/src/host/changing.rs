@@ -15,7 +15,7 @@ use super::running::Running;
 use super::throttling::within;
 use super::{app, diagnosis};
 use crate::link::Refused;
-use crate::state::{AppChange, ChangeState, WARNING_PREFIX, Workspace, printable};
+use crate::state::{AppChange, ChangeState, WARNING_PREFIX, Workspace, sanitize_and_truncate};
 
 const MAX_CHANGES: u32 = 100;
 /// The terminal shows a program's last output a moment after its exit.
@@ -45,10 +45,10 @@ impl Running {
             if number > MAX_CHANGES {
                 let why = format!("an app can be changed at most {MAX_CHANGES} times");
                 accepted = Err(Refused::Never(why));
-            } else if status.changeable && !status.restarting && !status.is_changing() {
+            } else if status.changeable && !status.restarting && !status.has_running_prompt() {
                 status.change = Some(AppChange {
                     number,
-                    title: printable(&prompt, 200),
+                    title: sanitize_and_truncate(&prompt, 200),
                     state: ChangeState::Running,
                     message: None,
                 });

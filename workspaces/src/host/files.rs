@@ -57,7 +57,7 @@ impl Files {
     }
 
     fn check_disk_space(&self, bytes: u64) -> io::Result<()> {
-        judging::reserve::check(self.kept.parent().unwrap_or(&self.kept), bytes)
+        judging::reserve::require_disk_space(self.kept.parent().unwrap_or(&self.kept), bytes)
     }
 
     fn begin_transfer(&self) -> io::Result<OwnedSemaphorePermit> {
@@ -108,7 +108,7 @@ impl Running {
 
     /// Creates or replaces files, given by their paths and base64-encoded contents.
     pub(super) async fn write_files(&self, files: Vec<(String, String)>) -> Result<(), Refused> {
-        if self.status.borrow().is_changing() {
+        if self.status.borrow().has_running_prompt() {
             return Err(Refused::NotNow("the app is being changed".to_owned()));
         }
         let not_now = |error| Refused::NotNow(format!("failed to write the files: {error}"));

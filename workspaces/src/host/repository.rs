@@ -21,7 +21,7 @@ use crate::egress_proxy::EgressProxy;
 use crate::link::Refused;
 use crate::metered::Meter;
 use crate::profiles::{CLONE, Profile};
-use crate::state::printable;
+use crate::state::sanitize_and_truncate;
 use crate::terminal::Terminal;
 
 const CHECKOUT: &str = include_str!("checkout.sh");
@@ -215,7 +215,7 @@ async fn clone(sandbox: &ActiveSandbox, profile: &Profile) -> Result<Cloned, Fai
         .output(&["git", "rev-parse", "--verify", "HEAD"], 100)
         .await?;
     Ok(Cloned {
-        commit: printable(&String::from_utf8_lossy(&commit), 64),
+        commit: sanitize_and_truncate(&String::from_utf8_lossy(&commit), 64),
         archive: sandbox.collect(MAX_BYTES).await?,
     })
 }

@@ -18,7 +18,7 @@ use super::throttling::within;
 use crate::link::StartOptions;
 use crate::metered::{Meter, Metered};
 use crate::profiles::Profile;
-use crate::state::{Reason, State, Status, Workspace, WorkspaceHead, after, printable};
+use crate::state::{Reason, State, Status, Workspace, WorkspaceHead, after, sanitize_and_truncate};
 use crate::terminal::Terminal;
 
 /// The number of refused hosts to report.
@@ -128,7 +128,7 @@ impl Running {
 
     /// Reports a refused host once. Most tools show only the proxy's status code.
     pub(super) fn refused(&self, why: &str) {
-        let why = printable(why, 700);
+        let why = sanitize_and_truncate(why, 700);
         let is_new = |known: &[String]| known.len() < REFUSALS && !known.contains(&why);
         if is_new(&self.status.borrow().refusals) {
             self.change(|it| it.refusals.push(why));
@@ -237,7 +237,7 @@ impl Running {
         let reason = format!("{reason:?}").to_lowercase();
         tracing::info!(workspace = %self.head.id, profile, reason, why = status.message, "a workspace has ended");
         for (name, seconds) in [
-            ("gavel_build_seconds", status.seconds()),
+            ("gavel_build_seconds", status.duration_seconds()),
             (
                 "gavel_build_bell_seconds",
                 status.bell.map(|it| it.as_secs_f64()),

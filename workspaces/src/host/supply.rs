@@ -127,7 +127,7 @@ impl Supply {
         let config = Arc::clone(&self.config);
         let catalogue = self.catalogue.clone();
         let opened = supervision::blocking(move || {
-            let mut root = RootPlan::for_development(&root::HostFs::local(), &catalogue);
+            let mut root = RootPlan::for_workspaces(&root::HostFs::local(), &catalogue);
             root.files.push(environment::node_watcher());
             WorkspaceFactory::open(WorkspaceFactoryConfig {
                 root,

@@ -4,7 +4,7 @@ use std::io::{self, BufWriter, Write};
 use std::path::Path;
 use std::time::{Duration, Instant};
 
-use judging::reserve::CheckedFile;
+use judging::reserve::DiskSpaceCheckedFile;
 use serde_json::json;
 
 const MAX_BYTES: usize = 32 << 20;
@@ -13,7 +13,7 @@ const MAX_TOTAL_BYTES: u64 = 2 << 30;
 
 /// A write error, such as a full disk, stops the recording but not the workspace.
 pub(super) struct Recording {
-    file: Option<BufWriter<CheckedFile>>,
+    file: Option<BufWriter<DiskSpaceCheckedFile>>,
     bytes: usize,
     last: Instant,
 }
@@ -26,11 +26,11 @@ impl Recording {
             .map_or(0, |it| it.len() as usize);
         let file = path.and_then(|path| {
             let opened = match bytes {
-                0 => CheckedFile::create(path),
+                0 => DiskSpaceCheckedFile::create(path),
                 _ => std::fs::File::options()
                     .append(true)
                     .open(path)
-                    .map(|it| CheckedFile::new(it, path)),
+                    .map(|it| DiskSpaceCheckedFile::new(it, path)),
             };
             opened
                 .inspect_err(
@@ -83,7 +83,10 @@ impl Recording {
         self.with_file(|file| file.write_all((line + "\n").as_bytes()));
     }
 
-    fn with_file(&mut self, work: impl FnOnce(&mut BufWriter<CheckedFile>) -> io::Result<()>) {
+    fn with_file(
+        &mut self,
+        work: impl FnOnce(&mut BufWriter<DiskSpaceCheckedFile>) -> io::Result<()>,
+    ) {
         if let Some(Err(error)) = self.file.as_mut().map(work) {
             tracing::warn!(%error, "failed to write a terminal recording; recording stopped");
             self.file = None;

@@ -16,7 +16,8 @@ use uuid::Uuid;
 use super::{Call, STREAMS, Stream, drive, receive, send};
 use crate::directory::WorkspaceDirectory;
 use crate::link::{
-    Attachment, ByteStream, HostGreeting, HostOrder, Link, Refused, StreamTarget, TerminalInput,
+    ByteStream, HostGreeting, HostOrder, Link, Refused, StreamTarget, TerminalConnection,
+    TerminalInput,
 };
 use crate::state::Workspace;
 
@@ -122,9 +123,9 @@ impl Link for Remote {
             .boxed()
     }
 
-    fn attach(&self, id: Uuid) -> Option<Attachment> {
+    fn attach(&self, id: Uuid) -> Option<TerminalConnection> {
         let (keys, typed) = mpsc::channel(TYPED);
-        Some(Attachment {
+        Some(TerminalConnection {
             frames: self.calls.hear(Call::Attach(id), typed),
             keyboard: Box::new(move |input| drop(keys.try_send(input))),
         })

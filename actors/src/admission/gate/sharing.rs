@@ -16,7 +16,7 @@ use super::AdmissionGate;
 use crate::admission::checks::Checks;
 use crate::admission::clients::Clients;
 use crate::admission::marks::Mark;
-use crate::admission::{Client, LimitUsage, UsageOutbox};
+use crate::admission::{AdmissionClient, LimitUsage, UsageOutbox};
 
 /// The maximum number of events that a request reads. The actor is rarely further behind.
 const MAX_UNCOUNTED: usize = 1024;
@@ -29,12 +29,12 @@ impl AdmissionGate {
     }
 
     /// Counts the token of a [`LimitUsage::Token`].
-    pub fn count_token(&self, tenant: &TenantId, user: &UserId, charge: &TokenCharge) {
+    pub fn count_remote_token(&self, tenant: &TenantId, user: &UserId, charge: &TokenCharge) {
         self.charge(&mut self.checks.lock().clients, tenant, user, charge);
     }
 
     /// Describes the token that a client takes now, if other gateways have to count it.
-    pub(in crate::admission) fn charge_of(&self, client: &Client) -> Option<TokenCharge> {
+    pub(in crate::admission) fn charge_of(&self, client: &AdmissionClient) -> Option<TokenCharge> {
         let origin = self.outbox.get()?.origin;
         let interval = client.bucket.or(self.config.user_bucket)?.interval();
         Some(TokenCharge {
@@ -45,7 +45,7 @@ impl AdmissionGate {
         })
     }
 
-    pub(super) fn report_token(&self, tenant: &TenantId, user: &UserId, client: &Client) {
+    pub(super) fn report_token(&self, tenant: &TenantId, user: &UserId, client: &AdmissionClient) {
         if let Some((outbox, charge)) = self.outbox.get().zip(self.charge_of(client)) {
             outbox.add(LimitUsage::Token(tenant.clone(), user.clone(), charge));
         }

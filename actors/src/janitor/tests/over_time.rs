@@ -12,7 +12,7 @@ use serde::Serialize;
 use store::records::Records;
 use store::retention::guard::GUARD_FILE;
 use store::retention::policy::Policy;
-use store::{Kind, Position, ReplicatedEntry, Target};
+use store::{CleanupTarget, Position, ReplicatedEntry, RetentionCategory};
 
 use super::*;
 use crate::contests::Registry;
@@ -97,7 +97,7 @@ async fn a_clock_far_ahead_deletes_nothing_until_it_is_right_or_confirmed() {
     let (cleaner, clock) = start(&dir, 400, &config);
     clock.advance(days(500));
     assert_eq!(cleaner.deletes().await, 0);
-    cleaner.guard.confirm();
+    cleaner.guard.confirm_config_and_clock();
     assert_eq!(cleaner.deletes().await, 1);
 }
 
@@ -143,7 +143,7 @@ async fn contest_submissions_and_their_copies_are_not_read_again_until_they_expi
     assert_eq!(cleaner.deletes().await, 1);
     let store = &cleaner.store;
     let periods = cleaner.guard.periods();
-    for target in [Target::Submissions, Target::Outputs] {
+    for target in [CleanupTarget::Submissions, CleanupTarget::Outputs] {
         let scan = Scan::new(
             store,
             &Policy::read(store, periods).unwrap(),
@@ -154,8 +154,12 @@ async fn contest_submissions_and_their_copies_are_not_read_again_until_they_expi
     }
     clock.advance(days(358));
     assert_eq!(cleaner.deletes().await + cleaner.deletes().await, 301);
-    for kind in [Kind::Practice, Kind::Contest, Kind::Outputs] {
-        assert!(store.indexed_owners(kind).unwrap().is_empty());
+    for kind in [
+        RetentionCategory::Practice,
+        RetentionCategory::Contest,
+        RetentionCategory::Outputs,
+    ] {
+        assert!(store.tenants_in_expiry_index(kind).unwrap().is_empty());
     }
     assert_eq!(cleaner.attempts(), 301);
 }
@@ -204,7 +208,7 @@ async fn a_tenant_keeps_large_outputs_longer() {
     for (n, tenant) in [(1, "a"), (2, "b")] {
         let mut verdict = report(n, Verdict::Ac);
         verdict.runs[0].attachments.push(Attachment {
-            name: OutputState::Whole.name("stdout"),
+            name: OutputState::Whole.attachment_name("stdout"),
             content: vec![b'x'; 9000],
         });
         let accepted = solved(n, |it| it.tenant = TenantId::named(tenant)).remove(0);
@@ -218,7 +222,7 @@ async fn a_tenant_keeps_large_outputs_longer() {
         assert_eq!(found.tenants, [(tenant.to_owned(), [0, 0, 1])].into());
         assert_eq!(cleaner.deletes().await, 0);
         assert_eq!(
-            [1, 2].map(|n| cleaner.store.large_outputs(id(n)).unwrap()),
+            [1, 2].map(|n| cleaner.store.large_output_count(id(n)).unwrap()),
             left
         );
         clock.advance(days(2));
@@ -259,13 +263,13 @@ async fn an_erasure_waits_for_verdicts_and_survives_a_replay() {
     );
     cleaner.set(ERASURE, "a/ada", erasure).await;
     assert_eq!(cleaner.attempts(), 0);
-    cleaner.erase().await.unwrap();
+    cleaner.advance_erasures().await.unwrap();
     assert_eq!(
         store.erasures_in_stage(ErasureStage::Submissions).unwrap(),
         ["a/ada"]
     );
     cleaner.append(verdict).await;
-    cleaner.erase().await.unwrap();
+    cleaner.advance_erasures().await.unwrap();
     assert_eq!(
         store.erasures_in_stage(ErasureStage::Files).unwrap(),
         ["a/ada"]

@@ -4,7 +4,7 @@ use judging::ids::{TenantId, Timestamp};
 use judging::submissions::Priority;
 use judging::verdicts::Verdict;
 use store::StoreConfig;
-use store::samples::{accepted, first, id, judged, started, submission};
+use store::samples::{accepted, first_judgement_id, id, judged, started, submission};
 use supervision::clock::ManualClock;
 use supervision::{Faults, Supervision};
 
@@ -61,12 +61,16 @@ async fn jobs_are_delivered_once_in_order_and_wake_the_consumer() {
     let job = source.take(&ALL).expect("a job");
     assert_eq!(
         (job.judgement, job.attempt, job.submission.as_ref()),
-        (first(1), 1, &submission(1, "user"))
+        (first_judgement_id(1), 1, &submission(1, "user"))
     );
     source.requeue_job(Job { attempt: 2, ..job });
     assert_eq!(
         taken(&source),
-        [(first(1), 2), (first(2), 1), (first(3), 1)]
+        [
+            (first_judgement_id(1), 2),
+            (first_judgement_id(2), 1),
+            (first_judgement_id(3), 1)
+        ]
     );
     assert_eq!(source.depth().total(), 0);
 }
@@ -89,7 +93,7 @@ async fn tenants_are_served_in_turn() {
     // Check both a queue that followed the log and one that is rebuilt as after a restart.
     for source in [early, source(&store)] {
         let order: Vec<_> = taken(&source).into_iter().map(|(id, _)| id).collect();
-        assert_eq!(order, [1, 7, 2, 8, 3, 4, 5, 6].map(first));
+        assert_eq!(order, [1, 7, 2, 8, 3, 4, 5, 6].map(first_judgement_id));
     }
 }
 
@@ -116,11 +120,15 @@ async fn jobs_of_one_pool_do_not_block_another_pool() {
     for source in [early, source(&store)] {
         assert_eq!((source.waiting(&vm), source.waiting(&container)), (2, 2));
         assert_eq!(take(&source, &[PoolKind::Trusted]), None);
-        assert_eq!(take(&source, &container), Some(first(2)));
-        assert_eq!(take(&source, &ALL), Some(first(1)), "the oldest of all");
-        assert_eq!(take(&source, &ALL), Some(first(3)));
+        assert_eq!(take(&source, &container), Some(first_judgement_id(2)));
+        assert_eq!(
+            take(&source, &ALL),
+            Some(first_judgement_id(1)),
+            "the oldest of all"
+        );
+        assert_eq!(take(&source, &ALL), Some(first_judgement_id(3)));
         assert_eq!(take(&source, &vm), None);
-        assert_eq!(take(&source, &ALL), Some(first(4)));
+        assert_eq!(take(&source, &ALL), Some(first_judgement_id(4)));
         assert_eq!(source.depth().total(), 0);
     }
 }
@@ -142,10 +150,10 @@ async fn job_that_was_judged_while_queued_is_not_delivered() {
         .await
         .expect("it appends");
     assert_eq!(source.depth().total(), 1);
-    assert_eq!(taken(&source), [(first(2), 1)]);
-    source.settle(first(2));
+    assert_eq!(taken(&source), [(first_judgement_id(2), 1)]);
+    source.settle(first_judgement_id(2));
     source.requeue_job(Job {
-        judgement: first(2),
+        judgement: first_judgement_id(2),
         submission: Arc::new(submission(2, "user")),
         package: None,
         attempt: 2,
@@ -193,7 +201,10 @@ async fn graceful_shutdown_does_not_count_as_a_failed_attempt() {
     for _ in 0..2 {
         // Excused attempts stay excused, even if a startup fails later on.
         let store = open(dir.path());
-        assert_eq!(taken(&source(&store)), [(first(2), 1), (first(1), 2)]);
+        assert_eq!(
+            taken(&source(&store)),
+            [(first_judgement_id(2), 1), (first_judgement_id(1), 2)]
+        );
         store.close();
     }
     let store = open(dir.path());
@@ -205,7 +216,7 @@ async fn graceful_shutdown_does_not_count_as_a_failed_attempt() {
     store.close();
     let store = open(dir.path());
     let again = taken(&source(&store));
-    let blamed = [(first(1), 3), (first(2), 2)];
+    let blamed = [(first_judgement_id(1), 3), (first_judgement_id(2), 2)];
     assert_eq!(again, blamed, "only what was being judged is excused");
 }
 
@@ -220,7 +231,7 @@ async fn damaged_submission_gets_a_judge_error_and_blocks_no_other_job() {
     store.close();
     std::fs::remove_dir_all(dir.path().join("artifacts")).expect("it is lost");
     let store = open(dir.path());
-    assert_eq!(taken(&source(&store)), [(first(2), 1)]);
+    assert_eq!(taken(&source(&store)), [(first_judgement_id(2), 1)]);
     store
         .log()
         .append(vec![accepted(3)])
@@ -252,11 +263,11 @@ async fn a_poison_submission_ends_as_a_judge_error_and_its_neighbours_do_not() {
         let mut jobs = taken(&source);
         assert_eq!(
             jobs[..2],
-            [(first(3), 1), (first(4), 1)],
+            [(first_judgement_id(3), 1), (first_judgement_id(4), 1)],
             "innocents come first"
         );
         jobs.sort();
-        assert_eq!(jobs[0], (first(1), attempt));
+        assert_eq!(jobs[0], (first_judgement_id(1), attempt));
         store
             .log()
             .append(vec![started(1, attempt)])
@@ -268,7 +279,11 @@ async fn a_poison_submission_ends_as_a_judge_error_and_its_neighbours_do_not() {
     let source = source(&store);
     assert_eq!(
         taken(&source),
-        [(first(3), 1), (first(4), 1), (first(2), 2)]
+        [
+            (first_judgement_id(3), 1),
+            (first_judgement_id(4), 1),
+            (first_judgement_id(2), 2)
+        ]
     );
     store
         .log()
@@ -304,7 +319,7 @@ async fn a_team_has_one_turn_however_many_accounts_submit_for_it() {
     store.log().append(events).await.expect("it appends");
     for source in [early, source(&store)] {
         let order: Vec<_> = taken(&source).into_iter().map(|(id, _)| id).collect();
-        assert_eq!(order, [1, 4, 2, 5, 3].map(first));
+        assert_eq!(order, [1, 4, 2, 5, 3].map(first_judgement_id));
     }
 }
 
@@ -325,14 +340,17 @@ async fn the_trial_runs_of_a_team_leave_a_slot_free() {
         .await
         .expect("it appends");
     for source in [early, source(&store)] {
-        assert_eq!(taken(&source), [(first(1), 1), (first(2), 1)]);
+        assert_eq!(
+            taken(&source),
+            [(first_judgement_id(1), 1), (first_judgement_id(2), 1)]
+        );
         assert_eq!((source.waiting(&ALL), source.depth().normal), (0, 3));
         // A held run is cancelled, which frees no slot.
-        source.settle(first(3));
+        source.settle(first_judgement_id(3));
         assert_eq!(taken(&source), []);
         for (ended, next) in [(1, 4), (4, 5)] {
-            source.settle(first(ended));
-            assert_eq!(taken(&source), [(first(next), 1)]);
+            source.settle(first_judgement_id(ended));
+            assert_eq!(taken(&source), [(first_judgement_id(next), 1)]);
         }
         assert_eq!(source.depth().total(), 0);
     }
@@ -367,16 +385,22 @@ async fn new_run_waits_for_one_stopped_run_on_each_slot() {
     stop_next(&source, 6);
     accept_runs(&store, 7..=7, "ada").await;
     assert_eq!((source.waiting(&ALL), source.depth().normal), (4, 7));
-    assert_eq!(taken(&source), [1, 2, 3, 7].map(|run| (first(run), 1)));
-    assert!(!source.should_stop(first(1)), "it has had its short turn");
+    assert_eq!(
+        taken(&source),
+        [1, 2, 3, 7].map(|run| (first_judgement_id(run), 1))
+    );
+    assert!(
+        !source.should_stop(first_judgement_id(1)),
+        "it has had its short turn"
+    );
 
     // Neither a new run nor a held one makes room by ending.
-    source.settle(first(7));
-    source.settle(first(4));
+    source.settle(first_judgement_id(7));
+    source.settle(first_judgement_id(4));
     assert_eq!(taken(&source), []);
     for (ended, next) in [(2, 5), (5, 6)] {
-        source.settle(first(ended));
-        assert_eq!(taken(&source), [(first(next), 1)]);
+        source.settle(first_judgement_id(ended));
+        assert_eq!(taken(&source), [(first_judgement_id(next), 1)]);
     }
     assert_eq!(source.depth().total(), 0);
 }
@@ -388,8 +412,8 @@ async fn run_is_stopped_only_for_the_backlog_of_its_own_party() {
     let source = source(&store);
     accept_runs(&store, 1..=3, "ada").await;
     accept_runs(&store, 4..=7, "bob").await;
-    assert!(!source.should_stop(first(1)));
-    assert!(source.should_stop(first(4)));
+    assert!(!source.should_stop(first_judgement_id(1)));
+    assert!(source.should_stop(first_judgement_id(4)));
 }
 
 #[tokio::test]
@@ -401,5 +425,8 @@ async fn run_that_is_cancelled_while_it_stops_does_not_restart() {
     let job = source.take(&ALL).expect("a job");
     source.settle(job.judgement);
     source.postpone(job);
-    assert_eq!(taken(&source), [2, 3, 4].map(|run| (first(run), 1)));
+    assert_eq!(
+        taken(&source),
+        [2, 3, 4].map(|run| (first_judgement_id(run), 1))
+    );
 }

@@ -196,7 +196,7 @@ impl Builder<'_> {
             let run = run_of(program, &check.command, Some(input));
             let mut outcome = run_jury_program(&mut sandbox, run).await?;
             if outcome.stderr.is_empty() {
-                outcome.stderr = outcome.stdout.start(program.limits.stderr_bytes)?;
+                outcome.stderr = outcome.stdout.read_prefix(program.limits.stderr_bytes)?;
             }
             program.succeeded(&outcome)
         });

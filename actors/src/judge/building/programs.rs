@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use formats::plan;
 use formats::plan::{AnswerSource, BuildPlan};
 use futures_util::future::{join_all, try_join3};
-use judging::packages::{TimeLimit, Validation};
+use judging::packages::{OutputValidation, TimeLimit};
 use sandboxes::excerpt::text_excerpt;
 use sandboxes::languages::{CompileBounds, EntryKind, SourceFile, Sources, Toolchain};
 use sandboxes::sandbox::{Content, Limits};
@@ -15,7 +15,7 @@ use tokio::sync::OnceCell;
 use super::files::{Files, main_solution};
 use super::running::Runnable;
 use super::{BuildFailure, Builder};
-use crate::compile_cache::Build;
+use crate::compile_cache::CompileOutcome;
 use crate::judge::build::build;
 use crate::judge::calling::placed;
 use crate::judge::compile::{data_files, included, jury_submission};
@@ -73,7 +73,7 @@ impl Builder<'_> {
         };
         let package = &self.files.package;
         let checkers = async {
-            if let Validation::Custom { validators, .. } = &package.validation {
+            if let OutputValidation::Custom { validators, .. } = &package.validation {
                 // A failure is reported when the finished package is checked.
                 join_all(validators.iter().map(|source| {
                     self.slots.run(async move |lease| {
@@ -189,13 +189,13 @@ impl Builder<'_> {
             .dialect
             .take_if(|name| toolchain.language().dialect(name).is_none());
         let mut built = build(self.env, toolchain, &sources, &bounds, lease).await?;
-        if matches!(built, Build::Failed(_)) && sources.dialect.take().is_some() {
+        if matches!(built, CompileOutcome::Failed(_)) && sources.dialect.take().is_some() {
             // The author's compiler may have gone beyond the declared standard.
             built = build(self.env, toolchain, &sources, &bounds, lease).await?;
         }
         let artifact = match built {
-            Build::Ready(artifact, _) => artifact,
-            Build::Failed(report) => {
+            CompileOutcome::Ready(artifact, _) => artifact,
+            CompileOutcome::Failed(report) => {
                 let quoted = text_excerpt(&report.message, COMPILER_BYTES);
                 return Err(BuildFailure::Problem(format!("does not compile: {quoted}")));
             }

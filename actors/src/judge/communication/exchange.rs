@@ -9,7 +9,7 @@ use std::time::Duration;
 use futures_util::future::select_all;
 use judging::packages::{Communication, ProcessIo};
 use sandboxes::interaction::InteractionClock;
-use sandboxes::outcome::{Exit, Outcome, Stop, max_withheld};
+use sandboxes::outcome::{Exit, Outcome, Stop, max_withheld_time};
 use sandboxes::sandbox::{BackendError, Limits, Sandbox};
 
 use super::links::Link;
@@ -120,7 +120,7 @@ pub(in crate::judge) async fn exchange<'a>(
     let changed = running.links.iter().any(Link::was_changed);
     let abandoned = changed.then_some(Interruption::Abandoned);
     let processes = running.processes.into_iter().map(Member::into_outcome);
-    let withheld = running.clock.withheld();
+    let withheld = running.clock.withheld_time();
     crate::withheld::record(withheld, withheld + running.elapsed);
     Ok(Exchanged {
         withheld,
@@ -132,7 +132,7 @@ pub(in crate::judge) async fn exchange<'a>(
 
 /// Returns the number on the first line of a manager's output.
 pub(super) fn printed_score(manager: &Outcome) -> Option<f64> {
-    let printed = manager.stdout.start(1 << 10).ok()?;
+    let printed = manager.stdout.read_prefix(1 << 10).ok()?;
     let printed = String::from_utf8_lossy(&printed);
     let score: f64 = printed.lines().next()?.trim().parse().ok()?;
     score.is_finite().then_some(score)
@@ -161,7 +161,7 @@ impl<'a> Running<'a> {
         limits.cpu = limits.cpu.min(MANAGER_CPU.max(scaled));
         let manager_wall = limits.wall + rules.wall + HUNG;
         // `check` enforces the real limits. This one is a fallback.
-        limits.wall = manager_wall + max_withheld(rules.wall);
+        limits.wall = manager_wall + max_withheld_time(rules.wall);
         let mut links = Vec::new();
         let mut processes = Vec::new();
         for (index, mut party) in parties.into_iter().enumerate() {

@@ -58,6 +58,6 @@ impl Link {
     }
 
     pub(super) fn was_changed(&self) -> bool {
-        self.to_process.was_changed() || self.to_manager.was_changed()
+        self.to_process.has_changed_permissions() || self.to_manager.has_changed_permissions()
     }
 }

@@ -123,7 +123,7 @@ impl<'a> Member<'a> {
             Err(error) => return Err(error),
         };
         self.ended = Some(outcome);
-        self.meter.end();
+        self.meter.mark_ended();
         Ok(())
     }
 

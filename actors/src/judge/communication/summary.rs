@@ -33,7 +33,9 @@ pub(super) fn combined(exchanged: &Exchanged, settings: Communication) -> Outcom
     let all = &exchanged.processes;
     let culprit = culprit(all);
     let times = all.iter().map(|it| it.cpu);
-    let stdout = joined(all, |it| it.stdout.start(STDOUT_BYTES).unwrap_or_default());
+    let stdout = joined(all, |it| {
+        it.stdout.read_prefix(STDOUT_BYTES).unwrap_or_default()
+    });
     let stderr = joined(all, |it| it.stderr.clone());
     let discarded = |it: &Outcome| it.stderr_len.saturating_sub(it.stderr.len() as u64);
     Outcome {

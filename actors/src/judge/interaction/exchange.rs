@@ -20,7 +20,7 @@ use std::time::Duration;
 use sandboxes::interaction::{
     Interaction, InteractionClock, Pipe, Recorder, RecorderPipes, Recording, RunMeter,
 };
-use sandboxes::outcome::{Exit, Outcome, Stop, max_withheld};
+use sandboxes::outcome::{Exit, Outcome, Stop, max_withheld_time};
 use sandboxes::sandbox::{BackendError, Run, Sandbox};
 use tokio::net::unix::pipe::Receiver;
 use tokio::time::MissedTickBehavior;
@@ -84,8 +84,8 @@ pub(in crate::judge) async fn talk(
     record_bytes: Option<usize>,
 ) -> Result<InteractionOutcome, BackendError> {
     // A worker does not know when its program waits for a starved partner.
-    submission.run.limits.wall += max_withheld(limits.wall);
-    validator.run.limits.wall += max_withheld(limits.wall);
+    submission.run.limits.wall += max_withheld_time(limits.wall);
+    validator.run.limits.wall += max_withheld_time(limits.wall);
     let wiring = Wiring::lay(&validator, record_bytes).map_err(|source| BackendError::Step {
         step: "join two programs",
         source,
@@ -211,7 +211,7 @@ impl<'a> Side<'a> {
             outcome => outcome,
         };
         self.ended = Some(outcome);
-        self.meter.end();
+        self.meter.mark_ended();
         Ok(())
     }
 
@@ -285,7 +285,7 @@ impl Talking<'_> {
         let mut submission = self.submission.ended.ok_or_else(gone)?;
         let validator = self.validator.ended.ok_or_else(gone)?;
         if let Ok(outcome) = &mut submission {
-            outcome.withheld = self.clock.withheld().min(outcome.wall);
+            outcome.withheld = self.clock.withheld_time().min(outcome.wall);
             crate::withheld::record(outcome.withheld, outcome.wall);
         }
         Ok(InteractionOutcome {

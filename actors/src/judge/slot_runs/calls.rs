@@ -63,7 +63,7 @@ impl SlotRuns<'_> {
     }
 
     fn kept_bytes(&self) -> u64 {
-        let samples = self.prepared.package.samples().count() as u64;
+        let samples = self.prepared.package.sample_indexes().count() as u64;
         SAMPLE_BYTES.min(SAMPLES_BYTES / samples.max(1))
     }
 }

@@ -74,7 +74,7 @@ impl SlotRuns<'_> {
         if let Some(what) = went_wrong(&evidence) {
             return failed(format!("{what}{}", stderr(&outcome)));
         }
-        let answer = outcome.stdout.start(RESULT_BYTES);
+        let answer = outcome.stdout.read_prefix(RESULT_BYTES);
         let answer = answer.map_err(|e| RunError::Attempt(AttemptError::Output(e)))?;
         match GraderReply::read(&answer) {
             Ok(reply) => Ok(Ok(reply)),

@@ -22,7 +22,7 @@ impl SlotRuns<'_> {
     /// The result of a testcase from its last pass and the evidence of those `before` it.
     pub(super) fn judged(&self, index: usize, pass: Pass, before: Vec<Evidence>) -> Judged {
         let testcase = &self.prepared.package.testcases[index];
-        let rule = ScoreRule::of(self.prepared.package, index);
+        let rule = ScoreRule::for_testcase(self.prepared.package, index);
         let Pass {
             evidence,
             ending,
@@ -88,7 +88,7 @@ impl SlotRuns<'_> {
             fault,
             traces: traces.into_iter().filter_map(Trace::shortened).collect(),
         };
-        judged.report.note_withheld(withheld);
+        judged.report.record_withheld_wall_time(withheld);
         if let Some(first) = first_measurement {
             judged.report.set_first_measurement(&first);
         }
@@ -104,7 +104,7 @@ impl SlotRuns<'_> {
         feedback: &Feedback,
     ) -> Result<(Decision, Scores), String> {
         let package = self.prepared.package;
-        let rule = ScoreRule::of(package, index);
+        let rule = ScoreRule::for_testcase(package, index);
         if self.prepared.custom().is_some() {
             return Ok((decision, Scores::default()));
         }
@@ -117,10 +117,10 @@ impl SlotRuns<'_> {
             }
             if feedback.is_of_checker && !has_files {
                 let group = &package.groups[package.testcases[index].group];
-                return rule.points(feedback.points, group.config.accept_score);
+                return rule.convert_checker_points(feedback.points, group.config.accept_score);
             }
         }
-        let scores = rule.read(&decision, score.as_deref(), multiplier.as_deref())?;
+        let scores = rule.parse_score_files(&decision, score.as_deref(), multiplier.as_deref())?;
         Ok((decision, scores))
     }
 

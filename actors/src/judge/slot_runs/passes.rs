@@ -8,7 +8,7 @@ use judging::evidence::{Evidence, Exit};
 use judging::packages::Testcase;
 use judging::rules::{Cause, RunVerdict, is_borderline, run_verdict};
 use judging::validation::Comparison;
-use judging::validators::{AfterPass, Decision, after_pass};
+use judging::validators::{Decision, MultiPassStep, next_multi_pass_step};
 use sandboxes::outcome::{CapturedOutput, Outcome};
 use sandboxes::sandbox::BackendError;
 
@@ -65,13 +65,13 @@ impl SlotRuns<'_> {
                 return Ok(self.judged(index, pass, before));
             };
             let next = feedback.next_pass.take();
-            match after_pass(decision, next.is_some(), turn.number, max) {
-                AfterPass::Done => return Ok(self.judged(index, pass, before)),
-                AfterPass::Fault(what) => {
+            match next_multi_pass_step(decision, next.is_some(), turn.number, max) {
+                MultiPassStep::Done => return Ok(self.judged(index, pass, before)),
+                MultiPassStep::Fault(what) => {
                     *decision = Decision::JudgeError(self.blamed(turn.testcase, &what));
                     return Ok(self.judged(index, pass, before));
                 }
-                AfterPass::Again => {}
+                MultiPassStep::Again => {}
             }
             before.push(pass.evidence);
             turn.number += 1;
@@ -197,7 +197,7 @@ impl SlotRuns<'_> {
                 (self.prepared.explain_rejection(ending, &outcome), None)
             }
         };
-        let samples = || self.prepared.package.samples().count() as u64;
+        let samples = || self.prepared.package.sample_indexes().count() as u64;
         let max = || (SAMPLES_BYTES / samples().max(1)).min(SAMPLE_BYTES);
         let outputs = turn
             .testcase

@@ -129,7 +129,7 @@ async fn helpers_never_make_programs_share_a_core() {
         .env
         .pools
         .host()
-        .set_cpus(Cores::of(["0-1", "2-3", "4-5"]), 6);
+        .set_cpus(Cores::from_cpu_lists(["0-1", "2-3", "4-5"]), 6);
     world.submit("many", "sum\ntake 900");
     let mut leases = Vec::new();
     for busy in [3, 3, 3, 4] {

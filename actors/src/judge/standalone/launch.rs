@@ -162,7 +162,7 @@ pub(super) fn report_signal(run: &mut RunReport, spec: &RunSpec, remaining: u64)
     let description = signal_description(signal);
     let line = format!("run: line 1:     2 {description:<23} {command}\n");
     let used: usize = run.attachments.iter().map(|it| it.content.len()).sum();
-    let name = OutputState::Whole.name(if spec.joins_errors { STDOUT } else { STDERR });
+    let name = OutputState::Whole.attachment_name(if spec.joins_errors { STDOUT } else { STDERR });
     if (used + line.len()) as u64 <= remaining
         && let Some(output) = run.attachments.iter_mut().find(|it| it.name == name)
     {

@@ -5,9 +5,9 @@ use std::io;
 use judging::evidence::Evidence;
 use judging::invisible::InvisibleChar;
 use judging::judgements::RunReport;
-use judging::outputs::is_expected;
+use judging::outputs::matches_expected_output;
 use judging::rules::{RunLimits, RunVerdict};
-use judging::run_spec::{File, Input, RunSpec, UNCHECKED_MESSAGE};
+use judging::run_spec::{File, Input, NO_EXPECTED_OUTPUT_MESSAGE, RunSpec};
 use judging::verdicts::Verdict;
 use sandboxes::languages::{ExhaustedResource, ReportRule, RunPlan};
 use sandboxes::outcome::{Outcome, sealed_file};
@@ -239,7 +239,7 @@ impl Running<'_> {
             let files = returned::files(sandbox, self.spec, &self.supplied(), remaining).await?;
             run.attachments.extend(files);
         }
-        run.note_withheld(outcome.withheld);
+        run.record_withheld_wall_time(outcome.withheld);
         Ok(run)
     }
 
@@ -322,10 +322,12 @@ impl Running<'_> {
             let lost_thread =
                 program.shortage(outcome) == Some(ExhaustedResource::MemoryEndedThread);
             let failed = shortage.filter(|_| lost_thread);
-            return Ok(failed.unwrap_or_else(|| report(Verdict::Ac, UNCHECKED_MESSAGE, evidence)));
+            return Ok(
+                failed.unwrap_or_else(|| report(Verdict::Ac, NO_EXPECTED_OUTPUT_MESSAGE, evidence))
+            );
         };
         let output = outcome.stdout.bytes()?;
-        if is_expected(&output, expected) {
+        if matches_expected_output(&output, expected) {
             return Ok(report(Verdict::Ac, "accepted", evidence));
         }
         let message = wrong_output(&output, expected);
@@ -336,8 +338,8 @@ impl Running<'_> {
 fn wrong_output(output: &[u8], expected: &[u8]) -> String {
     let wrong = "the output is wrong";
     match (
-        InvisibleChar::only_in(output, expected),
-        InvisibleChar::only_in(expected, output),
+        InvisibleChar::find_first_not_in(output, expected),
+        InvisibleChar::find_first_not_in(expected, output),
     ) {
         (Some(character), _) => format!("{wrong}; it contains {character}"),
         (None, Some(character)) => format!("{wrong}; the expected output contains {character}"),

@@ -28,7 +28,7 @@ impl Boards {
     }
 
     /// Waits until reading a board does not block.
-    pub async fn prepare(self: &Arc<Self>, contest: &ContestId) {
+    pub async fn ensure_ready(self: &Arc<Self>, contest: &ContestId) {
         if self.is_ready(contest) {
             return;
         }
@@ -60,7 +60,7 @@ impl Boards {
         self.current().queue_all(Reread::Nothing);
         self.update_due();
         self.state.lock().evict(self.clock.now());
-        self.registry.release_teams(self.clock.now());
+        self.registry.evict_idle_teams(self.clock.now());
     }
 
     fn update_due(self: &Arc<Self>) {

@@ -13,7 +13,7 @@ use judging::ids::{ContestId, SubmissionId, Timestamp};
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
-use crate::contests::{Contests, Following};
+use crate::contests::{Contests, TeamsPin};
 use crate::scoreboard::board::Board;
 
 /// How long after its end a contest's board stays in memory.
@@ -52,7 +52,7 @@ pub(super) struct Slot {
     /// Whether a slow update is under way.
     pub(super) is_busy: bool,
     read_at: Timestamp,
-    _following: Following,
+    _following: TeamsPin,
 }
 
 /// A board with its locks.
@@ -98,7 +98,7 @@ impl State {
             applying: None,
             is_busy: false,
             read_at: now,
-            _following: self.contests.follow(id),
+            _following: self.contests.pin_teams(id),
         });
         slot.read_at = now;
         Some(Arc::clone(&slot.shared))

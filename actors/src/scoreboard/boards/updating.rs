@@ -24,7 +24,7 @@ impl Boards {
         let scoreboard = &board.scoreboard;
         let is_local = || {
             let thaws = !scoreboard.is_thawed() && contest.schedule.is_thawed(self.clock.now());
-            !thaws && work.reread < Reread::KeptResults && scoreboard.edits_few_teams(contest)
+            !thaws && work.reread < Reread::KeptResults && scoreboard.is_incremental_edit(contest)
         };
         let is_small = contest.teams.len() + scoreboard.submissions().len() <= SMALL;
         !self.needs_loading(board, work) && work.events.len() <= CHUNK && (is_small || is_local())
@@ -129,7 +129,7 @@ impl Boards {
         let id = &board.scoreboard.contest().id;
         let mut changes = Vec::new();
         if reread >= Reread::KeptResults {
-            changes.extend(self.store.kept_results(id)?);
+            changes.extend(self.store.scoreboard_changes_of_deleted(id)?);
         }
         if reread >= Reread::Penalties {
             changes.extend(amending::penalties(&self.store, id)?);
@@ -159,7 +159,7 @@ impl Boards {
             }
             Event::Judged(report) => scoreboard.problem_of(submission).map(|it| Change::Judged {
                 judgement: report.judgement,
-                outcome: outcomes.of(it, report),
+                outcome: outcomes.outcome_of(it, report),
             }),
             Event::Amended(_) => {
                 let found = amending::changes(&self.store, outcomes, submission, None)?;
@@ -216,13 +216,15 @@ impl Boards {
                         .judgement_with_outputs(judgement, OutputFetch::Nothing)
                 });
                 let outcome = match report.transpose()?.flatten() {
-                    Some(report) => outcomes.of_stored(&self.store, &entry.problem, &report)?,
+                    Some(report) => {
+                        outcomes.outcome_of_stored(&self.store, &entry.problem, &report)?
+                    }
                     None => verdict.into(),
                 };
                 scoreboard.apply(&Change::Judged { judgement, outcome });
             }
         }
-        for change in self.store.kept_results(&id)? {
+        for change in self.store.scoreboard_changes_of_deleted(&id)? {
             scoreboard.apply(&change);
         }
         Ok(())

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use actix_web::{HttpRequest, HttpResponse, web};
 use gavel_service::{Caller, Refusal, Service};
 use judging::bytes::from_base64;
-use judging::run_spec::{File, MAX_FILE_BYTES, RunSpec};
+use judging::run_spec::{File, MAX_TOTAL_FILE_BYTES, RunSpec};
 
 use super::{API, CompatResult, Failure, Foreign, invalid};
 use crate::middleware::bodies::Reservation;
@@ -62,9 +62,9 @@ pub(super) async fn add(
     for (name, id) in listed {
         let file = found(service.runs().run_file(caller, &id))?;
         total += file.bytes as u64;
-        if total > MAX_FILE_BYTES {
+        if total > MAX_TOTAL_FILE_BYTES {
             return Err(invalid(format!(
-                "the files of a run can have at most {MAX_FILE_BYTES} bytes in total"
+                "the files of a run can have at most {MAX_TOTAL_FILE_BYTES} bytes in total"
             )));
         }
         reservation.grow(file.bytes).map_err(|it| API.failure(it))?;

@@ -58,7 +58,7 @@ impl Outcome {
 
 /// The message is never empty, because clients recognise a compile error by it.
 fn compile_error<'a>(ran: &'a RunState, language: &Language) -> Option<&'a str> {
-    let report = ran.compile()?;
+    let report = ran.compile_report()?;
     match results::compiler(report) {
         (Some(0), output) => Some(output).filter(|it| language.rejects_warnings && !it.is_empty()),
         (None, _) | (_, "") => Some(&report.message),

@@ -55,7 +55,7 @@ impl JobeRequest {
             ..RunSpec::default()
         };
         language.set_commands(&mut run_spec, &name, &parameters)?;
-        run_spec.clamp_limits(service.runs().ceilings());
+        run_spec.clamp_limits(service.runs().max_limits());
         Ok(Self {
             language,
             body: RunRequestBody {

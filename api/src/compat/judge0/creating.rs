@@ -41,7 +41,7 @@ pub(super) async fn one(mut call: Call) -> CompatResult {
     let accept = async |draft| {
         let receipt = service
             .runs()
-            .run_with_retries(caller, draft, Instant::now())
+            .submit_with_retries(caller, draft, Instant::now())
             .await;
         drop(reservation);
         receipt
@@ -75,7 +75,7 @@ pub(super) async fn batch(mut call: Call) -> CompatResult {
             .foreign
             .service()
             .runs()
-            .run_with_retries(
+            .submit_with_retries(
                 &call.caller,
                 draft(&call.foreign, params, is_base64)?,
                 Instant::now() + FOR_THE_REST,
@@ -104,7 +104,7 @@ pub(super) async fn batch(mut call: Call) -> CompatResult {
 
 /// Enforces `max_queue_size` per tenant.
 fn check_queue_size(call: &Call, more: usize) -> Result<(), Failure> {
-    let fits = call.foreign.service().runs().outstanding(&call.caller) + more
+    let fits = call.foreign.service().runs().unfinished_count(&call.caller) + more
         <= call.foreign.settings.number("max_queue_size") as usize;
     fits.then_some(())
         .ok_or_else(|| error(503, "queue is full"))

@@ -74,7 +74,7 @@ impl Wanted {
         if OF_REQUEST.split(' ').any(|it| self.names.contains(&it)) {
             shown.spec = service
                 .runs()
-                .snippet(&call.caller, ran.id)
+                .run_spec(&call.caller, ran.id)
                 .await
                 .map_err(refused)?;
             let id = shown.spec.notes.get("language_id").and_then(Value::as_u64);
@@ -143,7 +143,7 @@ impl<'a> Shown<'a> {
                 self.text(run.and_then(|it| it.output(name)).map(|it| it.content))?
             }
             "compile_output" => self.text(
-                ran.compile()
+                ran.compile_report()
                     .map(results::compiler)
                     .map(|(code, text)| code.map_or("Compilation time limit exceeded.", |_| text)),
             )?,

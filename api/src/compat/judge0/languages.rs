@@ -77,8 +77,8 @@ impl Language {
     fn claiming(service: &Service, id: u64) -> Option<Self> {
         let wanted = u32::try_from(id).ok()?;
         let claiming = service
-            .catalogue()
-            .languages()
+            .language_catalogue()
+            .submission_languages()
             .filter(|it| it.judge0_ids.contains(&wanted));
         let ours = claiming
             .filter_map(|it| service.offered_language(&it.id))
@@ -117,7 +117,7 @@ impl Language {
     pub(super) fn of_ours(service: &Service, ours: &str) -> Option<Self> {
         let id = match KNOWN.iter().find(|(_, own, _)| *own == ours) {
             Some((ids, ..)) => ids[0],
-            None => (*service.catalogue().get(ours)?.judge0_ids.first()?).into(),
+            None => (*service.language_catalogue().get(ours)?.judge0_ids.first()?).into(),
         };
         Self::find(service, id)
     }
@@ -126,8 +126,8 @@ impl Language {
     pub(super) fn all(service: &Service) -> Vec<Self> {
         let known = KNOWN.iter().flat_map(|(ids, ..)| *ids).copied();
         let claimed = service
-            .catalogue()
-            .languages()
+            .language_catalogue()
+            .submission_languages()
             .flat_map(|it| &it.judge0_ids);
         let mut seen = BTreeSet::new();
         let mut all: Vec<_> = known

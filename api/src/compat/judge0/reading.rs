@@ -56,7 +56,7 @@ pub(super) async fn list(call: Call) -> CompatResult {
     let mut count = 0_usize;
     let mut ids = Vec::new();
     let runs = call.foreign.service().runs();
-    let counted = runs.each_run(&call.caller, |found| {
+    let counted = runs.for_each_run(&call.caller, |found| {
         if count.checked_div(per_page) == Some(page - 1) {
             ids.push(Some(found.submission.id));
         }
@@ -95,7 +95,7 @@ pub(super) async fn delete(call: Call, token: web::Path<String>) -> CompatResult
     call.foreign
         .service()
         .runs()
-        .withdraw(&call.caller, ran.id)
+        .hide_run(&call.caller, ran.id)
         .await
         .map_err(refused)?;
     Ok(HttpResponse::Ok().json(shown))
@@ -105,7 +105,11 @@ async fn find(call: &Call, id: Option<SubmissionId>) -> Result<Option<RunState>,
     let Some(id) = id else { return Ok(None) };
     let service = call.foreign.service();
 
-    match service.runs().ran(&call.caller, id, Duration::ZERO).await {
+    match service
+        .runs()
+        .wait_for_run(&call.caller, id, Duration::ZERO)
+        .await
+    {
         Err(Refusal::NoSuch(_)) => Ok(None),
         found => found.map(Some).map_err(refused),
     }

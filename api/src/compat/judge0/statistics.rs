@@ -44,7 +44,7 @@ async fn counted(call: &Call, now: Timestamp) -> Result<Value, Failure> {
     let mut languages = BTreeMap::new();
     let mut statuses = BTreeMap::new();
     let runs = service.runs();
-    let all = runs.each_run(&call.caller, |found| {
+    let all = runs.for_each_run(&call.caller, |found| {
         let status = match found.state {
             State::Queued => Status(1),
             State::Judging { .. } => Status(2),
@@ -71,7 +71,7 @@ async fn counted(call: &Call, now: Timestamp) -> Result<Value, Failure> {
         |(it, count)| json!({"status": {"id": it.0, "name": it.description()}, "count": count}),
     );
     let bytes = service
-        .status(&call.caller)
+        .store_and_admission_status(&call.caller)
         .map_or(0, |(store, _)| store.bytes_on_disk);
     Ok(json!({
         "created_at": times::iso(now), "cached_until": times::iso(Timestamp(now.0 + KEPT_MS)),

@@ -56,7 +56,8 @@ pub(super) fn draft(
     }
     launching::adapt(CompatApi::Judge0, foreign.service(), &mut body);
     body.spec.notes = reading.notes;
-    body.spec.clamp_limits(foreign.service().runs().ceilings());
+    body.spec
+        .clamp_limits(foreign.service().runs().max_limits());
     // Clients check that the token is a version 4 UUID.
     let id = SubmissionId(uuid::Builder::from_random_bytes(random_bytes()).into_uuid());
     Ok(RunDraft {
@@ -295,7 +296,7 @@ impl Reading<'_> {
         let is_allowed = |it: &Language| {
             it.ours
                 .as_ref()
-                .is_some_and(|it| it.language.takes_options())
+                .is_some_and(|it| it.language.accepts_compiler_options())
                 && (listed.is_empty() || listed.contains(&it.family().into()))
         };
         let all = (!is_allowed(language)).then(|| Language::all(self.foreign.service()))?;

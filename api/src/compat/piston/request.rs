@@ -52,7 +52,7 @@ pub(super) fn read(foreign: &Foreign, json: &Value) -> Result<(Runtime, RunReque
         limits: limits(json, &foreign.config.piston)?,
         ..RunSpec::default()
     };
-    spec.clamp_limits(foreign.service().runs().ceilings());
+    spec.clamp_limits(foreign.service().runs().max_limits());
     let language = runtime.ours.language.id.clone();
     Ok((
         runtime,
@@ -107,7 +107,7 @@ fn name_sources(files: &mut [File], language: &Language) -> Result<LaunchOverrid
         match (extension, main.path.rsplit_once('.')) {
             // These interpreters accept any name.
             ("lua" | "php" | "py" | "rb" | "sh", Some((_, end))) if !end.contains('/') => {
-                launch.change().extension = Some(end.to_owned());
+                launch.changes_mut().extension = Some(end.to_owned());
             }
             _ => main.path = format!("{}.{extension}", main.path.replace('.', "_")),
         }

@@ -57,7 +57,7 @@ impl Runtime {
         let name = name.replace("visual basic", "visual-basic");
         let mut candidates = Vec::from_iter(Package::named(&name).map(|it| (it.ours, Some(it))));
         if candidates.is_empty() {
-            let language = service.catalogue().get(&name)?;
+            let language = service.language_catalogue().get(&name)?;
             candidates.push((&language.id, Package::of(language.base_id())));
         }
         let fitting = candidates
@@ -75,10 +75,10 @@ impl Runtime {
         package: Option<&Package>,
         range: &str,
     ) -> Option<(Fit, Self)> {
-        let catalogue = service.catalogue();
+        let catalogue = service.language_catalogue();
         let id = &catalogue.get(id)?.id;
         let family = catalogue
-            .languages()
+            .submission_languages()
             .filter(|it| it.id == *id || it.base_id() == id);
         let runtimes = family
             .filter_map(|it| service.offered_language(&it.id))

@@ -112,7 +112,7 @@ pub(crate) async fn set_tenant(
     body: Json<Producers>,
 ) -> ApiResult {
     let response = access
-        .set_tenant(
+        .set_tenant_broker_users(
             &caller,
             TenantView {
                 name: path.into_inner(),
@@ -215,7 +215,9 @@ pub(crate) async fn set_user(
     path: web::Path<(String, String)>,
     body: Json<NewRights>,
 ) -> ApiResult {
-    let response = access.set_user(&caller, &login(&path), body.0).await?;
+    let response = access
+        .set_user_rights(&caller, &login(&path), body.0)
+        .await?;
     Ok(HttpResponse::Ok().json(response))
 }
 

@@ -6,7 +6,7 @@ use std::time::Duration;
 use actix_web::http::header::{HeaderName, SET_COOKIE};
 use actix_web::{HttpRequest, HttpResponse, web};
 use gavel_server::system::System;
-use gavel_service::access::{Grant, Secret};
+use gavel_service::access::{Secret, VerifiedCredentials};
 use gavel_service::views::times;
 use gavel_service::{Caller, Rights, Role, Scope};
 use serde::de::IgnoredAny;
@@ -128,8 +128,8 @@ pub(crate) async fn whoami(
 ) -> Result<web::Json<Identity>, ApiError> {
     let (caller, grant) = identify(&system, &request).await?;
     Ok(web::Json(Identity {
-        draft_key: grant.draft_key(&caller),
-        ..identity(&system, caller, matches!(grant, Grant::Open))
+        draft_key: grant.draft_encryption_key(&caller),
+        ..identity(&system, caller, matches!(grant, VerifiedCredentials::Open))
     }))
 }
 

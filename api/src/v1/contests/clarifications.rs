@@ -58,7 +58,11 @@ pub(crate) async fn answer(
     body: web::Payload,
 ) -> ApiResult {
     let body = read(&request, body, MAX_SMALL_BYTES).await?;
-    Ok(HttpResponse::Ok().json(service.answer(&caller, (&path.0, &path.1), body).await?))
+    Ok(HttpResponse::Ok().json(
+        service
+            .answer_question(&caller, (&path.0, &path.1), body)
+            .await?,
+    ))
 }
 
 /// Deletes a question or an announcement.

@@ -4,7 +4,7 @@ use actix_web::{HttpRequest, HttpResponse, web};
 use gavel_service::contests::clocks::{ClockBody, ClockView};
 use gavel_service::contests::late::{AdmitBody, LateSubmission, LateSubmissions};
 use gavel_service::paging::PageQuery;
-use gavel_service::{Scope, Service, submission_id};
+use gavel_service::{Scope, Service, parse_submission_id};
 use judging::ids::ContestId;
 
 use super::contest_editing::{ApiResult, MAX_SMALL_BYTES, read};
@@ -58,6 +58,6 @@ pub(crate) async fn admit(
 ) -> ApiResult {
     caller.require_scope(Scope::Judge)?;
     let body = read(&request, body, MAX_SMALL_BYTES).await?;
-    let which = (&path.0, submission_id(&path.1)?);
-    Ok(HttpResponse::Ok().json(service.admit_late(&caller, which, body).await?))
+    let which = (&path.0, parse_submission_id(&path.1)?);
+    Ok(HttpResponse::Ok().json(service.admit_late_submission(&caller, which, body).await?))
 }

@@ -6,7 +6,7 @@ use contests::ScheduleAction;
 use gavel_service::contests::views::{ContestForm, ContestView};
 use gavel_service::{Caller, Service};
 use judging::ids::ContestId;
-use judging::times::parse_length;
+use judging::times::parse_human_duration;
 use serde::Deserialize;
 use utoipa::ToSchema;
 
@@ -111,7 +111,7 @@ pub(crate) async fn extend(
     service.require_organiser(&caller)?;
     let ContestExtension { by } = read(&request, body, MAX_SMALL_BYTES).await?;
     let invalid = || ApiError::new(Code::InvalidRequest, "by must be like 15m, 1h or 0:15:00");
-    let by = parse_length(&by).ok_or_else(invalid)?;
+    let by = parse_human_duration(&by).ok_or_else(invalid)?;
     act(&service, &caller, &request, &id, ScheduleAction::Extend(by)).await
 }
 
@@ -123,6 +123,8 @@ async fn act(
     action: ScheduleAction,
 ) -> ApiResult {
     let form = form_of(request)?;
-    let contest = service.act_on_contest(caller, id, form, action).await?;
+    let contest = service
+        .apply_schedule_action(caller, id, form, action)
+        .await?;
     Ok(respond(StatusCode::OK, &contest))
 }

@@ -10,7 +10,7 @@ use actix_web::http::header::{ETag, LOCATION};
 use actix_web::{HttpRequest, HttpResponse, web};
 use contests::{ContestBody, TeamBody, parse_json};
 use gavel_service::contests::previews::{ContestPreview, PreviewBody};
-use gavel_service::contests::version;
+use gavel_service::contests::view_hash;
 use gavel_service::contests::views::{ContestForm, ContestView};
 use gavel_service::{Refusal, Scope, Service};
 use judging::ids::{ContestId, TeamId};
@@ -212,6 +212,6 @@ pub(crate) fn respond(status: StatusCode, contest: &ContestView) -> HttpResponse
         response.insert_header((LOCATION, format!("/api/v1/contests/{}", contest.id)));
     }
     response
-        .insert_header(ETag(entity_tag(version(contest))))
+        .insert_header(ETag(entity_tag(view_hash(contest))))
         .json(contest)
 }

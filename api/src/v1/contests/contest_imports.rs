@@ -136,7 +136,7 @@ pub(crate) async fn contest(
     let is_archive = kind.contains("zip") || kind.starts_with("multipart/");
     if is_archive || kind == "application/octet-stream" && service.require_uploader(&caller).is_ok()
     {
-        let upload = service.receive_archive(&caller).await?;
+        let upload = service.prepare_archive_upload(&caller).await?;
         uploads::receive(&system, &request, body, &upload.path()).await?;
         return import(&system, &caller, ImportSource::Upload(upload), options).await;
     }
@@ -270,11 +270,11 @@ async fn import(
         .iter()
         .map(|it| trial::check(service, system.environment(), it));
     for result in join_all(trials).await {
-        prepared.record_trial(result.map_err(|why| why.message));
+        prepared.record_package_check(result.map_err(|why| why.message));
     }
     let report = service.finish_import(caller, prepared).await;
     if !packages.is_empty() {
-        system.problems_changed();
+        system.start_measuring_time_limits();
     }
     Ok(HttpResponse::Ok().json(report?))
 }

@@ -47,7 +47,7 @@ pub(crate) async fn create(
     service.require_staff(&caller, Scope::Judge)?;
     let key = idempotency_key(request.headers())?;
     let body = read(&request, body, MAX_SMALL_BYTES).await?;
-    Ok(HttpResponse::Created().json(service.decide(&caller, body, key).await?))
+    Ok(HttpResponse::Created().json(service.create_decision(&caller, body, key).await?))
 }
 
 /// Lists the newest 5,000 decisions about a contest or a submission.

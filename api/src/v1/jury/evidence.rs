@@ -9,7 +9,7 @@ use actix_web::{HttpResponse, web};
 use gavel_service::jury::views::evidence::{
     FailedTestcaseView, RerunView, RunTimes, TestcaseEvidence,
 };
-use gavel_service::{Service, TestcaseFile, submission_id};
+use gavel_service::{Service, TestcaseFile, parse_submission_id};
 use judging::ids::{ContestId, ProblemId, SubmissionId};
 use serde::Deserialize;
 use utoipa::{IntoParams, ToSchema};
@@ -67,7 +67,7 @@ pub(crate) async fn failed_testcase(
     Authenticated(caller): Authenticated,
     id: web::Path<String>,
 ) -> Result<web::Json<FailedTestcaseView>, ApiError> {
-    let id = submission_id(&id)?;
+    let id = parse_submission_id(&id)?;
     Ok(web::Json(service.failed_testcase(&caller, id).await?))
 }
 
@@ -117,7 +117,7 @@ pub(crate) async fn run_remaining(
     id: web::Path<String>,
     query: web::Query<JudgementQuery>,
 ) -> Result<HttpResponse, ApiError> {
-    let started = service.run_remaining(&caller, submission_id(&id)?, query.generation);
+    let started = service.start_rerun(&caller, parse_submission_id(&id)?, query.generation);
     Ok(HttpResponse::Accepted().json(started.await?))
 }
 
@@ -131,7 +131,7 @@ pub(crate) async fn remaining_runs(
     id: web::Path<String>,
     query: web::Query<JudgementQuery>,
 ) -> Result<web::Json<RerunView>, ApiError> {
-    let found = service.remaining_runs(&caller, submission_id(&id)?, query.generation);
+    let found = service.rerun_status(&caller, parse_submission_id(&id)?, query.generation);
     Ok(web::Json(found.await?))
 }
 
@@ -154,5 +154,5 @@ pub(crate) async fn run_times(
 
 fn parse((id, ordinal): &(String, String)) -> Result<(SubmissionId, u32), ApiError> {
     let invalid = |_| ApiError::new(Code::InvalidRequest, "the ordinal must be a number from 1");
-    Ok((submission_id(id)?, ordinal.parse().map_err(invalid)?))
+    Ok((parse_submission_id(id)?, ordinal.parse().map_err(invalid)?))
 }

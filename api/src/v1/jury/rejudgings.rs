@@ -12,7 +12,7 @@ use gavel_service::jury::views::rejudgings::{
 };
 use gavel_service::paging::PageQuery;
 use gavel_service::submissions::views::shapes::SubmissionView;
-use gavel_service::{Scope, Service, submission_id};
+use gavel_service::{Scope, Service, parse_submission_id};
 use judging::ids::{ContestId, JudgementId};
 use serde::Deserialize;
 use utoipa::IntoParams;
@@ -106,7 +106,8 @@ pub(crate) async fn submission(
     Authenticated(caller): Authenticated,
     path: web::Path<(String, String)>,
 ) -> ApiResult {
-    let found = service.preview_submission(&caller, &path.0, submission_id(&path.1)?);
+    let found =
+        service.preview_rejudged_submission(&caller, &path.0, parse_submission_id(&path.1)?);
     Ok(HttpResponse::Ok().json(found.await?))
 }
 
@@ -119,7 +120,7 @@ pub(crate) async fn pause(
     Authenticated(caller): Authenticated,
     id: web::Path<String>,
 ) -> ApiResult {
-    Ok(HttpResponse::Ok().json(service.pause_rejudging(&caller, &id, true).await?))
+    Ok(HttpResponse::Ok().json(service.set_rejudging_paused(&caller, &id, true).await?))
 }
 
 /// Continues a paused rejudging.
@@ -131,7 +132,7 @@ pub(crate) async fn resume(
     Authenticated(caller): Authenticated,
     id: web::Path<String>,
 ) -> ApiResult {
-    Ok(HttpResponse::Ok().json(service.pause_rejudging(&caller, &id, false).await?))
+    Ok(HttpResponse::Ok().json(service.set_rejudging_paused(&caller, &id, false).await?))
 }
 
 /// Makes all new judgements count, in one step.
@@ -170,7 +171,7 @@ pub(crate) async fn generations(
 ) -> ApiResult {
     Ok(HttpResponse::Ok().json(
         service
-            .generations(&caller, submission_id(&id)?, &page)
+            .generations(&caller, parse_submission_id(&id)?, &page)
             .await?,
     ))
 }
@@ -191,7 +192,7 @@ pub(crate) async fn generation(
         )
     };
     let judgement = JudgementId {
-        submission: submission_id(&path.0)?,
+        submission: parse_submission_id(&path.0)?,
         generation: path.1.parse().map_err(invalid)?,
     };
     Ok(HttpResponse::Ok().json(service.read_generation(&caller, judgement).await?))

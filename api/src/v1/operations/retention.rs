@@ -26,7 +26,7 @@ pub(crate) async fn read_tenant_retention(
     Authenticated(caller): Authenticated,
     path: web::Path<String>,
 ) -> Result<web::Json<RetentionPeriods>, ApiError> {
-    Ok(web::Json(access.read_periods(&caller, &path)?))
+    Ok(web::Json(access.tenant_retention_periods(&caller, &path)?))
 }
 
 /// Changes the retention periods of a tenant.

@@ -142,7 +142,7 @@ pub(crate) async fn read(
     system: web::Data<System>,
     Authenticated(caller): Authenticated,
 ) -> Result<web::Json<SystemView>, ApiError> {
-    let (store, admission) = system.service().status(&caller)?;
+    let (store, admission) = system.service().store_and_admission_status(&caller)?;
     let members = system.service().cluster_status(&caller)?;
     let report = match system.judging() {
         Some(half) => half

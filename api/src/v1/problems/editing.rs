@@ -29,7 +29,7 @@ pub(crate) async fn definition(
     id: web::Path<String>,
 ) -> Result<HttpResponse, ApiError> {
     let id = ProblemId(id.into_inner());
-    let (hash, definition) = service.definition(&caller, &id).await?;
+    let (hash, definition) = service.problem_definition(&caller, &id).await?;
     Ok(HttpResponse::Ok()
         .insert_header((ETAG, format!("\"{hash}\"")))
         .json(definition))
@@ -134,7 +134,7 @@ async fn apply(system: &System, caller: &Caller, id: String, edit: Edit) -> Edit
             Err(Refusal::Problem(ProblemError::Outdated))
                 if began.elapsed() < CONTENTION_TIMEOUT => {}
             stored => {
-                system.problems_changed();
+                system.start_measuring_time_limits();
                 return Ok(web::Json(stored?));
             }
         }

@@ -133,7 +133,7 @@ pub(crate) async fn import(
         .filter_map(|it| it.to_str().ok());
     tokio::select! {
         _ = tokio::time::timeout(preferred_wait(preferences), join_all(jobs)) => {}
-        () = system.wait_for_shutdown() => {}
+        () = system.wait_until_draining() => {}
         () = connections::closed(request) => {}
     }
     let mut all = Collection::default();

@@ -5,7 +5,9 @@ use actix_web::http::header::{
     ACCEPT_LANGUAGE, CACHE_CONTROL, CONTENT_DISPOSITION, CONTENT_SECURITY_POLICY,
 };
 use actix_web::{HttpRequest, HttpResponse, HttpResponseBuilder, web};
-use gavel_service::{Body, Caller, Download, OpenFile, RenderedStatement, Service};
+use gavel_service::{
+    Caller, OpenFile, OpenFileContent, RenderedStatement, Service, StatementDownload,
+};
 use judging::ids::ProblemId;
 use serde::Deserialize;
 use tokio::io::AsyncReadExt;
@@ -80,7 +82,7 @@ pub(crate) async fn attachment(
     path: web::Path<(String, String)>,
 ) -> Result<HttpResponse, ApiError> {
     let (id, name) = path.into_inner();
-    download(&service, &caller, id, Download::Attachment(name)).await
+    download(&service, &caller, id, StatementDownload::Attachment(name)).await
 }
 
 /// Downloads a sample file of a problem.
@@ -93,7 +95,7 @@ pub(crate) async fn sample(
     path: web::Path<(String, String)>,
 ) -> Result<HttpResponse, ApiError> {
     let (id, name) = path.into_inner();
-    download(&service, &caller, id, Download::Sample(name)).await
+    download(&service, &caller, id, StatementDownload::Sample(name)).await
 }
 
 /// Downloads all sample files of a problem as a zip archive.
@@ -105,18 +107,24 @@ pub(crate) async fn samples_zip(
     Authenticated(caller): Authenticated,
     id: web::Path<String>,
 ) -> Result<HttpResponse, ApiError> {
-    download(&service, &caller, id.into_inner(), Download::SamplesZip).await
+    download(
+        &service,
+        &caller,
+        id.into_inner(),
+        StatementDownload::SamplesZip,
+    )
+    .await
 }
 
 async fn download(
     service: &Service,
     caller: &Caller,
     id: String,
-    wanted: Download,
+    wanted: StatementDownload,
 ) -> Result<HttpResponse, ApiError> {
     let name = match &wanted {
-        Download::Attachment(name) | Download::Sample(name) => name.clone(),
-        Download::SamplesZip => format!("{id}-samples.zip"),
+        StatementDownload::Attachment(name) | StatementDownload::Sample(name) => name.clone(),
+        StatementDownload::SamplesZip => format!("{id}-samples.zip"),
     };
     let id = ProblemId(id);
     let file = service.statement_download(caller, &id, wanted).await?;
@@ -148,8 +156,8 @@ fn saved_name(path: &str) -> String {
 fn send(mut response: HttpResponseBuilder, file: OpenFile) -> HttpResponse {
     response.content_type(file.media_type);
     match file.body {
-        Body::Bytes(bytes) => response.body(web::Bytes::from_owner(bytes)),
-        Body::File(file, bytes) => {
+        OpenFileContent::Bytes(bytes) => response.body(web::Bytes::from_owner(bytes)),
+        OpenFileContent::File(file, bytes) => {
             let chunks = ReaderStream::with_capacity(file.take(bytes), CHUNK_BYTES);
             response.body(SizedStream::new(bytes, chunks))
         }

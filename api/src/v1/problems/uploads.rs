@@ -24,7 +24,7 @@ use gavel_service::problems::{
 use gavel_service::{Caller, Refusal};
 use judging::definitions::{self, Comparison, ProblemBody, Visibility};
 use judging::packages::report::Waiver;
-use judging::reserve::CheckedFile;
+use judging::reserve::DiskSpaceCheckedFile;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 use store::records::without_hook;
@@ -141,14 +141,14 @@ pub(crate) async fn upload(
         )
         .await?
     } else {
-        let archive = service.receive_archive(&caller).await?;
+        let archive = service.prepare_archive_upload(&caller).await?;
         refuse_while_draining(&system)?;
         if let Some(id) = &settings.id {
             service.new_problem_id(&caller, id)?;
         }
         let file_name = receive(&system, &request, body, &archive.path()).await?;
         match service
-            .open_archive(&caller, archive, file_name, Box::new(settings), choices)
+            .unpack_archive(&caller, archive, file_name, Box::new(settings), choices)
             .await?
         {
             ArchiveContents::Native(source) => {
@@ -211,7 +211,7 @@ pub(crate) async fn put_in_use(
 ) -> Result<UploadedView, ApiError> {
     let pending = stage_and_try(system, caller, source, expected).await?;
     let stored = system.service().store_version(caller, pending).await;
-    system.problems_changed();
+    system.start_measuring_time_limits();
     Ok(stored?)
 }
 
@@ -229,13 +229,13 @@ pub(super) async fn stage_and_try(
         .await?;
     if let Some(package) = pending.package() {
         let warning = trial::check(system.service(), system.environment(), package).await;
-        let warning = warning.map_err(|why| ApiError::package(why.code, why.message))?;
+        let warning = warning.map_err(|why| ApiError::invalid_package(why.code, why.message))?;
         pending.warnings.extend(warning);
     }
     let service = system.service();
     let here = system.environment();
     service
-        .report_import(here, &mut pending, BTreeSet::new())
+        .attach_import_report(here, &mut pending, BTreeSet::new())
         .await?;
     Ok(pending)
 }
@@ -313,7 +313,7 @@ pub(crate) async fn save(
     let (sender, mut pieces) = mpsc::channel::<web::Bytes>(PIECES);
     let path: PathBuf = archive.to_owned();
     let writer = supervision::blocking(move || {
-        let mut file = CheckedFile::create(&path)?;
+        let mut file = DiskSpaceCheckedFile::create(&path)?;
         while let Some(piece) = pieces.blocking_recv() {
             file.write_all(&piece)?;
         }

@@ -107,7 +107,7 @@ pub(crate) async fn verify(
         .managed_problem(&caller, &ProblemId(id.into_inner()), Scope::Upload)
         .await?;
     let shown = service.shortest_problem_id(&caller, &package.id);
-    let permit = Verifying::begin(caller.tenant.owner())?;
+    let permit = Verifying::begin(caller.tenant.name_or_operator())?;
     let (sender, lines) = mpsc::unbounded_channel();
     let work = actix_web::rt::spawn(async move {
         let _permit = permit;

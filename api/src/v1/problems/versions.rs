@@ -95,7 +95,7 @@ pub(crate) async fn download(
 ) -> Result<HttpResponse, ApiError> {
     let version = query.version.as_deref().map(hash).transpose()?;
     let (name, file) = service
-        .download(&caller, &ProblemId(id.into_inner()), version)
+        .download_package(&caller, &ProblemId(id.into_inner()), version)
         .await?;
     let length = file
         .metadata()
@@ -122,7 +122,7 @@ pub(crate) async fn delete(
         .service()
         .delete_problem(&caller, &id, None, query.force)
         .await?;
-    system.problems_changed();
+    system.start_measuring_time_limits();
     Ok(HttpResponse::NoContent().finish())
 }
 
@@ -144,7 +144,7 @@ pub(crate) async fn delete_version(
         .service()
         .delete_problem(&caller, &id, only, query.force)
         .await?;
-    system.problems_changed();
+    system.start_measuring_time_limits();
     Ok(HttpResponse::NoContent().finish())
 }
 

@@ -13,7 +13,7 @@ use futures_util::{StreamExt, stream};
 use gavel_server::system::System;
 use gavel_service::runs::views::standalone::SnippetView;
 use gavel_service::submissions::views::shapes::{Status, SubmissionView};
-use gavel_service::{Caller, Draft, Refusal, Role, RunDraft, Scope, Service, submission_id};
+use gavel_service::{Caller, Draft, Refusal, Role, RunDraft, Scope, Service, parse_submission_id};
 use judging::ids::SubmissionId;
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
@@ -171,7 +171,7 @@ pub(crate) async fn create_runs(
         system
             .service()
             .runs()
-            .run(
+            .submit(
                 caller,
                 RunDraft {
                     idempotency_key,
@@ -199,7 +199,7 @@ pub(crate) async fn read_submissions(
     query: web::Query<Ids>,
 ) -> Result<HttpResponse, ApiError> {
     read_all(service, caller, &query, async |service, caller, id| {
-        service.read(caller, id).await
+        service.read_submission(caller, id).await
     })
     .await
 }
@@ -213,7 +213,10 @@ pub(crate) async fn read_runs(
 ) -> Result<HttpResponse, ApiError> {
     read_all(service, caller, &query, async |service, caller, id| {
         Ok(SnippetView::from(
-            &service.runs().ran(caller, id, Duration::ZERO).await?,
+            &service
+                .runs()
+                .wait_for_run(caller, id, Duration::ZERO)
+                .await?,
         ))
     })
     .await
@@ -230,7 +233,7 @@ async fn take_all<D>(
     let (mut caller, body) =
         authenticate_and_read(system, request, payload, system.max_run_body).await?;
     if caller.rights.role >= Role::Service {
-        caller.count_as_service();
+        caller.exempt_from_user_rate_limit();
     }
     let (drafts, mut reservation) =
         body.parse(|it| judging::json::parse_batch(it, MAX_ITEMS, read))?;
@@ -314,7 +317,7 @@ async fn read_all<T: Serialize>(
         query
             .ids
             .split_terminator(',')
-            .map(|id| submission_id(id.trim()))
+            .map(|id| parse_submission_id(id.trim()))
             .collect(),
         "ids",
     )?;

@@ -120,7 +120,7 @@ async fn answer_when_judged(
 ) -> HttpResponse {
     let id = taken.receipt.submission;
     if super::await_verdict(system, caller, id, wait).await
-        && let Ok(submission) = system.service().read(caller, id).await
+        && let Ok(submission) = system.service().read_submission(caller, id).await
     {
         return HttpResponse::Ok()
             .insert_header((LOCATION, format!("/api/v1/submissions/{id}")))

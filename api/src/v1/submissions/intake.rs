@@ -72,7 +72,7 @@ pub(crate) fn draft(json: Value) -> Result<(Draft, Vec<String>), ApiError> {
     Ok((
         Draft {
             webhook: WebhookRequest::read(&mut fields)?,
-            ..Draft::new(fields.body()?)
+            ..Draft::new(fields.read_submission()?)
         },
         fields.unread_fields(),
     ))
@@ -80,15 +80,17 @@ pub(crate) fn draft(json: Value) -> Result<(Draft, Vec<String>), ApiError> {
 
 #[cfg(test)]
 mod tests {
-    use judging::drafts::Bounds;
+    use judging::drafts::SubmissionSizeLimits;
 
     use super::*;
 
-    fn parse(body: &[u8]) -> Result<(judging::drafts::Body, Vec<String>), ApiError> {
+    fn parse(
+        body: &[u8],
+    ) -> Result<(judging::drafts::ParsedSubmissionBody, Vec<String>), ApiError> {
         draft(judging::json::parse(body)?).map(|(draft, unknown)| (draft.body, unknown))
     }
 
-    const BOUNDS: Bounds = Bounds {
+    const BOUNDS: SubmissionSizeLimits = SubmissionSizeLimits {
         source_bytes: 32,
         files: 2,
     };

@@ -128,10 +128,10 @@ pub(crate) async fn list(
     page: web::Query<PageQuery>,
 ) -> Result<web::Json<Languages>, ApiError> {
     let table = system.gateway().map(|it| it.languages.table());
-    let all = system.service().catalogue().languages();
+    let all = system.service().language_catalogue().submission_languages();
     let (frameworks, languages): (Vec<_>, Vec<_>) = all.partition(|it| it.runs_tests());
     let page = page
-        .open("languages")?
+        .to_pager("languages")?
         .page_of_unsorted(languages, |it| it.id.clone());
     let [languages, test_frameworks]: [Vec<LanguageView>; 2] =
         [page.items, frameworks].map(|all| {
@@ -193,7 +193,7 @@ fn elsewhere(announced: Option<&AnnouncedToolchain>, language: &Language) -> Lan
 
 fn view(pools: &Pools, language: &Language) -> LanguageView {
     let state = pools
-        .language(&language.id)
+        .language_state(&language.id)
         .unwrap_or(ToolchainState::Testing);
     let variant = match &state {
         ToolchainState::On { toolchain, .. } => Some(toolchain.variant()),

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use actix::AsyncContext;
 use actix::fut::{ActorFutureExt, wrap_future};
 use actix_web_actors::ws::{CloseCode, WebsocketContext};
-use gavel_service::access::{Credentials, Grant};
+use gavel_service::access::{Credentials, VerifiedCredentials};
 use gavel_service::submissions::views::feed;
 use gavel_service::views::times;
 use gavel_service::{Caller, Refusal};
@@ -59,17 +59,26 @@ impl Session {
     fn adopt(
         &mut self,
         caller: Caller,
-        grant: Grant,
+        grant: VerifiedCredentials,
         ctx: &mut WebsocketContext<Self>,
     ) -> Result<(), Refusal> {
-        if self.has_subscribed && !caller.is_same_as(self.watch.caller()) {
+        if self.has_subscribed && !caller.has_same_identity_and_rights(self.watch.caller()) {
             return Err(Refusal::Unauthorized(
                 "the user and the permissions cannot change after a subscription: \
                  connect again, and authenticate first",
             ));
         }
-        let identity = identity(&self.system, caller.clone(), matches!(grant, Grant::Open));
-        ctx.text(feed::envelope("authenticated", 0, times::now(), identity));
+        let identity = identity(
+            &self.system,
+            caller.clone(),
+            matches!(grant, VerifiedCredentials::Open),
+        );
+        ctx.text(feed::serialize_feed_message(
+            "authenticated",
+            0,
+            times::now(),
+            identity,
+        ));
         self.watch.set_caller(caller);
         self.grant = grant;
         self.watch_grant(ctx);

@@ -10,7 +10,7 @@ use super::{Session, SubscriptionName, complain};
 impl Session {
     /// Sends a frame. If it needs outputs from the object store, later frames wait for them.
     pub(super) fn forward(&mut self, frame: &Frame, ctx: &mut WebsocketContext<Self>) {
-        let Some((id, download)) = self.watch.with_outputs(frame) else {
+        let Some((id, download)) = self.watch.verdict_with_evicted_outputs(frame) else {
             return self.send_frame(frame, ctx);
         };
         let download = wrap_future::<_, Self>(download);

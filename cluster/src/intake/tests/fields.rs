@@ -43,7 +43,7 @@ fn unknown_fields_are_warnings_or_errors_as_over_http() {
     incoming
         .headers
         .insert("prefer".into(), text("handling=strict"));
-    let problem = read(&incoming, &bounds()).unwrap_err();
+    let problem = parse_submission_request(&incoming, &bounds()).unwrap_err();
     assert_eq!(
         (problem.code, problem.detail),
         ("invalid_request", request.warnings.join(""))
@@ -101,8 +101,9 @@ fn a_nestjs_message_is_unwrapped_and_gets_one_reply() {
     assert_eq!(submission(request).problem.as_str(), "hello");
     let run = json!({"pattern": "submit.run", "data": {"language": "bash", "source": "cat"}});
     assert!(matches!(good(&sent(&run)).work, RequestedWork::Run(_)));
-    let problem = read(&sent(&json!({"pattern": "a", "data": {}})), &bounds()).unwrap_err();
+    let problem = parse_submission_request(&sent(&json!({"pattern": "a", "data": {}})), &bounds())
+        .unwrap_err();
     assert_eq!(problem.pointer.as_deref(), Some("#/data/problem"));
-    let problem = read(&sent(&hello()), &bounds()).unwrap_err();
+    let problem = parse_submission_request(&sent(&hello()), &bounds()).unwrap_err();
     assert_eq!(problem.code, "unsupported_media_type");
 }

@@ -70,7 +70,7 @@ pub(super) fn taken() -> acceptor::Accepted {
 }
 
 /// The outcome of a contest submission.
-pub(super) fn outcome() -> Outcome {
+pub(super) fn outcome() -> ResultPayload {
     let submission = Submission {
         id: report().judgement.submission,
         problem: "hello".into(),
@@ -94,10 +94,10 @@ pub(super) fn outcome() -> Outcome {
         ..ScoreScale::default()
     };
     let report = report();
-    Outcome::of_submission(
+    ResultPayload::of_submission(
         &submission,
         &report,
-        &scale.achieved(&submission, report.verdict, report.score),
+        &scale.solve_status(&submission, report.verdict, report.score),
     )
 }
 
@@ -162,7 +162,7 @@ fn replies_match_the_schemas() {
         assert!(codes.contains(&case["code"]), "{case}");
     }
 
-    let reply = outcome().reply(&to);
+    let reply = outcome().into_reply(&to);
     let names = ["problem", "contest", "team", "user", "tenant"].map(|name| &reply.body[name]);
     assert_eq!(names, ["hello", "final", "otters", "ada", "acme"]);
     assert_eq!(reply.body["metadata"], json!({"row": 17}));

@@ -44,7 +44,7 @@ fn celery_task_is_read_as_a_submission() {
     let code = |body: Value, change: &dyn Fn(&mut IncomingMessage)| {
         let mut incoming = call(&body);
         change(&mut incoming);
-        let problem = read(&incoming, &bounds()).unwrap_err();
+        let problem = parse_submission_request(&incoming, &bounds()).unwrap_err();
         let target = reply_address(&incoming, &bounds()).unwrap();
         assert_eq!(
             (target.form, target.correlation_id.is_some()),
@@ -155,7 +155,8 @@ fn cloud_event_is_read_as_a_submission() {
     let changed = |name: &str, value: Value| {
         let mut event = event.clone();
         event[name] = value;
-        read(&structured(&event), &bounds()).map_err(|problem| (problem.code, problem.pointer))
+        parse_submission_request(&structured(&event), &bounds())
+            .map_err(|problem| (problem.code, problem.pointer))
     };
     assert_eq!(changed("type", json!("x")).unwrap_err().0, "unknown_type");
     assert_eq!(
@@ -209,7 +210,7 @@ fn celery_gets_success_and_failure_replies_in_its_own_format() {
     let request = good(&call(&json!([[], hello(), {}])));
     let to = request.reply.clone().unwrap();
     assert_eq!(accepted_reply(&to, &request, &taken()), None);
-    let target = outcome().reply(&to).body;
+    let target = outcome().into_reply(&to).body;
     assert_eq!(
         (&target["status"], &target["result"]["verdict"]),
         (&json!("SUCCESS"), &json!("WA"))

@@ -1,17 +1,17 @@
 //! Hands over the kept commits, each whole or not at all.
 
-use actors::janitor::Obsolescence;
+use actors::janitor::ObsoleteRecordChecker;
 use judging::erasures::Erasure;
 use judging::records::{AUDIT, Commit, DISABLED, ERASURE, REQUEST, REVISION, RecordSet};
 use store::StoreError;
 
 use super::sink::commit_messages;
 use super::{Detached, Pass, blocking};
-use crate::rules::handover::{Decision, Found, Item, decide};
+use crate::rules::handover::{HandoverAction, HandoverItem, StateInHistory, decide};
 
 impl Pass<'_> {
     pub(super) async fn commits(&mut self) -> Result<(), Detached> {
-        let mut obsolescence = Obsolescence::new(self.new, self.new.clock().now());
+        let mut obsolescence = ObsoleteRecordChecker::new(self.new, self.new.clock().now());
         // Once the history's kept commits reach back to one of these, it would keep the later ones.
         let mut is_in_reach = false;
         for (id, _) in blocking(self.old, |old| old.kept_commits()).await? {
@@ -24,19 +24,23 @@ impl Pass<'_> {
                 continue;
             };
             let found = if !is_in_reach && self.has_writes(&commit, &mut obsolescence)? {
-                Found::Present
+                StateInHistory::Present
             } else if self.new.conditions_hold(&commit.conditions)? {
-                Found::Missing
+                StateInHistory::Missing
             } else {
-                Found::Conflicting
+                StateInHistory::Conflicting
             };
             let is_in_effect = self.is_in_effect(&commit)?;
-            match decide(Item::Commit { is_in_effect }, found, self.may_publish) {
-                Decision::Skip if found == Found::Present => {}
-                Decision::Skip => self.settle(&commit),
+            match decide(
+                HandoverItem::Commit { is_in_effect },
+                found,
+                self.may_publish,
+            ) {
+                HandoverAction::Skip if found == StateInHistory::Present => {}
+                HandoverAction::Skip => self.settle(&commit),
                 // If another commit comes first, the next pass finds the conflict.
-                Decision::Publish => self.publish_commit(commit).await?,
-                Decision::SetAside => {
+                HandoverAction::Publish => self.publish_commit(commit).await?,
+                HandoverAction::SetAside => {
                     self.settle(&commit);
                     self.report_commit(commit);
                 }
@@ -49,7 +53,7 @@ impl Pass<'_> {
     fn has_writes(
         &self,
         commit: &Commit,
-        obsolescence: &mut Obsolescence,
+        obsolescence: &mut ObsoleteRecordChecker,
     ) -> Result<bool, StoreError> {
         for write in &commit.writes {
             let current = self.new.record(&write.kind, &write.key)?;
@@ -140,7 +144,7 @@ fn is_trace(write: &RecordSet) -> bool {
 fn has_effect_of(kind: &str, own: &str, current: &str) -> bool {
     let erasure = |value| serde_json::from_str::<Erasure>(value).ok();
     match (kind, erasure(own)) {
-        (ERASURE, Some(own)) => own.repeated_over(erasure(current)).is_none(),
+        (ERASURE, Some(own)) => own.merged_into(erasure(current)).is_none(),
         // The value is only a time.
         (DISABLED, _) => own.is_empty() == current.is_empty(),
         _ => own == current,

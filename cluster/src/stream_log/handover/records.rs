@@ -1,14 +1,14 @@
 //! Hands over kept results and the records that are written without a commit. Reports the other
 //! records that the history lacks.
 
-use actors::janitor::Obsolescence;
+use actors::janitor::ObsoleteRecordChecker;
 use judging::records::{AUDIT, DELIVERY, RecordSet};
 use store::{Store, StoreError};
 
 use super::{Detached, Pass, blocking};
 use crate::cursor::Cursor;
 use crate::messages::StreamMessage;
-use crate::rules::handover::{Decision, Found, Item, decide};
+use crate::rules::handover::{HandoverAction, HandoverItem, StateInHistory, decide};
 
 /// The number of records in one read, and of results in one message.
 const CHUNK: usize = 256;
@@ -36,16 +36,16 @@ impl Pass<'_> {
                 let is_cursor =
                     own.kind == DELIVERY && serde_json::from_str::<Cursor>(&own.value).is_ok();
                 let item = if is_cursor {
-                    Item::Rebuilt
+                    HandoverItem::Rebuilt
                 } else {
-                    Item::of_record(&own)
+                    HandoverItem::of_record(&own)
                 };
                 match decide(item, found, self.may_publish) {
-                    Decision::Skip => {}
-                    Decision::Publish => {
+                    HandoverAction::Skip => {}
+                    HandoverAction::Publish => {
                         changes.push(self.change(vec![StreamMessage::Record(own)]))
                     }
-                    Decision::SetAside => self.report_record(own),
+                    HandoverAction::SetAside => self.report_record(own),
                 }
             }
             metrics::counter!("gavel_records_republished_total").increment(changes.len() as u64);
@@ -69,12 +69,15 @@ impl Pass<'_> {
     pub(super) async fn results(&mut self) -> Result<(), Detached> {
         let mut after = None;
         while self.may_publish {
-            let rows = blocking(self.old, move |old| old.kept_rows(after.as_ref(), CHUNK)).await?;
+            let rows = blocking(self.old, move |old| {
+                old.results_and_tallies(after.as_ref(), CHUNK)
+            })
+            .await?;
             after = rows.last().cloned();
             if rows.is_empty() {
                 break;
             }
-            let missing = self.new.missing_kept_rows(rows)?;
+            let missing = self.new.missing_results_and_tallies(rows)?;
             if !missing.is_empty() {
                 let change = self.change(vec![StreamMessage::Results(missing)]);
                 self.send(vec![change]).await?;
@@ -89,20 +92,20 @@ fn compare(
     old: &Store,
     new: &Store,
     after: Option<&RecordSet>,
-) -> Result<Vec<(RecordSet, Found)>, StoreError> {
-    let mut obsolescence = Obsolescence::new(new, new.clock().now());
+) -> Result<Vec<(RecordSet, StateInHistory)>, StoreError> {
+    let mut obsolescence = ObsoleteRecordChecker::new(new, new.clock().now());
     let mut compared = Vec::new();
     for own in old.records_after(None, after, CHUNK)? {
         let current = new.record(&own.kind, &own.key)?;
         let value = current.as_ref().map_or("", |current| &current.value);
         let found = if value == own.value || !own.replaces(current.as_ref()) {
-            Found::Present
+            StateInHistory::Present
         } else if obsolescence.is_obsolete(&own)? {
-            Found::Purged
+            StateInHistory::Purged
         } else if current.is_some() && value.is_empty() {
-            Found::Conflicting
+            StateInHistory::Conflicting
         } else {
-            Found::Missing
+            StateInHistory::Missing
         };
         compared.push((own, found));
     }

@@ -63,7 +63,7 @@ impl Report {
             text +=
                 &format!("\nThese restrictions were repeated, and are in force:\n\n{repeated}\n");
         }
-        let report = blocking(store, move |store| store.set_aside(&dir, &text)).await?;
+        let report = blocking(store, move |store| store.set_aside_previous(&dir, &text)).await?;
         metrics::counter!("gavel_commits_undone_total").increment(self.commits);
         tracing::error!(
             count,

@@ -8,7 +8,7 @@ use store::{Store, StoreError, SubmissionHead};
 
 use super::{Change, Detached, IN_FLIGHT, Pass, blocking};
 use crate::messages::{Amendments, Envelope, JobMetadata, StreamMessage, VerdictMessage};
-use crate::rules::handover::{Decision, Found, Item, decide};
+use crate::rules::handover::{HandoverAction, HandoverItem, StateInHistory, decide};
 
 /// The number of amendments in one message, which keeps it below the broker's limit.
 const MAX_AMENDMENTS: usize = 10_000;
@@ -16,7 +16,7 @@ const MAX_AMENDMENTS: usize = 10_000;
 /// What the history has of a submission.
 struct Compared {
     id: SubmissionId,
-    found: Found,
+    found: StateInHistory,
     /// What the report says about it.
     difference: String,
     /// The amendments that the history lacks.
@@ -39,10 +39,10 @@ impl Pass<'_> {
             next = last;
             let mut missing = Vec::new();
             for one in compared {
-                match decide(Item::Submission, one.found, self.may_publish) {
-                    Decision::Skip => {}
-                    Decision::Publish => missing.push(one.id),
-                    Decision::SetAside => {
+                match decide(HandoverItem::Submission, one.found, self.may_publish) {
+                    HandoverAction::Skip => {}
+                    HandoverAction::Publish => missing.push(one.id),
+                    HandoverAction::SetAside => {
                         let line = format!("submission {}: {}", one.id, one.difference);
                         self.report.set_aside(line);
                     }
@@ -77,7 +77,7 @@ impl Pass<'_> {
             let mut missing = Vec::new();
             for id in ids {
                 if let Some(head) = old.submission_head(id)?
-                    && compare(&head, old, &new)?.found == Found::Missing
+                    && compare(&head, old, &new)?.found == StateInHistory::Missing
                 {
                     missing.push(id);
                 }
@@ -108,7 +108,12 @@ impl Pass<'_> {
     }
 
     async fn hand_over_amendments(&mut self, amendments: Vec<Amendment>) -> Result<(), Detached> {
-        if decide(Item::Submission, Found::Missing, self.may_publish) == Decision::Publish {
+        if decide(
+            HandoverItem::Submission,
+            StateInHistory::Missing,
+            self.may_publish,
+        ) == HandoverAction::Publish
+        {
             let at = amendments[0].at;
             let messages = vec![StreamMessage::Amended(Amendments {
                 amendments,
@@ -133,7 +138,7 @@ fn compare(own: &SubmissionHead, old: &Store, new: &Store) -> Result<Compared, S
     let id = own.submission.id;
     let mut compared = Compared {
         id,
-        found: Found::Purged,
+        found: StateInHistory::Purged,
         difference: "the cluster lacks it, or its verdict".to_owned(),
         amendments: Vec::new(),
     };
@@ -149,21 +154,21 @@ fn compare(own: &SubmissionHead, old: &Store, new: &Store) -> Result<Compared, S
     if let Some((one, other)) = Envelope::from_stored(old, id)?.zip(Envelope::from_stored(new, id)?)
         && !one.has_same_content(&other)
     {
-        compared.found = Found::Conflicting;
+        compared.found = StateInHistory::Conflicting;
         compared.difference = "the cluster has other content with this id".to_owned();
         return Ok(compared);
     }
     let result = |store: &Store| {
-        let summary = store.summary_at(JudgementId::first(id))?;
+        let summary = store.verdict_summary_at(JudgementId::first(id))?;
         Ok::<_, StoreError>(summary.map(|summary| (summary.verdict, summary.score)))
     };
     compared.found = match (result(old)?, result(new)?) {
         (Some(shown), Some(counts)) if shown != counts => {
             compared.difference = format!("its result was {shown:?}, and is {counts:?}");
-            Found::Conflicting
+            StateInHistory::Conflicting
         }
-        (verdict, None) if verdict.is_some() || !is_stored => Found::Missing,
-        _ => Found::Present,
+        (verdict, None) if verdict.is_some() || !is_stored => StateInHistory::Missing,
+        _ => StateInHistory::Present,
     };
     let known = new.amendments(id)?;
     compared.amendments = old.amendments(id)?;
@@ -193,7 +198,7 @@ fn load(old: &Store, id: SubmissionId) -> Result<Option<Change>, StoreError> {
             StreamMessage::Judged(Box::new(VerdictMessage { report, of })),
         ),
         None => {
-            of.deferred = old.must_wait(of.without_files());
+            of.deferred = old.must_defer_judging(of.without_files());
             (received_at, StreamMessage::Accepted(Box::new(of)))
         }
     };

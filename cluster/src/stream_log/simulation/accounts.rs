@@ -39,7 +39,7 @@ fn text(value: &Value) -> String {
 impl World {
     async fn administer(&self, at: usize, request: AdminRequest) -> Value {
         let access = &self.gateways[at].process().access;
-        access.execute(request).await.unwrap()
+        access.execute_admin_request(request).await.unwrap()
     }
 
     async fn list(&self, at: usize, request: AdminRequest) -> Vec<Value> {
@@ -56,7 +56,12 @@ impl World {
 
     /// Makes one random change.
     pub(super) async fn change_accounts(&mut self, at: usize) {
-        if self.gateways[at].process().access.is_open().unwrap() {
+        if self.gateways[at]
+            .process()
+            .access
+            .is_authentication_disabled()
+            .unwrap()
+        {
             return;
         }
         let users = self.list(at, AdminRequest::Users).await;

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::sync::atomic::Ordering;
 use std::time::Duration;
 
-use actors::contests::Files;
+use actors::contests::LoadedContestFiles;
 use actors::janitor::Cleaner;
 use judging::amendments::{Action, Amendment};
 use judging::erasures::{ERASURES, Erasure};
@@ -40,7 +40,12 @@ struct Replica {
 }
 
 impl Replica {
-    fn new(stream: &Arc<Stream>, ahead_days: i64, keep_days: u32, contest_files: Files) -> Self {
+    fn new(
+        stream: &Arc<Stream>,
+        ahead_days: i64,
+        keep_days: u32,
+        contest_files: LoadedContestFiles,
+    ) -> Self {
         let setup = Setup {
             name: format!("ahead-{ahead_days}"),
             clock: Arc::new(ManualClock::new(Timestamp(START.0 + ahead_days * DAY_MS))),
@@ -189,7 +194,7 @@ impl Writer {
             .begin([Aggregate::new("erasures", "")])
             .await
             .unwrap();
-        tx.set(&ERASURES.stored_key(key), &erasure);
+        tx.set(&ERASURES.key_from_stored(key), &erasure);
         tx.commit().await.unwrap();
     }
 
@@ -202,18 +207,18 @@ impl Writer {
 async fn replicate(seed: u64, decides_locally: bool) -> Vec<Vec<String>> {
     let stream = Arc::new(Stream::default());
     let mut writer = Writer {
-        leader: Replica::new(&stream, 0, 3, Files::default()),
+        leader: Replica::new(&stream, 0, 3, LoadedContestFiles::default()),
         random: Random::new(seed),
         submissions: Vec::new(),
     };
-    let without_contest = Files {
+    let without_contest = LoadedContestFiles {
         is_in_cluster: true,
         removed: ["final".into()].into(),
-        ..Files::default()
+        ..LoadedContestFiles::default()
     };
     let mut followers = [
         Replica::new(&stream, 400, 1, without_contest),
-        Replica::new(&stream, -400, 0, Files::default()),
+        Replica::new(&stream, -400, 0, LoadedContestFiles::default()),
     ];
     followers[1].decides_locally = decides_locally;
     let leader = writer.leader.process();
@@ -234,13 +239,18 @@ async fn replicate(seed: u64, decides_locally: bool) -> Vec<Vec<String>> {
                 follower.process().clean().await;
                 writer.leader.read(usize::MAX).await;
             }
-            3 if follower.process().store().expires_through_stream().unwrap() => {
+            3 if follower
+                .process()
+                .store()
+                .expires_only_through_stream()
+                .unwrap() =>
+            {
                 // The store must refuse this.
                 let local = Cleaner {
                     stream: None,
                     ..follower.process().cleaner.clone()
                 };
-                local.expire().await.unwrap();
+                local.delete_expired().await.unwrap();
             }
             4..10 => follower.read(1 + random.below(12)).await,
             _ => {}

@@ -34,7 +34,7 @@ fn erase_questions(records: &Records, tx: &mut Transaction, user: &str, until: T
         question["by"] = "".into();
         question["text"] = "(This question was erased.)".into();
         tx.add_write_dependency(questions()).unwrap();
-        tx.set(&QUESTIONS.stored_key(key), &question);
+        tx.set(&QUESTIONS.key_from_stored(key), &question);
     }
 }
 
@@ -63,8 +63,8 @@ impl World {
         let earlier = records.store().erasure(&key).unwrap();
         let mut tx = records.begin([erasures()]).await.unwrap();
         tx.set(
-            &ERASURES.stored_key(&key),
-            &Erasure::numbered(&always, now, earlier),
+            &ERASURES.key_from_stored(&key),
+            &Erasure::covering_all_accepted(&always, now, earlier),
         );
         erase_questions(records, &mut tx, author.user.as_str(), now);
         tx.commit().await.unwrap();
@@ -80,7 +80,7 @@ impl World {
             let until = Timestamp(follow_up["at"].as_i64().unwrap());
             let mut tx = records.begin([erasures()]).await.unwrap();
             erase_questions(records, &mut tx, user, until);
-            tx.delete(&FOLLOW_UPS.stored_key(&key));
+            tx.delete(&FOLLOW_UPS.key_from_stored(&key));
             tx.commit().await.unwrap();
         }
     }

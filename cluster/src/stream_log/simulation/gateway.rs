@@ -66,7 +66,7 @@ impl Gateway {
         self.mode = mode;
         self.instance = Uuid::now_v7();
         self.detach();
-        if mode == Mode::Alone && self.store().position().unwrap().is_some() {
+        if mode == Mode::Alone && self.store().replica_position().unwrap().is_some() {
             drop(self.store().leave_history());
         } else if mode == Mode::Gateway {
             self.shared().load_summary().unwrap();
@@ -211,9 +211,9 @@ impl World {
                 self.note("adoption", at);
             }
             RecoveryPlan::Fetch(names) => self.fetch(at, &names[0]).await,
-            RecoveryPlan::Start => gateway.marker = survey.marker(&own),
+            RecoveryPlan::Start => gateway.marker = survey.start_marker(&own),
             RecoveryPlan::Await(_) if self.random.permille(500) => {
-                gateway.marker = survey.marker(&own);
+                gateway.marker = survey.start_marker(&own);
                 self.note("accepted absence", at);
             }
             RecoveryPlan::Refused => gateway.is_refused = true,

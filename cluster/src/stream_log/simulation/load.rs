@@ -69,7 +69,7 @@ impl Ledger {
     }
 
     fn list(&mut self, store: &Store, max: usize) {
-        self.cursor = store.resume_verdicts(&self.cursor).unwrap();
+        self.cursor = store.resolve_verdict_cursor(&self.cursor).unwrap();
         for verdict in store.verdicts_after(self.cursor.seq(), max).unwrap() {
             self.listed.insert(verdict.judgement);
             self.cursor.advance_past(&verdict);
@@ -155,7 +155,7 @@ impl World {
         let store = self.gateways[at].store().clone();
         let max = self.random.below(20);
         self.ledger.list(&store, max);
-        let write = CURSOR.key([]).write(&self.ledger.consume(&store, max));
+        let write = CURSOR.key([]).to_write(&self.ledger.consume(&store, max));
         if self.gateways[at].mode == Mode::Alone {
             Records::new(&store, store.clone())
                 .write_all(vec![write])
@@ -234,8 +234,8 @@ impl World {
                 (
                     Aggregate::contest(name),
                     vec![
-                        counter.write(&next),
-                        TRACES.key([&name, &now.0]).write(&true),
+                        counter.to_write(&next),
+                        TRACES.key([&name, &now.0]).to_write(&true),
                     ],
                 )
             }
@@ -353,14 +353,14 @@ impl World {
 }
 
 fn first_verdict(store: &Store, id: SubmissionId) -> Option<String> {
-    let summary = store.summary_at(JudgementId::first(id)).unwrap();
+    let summary = store.verdict_summary_at(JudgementId::first(id)).unwrap();
     summary.map(|summary| summary.verdict.to_string())
 }
 
 fn stamp(store: &Store, Write { kind, key, value }: Write) -> RecordSet {
     let current = store.record(kind, &key).unwrap();
     RecordSet {
-        revision: RecordSet::revision_after(current.as_ref(), store.clock().now()),
+        revision: RecordSet::next_revision(current.as_ref(), store.clock().now()),
         kind: kind.to_owned(),
         key,
         value,
@@ -372,7 +372,7 @@ fn build(records: &Records, aggregate: Aggregate, mut writes: Vec<Write>) -> Com
     let key = REVISIONS.key([&aggregate]);
     let now = store.clock().now();
     let id = CommitId(Uuid::from_u128(now.0 as u128));
-    writes.extend([key.write(&id), AUDITS.key([&id.0]).write(&id)]);
+    writes.extend([key.to_write(&id), AUDITS.key([&id.0]).to_write(&id)]);
 
     Commit {
         id,

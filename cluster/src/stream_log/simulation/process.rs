@@ -4,7 +4,7 @@ use std::path::Path;
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 
-use actors::contests::{Files, Registry};
+use actors::contests::{LoadedContestFiles, Registry};
 use actors::janitor::{Cleaner, ExpiryStream};
 use actors::problems::ProblemLibrary;
 use futures_util::FutureExt;
@@ -23,7 +23,9 @@ use supervision::clock::ManualClock;
 use super::stream::Stream;
 use crate::messages::StreamMessage;
 use crate::stream_log::detached::Detached;
-use crate::stream_log::handover::{self, Repeat, RestrictionRepeater, Sink, SinkRecords};
+use crate::stream_log::handover::{
+    self, RevocationReplayRequest, RevocationReplayer, Sink, SinkRecords,
+};
 use crate::stream_log::reader::Received;
 use crate::stream_log::{Shared, folding, tests};
 
@@ -33,7 +35,7 @@ pub(super) struct Setup {
     pub(super) name: String,
     pub(super) clock: Arc<ManualClock>,
     pub(super) retention: RetentionConfig,
-    pub(super) contest_files: Files,
+    pub(super) contest_files: LoadedContestFiles,
     pub(super) stream: Arc<Stream>,
 }
 
@@ -98,20 +100,23 @@ impl Process {
 
     /// Makes one pass of the janitor.
     pub(super) async fn clean(&self) {
-        self.cleaner.coordinate().await.unwrap();
-        self.cleaner.erase().await.unwrap();
-        self.cleaner.expire().await.unwrap();
-        self.cleaner.purge().await.unwrap();
+        self.cleaner.coordinate_expiry().await.unwrap();
+        self.cleaner.advance_erasures().await.unwrap();
+        self.cleaner.delete_expired().await.unwrap();
+        self.cleaner.purge_obsolete_rows().await.unwrap();
     }
 
     /// Hands the previous stores over, and fails after `max` messages.
     pub(super) async fn hand_over(&self, max: usize) -> Result<(), Detached> {
         let access = Arc::clone(&self.access);
-        let restrictions: RestrictionRepeater = Arc::new(move |repeat: Repeat| {
+        let restrictions: RevocationReplayer = Arc::new(move |repeat: RevocationReplayRequest| {
             let access = Arc::clone(&access);
             Box::pin(async move {
-                let lines =
-                    access.repeat_restrictions(repeat.old, repeat.records, repeat.is_restore);
+                let lines = access.reapply_revocations_and_erasures(
+                    repeat.old,
+                    repeat.records,
+                    repeat.is_restore,
+                );
                 lines
                     .await
                     .map_err(|error| actors::format_error_chain(&error))

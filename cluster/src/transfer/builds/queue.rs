@@ -114,7 +114,7 @@ impl BuildQueue {
     }
 
     /// Returns the directory of a build and its [`BuildSpec::max_bytes`].
-    pub fn files(&self, token: Uuid) -> Option<(PathBuf, u64)> {
+    pub fn dir_and_max_bytes(&self, token: Uuid) -> Option<(PathBuf, u64)> {
         self.with(token, |offer| (offer.files.clone(), offer.spec.max_bytes))
     }
 

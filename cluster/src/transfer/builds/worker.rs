@@ -9,7 +9,7 @@ use std::sync::Arc;
 use std::time::Instant;
 
 use actors::judge::JudgeEnvironment;
-use judging::packages::Leniency;
+use judging::packages::AllowedDeviations;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use ureq::SendBody;
@@ -208,7 +208,8 @@ struct TarReader {
 impl TarReader {
     fn of(dir: &Path) -> io::Result<Self> {
         Ok(Self {
-            tar: PackageTar::of(dir, &Leniency::for_imported()).map_err(io::Error::other)?,
+            tar: PackageTar::of(dir, &AllowedDeviations::for_imported())
+                .map_err(io::Error::other)?,
             piece: Cursor::default(),
         })
     }

@@ -8,14 +8,14 @@ use std::time::Duration;
 use cluster::broker::{Broker, BrokerConfig};
 use cluster::intake::acceptor::{Accepted, Acceptor, Refused};
 use cluster::intake::service::Intake;
-use cluster::intake::{IntakeBounds, Outcome, RequestedWork, SubmissionRequest, amqp};
+use cluster::intake::{IntakeBounds, RequestedWork, ResultPayload, SubmissionRequest, amqp};
 use cluster::messages::ReplyTo;
 use cluster::outbound::ReplySender;
 use cluster::publisher::{Message, Publisher};
 use cluster::topology::Topology;
 use futures_util::future::BoxFuture;
-use judging::drafts::Body;
-use judging::grading::Achievement;
+use judging::drafts::ParsedSubmissionBody;
+use judging::grading::SolveStatus;
 use judging::ids::{JudgementId, SubmissionId, Timestamp};
 use judging::judgements::VerdictReport;
 use judging::submissions::{Extras, Priority, Submission};
@@ -231,7 +231,7 @@ impl Fixture {
 
     /// Returns the next parked message.
     pub(crate) async fn parked(&self) -> BasicGetMessage {
-        self.take(&self.topology.invalid_queue()).await
+        self.take(&self.topology.invalid_message_queue()).await
     }
 
     pub(crate) async fn take(&self, queue: &str) -> BasicGetMessage {
@@ -291,7 +291,7 @@ impl Fixture {
             .unwrap();
         for (queue, expected) in [
             (self.topology.intake_queue(), left),
-            (self.topology.invalid_queue(), set_aside),
+            (self.topology.invalid_message_queue(), set_aside),
         ] {
             // Unacknowledged messages are requeued shortly after the channel closes.
             let mut last = u32::MAX;
@@ -334,7 +334,7 @@ pub(crate) fn hello() -> Value {
 }
 
 /// Returns the body of a request that must be a submission.
-pub(crate) fn submission(request: &SubmissionRequest) -> Body {
+pub(crate) fn submission(request: &SubmissionRequest) -> ParsedSubmissionBody {
     match &request.work {
         RequestedWork::Submission(body) => body.clone(),
         RequestedWork::Run(run) => panic!("{run:?}"),
@@ -343,10 +343,10 @@ pub(crate) fn submission(request: &SubmissionRequest) -> Body {
 
 /// Builds the reply that tells a producer that its submission is correct.
 pub(crate) fn verdict_reply(to: &ReplyTo, id: SubmissionId) -> Message {
-    amqp::message(verdict(id).reply(to))
+    amqp::message_from_reply(verdict(id).into_reply(to))
 }
 
-pub(crate) fn verdict(id: SubmissionId) -> Outcome {
+pub(crate) fn verdict(id: SubmissionId) -> ResultPayload {
     let submission = Submission {
         id,
         problem: "hello".into(),
@@ -362,7 +362,7 @@ pub(crate) fn verdict(id: SubmissionId) -> Outcome {
         idempotency_key: None,
         extras: Extras::default(),
     };
-    Outcome::of_submission(&submission, &report(id), &Achievement::default())
+    ResultPayload::of_submission(&submission, &report(id), &SolveStatus::default())
 }
 
 fn report(submission: SubmissionId) -> VerdictReport {

@@ -120,7 +120,7 @@ async fn a_message_that_cannot_be_decoded_takes_no_neighbour_with_it() {
             })
         })
         .await;
-    let invalid = fixture.topology.invalid_queue();
+    let invalid = fixture.topology.invalid_message_queue();
     for _ in 0..500 {
         if fixture.count(&invalid).await == 2 {
             break;

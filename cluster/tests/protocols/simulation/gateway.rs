@@ -6,8 +6,8 @@ use std::collections::{BTreeMap, HashMap};
 use crate::model::{Folded, State};
 use actors::pool::PoolKind;
 use cluster::rules::Millis;
-use cluster::rules::delivery::dead_lettered_early;
-use cluster::rules::journal::Journal;
+use cluster::rules::delivery::early_dead_letter_count;
+use cluster::rules::journal::UnackedJournalEntries;
 use cluster::rules::leadership::{Leadership, TICK_INTERVAL};
 use cluster::rules::passing::HeldDeadLetter;
 use cluster::rules::presence::{Presence, Role};
@@ -86,7 +86,7 @@ pub(crate) struct Gateway {
     pub(crate) presence: Presence<usize>,
     sweeper: Sweeper,
     leadership: Leadership,
-    journal: Journal,
+    journal: UnackedJournalEntries,
     journal_bodies: HashMap<u64, Shared>,
 }
 
@@ -120,7 +120,7 @@ impl Gateway {
             resting: BTreeMap::new(),
             leadership: Leadership::default(),
             presence: Presence::new(15_000),
-            journal: Journal::default(),
+            journal: UnackedJournalEntries::default(),
             journal_bodies: HashMap::new(),
         }
     }
@@ -173,7 +173,7 @@ impl Gateway {
         self.consumer += 1;
         self.publishing.clear();
         self.resting.clear();
-        self.journal = Journal::default();
+        self.journal = UnackedJournalEntries::default();
         self.journal_bodies.clear();
         self.leadership.resign();
         let delay = core.random.between(200, 1500);
@@ -189,7 +189,7 @@ impl Gateway {
                 tag,
                 count,
                 message,
-            } => match dead_lettered_early(Some(count.into())) {
+            } => match early_dead_letter_count(Some(count.into())) {
                 None => self.bury(tag, &message, core),
                 Some(deliveries) => {
                     let mut message = Message::clone(&message);

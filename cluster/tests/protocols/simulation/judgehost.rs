@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 
 use cluster::rules::Millis;
 use cluster::rules::delivery::{
-    DeliveryAction, JOB_DELIVERIES, PullOrder, PullTarget, QueuedKinds, Slots, SourceQueue,
-    delivery_action,
+    DeliveryAction, HostSlotUsage, MAX_JOB_QUEUE_DELIVERIES, PullOrder, PullTarget, QueuedKinds,
+    SourceQueue, delivery_action,
 };
 use cluster::rules::host_health::HostHealth;
 use cluster::rules::outbox::Outbox;
@@ -231,7 +231,7 @@ impl Judgehost {
         if stopped {
             return;
         }
-        let slots = Slots {
+        let slots = HostSlotUsage {
             total: SLOTS,
             busy: self.runs.len(),
             quarantined: self.runs.values().any(|run| run.quarantined),
@@ -279,7 +279,7 @@ impl Judgehost {
                 }
                 DeliveryAction::ReenterQuarantine => {
                     let mut passed = message.history.clone().unwrap_or_default();
-                    passed.deliveries += JOB_DELIVERIES;
+                    passed.deliveries += MAX_JOB_QUEUE_DELIVERIES;
                     return self.pass_on(tag, *job, passed, core);
                 }
                 DeliveryAction::Judge { attempt } => (false, attempt),
@@ -288,7 +288,7 @@ impl Judgehost {
         if let Some(lack) = self.lacks(*job, core) {
             let mut passed = message.history.clone().unwrap_or_default();
             passed.deliveries += attempt - 1;
-            passed.record_missing(&format!("{:?}", self.who()), lack, "");
+            passed.record_missing_resource(&format!("{:?}", self.who()), lack, "");
             if lack == MissingResource::Content {
                 self.health.record_failed_download();
             }
@@ -350,7 +350,7 @@ impl Judgehost {
         let Some(session) = self.session else {
             return;
         };
-        for key in self.outbox.publish(core.now) {
+        for key in self.outbox.take_due(core.now) {
             let Some((verdict, _)) = self.disk.get(&key) else {
                 continue;
             };

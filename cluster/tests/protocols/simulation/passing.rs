@@ -123,7 +123,7 @@ impl Gateway {
         let mut passed = message.history.clone().unwrap_or_default();
         if core.broken(Mutation::HistoryForgotten) {
             passed = PassingHistory::default();
-            passed.record_missing("", MissingResource::Ability, "");
+            passed.record_missing_resource("", MissingResource::Ability, "");
         }
         let resting = HeldDeadLetter::new(passed, core.now);
         self.resting.insert(tag, (*job, resting));
@@ -141,7 +141,7 @@ impl Gateway {
         for (tag, (job, mut resting)) in std::mem::take(&mut self.resting) {
             let purpose = Some(Purpose::Burial { session, tag });
             let who = self.who_judges(job.payload, core.now);
-            match resting.next(who, core.now) {
+            match resting.next_action(who, core.now) {
                 DeadLetterAction::Rest(_) => {
                     self.resting.insert(tag, (job, resting));
                 }

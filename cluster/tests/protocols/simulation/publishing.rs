@@ -2,7 +2,7 @@
 //! confirms.
 
 use cluster::rules::passing::PassingHistory;
-use judging::amendments::copy_id;
+use judging::amendments::rejudging_copy_id;
 use judging::ids::SubmissionId;
 
 use crate::model::rejudging;
@@ -45,7 +45,7 @@ impl Gateway {
     fn next_step(&self, submission: SubmissionId, number: u32) -> Option<StreamEvent> {
         let amendment = rejudging(submission, number);
         let state = &self.replica.state;
-        let copy = copy_id(&amendment.id, submission);
+        let copy = rejudging_copy_id(&amendment.id, submission);
         state.current(submission)?;
         match self.replica.payload(copy) {
             Some(_) => state.current(copy).map(|_| StreamEvent::Amended(amendment)),

@@ -47,7 +47,7 @@ impl Gateway {
         let clock = Timestamp(core.now as i64 + 3000 * self.index as i64);
         let set = RecordSet {
             kind: "any".to_owned(),
-            revision: RecordSet::revision_after(self.replica.records.get(&key), clock),
+            revision: RecordSet::next_revision(self.replica.records.get(&key), clock),
             key,
             value: if core.random.permille(300) {
                 String::new()

@@ -268,11 +268,11 @@ async fn artifact_with_a_wrong_hash_is_fetched_from_another_gateway() {
     let fixture = Fixture::new(&[&liar, &good]);
     let transfer = fixture.open();
     for _ in 0..2 {
-        assert_eq!(transfer.artifact(hash).await.unwrap(), source);
+        assert_eq!(transfer.fetch_artifact(hash).await.unwrap(), source);
     }
     assert_eq!((liar.asked(), good.asked()), (1, 2));
     let other = ContentHash::of(b"another");
-    let error = transfer.artifact(other).await.unwrap_err();
+    let error = transfer.fetch_artifact(other).await.unwrap_err();
     assert!(
         matches!(error, TransferError::NotFound(TransferTarget::Artifact(what)) if what == other)
     );
@@ -291,7 +291,10 @@ async fn a_snapshot_arrives_whole_or_not_at_all() {
     let transfer = fixture.open();
     let to = fixture.dir.path().join("snapshot");
     let mut urls: Vec<String> = bad.iter().map(|gateway| gateway.url.clone()).collect();
-    let error = transfer.snapshot(urls.clone(), &to).await.unwrap_err();
+    let error = transfer
+        .download_snapshot(urls.clone(), &to)
+        .await
+        .unwrap_err();
     assert!(matches!(&error, TransferError::Failed { attempts, .. } if attempts.len() == 2));
     assert!(error.to_string().contains("older than 0.4.0"), "{error}");
     assert_eq!(names(fixture.dir.path()), ["cache"]);
@@ -300,7 +303,7 @@ async fn a_snapshot_arrives_whole_or_not_at_all() {
         MockResponse::Whole(200, version_2, content.clone()),
     );
     urls.push(good.url.clone());
-    transfer.snapshot(urls, &to).await.unwrap();
+    transfer.download_snapshot(urls, &to).await.unwrap();
     assert!(fs::read(&to).unwrap() == content);
     assert_eq!(names(fixture.dir.path()), ["cache", "snapshot"]);
     assert_eq!(good.asked(), 1);

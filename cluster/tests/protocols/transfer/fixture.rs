@@ -217,7 +217,9 @@ impl Package {
         fs::write(root.join("problem.yaml"), "name: Sum\n").unwrap();
         fs::write(root.join("data/secret/1.in"), input).unwrap();
         fs::write(root.join("data/secret/1.ans"), "3\n").unwrap();
-        let members = || packages::members(&root, &packages::Leniency::default()).unwrap();
+        let members = || {
+            packages::list_package_entries(&root, &packages::AllowedDeviations::default()).unwrap()
+        };
         let mut manifest = ManifestStream::new(members());
         let content = |selection: u8| {
             let mut file = FileStream::new(members(), &[selection]);

@@ -56,7 +56,7 @@ async fn unavailable_package_blocks_no_other_and_is_fetched_once_a_peer_has_it()
     let fixture = Fixture::new(&[&empty, &first]);
     let library = ProblemLibrary::load(Vec::new(), fixture.dir.path());
     let uploads = fixture.dir.path().join("packages");
-    library.open_uploads(&uploads).unwrap();
+    library.enable_uploads(&uploads).unwrap();
     library.adopt_marks(&list(&all).into());
     let sharing = PackageSync {
         transfer: fixture.open(),
@@ -67,11 +67,14 @@ async fn unavailable_package_blocks_no_other_and_is_fetched_once_a_peer_has_it()
     };
     let sharing = tokio::spawn(sharing.run(fixture.gateways.subscribe()));
     comes(&library, "good").await;
-    let limit = library.limits().get(good.hash);
+    let limit = library.measured_limits().get(good.hash);
     assert_eq!(limit.unwrap().limit.as_millis(), 1500, "it came along");
     for problem in ["slow", "forged"] {
         assert!(library.get(&problem.into()).is_none(), "{problem}");
-        assert!(library.current(&problem.into()).is_err(), "{problem}");
+        assert!(
+            library.active_package(&problem.into()).is_err(),
+            "{problem}"
+        );
     }
     let second = Gateway::start(HashMap::from([
         (slow.path(), slow.sent()),

@@ -75,7 +75,10 @@ fn arguments(topology: &Topology) -> Vec<(String, Vec<String>)> {
             topology.intake_queue(),
             [quorum("5"), full, dead_letters("invalid")].concat(),
         ),
-        (topology.invalid_queue(), [quorum("1000000"), kept].concat()),
+        (
+            topology.invalid_message_queue(),
+            [quorum("1000000"), kept].concat(),
+        ),
         (
             topology.leader_queue(),
             [quorum("1000000"), leader].concat(),
@@ -186,7 +189,7 @@ async fn deleted_queue_can_be_declared_again() {
     );
     // With its bindings: a deferred submission goes to the stream and to the journal, and to no job
     // queue.
-    let key = Topology::deferred_key("container", "low");
+    let key = Topology::deferred_routing_key("container", "low");
     fixture
         .publisher
         .publish(fixture.message(&key, "m"), TEST_TIMEOUT)
@@ -243,11 +246,11 @@ async fn wake_and_progress_messages_reach_only_their_own_queues() {
         .publish(fixture.message("ev.ready", "m"), TEST_TIMEOUT)
         .await
         .unwrap();
-    let mut call = fixture.message(&Topology::job_key("microvm", "high"), "other");
+    let mut call = fixture.message(&Topology::job_routing_key("microvm", "high"), "other");
     call.exchange = fixture.topology.wake_exchange();
     fixture.publisher.publish_transient(call.clone());
     call = cluster::publisher::Message {
-        key: Topology::job_key("container", "low"),
+        key: Topology::job_routing_key("container", "low"),
         ..fixture.message("", "call")
     };
     call.exchange = fixture.topology.wake_exchange();

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use actors::job_source::JobSource;
 use actors::pool::PoolKind;
-use cluster::judgehost::{AmqpJobs, HostParts, NoLocalContent};
+use cluster::judgehost::{AmqpJobs, JudgehostDependencies, NoLocalContent};
 use cluster::messages::{Envelope, StreamMessage};
 use cluster::publisher::{Message, Publisher};
 use cluster::topology::Topology;
@@ -45,7 +45,7 @@ async fn stopping_judgehost_requeues_unstarted_jobs_at_once() {
     let _together = together().await;
     let fixture = Fixture::new().await;
     let outbox = tempfile::tempdir().unwrap();
-    let jobs = AmqpJobs::open(HostParts {
+    let jobs = AmqpJobs::open(JudgehostDependencies {
         broker: fixture.broker.clone(),
         topology: fixture.topology.clone(),
         publisher: Publisher::start(&fixture.broker, &fixture.topology),
@@ -68,7 +68,7 @@ async fn stopping_judgehost_requeues_unstarted_jobs_at_once() {
         let message = Message {
             body: message.body(),
             properties: message.properties(Timestamp(1)),
-            ..fixture.message(&Topology::job_key("trusted", "normal"), "")
+            ..fixture.message(&Topology::job_routing_key("trusted", "normal"), "")
         };
         fixture
             .publisher

@@ -20,7 +20,7 @@ use crate::wire::support::{Fixture, TEST_TIMEOUT, together};
 async fn one_confirm_covers_the_queue_and_the_stream() {
     let _together = together().await;
     let fixture = Fixture::new().await;
-    let key = Topology::job_key("trusted", "normal");
+    let key = Topology::job_routing_key("trusted", "normal");
     fixture
         .publisher
         .publish(fixture.message(&key, "m"), TEST_TIMEOUT)
@@ -97,7 +97,7 @@ async fn among_many_messages_exactly_those_without_a_queue_are_unroutable() {
         let fixture = &fixture;
         async move {
             let pool = if n % 7 == 0 { "moon" } else { "container" };
-            let message = fixture.message(&Topology::job_key(pool, "high"), &n.to_string());
+            let message = fixture.message(&Topology::job_routing_key(pool, "high"), &n.to_string());
             (n, fixture.publisher.publish(message, TEST_TIMEOUT).await)
         }
     }))

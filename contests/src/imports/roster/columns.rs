@@ -3,13 +3,13 @@
 use std::collections::HashMap;
 use std::time::Duration;
 
-use judging::times::parse_length;
+use judging::times::parse_human_duration;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
 use utoipa::ToSchema;
 
 use crate::imports::accounts::{LOGIN, PASSWORD, ROLE};
-use crate::sheets::{Header, Row, Sheet, SheetError};
+use crate::sheets::{HeaderRule, Row, Sheet, SheetError};
 
 pub(super) const ADVICE: &str =
     "name the columns in a row above the teams, such as: Team name, Login; or assign the columns";
@@ -178,7 +178,7 @@ impl Layout {
     /// # Errors
     /// Says why the file is not a table.
     pub fn preview(&self, bytes: &[u8]) -> Result<SheetPreview, String> {
-        let roster = self.read_with(bytes, Header::Likely);
+        let roster = self.read_with(bytes, HeaderRule::Likely);
         let roster = roster.map_err(|reason| format!("the spreadsheet: {reason}"))?;
         let sheet = &roster.sheet;
         let column = |at: usize| {
@@ -199,12 +199,12 @@ impl Layout {
 
     pub(super) fn read(&self, bytes: &[u8]) -> Result<Roster, String> {
         match self.columns.is_empty() {
-            true => self.read_with(bytes, Header::Known),
-            false => self.read_with(bytes, Header::Likely),
+            true => self.read_with(bytes, HeaderRule::Known),
+            false => self.read_with(bytes, HeaderRule::Likely),
         }
     }
 
-    fn read_with(&self, bytes: &[u8], default: Header) -> Result<Roster, String> {
+    fn read_with(&self, bytes: &[u8], default: HeaderRule) -> Result<Roster, String> {
         let is_known = |name: &str| {
             HEADINGS
                 .iter()
@@ -212,7 +212,7 @@ impl Layout {
         };
         // "Teams" is a usual title too.
         let weight = |name: &str| u32::from(is_known(name)) * if name == "teams" { 1 } else { 2 };
-        let header = self.header_row.map_or(default, Header::At);
+        let header = self.header_row.map_or(default, HeaderRule::At);
         let sheet = Sheet::read_with(bytes, header, weight).map_err(|error| match error {
             SheetError::NoHeader => format!("{error}; {ADVICE}"),
             _ => error.to_string(),
@@ -234,7 +234,7 @@ impl Layout {
         for (field, names) in HEADINGS {
             let all = names.split(' ').filter_map(|name| sheet.column(name));
             let used = columns.entry(field).or_default();
-            used.extend(all.filter(is_free).filter(|at| sheet.is_filled(*at)));
+            used.extend(all.filter(is_free).filter(|at| sheet.column_has_data(*at)));
             if !field.may_repeat() {
                 used.truncate(1);
             }
@@ -279,7 +279,7 @@ impl Roster {
         let minutes = text.parse::<u32>().ok().filter(|it| is_minutes || *it == 0);
         let length = minutes
             .map(|it| Duration::from_secs(60) * it)
-            .or_else(|| parse_length(text));
+            .or_else(|| parse_human_duration(text));
         length
             .map(Some)
             .ok_or_else(|| format!("cell {} must be like 30m or 0:30:00", row.address(at)))
@@ -289,7 +289,7 @@ impl Roster {
         let is_ignored = |at: usize| match self.field(at) {
             Some(Field::Name | Field::FirstName | Field::LastName) => self.has(Field::Team),
             Some(_) => false,
-            None => self.sheet.is_filled(at),
+            None => self.sheet.column_has_data(at),
         };
         let all = self.sheet.headings.iter().enumerate();
         let ignored = all.filter(|(at, name)| !name.is_empty() && is_ignored(*at));

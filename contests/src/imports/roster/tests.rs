@@ -138,7 +138,7 @@ fn only_the_same_team_gets_an_id_with_a_history() {
         let mut known = used();
         known
             .teams
-            .note_removals(&after("Team,School\nOwls,North").teams, &known.used);
+            .record_removals(&after("Team,School\nOwls,North").teams, &known.used);
         known
     };
     check(removed(), "Team,School\nOwls,North", "owls=");

@@ -83,10 +83,11 @@ impl Exam {
         for (team, problems) in self.passed.iter().enumerate() {
             for (problem, &[first, second]) in PROBLEMS.iter().zip(problems) {
                 // Where subtasks are added, every other team earns them separately.
-                let tries = match self.scoring.adds_subtasks() && team % 2 == 1 {
-                    true => vec![[first, 0], [0, second]],
-                    false => vec![[first, second]],
-                };
+                let tries =
+                    match self.scoring.combines_subtasks_across_submissions() && team % 2 == 1 {
+                        true => vec![[first, 0], [0, second]],
+                        false => vec![[first, second]],
+                    };
                 for passed in tries {
                     id += 1;
                     board.apply(&submitted(id, &format!("t{team}"), problem, MINUTE));

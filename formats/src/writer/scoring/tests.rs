@@ -11,7 +11,7 @@ fn names_sort_in_the_original_order() {
         ("b a a", "1-b 2-a 3-a"),
         ("../x test_group", "1-_.._x 2-test_group"),
     ] {
-        let empty = || Content::bytes("");
+        let empty = || Content::from_bytes("");
         let test = |name| Test::new(name, Input::Given(empty()), Answer::Given(empty()));
         let problem = Problem {
             tests: names.split(' ').map(test).collect(),

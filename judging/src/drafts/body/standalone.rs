@@ -34,7 +34,7 @@ impl Fields {
     ///
     /// # Errors
     /// Fails if a field is missing or malformed.
-    pub fn run_body(&mut self, max: MaxLimits) -> Result<RunRequestBody, DraftError> {
+    pub fn read_run_request(&mut self, max: MaxLimits) -> Result<RunRequestBody, DraftError> {
         const TEXTS: &str = "a list of strings";
         let source = self.bytes("source")?;
         let input = self.input()?;

@@ -47,7 +47,7 @@ pub const ECHO_GENERATOR: &str = "/bin/echo";
 
 /// Returns whether the link `path` is a generator that leads to `echo`.
 #[must_use]
-pub fn is_echo(path: &str, target: &str) -> bool {
+pub fn is_echo_generator_link(path: &str, target: &str) -> bool {
     let mut parts = path.rsplit('/');
     parts
         .next()

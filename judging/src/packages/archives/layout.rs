@@ -44,7 +44,7 @@ impl Layout {
 
     /// Returns the id that the unpacked directory suggests, unless that is the whole archive.
     #[must_use]
-    pub fn name(&self) -> Option<&str> {
+    pub fn suggested_problem_id(&self) -> Option<&str> {
         self.top.file_name()?.to_str().map(id_from_name)
     }
 

@@ -10,8 +10,8 @@ use serde_json::{Map, Value};
 use super::UnusedFile;
 use crate::packages::ini::{INI_FILE, Ini};
 use crate::packages::report::{Absent, Resemblance, Unused};
-use crate::packages::tree::{Dir, Tree};
-use crate::packages::{PackageError, ProblemPackage, Validation};
+use crate::packages::tree::{Dir, PackageTree};
+use crate::packages::{OutputValidation, PackageError, ProblemPackage};
 use crate::yaml;
 
 const SECRET: &str = "data/secret";
@@ -19,14 +19,14 @@ const SECRET: &str = "data/secret";
 /// A package with its settings as they are written.
 pub(super) struct Declarations<'a> {
     package: &'a ProblemPackage,
-    tree: Tree,
+    tree: PackageTree,
     metadata: Value,
     ini: BTreeMap<String, String>,
 }
 
 impl<'a> Declarations<'a> {
     pub(super) fn read(package: &'a ProblemPackage) -> Result<Self, PackageError> {
-        let tree = Tree::open(&package.root, &package.leniency)?;
+        let tree = PackageTree::open(&package.root, &package.leniency)?;
         Ok(Self {
             package,
             metadata: read_yaml(&tree, &tree.root_dir(), "problem.yaml")?,
@@ -137,7 +137,7 @@ impl<'a> Declarations<'a> {
         // A small exercise may consist of its samples. It has no trace of other tests then.
         let is_expected = generators.is_some()
             || !self.package.input_validators.is_empty()
-            || leftovers.iter().any(|it| it.is_in("data"))
+            || leftovers.iter().any(|it| it.is_under_any_of("data"))
             || self.package.root.join(SECRET).exists() && !self.has_only_comparison()?;
         Ok((found == 0 && is_expected).then(|| "only the samples would be judged".to_owned()))
     }
@@ -164,7 +164,7 @@ impl<'a> Declarations<'a> {
     }
 
     fn has_validator(&self) -> bool {
-        matches!(self.package.validation, Validation::Custom { .. })
+        matches!(self.package.validation, OutputValidation::Custom { .. })
     }
 
     fn validation(&self) -> String {
@@ -181,7 +181,7 @@ fn absent(path: &str, reason: &str) -> Absent {
 }
 
 /// A file that is missing or invalid declares nothing.
-fn read_yaml(tree: &Tree, dir: &Dir, name: &str) -> Result<Value, PackageError> {
+fn read_yaml(tree: &PackageTree, dir: &Dir, name: &str) -> Result<Value, PackageError> {
     let text = tree
         .find_file(dir, name)?
         .and_then(|it| tree.text(&it).ok());

@@ -7,7 +7,8 @@ use super::declared::Declarations;
 use super::{UnusedFile, has};
 use crate::packages::report::{ImportOrigin, Resemblance};
 use crate::packages::{
-    Leniency, Member, MemberKind, PackageError, ProblemPackage, SCORING_FILE, Validation,
+    AllowedDeviations, OutputValidation, PackageEntry, PackageEntryKind, PackageError,
+    ProblemPackage, SCORING_FILE,
 };
 
 /// The parts of the format that are read as a whole, or that only the jury's own tools need.
@@ -29,15 +30,15 @@ impl ImportOrigin {
     /// [`PackageError`] if a directory cannot be listed.
     pub fn of_package(package: &ProblemPackage) -> Result<Self, PackageError> {
         let used = used_files(package);
-        let mut found = super::find(&package.root, &package.leniency.linked, |it| {
+        let mut found = super::find_unused_files(&package.root, &package.leniency.linked, |it| {
             used.contains(it)
         })?;
         found.retain(|it| {
             let describes_test =
-                it.is_in("data/sample data/secret") && has(OF_TESTCASE, &it.extension());
+                it.is_under_any_of("data/sample data/secret") && has(OF_TESTCASE, &it.extension());
             let is_scoring = it.path == SCORING_FILE && package.scoring.is_some();
             let is_settings = has(SETTINGS, it.name()) && it.path.contains('/');
-            !(it.is_in(KNOWN) || is_settings || describes_test || is_scoring)
+            !(it.is_under_any_of(KNOWN) || is_settings || describes_test || is_scoring)
         });
         let declared = Declarations::read(package)?;
         let unused = found
@@ -54,20 +55,20 @@ impl ImportOrigin {
     ///
     /// # Errors
     /// [`PackageError`] if a directory cannot be listed.
-    pub fn of_copy(
+    pub fn from_uncopied_tests(
         dir: &Path,
-        leniency: &Leniency,
-        members: &[Member],
+        leniency: &AllowedDeviations,
+        members: &[PackageEntry],
     ) -> Result<Self, PackageError> {
         let copied: HashSet<_> = members
             .iter()
             .filter_map(|it| match &it.kind {
-                MemberKind::File { real, .. } => Some(real.as_path()),
-                MemberKind::Directory => None,
+                PackageEntryKind::File { real, .. } => Some(real.as_path()),
+                PackageEntryKind::Directory => None,
             })
             .collect();
-        let mut lost = super::find(dir, &leniency.linked, |it| copied.contains(it))?;
-        lost.retain(|it| it.is_in("data/secret") && it.extension() == "in");
+        let mut lost = super::find_unused_files(dir, &leniency.linked, |it| copied.contains(it))?;
+        lost.retain(|it| it.is_under_any_of("data/secret") && it.extension() == "in");
         let lost = lost
             .iter()
             .map(|it| it.to_report_entry(Some(Resemblance::Tests)));
@@ -77,8 +78,8 @@ impl ImportOrigin {
 
 fn used_files(package: &ProblemPackage) -> HashSet<&Path> {
     let validators = match &package.validation {
-        Validation::Custom { validators, .. } => validators.as_slice(),
-        Validation::Default(_) => &[],
+        OutputValidation::Custom { validators, .. } => validators.as_slice(),
+        OutputValidation::Default(_) => &[],
     };
     let programs = validators
         .iter()
@@ -100,12 +101,12 @@ fn used_files(package: &ProblemPackage) -> HashSet<&Path> {
 
 fn likely_role(declared: &Declarations<'_>, file: &UnusedFile) -> Option<Resemblance> {
     file.likely_role().filter(|kind| match kind {
-        Resemblance::Tests => file.is_in("data tests testdata secret"),
+        Resemblance::Tests => file.is_under_any_of("data tests testdata secret"),
         // A package may keep the settings of the system that it was converted from.
-        Resemblance::Settings => file.is_in("problem.yml problem.yaml.txt"),
+        Resemblance::Settings => file.is_under_any_of("problem.yml problem.yaml.txt"),
         Resemblance::Checker => {
             let is_prominent = !file.path.contains('/')
-                || file.is_in("output_validator output_validators checker");
+                || file.is_under_any_of("output_validator output_validators checker");
             is_prominent && !declared.decides_validation()
         }
     })

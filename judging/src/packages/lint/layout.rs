@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use super::super::error::PackageError;
 use super::super::tree::{Dir, Entry};
-use super::super::{Format, Validation};
+use super::super::{Format, OutputValidation};
 use super::Lint;
 
 /// The top-level entries that every format allows.
@@ -162,7 +162,7 @@ fn required(lint: &mut Lint<'_>) {
             );
         }
     }
-    if let Validation::Custom { validators, .. } = &package.validation
+    if let OutputValidation::Custom { validators, .. } = &package.validation
         && validators.len() > 1
         && package.communication.is_none()
         && !lint.legacy()

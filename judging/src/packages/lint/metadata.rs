@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use serde_json::{Map, Value};
 
 use super::super::error::PackageError;
-use super::super::{EXTENDED_VERSION, Format, Validation};
+use super::super::{EXTENDED_VERSION, Format, OutputValidation};
 use super::Lint;
 use crate::yaml;
 
@@ -176,7 +176,7 @@ fn legacy_rest(lint: &mut Lint<'_>, map: &Map<String, Value>, format: Format) {
     if !kind.scoring {
         scoring_keys(lint);
     }
-    let flags_unused = matches!(&lint.package.validation, Validation::Default(_))
+    let flags_unused = matches!(&lint.package.validation, OutputValidation::Default(_))
         && lint
             .package
             .testcases

@@ -10,8 +10,8 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use crate::packages::error::PackageError;
-use crate::packages::tree::{File, Tree};
-use crate::reserve::CheckedFile;
+use crate::packages::tree::{File, PackageTree};
+use crate::reserve::DiskSpaceCheckedFile;
 use crate::text;
 
 /// The number of bytes that are read at a time. A NUL among the first ones marks a binary file.
@@ -21,14 +21,14 @@ const MAX_UTF16_BYTES: u64 = 64 << 20;
 
 /// Writes files below one directory.
 pub(super) struct Writer<'a> {
-    tree: &'a Tree,
+    tree: &'a PackageTree,
     target: &'a Path,
     /// The first copy of each source, by its resolved path and whether it is test data.
     written: HashMap<(PathBuf, bool), PathBuf>,
 }
 
 impl<'a> Writer<'a> {
-    pub(super) fn new(tree: &'a Tree, target: &'a Path) -> Self {
+    pub(super) fn new(tree: &'a PackageTree, target: &'a Path) -> Self {
         Self {
             tree,
             target,
@@ -72,13 +72,13 @@ pub fn create_parent(path: &Path) -> io::Result<()> {
 }
 
 /// Creates a file of a package.
-pub fn create(path: &Path, executable: bool) -> io::Result<CheckedFile> {
+pub fn create(path: &Path, executable: bool) -> io::Result<DiskSpaceCheckedFile> {
     create_parent(path)?;
     let file = fs::File::create_new(path)?;
     // Override the umask, because submissions run as other users and may reopen their input.
     let mode = if executable { 0o755 } else { 0o644 };
     file.set_permissions(Permissions::from_mode(mode))?;
-    Ok(CheckedFile::new(file, path))
+    Ok(DiskSpaceCheckedFile::new(file, path))
 }
 
 fn copy(file: &File, target: &Path, is_data: bool) -> io::Result<()> {

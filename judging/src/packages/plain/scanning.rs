@@ -7,7 +7,7 @@ use super::names::{self, Role};
 use crate::packages::error::PackageError;
 use crate::packages::leftovers;
 use crate::packages::report::{Absent, ImportOrigin};
-use crate::packages::tree::{Dir, Entry, File, Tree};
+use crate::packages::tree::{Dir, Entry, File, PackageTree};
 use crate::sorting::natural_key;
 
 /// The maximum number of files, which is also that of an archive.
@@ -37,7 +37,7 @@ pub(super) struct Folder {
 }
 
 impl Folder {
-    pub(super) fn scan(tree: &Tree) -> Result<Self, PackageError> {
+    pub(super) fn scan(tree: &PackageTree) -> Result<Self, PackageError> {
         let mut folder = Self {
             files: Vec::new(),
             top: PathBuf::new(),
@@ -46,7 +46,7 @@ impl Folder {
         Ok(folder)
     }
 
-    fn add(&mut self, tree: &Tree, dir: &Dir, above: &str) -> Result<(), PackageError> {
+    fn add(&mut self, tree: &PackageTree, dir: &Dir, above: &str) -> Result<(), PackageError> {
         let mut entries = tree.list(dir)?;
         entries.retain(|entry| !["__MACOSX", "Thumbs.db", "desktop.ini"].contains(&entry.name()));
         if let ("", [Entry::Dir(name, only)]) = (above, &entries[..])
@@ -97,7 +97,7 @@ impl Folder {
     }
 
     /// Returns the testcases in natural order.
-    pub(super) fn pairs(&self, tree: &Tree) -> Result<Vec<Pair<'_>>, PackageError> {
+    pub(super) fn pairs(&self, tree: &PackageTree) -> Result<Vec<Pair<'_>>, PackageError> {
         if let Some(skipped) = tree.first_warning() {
             let reason = skipped.message.trim_end_matches("; it is ignored");
             return Err(PackageError::Rule {
@@ -140,7 +140,7 @@ impl Folder {
     /// Finds the files that are neither kept nor in `pairs`, and the directories that are joined.
     pub(super) fn origin(
         &self,
-        tree: &Tree,
+        tree: &PackageTree,
         linked: &[PathBuf],
         pairs: &[Pair<'_>],
     ) -> Result<ImportOrigin, PackageError> {
@@ -148,7 +148,7 @@ impl Folder {
         let files = tests.chain(self.kept().map(|(_, file)| file));
         let used: HashSet<_> = files.map(|file| file.real.as_path()).collect();
         let mut unused = Vec::new();
-        for mut file in leftovers::find(tree.root(), linked, |it| used.contains(it))? {
+        for mut file in leftovers::find_unused_files(tree.root(), linked, |it| used.contains(it))? {
             if let Ok(path) = Path::new(&file.path).strip_prefix(&self.top) {
                 file.path = path.to_string_lossy().into_owned();
             }
@@ -198,7 +198,7 @@ fn base_name(path: &str) -> &str {
     path.rsplit('/').next().unwrap_or(path)
 }
 
-fn broken(tree: &Tree, path: &Path, rule: &str) -> PackageError {
+fn broken(tree: &PackageTree, path: &Path, rule: &str) -> PackageError {
     PackageError::Rule {
         path: tree.display_path(path),
         rule: rule.to_owned(),

@@ -21,9 +21,9 @@ fn folder(paths: &str) -> TempDir {
 }
 
 fn converted(dir: &TempDir) -> ProblemPackage {
-    assert!(is_plain(dir.path()));
+    assert!(is_plain_test_folder(dir.path()));
     convert(dir.path(), LIMIT).unwrap();
-    assert!(!is_plain(dir.path()));
+    assert!(!is_plain_test_folder(dir.path()));
     load(dir.path()).unwrap()
 }
 
@@ -168,7 +168,7 @@ fn the_package_has_the_settings_and_room_for_the_largest_answer() {
 }
 
 fn check_refused(dir: &TempDir, expected: &str) {
-    assert!(is_plain(dir.path()), "{expected}");
+    assert!(is_plain_test_folder(dir.path()), "{expected}");
     let count = || fs::read_dir(dir.path()).unwrap().count();
     let before = count();
     let message = convert(dir.path(), LIMIT).unwrap_err().to_string();
@@ -216,7 +216,7 @@ fn packages_and_other_folders_are_not_plain() {
         "sum/problem.yaml, sum/data/secret/1.in, sum/data/secret/1.ans",
         "README.txt, main.cpp, out/Main.class",
     ] {
-        assert!(!is_plain(folder(paths).path()), "{paths}");
+        assert!(!is_plain_test_folder(folder(paths).path()), "{paths}");
     }
 }
 

@@ -6,7 +6,7 @@ use super::super::error::PackageError;
 use super::super::fields::Fields;
 use super::selection::Names;
 use super::{Aggregation, Subtask, is_subtask_name};
-use crate::grading::{share_of_rest, sum_of_points};
+use crate::grading::{equal_share_of_remainder, sum_of_points};
 use crate::yaml;
 
 const MAX_SUBTASKS: usize = 2000;
@@ -131,7 +131,7 @@ fn fill(subtask: &mut Subtask, given: Option<f64>, members: &Members) -> Result<
                 "has {points} points, but its testcases have {total}"
             ));
         }
-        default = share_of_rest(points, total, unstated);
+        default = equal_share_of_remainder(points, total, unstated);
     }
     let filled = members
         .iter()

@@ -5,7 +5,7 @@ use std::io::{Cursor, Write};
 use zip::write::SimpleFileOptions;
 
 use super::*;
-use crate::answers::{is_packed, unpack};
+use crate::answers::{has_zip_signature, unpack};
 
 fn packed(names: &[&str]) -> Vec<u8> {
     let mut archive = zip::ZipWriter::new(Cursor::new(Vec::new()));
@@ -27,7 +27,7 @@ fn package() -> ProblemPackage {
 
 fn check(names: &[&str], expected: &[&str]) {
     let archive = packed(names);
-    assert!(is_packed(&archive));
+    assert!(has_zip_signature(&archive));
     let files = unpack(&package(), &archive, 1000).unwrap();
     let found: Vec<&str> = files.iter().map(|file| file.name.as_str()).collect();
     assert_eq!(found, expected, "{names:?}");
@@ -59,5 +59,5 @@ fn invalid_or_oversized_answer_archive_is_refused() {
     assert!(half.contains("cannot be read"), "{half}");
     let large = unpack(&package(), &whole, 2).unwrap_err();
     assert_eq!(large, "the answers have more than 2 bytes");
-    assert!(!is_packed(b"PK is how many answers begin"));
+    assert!(!has_zip_signature(b"PK is how many answers begin"));
 }

@@ -5,7 +5,7 @@ use std::io::{Cursor, Write as _};
 use zip::write::{SimpleFileOptions, ZipWriter};
 
 use super::*;
-use crate::packages::archives::{ArchiveError, Bounds, unpack, unpack_file};
+use crate::packages::archives::{ArchiveError, ArchiveLimits, unpack, unpack_file};
 
 /// An archive of files, and of links as `name -> target`.
 fn archive(files: &[(&str, &str)], links: &[(&str, &str)]) -> Vec<u8> {
@@ -35,7 +35,7 @@ const FILES: [(&str, &str); 5] = [
 fn unpacked(bytes: Vec<u8>) -> Result<(TempDir, PathBuf), ArchiveError> {
     let dir = TempDir::new().unwrap();
     let into = dir.path().join("hello");
-    unpack(Cursor::new(bytes), &into, Bounds::default()).map(|_| (dir, into))
+    unpack(Cursor::new(bytes), &into, ArchiveLimits::default()).map(|_| (dir, into))
 }
 
 fn refusal(bytes: Vec<u8>) -> String {
@@ -62,7 +62,7 @@ fn a_package_is_the_same_from_a_directory_and_from_an_archive() {
     let dir = TempDir::new().unwrap();
     let path = dir.path().join("hello.kpp");
     fs::write(&path, archive(&nested, &[])).unwrap();
-    let root = unpack_file(&path, &dir.path().join("out"), Bounds::default()).unwrap();
+    let root = unpack_file(&path, &dir.path().join("out"), ArchiveLimits::default()).unwrap();
     assert_eq!(load(&root).unwrap().id, expected.id);
 }
 
@@ -103,7 +103,7 @@ fn problems_that_are_not_imported_are_named() {
         let files = Vec::from_iter(names.split(' ').map(|name| (name, "")));
         let bytes = Cursor::new(archive(&files, &[]));
         let dir = TempDir::new().unwrap();
-        let layout = unpack(bytes, dir.path(), Bounds::default()).unwrap();
+        let layout = unpack(bytes, dir.path(), ArchiveLimits::default()).unwrap();
         layout.skipped_problems_warning([imported.as_ref()])
     };
     assert_eq!(
@@ -223,30 +223,30 @@ fn sizes_are_counted_while_they_are_unpacked() {
         ],
         &[],
     );
-    let refuse = |bounds: Bounds| {
+    let refuse = |bounds: ArchiveLimits| {
         let dir = TempDir::new().unwrap();
         let into = dir.path().join("x");
         unpack(Cursor::new(bytes.clone()), &into, bounds)
             .unwrap_err()
             .to_string()
     };
-    let small = Bounds {
+    let small = ArchiveLimits {
         bytes: 4 << 20,
-        ..Bounds::default()
+        ..ArchiveLimits::default()
     };
     assert_eq!(
         refuse(small),
         "the archive has more than 4194304 unpacked bytes"
     );
-    let dense = Bounds {
+    let dense = ArchiveLimits {
         ratio: 10,
         free_bytes: 1 << 20,
-        ..Bounds::default()
+        ..ArchiveLimits::default()
     };
     assert!(refuse(dense).ends_with("unpacked bytes"));
-    let few = Bounds {
+    let few = ArchiveLimits {
         entries: 2,
-        ..Bounds::default()
+        ..ArchiveLimits::default()
     };
     assert_eq!(refuse(few), "the archive has more than 2 entries");
 }

@@ -18,7 +18,7 @@ fn cache_of(draft: &Draft) -> PackageCache {
 /// Loads the package as a new process would, and returns it with the number of bytes read.
 fn cached(draft: &Draft) -> (Result<ProblemPackage, PackageError>, u64) {
     let before = bytes_read();
-    let loaded = cache_of(draft).load(&draft.root(), &Leniency::default());
+    let loaded = cache_of(draft).load(&draft.root(), &AllowedDeviations::default());
     (loaded, bytes_read() - before)
 }
 
@@ -31,7 +31,7 @@ fn entries(draft: &Draft) -> Vec<PathBuf> {
 fn bundled_packages_are_the_same_from_the_cache() {
     let dir = TempDir::new().unwrap();
     let cache = PackageCache::new(dir.path().into());
-    let strict = Leniency::default();
+    let strict = AllowedDeviations::default();
     let problems = Path::new(env!("CARGO_MANIFEST_DIR")).join("../testdata/problems");
     let names = ["coins", "hello", "pebbles"];
     for root in names.map(|name| problems.join(name)) {
@@ -61,7 +61,9 @@ fn test_data_is_read_again_only_without_a_valid_entry() {
     assert!(is_read(&draft));
     let cache = cache_of(&draft);
     let before = bytes_read();
-    cache.reload(&draft.root(), &Leniency::default()).unwrap();
+    cache
+        .reload(&draft.root(), &AllowedDeviations::default())
+        .unwrap();
     assert!(bytes_read() - before >= SIZE);
     cache.prune();
     assert!(!is_read(&draft));

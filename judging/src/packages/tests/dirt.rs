@@ -55,7 +55,9 @@ fn draft_format_may_use_legacy_grading() {
         (40.0, None)
     );
     assert_eq!(
-        package.testcases[0].input_validator_args.of("check"),
+        package.testcases[0]
+            .input_validator_args
+            .for_validator("check"),
         ["n=1"]
     );
     says(&package, "uses legacy grading");

@@ -52,7 +52,7 @@ fn previously_imported_packages_keep_their_testcases() {
     let draft = Draft::minimal()
         .file("data/secret/a b.in", "x")
         .file("data/secret/a b.ans", "x");
-    let kept = load_with(&draft.root(), &Leniency::for_imported()).unwrap();
+    let kept = load_with(&draft.root(), &AllowedDeviations::for_imported()).unwrap();
     assert_eq!(names(&kept), ["secret/1", "secret/a b"]);
     assert!(kept.misnamed.is_empty());
     assert_eq!(content_hash(&draft.root()).unwrap(), kept.hash);
@@ -89,9 +89,9 @@ fn links_may_leave_a_package_only_into_allowed_directories() {
     fs::write(above.join("shared/cpp/grid.h"), "x").unwrap();
     let read = |directory: &str| {
         let linked = vec![above.join(directory)];
-        let leniency = Leniency {
+        let leniency = AllowedDeviations {
             linked,
-            ..Leniency::default()
+            ..AllowedDeviations::default()
         };
         load_with(&draft.root(), &leniency)
     };
@@ -102,7 +102,7 @@ fn links_may_leave_a_package_only_into_allowed_directories() {
     let package = read("shared").unwrap();
     assert_eq!(names(&package), ["secret/1", "secret/2"]);
     assert_eq!(package.includes[0].program.files[0].name, "grid.h");
-    let members = members(&draft.root(), &package.leniency).unwrap();
+    let members = list_package_entries(&draft.root(), &package.leniency).unwrap();
     let is_there = |path: &str| members.iter().any(|member| member.path == Path::new(path));
     assert!(is_there("include/cpp/grid.h") && is_there("data/secret/2.in"));
 }

@@ -27,7 +27,7 @@ fn grade(draft: &Draft, results: &str) -> String {
     let package = draft.load().unwrap();
     let mut grading = Grading::new(&package);
     let mut run = String::new();
-    while let Some(index) = grading.take_next() {
+    while let Some(index) = grading.start_next_testcase() {
         let number = &package.testcases[index].name["secret/".len()..];
         run += number;
         let word = results.split(' ').nth(number.parse().unwrap()).unwrap();
@@ -35,15 +35,16 @@ fn grade(draft: &Draft, results: &str) -> String {
             .strip_prefix('x')
             .map(|it| Points::Fraction(it.parse().unwrap()));
         let points = fraction.or(word.parse().ok().map(Points::Absolute));
-        let result = match ScoreRule::of(&package, index).points(points, 1.0) {
-            Ok((Decision::Accept, scores)) if word != "wa" => TestcaseResult {
-                verdict: Verdict::Ac,
-                score: scores.score,
-                multiplier: scores.multiplier,
-            },
-            Ok(_) => TestcaseResult::of(Verdict::Wa),
-            Err(_) => TestcaseResult::of(Verdict::Je),
-        };
+        let result =
+            match ScoreRule::for_testcase(&package, index).convert_checker_points(points, 1.0) {
+                Ok((Decision::Accept, scores)) if word != "wa" => TestcaseResult {
+                    verdict: Verdict::Ac,
+                    score: scores.score,
+                    multiplier: scores.multiplier,
+                },
+                Ok(_) => TestcaseResult::of(Verdict::Wa),
+                Err(_) => TestcaseResult::of(Verdict::Je),
+            };
         grading.record(index, result);
     }
     let grade = grading.grade().unwrap();

@@ -1,6 +1,6 @@
 //! The built-in checkers of DMOJ. They end a line at every carriage return and line feed.
 
-use super::FloatError;
+use super::ToleranceKind;
 use super::text::{
     Mismatch, in_any_order, is_relatively_close, pairwise, same_count, same_words, trim, trim_end,
     words,
@@ -61,15 +61,15 @@ pub(super) fn floats(
     output: &[u8],
     answer: &[u8],
     precision: i32,
-    error: FloatError,
+    error: ToleranceKind,
 ) -> Result<(), Mismatch> {
     let tolerance = 10_f64.powf(-f64::from(precision));
     let is_close = |got: f64, expected: f64| {
         let is_near = (got - expected).abs() <= tolerance;
         match error {
-            FloatError::Absolute => is_near,
-            FloatError::Relative => is_relatively_close(got, expected, tolerance),
-            FloatError::Either => {
+            ToleranceKind::Absolute => is_near,
+            ToleranceKind::Relative => is_relatively_close(got, expected, tolerance),
+            ToleranceKind::Either => {
                 is_near
                     || (expected.abs() >= tolerance && (1.0 - got / expected).abs() <= tolerance)
             }

@@ -153,7 +153,9 @@ fn lines_earn_parts_of_the_score() {
 #[test]
 fn the_flag_names_one_comparison_and_stands_alone() {
     assert_eq!(
-        Flags::parse(&Preset::Dmoj.flags()).unwrap().preset,
+        Flags::parse(&Preset::Dmoj.to_validator_args())
+            .unwrap()
+            .preset,
         Some(Preset::Dmoj)
     );
     for name in [

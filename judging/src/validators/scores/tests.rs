@@ -9,7 +9,7 @@ fn check(
     multiplier: Option<&str>,
     expected: Result<(Option<f64>, Option<f64>), &str>,
 ) {
-    let found = rule.read(decision, score, multiplier);
+    let found = rule.parse_score_files(decision, score, multiplier);
     let found = found.map(|scores| (scores.score, scores.multiplier));
     assert_eq!(
         found,
@@ -203,7 +203,7 @@ fn points_of_a_checker_never_earn_more_than_they_say() {
         (Unbounded, None, "error"),
         (Unbounded, Some(Fraction(0.5)), "error"),
     ] {
-        let found = match rule.points(points, 8.0) {
+        let found = match rule.convert_checker_points(points, 8.0) {
             Ok((decision, scores)) => format!("{decision:?} {:?}", rule.testcase_score(scores)),
             Err(_) => "error".to_owned(),
         };

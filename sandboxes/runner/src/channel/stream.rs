@@ -39,7 +39,7 @@ impl Stream {
     }
 
     pub(crate) fn buffered<M: Decode<()>>(&mut self) -> Result<Option<(M, Vec<OwnedFd>)>> {
-        self.incoming.message()
+        self.incoming.next_message()
     }
 
     /// Reads available data into the buffer. Returns `Ok(false)` if the peer has disconnected.

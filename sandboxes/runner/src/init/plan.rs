@@ -40,7 +40,7 @@ impl Plan {
             seen_box: sys::c(&format!("{TREE}/box"))?,
             work_options: sys::c(&work_options)?,
             box_options: sys::c(&box_options)?,
-            filled_box: given(setup.isolation.shares_user(), BOX)?,
+            filled_box: given(setup.isolation.programs_share_runner_user(), BOX)?,
             host_proc: given(setup.isolation.in_user_namespace(), HOST_PROC)?,
         })
     }

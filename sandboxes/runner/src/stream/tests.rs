@@ -57,7 +57,7 @@ fn frames_and_files_round_trip_however_the_stream_is_split() {
         let mut messages = Vec::new();
         for bytes in wire.chunks(piece) {
             incoming.feed(bytes).unwrap();
-            while let Some(message) = incoming.message::<Request>().unwrap() {
+            while let Some(message) = incoming.next_message::<Request>().unwrap() {
                 messages.push(message);
             }
         }
@@ -128,7 +128,7 @@ fn garbage_is_an_error_and_never_a_panic() {
         // Use a valid header, so that the data after it is parsed too.
         bytes[..5].copy_from_slice(&[20, 0, 0, 0, 3]);
         if incoming.feed(&bytes).is_ok() {
-            let _ = incoming.message::<Request>();
+            let _ = incoming.next_message::<Request>();
         }
     }
 }

@@ -198,10 +198,12 @@ impl Service {
                 let has_numbers =
                     !has_older_peers || earlier.is_some_and(|earlier| earlier.number > 0);
                 let erasure = match extent {
-                    Extent::UntilCommit if has_numbers => Erasure::numbered(within, now, earlier),
+                    Extent::UntilCommit if has_numbers => {
+                        Erasure::covering_all_accepted(within, now, earlier)
+                    }
                     _ => Erasure::new(within, now, earlier),
                 };
-                tx.set(&ERASURES.stored_key(&key), &erasure);
+                tx.set(&ERASURES.key_from_stored(&key), &erasure);
                 keys.push(key);
             }
         }

@@ -55,7 +55,7 @@ impl Service {
             limit: None,
             cursor: query.cursor.clone(),
         };
-        let pager = page.open::<(String, u64)>("export")?;
+        let pager = page.to_pager::<(String, u64)>("export")?;
         let resumed_at = match &pager.after {
             Some((tenant, _)) if *tenant != owner.name => {
                 let message = "the cursor is from the export of another tenant";

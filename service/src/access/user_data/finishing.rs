@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use actors::compile_cache::ProgramErasure;
-use cluster::operating::erasures::announced_rounds;
+use cluster::operating::erasures::announced_erasure_rounds;
 use cluster::rules::presence::Role;
 use judging::erasures::Erasure;
 use store::{Cleanup, ErasureStage};
@@ -25,7 +25,7 @@ type Rounds = HashMap<String, (Erasure, i64)>;
 
 impl Service {
     /// Runs forever.
-    pub async fn finish_erasures(&self, programs: &Arc<ProgramErasure>) {
+    pub async fn run_erasure_loop(&self, programs: &Arc<ProgramErasure>) {
         let mut begun = Rounds::new();
         let mut asked = Vec::new();
         loop {
@@ -65,7 +65,10 @@ impl Service {
             }
         }
         if *asked != unfinished {
-            self.workspaces().directory().forget_erased().await?;
+            self.workspaces()
+                .directory()
+                .delete_workspaces_of_erased_users()
+                .await?;
             *asked = unfinished;
         }
         *begun = self.begin_rounds(programs, begun).await?;
@@ -101,7 +104,7 @@ impl Service {
         let ready = store.erasures_in_stage(ErasureStage::Files)?;
         let members = self.users.members.iter();
         let highest = members
-            .flat_map(|it| announced_rounds(it, Role::Gateway))
+            .flat_map(|it| announced_erasure_rounds(it, Role::Gateway))
             .fold(programs.completed_round(), i64::max);
         let next = self.now().0.max(highest.saturating_add(1));
         let mut all = Rounds::new();
@@ -110,7 +113,7 @@ impl Service {
             all.insert(key, (erasure, known.map_or(next, |it| it.1)));
         }
         let due = all.values().map(|it| it.1).max().unwrap_or(0);
-        let deleted = programs.advance(due).await;
+        let deleted = programs.run_round(due).await;
         deleted.map_err(|error| Refusal::internal("delete compiled programs", &error))?;
         Ok(all)
     }
@@ -119,7 +122,7 @@ impl Service {
     fn round_of_judgehosts(&self) -> i64 {
         match &self.users.members {
             Some(members) if !members.is_discovery_complete() => 0,
-            Some(members) => announced_rounds(members, Role::Judgehost)
+            Some(members) => announced_erasure_rounds(members, Role::Judgehost)
                 .into_iter()
                 .fold(i64::MAX, i64::min),
             None => i64::MAX,

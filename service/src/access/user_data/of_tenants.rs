@@ -41,7 +41,7 @@ impl Service {
                 access.write_tenant_removal(&mut tx, caller, name)?;
             }
             let uses = self.uses(DeletableObject::Tenant(name.to_owned())).await?;
-            if uses.prevent_deletion() && !force {
+            if uses.is_deletion_blocked() && !force {
                 return Err(Refusal::Conflict(format!(
                     "the problems of {name} are used by {}; wait, or force the deletion",
                     self.describe_uses(caller, &uses)
@@ -61,7 +61,7 @@ impl Service {
     }
 
     /// Carries out those deletions. After an error, the next call resumes from the records.
-    pub async fn delete_tenant_data(self: &Arc<Self>) -> Result<Infallible, Refusal> {
+    pub async fn run_tenant_deletion_loop(self: &Arc<Self>) -> Result<Infallible, Refusal> {
         loop {
             for (name, force) in self.records_below(TENANT_DELETIONS.all()).await? {
                 self.access().catch_up().await?;
@@ -77,7 +77,7 @@ impl Service {
             && self
                 .uses(DeletableObject::Tenant(name.to_owned()))
                 .await?
-                .prevent_deletion()
+                .is_deletion_blocked()
         {
             return Ok(());
         }
@@ -91,7 +91,7 @@ impl Service {
         let mut problems: Vec<ProblemId> = self
             .users
             .library
-            .version_marks(|it| it.problems().cloned().collect());
+            .with_inventory(|it| it.problems().cloned().collect());
         problems.retain(|id| self.owner_of(id) == name && self.users.library.is_uploaded(id));
         for id in &problems {
             self.delete_problem(server, id, None, true).await?;

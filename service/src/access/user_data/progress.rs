@@ -5,7 +5,7 @@
 
 use std::sync::Arc;
 
-use actors::progress::{MAX_READS, ProblemProgress, ProgressReader, UserProgress};
+use actors::progress::{MAX_SUBMISSION_READS, ProblemProgress, ProgressReader, UserProgress};
 use judging::ids::UserId;
 use judging::tenants::OPERATOR_TENANT;
 use serde::{Deserialize, Serialize};
@@ -202,7 +202,7 @@ impl Service {
             limit: query.limit,
             cursor: query.cursor.clone(),
         };
-        let pager = page.open::<String>("progress")?;
+        let pager = page.to_pager::<String>("progress")?;
         let mut after = pager.after.clone().or(query.after).unwrap_or_default();
         let boards = Arc::clone(&self.users.boards);
         let read = move |store: &Store| {
@@ -221,7 +221,8 @@ impl Service {
                     });
                 }
                 for (user, tenants) in found {
-                    if is_visible && (users.len() == limit || reader.reads >= MAX_READS) {
+                    if is_visible && (users.len() == limit || reader.reads >= MAX_SUBMISSION_READS)
+                    {
                         return Ok(ProgressPage {
                             users,
                             next_cursor: Some(pager.cursor(&after)),

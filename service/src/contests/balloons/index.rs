@@ -5,7 +5,7 @@ use std::cmp::Reverse;
 use std::sync::Arc;
 
 use actors::scoreboard::Table;
-use contests::scoreboards::{CompactCell, Difference, Standings, UnrankedRow};
+use contests::scoreboards::{CompactCell, Standings, StandingsDiff, UnrankedRow};
 use contests::{Contest, Search, SharedMap};
 use judging::records::BALLOON;
 use parking_lot::Mutex;
@@ -67,7 +67,7 @@ impl BalloonIndexes {
             index = known;
             for (_, key) in keys.iter().filter(|it| it.0 == BALLOON) {
                 if let Some(name) = key.strip_prefix(prefix.text.as_str()) {
-                    index.deliver(name, records.get(&DELIVERED_BALLOONS.stored_key(key))?);
+                    index.deliver(name, records.get(&DELIVERED_BALLOONS.key_from_stored(key))?);
                 }
             }
         } else {
@@ -110,7 +110,7 @@ impl Index {
         let found = later
             .take_while(|(key, _)| key.0 <= last)
             .filter(|(_, solve)| matches(&solve.0));
-        let mut page = pager.take(found, |it| it.0.clone());
+        let mut page = pager.page_of(found, |it| it.0.clone());
         if is_whole {
             page.items
                 .sort_by_key(|&(key, solve)| (key.0, key.1, &solve.0, solve.1.problem));
@@ -150,7 +150,7 @@ impl Index {
 
     /// Moves to another table of the same epoch, which has the same problems.
     fn follow(&mut self, table: &Table) {
-        let difference = Difference::between(&self.standings, &table.standings);
+        let difference = StandingsDiff::between(&self.standings, &table.standings);
         difference.removed.iter().for_each(|it| self.set(it, false));
         difference.added.iter().for_each(|it| self.set(it, true));
         self.contest = Arc::clone(&table.contest);
@@ -228,7 +228,7 @@ mod tests {
         let mut query = PageQuery::default().with_default_limit(1);
         let mut found = String::new();
         loop {
-            let pager = query.open("balloons").unwrap();
+            let pager = query.to_pager("balloons").unwrap();
             let page = index.page(&pager, false, &Search::default(), None);
             found.extend(page.items.into_iter().map(|it| it.team));
             query.cursor = page.next_cursor;
@@ -245,7 +245,7 @@ mod tests {
         let mut board = Scoreboard::new(Arc::new(Contest::parse(text, Timestamp(0)).unwrap()));
         solve(&mut board, "b", 2);
         let submission = solve(&mut board, "a", 3);
-        let table = Table::first(&mut board, View::Public, Phase::Running, 0, Timestamp(0));
+        let table = Table::start_epoch(&mut board, View::Public, Phase::Running, 0, Timestamp(0));
         let mut index = Index::empty(&table);
         index.follow(&table);
         assert_eq!(teams(&index), "ba");
@@ -256,7 +256,7 @@ mod tests {
         board.apply(&Change::Withdrawn { submission });
         solve(&mut board, "b", 1);
         solve(&mut board, "c", 4);
-        index.follow(&table.next(&mut board, 0));
+        index.follow(&table.next_version(&mut board, 0));
         assert_eq!(teams(&index), "cb");
         index.deliver("b/p", None);
         assert_eq!(teams(&index), "bc");

@@ -42,7 +42,7 @@ impl Service {
         };
         let removed = contest.teams.removed.values();
         let teams = removed.filter_map(|team| file.contest.teams.get(&team.id));
-        let errors = teams.filter_map(|it| contest.teams.check_inherits_nothing(it).err());
+        let errors = teams.filter_map(|it| contest.teams.check_id_reuse(it).err());
         errors
             .take(NAMED)
             .map(|it| format!("a team of the file is left out: {it}"))
@@ -112,7 +112,7 @@ impl Check<'_> {
         let (own, foreign): (Vec<_>, Vec<_>) =
             accounts.iter().partition(|it| it.tenant == contest.tenant);
         let readiness = self.readiness(&teams, &own)?;
-        if service.access().is_open()? {
+        if service.access().is_authentication_disabled()? {
             let message = "the server has no accounts, so everybody is an operator who sees all \
                 secrets and can submit for any team; run gavel admin init with its --data";
             self.add(Warning, "no_accounts", message);
@@ -143,7 +143,7 @@ impl Check<'_> {
             Err(Refusal::NoContest) => None,
             board => Some(board?),
         };
-        let lines = board.iter().flat_map(|it| it.table.standings.all.lines());
+        let lines = board.iter().flat_map(|it| it.table.standings.all.rows());
         let submitted: HashSet<_> = lines
             .filter(|it| !it.results.cells.is_empty())
             .map(|it| &it.team.id)

@@ -116,7 +116,7 @@ impl Check<'_> {
         if let Err(why) = self.service.required_package(self.caller, id) {
             return format!("is unavailable: {why}");
         }
-        let broken = self.service.contests.library.report().broken;
+        let broken = self.service.contests.library.load_report().broken;
         let broken = broken.iter().find(|it| it.root.ends_with(id.as_str()));
         match broken.filter(|_| self.caller.is_operator()) {
             Some(broken) => format!("has a broken package: {}", broken.message),
@@ -125,7 +125,10 @@ impl Check<'_> {
     }
 
     fn package(&self, package: &ProblemPackage) -> Vec<Fault> {
-        let unjudgeable = package.unsupported().first().map(ToString::to_string);
+        let unjudgeable = package
+            .unsupported_features()
+            .first()
+            .map(ToString::to_string);
         let unjudgeable = unjudgeable.or(package.validator_mismatch().map(str::to_owned));
         let unjudgeable = unjudgeable.map(|why| format!("cannot be judged: {why}"));
         let mut faults = Vec::from_iter(unjudgeable.map(|it| (Error, "problem_unjudgeable", it)));

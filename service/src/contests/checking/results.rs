@@ -60,7 +60,7 @@ impl Check<'_> {
                 add("scores_estimated", &what);
             }
             let package = service.listed_package(self.caller, contest, &listed.id);
-            let scale = package.map(|it| it.scale()).unwrap_or_default();
+            let scale = package.map(|it| it.score_scale()).unwrap_or_default();
             let is_unbounded = scale.is_scored && !scale.minimises && scale.max_score <= Some(0.0);
             if is_unbounded && listed.points.is_some() && contest.settings.scoring != Scoring::Icpc
             {

@@ -76,7 +76,7 @@ impl ClarificationView {
 
 impl Service {
     /// Adds an answer to a question. Repeating the latest answer changes nothing.
-    pub async fn answer(
+    pub async fn answer_question(
         &self,
         caller: &Caller,
         (id, question): (&ContestId, &str),

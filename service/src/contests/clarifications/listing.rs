@@ -53,7 +53,7 @@ impl Service {
         page: &PageQuery,
     ) -> Result<Clarifications, Refusal> {
         let contest = self.watched(caller, id, View::Public)?;
-        let pager = page.open::<Reverse<String>>("clarifications")?;
+        let pager = page.to_pager::<Reverse<String>>("clarifications")?;
         let search = Search::new(query.search.as_deref())?;
         let index = self.clarification_index(id).await?;
         let (ids, unanswered) = if caller.is_staff_of(&contest) {
@@ -97,7 +97,7 @@ impl Service {
             found.extend(view.filter(is_listed));
             tokio::task::coop::consume_budget().await;
         }
-        let page = pager.take(found, |it| Reverse(it.id.clone()));
+        let page = pager.page_of(found, |it| Reverse(it.id.clone()));
         Ok(Clarifications {
             clarifications: page.items,
             unanswered_count: unanswered.len(),

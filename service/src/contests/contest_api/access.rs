@@ -1,6 +1,6 @@
 //! The endpoints `access` and `account`, which describe the caller.
 
-use contests::contest_api::{Version, identifier, without_nulls};
+use contests::contest_api::{Version, to_api_identifier, without_nulls};
 use contests::{Contest, Scoring};
 use serde_json::{Value, json};
 
@@ -101,7 +101,7 @@ pub(super) fn account(
     let name = caller.user.as_str();
     let team = caller.team_in(contest);
     let mut data =
-        without_nulls(json!({"id": identifier(name), "username": name, "team_id": team}));
+        without_nulls(json!({"id": to_api_identifier(name), "username": name, "team_id": team}));
     data["type"] = json!(match caller.is_staff_of(contest) {
         true if service.require_organiser(caller).is_ok() => Some("admin"),
         true => Some("judge"),

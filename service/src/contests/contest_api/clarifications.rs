@@ -1,6 +1,6 @@
 //! Translates clarifications. In the Contest API, a question and its answer are two objects.
 
-use contests::contest_api::{Version, contest_time, identifier};
+use contests::contest_api::{Version, contest_time, to_api_identifier};
 use contests::{Contest, Phase};
 use judging::audiences::Audience::{Owner, Public, Staff};
 use judging::ids::{ContestId, TeamId, Timestamp};
@@ -32,7 +32,7 @@ pub struct NewClarification {
 
 impl Service {
     /// Asks, answers or announces, and returns the new object.
-    pub async fn api_clarify(
+    pub async fn api_create_clarification(
         &self,
         caller: &Caller,
         (version, id): (Version, &ContestId),
@@ -73,7 +73,7 @@ impl Service {
             }
             Some(asked) => {
                 let public = to.is_none();
-                self.answer(
+                self.answer_question(
                     caller,
                     (id, &asked.id),
                     AnswerBody {
@@ -206,7 +206,7 @@ fn message(contest: &Contest, view: &ClarificationView, at: &str, text: Option<&
         "id": view.id,
         "from_team_id": null,
         "reply_to_id": null,
-        "problem_id": problem.map(identifier),
+        "problem_id": problem.map(to_api_identifier),
         "text": text,
         "time": at,
         "contest_time": contest_time(&contest.schedule, parse_time(at).unwrap_or_default()),

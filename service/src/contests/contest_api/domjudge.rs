@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use contests::contest_api::{Version, identifier};
+use contests::contest_api::{Version, to_api_identifier};
 use contests::{Phase, contest_api};
 use judging::drafts::Source;
 use judging::ids::{ContestId, TeamId};
@@ -36,7 +36,8 @@ impl Service {
         });
         let listed = if active.is_empty() { others } else { active };
         let objects = listed.into_iter().map(|it| {
-            let mut object = contest_api::contest(Version::V2023, it, caller.is_staff_of(it), now);
+            let mut object =
+                contest_api::contest_to_json(Version::V2023, it, caller.is_staff_of(it), now);
             object["shortname"] = json!(it.id);
             object
         });
@@ -64,7 +65,7 @@ impl Service {
         });
         let mut taken = Vec::from_iter(all.iter().map(|it| it.id.as_str()));
         let objects = all.iter().map(|it| {
-            let id = identifier(&it.id);
+            let id = to_api_identifier(&it.id);
             let default = it.source.default.rsplit_once('.').map(|(_, end)| end);
             let mut extensions = vec![&*id];
             for extension in it.extensions.iter().map(String::as_str).chain(default) {

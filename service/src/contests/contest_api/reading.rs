@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use actors::scoreboard::{Table, View};
-use contests::contest_api::{Version, contest_time, scoreboard_rows, state};
+use contests::contest_api::{Version, contest_state_to_json, contest_time, scoreboard_rows};
 use contests::{Contest, Phase, contest_api};
 use judging::ids::{ContestId, Timestamp};
 use serde_json::Value;
@@ -24,7 +24,7 @@ impl Service {
         let contests = self.contests.registry.current();
         let visible = contests.by_id.values().filter(|it| caller.watches(it));
         Ok(visible
-            .map(|it| contest_api::contest(version, it, caller.is_staff_of(it), self.now()))
+            .map(|it| contest_api::contest_to_json(version, it, caller.is_staff_of(it), self.now()))
             .collect())
     }
 
@@ -35,7 +35,7 @@ impl Service {
         (version, id): (Version, &ContestId),
     ) -> Result<Value, Refusal> {
         let contest = self.watched(caller, id, View::Public)?;
-        Ok(contest_api::contest(
+        Ok(contest_api::contest_to_json(
             version,
             &contest,
             caller.is_staff_of(&contest),
@@ -44,7 +44,7 @@ impl Service {
     }
 
     /// Returns the JSON of an endpoint below a contest.
-    pub async fn api_endpoint(
+    pub async fn api_endpoint_json(
         self: &Arc<Self>,
         caller: &Caller,
         (version, id): (Version, &ContestId),
@@ -56,7 +56,7 @@ impl Service {
         match name {
             "access" => Ok(access(self, caller, &contest, &viewer).to_string()),
             "account" => Ok(account(self, caller, &contest)?.to_string()),
-            "state" => Ok(state(&contest.schedule, self.now()).to_string()),
+            "state" => Ok(contest_state_to_json(&contest.schedule, self.now()).to_string()),
             "scoreboard" => {
                 self.board_for(caller, id, View::Public)?;
                 let group = query.into_iter().find(|(name, _)| name == "group_id");
@@ -76,7 +76,7 @@ impl Service {
     }
 
     /// Returns the JSON of one element of a collection.
-    pub async fn api_object(
+    pub async fn api_object_json(
         self: &Arc<Self>,
         caller: &Caller,
         (version, id): (Version, &ContestId),
@@ -224,7 +224,7 @@ fn scoreboard(table: &Table, viewer: &Viewer, group: Option<&String>, now: Times
         r#"{{"time":"{}","contest_time":"{}","state":{},"rows":[{}]}}"#,
         iso(now),
         contest_time(schedule, now),
-        state(schedule, now),
+        contest_state_to_json(schedule, now),
         Vec::from_iter(rows).join(",")
     )
 }

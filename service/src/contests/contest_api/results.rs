@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use actors::scoreboard::OutcomeReader;
-use contests::contest_api::{contest_time, identifier, seconds, without_nulls};
+use contests::contest_api::{contest_time, seconds, to_api_identifier, without_nulls};
 use contests::scoreboards::{Change, Outcome, ProblemValuation};
 use contests::{Contest, ContestProblem, Feedback, Schedule, Scoring};
 use judging::audiences::Audience::{Owner, Public, Staff};
@@ -84,7 +84,11 @@ impl Rules {
         // Scoreboards do not list a withdrawn submission, and its deletion stays in the feed.
         let last = history.generations.last().map(|it| &it.summary);
         let is_withdrawn = last.is_some_and(|it| it.ignored || it.cancelled.is_some());
-        if !is_withdrawn && self.clock.excludes(head.id, &head.team) {
+        if !is_withdrawn
+            && self
+                .clock
+                .is_excluded_from_final_results(head.id, &head.team)
+        {
             return None;
         }
         let id = head.id.to_string();
@@ -142,7 +146,7 @@ impl Rules {
         else {
             return None;
         };
-        if self.clock.excludes(*submission, team) {
+        if self.clock.is_excluded_from_final_results(*submission, team) {
             return None;
         }
         let head = Arc::new(FeedHead {
@@ -194,8 +198,8 @@ impl Rules {
     fn submission(&self, head: &FeedHead) -> Value {
         json!({
             "id": head.id,
-            "language_id": identifier(&head.language),
-            "problem_id": identifier(head.problem.name_for(&self.tenant)),
+            "language_id": to_api_identifier(&head.language),
+            "problem_id": to_api_identifier(head.problem.name_for(&self.tenant)),
             "team_id": head.team,
             "time": iso(head.received_at),
             "contest_time": contest_time(&self.clock, head.received_at),
@@ -259,7 +263,7 @@ impl Rules {
         let required =
             points.required_score(judgement.outcome.max_score, judgement.needs_full_score);
         match (self.scoring, judgement.outcome.verdict) {
-            (Scoring::Icpc, Verdict::Ac) if !Outcome::is_enough(score, required) => {
+            (Scoring::Icpc, Verdict::Ac) if !Outcome::is_solving_score(score, required) => {
                 (Verdict::Wa, None)
             }
             (Scoring::Icpc, verdict) => (verdict, None),

@@ -37,7 +37,7 @@ impl Service {
     ) -> Result<Option<Value>, Refusal> {
         retrying(|| async {
             let mut edit = self
-                .begin_any_edit(caller, id, ContestForm::WHOLE, &[])
+                .begin_any_edit(caller, id, ContestForm::WITH_TEAMS, &[])
                 .await?;
             if patch.id != *id {
                 return Err(Refusal::invalid("id must be the id of the contest"));
@@ -62,7 +62,8 @@ impl Service {
                     ));
                 }
             }
-            let body = has_body.then(|| contest_api::contest(version, &edit.new, true, now));
+            let body =
+                has_body.then(|| contest_api::contest_to_json(version, &edit.new, true, now));
             self.finish_edit(caller, edit, "edit").await?;
             Ok(body)
         })

@@ -3,7 +3,7 @@
 use std::collections::{BTreeSet, HashMap};
 
 use actors::scoreboard::{Table, View};
-use contests::contest_api::{FIRST_TO_SOLVE, Version, identifier, seconds, without_nulls};
+use contests::contest_api::{FIRST_TO_SOLVE, Version, seconds, to_api_identifier, without_nulls};
 use contests::logos::Logo;
 use contests::{AffiliationDirectory, Contest, Phase, Scoring, Team, contest_api};
 use judging::audiences::Audience::{self, Owner, Public, Staff};
@@ -38,13 +38,13 @@ pub(super) type Logos = HashMap<String, Option<Value>>;
 pub(super) fn times(contest: &Contest, now: Timestamp) -> Vec<Object> {
     let forms = |version| {
         [(false, Public..=Owner), (true, Staff..=Staff)].map(|(is_staff, audiences)| {
-            let data = contest_api::contest(version, contest, is_staff, now);
+            let data = contest_api::contest_to_json(version, contest, is_staff, now);
             Object::single(Kind::Contest, data)
                 .only_in(version)
                 .seen_by(audiences)
         })
     };
-    let mut state = contest_api::state(&contest.schedule, now);
+    let mut state = contest_api::contest_state_to_json(&contest.schedule, now);
     state["end_of_updates"] = Value::Null;
     let mut objects = Version::ALL.map(forms).concat();
     objects.push(Object::single(Kind::State, state));
@@ -112,7 +112,7 @@ fn problem(
     full: &FullScores<'_>,
 ) -> [Object; 2] {
     let listed = &contest.problems[ordinal];
-    let id = identifier(listed.id.as_str());
+    let id = to_api_identifier(listed.id.as_str());
     let max_score = full.points(listed, full.scale(listed, package).unwrap_or_default());
     Version::ALL.map(|version| {
         let mut data = json!({
@@ -161,7 +161,7 @@ fn languages(service: &Service, contest: &Contest, mut ids: BTreeSet<String>) ->
         ids.extend(service.offered_languages().map(|it| it.language.id.clone()));
     }
     let object = |name: &String| {
-        let id = identifier(name);
+        let id = to_api_identifier(name);
         let known = catalogue.get(name);
         let version = service.offered_language(name).and_then(|it| it.version);
         let extensions = known.iter().flat_map(|it| &it.extensions);
@@ -264,7 +264,7 @@ pub(super) fn appended_teams(old: &Contest, new: &Contest) -> Option<Vec<Object>
 }
 
 fn team_object(directory: &AffiliationDirectory<'_>, team: &Team) -> Object {
-    let object = Object::new(Kind::Teams, team.id.as_str(), directory.team(team));
+    let object = Object::new(Kind::Teams, team.id.as_str(), directory.team_to_json(team));
     shown_with(object, &[team])
 }
 

@@ -6,9 +6,9 @@ use actors::scoreboard::View;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use contests::Contest;
-use contests::contest_api::{identifier, unpack_sources};
-use judging::answers::is_packed;
-use judging::drafts::{Body, Source};
+use contests::contest_api::{to_api_identifier, unpack_sources};
+use judging::answers::has_zip_signature;
+use judging::drafts::{ParsedSubmissionBody, Source};
 use judging::ids::{ContestId, ProblemId, TeamId};
 use judging::submissions::SourceFile;
 use serde::Deserialize;
@@ -88,12 +88,12 @@ impl Service {
             let known = self
                 .contests
                 .catalogue
-                .languages()
-                .find(|it| identifier(&it.id) == given);
+                .submission_languages()
+                .find(|it| to_api_identifier(&it.id) == given);
             known.map_or(given, |it| it.id.clone())
         });
         Ok(PackedDraft {
-            draft: Draft::new(Body {
+            draft: Draft::new(ParsedSubmissionBody {
                 problem,
                 language,
                 entry_point: None,
@@ -144,7 +144,7 @@ impl Service {
     }
 
     /// Returns the sources of a submission as a zip archive.
-    pub async fn api_files(
+    pub async fn api_source_archive(
         &self,
         caller: &Caller,
         contest: &ContestId,
@@ -173,7 +173,10 @@ impl Archive {
         }
         // Many encoders wrap their lines.
         self.data.retain(|it| !it.is_ascii_whitespace());
-        let archive = STANDARD.decode(self.data).ok().filter(|it| is_packed(it));
+        let archive = STANDARD
+            .decode(self.data)
+            .ok()
+            .filter(|it| has_zip_signature(it));
         archive.ok_or_else(|| Refusal::invalid("files[0].data must be a zip archive in base64"))
     }
 }
@@ -193,7 +196,7 @@ pub(super) fn problem_named(contest: &Contest, id: String) -> String {
     let listed = contest
         .problems
         .iter()
-        .find(|it| identifier(it.id.as_str()) == id);
+        .find(|it| to_api_identifier(it.id.as_str()) == id);
     listed.map_or(id, |it| it.id.to_string())
 }
 

@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use actors::problems::VersionKey;
 use actors::scoreboard::{OutcomeReader, Table, View};
-use contests::contest_api::state;
+use contests::contest_api::contest_state_to_json;
 use contests::{Contest, JURY_TEAM};
 use judging::events::Event;
 use judging::ids::{ContestId, SubmissionId, Timestamp};
@@ -92,7 +92,8 @@ impl Updater {
         let is_new_contest = last.is_none_or(|it| {
             !Arc::ptr_eq(&it.contest, &contest)
                 || (it.now < contest.schedule.end) != (now < contest.schedule.end)
-                || state(&contest.schedule, it.now) != state(&contest.schedule, now)
+                || contest_state_to_json(&contest.schedule, it.now)
+                    != contest_state_to_json(&contest.schedule, now)
         });
         let is_message = |(kind, key): &RecordKey| {
             *kind == CLARIFICATION && key.split('/').next() == Some(id.as_str())
@@ -157,7 +158,7 @@ impl Updater {
             false => None,
         };
         let sections = self.sections(service, &mut inputs, teams)?;
-        let state = Some(state(&inputs.contest.schedule, inputs.now));
+        let state = Some(contest_state_to_json(&inputs.contest.schedule, inputs.now));
         let final_state = state.filter(|it| !it["end_of_updates"].is_null());
 
         let mut content = projection.content.write();
@@ -234,7 +235,11 @@ impl Updater {
         {
             return Ok(false);
         }
-        let count = service.contests.store.kept_results(id)?.len();
+        let count = service
+            .contests
+            .store
+            .scoreboard_changes_of_deleted(id)?
+            .len();
         let known = self.deleted.replace((count, Instant::now()));
         Ok(known.is_some_and(|(known, _)| known != count))
     }
@@ -299,11 +304,11 @@ fn read_all_entries(
     let store = &service.contests.store;
     let id = &inputs.contest.id.clone();
     let mut entries = read_entries(service, inputs, outcomes, store.contest_submission_ids(id)?)?;
-    let decided = store.decided_results(id, None)?;
+    let decided = store.kept_results_with_decisions(id, None)?;
     let decided: HashSet<_> = decided.iter().map(|it| it.judgement.submission).collect();
     entries.retain(|it| !decided.contains(&it.head.id));
     let stored: HashSet<_> = entries.iter().map(|it| it.head.id).collect();
-    let kept = store.kept_results(id)?;
+    let kept = store.scoreboard_changes_of_deleted(id)?;
     let kept = kept
         .chunks(2)
         .filter_map(|it| inputs.rules.kept_entries(it));

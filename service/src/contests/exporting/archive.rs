@@ -51,7 +51,7 @@ impl<W: Write + Seek> Archive<W> {
         dir: &str,
         package: &ProblemPackage,
     ) -> Result<(), Refusal> {
-        let members = packages::members(&package.root, &package.leniency);
+        let members = packages::list_package_entries(&package.root, &package.leniency);
         let members = members.map_err(|error| Refusal::internal("read a package", &error))?;
         packages::pack_into(&mut self.0, &members, dir).map_err(write_failed)
     }

@@ -5,7 +5,7 @@ use std::collections::HashSet;
 
 use contests::{AffiliationDirectory, Contest, Scoring};
 use judging::ids::Timestamp;
-use judging::reserve::CheckedFile;
+use judging::reserve::DiskSpaceCheckedFile;
 use judging::times::format_reltime;
 use serde_json::{Value, json};
 
@@ -18,7 +18,7 @@ impl Service {
     /// Blocks.
     pub(super) fn add_setup(
         &self,
-        zip: &mut Archive<CheckedFile>,
+        zip: &mut Archive<DiskSpaceCheckedFile>,
         caller: &Caller,
         contest: &Contest,
     ) -> Result<(), Refusal> {
@@ -45,7 +45,7 @@ impl Service {
 
     fn add_problems(
         &self,
-        zip: &mut Archive<CheckedFile>,
+        zip: &mut Archive<DiskSpaceCheckedFile>,
         caller: &Caller,
         contest: &Contest,
     ) -> Result<(), Refusal> {
@@ -128,7 +128,7 @@ fn settings(contest: &Contest, now: Timestamp) -> Value {
     })
 }
 
-fn add_teams(zip: &mut Archive<CheckedFile>, contest: &Contest) -> Result<(), Refusal> {
+fn add_teams(zip: &mut Archive<DiskSpaceCheckedFile>, contest: &Contest) -> Result<(), Refusal> {
     let directory = AffiliationDirectory::new(&contest.teams);
     for (path, all) in [
         ("groups.json", directory.groups()),
@@ -137,7 +137,7 @@ fn add_teams(zip: &mut Archive<CheckedFile>, contest: &Contest) -> Result<(), Re
         zip.add_json(path, all.into_values().map(|(data, _)| data).collect())?;
     }
     let teams = contest.teams.in_order().into_iter().map(|team| {
-        let mut data = directory.team(team);
+        let mut data = directory.team_to_json(team);
         data["status"] = json!(team.status);
         data["room"] = json!(team.location);
         data["extra_time"] = json!(team.extra_time.map(format_reltime));

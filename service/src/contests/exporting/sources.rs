@@ -3,7 +3,7 @@
 use std::io::Cursor;
 
 use contests::Contest;
-use judging::reserve::CheckedFile;
+use judging::reserve::DiskSpaceCheckedFile;
 use judging::submissions::Submission;
 use judging::verdicts::Verdict;
 use store::{Filter, State};
@@ -35,7 +35,7 @@ impl Service {
     /// an `AC` that does not solve the problem.
     pub(super) fn add_sources(
         &self,
-        zip: &mut Archive<CheckedFile>,
+        zip: &mut Archive<DiskSpaceCheckedFile>,
         caller: &Caller,
         contest: &Contest,
     ) -> Result<(), Refusal> {
@@ -86,7 +86,7 @@ impl Service {
     /// Adds `submissions/ID/files.zip`, as a contest package has them.
     pub(super) fn add_submission_archives(
         &self,
-        zip: &mut Archive<CheckedFile>,
+        zip: &mut Archive<DiskSpaceCheckedFile>,
         caller: &Caller,
         contest: &Contest,
     ) -> Result<(), Refusal> {

@@ -4,7 +4,7 @@
 
 use std::sync::Arc;
 
-use contests::{Contest, EntryError};
+use contests::{Contest, SubmissionRejection};
 use judging::codes::Code;
 use judging::drafts::DraftError;
 use judging::ids::{SubmissionId, TeamId, TenantId};
@@ -140,7 +140,7 @@ impl Service {
                 && contest.is_open(at)
                 && contest.teams.get(&team).is_some_and(|it| !it.is_virtual)
                 && caller.may_enter(contest, &team).is_ok()
-                && contest.check_entry(&team, problem, at) == Err(EntryError::Over)
+                && contest.check_submission(&team, problem, at) == Err(SubmissionRejection::Over)
                 && self.check_language(contest, submission).is_ok();
             is_late.then(|| format!("{}\n{team}\n{problem}", contest.id))
         })

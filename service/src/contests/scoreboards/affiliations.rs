@@ -64,9 +64,9 @@ impl Service {
         let pager = page
             .clone()
             .with_default_limit(100)
-            .open::<String>("affiliations")?;
+            .to_pager::<String>("affiliations")?;
         let search = Search::new(query.search.as_deref())?;
-        self.contests.boards.prepare(id).await;
+        self.contests.boards.ensure_ready(id).await;
         let snapshot = self.contests.boards.snapshot(id, query.view);
         let table = snapshot.ok_or_else(|| self.no_board(id))?.table;
         let all = match query.kind {
@@ -77,7 +77,7 @@ impl Service {
             .after(pager.after.as_ref())
             .filter(|it| search.matches(it.0));
         let page = pager
-            .take(found, |it| it.0.clone())
+            .page_of(found, |it| it.0.clone())
             .map(|(name, teams)| AffiliationView {
                 name: name.clone(),
                 team_count: teams.team_count(),

@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use actors::scoreboard::{Table, View};
 use contests::Medals;
-use contests::scoreboards::{CompactRow, ProblemTotals, RankShift, UnrankedRow, Window};
+use contests::scoreboards::{CompactRow, ProblemTotals, RankShift, RowWindow, UnrankedRow};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -99,11 +99,15 @@ impl Update<'_> {
             };
             return Some(encode(self.seq, &snapshot));
         };
-        let [had, has] = [&old.matches, matches].map(|it| Window::new(it, positions.clone()));
-        let rows = Vec::from_iter(has.without(&had, &difference.added).into_iter().map(row));
+        let [had, has] = [&old.matches, matches].map(|it| RowWindow::new(it, positions.clone()));
+        let rows = Vec::from_iter(
+            has.rows_missing_from(&had, &difference.added)
+                .into_iter()
+                .map(row),
+        );
         let replaced: HashSet<_> = rows.iter().map(|it| &it.team_id).collect();
         let removed = had
-            .without(&has, &difference.removed)
+            .rows_missing_from(&has, &difference.removed)
             .into_values()
             .filter(|it| !replaced.contains(&it.team.id));
         let removed = Vec::from_iter(removed.map(|it| it.team.id.to_string()));
@@ -142,5 +146,5 @@ pub(super) fn own_message(table: &Table, seq: u64, row: Option<CompactRow>) -> S
 }
 
 fn encode(seq: u64, message: &CompactMessage) -> String {
-    feed::envelope("standings", seq, times::now(), message)
+    feed::serialize_feed_message("standings", seq, times::now(), message)
 }

@@ -8,7 +8,7 @@ use judging::ids::ContestId;
 use judging::times::parse_local_time;
 
 use super::cursor::Cursor;
-use super::selection::{Range, Selection};
+use super::selection::{RowSelection, Selection};
 use crate::contests::standings::StandingsView;
 use crate::views::times::iso;
 use crate::{Caller, Refusal, Service};
@@ -31,12 +31,12 @@ impl Service {
         &self,
         caller: &Caller,
         (id, view): (&ContestId, View),
-        range: &Range,
+        range: &RowSelection,
         at: Option<&str>,
     ) -> Result<BoardDocument, Refusal> {
         let contest = self.board_for(caller, id, view)?;
         let selection = Selection::new(range, caller, &contest, view)?;
-        self.contests.boards.prepare(id).await;
+        self.contests.boards.ensure_ready(id).await;
         let snapshot = self.contests.boards.snapshot(id, view);
         let snapshot = snapshot.ok_or_else(|| self.no_board(id))?;
         let position = snapshot.seq;
@@ -70,7 +70,7 @@ impl Service {
     /// Waits until the scoreboard of a contest that the caller sees can be read without blocking.
     pub async fn prepare_scoreboard(&self, caller: &Caller, id: &ContestId) {
         if self.watched(caller, id, View::Public).is_ok() {
-            self.contests.boards.prepare(id).await;
+            self.contests.boards.ensure_ready(id).await;
         }
     }
 
@@ -91,7 +91,7 @@ impl Service {
         let table = move || {
             // The work goes on if the client disconnects.
             let _turn = turn;
-            Table::first(&mut history.scoreboard_until(at), view, phase, seq, began)
+            Table::start_epoch(&mut history.scoreboard_until(at), view, phase, seq, began)
         };
         self.blocking(move |_| Ok(Arc::new(table()))).await
     }

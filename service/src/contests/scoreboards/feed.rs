@@ -10,11 +10,11 @@ use actors::scoreboard::{Table, View};
 use actors::sessions::{Frame, TopicFilter};
 use bytestring::ByteString;
 use contests::Contest;
-use contests::scoreboards::{CompactRow, Difference, RowOrder, Standings};
+use contests::scoreboards::{CompactRow, RowOrder, Standings, StandingsDiff};
 
 use super::compact::own_message;
 use super::cursor::Cursor;
-use super::selection::{Range, Selection};
+use super::selection::{RowSelection, Selection};
 use crate::{Caller, Refusal};
 
 /// The allowed piece sizes. The smallest holds a row of about 100 problems.
@@ -25,7 +25,7 @@ const FEW_ROWS: usize = 200;
 /// The options of a subscription to a scoreboard.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct BoardOptions {
-    pub range: Range,
+    pub range: RowSelection,
     /// The cursor of the rows that the client already has.
     pub cursor: Option<String>,
     /// Splits each update into messages of at most this size.
@@ -63,7 +63,7 @@ pub(super) struct Update<'a> {
     pub(super) table: &'a Table,
     pub(super) seq: u64,
     /// It is `None` if the client needs a snapshot.
-    pub(super) old: Option<(&'a Held, &'a Difference)>,
+    pub(super) old: Option<(&'a Held, &'a StandingsDiff)>,
     pub(super) new: &'a Held,
     /// The first update is sent even if it is empty, because it confirms the subscription.
     pub(super) is_first: bool,
@@ -148,7 +148,7 @@ impl BoardFeed {
         let old = self.held.clone().or_else(|| self.resume(table));
         let old = old.as_deref().filter(|it| it.cursor.leads_to(&cursor));
         let difference = old.map(|old| {
-            let compare = || Arc::new(Difference::between(&old.standings, standings));
+            let compare = || Arc::new(StandingsDiff::between(&old.standings, standings));
             frame.encoded_by_key(old.cursor.version.to_string(), compare)
         });
         let old = old.zip(difference.as_deref());

@@ -87,7 +87,7 @@ impl Update<'_> {
                         cursor,
                     },
                 };
-                feed::envelope("scoreboard", seq, at, message)
+                feed::serialize_feed_message("scoreboard", seq, at, message)
             };
             let mut used = encode(Vec::new(), false, None).len() + TRAILER_BYTES;
             // A delta takes at least one item, however large, so that the loop ends.

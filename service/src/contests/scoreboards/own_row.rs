@@ -28,7 +28,7 @@ impl Service {
                 return Err(Refusal::NoSuch("team"));
             }
         }
-        self.contests.boards.prepare(id).await;
+        self.contests.boards.ensure_ready(id).await;
         let row = self.contests.boards.inspect(id, |it| it.own_row(&team));
         let mut row = row.ok_or_else(|| self.no_board(id))?;
         if !caller.sees_problems(&contest, self.now()) {

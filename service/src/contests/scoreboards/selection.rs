@@ -7,7 +7,7 @@
 use std::sync::Arc;
 
 use actors::scoreboard::{Table, View};
-use contests::scoreboards::{Difference, RowOrder, Standings, UnrankedRow};
+use contests::scoreboards::{RowOrder, Standings, StandingsDiff, UnrankedRow};
 use contests::{Contest, Phase, Search};
 use judging::codes::Code;
 use judging::drafts;
@@ -21,7 +21,7 @@ const LAST_POSITION: u64 = 1_000_000;
 
 /// The rows that a client asks for. The default is the whole scoreboard.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Range {
+pub struct RowSelection {
     /// The first position, counted from 1.
     pub from: Option<u64>,
     /// The last position, inclusive.
@@ -36,7 +36,7 @@ pub struct Range {
     pub search: Option<String>,
 }
 
-/// A validated [`Range`].
+/// A validated [`RowSelection`].
 #[derive(Clone, Debug)]
 pub(super) struct Selection {
     /// Positions among the matching teams, counted from 0.
@@ -52,7 +52,7 @@ pub(super) struct Selection {
 
 impl Selection {
     pub(super) fn new(
-        range: &Range,
+        range: &RowSelection,
         caller: &Caller,
         contest: &Contest,
         view: View,
@@ -131,8 +131,8 @@ impl Selection {
             return indexed;
         }
         let mut matches = RowOrder::default();
-        for line in indexed.lines().filter(|it| self.accepts(it)) {
-            matches.set(line, true);
+        for line in indexed.rows().filter(|it| self.accepts(it)) {
+            matches.insert_or_remove(line, true);
         }
         matches
     }
@@ -141,7 +141,7 @@ impl Selection {
     pub(super) fn follow(
         &self,
         old: &RowOrder,
-        difference: &Difference,
+        difference: &StandingsDiff,
         standings: &Standings,
     ) -> RowOrder {
         if !self.needs_scan() {
@@ -150,7 +150,7 @@ impl Selection {
         let mut matches = old.clone();
         for (lines, is_added) in [(&difference.removed, false), (&difference.added, true)] {
             for line in lines.iter().filter(|it| self.accepts(it)) {
-                matches.set(line, is_added);
+                matches.insert_or_remove(line, is_added);
             }
         }
         matches

@@ -15,7 +15,7 @@ use proptest::prelude::*;
 use serde_json::Value;
 use uuid::Uuid;
 
-use super::{BoardFeed, BoardOptions, Range};
+use super::{BoardFeed, BoardOptions, RowSelection};
 use crate::Caller;
 use crate::contests::standings::ScoreboardMessage;
 
@@ -53,7 +53,7 @@ fn options() -> impl Strategy<Value = BoardOptions> {
     let filter = |text: &str| proptest::option::weighted(0.25, Just(text.to_owned()));
     let filters = (filter("g1"), filter("o0"), filter("T1"));
     (positions, team, filters, 0..4u8).prop_map(|(positions, team, filters, form)| BoardOptions {
-        range: Range {
+        range: RowSelection {
             from: positions.map(|(from, _)| from),
             to: positions.map(|(from, more)| from + more),
             team: team.map(team_id),
@@ -99,7 +99,7 @@ fn frame(table: &Table) -> Arc<Frame> {
     Frame::new(0, FrameContent::Board(Arc::new(table.clone())))
 }
 
-fn matching(board: &Scoreboard, range: &Range) -> Vec<Row> {
+fn matching(board: &Scoreboard, range: &RowSelection) -> Vec<Row> {
     let mut rows = board.rows(View::Public);
     rows.retain(|row| {
         range
@@ -161,7 +161,7 @@ fn apply(rows: &mut BTreeMap<String, Row>, text: &str) -> Option<String> {
     cursor
 }
 
-fn expected(board: &Scoreboard, range: &Range) -> BTreeMap<String, Row> {
+fn expected(board: &Scoreboard, range: &RowSelection) -> BTreeMap<String, Row> {
     let positions = range.from.unwrap_or(1)..=range.to.unwrap_or(u64::MAX);
     let rows = (1..).zip(matching(board, range));
     rows.filter(|(at, row)| positions.contains(at) || range.team.as_ref() == Some(&row.team_id.0))
@@ -181,7 +181,7 @@ fn check(mut options: BoardOptions, steps: Vec<Step>) {
         .unwrap()
     };
     let mut board = Scoreboard::new(Arc::clone(&contest));
-    let mut table = Table::first(&mut board, View::Public, Phase::Running, 0, Timestamp(0));
+    let mut table = Table::start_epoch(&mut board, View::Public, Phase::Running, 0, Timestamp(0));
     let mut feed = subscribe(&options);
     let mut rows = BTreeMap::new();
     let mut client = compact::Client::default();
@@ -193,13 +193,20 @@ fn check(mut options: BoardOptions, steps: Vec<Step>) {
             }),
             Step::Reconnect => feed = subscribe(&options),
             Step::NewEpoch => {
-                table = Table::first(&mut board, View::Public, Phase::Running, 0, Timestamp(0))
+                table =
+                    Table::start_epoch(&mut board, View::Public, Phase::Running, 0, Timestamp(0))
             }
             Step::PutTeam(team, like) => {
                 let mut edited = Contest::clone(board.contest());
                 put_team(&mut edited, team, like);
-                if board.edit(Arc::new(edited), Timestamp(0)) {
-                    table = Table::first(&mut board, View::Public, Phase::Running, 0, Timestamp(0));
+                if board.replace_contest(Arc::new(edited), Timestamp(0)) {
+                    table = Table::start_epoch(
+                        &mut board,
+                        View::Public,
+                        Phase::Running,
+                        0,
+                        Timestamp(0),
+                    );
                 }
             }
             Step::Deliver if options.compact => {
@@ -218,7 +225,7 @@ fn check(mut options: BoardOptions, steps: Vec<Step>) {
             }
         }
         if board.has_changed(View::Public) {
-            table = table.next(&mut board, 0);
+            table = table.next_version(&mut board, 0);
         }
     }
 }

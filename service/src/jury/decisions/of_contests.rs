@@ -49,7 +49,9 @@ impl Service {
         }
         let what = match &effect {
             Effect::Penalty { team, minutes } => format!("{minutes} minutes for {team}"),
-            Effect::Pause { problem } if self.jury.store.pause_of(&id, problem)? == Some(true) => {
+            Effect::Pause { problem }
+                if self.jury.store.problem_pause_state(&id, problem)? == Some(true) =>
+            {
                 let message = "the judging of this problem is paused already";
                 return Err(Refusal::Conflict(message.to_owned()));
             }
@@ -148,7 +150,10 @@ impl Service {
 
     fn effect_of(&self, contest: &Contest, body: &DecisionBody) -> Result<Effect, Refusal> {
         if let Some(name) = body.problem.as_deref() {
-            let problem = self.jury.library.listed_id(contest, &name.into());
+            let problem = self
+                .jury
+                .library
+                .submission_problem_id(contest, &name.into());
             let is_listed = contest.has_problem(&problem);
             return is_listed
                 .then_some(Effect::Pause { problem })

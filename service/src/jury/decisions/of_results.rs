@@ -47,7 +47,11 @@ impl Service {
             Some(earlier) => {
                 let mut reversed = result.clone();
                 reversed.amendments.push(reversal(earlier));
-                return Ok(Plan::new(None, view(&result)?, reversed.changes().into()));
+                return Ok(Plan::new(
+                    None,
+                    view(&result)?,
+                    reversed.scoreboard_changes().into(),
+                ));
             }
             None => self.check_result_decidable(&contest, &result, &action)?,
         }
@@ -71,7 +75,11 @@ impl Service {
         let decided = view(&result)?;
         let key = DECIDED_RESULTS.key([&contest.id, &submission]);
         tx.set(&key, &result);
-        Ok(Plan::new(Some(tx), decided, result.changes().into()))
+        Ok(Plan::new(
+            Some(tx),
+            decided,
+            result.scoreboard_changes().into(),
+        ))
     }
 
     fn check_result_decidable(
@@ -87,9 +95,11 @@ impl Service {
             _ if views(contest, result).len() >= MAX_DECISIONS => {
                 "this submission has been changed too often"
             }
-            Action::Ignore if result.current().is_none() => "this submission is ignored already",
+            Action::Ignore if result.current_outcome().is_none() => {
+                "this submission is ignored already"
+            }
             Action::Override { score: Some(_), .. }
-                if package.is_some_and(|it| it.scale().minimises) =>
+                if package.is_some_and(|it| it.score_scale().minimises) =>
             {
                 "the scores of this problem do not count on the scoreboard; omit score"
             }

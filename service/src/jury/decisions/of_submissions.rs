@@ -15,7 +15,7 @@ use crate::jury::amending::{jury_of, parse_verdict};
 use crate::jury::views::decisions::{DecisionBody, DecisionType, DecisionView};
 use crate::operations::audit;
 use crate::operations::audit::Subject;
-use crate::{Caller, Refusal, Service, submission_id};
+use crate::{Caller, Refusal, Service, parse_submission_id};
 
 impl Service {
     pub(super) async fn decide_about_submission(
@@ -25,7 +25,7 @@ impl Service {
         token: &str,
         made: Attribution,
     ) -> Result<Plan, Refusal> {
-        let submission = submission_id(body.submission.as_deref().unwrap_or_default())?;
+        let submission = parse_submission_id(body.submission.as_deref().unwrap_or_default())?;
         let mut action = action_of(body)?;
         let id = format!("{submission}.{token}");
         if let Some((contest, result)) = self.kept_result(caller, submission).await? {
@@ -120,7 +120,7 @@ impl Service {
         let contest = contest.clone();
         self.blocking(move |store| {
             let mut all = Vec::new();
-            for id in store.decided_submissions(&contest, &filter, until, count)? {
+            for id in store.submissions_with_jury_decisions(&contest, &filter, until, count)? {
                 if let Some(found) = store.submission_view(id)? {
                     all.extend(views(store, &found.submission)?);
                 }
@@ -161,7 +161,7 @@ impl Service {
         contest.as_deref().map(check_provisional).transpose()?;
         let subject = match &contest {
             Some(contest) => Subject::Contest(&contest.id),
-            None => Subject::Tenant(head.tenant.owner()),
+            None => Subject::Tenant(head.tenant.name_or_operator()),
         };
         let mut known = self.jury.store.amendments(head.id)?;
         let amendment = Amendment {

@@ -43,7 +43,7 @@ impl Service {
             let Some(report) = store.report_with_outputs(&current, OutputFetch::Nothing)? else {
                 return Ok(None);
             };
-            let measured = OutcomeReader::new(&library).of(&problem, &report);
+            let measured = OutcomeReader::new(&library).outcome_of(&problem, &report);
             // Subtasks that were named before a rejudging may be those of another version.
             let named =
                 Some(measured.clone().amended(&known)).filter(|it| it.scheme == measured.scheme);
@@ -99,7 +99,7 @@ fn action(
     outcome: &Outcome,
     (named, score): Request<'_>,
 ) -> Result<Action, Refusal> {
-    let parts = scheme.passed_subtasks();
+    let parts = scheme.max_subtask_scores();
     let mut scores = outcome.earned_subtasks().to_vec();
     if !(1..=MAX_SUBTASKS).contains(&scores.len()) {
         return Err(no_subtasks());

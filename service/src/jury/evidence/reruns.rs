@@ -60,7 +60,7 @@ impl Rerun {
 
 impl Service {
     /// Starts a rerun of a judgement, unless there is a useful one. Returns its state.
-    pub async fn run_remaining(
+    pub async fn start_rerun(
         &self,
         caller: &Caller,
         id: SubmissionId,
@@ -128,7 +128,7 @@ impl Service {
     }
 
     /// Returns the state of the latest rerun of a judgement.
-    pub async fn remaining_runs(
+    pub async fn rerun_status(
         &self,
         caller: &Caller,
         id: SubmissionId,

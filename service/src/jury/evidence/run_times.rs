@@ -21,7 +21,7 @@ impl Service {
         name: &ProblemId,
     ) -> Result<RunTimes, Refusal> {
         let contest = self.staffed(caller, id, Scope::Read)?;
-        let problem = self.jury.library.listed_id(&contest, name);
+        let problem = self.jury.library.submission_problem_id(&contest, name);
         if !contest.has_problem(&problem) {
             return Err(Refusal::NoProblem);
         }

@@ -16,7 +16,7 @@ use judging::packages::{ProblemPackage, Testcase};
 use super::gone;
 use crate::jury::views::evidence::{Excerpt, TestcaseEvidence};
 use crate::submissions::views::shapes::RunView;
-use crate::{Body, Caller, OpenFile, Refusal, Scope, Service};
+use crate::{Caller, OpenFile, OpenFileContent, Refusal, Scope, Service};
 
 /// How much of an input or an answer is shown.
 const EXCERPT_BYTES: u64 = 64 << 10;
@@ -118,7 +118,7 @@ impl Service {
         let bytes = file.metadata().await.map_err(unreadable)?.len();
         let file = OpenFile {
             media_type: "application/octet-stream",
-            body: Body::File(file, bytes),
+            body: OpenFileContent::File(file, bytes),
         };
         Ok((found.name.clone(), file))
     }

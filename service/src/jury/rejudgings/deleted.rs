@@ -27,7 +27,7 @@ impl Service {
             {
                 continue;
             }
-            let all = self.blocking(move |store| store.results_without_source(&id, None));
+            let all = self.blocking(move |store| store.results_of_deleted_submissions(&id, None));
             let matching = all.await?.into_iter().filter(|it| criteria.may_match(it));
             found.extend(matching.map(|it| it.judgement.submission));
         }
@@ -59,7 +59,7 @@ impl Reader {
 impl Criteria {
     /// A kept result has no language and no judgehost, so it may match any.
     pub(super) fn may_match(&self, result: &KeptResult) -> bool {
-        let Some(outcome) = result.current() else {
+        let Some(outcome) = result.current_outcome() else {
             return false;
         };
         self.filter.team.iter().all(|it| *it == result.team)

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use contests::decisions::PAUSES;
 use futures_util::future::try_join_all;
-use judging::amendments::{OriginalSubmission, copy_id};
+use judging::amendments::{OriginalSubmission, rejudging_copy_id};
 use judging::events::Event;
 use judging::ids::{ContentHash, JudgementId, SubmissionId};
 use judging::judgements::VerdictReport;
@@ -152,7 +152,7 @@ impl Service {
                         .and_then(|it| it.version(problem, version).ok()?),
                 );
                 for submission in members.submissions {
-                    let copy = copy_id(&id, submission);
+                    let copy = rejudging_copy_id(&id, submission);
                     match reader.store.has_submission(copy)? {
                         _ if reader.is_done(&id, submission)? => {}
                         true => out.push(copy),
@@ -200,7 +200,7 @@ impl Service {
                 match self.copy(&feed.id, submission, version).await {
                     Ok(Some(events)) => {
                         (capacity, feed.last_fed) = (capacity.saturating_sub(1), Instant::now());
-                        feed.out.push(copy_id(&feed.id, submission));
+                        feed.out.push(rejudging_copy_id(&feed.id, submission));
                         copies.push(events);
                     }
                     Ok(None) => {}
@@ -231,7 +231,7 @@ impl Service {
         version: ContentHash,
     ) -> Result<Option<Vec<Event>>, Refusal> {
         let store = &self.jury.store;
-        let id = copy_id(rejudging, submission);
+        let id = rejudging_copy_id(rejudging, submission);
         let mut failure = None;
         let found = match store
             .read_with_downloads(move |it| it.submission(submission))
@@ -285,7 +285,7 @@ impl Service {
     fn slots(&self) -> usize {
         let availability = &self.jury.availability;
         let Some(members) = &availability.members else {
-            return availability.pools.as_ref().map_or(0, |it| it.slots());
+            return availability.pools.as_ref().map_or(0, |it| it.max_leases());
         };
         let mut slots = 0;
         members.for_each_member(|member| slots += member.state.slots);
@@ -295,7 +295,7 @@ impl Service {
     /// Returns the number of submissions that go before copies. Those that wait for a paused
     /// problem do not, because a problem is often paused until its rejudging is done.
     async fn urgent(&self, feeds: &mut Feeds) -> Result<usize, Refusal> {
-        let urgent = self.jury.reception.gate().urgent_count();
+        let urgent = self.jury.reception.gate().outstanding_above_low_priority();
         if urgent > 0 && feeds.held.is_none_or(|(at, _)| at.elapsed() >= EVERY) {
             feeds.held = Some((Instant::now(), self.with_reader(count_held).await?));
         }
@@ -309,13 +309,13 @@ fn count_held(Reader { store, records }: &Reader) -> Result<usize, Refusal> {
     // An unreadable pause holds the submissions of its contest, and must not stop all rejudgings.
     if !pauses.is_ok_and(|all| all.iter().all(|(_, pause)| pause.undone.is_some())) {
         for pending in store
-            .pending()?
+            .pending_judgements()?
             .iter()
             .filter(|it| it.priority != Priority::Low)
         {
             let found = store.submission_view(pending.judgement.submission)?;
             held += usize::from(
-                found.is_some_and(|it| store.is_paused(&it.submission).unwrap_or(true)),
+                found.is_some_and(|it| store.is_problem_paused(&it.submission).unwrap_or(true)),
             );
         }
     }

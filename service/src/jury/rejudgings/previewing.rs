@@ -112,7 +112,7 @@ impl Service {
     }
 
     /// Returns a submission as it is once the rejudging is applied, but without any override.
-    pub async fn preview_submission(
+    pub async fn preview_rejudged_submission(
         &self,
         caller: &Caller,
         id: &str,

@@ -20,7 +20,7 @@ use crate::contests::check_provisional;
 use crate::jury::amending::{checked_reason, parse_verdict};
 use crate::jury::views::rejudgings::{RejudgingSelection, RejudgingView};
 use crate::problems::ProblemError;
-use crate::{Caller, Refusal, Scope, Service, submission_id};
+use crate::{Caller, Refusal, Scope, Service, parse_submission_id};
 
 /// The amendments of this many submissions fit into one message of the broker.
 const MAX_SUBMISSIONS: usize = 10_000;
@@ -144,15 +144,18 @@ impl Service {
         let mut values = Vec::new();
         for (problem, (version, mut submissions)) in selected.by_problem {
             let Some(version) = version else { continue };
-            tx.add_write_dependency(Aggregate::problem_use(&problem, caller.tenant.owner()))?;
+            tx.add_write_dependency(Aggregate::problem_usage_shard(
+                &problem,
+                caller.tenant.name_or_operator(),
+            ))?;
             tx.add_read_dependency(Aggregate::problem(&problem))?;
             // The version may have been deleted since the selection.
             let mark = self
                 .jury
                 .library
-                .version_marks(|it| it.last_operation(&problem, version));
+                .with_inventory(|it| it.last_operation(&problem, version));
             if mark.is_some_and(|it| it.fate == VersionState::Deleted)
-                && !self.jury.library.has_directory(&problem)
+                && !self.jury.library.is_in_configured_directory(&problem)
             {
                 return Err(ProblemError::NoVersion.into());
             }
@@ -164,10 +167,10 @@ impl Service {
                     submissions: part.iter().map(|(_, id)| *id).collect(),
                 };
                 let key = MEMBER_LISTS.key([&id, &format!("{:05}", values.len())]);
-                values.push(key.write(&members));
+                values.push(key.to_write(&members));
             }
         }
-        values.push(OPEN_MARKS.key([&id]).write(&true));
+        values.push(OPEN_MARKS.key([&id]).to_write(&true));
         let detail = serde_json::json!(head.selection);
         let detail = format!("{id}: {} submissions, selected by {detail}", head.total);
         head.audit(&mut tx, caller, "create", &detail);
@@ -207,7 +210,7 @@ impl Service {
         Ok(Criteria {
             filter,
             named: named
-                .map(|all| all.map(submission_id).collect())
+                .map(|all| all.map(parse_submission_id).collect())
                 .transpose()?,
             verdicts: verdicts
                 .map(|all| all.map(parse_verdict).collect())
@@ -348,11 +351,11 @@ impl Service {
         let is_due = match &found.state {
             State::Judged(it) => (it.judgement.generation as usize) < MAX_GENERATIONS,
             // Its job may have the old version already, unless the job is held.
-            State::Queued | State::Judging { .. } => !self.jury.store.is_paused(head)?,
+            State::Queued | State::Judging { .. } => !self.jury.store.is_problem_paused(head)?,
         };
         if version.is_none()
             || !is_due
-            || !self.jury.library.is_for_current(head)
+            || !self.jury.library.is_for_current_incarnation(head)
             || contest
                 .as_ref()
                 .is_some_and(|it| check_provisional(it).is_err())

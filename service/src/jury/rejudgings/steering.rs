@@ -40,7 +40,9 @@ impl Service {
         if let Some(id) = contest {
             self.staffed(caller, id, Scope::Read)?;
         }
-        let pager = page.open::<String>("rejudgings")?.with_default_size(LISTED);
+        let pager = page
+            .to_pager::<String>("rejudgings")?
+            .with_default_size(LISTED);
         let prefix = REJUDGINGS.all();
         let all = self
             .jury
@@ -52,7 +54,7 @@ impl Service {
                     && self.sees_rejudging(caller, head)
             })
         });
-        let page = pager.try_take(wanted, |it| it.0.clone())?;
+        let page = pager.try_page_of(wanted, |it| it.0.clone())?;
         let page = page.map(|(mut key, head)| (key.split_off(prefix.text.len()), head));
         let wanted = page.items;
         let next_cursor = page.next_cursor;
@@ -69,7 +71,7 @@ impl Service {
     }
 
     /// Stops or continues queuing the jobs of a rejudging.
-    pub async fn pause_rejudging(
+    pub async fn set_rejudging_paused(
         &self,
         caller: &Caller,
         id: &str,

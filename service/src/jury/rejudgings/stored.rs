@@ -1,7 +1,7 @@
 //! The records of a rejudging. Each is written once, except `open` and `paused`. All belong to
 //! the aggregate of its tenant's jury.
 
-use judging::amendments::copy_id;
+use judging::amendments::rejudging_copy_id;
 use judging::ids::{
     ContentHash, ContestId, JudgementId, ProblemId, SubmissionId, Timestamp, UserId,
 };
@@ -116,7 +116,10 @@ impl RejudgingHead {
 
     /// Adds an entry to the log of each contest, and to the tenant's for other submissions.
     pub(super) fn audit(&self, tx: &mut Transaction, caller: &Caller, action: &str, detail: &str) {
-        let tenant = self.tenant.as_deref().unwrap_or(caller.tenant.owner());
+        let tenant = self
+            .tenant
+            .as_deref()
+            .unwrap_or(caller.tenant.name_or_operator());
         let of_tenant = (self.has_others || self.contests.is_empty()).then_some(tenant);
         let contests = self.contests.iter().map(Subject::Contest);
         let action = format!("rejudging.{action}");
@@ -166,7 +169,7 @@ impl Reader {
         // Version 0.2.0 could write both marks, and the amendments show which won.
         // Read in this order, a discard that lost is never reported.
         let discarded = end(DISCARD_MARKS.key([&id]))?;
-        let has_amended = self.store.was_applied(id)?;
+        let has_amended = self.store.was_amendment_applied(id)?;
         let has_lost = discarded.is_some() && has_amended == Some(false);
         let applied = end(APPLIED_MARKS.key([&id]))?;
         if has_amended == Some(true) || applied.is_some() && !has_lost {
@@ -209,7 +212,7 @@ impl Reader {
 
     /// Whether the copy of a submission has its verdict, or the submission was erased.
     pub(super) fn is_done(&self, id: &str, submission: SubmissionId) -> Result<bool, Refusal> {
-        let copy = JudgementId::first(copy_id(id, submission));
+        let copy = JudgementId::first(rejudging_copy_id(id, submission));
         Ok(self.store.has_verdict(copy)? || !self.store.has_submission(submission)?)
     }
 
@@ -263,15 +266,15 @@ mod tests {
     /// The store looks these records up when it applies and purges amendments.
     #[test]
     fn the_store_uses_the_same_keys() {
-        assert_eq!(REJUDGINGS.all().text, amendments::HEAD_KEY_PREFIX);
-        assert_eq!(OPEN_MARKS.all().text, amendments::OPEN_KEY_PREFIX);
+        assert_eq!(REJUDGINGS.all().text, amendments::REJUDGING_HEAD_KEY_PREFIX);
+        assert_eq!(OPEN_MARKS.all().text, amendments::OPEN_REJUDGING_KEY_PREFIX);
         assert_eq!(
             MEMBER_LISTS.with_prefix([&"a"]).text,
-            amendments::members_prefix("a")
+            amendments::rejudging_submissions_key_prefix("a")
         );
         assert_eq!(
             DISCARD_MARKS.key([&"a"]).text,
-            amendments::discarded_key("a")
+            amendments::discarded_rejudging_key("a")
         );
     }
 }

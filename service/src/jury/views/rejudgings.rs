@@ -2,7 +2,7 @@
 
 use contests::TeamStatus;
 use contests::scoreboards::Row;
-use judging::grading::Achievement;
+use judging::grading::SolveStatus;
 use serde::{Deserialize, Serialize};
 use store::VerdictSummary;
 use utoipa::ToSchema;
@@ -194,7 +194,7 @@ impl VerdictAndScore {
         (&self.verdict, self.score, self.solved) == (&other.verdict, other.score, other.solved)
     }
 
-    pub(crate) fn of(summary: &VerdictSummary, achieved: &Achievement) -> Self {
+    pub(crate) fn of(summary: &VerdictSummary, achieved: &SolveStatus) -> Self {
         Self {
             verdict: summary.verdict.to_string(),
             score: summary.score,

@@ -28,7 +28,7 @@ const BUILT: &str = "built";
 const LOCAL_BUILDS: usize = 2;
 
 /// The import jobs that this process runs.
-pub struct Imports {
+pub struct ImportJobs {
     pub(super) root: PathBuf,
     /// The name of this gateway. It is empty on a single server.
     pub(super) gateway: String,
@@ -100,7 +100,7 @@ impl ImportJob {
     }
 }
 
-impl Imports {
+impl ImportJobs {
     /// Reads the jobs that an earlier process left in `root`, and removes everything else. Blocks.
     ///
     /// # Errors

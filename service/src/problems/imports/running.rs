@@ -12,7 +12,7 @@ use formats::plan::BuildPlan;
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
 use judging::definitions::Editor;
-use judging::packages::{self, Leniency};
+use judging::packages::{self, AllowedDeviations};
 use judging::records::Aggregate;
 
 use super::ImportJob;
@@ -204,7 +204,7 @@ impl ImportRunner {
             Ok(tools.map(|it| it.missing_for_plan(&built.description.spec.plan, &work)))
         });
         service
-            .report_import(here, &mut pending, missing.await?.unwrap_or_default())
+            .attach_import_report(here, &mut pending, missing.await?.unwrap_or_default())
             .await?;
         let mut held = service.hold_version(pending).await?;
         held.pending
@@ -289,10 +289,12 @@ impl ImportRunner {
 fn copy(service: &Service, job: &ImportJob) -> Result<ConvertedProblem, Refusal> {
     let dir = service.problems.library.create_staging_dir()?;
     let description = &job.description;
-    let members = packages::members(&job.package(), &Leniency::for_imported()).map_err(broken)?;
+    let members =
+        packages::list_package_entries(&job.package(), &AllowedDeviations::for_imported())
+            .map_err(broken)?;
     Editor::copy(&members, &dir.path().join(PACKAGE_DIR), true)
         .map_err(|error| Refusal::internal("stage a package", &error))?;
-    let of_build = builds::warnings(&job.package())
+    let of_build = builds::read_build_warnings(&job.package())
         .map_err(|error| Refusal::internal("read an import job", &error))?;
     Ok(ConvertedProblem {
         id: description.record.problem.clone(),

@@ -117,7 +117,10 @@ impl Service {
         let service = Arc::clone(self);
         let max_bytes = blocking(move || service.admit_jobs(&owner, 1, bytes)).await?;
         tx.write_all(Vec::from_iter(
-            ended.iter().skip(HISTORY - 1).map(|it| it.key().deletion()),
+            ended
+                .iter()
+                .skip(HISTORY - 1)
+                .map(|it| it.key().to_deletion()),
         ));
         tx.set(&new.record.key(), &new.record);
         step.finish(&mut tx, input, &new.record.id);

@@ -171,11 +171,11 @@ impl Service {
         page: &PageQuery,
     ) -> Result<ImportList, Refusal> {
         self.require_uploader(caller)?;
-        let owner = (!caller.is_operator()).then(|| caller.tenant.owner());
+        let owner = (!caller.is_operator()).then(|| caller.tenant.name_or_operator());
         let all = self.job_records(owner).await?.into_iter().enumerate();
         let listed = all.filter(|(index, record)| *index < HISTORY || record.is_open());
         let page = page
-            .open("imports")?
+            .to_pager("imports")?
             .page_of_unsorted(listed, |(_, it)| Reverse(it.id.clone()));
         let page = page.map(|(_, record)| self.import_view(caller, record));
         Ok(ImportList {
@@ -285,7 +285,7 @@ impl Service {
 
     async fn job_record(self: &Arc<Self>, caller: &Caller, id: &str) -> Result<JobRecord, Refusal> {
         self.require_uploader(caller)?;
-        let key = IMPORT_JOBS.key([&caller.tenant.owner(), &format!("{id:.64}")]);
+        let key = IMPORT_JOBS.key([&caller.tenant.name_or_operator(), &format!("{id:.64}")]);
         let found = match self.problems.records.get(&key)? {
             Some(record) => Some(self.with_stop_reason(record)?),
             None if caller.is_operator() => self
@@ -309,7 +309,10 @@ impl Service {
     }
 
     fn import_view(&self, caller: &Caller, mut record: JobRecord) -> ImportView {
-        let problem = record.problem.name_for(caller.tenant.owner()).to_owned();
+        let problem = record
+            .problem
+            .name_for(caller.tenant.name_or_operator())
+            .to_owned();
         if let Some(version) = &mut record.result {
             version.id.clone_from(&problem);
         }

@@ -16,7 +16,7 @@ use judging::codes::Code;
 use judging::ids::{ContentHash, ProblemId};
 use judging::packages::ProblemPackage;
 use parking_lot::Mutex;
-use statements::{Converted, ConverterError, Job, Statements};
+use statements::{ConverterError, ConverterJob, ConverterOutput, Statements};
 use tokio::sync::{Semaphore, watch};
 use tokio::time::{Instant, timeout, timeout_at};
 
@@ -32,7 +32,7 @@ const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 const RENDER_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// The results of converters by the hash of their job.
-type Results = HashMap<ContentHash, Result<Converted, ConverterError>>;
+type Results = HashMap<ContentHash, Result<ConverterOutput, ConverterError>>;
 
 /// The cache of converted statements.
 pub(crate) struct Conversions {
@@ -250,7 +250,10 @@ impl Task {
     }
 
     /// Renders the statements with the results so far, and returns the jobs that have none.
-    async fn render(&self, results: Results) -> Result<(Statements, Vec<Job>, Results), Refusal> {
+    async fn render(
+        &self,
+        results: Results,
+    ) -> Result<(Statements, Vec<ConverterJob>, Results), Refusal> {
         let package = Arc::clone(&self.package);
         let url = format!("{}/statement", super::url_of(package.id.as_str()));
         let waiting = match self.service.has_judgehost() {
@@ -258,8 +261,8 @@ impl Task {
             false => "it is waiting for a judgehost",
         };
         let work = move || {
-            let mut jobs: Vec<Job> = Vec::new();
-            let mut convert = |job: Job| {
+            let mut jobs: Vec<ConverterJob> = Vec::new();
+            let mut convert = |job: ConverterJob| {
                 results.get(&job.hash).cloned().unwrap_or_else(|| {
                     if jobs.iter().all(|it| it.hash != job.hash) {
                         jobs.push(job);
@@ -267,7 +270,7 @@ impl Task {
                     Err(ConverterError::Pending(waiting.to_owned()))
                 })
             };
-            let statements = Statements::of(&package, &url, &mut convert)?;
+            let statements = Statements::render(&package, &url, &mut convert)?;
             Ok((statements, jobs, results))
         };
         Arc::clone(&self.permits).blocking(work).await

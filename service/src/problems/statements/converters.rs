@@ -16,7 +16,7 @@ use judging::run_spec::{File, Input, Limits, MAX_OUTPUT_BYTES, RunSpec};
 use judging::submissions::{Extras, Priority, Submission};
 use judging::tenants::OPERATOR_TENANT;
 use judging::verdicts::Verdict;
-use statements::{Converted, Converter, ConverterError, Job};
+use statements::{Converter, ConverterError, ConverterJob, ConverterOutput};
 use uuid::Uuid;
 
 use crate::{Caller, Refusal, Role, Service};
@@ -85,9 +85,9 @@ impl Service {
     pub(super) async fn convert(
         &self,
         problem: &ProblemId,
-        job: Job,
+        job: ConverterJob,
         allowance: &mut Allowance,
-    ) -> Result<Converted, ConverterError> {
+    ) -> Result<ConverterOutput, ConverterError> {
         self.check_installed(job.converter)?;
         if let Some(why) = &allowance.postponed {
             return Err(ConverterError::Pending(why.clone()));
@@ -136,7 +136,7 @@ impl Service {
         };
         let mut toolchains = pools.all().iter().map(|pool| pool.toolchains());
         let language = self.problems.catalogue.get(name);
-        let why = if !language.is_some_and(|it| toolchains.any(|one| one.has_programs_of(it))) {
+        let why = if !language.is_some_and(|it| toolchains.any(|one| one.is_installed(it))) {
             "it is not installed where the sandboxes can use it"
         } else if pools.unavailable_reason(name).is_some() {
             "it failed its self-test; the server log has the reason"
@@ -153,7 +153,7 @@ impl Service {
     async fn run_converter(
         &self,
         problem: &ProblemId,
-        job: Job,
+        job: ConverterJob,
     ) -> Result<Option<VerdictReport>, Refusal> {
         let tenant = TenantId::named(&format!("{}{INTERNAL}", owner_of(problem)));
         let caller = Caller::new(tenant, "converter".into(), Role::Service.into());
@@ -162,7 +162,7 @@ impl Service {
             let receipt = self.take(&caller, Box::new(submission.clone())).await?;
             let ran = self
                 .runs()
-                .ran(&caller, receipt.submission, QUEUE_TIMEOUT)
+                .wait_for_run(&caller, receipt.submission, QUEUE_TIMEOUT)
                 .await?;
             let is_useless = |report: &VerdictReport| result_of(report).is_none();
             if !receipt.repeated || !ran.report.as_ref().is_some_and(is_useless) {
@@ -173,7 +173,7 @@ impl Service {
     }
 }
 
-fn submission_of(caller: &Caller, job: Job, now: Timestamp) -> Submission {
+fn submission_of(caller: &Caller, job: ConverterJob, now: Timestamp) -> Submission {
     let spec = RunSpec {
         files: vec![File::source("run", job.converter.script())],
         inputs: vec![Input {
@@ -216,7 +216,7 @@ fn submission_of(caller: &Caller, job: Job, now: Timestamp) -> Submission {
 }
 
 /// Returns what a run says about its input, or `None` if another run may give another result.
-fn result_of(report: &VerdictReport) -> Option<Result<Converted, ConverterError>> {
+fn result_of(report: &VerdictReport) -> Option<Result<ConverterOutput, ConverterError>> {
     let run = report.runs.first()?;
     let failed = |why: String| Some(Err(ConverterError::Failed(why)));
     let output = run.output(STDOUT)?;
@@ -230,7 +230,7 @@ fn result_of(report: &VerdictReport) -> Option<Result<Converted, ConverterError>
         Verdict::Ac | Verdict::Rte if [output.kept, log.kept].contains(&OutputState::Expired) => {
             None
         }
-        Verdict::Ac if output.kept == OutputState::Whole => Some(Ok(Converted {
+        Verdict::Ac if output.kept == OutputState::Whole => Some(Ok(ConverterOutput {
             output: text(output.content),
             log: text(log.content),
         })),

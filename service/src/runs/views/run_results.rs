@@ -2,7 +2,7 @@
 
 use judging::judgements::RunReport;
 use judging::outputs::{FILE_PREFIX, OVERSIZED_FILE_PREFIX, Output, OutputState, TEST_REPORT};
-use judging::run_spec::{RunSummary, UNCHECKED_MESSAGE};
+use judging::run_spec::{NO_EXPECTED_OUTPUT_MESSAGE, RunSummary};
 use judging::test_reports::{TestCounts, TestReport, TestResult};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -77,15 +77,15 @@ impl InputResult {
     pub(crate) fn of(run: &RunReport, mut head: RunSummary) -> Self {
         let ended = EvidenceView::from(&run.evidence);
         // Only some inputs may have an expected output.
-        head.expects &= run.message != UNCHECKED_MESSAGE;
+        head.expects &= run.message != NO_EXPECTED_OUTPUT_MESSAGE;
         Self {
-            outcome: head.outcome(run.verdict).to_owned(),
+            outcome: head.outcome_code(run.verdict).to_owned(),
             message: run.message.clone(),
             exit_code: ended.exit_code,
             signal: ended.signal,
             cpu_ms: times::millis(run.evidence.cpu),
             wall_ms: times::millis(run.evidence.wall),
-            withheld_ms: run.withheld().map(times::millis),
+            withheld_ms: run.withheld_wall_time().map(times::millis),
             memory_bytes: run.evidence.memory_bytes,
             outputs: run.into(),
             artifacts: run.into(),

@@ -1,7 +1,7 @@
 //! Looks up what a judgement has achieved, by the rules of the version that judged it.
 
 use actors::problems::ProblemLibrary;
-use judging::grading::Achievement;
+use judging::grading::SolveStatus;
 use judging::judgements::VerdictReport;
 use judging::submissions::Submission;
 use store::VerdictSummary;
@@ -10,22 +10,22 @@ pub(crate) fn of_report(
     library: &ProblemLibrary,
     head: &Submission,
     report: &VerdictReport,
-) -> Achievement {
+) -> SolveStatus {
     let basis = report.scoring_basis().filter(|_| !head.is_standalone_run());
     library
         .score_scale(&head.problem, basis)
-        .achieved(head, report.verdict, report.score)
+        .solve_status(head, report.verdict, report.score)
 }
 
 pub(crate) fn of_summary(
     library: &ProblemLibrary,
     head: &Submission,
     summary: &VerdictSummary,
-) -> Achievement {
+) -> SolveStatus {
     let basis = summary
         .scoring_basis()
         .filter(|_| !head.is_standalone_run());
     library
         .score_scale(&head.problem, basis)
-        .achieved(head, summary.verdict, summary.score)
+        .solve_status(head, summary.verdict, summary.score)
 }

@@ -3,7 +3,7 @@
 
 use judging::audiences::Audience;
 use judging::events::{Event, Sequenced};
-use judging::grading::Achievement;
+use judging::grading::SolveStatus;
 use judging::ids::{JudgementId, SubmissionId};
 use judging::judgements::VerdictReport;
 use judging::run_spec::RunSummary;
@@ -119,7 +119,7 @@ pub(crate) fn amended(
     one: &Sequenced,
     audience: Audience,
     amended: &AmendmentEffect,
-    achieved: &Achievement,
+    achieved: &SolveStatus,
     message: &str,
 ) -> String {
     let AmendmentEffect { previous, summary } = amended;
@@ -133,7 +133,7 @@ pub(crate) fn amended(
         message: achieved.message(message),
     };
     let payload = of(summary.judgement, AudienceView::by(audience, what));
-    envelope("rejudged", one.seq, one.at, payload)
+    serialize_feed_message("rejudged", one.seq, one.at, payload)
 }
 
 /// Serialises an event for an audience. The public gets no progress events, which would reveal how
@@ -143,12 +143,12 @@ pub(crate) fn event(
     audience: Audience,
     in_cluster: bool,
     spec: Option<RunSummary>,
-    achieved: &Achievement,
+    achieved: &SolveStatus,
 ) -> Option<String> {
     let seq = sequenced.seq;
     let at = sequenced.at;
     Some(match &sequenced.event {
-        Event::SubmissionAccepted(submission) => envelope(
+        Event::SubmissionAccepted(submission) => serialize_feed_message(
             "submission_queued",
             seq,
             at,
@@ -156,7 +156,7 @@ pub(crate) fn event(
         ),
         Event::Judged(report) => {
             let what = AudienceView::by(audience, verdict(report, in_cluster, spec, achieved));
-            envelope("verdict", seq, at, of(report.judgement, what))
+            serialize_feed_message("verdict", seq, at, of(report.judgement, what))
         }
         Event::Amended(_) => return None,
         _ if audience == Audience::Public => return None,
@@ -172,15 +172,15 @@ pub(crate) fn event(
                 testcase_count: *testcase_count,
             };
             let what = AudienceView::by(audience, what);
-            envelope("judging_started", seq, at, of(*judgement, what))
+            serialize_feed_message("judging_started", seq, at, of(*judgement, what))
         }
         Event::Compiled { judgement, compile } => {
             let what = AudienceView::part(audience, "compile.", CompileView::from(compile));
-            envelope("compiled", seq, at, of(*judgement, what))
+            serialize_feed_message("compiled", seq, at, of(*judgement, what))
         }
         Event::RunJudged { judgement, run } => {
             let what = AudienceView::part(audience, "runs.", RunView::from(run.as_ref()));
-            envelope("run_judged", seq, at, of(*judgement, what))
+            serialize_feed_message("run_judged", seq, at, of(*judgement, what))
         }
     })
 }
@@ -191,11 +191,11 @@ pub(crate) fn position(submission: SubmissionId, place: PlaceView) -> String {
         submission,
         generation: 1,
     };
-    envelope("queue_position", 0, times::now(), of(judgement, place))
+    serialize_feed_message("queue_position", 0, times::now(), of(judgement, place))
 }
 
 /// Serialises any message of the feed.
-pub fn envelope(
+pub fn serialize_feed_message(
     kind: &'static str,
     seq: u64,
     at: judging::ids::Timestamp,
@@ -235,7 +235,7 @@ fn verdict<'a>(
     report: &'a VerdictReport,
     in_cluster: bool,
     spec: Option<RunSummary>,
-    achieved: &Achievement,
+    achieved: &SolveStatus,
 ) -> Verdict<'a> {
     let is_whole = in_cluster || spec.is_some();
     let run = |run| match spec {
@@ -248,7 +248,7 @@ fn verdict<'a>(
         score: report.score,
         max_score: achieved.max_score,
         solved: achieved.solved,
-        outcome: spec.map(|head| head.outcome(report.verdict)),
+        outcome: spec.map(|head| head.outcome_code(report.verdict)),
         cancelled: report.cancellation().map(Into::into),
         message: achieved.message(&report.message),
         run_count: report.runs.len(),

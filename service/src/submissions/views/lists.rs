@@ -3,7 +3,7 @@
 use actors::problems::ProblemLibrary;
 use contests::Feedback;
 use judging::audiences::Audience;
-use judging::grading::Achievement;
+use judging::grading::SolveStatus;
 use judging::metadata::Metadata;
 use judging::submissions::Submission;
 use serde::Serialize;
@@ -155,7 +155,7 @@ fn line(
 ) -> SubmissionLine {
     let achieved = match &view.state {
         State::Judged(summary) => achieved::of_summary(library, &view.submission, summary),
-        State::Queued | State::Judging { .. } => Achievement::default(),
+        State::Queued | State::Judging { .. } => SolveStatus::default(),
     };
     let Submission {
         id,
@@ -181,7 +181,7 @@ fn line(
             State::Judging { .. } => Status::Judging,
             State::Judged(_) => Status::Done,
         },
-        problem: problem.name_for(tenant.owner()).to_owned(),
+        problem: problem.name_for(tenant.name_or_operator()).to_owned(),
         problem_owner: problem.split().map(|(owner, _)| owner.to_owned()),
         language: language.0,
         contest: contest.map(|id| id.0),

@@ -1,7 +1,7 @@
 //! The results that replies and feeds carry over RabbitMQ.
 
 use actors::problems::ProblemLibrary;
-use cluster::intake::Outcome;
+use cluster::intake::ResultPayload;
 use cluster::outbound::OutputInclusion;
 use judging::audiences::Audience;
 use judging::judgements::VerdictReport;
@@ -24,10 +24,10 @@ pub fn outcome(
     found: Stored,
     report: VerdictReport,
     outputs: OutputInclusion,
-) -> Outcome {
+) -> ResultPayload {
     if !found.submission.is_standalone_run() {
         let achieved = achieved::of_report(library, &found.submission, &report);
-        return Outcome::of_submission(&found.submission, &report, &achieved);
+        return ResultPayload::of_submission(&found.submission, &report, &achieved);
     }
     let run = found.submission.clone();
     let judgement = report.judgement;
@@ -47,5 +47,5 @@ pub fn outcome(
         Ok(Value::Object(fields)) => fields,
         _ => Map::new(),
     };
-    Outcome::of_run(&run, judgement, fields)
+    ResultPayload::of_run(&run, judgement, fields)
 }

@@ -4,7 +4,7 @@
 use actors::admission::QueuePosition;
 use contests::Feedback;
 use judging::evidence::{Evidence, Exit, Stop};
-use judging::grading::Achievement;
+use judging::grading::SolveStatus;
 use judging::judgements::{
     Attachment, Cancellation, CompileReport, Provenance, RunReport, VerdictReport,
 };
@@ -350,7 +350,7 @@ impl SubmissionView {
     }
 
     /// Adds the verdict and its details.
-    pub(crate) fn with_verdict(mut self, report: &VerdictReport, achieved: &Achievement) -> Self {
+    pub(crate) fn with_verdict(mut self, report: &VerdictReport, achieved: &SolveStatus) -> Self {
         self.status = Status::Done;
         self.generation = report.judgement.generation;
         self.verdict = Some(report.verdict.to_string());
@@ -392,7 +392,7 @@ impl From<&RunReport> for RunView {
             partial: report.is_partial(),
             cpu_ms: times::millis(report.evidence.cpu),
             wall_ms: times::millis(report.evidence.wall),
-            withheld_ms: report.withheld().map(times::millis),
+            withheld_ms: report.withheld_wall_time().map(times::millis),
             memory_bytes: report.evidence.memory_bytes,
             message: report.message.clone(),
             score: report.score,

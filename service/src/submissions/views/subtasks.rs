@@ -38,10 +38,10 @@ impl SubmissionView {
         feedback: Feedback,
     ) {
         let subtasks = decided.map_or_else(
-            || Outcome::subtasks(report, scheme),
+            || Outcome::regrade_subtasks(report, scheme),
             |it| counted(it, scheme),
         );
-        let losses = scheme.losses(&subtasks, &report.runs);
+        let losses = scheme.point_loss_reasons(&subtasks, &report.runs);
         let view = |(part, number): (&PartScore, usize)| SubtaskView {
             name: match part.path.split_once('/') {
                 Some((_, name)) if feedback == Feedback::Full => readable_directory(name),
@@ -61,7 +61,7 @@ fn counted(outcome: &Outcome, scheme: &ScoringScheme) -> Vec<PartScore> {
     let is_comparable = outcome.scheme == Some(scheme.fingerprint());
     let scores: HashMap<_, _> = outcome.counted_subtasks().iter().cloned().collect();
     let parts = scheme
-        .passed_subtasks()
+        .max_subtask_scores()
         .into_iter()
         .filter(|_| is_comparable);
     parts
@@ -78,7 +78,7 @@ fn explain(loss: PointLossReason<'_>, feedback: Feedback) -> Option<String> {
     Some(match loss {
         _ if feedback == Feedback::Verdict => return None,
         PointLossReason::Rejected(run) => {
-            let run = feedback.run(run.clone())?;
+            let run = feedback.redact_run(run.clone())?;
             format!(
                 "{}: {}",
                 run.testcase,

@@ -70,7 +70,13 @@ impl Subscriptions {
                 {
                     Some(Some(view)) => {
                         return vec![
-                            feed::envelope("clarification", 0, self.service.now(), view).into(),
+                            feed::serialize_feed_message(
+                                "clarification",
+                                0,
+                                self.service.now(),
+                                view,
+                            )
+                            .into(),
                         ];
                     }
                     Some(None) => Vec::new(),
@@ -86,7 +92,7 @@ impl Subscriptions {
         }
         let contest_id = id.as_str();
         let payload = ContestChanged { contest_id, parts };
-        vec![feed::envelope("contest_changed", 0, self.service.now(), payload).into()]
+        vec![feed::serialize_feed_message("contest_changed", 0, self.service.now(), payload).into()]
     }
 
     /// Ends all subscriptions to a contest that the caller can no longer see.
@@ -113,6 +119,6 @@ impl Subscriptions {
             "message": why.to_string(),
             "subscription": subscription,
         });
-        vec![feed::envelope("error", 0, self.service.now(), error).into()]
+        vec![feed::serialize_feed_message("error", 0, self.service.now(), error).into()]
     }
 }

@@ -8,7 +8,7 @@ use contests::Feedback;
 use futures_util::future::BoxFuture;
 use judging::audiences::Audience;
 use judging::events::{Event, Sequenced};
-use judging::grading::Achievement;
+use judging::grading::SolveStatus;
 use judging::ids::SubmissionId;
 use judging::outputs::OutputState;
 use store::{OutputFetch, SubmissionView as Stored, block_start, progress_number};
@@ -74,7 +74,7 @@ type Download = BoxFuture<'static, Result<Arc<Frame>, Refusal>>;
 impl Subscriptions {
     /// If a frame has the verdict of a run and may lack evicted outputs, returns the run's id and
     /// the frame to send instead.
-    pub fn with_outputs(&self, frame: &Frame) -> Option<(SubmissionId, Download)> {
+    pub fn verdict_with_evicted_outputs(&self, frame: &Frame) -> Option<(SubmissionId, Download)> {
         let FrameContent::Event(one) = &frame.content else {
             return None;
         };
@@ -125,12 +125,12 @@ impl Subscriptions {
                     .judgement_with_outputs(judgement, OutputFetch::Nothing)
                     .ok()??;
                 let achieved = achieved::of_report(library, head, &report);
-                let message = visibility.feedback.report(report).message;
+                let message = visibility.feedback.redact_report(report).message;
                 return Some(feed::amended(one, audience, &amended, &achieved, &message).into());
             }
             let achieved = match &one.event {
                 Event::Judged(report) => achieved::of_report(library, head, report),
-                _ => Achievement::default(),
+                _ => SolveStatus::default(),
             };
             let encode = |one| {
                 feed::event(
@@ -167,7 +167,15 @@ impl Subscriptions {
                 found.submission.extras.metadata = None;
             }
             let line = lists::line_for(&parts.store, &parts.library, visibility, found).ok()?;
-            Some(feed::envelope("submission_changed", frame.seq, self.service.now(), line).into())
+            Some(
+                feed::serialize_feed_message(
+                    "submission_changed",
+                    frame.seq,
+                    self.service.now(),
+                    line,
+                )
+                .into(),
+            )
         })
     }
 }
@@ -177,9 +185,9 @@ fn limited(event: Event, feedback: Feedback) -> Option<Event> {
     Some(match event {
         Event::RunJudged { judgement, run } => Event::RunJudged {
             judgement,
-            run: Box::new(feedback.run(*run)?),
+            run: Box::new(feedback.redact_run(*run)?),
         },
-        Event::Judged(report) => Event::Judged(Box::new(feedback.report(*report))),
+        Event::Judged(report) => Event::Judged(Box::new(feedback.redact_report(*report))),
         other => other,
     })
 }

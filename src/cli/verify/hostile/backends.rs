@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use anyhow::{Context, Result};
 use sandboxes::docker::{DockerBackend, DockerConfig};
-use sandboxes::hostile::{Attack, AttackTarget, HostView, Toolchains};
+use sandboxes::hostile::{Attack, AttackTarget, HostVisibleResources, Toolchains};
 use sandboxes::languages::Catalogue;
 use sandboxes::microvm::MicroVmBackend;
 use sandboxes::native::{NativeBackend, NativeConfig};
@@ -21,7 +21,7 @@ const SLOTS: [u32; 2] = [0, 1];
 pub(super) struct Built {
     backend: Arc<dyn Backend>,
     host: HostFs,
-    view: fn(Slot) -> HostView,
+    view: fn(Slot) -> HostVisibleResources,
     is_prompt: bool,
     is_exact: bool,
     slowness: u32,
@@ -80,11 +80,11 @@ fn native(catalogue: &Catalogue) -> Result<Built> {
     Ok(Built {
         backend: Arc::new(NativeBackend::new(config)?),
         host,
-        view: |slot| HostView {
+        view: |slot| HostVisibleResources {
             uid: Some(first_uid() + slot.index),
             groups: true,
             shims: true,
-            ..HostView::default()
+            ..HostVisibleResources::default()
         },
         is_prompt: true,
         is_exact: true,
@@ -115,13 +115,13 @@ fn without_namespaces(backend: Arc<dyn Backend>) -> Built {
     Built {
         backend,
         host: HostFs::local(),
-        view: |slot| HostView {
+        view: |slot| HostVisibleResources {
             // Without root, programs run as the current user.
             uid: rustix::process::geteuid()
                 .is_root()
                 .then(|| first_uid() + slot.index),
             shims: true,
-            ..HostView::default()
+            ..HostVisibleResources::default()
         },
         is_prompt: false,
         is_exact: false,
@@ -138,23 +138,23 @@ fn docker(runtime: &str) -> Result<Built> {
         ..DockerConfig::new()
     };
     let backend = DockerBackend::new(config)?;
-    let host = backend.host().clone();
+    let host = backend.image_fs().clone();
     let is_runc = runtime == "runc";
     Ok(Built {
         backend: Arc::new(backend),
         host,
         // Under runc, programs are host processes. Under gVisor they are not.
         view: if is_runc {
-            |slot| HostView {
+            |slot| HostVisibleResources {
                 uid: Some(first_uid() + slot.index),
                 groups: true,
                 containers: true,
-                ..HostView::default()
+                ..HostVisibleResources::default()
             }
         } else {
-            |_| HostView {
+            |_| HostVisibleResources {
                 containers: true,
-                ..HostView::default()
+                ..HostVisibleResources::default()
             }
         },
         is_prompt: is_runc,
@@ -176,12 +176,12 @@ fn microvm() -> Result<Built> {
     Ok(Built {
         backend: Arc::new(backend),
         host,
-        view: |slot| HostView {
+        view: |slot| HostVisibleResources {
             // Without root, virtual machines run as the current user.
             machines: rustix::process::geteuid()
                 .is_root()
                 .then(|| first_uid() + slot.index),
-            ..HostView::default()
+            ..HostVisibleResources::default()
         },
         is_prompt: false,
         is_exact: true,
@@ -250,7 +250,8 @@ impl Built {
         catalogue: &Catalogue,
         languages: impl IntoIterator<Item = &'a str>,
     ) -> Toolchains {
-        Toolchains::of(&*self.backend, slots()[0], &self.host, catalogue, languages).await
+        Toolchains::from_self_tests(&*self.backend, slots()[0], &self.host, catalogue, languages)
+            .await
     }
 
     fn site(

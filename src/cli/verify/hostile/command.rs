@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use anyhow::{Context, bail};
-use sandboxes::hostile::{Attack, AttackCategory, CATEGORIES, MixedRunConfig, Suite, attacks};
+use sandboxes::hostile::{Attack, AttackCategory, CATEGORIES, InterferenceTest, Suite, attacks};
 use sandboxes::languages::Catalogue;
 
 use super::backends::{BACKENDS, ReadyBackend, set_up};
@@ -161,7 +161,7 @@ async fn mix(
         Suite::prepare(one, shelf).await?,
         Suite::prepare(other, shelf).await?,
     ];
-    let mixed = MixedRunConfig {
+    let mixed = InterferenceTest {
         suites: [&suites[0], &suites[1]],
         attacks,
         count,

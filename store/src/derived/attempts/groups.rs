@@ -16,7 +16,7 @@ const FIXED_BYTES: usize = 117;
 /// Attempts at one problem with the same result. An attempt in a contest is always alone, because
 /// a freeze may hide it. The order of the fields is the layout on disk.
 #[derive(Clone, Debug, PartialEq, Encode, Decode)]
-pub struct Attempts {
+pub struct AttemptGroup {
     /// The id of the problem.
     pub problem: String,
     contest: Option<String>,
@@ -33,9 +33,9 @@ pub struct Attempts {
     /// The shortened id of the first.
     id: u64,
     /// When they were received.
-    pub received: Period,
+    pub received: TimestampRange,
     /// When their verdicts were reached.
-    pub judged: Period,
+    pub judged: TimestampRange,
 }
 
 /// What progress needs to know of a result.
@@ -58,14 +58,14 @@ pub enum AttemptResult {
 
 /// The first and the last of some times, in Unix milliseconds.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct Period {
+pub struct TimestampRange {
     /// The earliest.
     pub first: i64,
     /// The latest.
     pub last: i64,
 }
 
-impl Period {
+impl TimestampRange {
     fn at(time: Timestamp) -> Self {
         Self {
             first: time.0,
@@ -85,7 +85,7 @@ impl Period {
     }
 }
 
-impl Attempts {
+impl AttemptGroup {
     /// Returns the group of one submission, or `None` if it is no attempt: a run, a test on the
     /// samples, or a submission or copy of the jury.
     #[must_use]
@@ -105,8 +105,8 @@ impl Attempts {
             result: result.map_or(AttemptResult::Pending, AttemptResult::of),
             count: 1,
             id: shortened(submission.id),
-            received: Period::at(submission.received_at),
-            judged: Period::at(result.map_or(Timestamp(0), |result| result.ended_at)),
+            received: TimestampRange::at(submission.received_at),
+            judged: TimestampRange::at(result.map_or(Timestamp(0), |result| result.ended_at)),
         })
     }
 
@@ -122,7 +122,7 @@ impl Attempts {
 
     /// Returns their tally, as if none had succeeded.
     #[must_use]
-    pub fn blank_tally(&self) -> Tally {
+    pub fn unsolved_tally(&self) -> Tally {
         Tally {
             problem: self.problem.clone(),
             contest: self.contest.clone(),

@@ -16,9 +16,9 @@ fn commit(number: u64, name: &str, after: Option<u64>) -> Commit {
     let id = |number: u64| CommitId(Uuid::from_u128(number.into()));
     let aggregate = Aggregate::contest(name);
     let writes = [
-        REVISIONS.key([&aggregate]).write(&id(number)),
-        NUMBERS.key([&name]).write(&number),
-        NUMBERS.key([&number]).write(&number),
+        REVISIONS.key([&aggregate]).to_write(&id(number)),
+        NUMBERS.key([&name]).to_write(&number),
+        NUMBERS.key([&number]).to_write(&number),
     ];
     let writes = writes.map(|write| RecordSet {
         kind: write.kind.to_owned(),
@@ -103,7 +103,7 @@ async fn a_reader_never_sees_a_part_of_a_commit() {
     });
     for round in 0..=20 {
         let mut transaction = records.begin([Aggregate::site()]).await.unwrap();
-        transaction.write_all((0..500).map(|key| NUMBERS.key([&key]).write(&round)));
+        transaction.write_all((0..500).map(|key| NUMBERS.key([&key]).to_write(&round)));
         transaction.commit().await.unwrap();
     }
     reader.join().unwrap();
@@ -115,7 +115,7 @@ async fn a_write_of_an_older_gateway_does_not_replace_a_commit() {
     read(&store, 0, &[commit(1, "a", None)]).await;
     let committed = store.record(CONTEST, "a").unwrap().unwrap();
     let later = RecordSet {
-        revision: RecordSet::revision_after(None, Timestamp(1 << 45)),
+        revision: RecordSet::next_revision(None, Timestamp(1 << 45)),
         ..committed.clone()
     };
     store.write_local_records(vec![later]).await.unwrap();

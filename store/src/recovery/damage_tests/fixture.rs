@@ -98,7 +98,7 @@ impl Fixture {
             let verdict = (n != WAITING).then(|| report(n, Verdict::Wa));
             is_complete &= store.latest_judgement(id(n))? == verdict;
         }
-        Ok(is_complete && store.pending()?.len() == 1)
+        Ok(is_complete && store.pending_judgements()?.len() == 1)
     }
 }
 

@@ -99,7 +99,7 @@ fn assert_accounted_for(data: &Path, lost: &Losses, context: &str) {
         lost.records || valid.is_some_and(|record| !record.value.is_empty()),
         "{context}"
     );
-    let pending = store.pending().unwrap();
+    let pending = store.pending_judgements().unwrap();
     let mut present = 0;
     for n in 0..SUBMISSIONS {
         let lacks_file = lost.files.iter().any(|(lost_id, _)| *lost_id == id(n));

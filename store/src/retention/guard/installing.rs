@@ -7,9 +7,9 @@ use judging::ids::Timestamp;
 use parking_lot::Mutex;
 use supervision::clock::Clock;
 
-use super::{Accepted, GUARD_FILE, KEYS, RetentionGuard, Setting, State};
+use super::{Accepted, GUARD_FILE, KEYS, PeriodSetting, RetentionGuard, State};
 use crate::retention::policy::{DAY_SECONDS, Period, Periods, Policy, RetentionConfig};
-use crate::{Store, StoreError, Target};
+use crate::{CleanupTarget, Store, StoreError};
 
 /// How many chunks of its oldest submissions are examined when a store has no file.
 const EXAMINED_CHUNKS: usize = 20;
@@ -22,12 +22,12 @@ impl RetentionGuard {
     pub fn install(
         store: &Store,
         config: &RetentionConfig,
-        others: &[Setting],
+        others: &[PeriodSetting],
         clock: Arc<dyn Clock>,
     ) -> Result<Arc<Self>, StoreError> {
         let periods = config.periods();
         let defaults = RetentionConfig::default().periods();
-        let own = [0, 1, 2].map(|at| Setting {
+        let own = [0, 1, 2].map(|at| PeriodSetting {
             key: KEYS[at],
             value: periods[at],
             default: defaults[at],
@@ -52,7 +52,7 @@ impl RetentionGuard {
         });
         store.set_retention_guard(Arc::clone(&guard));
         // The first check adopts the cluster's record, and sets the metric.
-        let _holds = store.retention_holds();
+        let _holds = store.retention_hold_reasons();
         guard.save_if_due();
         Ok(guard)
     }
@@ -74,9 +74,9 @@ fn infer(store: &Store, periods: Periods, now: Timestamp) -> Result<Accepted, St
             if head.result.is_some()
                 && !head.submission.tenant.is_for_reruns()
                 && head.submission.received_at
-                    < policy.cutoff(Target::Submissions, &head.submission, earlier)
+                    < policy.cutoff(CleanupTarget::Submissions, &head.submission, earlier)
             {
-                let key = KEYS[Target::Submissions.kind_of(&head.submission) as usize];
+                let key = KEYS[CleanupTarget::Submissions.kind_of(&head.submission) as usize];
                 periods.insert(key.to_owned(), Period::Forever);
             }
         }

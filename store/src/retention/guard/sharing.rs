@@ -16,7 +16,7 @@ impl Store {
     /// Returns one sentence for each reason why nothing may be deleted because of its age. Read the
     /// time before calling this.
     #[must_use]
-    pub fn retention_holds(&self) -> Vec<String> {
+    pub fn retention_hold_reasons(&self) -> Vec<String> {
         let Some(guard) = self.retention_guard() else {
             return Vec::new();
         };
@@ -32,7 +32,7 @@ impl Store {
     /// Whether there is such a reason.
     #[must_use]
     pub fn is_retention_held(&self) -> bool {
-        !self.retention_holds().is_empty()
+        !self.retention_hold_reasons().is_empty()
     }
 }
 
@@ -112,7 +112,7 @@ impl RetentionGuard {
         Ok(())
     }
 
-    /// Stores a [confirmation](RetentionGuard::confirm) for the whole cluster.
+    /// Stores a [confirmation](RetentionGuard::confirm_config_and_clock) for the whole cluster.
     ///
     /// # Errors
     /// [`RecordError`] when the record cannot be written.

@@ -65,7 +65,7 @@ fn full_intake_queue_refuses_new_messages_and_loses_no_accepted_one() {
     gateway.start_again();
     gateway.ready();
     let _host = fixture.judgehost("j1");
-    let invalid = fixture.topology.invalid_queue();
+    let invalid = fixture.topology.invalid_message_queue();
     within("every wrong order is kept", WAIT_TIMEOUT * 3, || {
         wire.ready(&invalid) == Some(u32::try_from(wrong).unwrap())
     });

@@ -203,7 +203,7 @@ fn a_message_that_cannot_be_decoded_closes_no_gateway() {
         ..Producer::new(&fixture)
     };
     poisoner.submit("POISON", "");
-    let invalid = fixture.topology.invalid_queue();
+    let invalid = fixture.topology.invalid_message_queue();
     let began = Instant::now();
     while fixture.wire().ready(&invalid) != Some(1) {
         let mark = client::random();

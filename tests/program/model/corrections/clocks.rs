@@ -65,7 +65,7 @@ fn a_submission_after_a_window_is_held_for_the_jury_without_feedback() {
         let service = game.world.service();
         let page = PageQuery::default();
         let own = || {
-            world.must(service.list(&game.caller(0), Filter::default(), None, &page))["submissions"]
+            world.must(service.list_submissions(&game.caller(0), Filter::default(), None, &page))["submissions"]
                 .take()
         };
         assert_eq!(own(), json!([]));
@@ -76,8 +76,11 @@ fn a_submission_after_a_window_is_held_for_the_jury_without_feedback() {
         );
         assert_eq!(items(&late["submissions"]).len(), 5);
         let which = (&game.id, body(&late["submissions"][0]["id"]));
-        let admitted =
-            world.must(service.admit_late(&world.operator(), which, body(&json!({"reason": "r"}))));
+        let admitted = world.must(service.admit_late_submission(
+            &world.operator(),
+            which,
+            body(&json!({"reason": "r"})),
+        ));
         world.await_verdicts();
         assert_eq!(
             (game.score(), &own()[0]["id"]),

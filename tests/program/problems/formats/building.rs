@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
-use judging::packages::{Leniency, members, pack};
+use judging::packages::{AllowedDeviations, list_package_entries, pack};
 use rustix::process::{Pid, Signal, kill_process};
 use serde_json::json;
 use tempfile::TempDir;
@@ -129,7 +129,7 @@ impl Problem {
 
 fn zip(root: &Path) -> Vec<u8> {
     let mut archive = std::io::Cursor::new(Vec::new());
-    let members = members(root, &Leniency::default()).unwrap();
+    let members = list_package_entries(root, &AllowedDeviations::default()).unwrap();
     pack(&members, "built", &mut archive).unwrap();
     archive.into_inner()
 }

@@ -9,7 +9,7 @@ use std::time::Duration;
 use actors::judge::preflight;
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
-use judging::packages::{self, Leniency};
+use judging::packages::{self, AllowedDeviations};
 
 use super::BuildWorker;
 use crate::transfer::builds::{TRIAL_TIMEOUT, TrialClaim, TrialReport};
@@ -28,7 +28,7 @@ impl BuildWorker {
         let mut asked = HashSet::<String>::new();
         loop {
             for gateway in self.gateways(|gateway| gateway.waiting_trials) {
-                if trials.len() < self.env.pools.slots() && asked.insert(gateway.clone()) {
+                if trials.len() < self.env.pools.max_leases() && asked.insert(gateway.clone()) {
                     claims.push(self.claim_trial(gateway));
                 }
             }
@@ -79,8 +79,9 @@ impl BuildWorker {
             .package_from_gateway(gateway, &claim.problem, claim.hash);
         let pinned = pinned.await.map_err(io::Error::other)?;
         let root = pinned.path().to_owned();
-        let loaded =
-            supervision::blocking(move || packages::load_with(&root, &Leniency::for_imported()));
+        let loaded = supervision::blocking(move || {
+            packages::load_with(&root, &AllowedDeviations::for_imported())
+        });
         let package = Arc::new(loaded.await?.map_err(io::Error::other)?);
         let cut = |text: String| String::from_iter(text.chars().take(MAX_MESSAGE_CHARS));
         Ok(match preflight::run_preflight(&self.env, &package).await {

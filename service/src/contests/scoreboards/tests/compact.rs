@@ -73,7 +73,7 @@ impl Client {
         }
     }
 
-    pub(super) fn check(&self, board: &Scoreboard, range: &Range) {
+    pub(super) fn check(&self, board: &Scoreboard, range: &RowSelection) {
         let all = board.rows(View::Public);
         let matches = matching(board, range);
         let window = matches.iter().take(range.to.unwrap_or(u64::MAX) as usize);
@@ -132,17 +132,17 @@ fn a_verdict_among_5000_teams_gives_one_small_delta_for_each_range() {
     contest.teams.retain(|_| false);
     (0..5000).for_each(|team| put_team(&mut contest, team, team));
     let mut board = Scoreboard::new(Arc::new(contest.clone()));
-    let first = Table::first(&mut board, View::Public, Phase::Running, 0, Timestamp(0));
+    let first = Table::start_epoch(&mut board, View::Public, Phase::Running, 0, Timestamp(0));
     submit(&mut board, 0, 4997, 0, true);
-    let second = first.next(&mut board, 0);
+    let second = first.next_version(&mut board, 0);
     let shared = frame(&second);
     for (from, to) in [(None, None), (None, Some(50)), (Some(2001), Some(2050))] {
         let [one, other] = [1, 2].map(|team| {
-            let range = Range {
+            let range = RowSelection {
                 from,
                 to,
                 team: Some(team_id(team)),
-                ..Range::default()
+                ..RowSelection::default()
             };
             let options = BoardOptions {
                 range,
