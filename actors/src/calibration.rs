@@ -236,7 +236,7 @@ mod tests {
     }
 
     #[test]
-    fn a_host_is_compared_with_its_best_time() {
+    fn host_is_flagged_when_its_latest_time_is_well_above_its_best() {
         check(&[&[30.0, 35.0]], &[], &[]);
         check(&[&[30.0, 33.0, 37.0]], &[0], &[]);
         check(&[&[30.0, 60.0, 31.0]], &[], &[]);
@@ -244,7 +244,7 @@ mod tests {
     }
 
     #[test]
-    fn a_host_is_compared_with_the_median() {
+    fn host_is_flagged_when_its_time_is_far_from_the_median() {
         check(&[], &[], &[]);
         check(&[&[45.0], &[30.0]], &[], &[0]);
         check(&[&[30.0], &[20.0], &[31.0], &[33.0], &[50.0]], &[], &[1, 4]);

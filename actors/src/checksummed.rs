@@ -88,7 +88,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_changed_or_missing_file_is_damage_until_its_checksum_is_deleted() {
+    fn changed_or_missing_file_is_reported_until_its_checksum_is_deleted() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("key");
         assert_eq!(describe_damage(&path), None, "it never existed");

@@ -179,7 +179,7 @@ async fn judgehost_secret_cannot_download_a_snapshot() {
 }
 
 #[actix_web::test]
-async fn a_judgehost_fetches_what_it_needs() {
+async fn judgehost_can_fetch_packages_artifacts_and_snapshots() {
     let fixture = Fixture::new();
     let source = b"int main() {}\n".repeat(5000);
     let accepted = Event::SubmissionAccepted(Box::new(submission(source.clone())));
@@ -273,7 +273,7 @@ async fn member_can_list_problems_and_gets_error_codes_for_bad_requests() {
 }
 
 #[actix_web::test]
-async fn only_a_gateway_may_ask_for_a_copy() {
+async fn package_copy_request_needs_the_gateway_secret() {
     let fixture = Fixture::new();
     let both = secret(SECRET).with_gateway_secret(&secret("a-secret-only-for-gateways"));
     let state = ClusterState::new(

@@ -329,7 +329,7 @@ mod tests {
     }
 
     #[test]
-    fn https_urls_of_gateways_need_an_authority() {
+    fn https_gateway_urls_need_a_ca_file() {
         let check = |url: &str, expected: &[&str]| {
             let cluster = Cluster {
                 advertise: url.to_owned(),

@@ -64,7 +64,7 @@ mod tests {
     use crate::layers::{Sources, load};
 
     #[test]
-    fn answers_do_not_lie_where_programs_can_read_them() {
+    fn problem_and_data_paths_visible_in_sandboxes_are_refused() {
         let dir = tempfile::tempdir().unwrap();
         let top = dir.path().canonicalize().unwrap();
         let shown = [top.join("usr/share"), top.join("opt/toolchain")];

@@ -116,7 +116,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_meaning_of_a_value_counts() {
+    fn shared_settings_are_compared_by_value_not_by_spelling() {
         check("", "retention.keep_days = 30", &["retention.keep_days"]);
         check("", "admission.quota.per_day = 1", &["admission.quota"]);
         check("", "http.workers = 7", &[]);

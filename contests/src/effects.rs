@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn a_field_without_effect_is_named() {
+    fn field_without_effect_gives_a_warning() {
         for (body, name) in [
             (
                 json!({"scoring": "ioi", "penaltyMinutes": 5}),

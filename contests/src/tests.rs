@@ -127,7 +127,7 @@ fn edit(contest: &Contest, body: &Value, now: i64) -> Result<Contest, String> {
 }
 
 #[test]
-fn a_stopped_clock_moves_everything_that_has_not_happened() {
+fn pause_postpones_all_future_schedule_times() {
     let mut contest = Contest::parse(&demo("now+10m"), NOW).unwrap();
     let mut check = |action, now, expected, phase| {
         contest.schedule.apply_action(action, minute(now)).unwrap();
@@ -262,7 +262,7 @@ fn contest_round_trips_through_records_and_edits_write_only_changes() {
 }
 
 #[test]
-fn a_changed_file_wins_only_where_it_changed() {
+fn changed_contest_file_overrides_edits_only_in_the_changed_fields() {
     let file = |text: &str| ContestFile::parse(text.to_owned(), NOW).unwrap();
     let first = file(&demo("now"));
     let body = json!({
@@ -327,7 +327,7 @@ fn invalid_flags_and_lists_are_quoted_like_other_values() {
 }
 
 #[test]
-fn a_file_and_its_import_agree() {
+fn parsing_and_importing_a_contest_file_give_the_same_contest() {
     let imported = |text: &str| {
         let overrides = imports::Overrides {
             now: NOW,

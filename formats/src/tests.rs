@@ -106,7 +106,7 @@ fn other_formats_and_collections_are_refused_by_name() {
 }
 
 #[test]
-fn only_the_names_of_polygon_archives_change() {
+fn problem_id_drops_the_revision_suffix_of_polygon_archives_only() {
     let names = ["a-b-12$linux", "a-1$windows (2)", "a-12", "..-1$linux"];
     assert_eq!(names.map(id_from_name), ["a-b", "a", "a-12", "..-1$linux"]);
 }
@@ -197,7 +197,7 @@ fn written(
 }
 
 #[test]
-fn one_file_cannot_be_multiplied_without_bound() {
+fn total_size_of_repeated_files_is_bounded() {
     let package = written(folder(&[]).path(), (3, 1), |_| ()).unwrap();
     assert_eq!(package.testcases.len(), 3);
     let error = written(folder(&[]).path(), (1000, 1), |_| ()).unwrap_err();

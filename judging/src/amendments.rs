@@ -277,7 +277,7 @@ mod tests {
     }
 
     #[test]
-    fn a_decision_outlasts_rejudgings_until_it_is_undone() {
+    fn verdict_override_survives_rejudgings_until_it_is_undone() {
         let all = history();
         let after = |count: usize| {
             let it = CurrentJudgement::of(SUBMISSION, &all[..count]);
@@ -297,7 +297,7 @@ mod tests {
     }
 
     #[test]
-    fn an_amendment_counts_once_and_after_its_verdicts() {
+    fn amendment_is_due_once_and_only_after_its_verdicts_exist() {
         let all = history();
         assert!(all[0].is_ready_to_apply(&[], |_| true));
         assert!(!all[0].is_ready_to_apply(&all[..1], |_| true));

@@ -150,7 +150,7 @@ mod tests {
     }
 
     #[test]
-    fn order_decides_what_a_numbered_erasure_covers() {
+    fn numbered_erasure_covers_submissions_by_log_order_not_by_clock() {
         let first = Erasure::covering_all_accepted(&ALWAYS, Timestamp(100), None);
         assert!(covers(first, 130, 0), "accepted before, by a fast clock");
         assert!(
@@ -173,7 +173,7 @@ mod tests {
     }
 
     #[test]
-    fn released_erasure_is_decided_by_time() {
+    fn erasure_in_the_older_format_covers_submissions_by_timestamp() {
         let stored = r#"{"at": 100, "from": 0, "until": 101}"#;
         let erasure: Erasure = serde_json::from_str(stored).unwrap();
         assert!(covers(erasure, 100, 0));

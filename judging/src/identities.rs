@@ -85,7 +85,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_migrated_holder_depends_on_clocks() {
+    fn only_a_migrated_name_holder_is_matched_by_timestamp() {
         let meant = |holder: NameHolder| {
             [(0, 9), (0, 11), (1, 9)].map(|(it, at)| holder.matches_incarnation(it, Timestamp(at)))
         };

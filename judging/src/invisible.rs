@@ -90,7 +90,7 @@ mod tests {
     }
 
     #[test]
-    fn ordinary_and_shared_characters_are_not_reported() {
+    fn visible_characters_and_those_in_both_texts_are_not_reported() {
         check("größe\t1\r\n".as_bytes(), b"2", None);
         check(b"\xef\xbb\xbf3", b"\xef\xbb\xbf4", None);
     }

@@ -386,7 +386,7 @@ mod tests {
     }
 
     #[test]
-    fn the_strings_of_all_items_count_together() {
+    fn strings_of_all_batch_items_count_towards_one_limit() {
         let outcome = batch(&run(0, 1000), 1000);
         assert!(matches!(outcome, Err(JsonError::TooManyValues)));
     }
@@ -397,7 +397,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_list_at_the_top_has_items() {
+    fn only_the_top_level_items_key_is_parsed_as_the_batch() {
         let items = |text: &str| parse_batch(text.as_bytes(), 9, |it| it).map(|it| it.value);
         let nested = items(r#"{"a":{"items":[1]},"items":[{"items":[2]},3]}"#);
         assert_eq!(nested.unwrap(), [json!({"items": [2]}), json!(3)]);

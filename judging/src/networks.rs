@@ -38,7 +38,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_closed_network_is_read() {
+    fn every_blocked_network_parses() {
         assert!(
             BLOCKED_NETWORKS
                 .split(' ')

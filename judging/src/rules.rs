@@ -299,7 +299,7 @@ mod tests {
     }
 
     #[test]
-    fn stronger_evidence_wins() {
+    fn mle_takes_precedence_over_tle_and_tle_over_ole() {
         let worst = |e: &mut Evidence| {
             e.exit = Exit::Signal(9);
             e.stop = Some(Stop::CpuLimit);

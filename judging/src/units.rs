@@ -175,7 +175,7 @@ mod tests {
     }
 
     #[test]
-    fn a_number_without_a_meaning_is_refused() {
+    fn invalid_durations_and_sizes_are_refused() {
         for text in [
             "",
             "5",

@@ -363,7 +363,7 @@ mod tests {
     }
 
     #[test]
-    fn files_of_packages_have_few_nodes_also_through_aliases() {
+    fn untrusted_yaml_is_limited_in_size_including_alias_expansion() {
         let list = |item: &str, count| format!("[{}]", vec![item; count].join(", "));
         let copies = |anchor: &str, count| format!("a: &a {anchor}\nb: {}", list("*a", count));
         assert!(parse_untrusted(&copies(&list("0", 1000), 9)).is_ok());
@@ -481,7 +481,7 @@ mod tests {
     }
 
     #[test]
-    fn text_like_a_huge_number_is_no_error_and_no_number() {
+    fn text_that_looks_like_a_huge_number_stays_a_string() {
         let text = "name: 40e81735";
         assert_eq!(check_no_duplicate_keys(text), Ok(()));
         assert_eq!(parse_typed(text).unwrap()["name"], "40e81735");

@@ -282,7 +282,7 @@ const DIRT: [&str; 8] = [
 /// One package names testcases that `testdata/generate` writes.
 #[cfg(feature = "system-tests")]
 #[test]
-fn good_packages_deviate_only_on_purpose() {
+fn good_packages_have_only_the_expected_lint_findings() {
     let mut packages = 0;
     let mut clean = 0;
     let mut found = Vec::new();

@@ -69,7 +69,7 @@ mod tests {
     }
 
     #[test]
-    fn events_arrive_at_either_kind_of_address() {
+    fn notifications_reach_path_and_abstract_sockets() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("notify");
         let manager = UnixDatagram::bind(&path).unwrap();

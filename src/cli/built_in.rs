@@ -202,7 +202,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_problem_is_the_bundled_one_also_after_a_power_cut() {
+    fn written_problems_match_the_bundled_ones_even_after_an_interrupted_write() {
         let dir = tempfile::tempdir().unwrap();
         write_all(dir.path()).unwrap();
         let statement = dir.path().join("problems/hello/problem.yaml");

@@ -261,7 +261,7 @@ impl Place {
 #[cfg(test)]
 mod tests {
     #[test]
-    fn an_export_needs_its_last_line() {
+    fn an_export_without_its_end_line_is_incomplete() {
         let file = tempfile::NamedTempFile::new().unwrap();
         let whole = "{\"type\":\"run\"}\n".repeat(99) + "{\"data\":{},\"type\":\"end\"}\n";
         for length in [0, 15, whole.len() - 9, whole.len()] {

@@ -199,7 +199,7 @@ fn unconvertible_content_is_reported_and_secrets_do_not_leak() {
 }
 
 #[test]
-fn markup_stays_text() {
+fn scripts_and_unsafe_links_do_not_reach_the_html() {
     let source = r#"<script>1</script>
 
 [a](javascript:alert(1)) [b](/etc/passwd) $\text{<script>}$ $\operatorname{<script>}$ $\href{javascript:1}{x}$ ![" onload="1](kite.svg)"#;
@@ -219,7 +219,7 @@ fn unbalanced_tags_cannot_nest_without_bound() {
 }
 
 #[test]
-fn other_forms_and_encodings_are_read() {
+fn pdf_malformed_tex_other_encodings_and_interactive_samples_are_read() {
     assert!(convert("pdf", "%PDF").pdf.unwrap().starts_with("/files/"));
     assert_eq!(convert("tex", r"\end{a}").text.unwrap(), r"\end{a}");
     for bytes in [&b"\xe4\r\n"[..], b"\xff\xfe\xe4\0", b"\xef\xbb\xbf\xc3\xa4"] {
@@ -291,7 +291,7 @@ fn a_result_without_a_converter_is_not_final() {
 }
 
 #[test]
-fn samples_that_steer_a_validator_are_neither_shown_nor_offered() {
+fn raw_samples_of_interactive_and_multi_pass_problems_are_hidden() {
     for kind in ["interactive", "multi-pass"] {
         let package = Package::new();
         let yaml = format!(

@@ -263,7 +263,7 @@ async fn lists_filter_and_page_newest_first() {
 
 /// The id of a submission from another service is derived from its external name.
 #[tokio::test]
-async fn ids_that_tell_no_time_hinder_neither_lists_nor_retention() {
+async fn submissions_with_ids_without_a_timestamp_are_listed_and_expired() {
     let (_dir, store) = temporary();
     let named = |n: u64| SubmissionId(Uuid::new_v5(&Uuid::NAMESPACE_OID, &n.to_be_bytes()));
     let accepted = |n: u64| {

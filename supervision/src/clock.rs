@@ -110,14 +110,14 @@ mod tests {
     use super::*;
 
     #[tokio::test(start_paused = true)]
-    async fn the_monotonic_side_follows_a_paused_runtime() {
+    async fn monotonic_time_follows_a_paused_runtime() {
         let clock = SystemClock::new();
         tokio::time::advance(Duration::from_secs(3600)).await;
         assert_eq!(clock.monotonic(), Duration::from_secs(3600));
     }
 
     #[test]
-    fn a_manual_clock_moves_both_sides() {
+    fn a_manual_clock_advances_wall_and_monotonic_time() {
         let clock = ManualClock::new(Timestamp(5));
         clock.advance(Duration::from_millis(7));
         assert_eq!(

@@ -446,7 +446,7 @@ async fn a_thread_that_waits_for_a_disk_is_stalled_and_never_dead() {
 }
 
 #[tokio::test(start_paused = true)]
-async fn a_busy_thread_gets_longer_but_not_forever() {
+async fn a_busy_thread_escalates_only_at_the_busy_limit_of_missed_heartbeats() {
     let (tree, _) = tree();
     let beat = tree.inner.beats.add("store");
     let mut watch = root::Watch::new(|_| Activity::Busy);

@@ -229,7 +229,7 @@ fn validate_output_keeps_the_contract_of_validators() {
 }
 
 #[test]
-fn doctor_examines_this_machine() {
+fn doctor_lists_its_checks_and_reports_this_machine_as_healthy() {
     let dir = tempfile::tempdir().unwrap();
     let output = gavel(&["doctor", "--json", "--quick"], dir.path(), b"");
     check(&output, 0, "", "");

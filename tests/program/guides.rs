@@ -230,7 +230,7 @@ fn has_parts(line: &str, pattern: &str) -> bool {
 }
 
 #[test]
-fn the_guide_to_creating_a_problem_works() {
+fn the_problem_creation_guide_prints_the_documented_output() {
     let (site, server) = start(Options::default());
     let operator = Caller::of(&admin(&server.data(), "init"));
     site.follow("problems/create.md");
@@ -239,34 +239,34 @@ fn the_guide_to_creating_a_problem_works() {
 }
 
 #[test]
-fn the_guide_to_running_a_contest_works() {
+fn the_contest_guide_prints_the_documented_output() {
     let (site, server) = start(Options::default());
     admin(&server.data(), "init");
     site.follow_contest_guide();
 }
 
 #[test]
-fn the_guide_to_integrating_a_platform_works() {
+fn the_platform_integration_guide_prints_the_documented_output() {
     let (site, _server) = start(Options::default().with("webhooks.allow=127.0.0.1"));
     site.follow_platform_guide();
 }
 
 #[test]
-fn the_guide_for_the_jury_works() {
+fn the_jury_guide_prints_the_documented_output() {
     let (site, server) = start(Options::default());
     admin(&server.data(), "init");
     site.follow_jury_guide();
 }
 
 #[test]
-fn the_guide_to_a_live_scoreboard_works() {
+fn the_live_scoreboard_guide_prints_the_documented_output() {
     let (site, server) = start(Options::default());
     admin(&server.data(), "init");
     site.follow_scoreboard_guide();
 }
 
 #[test]
-fn the_commands_for_troubleshooting_work() {
+fn the_troubleshooting_commands_print_the_documented_output() {
     let (site, server) = start(Options::default());
     let operator = Caller::of(&admin(&server.data(), "init"));
     let submit = |source: &str| {
@@ -285,7 +285,7 @@ fn the_commands_for_troubleshooting_work() {
 }
 
 #[test]
-fn the_guide_to_environments_works() {
+fn the_guide_to_environments_prints_the_documented_output() {
     let languages = "python3,javascript,java";
     let options = Options {
         tests_languages: true,

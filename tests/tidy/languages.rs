@@ -55,7 +55,7 @@ fn debian(language: &Language) -> String {
 
 /// `deploy/languages` reads the definitions line by line.
 #[test]
-fn definitions_keep_to_one_line_what_scripts_read() {
+fn definition_fields_that_scripts_read_are_on_one_line() {
     let texts = fs::read_dir(root().join("sandboxes/languages")).unwrap();
     let paths = texts.map(|entry| entry.unwrap().path());
     for path in paths.filter(|it| it.is_file()) {

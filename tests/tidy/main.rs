@@ -239,7 +239,7 @@ fn lib_and_mod_files_hold_no_logic() {
 }
 
 #[test]
-fn versions_live_in_the_root_and_each_is_used() {
+fn dependency_versions_are_declared_in_the_root_manifest_and_all_used() {
     let manifests = manifests();
     let everywhere = ["dependencies", "dev-dependencies", "build-dependencies"];
     let used: BTreeSet<String> = manifests

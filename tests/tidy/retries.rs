@@ -75,7 +75,7 @@ fn only_exactly_named_timing_tests_are_retried() {
 }
 
 #[test]
-fn patterns_and_protected_tests_are_refused() {
+fn retry_filters_with_patterns_or_protected_tests_are_refused() {
     let check = |line: &str, expected: bool| assert_eq!(is_allowed(line), expected, "{line}");
     check("| binary(=program) & test(=serving::is_fast)", true);
     check("| binary(=conformance) & test(#*::is_fast)", true);

@@ -104,7 +104,7 @@ fn a_test_belongs_to_the_first_stage_that_matches_its_module() {
 }
 
 #[test]
-fn every_test_and_stage_must_have_one_place() {
+fn every_test_needs_a_stage_and_every_stage_exactly_one_tier() {
     let check = |modules: &str, script: &str, mistake: &str| {
         let repository = Repository::new(&format!("{EXAMPLE}\n{script}"));
         repository.write(MODULES, modules);

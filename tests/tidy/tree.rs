@@ -206,7 +206,7 @@ pub(crate) fn dependencies(path: &str, sections: &[&str]) -> BTreeSet<String> {
 }
 
 #[test]
-fn code_continues_after_a_test_item() {
+fn source_scanning_skips_only_the_cfg_test_item() {
     let check = |item: &str| {
         let source = Source {
             path: "example.rs".to_owned(),

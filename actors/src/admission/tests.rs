@@ -409,7 +409,7 @@ async fn a_failing_store_opens_its_breaker_and_one_probe_closes_it() {
 }
 
 #[actix::test]
-async fn the_actor_follows_the_log_and_heals_after_a_panic() {
+async fn admission_actor_tracks_outstanding_jobs_after_a_panic() {
     let fixture = fixture(AdmissionConfig::default());
     let log: Arc<dyn EventLog> = Arc::new(fixture.store.log());
     let gate = Arc::clone(fixture.reception.gate());

@@ -363,7 +363,7 @@ mod tests {
     }
 
     #[test]
-    fn an_insert_evicts_only_what_it_adds_and_trimming_does_the_rest() {
+    fn insert_into_an_oversized_cache_evicts_only_as_much_as_it_adds() {
         let dir = tempfile::tempdir().unwrap();
         let mut cache = DiskCache::open(dir.path(), 1 << 20).unwrap();
         (0..10).for_each(|n| insert(&cache, &n.to_string(), b"x"));

@@ -219,7 +219,7 @@ mod tests {
     }
 
     #[test]
-    fn the_orders_follow_edits_and_leave_out_withheld_contests() {
+    fn contest_index_reflects_edits_and_omits_removed_tenants() {
         let mut all = Contests::without(BTreeSet::from(["removed".to_owned()]));
         put(&mut all, "a", "one", 0, false);
         put(&mut all, "a", "one", 5, false);

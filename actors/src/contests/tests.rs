@@ -91,7 +91,7 @@ async fn write(store: &Store, writes: Vec<Write>) {
 }
 
 #[tokio::test]
-async fn a_finished_contest_answers_for_single_teams_without_reading_all() {
+async fn team_lookup_in_a_finished_contest_does_not_load_all_teams() {
     let site = Site::new().await;
     let late = site.get("late");
     assert_eq!(late.phase(NOW), Phase::Running);

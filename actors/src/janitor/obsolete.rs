@@ -145,7 +145,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn only_records_that_guard_nothing_are_purged() {
+    async fn only_obsolete_records_are_purged() {
         use store::samples::{accepted, id};
 
         let dir = tempfile::tempdir().unwrap();

@@ -58,7 +58,7 @@ async fn a_testlib_changed_for_cms_is_a_judge_error_until_it_is_declared() {
 }
 
 #[actix::test]
-async fn a_fraction_is_a_part_of_the_score_or_a_wrong_answer() {
+async fn fractional_result_earns_partial_score_or_wa_in_a_pass_fail_problem() {
     let checker = ("output_validators/check.py", CMS);
     let worth = ("data/secret/testdata.yaml", "accept_score: 8\n");
     let pass_fail = "validation: custom\nvalidator_convention: cms\n";
@@ -94,7 +94,7 @@ async fn points_never_earn_the_full_score_of_a_pass_fail_group() {
 }
 
 #[actix::test]
-async fn no_checker_hides_the_points_of_another() {
+async fn points_of_one_checker_survive_acceptance_by_another_and_conflicts_are_errors() {
     let yaml = "type: scoring\nvalidation: custom\nvalidator_convention: testlib\n";
     let points = ("output_validators/b.py", POINTS);
     let first = |source| ("output_validators/a.sh", source);

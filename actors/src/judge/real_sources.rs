@@ -41,7 +41,7 @@ async fn only_languages_that_the_problem_names_are_judged() {
 }
 
 #[actix::test]
-async fn compiled_programs_start_beside_included_data() {
+async fn compiled_program_can_read_included_data_files() {
     let files = [
         ("include/default/table.txt", "7"),
         ("include/default/io.h", "#define NAME \"table.txt\"\n"),

@@ -399,7 +399,7 @@ async fn validators_are_built_from_scripts_makefiles_and_modules() {
 /// A submission that does not compile needs no validator, so a cached validator must have been
 /// precompiled.
 #[actix::test]
-async fn a_validator_is_compiled_while_the_first_submission_is() {
+async fn validator_is_compiled_in_parallel_with_the_first_submission() {
     let accepts = "int main(void) { return 42; }\n";
     let world = World::real_on_every_cpu(&[package(
         "first",

@@ -128,7 +128,7 @@ async fn a_borderline_tle_is_run_again_alone() {
 }
 
 #[actix::test]
-async fn a_narrow_miss_is_repeated_while_its_sibling_is_idle() {
+async fn borderline_tle_is_rerun_once_the_sibling_hyperthread_is_idle() {
     let world = World::new(2, &[Package::echo("echo", 2)]);
     let core = Vec::from_iter(world.pool.slots().iter().map(|it| it.cpu.to_string())).join(",");
     world
@@ -198,7 +198,7 @@ async fn a_starved_run_is_tried_once_in_each_attempt() {
 }
 
 #[actix::test]
-async fn only_a_lowered_memory_limit_turns_its_excess_into_a_judge_error() {
+async fn exceeding_a_memory_limit_capped_by_the_host_is_a_judge_error_not_mle() {
     let with = |id, yaml| Package {
         yaml,
         ..Package::echo(id, 2)
@@ -251,7 +251,7 @@ async fn check_validator(validator: &str, program: &str, verdict: Verdict) -> Ve
 }
 
 #[actix::test]
-async fn a_custom_validator_decides() {
+async fn custom_validator_decides_the_verdict() {
     check_validator("judge", "sum", Verdict::Ac).await;
     let report = check_validator(
         "judge\nfeedback judgemessage.txt too small",
@@ -327,7 +327,7 @@ async fn unmeasurable_time_limit_is_a_judge_error() {
 }
 
 #[actix::test]
-async fn a_backend_that_fails_twice_costs_two_sandboxes_and_nothing_else() {
+async fn two_backend_failures_are_retried_within_the_same_attempt() {
     let world = World::new(1, &[Package::echo("echo", 3)]);
     *world.script.breaks.lock() = 2;
     let id = world.submit("echo", "sum\n2? break");

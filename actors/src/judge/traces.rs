@@ -222,7 +222,7 @@ mod tests {
     }
 
     #[test]
-    fn a_judgement_keeps_a_bounded_amount_and_some_of_every_failure() {
+    fn trace_budget_of_a_judgement_is_bounded_and_covers_every_failed_run() {
         let failed = kept(Some("final"), false);
         assert_eq!(
             (failed[0], failed[999]),

@@ -260,7 +260,7 @@ mod tests {
     }
 
     #[test]
-    fn a_communication_problem_does_not_wait_for_a_virtual_machine() {
+    fn communication_problem_falls_back_from_microvm_to_container_pool() {
         use PoolKind::{Container, Microvm, Trusted};
         assert_eq!(Fallbacks(vec![]).pool_supporting_fifos(Microvm), Container);
         assert_eq!(

@@ -71,7 +71,7 @@ mod tests {
     }
 
     #[test]
-    fn turn_grows_only_if_most_runs_are_slow() {
+    fn turn_length_grows_only_if_most_runs_are_slow() {
         check(&[], 500);
         check(&[(100, Some(20)), (23, Some(3000))], 500);
         check(&[(24, Some(700))], 2100);

@@ -78,7 +78,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_limit_survives_a_restart_and_a_damaged_file_is_measured_again() {
+    fn measured_limits_survive_a_restart_unless_their_file_is_damaged() {
         let dir = tempfile::tempdir().unwrap();
         let path = dir.path().join("time-limits.json");
         let package = ContentHash::of(b"a");

@@ -224,7 +224,7 @@ async fn an_uncommitted_or_undone_version_is_not_used_and_is_removed_later() {
 }
 
 #[tokio::test]
-async fn nothing_replaces_a_damaged_version_until_its_files_arrive() {
+async fn damaged_version_is_unavailable_until_it_is_fetched_again() {
     let mut fixture = Fixture::new();
     let key = (fixture.id.clone(), fixture.hold("3"));
     fixture.record(key.1, Uploaded).await;

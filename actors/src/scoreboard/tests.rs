@@ -150,7 +150,7 @@ async fn a_reader_gets_the_events_that_the_actor_has_not_applied() {
 }
 
 #[actix::test]
-async fn a_board_is_built_from_the_store_and_changed_by_the_log() {
+async fn board_is_built_from_the_store_and_updated_from_the_event_log() {
     let fixture = fixture(vec![by_team(1, "1", 10), judged(1, Verdict::Ac)]).await;
     assert_eq!(
         fixture.standings(View::Public),
@@ -251,7 +251,7 @@ async fn freeze_hides_results_from_the_public_until_the_thaw() {
 }
 
 #[actix::test]
-async fn after_a_panic_the_board_is_right_and_watchers_get_it_whole() {
+async fn board_recovers_from_a_panic_and_watchers_get_a_snapshot() {
     let fixture = fixture(vec![by_team(1, "1", 10)]).await;
     let (mut session, mut inbox) = fixture.hub.open_session();
     session

@@ -185,7 +185,7 @@ mod tests {
     const SECOND: Duration = Duration::from_secs(1);
 
     #[test]
-    fn a_preamble_is_built_once_it_recurs_and_a_failure_is_not_repeated() {
+    fn preamble_is_built_once_it_recurs_and_a_failed_build_is_not_retried() {
         let mut cache = PreambleCache::new(100);
         let now = Instant::now();
         for misses in 1..=8 {

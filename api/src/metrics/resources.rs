@@ -110,7 +110,7 @@ mod tests {
     }
 
     #[test]
-    fn the_tightest_limit_counts_without_the_page_cache() {
+    fn memory_usage_is_relative_to_the_tightest_limit_and_excludes_page_cache() {
         check(&[], 0.25);
         let service = [
             ("proc/self/cgroup", "0::/unit/server\n"),

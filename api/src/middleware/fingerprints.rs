@@ -183,7 +183,7 @@ mod tests {
     }
 
     #[test]
-    fn a_form_is_the_same_with_any_boundary_and_in_any_pieces() {
+    fn multipart_fingerprint_ignores_boundary_and_chunking() {
         for size in 1..30 {
             assert_eq!(
                 of_form("--one", "file", size),

@@ -108,7 +108,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_a_majority_of_all_nodes_decides_the_side() {
+    fn partition_side_is_known_only_with_a_majority_of_all_nodes() {
         let knows = Some(true);
         let lacks = Some(false);
         let cases: [(&[Option<bool>], Side); 9] = [

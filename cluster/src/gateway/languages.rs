@@ -330,7 +330,7 @@ mod tests {
     }
 
     #[test]
-    fn a_language_is_forgotten_after_ten_minutes_beside_other_judgehosts() {
+    fn language_expires_after_ten_minutes_of_only_judgehosts_without_it() {
         let nobody = table(&[]);
         let only_c = table(&[with_c("1")]);
         let since = &mut BTreeMap::new();
@@ -368,7 +368,7 @@ mod tests {
     }
 
     #[test]
-    fn announcements_are_limited() {
+    fn announced_languages_are_bounded_in_number_and_size() {
         let ids = (0..999).map(|n| format!("l{n}"));
         let libraries = BTreeMap::from_iter(ids.clone().map(|id| (id, "\"".repeat(99))));
         let ids = Vec::from_iter(["../x".to_owned()].into_iter().chain(ids));

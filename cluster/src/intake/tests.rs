@@ -261,7 +261,7 @@ fn reply_queue_of_another_producer_is_refused() {
 }
 
 #[test]
-fn priorities_are_read_and_lowered() {
+fn message_priority_is_parsed_and_capped_per_producer() {
     let priority = |user: &str, number: Option<u8>, word: Value| {
         let mut body = hello();
         body["priority"] = word;

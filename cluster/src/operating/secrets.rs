@@ -163,7 +163,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_members_that_differ_from_the_rest_are_wrong() {
+    fn only_members_whose_secret_differs_from_the_rest_are_reported() {
         check("g1=a g2=a j1=a", &[]);
         check("j1=b j2=b g1=a", &["j1", "j2"]);
         check("g1=a g2=b g3=c", &["g2", "g3"]);

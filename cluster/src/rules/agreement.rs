@@ -258,7 +258,7 @@ mod tests {
     }
 
     #[test]
-    fn without_a_majority_fewer_inputs_yield_and_then_the_younger_process() {
+    fn without_a_majority_the_gateway_with_fewer_inputs_or_else_the_younger_yields() {
         assert_eq!(yielding(&[(1, 8, true), (2, 9, true)]), [0]);
         assert_eq!(yielding(&[(1, 8, true), (2, 8, true)]), [1]);
         assert_eq!(
@@ -268,7 +268,7 @@ mod tests {
     }
 
     #[test]
-    fn beside_an_older_gateway_all_decide_in_pairs() {
+    fn gateways_are_compared_pairwise_while_one_runs_an_older_version() {
         assert_eq!(
             yielding(&[(1, 8, true), (2, 8, true), (2, 8, false)]),
             [1, 2]

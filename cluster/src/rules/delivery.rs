@@ -201,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn attempts_count_through_the_quarantine() {
+    fn attempt_number_continues_in_the_quarantine_queue() {
         assert_eq!(attempt_number(SourceQueue::Job, None), 1);
         assert_eq!(attempt_number(SourceQueue::Job, Some(0)), 1);
         assert_eq!(

@@ -82,7 +82,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn decisions_follow_the_table() {
+    fn item_is_published_skipped_or_set_aside_by_its_kind_and_presence() {
         let commit = |is_in_effect| HandoverItem::Commit { is_in_effect };
         // The columns: missing, missing after a restore, and conflicting.
         let table = [

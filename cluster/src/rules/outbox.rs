@@ -162,7 +162,7 @@ mod tests {
     }
 
     #[test]
-    fn more_verdicts_than_slots_stop_the_pulling() {
+    fn pulling_stops_while_unconfirmed_verdicts_exceed_the_slots() {
         assert!(!outbox(1..=2).must_stop_pulling());
         let mut full = outbox(1..=3);
         assert!(full.must_stop_pulling());

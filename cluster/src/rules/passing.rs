@@ -372,7 +372,7 @@ mod tests {
     }
 
     #[test]
-    fn deliveries_add_up_through_the_quarantine() {
+    fn job_moves_to_quarantine_and_then_fails_as_its_deliveries_run_out() {
         let mut passed = passed(&[MissingResource::Ability]);
         passed.deliveries = MAX_JOB_QUEUE_DELIVERIES - 1;
         assert_eq!(
@@ -398,7 +398,7 @@ mod tests {
     }
 
     #[test]
-    fn the_reason_says_what_was_lacking() {
+    fn failure_reason_names_the_missing_resource() {
         let check = |lack, has_language, expected: &str| {
             assert_eq!(
                 passed(&[lack]).failure_reason("haskell", has_language),

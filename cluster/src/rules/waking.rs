@@ -74,7 +74,7 @@ mod tests {
     }
 
     #[test]
-    fn a_burst_fills_every_free_slot_once() {
+    fn burst_of_jobs_wakes_each_free_slot_once() {
         let mut free = Vec::from_iter(hosts(0).iter().map(|host| host.slots - host.running));
         let mut waking = WakeSelector::default();
         for now in 0..free.iter().sum::<usize>() as Millis {
@@ -85,7 +85,7 @@ mod tests {
     }
 
     #[test]
-    fn a_problem_returns_to_its_idle_host_unless_that_is_silent() {
+    fn idle_host_that_last_got_the_problem_is_woken_unless_it_is_silent() {
         let mut waking = WakeSelector::default();
         let first = waking.choose(hosts(0), "sum", 0);
         assert_ne!(waking.choose(hosts(900), "sum", 900), first);

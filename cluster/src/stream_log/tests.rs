@@ -104,7 +104,7 @@ async fn submission_that_repeats_an_idempotency_key_counts_as_applied() {
 /// The next group is prepared while the store is still writing the previous one, which may not be
 /// visible yet.
 #[tokio::test]
-async fn a_verdict_finds_its_submission_in_the_group_before() {
+async fn verdict_is_matched_to_its_submission_in_the_previous_batch() {
     let dir = tempfile::tempdir().unwrap();
     let log = log(dir.path());
     let envelope = |source: &str| {

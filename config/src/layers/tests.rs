@@ -160,7 +160,7 @@ fn every_key_has_its_own_variable() {
 }
 
 #[test]
-fn the_file_may_come_from_windows() {
+fn config_file_may_have_a_bom_crlf_or_utf16_encoding() {
     let (dir, sources) = sources("", &[], &[]);
     let text = "\u{feff}[http]\r\nworkers = 3\r\n";
     let utf16: Vec<u8> = text.encode_utf16().flat_map(u16::to_le_bytes).collect();

@@ -53,7 +53,7 @@ fn a_pause_in_extra_time_moves_only_the_running_clocks() {
 }
 
 #[test]
-fn only_a_second_end_stops_extra_time() {
+fn extra_time_stops_only_when_the_contest_is_ended_twice() {
     let mut contest = edited(json!({})).unwrap();
     assert_eq!(
         ends_after(&mut contest, &[(ScheduleAction::End, 50)]),
@@ -69,7 +69,7 @@ fn only_a_second_end_stops_extra_time() {
 }
 
 #[test]
-fn a_window_ends_with_the_contest_and_survives_the_store() {
+fn team_window_is_capped_by_the_contest_end_and_round_trips_through_records() {
     let team = |id, at| json!({"id": id, "startedAt": format!("1970-01-01T{at}:00.123Z")});
     let teams = [team("a", "00:10"), team("b", "01:30")];
     let mut contest = edited(json!({"window": "20m", "teams": teams})).unwrap();

@@ -41,7 +41,7 @@ fn judged(id: &str, result: Option<&str>) -> Value {
 }
 
 #[test]
-fn the_feed_decides_penalties_and_hidden_teams_and_the_freeze_hides_nothing() {
+fn standings_use_the_feeds_penalty_and_hidden_teams_and_ignore_the_freeze() {
     let standings = check(&[], EXPECTED_BOARD);
     assert!(standings.warnings.is_empty());
     let object = standings.to_json();
@@ -118,7 +118,7 @@ fn the_best_score_counts_unless_the_feed_names_other_rules() {
 }
 
 #[test]
-fn damage_is_an_error_only_if_a_later_line_follows_and_it_can_matter() {
+fn malformed_line_is_an_error_unless_it_is_last_or_irrelevant() {
     for end in OLD.find('\n').unwrap()..OLD.len() {
         score(&OLD.as_bytes()[..end], "").unwrap();
     }
@@ -143,7 +143,7 @@ fn damage_is_an_error_only_if_a_later_line_follows_and_it_can_matter() {
 }
 
 #[test]
-fn saved_forms_give_the_same_result() {
+fn feed_with_crlf_utf16_or_gzip_gives_the_same_standings() {
     let windows = format!("\u{feff}! saved\n{OLD}").replace('\n', "\r\n");
     let utf16 = windows.encode_utf16().flat_map(u16::to_le_bytes).collect();
     let mut gzip = flate2::write::GzEncoder::new(Vec::new(), flate2::Compression::fast());

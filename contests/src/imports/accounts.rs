@@ -286,7 +286,7 @@ mod tests {
     }
 
     #[test]
-    fn an_empty_name_column_is_not_called_missing() {
+    fn empty_name_column_is_reported_as_empty_not_missing() {
         check_error("name,team\n,otters\n", "name or username is empty");
         check_error(
             "- {username: '', team: otters}\n",

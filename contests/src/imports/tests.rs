@@ -171,7 +171,7 @@ fn a_contest_package_is_read() {
 }
 
 #[test]
-fn the_older_lists_are_read() {
+fn legacy_problemset_and_tsv_files_are_read() {
     let import = package(&[
         ("config/contest.yaml", CONTEST),
         (

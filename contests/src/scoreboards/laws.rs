@@ -329,7 +329,7 @@ fn property_checks_detect_the_faults_of_scoring_version_1() {
 
 proptest! {
     #[test]
-    fn no_cell_exceeds_the_full_score_and_only_that_solves(game in game()) {
+    fn cell_score_is_at_most_the_full_score_and_solved_only_at_full_score(game in game()) {
         game.check_cells();
     }
 

@@ -73,7 +73,7 @@ mod tests {
     }
 
     #[test]
-    fn a_sum_between_two_millionths_does_not_depend_on_its_terms() {
+    fn rounded_total_does_not_depend_on_how_the_points_are_split() {
         for parts in 1..200 {
             let terms = vec![1.0 / 128.0 / parts as f64; parts];
             assert_eq!(total(&terms), 7813, "{parts}");

@@ -105,7 +105,7 @@ fn an_empty_board_is_alphabetical() {
 }
 
 #[test]
-fn penalty_counts_before_the_first_accepted_only() {
+fn only_rejections_before_the_first_accepted_submission_add_penalty() {
     let board = board(&[
         submitted(1, "a", "p", 5 * MINUTE),
         judged(1, 1, Verdict::Wa),
@@ -187,7 +187,7 @@ fn the_first_to_solve_waits_for_earlier_submissions() {
 
 /// DOMjudge issue 2883: the solve moved, but penalties of later submissions stayed.
 #[test]
-fn a_rejudge_moves_the_solve_back() {
+fn rejudge_that_accepts_an_earlier_submission_removes_later_penalties() {
     let mut board = board(&[
         submitted(1, "a", "p", 10 * MINUTE),
         judged(1, 1, Verdict::Wa),
@@ -275,7 +275,7 @@ fn each_set_of_rules_values_the_same_submissions_differently() {
 }
 
 #[test]
-fn a_pause_is_no_contest_time_and_the_past_can_be_shown() {
+fn pauses_do_not_count_as_contest_time_and_past_boards_can_be_rebuilt() {
     let mut board = board(&[
         submitted(1, "a", "p", 5 * MINUTE),
         judged(1, 1, Verdict::Wa),
@@ -298,7 +298,7 @@ fn a_pause_is_no_contest_time_and_the_past_can_be_shown() {
 
 /// A quadratic algorithm would take hours here.
 #[test]
-fn one_team_may_make_all_submissions() {
+fn scoreboard_handles_30000_submissions_from_one_team() {
     const SUBMISSIONS: u128 = 30_000;
     for scoring in [Scoring::Icpc, Scoring::Ioi, Scoring::Atcoder] {
         let mut contest = contest();
@@ -387,7 +387,7 @@ fn a_submission_that_is_stored_after_finalising_counts_only_after_reopening() {
 }
 
 #[test]
-fn an_edit_of_a_team_that_no_row_shows_changes_nothing() {
+fn editing_a_team_field_that_is_not_displayed_leaves_the_board_unchanged() {
     let mut board = board(&[submitted(1, "a", "p", MINUTE), judged(1, 1, Verdict::Ac)]);
     let mut contest = contest();
     let rows = board.rows(View::Public);

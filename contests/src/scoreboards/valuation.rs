@@ -114,7 +114,7 @@ mod tests {
     use crate::scoreboards::tests::contest;
 
     #[test]
-    fn points_scale_scores_and_limit_overrides_unless_an_older_version_finalised() {
+    fn problem_points_scale_scores_and_cap_overrides_unless_finalised_by_old_version() {
         // The points, whether it is an override, the score and its maximum, and the result.
         for (points, is_overridden, score, max_score, expected) in [
             (Some(10), false, Some(30.0), Some(100.0), Some(3.0)),

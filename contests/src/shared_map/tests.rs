@@ -15,7 +15,7 @@ fn is_balanced(map: &SharedMap<u8, u8>) -> bool {
 
 proptest! {
     #[test]
-    fn every_version_equals_a_plain_map(
+    fn shared_map_and_its_snapshots_behave_like_a_btree_map(
         steps in prop::collection::vec((0..60u8, prop::option::weighted(0.6, 0..3u8)), 0..150),
     ) {
         let mut map = SharedMap::default();

@@ -42,7 +42,7 @@ fn a_table_is_found_however_it_was_saved() {
 }
 
 #[test]
-fn a_stray_line_is_no_row() {
+fn code_fences_and_trailing_prose_are_not_read_as_rows() {
     for end in [
         "```",
         "~~~\nWell, I hope, \"this helps",
@@ -75,7 +75,7 @@ fn a_damaged_table_is_refused() {
 
 proptest! {
     #[test]
-    fn a_written_cell_comes_back(cell in "[=@a\",;ä][-=a\",;\t\n ä]{0,8}z") {
+    fn escaped_cell_round_trips_through_csv(cell in "[=@a\",;ä][-=a\",;\t\n ä]{0,8}z") {
         let file = format!("Team,Room\n\"{}\",1\n", escape_cell(&cell).replace('"', "\"\""));
         let sheet = read(file.as_bytes()).unwrap();
         prop_assert_eq!(&sheet.rows[0].cells, &[cell, "1".to_owned()]);

@@ -325,7 +325,7 @@ mod tests {
     }
 
     #[test]
-    fn a_cell_is_read_as_it_is_shown_or_is_named() {
+    fn cell_is_read_as_displayed_or_reported_as_an_error() {
         for (cell, expected) in [
             ("<c s='1'><v>42</v></c>", "a|00042"),
             ("<c s='2'><v>2.0833333E-2</v></c>", "a|0:30:00"),

@@ -43,7 +43,7 @@ fn italian_keys_and_public_files_are_read() {
 }
 
 #[test]
-fn named_files_are_the_default_of_task_yaml_only() {
+fn only_task_yaml_defaults_to_input_txt_and_output_txt() {
     for (file, expected) in [
         (BASE[0], [Some("input.txt"), Some("output.txt")]),
         (("task.yaml", "infile: ''"), [None, Some("output.txt")]),
@@ -65,7 +65,7 @@ fn named_files_are_the_default_of_task_yaml_only() {
 }
 
 #[test]
-fn subtasks_follow_the_list_of_tests() {
+fn subtasks_are_read_from_the_gen_file() {
     let cycle =
         "#ST: 1\n#STNAME: a\n#STDEP: b\n1\n#ST: 2\n#STNAME: b\n#STDEP: a\n2\n#ST: 3\n#STDEP: a";
     for (settings, list, expected) in [
@@ -143,7 +143,7 @@ fn shipped_tests_are_used_only_if_all_inputs_are_there() {
 }
 
 #[test]
-fn checks_name_subtasks_by_patterns() {
+fn check_annotations_select_subtasks_by_glob_pattern() {
     let list = "#ST: 1\n#STNAME: n<=5\n1\n#ST: 2\n#STNAME: n<=50\n2";
     let checks = "/* @check-accepted: n<=? */\n// @check-runtime-error: *0 x\n// @check-fast: *";
     let (problem, warnings) = read(&[("gen/GEN", list), ("sol/a.c", checks)]);
@@ -210,7 +210,7 @@ fn programs_bring_only_the_files_that_they_use() {
 }
 
 #[test]
-fn a_grader_never_brings_a_solution_along() {
+fn grader_files_never_include_a_solution() {
     let (problem, warnings) = read(&[
         ("sol/grader.c", "#include \"solution.c\""),
         ("sol/grader.py", "import other"),
@@ -226,7 +226,7 @@ fn a_grader_never_brings_a_solution_along() {
 }
 
 #[test]
-fn faults_and_unsupported_tasks_are_named() {
+fn invalid_and_unsupported_tasks_are_refused_with_a_reason() {
     let scored =
         |kind, rows| format!("n_input: 3\nscore_type: {kind}\nscore_type_parameters: {rows}");
     for (path, content, expected) in [

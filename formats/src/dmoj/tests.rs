@@ -64,7 +64,7 @@ fn default_patterns_pair_and_order_by_number() {
 }
 
 #[test]
-fn own_patterns_match_at_the_start_and_sort_text_first() {
+fn custom_patterns_match_at_the_start_and_sort_text_before_numbers() {
     check(
         "test_cases:\n  input_format: (?P<batch>\\w)_(?P<case>\\w)\n  case_points: [0, 9]",
         &["1_b.dat", "1_a.dat", "s_1.dat", "old/2_a.dat"],
@@ -73,7 +73,7 @@ fn own_patterns_match_at_the_start_and_sort_text_first() {
 }
 
 #[test]
-fn anchors_and_null_work_with_inheritance() {
+fn testcases_inherit_settings_and_may_use_yaml_anchors_and_null() {
     check(
         "in: a\ntest_cases: [&x {points: 3}, {<<: *x, in: b}, {in: null}]",
         &["a", "b"],
@@ -120,7 +120,7 @@ fn generators_get_arguments_as_python_prints_them() {
 }
 
 #[test]
-fn limits_of_cases_apply_and_omissions_are_reported() {
+fn testcase_limits_apply_and_ignored_settings_give_warnings() {
     let init = "time_limit: 9\nhints: [nobigmath]\npoint: 2\n\
         test_cases: [{}, {memory_limit: 65536, batched: [{time_limit: 0.5}]}]";
     let (problem, warnings) = read(init, &[], &[]).unwrap();
@@ -184,7 +184,7 @@ fn solutions_that_need_another_environment_are_reported() {
 }
 
 #[test]
-fn faults_and_foreign_code_are_refused_by_name() {
+fn invalid_settings_and_python_extensions_are_refused_with_a_reason() {
     let inherited = format!(
         "generator: g.c\ngenerator_args: [{}]\ntest_cases: [{}]",
         "a".repeat(40_000),

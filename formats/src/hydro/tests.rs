@@ -71,7 +71,7 @@ fn declared_subtasks_receive_the_found_cases() {
 }
 
 #[test]
-fn scores_of_zero_share_the_rest() {
+fn testcases_without_a_score_share_the_remaining_points() {
     check(
         "cases: [{score: 0}, {score: 95}, {}]",
         "",
@@ -166,7 +166,7 @@ fn content_may_hold_several_languages_and_solutions_stay_secret() {
 }
 
 #[test]
-fn faults_and_foreign_rules_are_refused_by_name() {
+fn invalid_and_unsupported_settings_are_refused_with_a_reason() {
     for (config, expected) in [
         ("type: objective", "type objective"),
         ("type: remote_judge", "type remote_judge"),

@@ -78,7 +78,7 @@ fn no_path_leads_out_of_the_package() {
 }
 
 #[test]
-fn faults_and_unsupported_rules_are_named() {
+fn invalid_and_unsupported_settings_are_refused_with_a_reason() {
     check("input-file=\"\"", "run-count='2'", "imported: run-twice");
     check(
         "</assets>",
@@ -178,7 +178,7 @@ fn statements_come_with_their_images_and_without_the_tutorial() {
 }
 
 #[test]
-fn every_tag_has_its_expectation() {
+fn solution_tags_map_to_expected_verdicts() {
     for (tag, expected) in [
         ("accepted", "accepted [Ac] []"),
         ("presentation-error", "wrong_answer [Ac, Wa] [Wa]"),
@@ -218,7 +218,7 @@ fn commands_are_split_without_a_shell() {
 }
 
 #[test]
-fn the_integers_of_windows_become_standard_ones() {
+fn windows_int64_types_and_formats_are_rewritten_to_standard_c() {
     let portable = without_windows_integers("unsigned __int64 n; scanf(\"%I64u\", &n);");
     assert_eq!(
         portable.unwrap(),
@@ -240,7 +240,7 @@ fn delphi_sources_select_their_mode() {
 }
 
 #[test]
-fn languages_go_by_the_beginning_of_the_type() {
+fn language_is_chosen_by_the_prefix_of_the_source_type() {
     let kinds = "cpp.g++11 cpp.ms2017 c.gcc java7 python.2 python.3 python.pypy3-64 pas.dpr \
         kotlin19 csharp.mono unknown";
     let found = Vec::from_iter(kinds.split(' ').map(|it| language(it).unwrap_or("?")));

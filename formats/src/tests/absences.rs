@@ -85,7 +85,7 @@ fn lfs_pointer() -> String {
 }
 
 #[test]
-fn a_pointer_in_place_of_a_test_is_named_in_other_formats() {
+fn git_lfs_pointer_as_test_data_is_refused_in_plain_and_dmoj_packages() {
     let pointer = lfs_pointer();
     let dir = folder(&[("1.in", "1"), ("1.out", &pointer)]);
     let plain = packages::plain::convert(dir.path(), packages::plain::DEFAULT_TIME_LIMIT).unwrap();
@@ -104,7 +104,7 @@ fn a_pointer_in_place_of_a_test_is_named_in_other_formats() {
 }
 
 #[test]
-fn other_gaps_of_a_kattis_package_are_named() {
+fn incomplete_kattis_package_is_refused_with_a_reason() {
     let pointer = lfs_pointer();
     for (file, expected) in [
         (("problem.yaml", "name: samples only"), ""),
@@ -151,7 +151,7 @@ fn outcome(dir: &Path) -> Result<(String, Files), PackageError> {
 }
 
 #[test]
-fn no_file_of_another_system_is_lost_in_silence() {
+fn removing_a_required_file_never_changes_the_import_silently() {
     let mut silent = Vec::new();
     for (problem, _) in crate::find_foreign_problems(&example("")) {
         let all = files(&problem);

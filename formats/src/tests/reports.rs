@@ -81,7 +81,7 @@ fn imported(all: Files<'_>) -> Result<(ImportOrigin, Vec<Vec<u8>>), packages::Pa
 
 proptest! {
     #[test]
-    fn every_file_is_used_or_harmless_or_named(
+    fn every_file_is_imported_or_reported_unless_it_is_harmless(
         format in 0..FORMATS.len(),
         added in prop::collection::btree_map(STEMS, 0..ENDINGS.len(), 0..6),
     ) {
@@ -110,7 +110,7 @@ proptest! {
 }
 
 #[test]
-fn leftovers_and_unknown_keys_are_named_in_every_format() {
+fn unused_files_and_unknown_keys_are_reported_in_every_format() {
     for (format, file, expected) in [
         (
             1,
@@ -210,7 +210,7 @@ fn explicit_settings_outrank_the_name_of_a_file() {
 }
 
 #[test]
-fn an_untouched_polygon_export_has_no_leftovers() {
+fn untouched_polygon_export_has_no_unused_files() {
     let listed = "><binary path='check.exe'/><copy path='check.cpp'/></checker></assets>";
     let descriptor = POLYGON.replace("/></assets>", listed);
     let others = "1.in 1.out check.exe check.cpp tags files/tests/validator-tests/01 \
@@ -233,7 +233,7 @@ fn report(config: &str, options: &Options) -> (ProblemReport, u64) {
 }
 
 #[test]
-fn the_limits_of_a_problem_are_in_force() {
+fn import_report_shows_the_effective_limits() {
     let config = "subtasks:\n- {time: 3s, memory: 64m, cases: [{input: 1.in, output: 1.out}]}\n\
         - {time: 2s, memory: 64m, cases: [{input: 2.in, output: 2.out}]}";
     let (own, mib) = report(config, &Options::default());
@@ -263,7 +263,7 @@ fn a_checker_with_absolute_points_prevents_pass_fail() {
 }
 
 #[test]
-fn a_link_to_echo_makes_each_line_an_input() {
+fn generator_linked_to_echo_turns_each_gen_line_into_an_input() {
     let dir = folder(&[CMS[0], CMS[2], ("gen/GEN", " 1  2 # small")]);
     symlink("/bin/echo", dir.path().join("gen/generatore.sh")).unwrap();
     let done = import(dir.path()).unwrap();
@@ -272,7 +272,7 @@ fn a_link_to_echo_makes_each_line_an_input() {
 }
 
 #[test]
-fn task_maker_has_maps_and_stars_and_terry_is_refused() {
+fn task_maker_subtask_syntax_is_read_and_terry_tasks_are_refused() {
     let maps = "n_input: 2\nscore_type: GroupMin\nscore_type_parameters:\n\
         - {max_score: 30, testcases: ['000', '001']}\n- {max_score: 70, testcases: ['001']}";
     for file in [

@@ -116,7 +116,7 @@ fn a_mapping_is_used_if_its_tests_are_there() {
 }
 
 #[test]
-fn an_export_has_bytes_and_either_kind_of_parameters() {
+fn export_is_read_with_memory_in_bytes_and_either_parameter_format() {
     for parameters in [
         r#"["alone", ["a.in", ""], "diff"]"#,
         r#""{\"task_type_parameters_Batch_io_0_inputfile\": \"a.in\"}""#,
@@ -145,7 +145,7 @@ fn an_export_has_bytes_and_either_kind_of_parameters() {
 }
 
 #[test]
-fn the_stub_tells_how_it_reaches_the_manager() {
+fn manager_io_mode_is_inferred_from_the_stub_source() {
     for (stub, expected) in [
         ("fopen(argv[1]); fopen(argv[ 2 ]);", (Fifos, false)),
         ("fopen(argv[2]); atoi(argv[3]);", (Fifos, true)),
@@ -161,7 +161,7 @@ fn the_stub_tells_how_it_reaches_the_manager() {
 }
 
 #[test]
-fn verdicts_have_exceptions_by_subtask() {
+fn expected_verdicts_can_be_overridden_per_subtask() {
     for (verdict, except, expected) in [
         ("time_limit", r#""b": "correct""#, "* [] [Tle]; b [Ac] []"),
         ("correct", r#""a": "incorrect""#, "a [] [Wa]; b [Ac] []"),
@@ -183,7 +183,7 @@ fn verdicts_have_exceptions_by_subtask() {
 }
 
 #[test]
-fn faults_and_unsupported_tasks_are_named() {
+fn invalid_and_unsupported_tasks_are_refused_with_a_reason() {
     let data = |line| format!("{}\n{line}", BASE[2].1);
     for (path, content, expected) in [
         ("problem.json", r#"{"type": "TwoSteps"}"#, "TwoSteps tasks"),

@@ -54,7 +54,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn any_text_is_read_back(key in "no|[a-z/.: #]{1,9}", text in "(?s).{0,20}") {
+        fn any_text_round_trips_through_yaml(key in "no|[a-z/.: #]{1,9}", text in "(?s).{0,20}") {
             let value = json!({"name": {&key: text}, "list": [{"a": [text]}], "empty": {}});
             let document = super::document(value.as_object().unwrap());
             prop_assert_eq!(json!(judging::yaml::parse_untrusted(&document).unwrap()), value);

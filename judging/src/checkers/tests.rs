@@ -190,7 +190,7 @@ fn a_crash_rejects_only_where_the_original_judge_rejects() {
 }
 
 #[test]
-fn the_conventions_order_their_files_differently() {
+fn each_checker_convention_has_its_own_argument_order() {
     assert_eq!(GUESSED.arguments(), "{input} {output} {answer}");
     assert_eq!(Convention::Cms.arguments(), "{input} {answer} {output}");
     assert_eq!(

@@ -129,7 +129,7 @@ fn a_testcase_is_added_last_whatever_the_others_are_called() {
 }
 
 #[test]
-fn a_checker_and_a_comparison_replace_each_other_and_points_change_alone() {
+fn checker_and_comparison_replace_each_other_and_point_edits_keep_testcases() {
     let dir = tempfile::tempdir().unwrap();
     let package = create(&dir.path().join("sum"), grouped()).unwrap();
     let checker = fields(json!({"checker": {"language": "python3", "source": "print('ok')"}}));

@@ -115,7 +115,7 @@ fn check(package: &ProblemPackage, cases: &[(&str, &str)]) {
 }
 
 #[test]
-fn legacy_directories_hold_the_final_verdict_or_the_testcases() {
+fn legacy_directories_constrain_the_final_verdict_or_the_testcase_verdicts() {
     let check = |directory: &str, cases: &[(&str, &str)]| {
         check(
             &package(LEGACY, false, &format!("{directory}/a.py"), &[]),
@@ -173,7 +173,7 @@ fn legacy_directories_hold_the_final_verdict_or_the_testcases() {
 }
 
 #[test]
-fn newer_directories_hold_every_testcase() {
+fn newer_format_directories_constrain_every_testcase_verdict() {
     let check = |directory: &str, cases: &[(&str, &str)]| {
         check(
             &package(NEWER, false, &format!("{directory}/a.py"), &[]),
@@ -204,7 +204,7 @@ fn newer_directories_hold_every_testcase() {
 }
 
 #[test]
-fn annotations_are_final_verdicts() {
+fn expected_results_annotations_constrain_the_final_verdict() {
     let source = "# @EXPECTED_RESULTS@: TIMELIMIT, WRONG-ANSWER\n";
     let mixed = |directory: &str| {
         let file = format!("submissions/{directory}/a.py");

@@ -35,7 +35,7 @@ fn signature(name: &str, parameters: &[(&str, &str)]) -> Result<Signature, Strin
 }
 
 #[test]
-fn signatures_are_usable_in_every_language() {
+fn signature_names_are_validated_and_keywords_are_escaped_per_language() {
     let check = |name: &str, parameters: &[(&str, &str)], expected: &str| {
         let error = signature(name, parameters).unwrap_err();
         assert!(error.contains(expected), "{error}");
@@ -95,7 +95,7 @@ fn errors_name_the_argument() {
 }
 
 #[test]
-fn only_json_of_the_type_is_accepted() {
+fn json_that_does_not_match_the_declared_type_is_refused() {
     for (written, refused) in [
         ("long", "9223372036854775808 1.0 1e3 +1 01 -0 - \"1\" null"),
         ("double", "NaN inf -inf 1e999 .5 5. 5.e1 1e 0x1 true"),
@@ -259,7 +259,7 @@ fn only_the_chosen_order_is_ignored() {
 }
 
 #[test]
-fn each_call_has_its_own_types() {
+fn each_method_call_is_checked_against_its_own_signature() {
     let methods = json!([{"name": "get", "returns": "int"}, {"name": "clear"}]);
     let signature = parsed(json!({"methods": methods, "longAsNumber": true})).unwrap();
     for (json, expected) in [

@@ -77,7 +77,7 @@ mod tests {
     use super::score_text;
 
     #[test]
-    fn rounding_hides_no_lost_points() {
+    fn score_text_is_never_rounded_to_the_full_score_or_zero() {
         let texts = [100.0 / 3.0, 99.999, 0.001].map(|it| score_text(it, Some(100.0)));
         assert_eq!(texts, ["33.33 / 100", "99.999 / 100", "0.001 / 100"]);
     }

@@ -105,7 +105,7 @@ mod tests {
     }
 
     #[test]
-    fn answers_in_a_code_page_are_named() {
+    fn non_utf8_answers_give_a_warning() {
         let late = [&b"1\n".repeat(100_000)[..], b"m\xf6glich\n"].concat();
         for answer in [&b"\xc4\xe0\r\n"[..], b"men\xfc", &late] {
             assert!(warnings(answer).starts_with("is not UTF-8"));

@@ -111,7 +111,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn names_are_found_in_statements() {
+    fn problem_title_is_extracted_from_a_latex_statement() {
         for (text, expected) in [
             ("\\problemname{Hello World!}\nText", Some("Hello World!")),
             ("\\problemname{A {\\bf B}\n C}", Some("A {\\bf B} C")),

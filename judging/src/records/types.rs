@@ -149,7 +149,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn parts_are_text_and_a_prefix_ends_with_its_separator() {
+    fn key_parts_are_inserted_literally_and_a_prefix_ends_with_its_separator() {
         let answers = RecordType::<bool, 2>::new("kind", "~{contest}/{id}/answer");
         assert_eq!(answers.key([&"{id}", &7]).text, "~{id}/7/answer");
         assert_eq!(answers.with_prefix([&"cup"]).text, "~cup/");

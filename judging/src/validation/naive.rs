@@ -354,7 +354,7 @@ fn numbers_are_compared_with_a_tolerance_only() {
 }
 
 #[test]
-fn the_bound_itself_is_inside_even_where_doubles_round_over_it() {
+fn difference_equal_to_the_tolerance_is_accepted_despite_float_rounding() {
     use DifferenceKind::Number;
     for (flags, output, answer, expected) in [
         ("float_absolute_tolerance 1e-6", "0.100001", "0.1", None),

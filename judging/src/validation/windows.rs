@@ -218,7 +218,7 @@ mod tests {
     }
 
     #[test]
-    fn a_difference_is_counted_from_the_beginning() {
+    fn position_of_a_difference_does_not_depend_on_the_window_size() {
         let output = b"1 2 3\n4 5 6\n7 8 0\n";
         let answer = b"1 2 3 4 5 6 7 8 9";
         for window in [1, 2, 3, 5, 100] {

@@ -328,7 +328,7 @@ mod tests {
     }
 
     #[test]
-    fn only_the_named_command_is_denied_for_its_flag() {
+    fn o_direct_is_denied_only_for_fcntl_setfl() {
         let program = assemble(Kernel::Linux, 1);
         let fcntl = |command: i32, flags: i32| {
             let arguments = [0, command, flags, 0, 0, 0].map(|value| value as u64);

@@ -329,7 +329,7 @@ mod tests {
     const MS: u64 = 1_000_000;
 
     #[test]
-    fn a_gap_is_withheld_only_with_evidence() {
+    fn gap_counts_as_withheld_cpu_time_only_with_evidence_of_starvation() {
         for (case, elapsed, gap, busy, demand, expected) in [
             (
                 "computing beside other work",

@@ -109,7 +109,7 @@ mod tests {
     }
 
     #[test]
-    fn differences_are_named() {
+    fn report_lists_its_differences_from_the_first_report() {
         let first = report(&["marker: untouched", "priority 0"]);
         assert!(first.differs_from(None).is_empty());
         assert!(first.differs_from(Some(&first)).is_empty());

@@ -451,7 +451,7 @@ mod tests {
     }
 
     #[test]
-    fn a_descriptor_that_was_closed_meanwhile_is_no_file() {
+    fn descriptor_closed_during_listing_is_not_counted_as_a_file() {
         let dir = tempfile::tempdir().expect("a directory");
         let listed = ["3", "4", "5"].map(|name| dir.path().join(name));
         for (target, link) in ["socket:[7]", "pipe:[8]"].iter().zip(&listed) {

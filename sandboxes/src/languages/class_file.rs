@@ -239,7 +239,7 @@ mod tests {
     }
 
     #[test]
-    fn java_25_has_more_kinds_of_main() {
+    fn java_25_allows_instance_and_non_public_main_methods() {
         for (descriptor, flags, expected) in [
             ("()V", 0, Some(Main::Instance)),
             ("([Ljava/lang/String;)V", STATIC, Some(Main::Static)),

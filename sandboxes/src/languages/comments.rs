@@ -47,7 +47,7 @@ mod tests {
     }
 
     #[test]
-    fn only_comments_of_a_source_in_a_code_page_change() {
+    fn non_utf8_bytes_are_replaced_only_in_comments() {
         check(
             b"a / b; // \xe4\n/* \x95\\u\n*/",
             b"a / b; // ?\n/* ??u\n*/",

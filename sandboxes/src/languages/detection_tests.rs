@@ -61,7 +61,7 @@ fn unknown_files_and_lone_headers_give_no_language() {
 }
 
 #[test]
-fn scripts_win_over_sources_but_not_in_a_submission() {
+fn build_scripts_decide_the_language_except_in_a_submission() {
     check(&["build", "main.cpp"], Some("scripts"));
     check(&["run", "helper.py"], Some("scripts"));
     check_content(&[("run", "x"), ("helper.py", "x")], Some("python3"));

@@ -127,7 +127,7 @@ mod tests {
     }
 
     #[test]
-    fn plain_errors_are_compiled_once() {
+    fn ordinary_compile_errors_are_not_retried_with_another_standard() {
         for error in [
             "expected ‘,’ or ‘;’ before ‘vector’\n    3 |  vector<int> b;",
             "expected ‘}’ at end of input",
@@ -148,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn a_known_error_leads_straight_to_its_standard() {
+    fn known_compile_error_is_retried_only_with_its_matching_standard() {
         check("error: ‘gets’ was not declared in this scope", &["c++11"]);
         check("error: 'gets' was not declared in this scope", &["c++11"]);
     }

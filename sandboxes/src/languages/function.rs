@@ -418,7 +418,7 @@ files."main.toy" = "use solution; say {{ name }}"
     }
 
     #[test]
-    fn only_tokens_are_replaced() {
+    fn token_replacement_skips_comments_and_string_literals() {
         let others = "// é a b\n\"a b\" '\\u0041','\"' `\na b` \"\"\"\n\"a b\"\"\" ";
         let replaced = replace_tokens(&format!("{others}a /* ' */ b"), r"(a)\s+b", "_");
         assert_eq!(replaced.unwrap(), format!("{others}_ /* ' */ b"));
@@ -450,7 +450,7 @@ files."main.toy" = "use solution; say {{ name }}"
     }
 
     #[test]
-    fn a_replaced_driver_does_not_inherit_the_newer_shapes() {
+    fn language_with_its_own_driver_does_not_inherit_the_extended_flag() {
         let texts = [
             toy("a", "a") + TABLE + "extended = true",
             "id = 'b'\nextend = 'a'".to_owned(),

@@ -61,7 +61,7 @@ python3;Python 3.11.2;    def first[T](items):;3.11.2.
 python3;Python 3.14.0;Missing parentheses in call to 'print';submitted as Python 3.";
 
     #[test]
-    fn only_an_old_toolchain_is_named_as_the_cause() {
+    fn version_hint_is_given_only_for_an_old_toolchain() {
         let catalogue = Catalogue::load().unwrap();
         for case in CASES.lines() {
             let [id, version, error, end]: [&str; 4] =

@@ -118,7 +118,7 @@ mod tests {
     }
 
     #[test]
-    fn anything_else_ends_a_preamble() {
+    fn unsupported_line_ends_the_preamble() {
         for line in [
             "#define int long long",
             "#define NDEBUG",

@@ -53,7 +53,7 @@ fn reports_unknown_placeholders_and_bad_values() {
 }
 
 #[test]
-fn reports_errors_in_what_is_to_be_prepared() {
+fn errors_in_prepare_steps_are_reported() {
     let prepare = |name: &str, used: &str| {
         format!(
             "\n[[prepare]]\nname = \"{name}\"\nlists.{name} = [\"{{{used}}}\"]\ncommands = [[\"{{toy}}\", \"{{out}}\"]]\n"

@@ -288,7 +288,7 @@ mod tests {
     }
 
     #[test]
-    fn a_single_user_has_no_groups_beside_its_own() {
+    fn supplementary_groups_prevent_single_user_mode() {
         let with = |groups: &[u32]| {
             groups_in_the_way(&HostInfo {
                 groups: groups.to_vec(),

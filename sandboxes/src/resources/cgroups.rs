@@ -124,7 +124,7 @@ mod tests {
     }
 
     #[test]
-    fn version_1_is_read_on_a_host_and_in_a_container() {
+    fn cgroup_v1_limits_are_read_on_a_host_and_in_a_container() {
         let mounts = "32 31 0:29 /docker/x /cpu rw - cgroup cgroup rw,cpu,cpuacct\n\
                       35 31 0:32 / /memory rw - cgroup cgroup rw,memory";
         let files = [

@@ -361,7 +361,7 @@ mod tests {
     /// The plan for the real host must not expose home directories, `/var`, `/srv`, `/etc` or
     /// `/usr/local`, except for toolchain files.
     #[test]
-    fn this_host_shows_nothing_private() {
+    fn root_plan_of_this_host_exposes_no_private_paths() {
         let plan = RootPlan::of_host(&HostFs::local(), &Catalogue::load().unwrap(), &[]);
         assert!(
             plan.binds

@@ -137,7 +137,7 @@ fn grown_worker_is_replaced() {
 }
 
 #[test]
-fn worker_with_left_sockets_is_replaced() {
+fn worker_with_left_sockets_in_its_network_namespace_is_replaced() {
     Fixture::native("a_worker_with_a_left_socket_is_replaced")
         .run_case(a_worker_with_a_left_socket_is_replaced);
 }

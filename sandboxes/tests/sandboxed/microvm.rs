@@ -311,7 +311,7 @@ fn is_launcher(pid: u32) -> bool {
 }
 
 #[test]
-fn a_killed_machine_is_lost_at_once() {
+fn killing_a_machine_fails_its_run_promptly() {
     lost_when_killed(|pids| *pids.iter().find(|pid| !is_launcher(**pid)).unwrap());
 }
 
@@ -396,7 +396,7 @@ fn root() -> RootPlan {
 
 /// A compiler from the root image compiles a placed source, and the result runs.
 #[test]
-fn compilers_of_the_image_work() {
+fn gcc_from_the_root_image_builds_a_runnable_program() {
     let _turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
     let directory = tempfile::tempdir().unwrap();
     let config = MicroVmConfig {

@@ -353,7 +353,7 @@ fn public(address: Option<IpAddr>) -> Caller {
 mod tests {
     proptest::proptest! {
         #[test]
-        fn an_address_is_named_as_it_is_displayed(address: std::net::IpAddr) {
+        fn name_of_an_ip_address_equals_its_display_output(address: std::net::IpAddr) {
             proptest::prop_assert_eq!(super::name_of(address), address.to_string());
         }
     }

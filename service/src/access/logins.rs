@@ -297,7 +297,7 @@ mod tests {
     }
 
     #[test]
-    fn guessing_is_slow_by_name_and_by_address() {
+    fn login_attempts_are_throttled_by_name_and_by_address() {
         assert_eq!(looked_at(&mut Tries::default(), |_| ("ada".into(), 1)), 5);
         assert_eq!(looked_at(&mut Tries::default(), |n| ("ada".into(), n)), 20);
         assert_eq!(

@@ -285,7 +285,7 @@ mod tests {
     }
 
     #[test]
-    fn files_are_read_as_people_save_them_or_named() {
+    fn common_encodings_and_extensions_load_and_others_are_reported() {
         let dir = tempfile::tempdir().unwrap();
         let write = |name: &str, bytes: &[u8]| {
             let path = dir.path().join(name);

@@ -107,7 +107,7 @@ mod tests {
     }
 
     #[test]
-    fn no_spelling_of_a_closed_address_passes() {
+    fn non_public_addresses_are_refused_in_every_notation() {
         let hosts = "127.0.0.1 127.1 2130706433 0x7f000001 0177.0.0.1 0 127.0.0.1. %31%32%37.0.0.1 １２７。０。０。１ LocalHost a.localhost. \
             public.test@10.0.0.1 172.31.0.1 192.168.0.1 169.254.169.254 0xa9fea9fe 100.100.100.200 168.63.129.16 255.255.255.255 [::] [::1] \
             [::ffff:127.0.0.1] [::ffff:a9fe:a9fe] [::10.0.0.1] [64:ff9b::a00:1] [2002:a00:1::] [2001::1] [fe80::1] [fd00:ec2::254] [ff02::1]";

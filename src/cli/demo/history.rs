@@ -148,7 +148,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_history_looks_like_a_contest() {
+    fn demo_attempts_span_two_hours_and_teams_differ_in_solved_problems() {
         let all = attempts(8, "otters");
         let solved = |team: &str| {
             all.iter()

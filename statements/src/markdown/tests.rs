@@ -67,7 +67,7 @@ fn literals_stay_as_they_are_written() {
 }
 
 #[test]
-fn markup_still_works() {
+fn emphasis_links_and_numbered_lists_are_rendered() {
     let html = render("*i*th **b** ~~c~~ [d](https://example.org/$a$)\n\n5. e\n7. f\n7. g");
     let html = html.html.unwrap();
     for part in [
@@ -273,7 +273,7 @@ proptest! {
     }
 
     #[test]
-    fn no_mixture_of_markup_loses_a_word_in_silence(
+    fn random_markup_never_drops_text_without_reporting_it(
         pieces in prop::collection::vec(select(vec![
             "Ж", "Ж", "Ж", " ", " ", "\n", "\n\n", "    ", "|", "\n|-|-|\n", "$", "$$", "`", "\n```\n",
             "*", "_", "~", "[", "]", "](", ")", "]: ", "\\", "\\(", "\\)", "\\[", "\\]", "<", ">",

@@ -172,7 +172,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn equal_parts_hold_an_object_of_the_announced_size() {
+    fn part_size_fits_a_large_object_into_the_maximum_number_of_parts() {
         for bytes in [79 << 30, (500 << 30) + 1, 1300 << 30] {
             assert!(part_bytes(bytes) as u64 * MAX_PARTS >= bytes);
         }

@@ -277,7 +277,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(24))]
 
     #[test]
-    fn readers_are_right_at_every_step(steps in steps()) {
+    fn reads_of_derived_rows_match_the_original_rows_at_every_step(steps in steps()) {
         let runtime = tokio::runtime::Builder::new_current_thread().enable_time().build();
         runtime.unwrap().block_on(run(steps));
     }

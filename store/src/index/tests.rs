@@ -163,7 +163,7 @@ fn index_rows(store: &Store) -> Writes {
 }
 
 #[tokio::test]
-async fn lists_are_right_and_cheap_after_an_upgrade_and_after_retention() {
+async fn index_serves_lists_after_an_upgrade_and_after_retention() {
     let (dir, mut store) = temporary();
     fill(&store, 0..300).await;
     let outdated = index_rows(&store);

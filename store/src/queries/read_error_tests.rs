@@ -97,7 +97,7 @@ fn damaged_retention_period_counts_as_forever() {
 }
 
 #[test]
-fn read_error_is_not_treated_as_not_erased() {
+fn is_erased_propagates_a_read_error() {
     let dir = tempfile::tempdir().unwrap();
     let store = open(dir.path());
     let is_erased = || store.is_erased(&samples::submission(1, "ada"));

@@ -30,7 +30,7 @@ fn set(key: &str, value: &str, revision: u64) -> RecordSet {
 }
 
 #[tokio::test]
-async fn records_survive_a_restart_and_take_no_number() {
+async fn records_survive_a_restart_and_use_no_sequence_number() {
     let dir = tempfile::tempdir().unwrap();
     let store = open(dir.path());
     let records = Records::new(&store, store.clone());

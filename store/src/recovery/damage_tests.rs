@@ -28,7 +28,7 @@ fn artifacts(store: &Store) -> usize {
 }
 
 #[tokio::test]
-async fn one_flipped_bit_is_refused_untouched_and_recovered_without_loss() {
+async fn store_with_a_flipped_bit_refuses_to_open_and_recovers_without_loss() {
     let fixture = Fixture::new().await;
     let data = fixture.stopped();
     flip(
@@ -106,7 +106,7 @@ async fn files_without_a_database_are_refused_and_a_replica_starts_empty() {
 
 /// Otherwise the janitor would panic on the damaged page in every pass.
 #[tokio::test]
-async fn a_page_that_fails_at_run_time_ends_the_process_and_the_next_start() {
+async fn damaged_page_found_at_run_time_escalates_and_fails_the_next_open() {
     let fixture = Fixture::new().await;
     let data = fixture.stopped();
     let escalated = Arc::new(AtomicBool::new(false));
@@ -207,7 +207,7 @@ async fn an_export_is_consistent_while_submissions_are_added_and_deleted() {
 }
 
 #[tokio::test]
-async fn a_lost_file_fails_exports_until_it_is_recovered_and_comes_back_with_its_content() {
+async fn missing_artifact_fails_exports_until_recovery_and_is_restored_by_resubmission() {
     let fixture = Fixture::new().await;
     let data = fixture.stopped();
     let mut large = fixture::submission(0);

@@ -31,7 +31,7 @@ fn entry(offset: u64, events: Vec<Event>) -> ReplicatedEntry {
 }
 
 #[tokio::test]
-async fn entries_are_folded_once_and_the_position_survives() {
+async fn entries_are_applied_once_and_the_position_survives_a_restart() {
     let dir = tempfile::tempdir().expect("a directory");
     let store = open(dir.path());
     assert_eq!(store.replica_position().expect("it reads"), None);

@@ -277,7 +277,7 @@ mod tests {
     }
 
     #[test]
-    fn rows_are_bounded() {
+    fn large_group_commit_is_split_into_rows_under_4_kib() {
         let dir = tempfile::tempdir().expect("a directory");
         let database = database(dir.path());
         commit(&database, 0, &(1..=450).map(accepted).collect::<Vec<_>>());

@@ -218,7 +218,7 @@ mod tests {
     }
 
     #[test]
-    fn packs_keep_their_layout_and_go_with_their_last_row() {
+    fn packs_keep_their_layout_and_are_removed_with_their_last_row() {
         let (tree, rows) = open();
         rows.apply([(key(34), Some(vec![7, 8]))].into()).unwrap();
         let pack = tree.get([22, 1, 0, 0, 0, 0, 0, 0, 0, 32]).unwrap().unwrap();

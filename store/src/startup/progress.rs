@@ -84,13 +84,13 @@ mod tests {
     }
 
     #[test]
-    fn only_a_start_that_reads_counts_as_progressing() {
+    fn progress_is_reported_only_for_intervals_that_read_enough_bytes() {
         let counts = [1_000_000, 3_000_000, 3_000_100, 3_000_200, 9_000_000];
         assert_eq!(reports(&counts.map(Some)), 2);
     }
 
     #[test]
-    fn without_a_counter_every_interval_counts() {
+    fn without_a_byte_counter_every_interval_reports_progress() {
         assert!(reports(&[None; 4]) >= 3);
     }
 

@@ -88,7 +88,7 @@ fn a_disabled_account_loses_all_access_at_once() {
 }
 
 #[test]
-fn a_list_of_accounts_may_have_a_title_other_types_and_typos() {
+fn account_import_skips_a_title_and_warns_of_unknown_types_and_teams() {
     let site = site();
     let list = b"Accounts f\xfcr 2027;;\r\n\r\nUsername;Type;Team\r\none;team;otters\r\n\
         live;analyst;\r\n@two;team;=otters\r\n";

@@ -30,7 +30,7 @@ fn a_key_ends_when_it_is_revoked_or_expires_also_on_an_open_socket() {
 }
 
 #[test]
-fn a_key_has_scopes_and_limits_and_may_be_a_token_of_a_site() {
+fn api_keys_enforce_scopes_and_limits_and_can_use_a_supplied_token() {
     let site = Site::open(&["pools.judging=false"]).closed();
     let url = site.url();
     let taken = |flags: &str| {
@@ -230,7 +230,7 @@ fn password_guessing_is_throttled_after_a_few_attempts() {
 }
 
 #[test]
-fn lists_become_accounts_whole_or_not_at_all() {
+fn account_import_creates_all_accounts_or_none() {
     let site = Site::open(&[]).closed();
     let import = |name, content: &str| {
         try_admin(

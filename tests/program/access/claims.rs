@@ -29,7 +29,7 @@ fn check(site: &Site, sign: impl Fn(&Value) -> String, table: &str) {
 }
 
 #[test]
-fn a_claim_is_understood_or_refused() {
+fn valid_claims_map_to_an_identity_and_malformed_ones_are_refused() {
     let site = site_with(&entry(&Receiver::with(key_set(&[1])), ""));
     let table = r#"
         {"team": 7} => team 7 []
@@ -195,7 +195,7 @@ fn mistakes_in_an_issuer_are_named() {
 }
 
 #[test]
-fn every_subject_can_be_named_by_a_service_and_have_an_account() {
+fn valid_token_subjects_are_accepted_as_user_headers_and_account_names() {
     let site = site_with(&entry(&Receiver::with(key_set(&[1])), ""));
     let url = site.url();
     let admin = site.who("key add --tenant a --role admin");

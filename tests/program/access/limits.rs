@@ -101,7 +101,7 @@ fn responses_show_the_remaining_quota_and_it_survives_a_restart() {
 }
 
 #[test]
-fn unknown_fields_are_named_or_refused() {
+fn unknown_fields_give_warnings_or_are_refused_in_strict_mode() {
     let site = Site::open(&["pools.judging=false"]);
     let body = json!({"urgency": "low", "source": null, "files": [{"name": "a.sh", "content": "", "mode": 1}]});
     let warnings = Caller::default().offer(site.url(), &body).json()["warnings"].to_string();

@@ -180,7 +180,7 @@ fn the_example_passes_on_addresses_sessions_sockets_large_bodies_and_apps() {
 }
 
 #[test]
-fn commands_say_what_a_proxy_lacks() {
+fn cli_errors_name_the_missing_proxy_setting() {
     let lines = EXAMPLE
         .lines()
         .filter(|it| !it.contains("proxy_set_header") && !it.contains("client_max_body_size"));

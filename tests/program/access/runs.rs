@@ -21,7 +21,7 @@ fn program() -> Value {
 }
 
 #[test]
-fn every_route_of_other_judges_but_the_lists_asks_for_a_key() {
+fn compatibility_routes_require_a_key_except_for_public_lists() {
     let site = Site::open(&["pools.judging=false"]);
     let source = include_str!("../../../api/src/compat/judge0.rs")
         .split("all.add(")
@@ -75,7 +75,7 @@ fn every_route_of_other_judges_but_the_lists_asks_for_a_key() {
 }
 
 #[test]
-fn a_key_works_from_any_page_and_for_its_own_tenant() {
+fn judge0_accepts_a_key_from_any_origin_but_only_for_its_own_tenant() {
     let site = Site::open(&["pools.judging=false"]).closed();
     let page = Caller::default().with("origin", PAGE);
     let [own, other, admin] = ["a", "b", "a --role admin"].map(|it| {

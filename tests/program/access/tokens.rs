@@ -87,7 +87,7 @@ pub(super) fn token(header: &Value, more: &Value, sign: &Signer) -> String {
 }
 
 #[test]
-fn only_genuine_tokens_count() {
+fn tokens_with_a_bad_signature_header_or_claim_are_refused() {
     let dir = tempfile::tempdir().unwrap();
     let signers = issuer(dir.path());
     let site = Site::of(dir, &[]).closed();
@@ -155,7 +155,7 @@ fn only_genuine_tokens_count() {
 }
 
 #[test]
-fn a_token_ends_with_its_time_or_its_key() {
+fn a_token_loses_access_when_it_expires_or_its_signing_key_is_removed() {
     let dir = tempfile::tempdir().unwrap();
     let [_, (_, rsa), ..] = &issuer(dir.path());
     let site = Site::of(dir, &[super::NO_CONTESTS]).closed();

@@ -78,7 +78,7 @@ fn check_contest_api(site: &Site, admin: &Caller) {
 }
 
 #[test]
-fn a_key_takes_effect_once_and_only_its_caller_gets_the_response() {
+fn idempotency_key_executes_once_and_replays_only_to_its_caller() {
     let mut site = Site::open(&["pools.judging=false", "languages.only=bash"]).closed();
     let [admin, stranger] =
         ["a", "b"].map(|it| site.who(&format!("key add boss --tenant {it} --role admin")));

@@ -259,7 +259,7 @@ impl Operator {
 }
 
 #[test]
-fn a_cluster_works_on_machines_whose_clocks_differ() {
+fn a_cluster_judges_and_fails_over_despite_clock_skew() {
     Network::enter(|network| {
         let fixture = Fixture::with_broker("machines", &[]);
         set_up_broker(&fixture);
@@ -363,7 +363,7 @@ fn changes_keep_their_order(operator: &Operator, ahead: &Member, behind: &Member
 }
 
 #[test]
-fn mistakes_in_the_network_are_named_and_the_listeners_move_to_tls() {
+fn unreachable_listeners_are_reported_and_judging_survives_a_move_to_tls() {
     Network::enter(|network| {
         let fixture = Fixture::with_broker("listeners", &[]);
         set_up_broker(&fixture);

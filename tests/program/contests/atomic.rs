@@ -27,7 +27,7 @@ fn stored_teams(fixture: &ContestFixture) -> usize {
 }
 
 #[test]
-fn neither_a_reader_nor_a_kill_finds_half_an_edit() {
+fn contest_edit_is_atomic_for_readers_and_across_a_kill() {
     let mut fixture = ContestFixture::open();
     let large = roster(3000);
     fixture.create(&roster(500));

@@ -96,7 +96,7 @@ fn questions_are_limited_and_must_be_answered_before_the_results_are_final() {
 }
 
 #[test]
-fn a_second_answer_is_noticed_and_takes_nothing_away() {
+fn a_second_answer_gives_a_conflict_or_warning_and_keeps_the_first() {
     let fixture = ContestFixture::open();
     fixture.create(&json!({}));
     let asked = fixture.ok(&fixture.otters, ASK, &json!({"text": "Is n > 0?"}));

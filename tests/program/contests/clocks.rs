@@ -139,7 +139,7 @@ fn simultaneous_submissions_get_only_the_remaining_tries() {
 }
 
 #[test]
-fn the_etag_of_a_summary_allows_a_new_start_that_moves_no_team() {
+fn summary_etag_allows_changing_the_start_time_only_if_no_team_start_moves() {
     let fixture = ContestFixture::open();
     fixture.create(&json!({"startTime": in_minutes(60), "teams": [{"id": "otters"}]}));
     let assigned = json!({"teams": [{"id": "otters", "startedAt": in_minutes(85)}]});

@@ -25,7 +25,7 @@ impl ContestFixture {
 }
 
 #[test]
-fn a_file_wins_only_where_it_changed_and_never_moves_a_freeze() {
+fn contest_file_overrides_only_its_changed_fields_and_never_moves_a_freeze() {
     panic_after_start("contest-files scoring-rules");
     let mut fixture = ContestFixture::open();
     let text = text(-250);

@@ -77,7 +77,7 @@ fn a_new_problem_has_no_contests_and_no_submissions() {
 }
 
 #[test]
-fn a_new_account_team_or_contest_reads_nothing_of_its_namesake() {
+fn reusing_a_deleted_account_or_contest_name_inherits_no_data() {
     let mut fixture = ContestFixture::open();
     let boss = fixture.organiser.clone();
     let data = fixture.server.data();

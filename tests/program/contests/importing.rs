@@ -290,7 +290,7 @@ fn a_logo_is_as_visible_as_its_team() {
 }
 
 #[test]
-fn the_check_names_what_is_wrong_until_it_is_corrected() {
+fn contest_check_reports_each_finding_until_it_is_fixed() {
     let it = Organiser::new();
     let testcases = json!([{"input": "1", "output": "1"}]);
     it.send("POST problems", &json!({"id": "bare", "name": "Bare", "timeLimitMs": 1000, "visibility": "tenant", "testcases": testcases}));

@@ -23,7 +23,7 @@ fn seconds() -> u64 {
 }
 
 #[test]
-fn ten_thousand_teams_submit_as_fast_as_they_can() {
+fn scoreboard_counts_every_submission_of_ten_thousand_teams_under_load() {
     let dir = tempfile::tempdir().unwrap();
     let problems = dir.path().join("problems");
     let contests = dir.path().join("contests");

@@ -88,7 +88,7 @@ fn only_staff_get_cells_before_the_start() {
 }
 
 #[test]
-fn subtasks_that_count_follow_the_rules_the_points_and_the_feedback() {
+fn subtask_results_follow_the_scoring_points_and_feedback_settings() {
     let fixture = ContestFixture::open();
     let groups = [("1", 20), ("2", 30), ("3", 50)];
     let problem = json!({

@@ -87,7 +87,7 @@ fn a_key_without_the_scope_read_gets_no_results_from_a_preview_or_a_warning() {
 }
 
 #[test]
-fn held_submissions_are_named_until_they_are_admitted() {
+fn late_submissions_are_reported_until_they_are_admitted() {
     let fixture = ContestFixture::open();
     let teams = json!([{"id": "otters", "startedAt": in_minutes(-50)}, {"id": "newts"}]);
     fixture.create(&json!({"teams": teams, "window": "20m"}));

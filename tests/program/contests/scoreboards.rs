@@ -79,7 +79,7 @@ fn is_full() -> bool {
 }
 
 #[test]
-fn a_client_that_is_dropped_at_random_messages_ends_with_the_scoreboard_of_http() {
+fn a_randomly_disconnected_client_ends_with_the_same_scoreboard_as_the_http_api() {
     let seen = run_script("drops.mjs", 120, 3, if is_full() { 60 } else { 15 });
     eprintln!("{seen}");
 }

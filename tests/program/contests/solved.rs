@@ -68,7 +68,7 @@ fn equal_totals_of_thirds_share_a_rank_also_in_a_replayed_feed() {
 }
 
 #[test]
-fn subtasks_of_a_team_solve_a_problem_in_progress_once_they_are_public() {
+fn combined_team_subtasks_count_as_solved_in_user_progress_only_after_the_thaw() {
     let fixture = ContestFixture::open();
     let teammate = Caller::of(&admin(
         &fixture.server.data(),
@@ -101,7 +101,7 @@ fn subtasks_of_a_team_solve_a_problem_in_progress_once_they_are_public() {
 }
 
 #[test]
-fn a_partial_score_is_not_solved_in_lists_and_in_the_sources() {
+fn a_partial_score_is_unsolved_in_submission_lists_and_the_source_export() {
     let fixture = ContestFixture::open();
     create_problem(&fixture, "parts", &[20.0, 80.0]);
     fixture.create(&json!({"problems": [{"id": "parts"}]}));

@@ -95,7 +95,7 @@ fn platform(server: &Server) -> Caller {
 }
 
 #[test]
-fn a_submission_and_its_webhooks_are_as_shown() {
+fn a_submission_and_its_webhooks_match_the_documented_examples() {
     let [submission] = shown_in("integrate/http.md");
     let [mut webhook, event] = shown_in("integrate/webhooks.md");
     let (_site, server) = start(Options::default().with("webhooks.allow=127.0.0.1"));
@@ -128,7 +128,7 @@ fn a_submission_and_its_webhooks_are_as_shown() {
 }
 
 #[test]
-fn a_scoreboard_snapshot_and_its_delta_are_as_shown() {
+fn a_scoreboard_snapshot_and_its_delta_match_the_documented_examples() {
     let [snapshot, delta] = shown_in("integrate/live-scoreboard.md");
     let (_site, server) = start(Options::default());
     admin(&server.data(), "init");

@@ -227,7 +227,7 @@ fn an_applied_rejudging_is_announced_with_types_of_its_own() {
 }
 
 #[test]
-fn discarding_changes_nothing_and_the_freeze_holds() {
+fn discarding_changes_nothing_and_applying_reveals_no_frozen_result() {
     let (site, jury, key) = contest(&[]);
     let url = site.url();
     let contest = format!("contests/{}", jury.contest);

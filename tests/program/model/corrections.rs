@@ -228,7 +228,7 @@ impl Olympiad {
 }
 
 #[test]
-fn an_override_keeps_or_names_subtasks_also_without_its_source() {
+fn a_score_override_keeps_or_sets_subtasks_even_after_the_submission_expires() {
     play(&json!({}), |game| {
         let [first, second] = ["a", "c"].map(|it| game.submit(0, it));
         for (score, total) in [(50, 70.0), (80, 80.0), (10, 50.0)] {
@@ -273,7 +273,7 @@ fn an_override_keeps_or_names_subtasks_also_without_its_source() {
 }
 
 #[test]
-fn only_versions_with_the_same_points_are_added() {
+fn subtask_scores_combine_only_across_problem_versions_with_the_same_points() {
     play(&json!({}), |game| {
         game.submit(0, "c");
         game.upload([50, 30, 20], "");

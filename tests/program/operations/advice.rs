@@ -51,7 +51,7 @@ fn the_commands_for_the_first_account_work_from_another_directory() {
 }
 
 #[test]
-fn the_next_steps_keep_the_sudo_of_the_first() {
+fn init_under_sudo_suggests_commands_with_sudo() {
     let dir = tempfile::tempdir().unwrap();
     let mut init = gavel("admin init --data");
     let output = init.arg(dir.path()).env("SUDO_USER", "ada").output();

@@ -328,7 +328,7 @@ fn header_libraries_come_from_directories_and_archives() {
 }
 
 #[test]
-fn a_default_keeps_the_packages_of_the_host_or_names_their_loss() {
+fn a_default_environment_keeps_host_packages_or_warns_that_they_are_lost() {
     let server = start("python3");
     let dir = module_folder(1);
     let warnings = |line: &str| {

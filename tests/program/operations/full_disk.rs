@@ -154,7 +154,7 @@ fn a_stalled_disk_refuses_writes_with_the_cause_and_leaves_reads_alone() {
 }
 
 #[test]
-fn the_compile_cache_gives_its_space_to_a_short_disk() {
+fn the_compile_cache_is_evicted_when_disk_space_is_low() {
     let disk = Disk::new(96);
     let entry = disk.path().join("data/compiled/00").join("0".repeat(64));
     fs::create_dir_all(&entry).unwrap();

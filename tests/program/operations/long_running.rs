@@ -85,7 +85,7 @@ fn the_log_follows_a_submission_across_a_restart() {
 }
 
 #[test]
-fn retention_reaches_the_compile_cache() {
+fn retention_deletes_expired_sources_from_the_compile_cache() {
     panic_after_start("compile-cache");
     let problems = tempfile::tempdir().unwrap();
     let server = start(problems.path(), &["retention.keep_seconds=4"]);

@@ -145,7 +145,7 @@ fn submission_runs_in_the_selected_pool_and_its_verdict_names_it() {
 }
 
 #[test]
-fn work_of_a_broken_backend_goes_down_the_chain_until_a_probe_brings_it_back() {
+fn a_broken_backend_falls_back_to_the_next_pool_until_a_probe_succeeds() {
     let (_dir, server) = server(&["admission.breaker.open_seconds=2"]);
     let plant = |failures: u64| {
         let body = json!({"pool": "trusted", "failures": failures});

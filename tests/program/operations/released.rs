@@ -27,27 +27,27 @@ fn keeps(old: &Value, new: &Value) -> bool {
 }
 
 #[test]
-fn the_store_of_the_first_release_opens_whole() {
+fn the_store_of_the_first_release_opens_without_data_loss() {
     opens_whole("b6c2cbd");
 }
 
 #[test]
-fn the_store_of_version_0_1_0_opens_whole() {
+fn the_store_of_version_0_1_0_opens_without_data_loss() {
     opens_whole("d1dcec2");
 }
 
 #[test]
-fn the_store_and_the_backup_of_commit_0e0a293_open_whole() {
+fn the_store_and_the_backup_of_commit_0e0a293_open_without_data_loss() {
     opens_with_backup("0e0a293");
 }
 
 #[test]
-fn the_store_and_the_backup_of_commit_83e43fd_open_whole() {
+fn the_store_and_the_backup_of_commit_83e43fd_open_without_data_loss() {
     opens_with_backup("83e43fd");
 }
 
 #[test]
-fn the_store_and_the_backup_of_commit_ac02c12_open_whole() {
+fn the_store_and_the_backup_of_commit_ac02c12_open_without_data_loss() {
     opens_with_backup("ac02c12");
 }
 

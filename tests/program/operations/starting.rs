@@ -64,7 +64,7 @@ fn a_data_directory_in_use_is_named() {
 }
 
 #[test]
-fn a_build_names_what_it_lacks_and_is_then_not_packaged() {
+fn a_build_without_web_ui_or_testlib_reports_it_and_fails_check_build() {
     let output = Command::new(GAVEL).arg("--version").output().unwrap();
     let version = String::from_utf8(output.stdout).unwrap();
     let has = [
@@ -98,7 +98,7 @@ fn a_new_data_directory_is_private_whatever_the_umask() {
 }
 
 #[test]
-fn the_start_says_that_results_are_deleted() {
+fn the_startup_log_states_the_retention_period() {
     let server = Server::start(Options::default());
     crate::common::waiting::until("the period is logged", || {
         server

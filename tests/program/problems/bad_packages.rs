@@ -74,7 +74,7 @@ fn a_fault_of_the_package_is_a_judge_error_that_names_it() {
 }
 
 #[test]
-fn the_server_lives_and_says_which_packages_are_bad() {
+fn the_server_starts_and_lists_the_broken_packages() {
     let above = bad_packages();
     let problems = vec![
         above.clone(),

@@ -49,7 +49,7 @@ fn a_checker_is_tried_at_upload() {
 }
 
 #[test]
-fn every_interface_tells_a_partial_score_from_a_solution() {
+fn every_api_distinguishes_a_partial_score_from_a_solved_problem() {
     let site = Site::open(&["webhooks.allow=127.0.0.1"]).closed();
     let url = site.url();
     let key = uploader(&site.server.data(), "a");

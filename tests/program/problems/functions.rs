@@ -206,7 +206,7 @@ fn verify_judges_the_jury_solutions_and_checks_the_testcases() {
 }
 
 #[test]
-fn long_lists_are_taken_and_a_long_traceback_names_its_error() {
+fn long_list_arguments_are_accepted_and_a_long_traceback_names_its_error() {
     let dir = tempfile::tempdir().unwrap();
     let server = serve_with(dir.path(), "python3");
     let list = vec![7; 200_000];

@@ -36,7 +36,7 @@ fn two_tenants_with_equal_problem_names_learn_nothing_of_each_other() {
 }
 
 #[test]
-fn visibility_is_a_decision_and_a_contest_restricts_it() {
+fn problem_visibility_is_set_explicitly_and_restricted_by_contests() {
     let site = Site::open(&["pools.judging=false"]).closed();
     let url = site.url();
     let key = uploader(&site.server.data(), "a");

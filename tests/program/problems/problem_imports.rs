@@ -108,7 +108,7 @@ fn a_retry_after_a_kill_does_not_undo_later_changes() {
 }
 
 #[test]
-fn a_job_is_private_and_gives_way_to_later_changes() {
+fn an_import_job_is_private_to_its_tenant_and_cancelled_by_later_changes() {
     panic_after_start("imports");
     let site = Site::open(&["access.problem_quota=1MiB"]).closed();
     let url = site.url();

@@ -38,7 +38,7 @@ fn judged(server: &Server) -> Value {
 }
 
 #[test]
-fn an_uploaded_problem_is_judged_with_replaced_restarted_and_deleted() {
+fn an_uploaded_problem_keeps_its_versions_across_a_restart_until_deleted() {
     let dir = tempfile::tempdir().unwrap();
     let mut server = Server::start(Options::default());
     let right = sum(dir.path(), "42\n");

@@ -92,7 +92,7 @@ fn valid_key_counts_beside_placeholders_in_other_headers() {
 }
 
 #[test]
-fn account_stands_in_for_an_unknown_marketplace_key() {
+fn an_unknown_marketplace_key_falls_back_to_the_configured_account() {
     let open = RunsFixture::with(&[IDLE, "judge0.account=site/guest"]);
     admin(&open.server.data(), "user add site/guest");
     let site = with_header("x-rapidapi-key", "of-the-hosted-service");
@@ -109,7 +109,7 @@ fn account_stands_in_for_an_unknown_marketplace_key() {
 }
 
 #[test]
-fn log_has_each_reason_once_and_no_key() {
+fn each_refusal_reason_is_logged_once_without_the_api_key() {
     let open = RunsFixture::with(&[IDLE]);
     let unknown = with_header("x-rapidapi-key", "secret-in-a-header");
     for _ in 0..20 {

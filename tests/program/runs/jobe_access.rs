@@ -20,7 +20,7 @@ fn status(who: &Caller, url: &str, line: &str) -> u16 {
 }
 
 #[test]
-fn a_key_counts_as_a_service_and_has_the_files_of_its_tenant() {
+fn an_api_key_gets_service_rate_limits_and_only_its_tenants_files() {
     let site = Site::open(&[crate::access::NO_CONTESTS]).closed();
     site.admin("user add a/ada");
     let [own, limited, other, user] = [
@@ -54,7 +54,7 @@ fn a_key_counts_as_a_service_and_has_the_files_of_its_tenant() {
 }
 
 #[test]
-fn an_account_stands_in_for_the_key_that_coderunner_comes_with() {
+fn an_unknown_coderunner_key_falls_back_to_the_configured_account() {
     let site = Site::open(&["jobe.listen=127.0.0.1:0", "jobe.account=admin"]).closed();
     let log = site.server.log();
     let line: Value = log

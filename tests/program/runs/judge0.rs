@@ -67,7 +67,7 @@ fn every_judge0_status_can_be_produced() {
 }
 
 #[test]
-fn files_come_in_archives() {
+fn additional_files_are_unpacked_from_a_zip_archive() {
     let open = RunsFixture::with(&["judge0.settings=MAX_CPU_TIME_LIMIT=1,CPU_TIME_LIMIT=1"]);
     let check = |body, wanted| has(&waited(&open, &body), &wanted);
     let files = zip([

@@ -93,7 +93,7 @@ for attempt in [socket.socket, os.openpty, lambda: open('/proc/meminfo'),
 print(sum(map(int, input().split())))";
 
 #[test]
-fn runs_get_what_programs_expect_and_submissions_do_not() {
+fn runs_can_use_file_locks_and_proc_meminfo_but_submissions_cannot() {
     let open = RunsFixture::without_accounts(&[
         "languages.only=bash,python3,javascript,lua,php,typescript",
     ]);

@@ -149,7 +149,7 @@ fn the_command_passes_on_bytes_and_the_exit_code() {
 }
 
 #[test]
-fn no_token_is_lost_by_kills_at_seeded_moments() {
+fn no_accepted_run_is_lost_when_the_server_is_killed_at_random_times() {
     let mut open = RunsFixture::with(&[]);
     let site = open.credentials("/judge0");
     for seed in 1..=8_u64 {

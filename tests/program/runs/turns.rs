@@ -38,7 +38,7 @@ fn quick_runs_overtake_hanging_ones_whatever_their_sources_are() {
 }
 
 #[test]
-fn a_stopped_run_starts_again_without_the_traces_of_its_first_turn() {
+fn a_preempted_run_restarts_without_the_files_of_its_first_attempt() {
     let open = RunsFixture::only("bash", &["pools.container.max_concurrent=1"]);
     let counts = |number: u32| {
         let run = bash("cat >> seen; cat seen; sleep 2; echo ' end'");

@@ -79,7 +79,7 @@ fn judge0_and_piston_make_debug_builds() {
 }
 
 #[test]
-fn a_standard_and_a_file_name_survive_the_way_to_the_compiler() {
+fn a_versioned_language_name_and_an_unusual_file_name_compile_correctly() {
     let open = RunsFixture::without_accounts(&[]);
     let source = "#include <cstdio>\nint main() { int a, b; scanf(\"%d %d\", &a, &b);\n\
         printf(\"%d\\n\", __cplusplus == 201402 ? a + b : 0); }";

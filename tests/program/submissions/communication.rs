@@ -80,7 +80,7 @@ const ENDINGS: [(&str, &str); 10] = [
 ];
 
 #[test]
-fn every_ending_has_a_fair_verdict_with_fifos_as_arguments() {
+fn each_kind_of_exit_gets_its_listed_verdict_with_fifos_as_arguments() {
     let judged = check("io: fifos", "native", &ENDINGS);
     assert_eq!(judged["score"], 25.0);
     assert_eq!(of_runs(&judged, "judgeMessage")[0], "wrong index");

@@ -167,24 +167,24 @@ mod conda_forge {
     use super::*;
 
     #[test]
-    fn c_works_with_gcc_15() {
+    fn c_is_judged_with_gcc_15() {
         check_c(Some("gcc15"));
     }
 
     #[test]
-    fn cpp_works_with_gcc_15() {
+    fn cpp_is_judged_with_gcc_15() {
         check_cpp(Some("gxx15"));
     }
 
     #[test]
-    fn go_works_with_version_1_26() {
+    fn go_is_judged_with_version_1_26() {
         let judge = check_go(Some("go126"));
         judge.await_prepared("all_packages");
         judge.check_memory();
     }
 
     #[test]
-    fn java_works_with_version_25() {
+    fn java_is_judged_with_version_25() {
         let judge = check_java(Some("java25"));
         for name in ["Compact.java", "Inherited.java"] {
             judge.accepts(name);
@@ -193,7 +193,7 @@ mod conda_forge {
     }
 
     #[test]
-    fn rust_works_with_version_1_96() {
+    fn rust_is_judged_with_version_1_96() {
         let judge = Judge::new("rust", Some("rust196"));
         judge.check_verdicts("rust", "rs");
         judge.accepts("let_chains.rs");
@@ -211,21 +211,21 @@ mod conda_forge {
     }
 
     #[test]
-    fn javascript_works_with_node_24() {
+    fn javascript_is_judged_with_node_24() {
         let judge = Judge::new("javascript", Some("node24"));
         judge.check_verdicts("javascript", "js");
         judge.check_memory();
     }
 
     #[test]
-    fn typescript_works_with_version_7() {
+    fn typescript_is_judged_with_version_7() {
         let judge = Judge::new("typescript", Some("typescript7"));
         judge.check_verdicts("typescript", "ts");
         judge.accepts("loose.ts");
     }
 
     #[test]
-    fn csharp_works_with_dotnet_10() {
+    fn csharp_is_judged_with_dotnet_10() {
         let judge = Judge::new("dotnet", Some("dotnet10"));
         judge.check_verdicts("csharp", "cs");
         judge.accepts("top_level.cs");
@@ -249,32 +249,32 @@ mod debian_13 {
     use super::*;
 
     #[test]
-    fn c_works_with_the_system_toolchain() {
+    fn c_is_judged_with_the_system_toolchain() {
         check_c(None);
     }
 
     #[test]
-    fn cpp_works_with_the_system_toolchain() {
+    fn cpp_is_judged_with_the_system_toolchain() {
         check_cpp(None);
     }
 
     #[test]
-    fn go_works_with_the_system_toolchain() {
+    fn go_is_judged_with_the_system_toolchain() {
         check_go(None);
     }
 
     #[test]
-    fn java_works_with_the_system_toolchain() {
+    fn java_is_judged_with_the_system_toolchain() {
         check_java(None);
     }
 
     #[test]
-    fn python_works_with_the_system_toolchain() {
+    fn forked_and_plain_runs_agree_on_the_system_python() {
         check_python(None, "3.13");
     }
 
     #[test]
-    fn junit_and_go_test_work_with_the_system_toolchain() {
+    fn junit_and_go_test_suites_pass_with_the_system_toolchain() {
         for (language, name) in [("junit", "SumTest.java"), ("go_test", "sum_test.go")] {
             let run =
                 Judge::new(language, None).run(json!({"source": read(&format!("current/{name}"))}));

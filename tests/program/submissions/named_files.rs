@@ -85,7 +85,7 @@ fn a_checker_judges_the_output_file() {
 }
 
 #[test]
-fn either_file_works_alone() {
+fn a_named_input_or_output_file_can_be_used_without_the_other() {
     let server = Server::start(Options::default());
     let echo = "print(input())";
     for (key, right) in [

@@ -47,7 +47,7 @@ const CPP_RIGHT: &str = "#include <iostream>\nint main() { long a, b; std::cin >
 const PYTHON_RIGHT: &str = "a, b = map(int, input().split())\nprint(a + b)\n";
 
 #[test]
-fn each_program_gets_the_verdict_it_deserves() {
+fn each_program_gets_its_expected_verdict() {
     let (_dir, server) = server("admission.user_bucket.burst=100");
     let hungry = "#include <vector>\n#include <cstring>\n#include <cstdlib>\nint main() { for (;;) memset(malloc(1 << 20), 1, 1 << 20); }\n";
     for (language, source, verdict) in [
@@ -196,7 +196,7 @@ fn until_row(feed: &mut Feed, team: &str, wanted: impl Fn(&Value) -> bool) -> Va
 }
 
 #[test]
-fn a_flood_is_slowed_down_and_harms_nobody_else() {
+fn a_flooding_user_is_rate_limited_without_affecting_others() {
     let (_dir, server) = server("admission.user_bucket.burst=10");
     let body = json!({"problem": "sum", "language": "python3", "source": PYTHON_RIGHT});
     let submit = |user: &str| post(server.url(), SUBMISSIONS, &body, &[("x-gavel-user", user)]);

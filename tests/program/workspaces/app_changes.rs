@@ -124,7 +124,7 @@ fn a_restart_keeps_the_latest_data_and_drops_an_unfinished_change() {
 }
 
 #[test]
-fn a_restart_and_a_failed_change_repeat_no_release_and_keep_the_packages() {
+fn a_restart_or_failed_change_keeps_packages_and_skips_the_release_command() {
     const PROCFILE: &str = "FILE: Procfile
 ```
 release: printf r >>note; mkdir -p /tmp/gavel/app-venv; printf old >/tmp/gavel/app-venv/package

@@ -18,7 +18,7 @@ class Mirror(h.BaseHTTPRequestHandler):
 h.HTTPServer(("127.0.0.1", int(os.environ["PORT"])), Mirror).serve_forever()"#;
 
 #[test]
-fn a_prompt_becomes_an_app_that_is_reused_extended_and_gone_afterwards() {
+fn a_generated_app_is_reused_for_the_same_prompt_and_cleaned_up_when_it_ends() {
     let profile =
         include_str!("../../../workspaces/profiles/static-site.toml").replace("spares = 1", "");
     let fixture = WorkspaceFixture::with(&[("profiles/static-site.toml", &profile)], &[]);
@@ -98,7 +98,7 @@ fn a_prompt_becomes_an_app_that_is_reused_extended_and_gone_afterwards() {
 }
 
 #[test]
-fn an_app_is_served_under_its_name_alone_and_not_trusted() {
+fn an_app_is_served_only_on_its_own_host_and_gets_no_gavel_credentials() {
     let fixture = WorkspaceFixture::with(
         &[(
             "profiles/left.toml",

@@ -187,7 +187,7 @@ fn a_missing_tool_is_named_and_nothing_runs_in_its_place() {
 }
 
 #[test]
-fn a_beep_does_not_finish_a_build() {
+fn a_terminal_bell_does_not_finish_a_build() {
     let fixture =
         WorkspaceFixture::with(&[("repo/build.sh", r"printf '\a'; exit 3")], &[&own_cpu()]);
     let result = race(&fixture, json!({"contenders": ["standard"]}))["standardResult"].take();

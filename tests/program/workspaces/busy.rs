@@ -16,7 +16,7 @@ check = ""
 ttl = "4s""#;
 
 #[test]
-fn a_starved_contender_says_so_and_keeps_its_time() {
+fn a_cpu_starved_contender_gets_a_notice_and_is_not_charged_for_waiting() {
     let files = [
         ("profiles/computes.toml", COMPUTES),
         ("profiles/sleeps.toml", "command = ['sleep', '99']"),

@@ -49,7 +49,7 @@ fn summary(job: &Value) -> String {
 }
 
 #[test]
-fn a_claim_is_checked_with_the_tests_of_the_commit() {
+fn a_finished_contender_is_verified_with_the_tests_of_the_original_commit() {
     let contenders = [
         ("claims", "printf started >$GAVEL_TESTS_FILE"),
         ("rings", r"printf '\a'; sleep 99"),
@@ -104,7 +104,7 @@ fn a_claim_is_checked_with_the_tests_of_the_commit() {
 }
 
 #[test]
-fn a_named_check_gives_no_time_to_an_idle_contender_and_ignores_new_test_settings() {
+fn a_custom_check_counts_its_duration_and_ignores_added_test_settings() {
     let contenders = [
         ("idles", "true"),
         ("builds", "touch built"),

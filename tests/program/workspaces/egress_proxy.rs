@@ -14,7 +14,7 @@ fn port(receiver: &Receiver) -> u16 {
 }
 
 #[test]
-fn the_key_of_an_agent_arrives_and_is_nowhere_inside() {
+fn an_agents_api_key_reaches_the_provider_but_never_enters_the_workspace() {
     let provider = Receiver::with(OK);
     let config = format!(
         "[[workspaces.secrets]]\nname = 'claude'\nurl = 'http://127.0.0.1:{}/base'\nheader = 'x-api-key'\nfile = 'key'",
@@ -67,7 +67,7 @@ fn the_key_of_an_agent_arrives_and_is_nowhere_inside() {
 }
 
 #[test]
-fn only_listed_hosts_are_reached_private_ones_if_allowed_and_not_for_ever() {
+fn the_proxy_enforces_the_host_list_private_address_rule_and_request_limit() {
     let listed = Receiver::with(OK);
     let other = Receiver::with(OK);
     let profile = format!("{SHELL}hosts = ['*:{}']\nrequests = 5", port(&listed));

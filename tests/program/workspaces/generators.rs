@@ -310,7 +310,7 @@ fn loosely_formatted_replies_are_understood() {
 }
 
 #[test]
-fn reply_to_a_cut_prompt_replaces_no_file() {
+fn a_reply_to_a_truncated_prompt_replaces_no_file() {
     let mock = Mock::with(&["apps.model=m", &super::builders::own_cpu()]);
     let old = "<p class=\"note\">One more line of the old page.</p>\n".repeat(800);
     let files = json!([{"name": "index.html", "content": old}]);

@@ -12,11 +12,11 @@ fn follow(guide: &str) {
 }
 
 #[test]
-fn the_guide_to_a_race_of_agents_works() {
+fn the_agent_race_guide_prints_the_documented_output() {
     follow("workspaces/races.md");
 }
 
 #[test]
-fn the_guide_to_a_prompt_a_follow_up_and_a_restart_works() {
+fn the_apps_guide_prints_the_documented_output() {
     follow("workspaces/apps.md");
 }

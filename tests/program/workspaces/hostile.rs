@@ -7,7 +7,7 @@ use crate::common::http::{delete, get, post};
 use crate::common::workspaces::{ALL, TerminalClient, when};
 
 #[test]
-fn a_program_finds_neither_the_host_nor_a_neighbour_nor_the_viewer() {
+fn a_program_cannot_reach_the_host_other_workspaces_or_the_viewers_terminal() {
     let fixture = WorkspaceFixture::with(&[], &[]);
     fixture
         .shell("shell")
@@ -108,7 +108,7 @@ fn a_flood_and_a_fork_bomb_hold_up_nobody() {
 }
 
 #[test]
-fn hooks_submodules_and_links_of_a_repository_lead_nowhere() {
+fn hooks_submodules_and_symlinks_of_a_repository_cannot_reach_the_host() {
     let build = "set -ex; test -L out; test ! -e out/secret; test ! -e hooked; test ! -e .git/hooks/post-checkout; test -d sub; test ! -e sub/secret; test ! -e /repository";
     let fixture = WorkspaceFixture::with(&[("repo/build.sh", build)], &[]);
     shell(

@@ -177,7 +177,7 @@ mod on_docker {
     use super::*;
 
     #[test]
-    fn docker_workspaces_are_the_same_and_end_with_their_server() {
+    fn docker_workspaces_have_a_real_terminal_and_end_with_their_server() {
         let mut fixture = WorkspaceFixture::with(
             &[(
                 "profiles/boxed.toml",

@@ -29,7 +29,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn screens_come_back_without_rare_sequences() {
+    fn a_screen_dump_restores_the_screen_without_unportable_escape_sequences() {
         let shown = |text: &str| {
             let mut screen = avt::Terminal::with_scrollback(80, 24, None).unwrap();
             screen.feed(text);

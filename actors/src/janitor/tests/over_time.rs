@@ -165,7 +165,7 @@ async fn contest_submissions_and_their_copies_are_not_read_again_until_they_expi
 }
 
 #[actix::test]
-async fn the_period_of_a_contest_starts_at_its_end() {
+async fn retention_period_of_a_contest_starts_at_its_end() {
     let dir = tempfile::tempdir().unwrap();
     let (cleaner, clock) = start(&dir, 2, &RetentionConfig::default());
     cleaner.set(RETENTION, "a/contests", "2d").await;

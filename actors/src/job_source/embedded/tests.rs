@@ -406,7 +406,7 @@ async fn new_run_waits_for_one_stopped_run_on_each_slot() {
 }
 
 #[tokio::test]
-async fn run_is_stopped_only_for_the_backlog_of_its_own_party() {
+async fn run_is_stopped_only_for_the_backlog_of_its_own_user() {
     let dir = tempfile::tempdir().expect("a directory");
     let store = open(dir.path());
     let source = source(&store);

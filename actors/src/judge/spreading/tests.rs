@@ -152,7 +152,7 @@ async fn the_testcases_of_a_failed_helper_are_judged() {
 }
 
 #[actix::test]
-async fn runs_behind_a_group_that_its_grader_rejects_do_not_count() {
+async fn runs_after_a_group_rejected_by_its_grader_are_discarded() {
     tokio::time::pause();
     let files = [
         ("output_validators/check.py", "judge\n3? exit 1"),
@@ -194,7 +194,7 @@ fn random_program(seed: u8) -> String {
 }
 
 #[actix::test]
-async fn results_are_those_of_one_slot_although_other_jobs_interrupt() {
+async fn parallel_judging_under_contention_gives_the_same_results_as_one_slot() {
     tokio::time::pause();
     let mut results = Vec::new();
     for slots in [1, 4, 32] {

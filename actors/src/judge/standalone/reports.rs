@@ -156,7 +156,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn inputs_keep_the_same_output_in_any_order(
+        fn kept_output_per_input_does_not_depend_on_completion_order(
             written in prop::collection::vec(prop_oneof![0..99u64, 0..6_000_000u64], 1..12),
             picks in prop::collection::vec(any::<(usize, bool)>(), 0..30),
         ) {

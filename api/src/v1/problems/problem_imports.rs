@@ -222,7 +222,7 @@ fn preferred_wait<'a>(lines: impl Iterator<Item = &'a str>) -> Duration {
 #[cfg(test)]
 mod tests {
     #[test]
-    fn a_client_can_only_shorten_the_wait() {
+    fn prefer_header_can_shorten_but_not_extend_the_wait() {
         for (line, seconds) in [
             ("handling=strict", 300),
             ("Respond-Async", 0),

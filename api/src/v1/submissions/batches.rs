@@ -358,7 +358,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_archives_split_a_batch() {
+    fn batch_is_split_into_groups_only_by_archive_size() {
         assert_eq!(groups([0; MAX_ITEMS].into_iter()), [(MAX_ITEMS, 0)]);
         let half = GROUP_BYTES / 2;
         let sizes = [half, 0, half, 1, 2 * GROUP_BYTES];

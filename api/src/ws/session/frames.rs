@@ -87,7 +87,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn lengths_are_found_however_the_frames_are_split() {
+    fn frame_size_limit_is_enforced_however_the_frames_are_split() {
         let mut frames = BytesMut::new();
         for length in [0, 125, 126, 65_535, 70_000, 1] {
             Parser::write_message(&mut frames, vec![0xff; length], OpCode::Text, true, true);

@@ -15,7 +15,7 @@ fn hello_with(more: &Value) -> Value {
 }
 
 #[test]
-fn priority_zero_demotes_no_contest_submission_and_is_reported_elsewhere() {
+fn priority_zero_is_ignored_in_contests_and_gives_a_warning_elsewhere() {
     let read = |more: Value, number| {
         let request = good(&IncomingMessage {
             priority: Some(number),

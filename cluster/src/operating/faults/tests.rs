@@ -57,7 +57,7 @@ impl Cluster {
 }
 
 #[test]
-fn an_unreachable_listener_is_named_once_while_its_gateway_is_live() {
+fn unreachable_listener_is_reported_once_while_its_gateway_is_live() {
     let cluster = Cluster::new();
     let failing = json!({"unreachable": {"g2": "refused"}});
     let hosts = ["j1", "j2", "j3", "j4", "j5", "j6"];
@@ -92,7 +92,7 @@ fn a_ready_gateway_needs_a_listener_unless_it_is_alone() {
 }
 
 #[test]
-fn the_clock_that_differs_from_the_rest_is_named_but_a_delay_is_not() {
+fn clock_skew_is_reported_but_message_delay_is_not() {
     let cluster = Cluster::new();
     // The clock of the gateway that listens is the wrong one.
     cluster.announce_clock("g1", &[0; 3]);
@@ -137,7 +137,7 @@ fn members_are_compared_within_their_role_and_only_in_what_they_announce() {
 }
 
 #[test]
-fn a_missing_leader_is_named_after_the_time_of_an_election() {
+fn missing_leader_is_reported_after_the_election_time() {
     let cluster = Cluster::new();
     let pass = |ms| {
         cluster.clock.advance(Duration::from_millis(ms));

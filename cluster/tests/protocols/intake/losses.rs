@@ -85,7 +85,7 @@ async fn deferred_message_survives_a_reconnect_without_blocking_others() {
 
 /// The broker accepts a property that is not UTF-8, but lapin closes the connection over it.
 #[tokio::test]
-async fn a_message_that_cannot_be_decoded_takes_no_neighbour_with_it() {
+async fn undecodable_message_is_parked_without_losing_other_messages() {
     let fixture = Fixture::new(Script::default()).await;
     let proxy = Proxy::new(&fixture::url(), b"POISON", b"\xff\xfe\xfd\xff\xfe\xfd").await;
     let broker = Broker::new(
@@ -131,7 +131,7 @@ async fn a_message_that_cannot_be_decoded_takes_no_neighbour_with_it() {
 }
 
 #[tokio::test]
-async fn an_acceptor_that_panics_takes_no_neighbour_with_it() {
+async fn message_that_panics_the_acceptor_is_parked_without_losing_others() {
     let script = Script::of(|request, _| {
         assert_ne!(request.message_id, "bad", "planted");
         Ok(taken())

@@ -13,7 +13,7 @@ use judging::packages;
 use crate::transfer::fixture::{Fixture, Gateway, MockResponse, Package, SECRET, whole};
 
 #[tokio::test]
-async fn a_package_is_fetched_once_for_all_and_stays_over_a_restart() {
+async fn concurrent_fetches_share_one_download_that_survives_a_restart() {
     let package = Package::new("1 2\n");
     let barrier = Arc::new(Barrier::new(2));
     let held = MockResponse::Held(Arc::clone(&barrier), Box::new(package.sent()));

@@ -186,7 +186,7 @@ async fn tls_trusts_the_configured_authority_and_no_other() {
 /// lapin closes a connection when both sides close a channel simultaneously, and often reports the
 /// channel's error as the reason.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_connection_that_ends_with_the_error_of_a_channel_is_down() {
+async fn broker_is_down_when_a_channel_error_closes_the_connection() {
     let _together = together().await;
     for _ in 0..5 {
         let broker = broker_at(&[url()]);

@@ -99,7 +99,7 @@ fn arguments(topology: &Topology) -> Vec<(String, Vec<String>)> {
 }
 
 #[tokio::test]
-async fn a_queue_of_another_version_is_named_and_left_alone() {
+async fn queue_with_different_arguments_is_reported_and_left_unchanged() {
     let _together = together().await;
     let broker = broker_at(&[url()]);
     let topology = Topology::new(format!("gavel.old.{}", uuid::Uuid::now_v7().simple()));

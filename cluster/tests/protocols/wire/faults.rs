@@ -12,7 +12,7 @@ use futures_util::future::join_all;
 use crate::wire::support::{Fixture, TEST_TIMEOUT, alone, broker_at, ctl, together, url_with};
 
 #[tokio::test(flavor = "multi_thread")]
-async fn connections_closed_under_many_messages_lose_none() {
+async fn closing_connections_under_load_loses_no_message() {
     let _alone = alone().await;
     let fixture = Fixture::new().await;
     let closed = AtomicBool::new(false);
@@ -132,7 +132,7 @@ async fn broker_alarm_and_its_end_are_reported_promptly() {
 }
 
 #[tokio::test]
-async fn timeout_ends_when_the_broker_is_away() {
+async fn publish_times_out_when_the_broker_is_unreachable() {
     let _together = together().await;
     let free = std::net::TcpListener::bind("127.0.0.1:0")
         .unwrap()

@@ -250,7 +250,7 @@ async fn missing_exchange_does_not_affect_other_messages() {
 
 /// The caller gives up just when the broker closes the channel.
 #[tokio::test(flavor = "multi_thread")]
-async fn a_publish_that_is_abandoned_does_not_cost_the_connection() {
+async fn abandoned_publish_does_not_close_the_connection() {
     let _together = together().await;
     let fixture = Fixture::new().await;
     let good = || {

@@ -129,7 +129,7 @@ fn ambiguous_rows_are_refused() {
 }
 
 #[test]
-fn only_the_same_team_gets_an_id_with_a_history() {
+fn id_of_a_removed_team_is_reused_only_for_the_same_team() {
     let used = || ExistingRoster {
         used: ["owls".into()].into(),
         ..ExistingRoster::default()
@@ -168,7 +168,7 @@ fn columns_can_be_assigned() {
 }
 
 #[test]
-fn a_sheet_gives_extra_time_and_a_cell_without_a_value_is_named() {
+fn extra_time_column_is_read_and_invalid_cells_are_reported() {
     let known = after("Team,Extra time,Notes\na,30,#N/A\nb,1h\nc,0:15:00\nd,\ne,0\n");
     let minutes = known
         .teams

@@ -122,7 +122,7 @@ impl Exam {
 
 /// Shows that the law can fail, and that older contests keep their results.
 #[test]
-fn version_2_ranks_equal_totals_apart_under_all_rules() {
+fn scoring_version_2_can_give_equal_totals_different_ranks() {
     let mut runner = TestRunner::deterministic();
     for scoring in RULES {
         let is_found = (0..256).any(|_| {

@@ -24,7 +24,7 @@ fn programs_and_the_signature_read_back_and_the_function_can_be_removed() {
 }
 
 #[test]
-fn parts_that_a_definition_cannot_write_again_are_not_offered() {
+fn definition_omits_package_parts_that_it_cannot_represent() {
     for (file, content, field, expected) in [
         (
             "data/sample/0001.yaml",

@@ -50,7 +50,7 @@ proptest! {
 }
 
 #[test]
-fn lists_and_programs_leave_the_settings() {
+fn editing_testcases_solutions_or_groups_keeps_the_other_settings() {
     let dir = tempfile::tempdir().unwrap();
     let package = create(&dir.path().join("sum"), grouped()).unwrap();
     let groups = json!([{"name": "small", "points": 30}, {"name": "large", "points": 70}]);

@@ -43,7 +43,7 @@ fn testcases_keep_their_bytes_with_a_warning_unless_a_fix_is_asked_for() {
 }
 
 #[test]
-fn a_single_testcase_is_fixed_or_warned_of_too() {
+fn replacing_one_testcase_fixes_its_line_endings_or_warns() {
     let dir = tempfile::tempdir().unwrap();
     let package = create(&dir.path().join("p"), problem(json!({}))).unwrap();
     for (fixes, stored, count) in [(false, "a\rb", 2), (true, "a\nb\n", 0)] {

@@ -169,7 +169,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(500))]
 
     #[test]
-    fn any_order_gives_the_naive_scores(
+    fn scores_match_the_naive_model_in_any_completion_order(
         rules in rules(),
         outcomes in outcomes(),
         slots in 1usize..5,

@@ -138,7 +138,7 @@ fn text_from_windows_is_converted_and_binary_data_is_not() {
 }
 
 #[test]
-fn the_package_has_the_settings_and_room_for_the_largest_answer() {
+fn converted_package_has_the_options_and_an_output_limit_that_fits_the_answers() {
     let dir = folder("1.in, 1.out, sample.in, sample.out");
     fs::write(dir.path().join("1.out"), vec![b'7'; 9 << 20]).unwrap();
     let package = converted(&dir);
@@ -221,7 +221,7 @@ fn packages_and_other_folders_are_not_plain() {
 }
 
 #[test]
-fn leftovers_that_could_change_verdicts_are_refused() {
+fn unused_files_that_could_change_verdicts_are_refused() {
     for (paths, expected) in [
         ("checker.cpp", "checker.cpp (looks like a checker)"),
         ("spj_python3.py", "spj_python3.py (looks like a checker)"),
@@ -248,7 +248,7 @@ fn leftovers_that_could_change_verdicts_are_refused() {
 }
 
 #[test]
-fn coci_has_samples_and_lettered_tests() {
+fn coci_file_names_are_paired_into_samples_and_secret_testcases() {
     check(
         "a.dummy.in.1, a.dummy.out.1, a.in.1a, a.out.1a",
         &[

@@ -98,7 +98,7 @@ fn a_package_is_found_however_it_was_packed() {
 }
 
 #[test]
-fn problems_that_are_not_imported_are_named() {
+fn skipped_problems_in_an_archive_give_a_warning() {
     let left_out = |names: &str, imported: &str| {
         let files = Vec::from_iter(names.split(' ').map(|name| (name, "")));
         let bytes = Cursor::new(archive(&files, &[]));

@@ -134,7 +134,7 @@ fn constants_may_have_variants() {
 }
 
 #[test]
-fn leftovers_of_other_judges_load_with_warnings() {
+fn package_with_settings_of_other_judges_loads_with_warnings() {
     let package = load(
         &Draft::minimal()
             .file("problem.yaml", "\u{feff}name: x\r\nlimits:\r\n  memory: 512\r\n  time_multipliers:\r\n    ac_to_time_limit: 3\r\n")
@@ -199,7 +199,7 @@ fn windows_line_endings_in_inputs_give_one_warning() {
 }
 
 #[test]
-fn testcases_in_capital_letters_are_named() {
+fn testcases_with_uppercase_extensions_are_ignored_with_a_warning() {
     let package = load(&Draft::minimal().files(&["data/secret/2.IN", "data/secret/2.ANS"]));
     says(
         &package,

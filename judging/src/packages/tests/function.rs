@@ -31,7 +31,7 @@ fn the_signature_is_checked_on_loading() {
 }
 
 #[test]
-fn a_function_has_no_named_files() {
+fn function_problem_with_an_output_file_is_refused() {
     let draft = draft("[1]", "0.5").file("problem.yaml", "name: A\noutput_file: out.txt\n");
     let error = draft.load().unwrap_err().to_string();
     assert!(error.contains("a function problem cannot have"), "{error}");

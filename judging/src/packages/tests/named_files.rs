@@ -7,7 +7,7 @@ fn load(yaml: &str) -> Result<ProblemPackage, PackageError> {
 }
 
 #[test]
-fn either_key_is_read_in_every_format() {
+fn input_file_and_output_file_are_read_in_every_format() {
     for format in ["legacy", "2025-09"] {
         for (keys, input, output) in [
             ("input_file: a.in", Some("a.in"), None),
@@ -24,7 +24,7 @@ fn either_key_is_read_in_every_format() {
 }
 
 #[test]
-fn names_and_problems_that_cannot_work_are_refused() {
+fn invalid_file_names_and_incompatible_problem_types_are_refused() {
     let long = format!("input_file: {}", "a".repeat(256));
     for (yaml, expected) in [
         ("input_file: ../a", "input_file must be a file name"),

@@ -102,7 +102,7 @@ fn a_testcase_without_points_can_fail_its_subtask() {
 }
 
 #[test]
-fn dependencies_follow_the_pass_rule_in_both_directions() {
+fn earlier_and_later_required_subtasks_must_satisfy_the_pass_rule() {
     let rules = "subtasks:
 - {name: a, points: 1, testcases: [sample, secret/1], requires: c}
 - {name: b, points: 10, testcases: [secret/1, secret/2]}
@@ -127,7 +127,7 @@ fn a_capping_dependency_limits_each_testcase() {
 }
 
 #[test]
-fn judging_follows_the_order_and_stops_where_it_is_told_to() {
+fn judging_obeys_the_order_and_stop_on_failure_settings() {
     let order = "order: [secret/3, sample]\n";
     let rules = one("sum").replace("100", "3") + order + "stop_on_failure: sample";
     check(&rules, "ok wa ok ok", "AC 2 3012");
@@ -144,7 +144,7 @@ fn assert_refused(draft: &Draft, expected: &str) {
 }
 
 #[test]
-fn rules_without_a_meaning_are_refused() {
+fn invalid_scoring_rules_are_refused() {
     for (more, expected) in [
         ("mean", "subtasks[0].aggregation"),
         ("threshold", "subtasks[0].threshold"),
@@ -223,7 +223,7 @@ fn a_standard_package_is_judged_without_the_extensions() {
 }
 
 #[test]
-fn limits_are_inherited_and_scale_with_the_problems() {
+fn testcase_limits_are_inherited_and_scale_with_the_problem_time_limit() {
     let problem = format!("{PROBLEM}language_factors: {{java: {{memory: 2}}}}");
     let draft = draft("")
         .file("problem.yaml", &problem)

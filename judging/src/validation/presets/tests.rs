@@ -31,7 +31,7 @@ fn check(name: &str, answer: &str, right: &str, wrong: &str) {
 }
 
 #[test]
-fn the_defaults_differ_in_white_space() {
+fn each_preset_treats_white_space_like_its_original_judge() {
     let answer = "a b\nc\n";
     check("identical", answer, answer, "a b\nc|a b\r\nc\r\n|");
     check(
@@ -94,7 +94,7 @@ fn order_may_be_ignored() {
 }
 
 #[test]
-fn numbers_have_their_judges_tolerances() {
+fn numeric_presets_use_the_tolerances_of_their_original_judges() {
     let answer = "x 1000 0\n";
     check(
         "dmoj-floats:3",
@@ -151,7 +151,7 @@ fn lines_earn_parts_of_the_score() {
 }
 
 #[test]
-fn the_flag_names_one_comparison_and_stands_alone() {
+fn comparison_flag_needs_a_known_preset_and_no_other_flags() {
     assert_eq!(
         Flags::parse(&Preset::Dmoj.to_validator_args())
             .unwrap()

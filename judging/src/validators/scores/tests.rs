@@ -183,7 +183,7 @@ fn a_multiplier_is_not_ignored_where_it_would_lower_the_score() {
 }
 
 #[test]
-fn points_of_a_checker_never_earn_more_than_they_say() {
+fn checker_points_never_give_a_higher_score_than_reported() {
     use Points::{Absolute, Fraction};
     use ScoreRule::{Allowed, Bounded, Forbidden, Ignored, Unbounded};
     let all_or_nothing = Forbidden("its group has pass-fail aggregation");

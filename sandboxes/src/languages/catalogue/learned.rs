@@ -151,7 +151,7 @@ mod tests {
     }
 
     #[test]
-    fn a_learned_environment_replaces_nothing() {
+    fn learned_environment_never_replaces_an_existing_language() {
         let local = Catalogue::load().unwrap();
         let learning = local.with_environment_source(|| {
             let names = ["lib", "cpp", "py", "No Id"].map(|name| recipe(name, "bash"));

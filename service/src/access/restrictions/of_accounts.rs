@@ -144,7 +144,7 @@ mod tests {
     }
 
     #[test]
-    fn rights_only_shrink() {
+    fn common_rights_are_the_intersection_of_both_rights() {
         let user = || Rights::from(Role::User);
         let admin = || Rights::from(Role::Admin);
         let team = |id| rights(Role::Team, Some(id), &[]);

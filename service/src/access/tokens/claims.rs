@@ -217,7 +217,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn groups_that_the_issuer_left_out_select_the_entry_that_refuses_them() {
+    fn token_with_omitted_groups_is_refused_instead_of_trying_the_next_entry() {
         let required = [serde_json::from_value(json!({"claim": "/groups"})).unwrap()];
         assert!(!may_meet(&json!({}), &required));
         let too_many = json!({"_claim_names": {"groups": "src1"}});

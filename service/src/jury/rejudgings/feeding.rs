@@ -327,7 +327,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn copies_get_only_the_slots_that_others_leave() {
+    fn rejudging_uses_only_the_slots_that_urgent_jobs_leave_free() {
         assert_eq!(
             [0, 1, 3, 4, 9].map(|urgent| window(4, urgent)),
             [8, 3, 1, 0, 0]

@@ -265,7 +265,7 @@ mod tests {
 
     /// The store looks these records up when it applies and purges amendments.
     #[test]
-    fn the_store_uses_the_same_keys() {
+    fn rejudging_record_keys_match_those_that_the_store_looks_up() {
         assert_eq!(REJUDGINGS.all().text, amendments::REJUDGING_HEAD_KEY_PREFIX);
         assert_eq!(OPEN_MARKS.all().text, amendments::OPEN_REJUDGING_KEY_PREFIX);
         assert_eq!(

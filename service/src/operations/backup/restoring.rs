@@ -153,7 +153,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_copies_in_an_old_archive_are_merged_within_a_problem() {
+    fn identical_files_in_an_old_archive_are_hard_linked_within_a_problem() {
         let manifest = br#"{"format":1,"version":"","createdAt":"","problems":[],"contests":[]}"#;
         let names = ["packages/a/1/in", "packages/a/2/in", "packages/b/1/in"];
         let data = tempfile::tempdir().unwrap();

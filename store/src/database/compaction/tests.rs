@@ -150,7 +150,7 @@ fn a_store_is_worth_compacting_once_after_it_has_halved() {
 }
 
 #[test]
-fn a_file_is_sparse_at_five_times_its_rows() {
+fn a_file_counts_as_sparse_at_five_times_the_size_of_its_rows() {
     let (_dir, store) = temporary();
     let row = |n: u32| (Table::Meta.key(&n.to_be_bytes()), Some(vec![1_u8; 3000]));
     let rows = (0..1000).map(row).collect();

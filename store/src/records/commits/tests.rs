@@ -135,7 +135,7 @@ async fn old_commits_are_forgotten_and_are_still_not_applied_twice() {
 }
 
 #[tokio::test]
-async fn replica_that_runs_alone_keeps_more_commits_than_the_ring_in_their_order() {
+async fn standalone_replica_keeps_all_commits_in_order_beyond_the_ring_capacity() {
     let (_dir, store) = temporary();
     let log = Vec::from_iter((0..1100).map(|number| commit(number, "a", number.checked_sub(1))));
     read(&store, 0, &log[..2]).await;

@@ -136,7 +136,7 @@ fn assert_accounted_for(data: &Path, lost: &Losses, context: &str) {
 
 /// `GAVEL_TEST_DAMAGE_TRIALS` sets the number of trials. Each is seeded with its number.
 #[tokio::test]
-async fn damage_ends_in_complete_data_or_an_error_and_recovery_lists_every_loss() {
+async fn random_damage_never_loses_data_without_reporting_it() {
     let trials =
         std::env::var("GAVEL_TEST_DAMAGE_TRIALS").map_or(20, |value| value.parse().unwrap());
     let fixture = Fixture::new().await;

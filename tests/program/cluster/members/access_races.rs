@@ -166,7 +166,7 @@ impl Site<'_> {
 }
 
 #[test]
-fn simultaneous_changes_to_access_take_turns() {
+fn concurrent_access_changes_at_two_gateways_are_serialised() {
     let fixture = Fixture::new();
     let gateways = ["g1", "g2"].map(|name| {
         fixture.start(

@@ -254,7 +254,7 @@ impl Pair<'_> {
 }
 
 #[test]
-fn two_gateways_decide_as_one_server() {
+fn concurrent_contest_requests_at_two_gateways_are_serialised() {
     let fixture = Fixture::new();
     let first = fixture.gateway("g1");
     let second = fixture.gateway("g2");

@@ -36,7 +36,7 @@ fn restart(gateway: &mut Member) {
 }
 
 #[test]
-fn only_the_period_of_the_leader_counts_and_reaches_a_gateway_that_was_away() {
+fn only_the_leaders_retention_period_applies_even_to_a_returning_gateway() {
     let fixture = Fixture::new();
     let mut patient = fixture.gateway("g1");
     patient.logs("this gateway now leads", WAIT_TIMEOUT);
@@ -87,7 +87,7 @@ fn an_erasure_covers_what_was_accepted_before_it_whatever_the_clocks_show() {
 }
 
 #[test]
-fn a_contest_ends_only_when_all_gateways_lack_its_file() {
+fn a_contest_is_removed_only_when_all_gateways_lack_its_file() {
     let fixture = Fixture::new();
     let file = |gateway: &str| fixture.dir.join(format!("contests-{gateway}/cup.yaml"));
     let [mut first, mut second] = ["g1", "g2"].map(|gateway| {

@@ -49,7 +49,7 @@ fn victim(gateways: &[&Member], user: &str, end: &AtomicBool) -> Vec<(Acknowledg
 }
 
 #[test]
-fn a_tenant_that_floods_does_not_drown_the_others() {
+fn a_flooding_tenant_is_throttled_and_others_get_timely_verdicts() {
     let _row = row(
         29,
         "one tenant floods: no victim is refused, and the p95 of their verdicts is bounded",

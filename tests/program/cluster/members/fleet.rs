@@ -26,7 +26,7 @@ fn wakes_for_a_job(gateway: &Member) -> [u32; 2] {
 }
 
 #[test]
-fn the_leader_polls_and_wakes_for_the_judgehosts_but_no_job_depends_on_it() {
+fn the_leader_wakes_idle_judgehosts_and_they_poll_without_a_leader() {
     let fixture = Fixture::new();
     panic_after_start("waking");
     let mut gateway = fixture.gateway("g1");

@@ -6,7 +6,7 @@ use crate::common::imports::archive;
 use crate::common::people::Caller;
 
 #[test]
-fn a_judgehost_builds_the_tests_and_every_gateway_knows_the_job() {
+fn an_import_job_runs_on_a_judgehost_and_is_visible_at_every_gateway() {
     let fixture = Fixture::new();
     let anyone = Caller::default();
     let first = fixture.gateway("g1");

@@ -64,7 +64,7 @@ impl Consumers {
 }
 
 #[test]
-fn consumers_keep_their_places_while_a_server_grows_gets_a_new_stream_and_shrinks() {
+fn consumer_cursors_survive_joining_a_cluster_a_new_stream_and_leaving() {
     let fixture = Fixture::new();
     let alone = start(&fixture, "serve", "g1");
     let receiver = Receiver::with(OK);
@@ -111,7 +111,7 @@ fn consumers_keep_their_places_while_a_server_grows_gets_a_new_stream_and_shrink
 }
 
 #[test]
-fn a_gateway_hands_over_what_it_did_alone_beside_the_cluster() {
+fn changes_made_in_standalone_mode_are_merged_when_a_gateway_rejoins() {
     let fixture = Fixture::new();
     let [first, second] = ["g1", "g2"].map(|it| fixture.gateway(it));
     create(&first, "cluster");
@@ -146,7 +146,7 @@ fn a_gateway_hands_over_what_it_did_alone_beside_the_cluster() {
 }
 
 #[test]
-fn after_a_restore_an_old_gateway_repeats_only_restrictions() {
+fn after_a_restore_an_old_gateway_reapplies_revocations_but_not_grants() {
     let fixture = Fixture::new();
     let [first, second] = ["g1", "g2"].map(|it| fixture.gateway(it));
     let data = first.start.data.clone();
@@ -194,7 +194,7 @@ fn after_a_restore_an_old_gateway_repeats_only_restrictions() {
 }
 
 #[test]
-fn a_handover_undoes_no_new_password_and_removes_no_namesake() {
+fn rejoining_gateway_does_not_undo_a_password_reset_or_a_recreated_account() {
     let fixture = Fixture::new();
     let [first, second] = ["g1", "g2"].map(|it| fixture.gateway(it));
     let data = [&first, &second].map(|it| it.start.data.clone());

@@ -116,7 +116,7 @@ fn kills_at_each_stage_lose_nothing_and_apply_nothing_twice() {
 }
 
 #[test]
-fn gateways_agree_on_races_pauses_and_a_repaired_stream() {
+fn gateways_agree_on_verdicts_after_races_pauses_and_a_stream_repair() {
     let fixture = Fixture::new();
     let first = fixture.gateway("g1");
     let second = fixture.gateway("g2");

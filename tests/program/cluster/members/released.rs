@@ -103,7 +103,7 @@ fn gateways_that_have_purged_differently_agree_after_the_upgrade() {
 
 /// Version 0.4.0 refuses these requests while a member does not announce what they need.
 #[test]
-fn a_released_gateway_refuses_nothing_beside_newer_members() {
+fn a_gateway_of_an_older_release_accepts_requests_beside_newer_members() {
     let fixture = Fixture::new();
     let old = released(&fixture, "gateway", "g2");
     let new = fixture.gateway("g1");

@@ -142,7 +142,7 @@ fn a_run_goes_to_the_judgehost_that_has_built_its_environment() {
 }
 
 #[test]
-fn a_program_that_hangs_is_overtaken_although_queues_keep_their_order() {
+fn a_quick_run_overtakes_hanging_runs_that_were_queued_earlier() {
     let fixture = Fixture::new();
     let [first, second] = ["g1", "g2"].map(|name| fixture.start(fixture.member("gateway", name)));
     let mut start = fixture.member("judgehost", "j1");

@@ -116,7 +116,7 @@ fn pending_webhooks_survive_added_rotated_and_wrong_secrets() {
 }
 
 #[test]
-fn the_setting_that_a_refused_webhook_names_is_enough() {
+fn webhook_is_accepted_after_adding_the_setting_named_in_the_error() {
     let fixture = Fixture::new();
     let receiver = Receiver::down();
     let webhook = json!({"url": receiver.url()});

@@ -61,7 +61,7 @@ fn a_gateway_does_not_announce_a_wildcard_address() {
 }
 
 #[test]
-fn a_listener_that_leads_elsewhere_confirms_no_copy_and_is_named() {
+fn gateway_with_a_wrong_advertised_url_is_reported_and_confirms_no_upload() {
     let fixture = Fixture::new();
     let first = fixture.gateway("g1");
     let announced_url = || system(&first)["cluster"]["members"][0]["url"].clone();
@@ -135,7 +135,7 @@ fn differing_clocks_directories_and_settings_are_named_until_they_are_corrected(
 }
 
 #[test]
-fn consumers_that_take_the_leadership_or_the_intake_and_do_nothing_are_named() {
+fn stray_consumers_of_the_leader_and_intake_queues_are_reported() {
     let fixture = Fixture::new();
     let mut gateway = fixture.gateway("g1");
     gateway.logs("leads", WAIT_TIMEOUT);

@@ -51,7 +51,7 @@ fn gateway(fixture: &Fixture, name: &str, setting: &str) -> Member {
 }
 
 #[test]
-fn webhook_secrets_survive_growing_and_shrinking_until_they_are_renewed() {
+fn webhook_secrets_survive_moves_between_server_and_cluster_until_renewed() {
     let fixture = Fixture::new();
     let single = |name: &str| {
         let options = Options {
@@ -142,7 +142,7 @@ fn a_deletion_and_a_simultaneous_submission_never_both_succeed() {
 }
 
 #[test]
-fn a_contest_file_that_is_broken_at_one_gateway_counts_at_all() {
+fn a_contest_file_broken_at_one_gateway_is_listed_as_broken_at_the_others() {
     const VALID: &str = "id: cup\nstart_time: now+1:00:00\nduration: 2h\nteams: [{id: a}]\n\
         problems: [{id: slow}]\n";
     let fixture = Fixture::new();

@@ -49,7 +49,7 @@ fn becomes_unready(gateway: &Member, reason: &str) {
 }
 
 #[test]
-fn without_the_broker_only_a_gateway_that_no_peer_is_ahead_of_answers() {
+fn without_the_broker_only_an_up_to_date_gateway_serves_reads() {
     let fixture = Fixture::new();
     let (first, first_relay) = relayed(&fixture, fixture.member("gateway", "g1"));
     let (second, second_relay) = relayed(&fixture, fixture.member("gateway", "g2"));

@@ -105,7 +105,7 @@ fn a_gateway_without_its_history_is_not_ready_until_a_peer_returns() {
 }
 
 #[test]
-fn a_gap_is_bridged_by_a_peer() {
+fn gateway_that_missed_expired_stream_entries_loads_a_peer_snapshot() {
     let _row = row(
         20,
         "retention took what a gateway has not read: a peer's snapshot bridges it",
@@ -213,7 +213,7 @@ fn reads_in_chunks(fixture: &Fixture) {
 }
 
 #[test]
-fn a_recreated_stream_gets_everything_back() {
+fn deleting_the_event_stream_loses_no_submission() {
     let _row = row(
         21,
         "the stream is deleted under the gateways, and while they are down: nothing changes",
@@ -325,7 +325,7 @@ fn key_reused_after_a_lost_stream_loses_neither_submission() {
 }
 
 #[test]
-fn a_new_history_survives_the_death_of_its_gateway() {
+fn killing_the_gateway_while_it_refills_a_new_stream_loses_no_submission() {
     let _row = row(
         21,
         "the only gateway is killed while it starts a history in a new stream: it goes on",

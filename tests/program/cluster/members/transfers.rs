@@ -92,7 +92,7 @@ fn an_edit_moves_only_its_testcase_to_gateways_and_judgehosts() {
 }
 
 #[test]
-fn a_download_passes_a_paused_gateway_and_links_only_intact_files() {
+fn a_download_skips_a_paused_gateway_and_hard_links_only_intact_files() {
     let fixture = Fixture::new();
     let root = big(&fixture, "problems");
     fs::set_permissions(

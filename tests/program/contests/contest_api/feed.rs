@@ -136,7 +136,7 @@ fn decide(fixture: &ContestFixture, mut decision: Value) -> String {
 }
 
 #[test]
-fn replaying_the_feed_gives_the_endpoints_through_a_whole_contest() {
+fn replayed_feed_matches_the_endpoints_throughout_a_contest() {
     panic_after_start("event-feeds");
     let mut fixture = contest(&json!({"startTime": in_minutes(60)}));
     let mut followers = Follower::all(&fixture);

@@ -71,7 +71,7 @@ fn play(source: &str, more: usize) -> [Transcript; 3] {
 }
 
 #[test]
-fn nothing_shows_other_teams_or_the_problems_before_the_own_start() {
+fn a_team_never_sees_other_teams_and_sees_problems_only_after_its_start() {
     let both = play(RIGHT, 0).into_iter().zip(play(WRONG, 1));
     for ((one, other), has_started) in both.zip([false, true, false]) {
         assert_eq!(json!(one).to_string().contains("Spoiler"), has_started);

@@ -145,7 +145,7 @@ fn hidden_final_results_are_published_with_the_points_of_extra_time() {
 }
 
 #[test]
-fn a_clone_leaves_the_problems_to_running_virtual_teams_only() {
+fn after_cloning_only_running_virtual_teams_can_read_the_problems() {
     play(
         &json!({"virtualParticipation": true, "teams": []}),
         |game| {

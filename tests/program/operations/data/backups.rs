@@ -91,7 +91,7 @@ fn a_backup_under_load_restores_everything_that_was_acknowledged_before() {
 }
 
 #[test]
-fn a_stopped_server_is_backed_up_and_only_whole_archives_go_into_empty_directories() {
+fn an_offline_backup_restores_only_if_complete_and_into_an_empty_directory() {
     let mut site = Site::new();
     let expected = site.responses(&site.server);
     site.server.kill();
@@ -140,7 +140,7 @@ fn a_stopped_server_is_backed_up_and_only_whole_archives_go_into_empty_directori
 }
 
 #[test]
-fn a_backup_never_passes_over_damage() {
+fn a_backup_of_damaged_data_reports_the_damage() {
     let site = Site::new();
     let data = site.server.data();
     let file = site.dir.path().join("backup.tar");

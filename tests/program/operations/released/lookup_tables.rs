@@ -27,7 +27,7 @@ fn rounded(mut progress: Value) -> Value {
 }
 
 #[test]
-fn progress_is_as_in_0_4_0() {
+fn user_progress_after_an_upgrade_matches_the_responses_of_0_4_0() {
     let dir = unpack("ac02c12");
     let data = dir.path().join("data");
     let options = || Options {

@@ -20,7 +20,7 @@ const CORRECTIONS: &str = concat!(
 );
 
 #[test]
-fn a_store_changes_only_wrong_results_and_then_passes_nothing_on() {
+fn migration_changes_only_wrong_results_and_reused_names_inherit_nothing() {
     let dir = unpack(ARCHIVE);
     let mut site = Migrated::check(dir.path(), "data");
     let version =

@@ -13,7 +13,7 @@ fn shipped_tests_use_named_files_and_are_compared_by_lines() {
 }
 
 #[test]
-fn built_tests_with_graders_earn_the_least_outcome() {
+fn generated_tests_with_graders_are_scored_by_their_minimum_outcome() {
     let expected = [
         ("solution.c", "AC", Some(100.0)),
         ("twice.py", "AC", Some(47.5)),

@@ -30,7 +30,7 @@ fn batches_dependencies_and_zero_point_cases_are_scored() {
 }
 
 #[test]
-fn cases_are_found_by_patterns_and_streams_have_links() {
+fn cases_are_found_by_patterns_and_standard_streams_have_symlinks() {
     check(
         "patterns",
         &[

@@ -117,7 +117,7 @@ fn missing_modules_and_judge_errors_are_no_success() {
 }
 
 #[test]
-fn every_command_takes_a_package_without_settings_and_a_waiver_of_one_file() {
+fn every_command_accepts_a_bare_package_once_its_suspicious_file_is_waived() {
     let dir = tempfile::tempdir().unwrap();
     let root = dir.path().join("bare");
     let solution = dir.path().join("near.py");

@@ -79,7 +79,7 @@ fn no_input_reads_or_influences_a_later_one() {
 }
 
 #[test]
-fn a_crashed_or_stuck_parent_is_replaced_by_plain_starts() {
+fn a_crashed_or_stuck_fork_server_falls_back_to_fresh_processes() {
     let server = server("runs");
     for signal in [Signal::KILL, Signal::STOP] {
         let on = std::thread::scope(|scope| {

@@ -17,7 +17,7 @@ use crate::submissions::answers::judged;
 const IS_FORKED: &str = "from gc import get_freeze_count\nprint(get_freeze_count() > 2000)\n";
 
 #[test]
-fn problems_contests_and_repeated_requests_enable_it() {
+fn problems_contests_and_repeated_requests_enable_the_fork_server() {
     let server = server("runs");
     let send = |line: &str, body: Value| {
         let response = ask(server.url(), line, &[], &body);
@@ -55,7 +55,7 @@ fn problems_contests_and_repeated_requests_enable_it() {
 }
 
 #[test]
-fn by_default_only_contests_start_plainly_even_after_a_health_check() {
+fn the_fork_server_is_the_default_outside_contests_even_after_a_health_check() {
     let options = super::Options::default()
         .with("languages.only=python3")
         .with("pools.health_check=1s");

@@ -46,7 +46,7 @@ fn a_checker_that_is_slow_to_read_delays_no_other_problem() {
 }
 
 #[test]
-fn short_children_do_not_pass_for_a_busy_host() {
+fn short_lived_child_processes_are_not_mistaken_for_host_load() {
     let dir = problems::write();
     let server = Server::start(options("restricted", false, dir.path()));
     let judged = result(

@@ -30,7 +30,7 @@ fn judge(server: &Server, problem: &str, mib: u32) -> Value {
 }
 
 #[test]
-fn a_small_host_says_so_and_gives_no_wrong_mle() {
+fn a_host_with_too_little_memory_warns_and_gives_je_instead_of_mle() {
     const CAUSE: &str = "only 200 MiB, because pools.container.memory_budget";
     let dir = tempfile::tempdir().unwrap();
     Package::new(dir.path(), "installed", 512).testcase("secret/1", "1\n", "42\n");
@@ -73,7 +73,7 @@ fn a_small_host_says_so_and_gives_no_wrong_mle() {
 }
 
 #[test]
-fn an_operators_default_is_shown_and_applies() {
+fn the_configured_default_memory_limit_is_shown_and_enforced() {
     let server = Server::start(Options::default().with("pools.container.run_memory=128MiB"));
     create(&server, "default", None);
     let shown = get(server.url(), "/api/v1/problems/default").json();

@@ -88,7 +88,7 @@ fn a_crashed_or_stuck_compiler_is_replaced_by_the_ordinary_command() {
 }
 
 #[test]
-fn warming_up_yields_and_an_unused_compiler_is_released() {
+fn a_warm_up_is_preempted_by_a_run_and_an_idle_compiler_is_released() {
     let server = start(enabled(only("java")).with("warm.idle_timeout=15s"));
     run(&server, &java(""));
     // A stopped warm-up would keep the only slot until its timeout.
@@ -112,7 +112,7 @@ fn warming_up_yields_and_an_unused_compiler_is_released() {
 }
 
 #[test]
-fn a_program_that_needs_the_memory_gets_it() {
+fn a_spare_compiler_is_released_when_a_run_needs_its_memory() {
     let options = enabled(only("java"))
         .with("pools.container.memory_budget=2GiB")
         .with("pools.container.max_run_memory=2GiB")

@@ -195,7 +195,7 @@ int main(int argc, char **argv) {
 }"#;
 
 #[actix::test]
-async fn a_testlib_interactor_talks_and_a_checker_judges_what_it_wrote() {
+async fn checker_judges_the_output_of_a_testlib_interactor() {
     let mut package = package("testlib", LEGACY, "");
     package.files = vec![
         (

@@ -83,7 +83,7 @@ fn a_killed_leader_of_queue_and_stream_loses_nothing() {
 }
 
 #[test]
-fn row_01_a_frozen_leader_of_the_stream_costs_seconds() {
+fn gateways_accept_submissions_again_soon_after_the_stream_leader_freezes() {
     let _row = row(1, "the node that leads the stream falls silent");
     let three = three();
     let load = Load::start(&three.fixture.directory, PAUSE);
@@ -160,7 +160,7 @@ fn partitioned_minority_node_loses_no_submission() {
 const NEVER_PAUSE: &str = "application:set_env(rabbit, cluster_partition_handling, ignore).";
 
 #[test]
-fn row_04_members_leave_a_node_that_stays_partitioned() {
+fn members_leave_a_node_that_stays_partitioned() {
     let _row = row(4, "one node stays partitioned, and does not pause");
     let fixture = Fixture::with_broker("three", &["--nodes", "3"]);
     let mut gateway = fixture.gateway("g1");

@@ -148,7 +148,7 @@ fn typescript_names_do_not_clash_with_the_driver() {
 }
 
 #[test]
-fn the_problem_chooses_the_queues_and_an_older_one_keeps_its_verdicts() {
+fn a_problem_selects_the_priority_queue_version_and_old_ones_keep_verdicts() {
     let dir = tempfile::tempdir().unwrap();
     identity(dir.path(), "old", "int", &["0"]);
     let server = serve_with(dir.path(), "javascript");
