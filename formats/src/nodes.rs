@@ -5,7 +5,7 @@
 
 use std::cell::Cell;
 
-use judging::packages::PackageError;
+use judging::packages::{LintRule, PackageError};
 use judging::yaml;
 use serde_json::{Map, Value};
 
@@ -159,6 +159,12 @@ impl<'a> Node<'a> {
     pub(crate) fn warn(&self, key: &str, message: &str) {
         self.source()
             .warn(&self.document.path, self.about(key, message));
+    }
+
+    /// Like [`Self::warn`], for a warning that has a more specific rule.
+    pub(crate) fn warn_as(&self, key: &str, rule: LintRule, message: &str) {
+        let message = self.about(key, message);
+        self.source().warn_as(&self.document.path, rule, message);
     }
 
     pub(crate) fn error(&self, key: &str, message: &str) -> PackageError {

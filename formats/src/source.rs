@@ -14,7 +14,7 @@ use judging::packages::archives::foreign::{is_dispensable, is_echo_generator_lin
 use judging::packages::leftovers::{self, UnusedFile};
 use judging::packages::report::Resemblance;
 use judging::packages::tree::{Dir, Entry, PackageTree};
-use judging::packages::{AllowedDeviations, PackageError, PackageWarning};
+use judging::packages::{AllowedDeviations, LintRule, PackageError, PackageWarning};
 use judging::{text, yaml};
 use serde_json::{Map, Value};
 
@@ -160,7 +160,8 @@ impl ProblemDir {
     pub fn display_text_of(&self, content: &Content) -> Result<String, PackageError> {
         let (text, fault) = self.decode(content)?;
         if let Some(fault) = fault {
-            self.warn(content.path(), format!("{fault}; some letters are lost"));
+            let message = format!("{fault}; some letters are lost");
+            self.warn_as(content.path(), LintRule::Encoding, message);
         }
         Ok(text)
     }
@@ -297,16 +298,22 @@ impl ProblemDir {
         Ok(())
     }
 
-    /// Reports an omission that changes no verdict.
+    /// Reports an omission that changes no verdict, under the general rule [`LintRule::Value`].
     pub fn warn(&self, path: &str, message: impl Into<String>) {
+        self.warn_as(path, LintRule::Value, message);
+    }
+
+    /// Like [`Self::warn`], for an omission that has a more specific rule.
+    pub(crate) fn warn_as(&self, path: &str, rule: LintRule, message: impl Into<String>) {
         let mut known = self.warnings.borrow_mut();
         if known.len() < MAX_WARNINGS {
             let path = printable(path);
             let message = printable(&message.into());
-            self.tree.warn(path.as_ref(), message.as_str());
+            self.tree.warn(path.as_ref(), rule, message.as_str());
             known.insert((path, message));
         } else {
-            self.tree.warn("".as_ref(), "further warnings are omitted");
+            let message = "further warnings are omitted";
+            self.tree.warn("".as_ref(), LintRule::Value, message);
         }
     }
 
@@ -321,7 +328,8 @@ impl ProblemDir {
         for key in keys {
             let mut words = known.iter().flat_map(|list| list.split(' '));
             if !words.any(|word| word == key) {
-                self.warn(path, format!("the unknown key \"{key:.200}\" is ignored"));
+                let message = format!("the unknown key \"{key:.200}\" is ignored");
+                self.warn_as(path, LintRule::UnknownKey, message);
             }
         }
     }

@@ -2,6 +2,8 @@
 
 use std::time::Duration;
 
+use judging::packages::LintRule;
+
 use super::init::{self, Levels};
 use super::programs::Sources;
 use crate::model::{Answer, Content, DataKind, Generation, Input, NamedFile, Problem, Test};
@@ -104,9 +106,11 @@ fn origins(
     };
     let stdin = input.as_ref().map_or(Ok(None), |path| files.find(path))?;
     if let (Some(path), None) = (&input, &stdin) {
-        files
-            .source
-            .warn(path, "the file is missing, so the generator gets no input");
+        files.source.warn_as(
+            path,
+            LintRule::Missing,
+            "the file is missing, so the generator gets no input",
+        );
     }
     let generation = Generation {
         generator,

@@ -3,6 +3,8 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
+use judging::packages::LintRule;
+
 use super::config::TestData;
 use super::listing::{Case, Group};
 use crate::model::judging::Protocol;
@@ -68,8 +70,9 @@ pub(super) fn add(
     }
     for id in groups.iter().flat_map(|it| &it.requires) {
         if !requirements.contains_key(id) {
-            config.warn(
+            config.warn_as(
                 "if",
+                LintRule::UnusedKey,
                 &format!("names the unknown subtask {id}, which has no effect"),
             );
         }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use judging::packages::{Communication, PackageError, ProcessIo};
+use judging::packages::{Communication, LintRule, PackageError, ProcessIo};
 use judging::yaml;
 use serde_json::{Map, Value};
 
@@ -136,6 +136,11 @@ impl<'a> Settings<'a> {
 
     pub(crate) fn warn(&self, message: impl Into<String>) {
         self.source.warn(self.path, message);
+    }
+
+    /// Like [`Self::warn`], for a warning that has a more specific rule.
+    pub(crate) fn warn_as(&self, rule: LintRule, message: impl Into<String>) {
+        self.source.warn_as(self.path, rule, message);
     }
 
     pub(crate) fn error(&self, message: impl Into<String>) -> PackageError {

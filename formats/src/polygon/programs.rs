@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use judging::packages::{PackageError, is_file_name};
+use judging::packages::{LintRule, PackageError, is_file_name};
 
 use super::Package;
 use super::xml::Element;
@@ -68,7 +68,7 @@ impl<'a> Resources<'a> {
             }
             if assets.is_empty() && !(exists && is_file_name(base_name(path))) {
                 let message = "is left out, because it is missing or has an invalid name";
-                package.source.warn(path, message);
+                package.source.warn_as(path, LintRule::Missing, message);
                 continue;
             }
             let for_types = element.get("for-types").unwrap_or("*").split([';', ',']);

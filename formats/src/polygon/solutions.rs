@@ -1,6 +1,6 @@
 //! Reads the jury's solutions, and turns their tags into expected results.
 
-use judging::packages::PackageError;
+use judging::packages::{LintRule, PackageError};
 use judging::verdicts::Verdict;
 use judging::verdicts::Verdict::{Ac, Rte, Tle, Wa};
 
@@ -21,9 +21,11 @@ pub(super) fn read(
         let path = element.first("source").and_then(|it| it.get("path"));
         let path = path.unwrap_or(package.descriptor);
         if resources.path(element).is_none() {
-            package
-                .source
-                .warn(path, "the solution is missing and is left out");
+            package.source.warn_as(
+                path,
+                LintRule::Missing,
+                "the solution is missing and is left out",
+            );
         } else if tag != "do-not-run" {
             solutions.push(Solution {
                 program: resources.solution(element)?,

@@ -5,7 +5,7 @@
 
 use std::collections::BTreeSet;
 
-use judging::packages::PackageError;
+use judging::packages::{LintRule, PackageError};
 
 use super::Package;
 use crate::model::{Content, NamedFile, Problem, Sample, Statement};
@@ -145,7 +145,9 @@ fn declared(
     };
     let file = package.source.find(path)?;
     if file.is_none() {
-        package.source.warn(path, "is missing and is left out");
+        package
+            .source
+            .warn_as(path, LintRule::Missing, "is missing and is left out");
     }
     Ok(file)
 }
@@ -225,7 +227,7 @@ fn attachments(package: &Package<'_>, problem: &mut Problem) -> Result<(), Packa
             continue;
         };
         if source.find(path)?.is_none() {
-            source.warn(path, "is missing and is left out");
+            source.warn_as(path, LintRule::Missing, "is missing and is left out");
         } else if element.get("publish") == Some("with-statement") {
             problem.attachments.push(source.named_file(path)?);
         } else {

@@ -1,6 +1,6 @@
 //! Reads the tests. A file that the package contains is used as it is, and the others are built.
 
-use judging::packages::{PackageError, is_file_name};
+use judging::packages::{LintRule, PackageError, is_file_name};
 
 use super::Package;
 use super::programs::Resources;
@@ -106,7 +106,11 @@ fn add_validations(
     }
     for element in validators {
         if resources.path(element).is_none() {
-            package.warn("the source of a validator is missing, so it does not check the tests");
+            package.source.warn_as(
+                package.descriptor,
+                LintRule::Missing,
+                "the source of a validator is missing, so it does not check the tests",
+            );
             continue;
         }
         let validator = problem.validators.len();

@@ -1,5 +1,6 @@
 //! Reads the jury's solutions and their verdicts.
 
+use judging::packages::LintRule;
 use judging::verdicts::Verdict::{Ac, Rte, Tle, Wa};
 use serde_json::{Map, json};
 
@@ -26,8 +27,9 @@ pub(super) fn read(task: &Task<'_>, problem: &Problem) -> Result<Vec<Solution>> 
         let path = format!("{dir}/{name}");
         let entry = all.nested(name)?;
         if source.find(&path)?.is_none() || programs::language(name).is_none() {
-            source.warn(
+            source.warn_as(
                 &path,
+                LintRule::Missing,
                 "is left out, because it is missing or is not a source",
             );
             continue;

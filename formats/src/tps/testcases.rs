@@ -2,6 +2,7 @@
 
 use std::collections::HashSet;
 
+use judging::packages::LintRule;
 use judging::packages::plain::copying::copy_text;
 
 use super::gen_data;
@@ -164,9 +165,10 @@ fn validate(source: &ProblemDir, problem: &mut Problem) -> Result<()> {
         for (command, args) in commands.iter().filter_map(|words| words.split_first()) {
             let path = program(source, "validator", command).filter(|_| !needs_shell(args));
             let Some(path) = path else {
-                settings.warn(format!(
-                    "{command} is not run, because it is not a program in validator/"
-                ));
+                settings.warn_as(
+                    LintRule::NoProgram,
+                    format!("{command} is not run, because it is not a program in validator/"),
+                );
                 continue;
             };
             if !validators.is_usable(source, &path) {

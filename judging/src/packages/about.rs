@@ -5,6 +5,7 @@ use serde_json::Value;
 
 use super::error::PackageError;
 use super::fields::Fields;
+use super::lint_rules::LintRule;
 use super::package::{DescriptiveMetadata, Format};
 use super::submissions_yaml::people;
 use crate::yaml;
@@ -31,7 +32,10 @@ pub(super) fn read(
         if let Some(until) = &about.embargo_until
             && !is_moment(until)
         {
-            fields.warn("embargo_until is neither YYYY-MM-DD nor YYYY-MM-DDThh:mm:ssZ");
+            fields.warn(
+                LintRule::Value,
+                "embargo_until is neither YYYY-MM-DD nor YYYY-MM-DDThh:mm:ssZ",
+            );
         }
     }
     Ok(about)

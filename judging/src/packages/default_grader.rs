@@ -4,6 +4,7 @@ use std::path::Path;
 
 use super::fields::Fields;
 use super::groups::{DefaultGrader, ScoreMode, VerdictMode};
+use super::lint_rules::LintRule;
 
 /// Parses the flags. If modes conflict, the last one wins. Unknown flags, which the reference
 /// implementation ignores, cause a warning.
@@ -22,12 +23,16 @@ pub(super) fn read(fields: &Fields<'_>, flags: &[String], dir: &Path) -> Default
                 grader.ignore_sample = true;
                 if dir != Path::new("data") {
                     fields.warn(
+                        LintRule::IgnoreSample,
                         "grader_flags has ignore_sample below the root, where it has no effect",
                     );
                 }
             }
             "accept_if_any_accepted" => grader.accept_if_any_accepted = true,
-            unknown => fields.warn(&format!("grader_flags has the unknown word \"{unknown}\"")),
+            unknown => fields.warn(
+                LintRule::UnknownWord,
+                &format!("grader_flags has the unknown word \"{unknown}\""),
+            ),
         }
     }
     grader

@@ -6,6 +6,7 @@ use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
 
+use super::lint_rules::LintRule;
 use super::package::Testcase;
 use super::tree::PackageTree;
 
@@ -32,11 +33,16 @@ pub(super) fn warn(tree: &PackageTree, testcases: &[Testcase]) {
         let shown = path.strip_prefix(tree.root()).unwrap_or(path);
         match piece[..] {
             [0xff, 0xfe, ..] | [0xfe, 0xff, ..] => {
-                tree.warn(shown, "is UTF-16: programs cannot read it");
+                tree.warn(
+                    shown,
+                    LintRule::Encoding,
+                    "is UTF-16: programs cannot read it",
+                );
                 continue;
             }
             [0xef, 0xbb, 0xbf, ..] => tree.warn(
                 shown,
+                LintRule::ByteOrderMark,
                 "begins with a byte-order mark, which programs read as a part of the first word",
             ),
             _ if is_input && has_crlf(&piece) => from_windows.push(shown),
@@ -48,9 +54,9 @@ pub(super) fn warn(tree: &PackageTree, testcases: &[Testcase]) {
         }
     }
     let what = "has Windows line endings, which programs read as a part of each line";
-    warn_of_first(tree, &from_windows, what, "inputs");
+    warn_of_first(tree, &from_windows, LintRule::LineEndings, what, "inputs");
     let what = "is not UTF-8, so its letters differ from those of programs; save it as UTF-8";
-    warn_of_first(tree, &not_utf8, what, "files");
+    warn_of_first(tree, &not_utf8, LintRule::Encoding, what, "files");
 }
 
 /// A file has the same line endings throughout, so its start is enough.
@@ -75,13 +81,17 @@ fn is_utf8(piece: &mut Vec<u8>, mut rest: io::Take<impl Read>) -> io::Result<boo
     }
 }
 
-fn warn_of_first(tree: &PackageTree, paths: &[&Path], what: &str, noun: &str) {
+fn warn_of_first(tree: &PackageTree, paths: &[&Path], rule: LintRule, what: &str, noun: &str) {
     match paths {
         [] => {}
-        [only] => tree.warn(only, what),
+        [only] => tree.warn(only, rule, what),
         [first, others @ ..] => {
             let count = others.len();
-            tree.warn(first, format!("{what}; other {noun} affected: {count}"));
+            tree.warn(
+                first,
+                rule,
+                format!("{what}; other {noun} affected: {count}"),
+            );
         }
     }
 }

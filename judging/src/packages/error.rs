@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use bincode::{Decode, Encode};
 
-use super::lint_rules::rule_of;
+use super::lint_rules::LintRule;
 
 /// An error that makes a problem package unusable. Paths start with the package name, as in
 /// `hello/data/secret/01.in`.
@@ -199,8 +199,9 @@ fn misnamed_note(misnamed: Option<&Path>) -> String {
 pub struct PackageWarning {
     /// The file or directory, beginning with the name of the package.
     pub path: PathBuf,
-    /// The description, such as `unknown key "langs"`. `rule_of` in `lint_rules.rs` classifies a
-    /// warning by this text.
+    /// The rule that the package breaks.
+    pub rule: LintRule,
+    /// The description, such as `unknown key "langs"`.
     pub message: String,
 }
 
@@ -210,15 +211,15 @@ impl PackageWarning {
     #[must_use]
     pub fn may_change_verdicts(&self) -> bool {
         let rules = [
-            "byte_order_mark",
-            "dangling_link",
-            "duplicate_key",
-            "encoding",
-            "file_name",
-            "line_endings",
-            "missing_input",
+            LintRule::ByteOrderMark,
+            LintRule::DanglingLink,
+            LintRule::DuplicateKey,
+            LintRule::Encoding,
+            LintRule::FileName,
+            LintRule::LineEndings,
+            LintRule::MissingInput,
         ];
-        rules.contains(&rule_of(&self.message))
+        rules.contains(&self.rule)
     }
 
     /// Returns whether the package's author wrote something that has no effect, such as a misspelt
@@ -226,17 +227,17 @@ impl PackageWarning {
     #[must_use]
     pub fn is_about_ignored_text(&self) -> bool {
         let rules = [
-            "submissions_json",
-            "time_limit",
-            "unknown_key",
-            "unknown_validator",
-            "unknown_word",
-            "unused_glob",
-            "unused_key",
-            "unused_validator",
-            "value",
+            LintRule::SubmissionsJson,
+            LintRule::TimeLimit,
+            LintRule::UnknownKey,
+            LintRule::UnknownValidator,
+            LintRule::UnknownWord,
+            LintRule::UnusedGlob,
+            LintRule::UnusedKey,
+            LintRule::UnusedValidator,
+            LintRule::Value,
         ];
-        rules.contains(&rule_of(&self.message))
+        rules.contains(&self.rule)
     }
 }
 

@@ -3,6 +3,7 @@
 
 use std::io::Read;
 
+use super::lint_rules::LintRule;
 use super::package::ProgramSource;
 use super::package::{Format, ProblemKind};
 use super::submissions_yaml::Entries;
@@ -168,7 +169,11 @@ fn annotation(tree: &PackageTree, name: &str, program: &ProgramSource) -> Option
             Ok(None) => {}
             Ok(found) => return found,
             Err(reason) => {
-                tree.warn(&std::path::Path::new("submissions").join(name), reason);
+                tree.warn(
+                    &std::path::Path::new("submissions").join(name),
+                    LintRule::Value,
+                    reason,
+                );
                 return None;
             }
         }

@@ -10,6 +10,7 @@ use serde_json::{Map, Value};
 
 use super::constants::substitute;
 use super::error::PackageError;
+use super::lint_rules::LintRule;
 use super::tree::{File, PackageTree};
 use crate::yaml;
 
@@ -47,7 +48,7 @@ impl<'a> Fields<'a> {
         })?;
         if let Err(reason) = yaml::check_no_duplicate_keys(&text) {
             let message = format!("gives a key twice; the last value is used: {reason}");
-            tree.warn(&file.path, &message);
+            tree.warn(&file.path, LintRule::DuplicateKey, &message);
         }
         Ok((Self::of(tree, file.path.clone(), map), text))
     }
@@ -118,7 +119,10 @@ impl<'a> Fields<'a> {
     pub(super) fn warn_unknown(&self) {
         let read = self.read.borrow();
         for key in self.map.keys().filter(|key| !read.contains(key.as_str())) {
-            self.warn(&format!("unknown key \"{}{key}\"", self.above));
+            self.warn(
+                LintRule::UnknownKey,
+                &format!("unknown key \"{}{key}\"", self.above),
+            );
         }
     }
 
@@ -131,8 +135,8 @@ impl<'a> Fields<'a> {
         }
     }
 
-    pub(super) fn warn(&self, message: &str) {
-        self.tree.warn(&self.path, message);
+    pub(super) fn warn(&self, rule: LintRule, message: &str) {
+        self.tree.warn(&self.path, rule, message);
     }
 
     pub(super) fn wrong(&self, key: &str, expected: &'static str) -> PackageError {

@@ -17,6 +17,7 @@ use super::default_grader;
 use super::error::PackageError;
 use super::fields::Fields;
 use super::groups::{Grader, GroupConfig, OnReject, ScoreAggregation};
+use super::lint_rules::LintRule;
 use super::metadata::range;
 use super::newer_groups;
 use super::package::InputValidatorArgs;
@@ -60,7 +61,10 @@ impl Settings {
             root.read_legacy(context, data)?;
         } else if let Some(fields) = newer_file(context, data)? {
             root.read_testcase(context, &fields)?;
-            fields.warn("is not below sample or secret; only arguments are taken from it");
+            fields.warn(
+                LintRule::OtherFormat,
+                "is not below sample or secret; only arguments are taken from it",
+            );
         }
         Ok(root)
     }
@@ -122,9 +126,11 @@ impl Settings {
             fields.warn_unknown();
         } else if context.tree.find_file(dir, "test_group.yaml")?.is_some() {
             let path = dir.path.join("test_group.yaml");
-            context
-                .tree
-                .warn(&path, "requires format 2025-09; it is ignored");
+            context.tree.warn(
+                &path,
+                LintRule::OtherFormat,
+                "requires format 2025-09; it is ignored",
+            );
         }
         let overrides = &context.metadata.overrides;
         let config = &mut self.config;
@@ -208,7 +214,10 @@ impl Settings {
         if let Some(name) = &self.validator
             && !known(name)
         {
-            fields.warn(&format!("there is no output validator \"{name}\""));
+            fields.warn(
+                LintRule::UnknownValidator,
+                &format!("there is no output validator \"{name}\""),
+            );
         }
         Ok(())
     }
@@ -304,7 +313,11 @@ fn newer_file<'t>(context: &Context<'t>, dir: &Dir) -> Result<Option<Fields<'t>>
         return Ok(None);
     };
     if file.path.ends_with("testdata.yaml") {
-        tree.warn(&file.path, "should be named test_group.yaml in this format");
+        tree.warn(
+            &file.path,
+            LintRule::OtherFormat,
+            "should be named test_group.yaml in this format",
+        );
     }
     let (fields, _) = Fields::read_with(tree, &file, &context.metadata.constants)?;
     Ok(Some(fields))

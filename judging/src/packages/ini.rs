@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::error::PackageError;
+use super::lint_rules::LintRule;
 use super::time_limits::parse_seconds;
 use super::tree::PackageTree;
 
@@ -70,14 +71,22 @@ impl Ini {
                 }
                 key @ ("special_run" | "special_compare") if !value.is_empty() => {
                     let message = "names a program of a DOMjudge server, which is not used";
-                    tree.warn(&file.path, format!("{key} {message}"));
+                    tree.warn(
+                        &file.path,
+                        LintRule::ForeignProgram,
+                        format!("{key} {message}"),
+                    );
                     ini.unapplied.insert(key.to_owned(), value.to_owned());
                 }
                 key if UNAPPLIED.contains(&key) => {
                     ini.unapplied.insert(key.to_owned(), value.to_owned());
                 }
                 key if KNOWN.contains(&key) => {}
-                key => tree.warn(&file.path, format!("unknown key \"{key}\"")),
+                key => tree.warn(
+                    &file.path,
+                    LintRule::UnknownKey,
+                    format!("unknown key \"{key}\""),
+                ),
             }
         }
         Ok(ini)

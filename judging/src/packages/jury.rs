@@ -5,6 +5,7 @@ use std::path::Path;
 
 use super::error::PackageError;
 use super::expectations::{self, Place};
+use super::lint_rules::LintRule;
 use super::package::JurySubmission;
 use super::package::ProgramSource;
 use super::package::{ProblemKind, ProblemPackage};
@@ -25,7 +26,7 @@ pub(super) fn read(
 ) -> Result<Vec<JurySubmission>, PackageError> {
     let mut submissions = Vec::new();
     let Some(dir) = tree.find_dir(&tree.root_dir(), "submissions")? else {
-        tree.warn(Path::new("submissions"), "is missing");
+        tree.warn(Path::new("submissions"), LintRule::Missing, "is missing");
         return Ok(submissions);
     };
     let entries = Entries::read(tree, &dir, format)?;
@@ -35,6 +36,7 @@ pub(super) fn read(
             if !matches!(entry.name(), "submissions.yaml" | "submissions.json") {
                 tree.warn(
                     &dir.path.join(entry.name()),
+                    LintRule::NoProgram,
                     "is not in a verdict directory such as accepted; it is ignored",
                 );
             }
@@ -49,7 +51,11 @@ pub(super) fn read(
         for entry in tree.list(&below)? {
             let name = entry.name().to_owned();
             let Some(program) = program(tree, entry, kind)? else {
-                tree.warn(&below.path.join(&name), "is not a program; it is ignored");
+                tree.warn(
+                    &below.path.join(&name),
+                    LintRule::NoProgram,
+                    "is not a program; it is ignored",
+                );
                 continue;
             };
             let name = format!("{directory}/{name}");
@@ -80,7 +86,7 @@ pub(super) fn read(
     for name in details.keys() {
         if submissions.iter().all(|found| found.name != *name) {
             let message = format!("no submission matches \"{name}\"");
-            tree.warn(Path::new("submissions.json"), message);
+            tree.warn(Path::new("submissions.json"), LintRule::UnusedGlob, message);
         }
     }
     Ok(submissions)
@@ -96,7 +102,11 @@ pub(super) fn warn_of_unused_scopes(tree: &PackageTree, package: &ProblemPackage
     for scope in scopes.filter(|scope| seen.insert(scope.text())) {
         if package.testcases_in(Some(scope)).is_empty() {
             let message = format!("no testcase matches \"{}\"", scope.text());
-            tree.warn(Path::new("submissions/submissions.yaml"), message);
+            tree.warn(
+                Path::new("submissions/submissions.yaml"),
+                LintRule::UnusedGlob,
+                message,
+            );
         }
     }
 }

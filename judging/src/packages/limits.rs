@@ -7,6 +7,7 @@ use serde_json::Value;
 
 use super::error::PackageError;
 use super::fields::Fields;
+use super::lint_rules::LintRule;
 use super::package::{Format, PackageLimits, ProblemKind};
 use super::time_limits::TimeLimitInference;
 use super::tree::PackageTree;
@@ -61,7 +62,10 @@ fn passes(fields: &Fields<'_>, kind: ProblemKind) -> Result<u32, PackageError> {
     match fields.number("validation_passes")? {
         None => Ok(2),
         Some(_) if !kind.multi_pass => {
-            fields.warn("validation_passes has no effect, as the problem is not multi-pass");
+            fields.warn(
+                LintRule::UnusedKey,
+                "validation_passes has no effect, as the problem is not multi-pass",
+            );
             Ok(2)
         }
         Some(passes) if passes.fract() == 0.0 && (2.0..=10_000.0).contains(&passes) => {
@@ -108,7 +112,10 @@ fn inference(
         (margin, "time_limit_to_tle"),
     ] {
         if value.is_some_and(|value| value < 1.0) {
-            fields.warn(&format!("time_multipliers.{key} is less than 1"));
+            fields.warn(
+                LintRule::Value,
+                &format!("time_multipliers.{key} is less than 1"),
+            );
         }
     }
     Ok(TimeLimitInference::Multiple {

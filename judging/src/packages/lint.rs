@@ -12,7 +12,6 @@ use std::path::{Path, PathBuf};
 use serde::Serialize;
 
 use super::error::{PackageError, PackageWarning};
-use super::lint_rules::rule_of;
 use super::load::load_with;
 use super::tree::{AllowedDeviations, Dir, Entry, PackageTree};
 use super::{Format, ProblemPackage};
@@ -106,7 +105,7 @@ fn is_icpc_name(name: &str) -> bool {
 fn of_warning(warning: &PackageWarning) -> Deviation {
     Deviation {
         file: warning.path.clone(),
-        rule: rule_of(&warning.message),
+        rule: warning.rule.name(),
         message: warning.message.clone(),
     }
 }

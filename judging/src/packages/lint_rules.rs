@@ -1,53 +1,110 @@
-//! Maps the message of a warning to the stable name of its lint rule.
+//! The lint rules that classify warnings about packages.
+//!
+//! **Invariant**: the names of the rules are released, so they never change.
 
-/// Returns the rule code for a loader warning by matching its text. Keep this table in sync with
-/// the messages.
-pub(super) fn rule_of(message: &str) -> &'static str {
-    const RULES: [(&str, &str); 43] = [
-        ("Windows line endings", "line_endings"),
-        ("is ignored because of its name", "file_name"),
-        ("gives a key twice", "duplicate_key"),
-        ("is UTF-16", "encoding"),
-        ("byte-order mark", "byte_order_mark"),
-        ("uses legacy grading", "other_format"),
-        ("both pass-fail and scoring", "type"),
-        ("the format expects a single value", "other_format"),
-        ("is not a valid constant name", "constant_name"),
-        ("is not below sample or secret", "other_format"),
-        ("unknown key", "unknown_key"),
-        ("unknown word", "unknown_word"),
-        ("dangling symbolic link", "dangling_link"),
-        ("is not UTF-8", "encoding"),
-        ("a name that is not UTF-8", "file_name"),
-        ("has no input file", "missing_input"),
-        ("is missing", "missing"),
-        ("contains no testcase", "missing_testcase"),
-        ("contains no statement", "missing_statement"),
-        ("requires format 2025-09", "other_format"),
-        ("is not a key of this format", "other_format"),
-        ("should be named", "other_format"),
-        ("should be written as", "other_format"),
-        ("validation is a map", "other_format"),
-        ("names a program of a DOMjudge server", "foreign_program"),
-        ("is not a program", "no_program"),
-        ("is not in a verdict directory", "no_program"),
-        ("is not in a language directory", "include"),
-        ("is neither data/sample nor data/secret", "unknown_entry"),
-        ("a different time limit", "time_limit"),
-        ("sets no time limit", "time_limit"),
-        ("is not used, as validation is default", "unused_validator"),
-        ("there is no output validator", "unknown_validator"),
-        ("no submission matches", "unused_glob"),
-        ("no testcase matches", "unused_glob"),
-        ("contains both groups and testcases", "mixed_group"),
-        ("ignore_sample below the root", "ignore_sample"),
-        ("does not apply to", "unused_key"),
-        ("has no effect", "unused_key"),
-        ("is not a whole number", "value"),
-        ("is less than 1", "value"),
-        ("not valid JSON", "submissions_json"),
-        ("not a JSON object", "submissions_json"),
-    ];
-    let found = RULES.iter().find(|(words, _)| message.contains(words));
-    found.map_or("value", |(_, rule)| rule)
+use bincode::{Decode, Encode};
+use serde::{Serialize, Serializer};
+
+/// The rule of a warning. The code that creates the warning chooses it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+pub enum LintRule {
+    /// Test data begins with a byte-order mark.
+    ByteOrderMark,
+    /// A constant has an invalid name.
+    ConstantName,
+    /// A symbolic link has no target.
+    DanglingLink,
+    /// A YAML map gives a key twice.
+    DuplicateKey,
+    /// A text or a file name is not UTF-8.
+    Encoding,
+    /// A file or directory is ignored because of its name.
+    FileName,
+    /// A setting names a program of a DOMjudge server.
+    ForeignProgram,
+    /// A group below the root sets `ignore_sample`.
+    IgnoreSample,
+    /// An included file is not in a language directory.
+    Include,
+    /// An input has Windows line endings.
+    LineEndings,
+    /// An expected file or directory is missing.
+    Missing,
+    /// An answer has no input.
+    MissingInput,
+    /// The package has no statement.
+    MissingStatement,
+    /// The package has no secret testcase.
+    MissingTestcase,
+    /// A group contains both groups and testcases.
+    MixedGroup,
+    /// An entry is not a program, or is not where a program belongs.
+    NoProgram,
+    /// The package uses something that its version of the format does not have.
+    OtherFormat,
+    /// `submissions.json` is not a JSON object.
+    SubmissionsJson,
+    /// The time limit is missing, or two files disagree about it.
+    TimeLimit,
+    /// The problem has conflicting types.
+    Type,
+    /// `data` has an entry that the format does not define.
+    UnknownEntry,
+    /// A key is unknown.
+    UnknownKey,
+    /// A group names an output validator that does not exist.
+    UnknownValidator,
+    /// A value contains an unknown word.
+    UnknownWord,
+    /// A pattern matches no submission or no testcase.
+    UnusedGlob,
+    /// A setting has no effect.
+    UnusedKey,
+    /// An output validator is not used.
+    UnusedValidator,
+    /// A value is invalid, or no other rule applies.
+    Value,
+}
+
+impl LintRule {
+    /// Returns the stable name, such as `unknown_key`.
+    #[must_use]
+    pub fn name(self) -> &'static str {
+        match self {
+            Self::ByteOrderMark => "byte_order_mark",
+            Self::ConstantName => "constant_name",
+            Self::DanglingLink => "dangling_link",
+            Self::DuplicateKey => "duplicate_key",
+            Self::Encoding => "encoding",
+            Self::FileName => "file_name",
+            Self::ForeignProgram => "foreign_program",
+            Self::IgnoreSample => "ignore_sample",
+            Self::Include => "include",
+            Self::LineEndings => "line_endings",
+            Self::Missing => "missing",
+            Self::MissingInput => "missing_input",
+            Self::MissingStatement => "missing_statement",
+            Self::MissingTestcase => "missing_testcase",
+            Self::MixedGroup => "mixed_group",
+            Self::NoProgram => "no_program",
+            Self::OtherFormat => "other_format",
+            Self::SubmissionsJson => "submissions_json",
+            Self::TimeLimit => "time_limit",
+            Self::Type => "type",
+            Self::UnknownEntry => "unknown_entry",
+            Self::UnknownKey => "unknown_key",
+            Self::UnknownValidator => "unknown_validator",
+            Self::UnknownWord => "unknown_word",
+            Self::UnusedGlob => "unused_glob",
+            Self::UnusedKey => "unused_key",
+            Self::UnusedValidator => "unused_validator",
+            Self::Value => "value",
+        }
+    }
+}
+
+impl Serialize for LintRule {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        serializer.serialize_str(self.name())
+    }
 }

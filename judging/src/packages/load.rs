@@ -6,6 +6,7 @@ use super::context::Context;
 use super::error::PackageError;
 use super::groups::Grader;
 use super::ini::Ini;
+use super::lint_rules::LintRule;
 use super::metadata::{self, Metadata};
 use super::package::ProgramSource;
 use super::package::{OutputValidation, ProblemPackage};
@@ -140,7 +141,7 @@ fn with_findings(tree: PackageTree, mut package: ProblemPackage) -> ProblemPacka
     jury::warn_of_unused_scopes(&tree, &package);
     if package.lacks_time_limit() {
         let message = "sets no time limit, and there is no accepted submission to measure one from";
-        tree.warn(Path::new("problem.yaml"), message);
+        tree.warn(Path::new("problem.yaml"), LintRule::TimeLimit, message);
     }
     let (warnings, misnamed) = tree.into_warnings_and_ignored_paths();
     package.warnings = warnings;
@@ -212,11 +213,15 @@ fn validation(tree: &PackageTree, metadata: &Metadata) -> Result<OutputValidatio
         });
     }
     if let Some(dir) = found {
-        tree.warn(&dir.path, "is not used, as validation is default");
+        tree.warn(
+            &dir.path,
+            LintRule::UnusedValidator,
+            "is not used, as validation is default",
+        );
     }
     if metadata.convention.is_some() {
         let message = "validator_convention has no effect, as validation is default";
-        tree.warn(Path::new("problem.yaml"), message);
+        tree.warn(Path::new("problem.yaml"), LintRule::UnusedKey, message);
     }
     let flags = parse_flags(metadata.format, &metadata.validator_flags);
     flags
@@ -265,7 +270,11 @@ fn static_validator(
         return Ok(None);
     };
     if metadata.format.is_legacy() {
-        tree.warn(&dir.path, "requires format 2025-09; it is ignored");
+        tree.warn(
+            &dir.path,
+            LintRule::OtherFormat,
+            "requires format 2025-09; it is ignored",
+        );
         return Ok(None);
     }
     let rule = |rule: &str| PackageError::Rule {
@@ -317,6 +326,7 @@ fn time_limit(
             let first = source.file();
             tree.warn(
                 file.as_ref(),
+                LintRule::TimeLimit,
                 format!("sets a different time limit from {first}, which takes precedence"),
             );
         }

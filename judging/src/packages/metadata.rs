@@ -14,6 +14,7 @@ use super::extended::{self, EXTENDED_VERSION};
 use super::fields::Fields;
 use super::groups::OnReject;
 use super::limits;
+use super::lint_rules::LintRule;
 use super::named_files::NamedFiles;
 use super::package::{DescriptiveMetadata, Format, PackageLimits, ProblemKind};
 use super::run_limits::LimitFactors;
@@ -69,6 +70,7 @@ pub(super) fn read(tree: &PackageTree, file: Option<&File>) -> Result<Metadata, 
         None => {
             tree.warn(
                 "problem.yaml".as_ref(),
+                LintRule::Missing,
                 "is missing; all settings use their defaults",
             );
             Fields::of(tree, "problem.yaml".into(), serde_json::Map::new())
@@ -168,7 +170,10 @@ fn names(fields: &Fields<'_>) -> (Option<String>, BTreeMap<String, String>) {
         .map(|name| name.trim().to_owned())
         .filter(|name| !name.is_empty());
     if fields.value("name").is_some() && name.is_none() {
-        fields.warn("name is neither a string nor a map of strings");
+        fields.warn(
+            LintRule::Value,
+            "name is neither a string nor a map of strings",
+        );
     }
     (name, names)
 }
@@ -177,7 +182,10 @@ fn kind(fields: &Fields<'_>, format: Format) -> Result<ProblemKind, PackageError
     let mut kind = ProblemKind::default();
     let types = fields.choices("type")?.unwrap_or_default();
     if format.is_legacy() && types.len() > 1 {
-        fields.warn("type has more than one word, which requires format 2025-09");
+        fields.warn(
+            LintRule::OtherFormat,
+            "type has more than one word, which requires format 2025-09",
+        );
     }
     for word in &types {
         match word.as_str() {
@@ -201,7 +209,10 @@ fn kind(fields: &Fields<'_>, format: Format) -> Result<ProblemKind, PackageError
         ));
     }
     if kind.scoring && types.iter().any(|word| word == "pass-fail") {
-        fields.warn("type has both pass-fail and scoring; scoring is used");
+        fields.warn(
+            LintRule::Type,
+            "type has both pass-fail and scoring; scoring is used",
+        );
     }
     Ok(kind)
 }
@@ -218,8 +229,10 @@ fn validation(
     }
     let words = fields.choices("validation")?.unwrap_or_default();
     if !format.is_legacy() && !words.is_empty() {
-        fields
-            .warn("validation is not a key of this format; the directory output_validator decides");
+        fields.warn(
+            LintRule::OtherFormat,
+            "validation is not a key of this format; the directory output_validator decides",
+        );
         for word in &words {
             custom_word(word, kind);
         }
@@ -235,7 +248,10 @@ fn validation(
     };
     for word in rest {
         if !custom || !custom_word(word, kind) {
-            fields.warn(&format!("validation has the unknown word \"{word}\""));
+            fields.warn(
+                LintRule::UnknownWord,
+                &format!("validation has the unknown word \"{word}\""),
+            );
         }
     }
     Ok(custom)
@@ -243,7 +259,10 @@ fn validation(
 
 /// Reads `validation` as a map, which some converters and early drafts use instead of words.
 fn validation_map(fields: &Fields<'_>, kind: &mut ProblemKind) -> Result<bool, PackageError> {
-    fields.warn("validation is a map, but the format expects a string");
+    fields.warn(
+        LintRule::OtherFormat,
+        "validation is a map, but the format expects a string",
+    );
     let Some(map) = fields.map("validation")? else {
         return Ok(false);
     };
@@ -349,15 +368,19 @@ fn constants(fields: &Fields<'_>) -> Result<BTreeMap<String, String>, PackageErr
     };
     for (name, value) in map {
         if !is_valid_constant_name(name) {
-            fields.warn(&format!(
-                "constants has the name \"{name}\", which is not a valid constant name"
-            ));
+            fields.warn(
+                LintRule::ConstantName,
+                &format!("constants has the name \"{name}\", which is not a valid constant name"),
+            );
         }
         match value {
             Value::Object(variants) => {
-                fields.warn(&format!(
-                    "the constant \"{name}\" is a map, but the format expects a single value"
-                ));
+                fields.warn(
+                    LintRule::OtherFormat,
+                    &format!(
+                        "the constant \"{name}\" is a map, but the format expects a single value"
+                    ),
+                );
                 for (variant, value) in variants {
                     let value = yaml::text(value).ok_or_else(wrong)?;
                     if variant == "value" {

@@ -67,6 +67,7 @@ pub use groups::{
     StaticValidation, TestGroup, VerdictMode,
 };
 pub use lint::{Deviation, lint};
+pub use lint_rules::LintRule;
 pub use load::{has_settings, has_test_group_dirs, is_package, load, load_with};
 pub use named_files::{FILE_NAME_RULE, MAX_IO_FILES_BYTES, is_file_name};
 pub use package::{

@@ -6,6 +6,7 @@ use super::context::Context;
 use super::error::PackageError;
 use super::fields::Fields;
 use super::groups::{GroupConfig, OnReject, ScoreAggregation, StaticValidation};
+use super::lint_rules::LintRule;
 use crate::yaml;
 
 /// Keys of scoring problems only.
@@ -53,7 +54,10 @@ pub(super) fn read(
             } else {
                 "pass-fail problems"
             };
-            fields.warn(&format!("{key} does not apply to {whose}; it is ignored"));
+            fields.warn(
+                LintRule::UnusedKey,
+                &format!("{key} does not apply to {whose}; it is ignored"),
+            );
         }
     }
     if scoring && name != "sample" {
@@ -99,6 +103,7 @@ fn read_scores(
     };
     if let Some(draft) = &draft {
         fields.warn(
+            LintRule::OtherFormat,
             "its score settings should be named max_score and score_aggregation in this format",
         );
         draft.warn_unknown();
@@ -122,7 +127,7 @@ fn max_score(fields: &Fields<'_>, key: &'static str) -> Result<Option<f64>, Pack
             let max = yaml::number(value).filter(|max| (0.0..1e15).contains(max));
             let max = max.ok_or_else(wrong)?;
             if max.fract() != 0.0 {
-                fields.warn(&format!("{key} is not a whole number"));
+                fields.warn(LintRule::Value, &format!("{key} is not a whole number"));
             }
             Ok(Some(max))
         }
@@ -138,7 +143,10 @@ fn static_validation(
     let args = fields.words("static_validator_args")?;
     let Some(value) = fields.value(KEY) else {
         if args.is_some() {
-            fields.warn("static_validator_args has no effect without static_validation_score");
+            fields.warn(
+                LintRule::UnusedKey,
+                "static_validator_args has no effect without static_validation_score",
+            );
         }
         return Ok(None);
     };
@@ -163,7 +171,7 @@ fn static_validation(
             let score = yaml::number(value).filter(|score| (0.0..1e15).contains(score));
             let score = score.ok_or_else(wrong)?;
             if !scored {
-                fields.warn(&format!(
+                fields.warn( LintRule::Value, &format!(
                     "{KEY} is a number although nothing is scored here; it is taken as pass-fail"
                 ));
             }

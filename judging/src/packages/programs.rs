@@ -5,6 +5,7 @@ use std::path::Path;
 
 use super::error::PackageError;
 use super::hash;
+use super::lint_rules::LintRule;
 use super::package::IncludedFiles;
 use super::package::{ProgramFile, ProgramSource};
 use super::program_settings::{PROGRAM_SETTINGS_FILE, ProgramSettings};
@@ -66,7 +67,11 @@ fn read_each(
             Some(program) => programs.push(program),
             None if headers.iter().any(|(header, _)| *header == name) => {}
             None if needs_own_tool(&name) => {}
-            None => tree.warn(&dir.path.join(name), "is not a program; it is ignored"),
+            None => tree.warn(
+                &dir.path.join(name),
+                LintRule::NoProgram,
+                "is not a program; it is ignored",
+            ),
         }
     }
     Ok(programs)
@@ -269,9 +274,11 @@ pub(super) fn read_includes(tree: &PackageTree) -> Result<Vec<IncludedFiles>, Pa
                 program: read_dir(tree, language.clone(), &dir)?,
                 language,
             }),
-            Entry::File(_, file) => {
-                tree.warn(&file.path, "is not in a language directory; it is ignored")
-            }
+            Entry::File(_, file) => tree.warn(
+                &file.path,
+                LintRule::Include,
+                "is not in a language directory; it is ignored",
+            ),
         }
     }
     Ok(includes)

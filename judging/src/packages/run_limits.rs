@@ -8,6 +8,7 @@ use bincode::{Decode, Encode};
 use super::error::PackageError;
 use super::extended::{self, EXTENDED_VERSION};
 use super::fields::Fields;
+use super::lint_rules::LintRule;
 use super::metadata::Metadata;
 use super::package::ProblemPackage;
 use super::time_limits::TimeLimit;
@@ -43,9 +44,12 @@ impl TestcaseLimits {
     ) -> Result<(), PackageError> {
         if !metadata.is_extended {
             if fields.value("limits").is_some() {
-                fields.warn(&format!(
-                    "limits has no effect unless problem_format_version is {EXTENDED_VERSION}"
-                ));
+                fields.warn(
+                    LintRule::UnusedKey,
+                    &format!(
+                        "limits has no effect unless problem_format_version is {EXTENDED_VERSION}"
+                    ),
+                );
             }
             return Ok(());
         }

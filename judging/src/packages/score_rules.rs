@@ -5,6 +5,7 @@ use std::path::Path;
 
 use super::error::PackageError;
 use super::groups::{GroupItem, ScoreAggregation, TestGroup};
+use super::lint_rules::LintRule;
 use super::metadata::Metadata;
 use super::tree::PackageTree;
 
@@ -26,7 +27,7 @@ pub(super) fn check(
             .filter(|group| group.name == "secret" && is_mixed(group))
         {
             let path = Path::new("data").join(&group.name);
-            tree.warn(&path, MIXED);
+            tree.warn(&path, LintRule::MixedGroup, MIXED);
         }
         return Ok(());
     }
@@ -92,6 +93,7 @@ fn complete_names(tree: &PackageTree, groups: &mut [TestGroup]) {
                 let path = Path::new("data").join(&group.name);
                 tree.warn(
                     &path,
+                    LintRule::OtherFormat,
                     format!("require_pass names \"{name}\", which should be written as \"{full}\""),
                 );
                 *name = full;

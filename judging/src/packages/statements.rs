@@ -5,6 +5,7 @@ use std::io::Read;
 use std::path::Path;
 
 use super::error::PackageError;
+use super::lint_rules::LintRule;
 use super::package::Statement;
 use super::tree::{Entry, PackageTree};
 
@@ -42,7 +43,11 @@ pub(super) fn read(tree: &PackageTree) -> Result<Vec<Statement>, PackageError> {
         });
     }
     if statements.is_empty() {
-        tree.warn(Path::new("problem_statement"), "contains no statement");
+        tree.warn(
+            Path::new("problem_statement"),
+            LintRule::MissingStatement,
+            "contains no statement",
+        );
     }
     Ok(statements)
 }

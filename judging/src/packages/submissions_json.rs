@@ -9,6 +9,7 @@ use std::collections::BTreeMap;
 use serde_json::Value;
 
 use super::error::PackageError;
+use super::lint_rules::LintRule;
 use super::submissions_yaml::Details;
 use super::tree::{Dir, PackageTree};
 
@@ -27,12 +28,17 @@ pub(super) fn read(
     let entries = match crate::json::parse(tree.text(&file)?.as_bytes()) {
         Ok(Value::Object(entries)) => entries,
         Ok(_) => {
-            tree.warn(&file.path, "is not a JSON object; it is ignored");
+            tree.warn(
+                &file.path,
+                LintRule::SubmissionsJson,
+                "is not a JSON object; it is ignored",
+            );
             return Ok(details);
         }
         Err(error) => {
             tree.warn(
                 &file.path,
+                LintRule::SubmissionsJson,
                 format!("is not valid JSON and ignored: {error}"),
             );
             return Ok(details);

@@ -6,6 +6,7 @@ use serde_json::Value;
 use super::Format;
 use super::error::PackageError;
 use super::fields::Fields;
+use super::lint_rules::LintRule;
 use super::tree::{Dir, PackageTree};
 use crate::expectations::{Glob, RequiredScore, Requirement, TimeLimitUse};
 use crate::verdicts::Verdict;
@@ -118,7 +119,11 @@ impl Entries {
             return Ok(Self::default());
         };
         if format.is_legacy() {
-            tree.warn(&file.path, "requires format 2025-09; it is used anyway");
+            tree.warn(
+                &file.path,
+                LintRule::OtherFormat,
+                "requires format 2025-09; it is used anyway",
+            );
         }
         let (fields, _) = Fields::read(tree, &file)?;
         for key in fields.keys() {
@@ -149,7 +154,10 @@ impl Entries {
             }
             // This key is misspelt or comes from a newer tool. It is not a glob of testcases.
             if !matches!(entry.any(&key), Some(Value::Object(_) | Value::Null)) {
-                entry.warn(&format!("unknown key \"{key}\" of a submission"));
+                entry.warn(
+                    LintRule::UnknownKey,
+                    &format!("unknown key \"{key}\" of a submission"),
+                );
                 continue;
             }
             let scope = self::glob(entry, &key)?;
@@ -198,6 +206,7 @@ impl Entries {
                 let text = entry.glob.text();
                 tree.warn(
                     "submissions/submissions.yaml".as_ref(),
+                    LintRule::UnusedGlob,
                     format!("no submission matches \"{text}\""),
                 );
             }

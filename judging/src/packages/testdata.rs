@@ -7,6 +7,7 @@ use super::error::PackageError;
 use super::fields::Fields;
 use super::group_settings::Settings;
 use super::groups::{GroupItem, StaticValidation, TestGroup};
+use super::lint_rules::LintRule;
 use super::metadata::Metadata;
 use super::package::{Format, InputValidatorArgs, Testcase};
 use super::run_limits::TestcaseLimits;
@@ -38,7 +39,9 @@ pub(super) fn read(context: &Context<'_>) -> Result<(Vec<TestGroup>, Vec<Testcas
     for name in ["sample", "secret"] {
         match tree.find_dir(&dir, name)? {
             Some(dir) => data.dir(&dir, name, 0, &root)?,
-            None if name == "secret" => tree.warn(&dir.path.join(name), "is missing"),
+            None if name == "secret" => {
+                tree.warn(&dir.path.join(name), LintRule::Missing, "is missing")
+            }
             None => {}
         }
     }
@@ -56,6 +59,7 @@ pub(super) fn read(context: &Context<'_>) -> Result<(Vec<TestGroup>, Vec<Testcas
         if !known.contains(&entry.name()) {
             tree.warn(
                 &dir.path.join(entry.name()),
+                LintRule::UnknownEntry,
                 "is neither data/sample nor data/secret; it is ignored",
             );
         }
@@ -64,7 +68,11 @@ pub(super) fn read(context: &Context<'_>) -> Result<(Vec<TestGroup>, Vec<Testcas
         return Err(no_testcases(tree.misnamed_in(&dir)));
     }
     if data.testcases.iter().all(|it| it.is_sample) && tree.find_dir(&dir, "secret")?.is_some() {
-        tree.warn(&dir.path.join("secret"), "contains no testcase");
+        tree.warn(
+            &dir.path.join("secret"),
+            LintRule::MissingTestcase,
+            "contains no testcase",
+        );
     }
     Ok((data.groups, data.testcases))
 }
@@ -236,7 +244,11 @@ impl Data<'_> {
     fn answer_without_input(&self, group: &str, file: &File) -> Result<(), PackageError> {
         let tree = self.context.tree;
         if group == "sample" || group.starts_with("sample/") {
-            tree.warn(&file.path, "has no input file; it is ignored");
+            tree.warn(
+                &file.path,
+                LintRule::MissingInput,
+                "has no input file; it is ignored",
+            );
             return Ok(());
         }
         Err(PackageError::MissingInput {
@@ -341,7 +353,7 @@ pub(super) fn grades_like_legacy(
                 Entry::File(name, file) if name == "testdata.yaml" => {
                     let (fields, _) = Fields::read(tree, &file)?;
                     if KEYS.iter().any(|key| fields.any(key).is_some()) {
-                        tree.warn(&file.path, "uses legacy grading");
+                        tree.warn(&file.path, LintRule::OtherFormat, "uses legacy grading");
                         return Ok(true);
                     }
                 }

@@ -14,6 +14,7 @@ use std::path::{Component, Path, PathBuf};
 use bincode::{Decode, Encode};
 
 use super::error::{PackageError, PackageWarning};
+use super::lint_rules::LintRule;
 use crate::text::{self, Encoding};
 
 /// The maximum number of files and directories. A link counts each time it is followed.
@@ -134,9 +135,10 @@ impl PackageTree {
     }
 
     /// Records a warning about a file.
-    pub fn warn(&self, path: &Path, message: impl Into<String>) {
+    pub fn warn(&self, path: &Path, rule: LintRule, message: impl Into<String>) {
         let warning = PackageWarning {
             path: self.display_path(path),
+            rule,
             message: message.into(),
         };
         let mut warnings = self.warnings.borrow_mut();
@@ -163,7 +165,7 @@ impl PackageTree {
 
     /// Records that a path is ignored because of its name.
     pub(crate) fn misname(&self, path: &Path, message: &str) {
-        self.warn(path, message);
+        self.warn(path, LintRule::FileName, message);
         self.misnamed.borrow_mut().insert(path.to_owned());
     }
 
@@ -186,6 +188,7 @@ impl PackageTree {
             Some(Entry::File(_, file)) => {
                 self.warn(
                     &file.path,
+                    LintRule::Value,
                     "is a file where a directory is expected; it is ignored",
                 );
                 None
@@ -200,6 +203,7 @@ impl PackageTree {
             Some(Entry::Dir(_, found)) => {
                 self.warn(
                     &found.path,
+                    LintRule::Value,
                     "is a directory where a file is expected; it is ignored",
                 );
                 None
@@ -231,6 +235,7 @@ impl PackageTree {
                 Ok(name) => names.push(name),
                 Err(name) => self.warn(
                     &dir.path.join(name),
+                    LintRule::Encoding,
                     "has a name that is not UTF-8; it is ignored",
                 ),
             }
@@ -306,7 +311,11 @@ impl PackageTree {
                 if !self.may_have(&normal(&above.join(target))) {
                     return Err(escapes());
                 }
-                self.warn(path, "is a dangling symbolic link; it is ignored");
+                self.warn(
+                    path,
+                    LintRule::DanglingLink,
+                    "is a dangling symbolic link; it is ignored",
+                );
                 Ok(None)
             }
             Err(error) => Err(self.read_error("resolve the symbolic link", path, error)),
@@ -343,11 +352,15 @@ impl PackageTree {
         Ok(match text::decode(&bytes) {
             Ok((text, Encoding::Utf8)) => text,
             Ok((text, Encoding::Utf16)) => {
-                self.warn(&file.path, "is UTF-16, but the format requires UTF-8");
+                self.warn(
+                    &file.path,
+                    LintRule::Encoding,
+                    "is UTF-16, but the format requires UTF-8",
+                );
                 text
             }
             Err(_) => {
-                self.warn(&file.path, "is not UTF-8");
+                self.warn(&file.path, LintRule::Encoding, "is not UTF-8");
                 String::from_utf8_lossy(&bytes).into_owned()
             }
         })

@@ -12,6 +12,7 @@ use super::super::package::Testcase;
 use super::super::{extended, newer_groups, score_rules};
 use super::selection::Names;
 use super::{PassRule, SCORING_FILE, Scoring, subtasks};
+use crate::packages::lint_rules::LintRule;
 
 /// Reads the file if the package has one, and puts the testcases into its order. Without the file,
 /// checks the rules of the groups.
@@ -31,7 +32,7 @@ pub(in crate::packages) fn read(
             if let Err(PackageError::Rule { rule, .. }) = &mut checked {
                 *rule = format!("{rule}; {SCORING_FILE} {warning}");
             }
-            tree.warn(&file.path, warning);
+            tree.warn(&file.path, LintRule::UnusedKey, warning);
         }
         return checked.map(|()| None);
     };

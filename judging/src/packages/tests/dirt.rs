@@ -215,3 +215,20 @@ fn testcases_with_uppercase_extensions_are_ignored_with_a_warning() {
         "{error_text}"
     );
 }
+
+#[test]
+fn text_of_the_user_does_not_change_the_rule() {
+    let draft = Draft::minimal().file("problem.yaml", "name: x\nWindows line endings: 1\n");
+    let package = load(&draft);
+    let [warning] = &package.warnings[..] else {
+        panic!("expected one warning: {:?}", package.warnings);
+    };
+    assert!(!warning.may_change_verdicts());
+    assert!(warning.is_about_ignored_text());
+
+    let deviations = lint(&draft.root(), &AllowedDeviations::default()).unwrap();
+    let deviation = deviations
+        .iter()
+        .find(|deviation| deviation.message == "unknown key \"Windows line endings\"");
+    assert_eq!(deviation.unwrap().rule, "unknown_key");
+}
