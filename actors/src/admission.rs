@@ -30,12 +30,12 @@ mod usage;
 
 pub use actor::AdmissionActor;
 pub use addresses::{AddressLimiter, client_network};
-pub use checks::Admitted;
+pub use checks::AdmissionDecision;
 pub use client::{AdmissionClient, LimitPolicy};
 pub use config::AdmissionConfig;
 pub use drain::DrainRate;
 pub use fairness::{FairnessConfig, is_within_fair_share, max_min_shares};
-pub use gate::{AdmissionGate, AdmissionTicket, GateStatus, OperationOutcome};
+pub use gate::{AdmissionGate, AdmissionTicket, BreakerOutcome, GateStatus};
 pub use limit_status::LimitStatus;
 pub use line::QueuePosition;
 pub use quota::{QuotaLimits, QuotaLog, QuotaWindow};

@@ -99,7 +99,7 @@ impl Autoscaler {
 }
 
 fn bounds(pool: &PoolHandle) -> SlotBounds {
-    let target = pool.warm_target();
+    let target = pool.warm_slot_target();
     SlotBounds {
         min: target.min,
         max: pool.max_leases(),
@@ -148,7 +148,7 @@ impl Watched {
                 needed = advice.needed,
                 "changing the number of ready slots"
             );
-            self.pool.set_live_slots(advice.live);
+            self.pool.set_warm_slot_count(advice.live);
         }
     }
 }

@@ -78,7 +78,7 @@ pub struct CalibrationReport {
 /// Compares the judgehosts that have the same program. Of two that differ, the slower one is
 /// reported.
 #[must_use]
-pub fn compare(hosts: Vec<(String, Calibration)>) -> Vec<CalibrationReport> {
+pub fn compare_judgehost_speeds(hosts: Vec<(String, Calibration)>) -> Vec<CalibrationReport> {
     let mut times_by_program: BTreeMap<u32, Vec<f64>> = BTreeMap::new();
     for (_, host) in &hosts {
         times_by_program
@@ -227,7 +227,7 @@ mod tests {
             times.iter().for_each(|time| results.record(*time, 0.2));
             (String::new(), results.latest().unwrap())
         });
-        let reports = compare(measured.collect());
+        let reports = compare_judgehost_speeds(measured.collect());
         let which = |is: fn(&CalibrationReport) -> bool| {
             Vec::from_iter((0..reports.len()).filter(|index| is(&reports[*index])))
         };
@@ -258,7 +258,7 @@ mod tests {
         };
         let current = Calibration::after(None, 60.0, 0.2);
         let hosts = [older(30.0), older(31.0), older(60.0), current];
-        let reports = compare(hosts.map(|host| (String::new(), host)).into());
+        let reports = compare_judgehost_speeds(hosts.map(|host| (String::new(), host)).into());
         let differing = Vec::from_iter(reports.iter().map(|report| report.differs));
         assert_eq!(differing, [false, false, true, false]);
     }

@@ -1,7 +1,8 @@
 //! Compiles submissions and package programs through a disk cache. Concurrent requests for the same
 //! program share one compilation, which runs in a fresh sandbox on the caller's slot.
 //!
-//! **Invariant**: any sources result in a [`CompileOutcome`]. An error is always an internal failure.
+//! **Invariant**: any sources result in a [`CompileOutcome`]. An error is always an internal
+//! failure.
 
 mod disk;
 mod erasure;
@@ -16,15 +17,15 @@ use std::time::{Duration, Instant, SystemTime};
 use judging::judgements::CompileReport;
 use parking_lot::Mutex;
 use sandboxes::languages::{
-    Artifact, ArtifactError, CompileBounds, CompileFailure, CompilePlan, CompiledProgram, Sources,
-    Toolchain,
+    Artifact, ArtifactError, BaseCompileLimits, CompileFailure, CompilePlan, CompiledProgram,
+    Sources, Toolchain,
 };
 use sandboxes::sandbox::BackendError;
 use store::disk_space;
 use tokio::task::JoinError;
 
 use self::disk::DiskCache;
-pub use self::erasure::ProgramErasure;
+pub use self::erasure::CompiledProgramEraser;
 use crate::pool::SlotLease;
 use crate::warm::{Finished, WarmCompilers, compile_plainly};
 
@@ -72,7 +73,7 @@ const REFUSED: usize = 64;
 
 /// The lock that concurrent requests for one program wait on. After a compile error it holds the
 /// bounds and the report.
-type Flight = tokio::sync::Mutex<Option<(CompileBounds, CompileReport)>>;
+type Flight = tokio::sync::Mutex<Option<(BaseCompileLimits, CompileReport)>>;
 
 /// Compilations that ended with a compile error, and their times, oldest first.
 type Refused = VecDeque<(Instant, Arc<Flight>)>;
@@ -109,7 +110,7 @@ impl CompileCache {
 
     /// Returns the number of entries and their total size in bytes.
     #[must_use]
-    pub fn size(&self) -> (usize, u64) {
+    pub fn entry_count_and_bytes(&self) -> (usize, u64) {
         self.disk.size()
     }
 
@@ -121,7 +122,7 @@ impl CompileCache {
         &self,
         toolchain: &Toolchain,
         sources: &Sources,
-        bounds: &CompileBounds,
+        bounds: &BaseCompileLimits,
         lease: &SlotLease,
     ) -> Result<CompileOutcome, BuildError> {
         let plan = match toolchain.compile_plan(sources, bounds) {
@@ -185,7 +186,7 @@ impl CompileCache {
             has_more = supervision::blocking(move || disk.trim(expiry))
                 .await
                 .unwrap_or(false);
-            let (count, bytes) = self.size();
+            let (count, bytes) = self.entry_count_and_bytes();
             metrics::gauge!("gavel_compile_cache_entries").set(count as f64);
             metrics::gauge!("gavel_compile_cache_bytes").set(bytes as f64);
         }
@@ -206,7 +207,7 @@ impl CompileCache {
         &self,
         toolchain: &Toolchain,
         sources: &Sources,
-        bounds: &CompileBounds,
+        bounds: &BaseCompileLimits,
         origin: &str,
     ) -> Option<CompileOutcome> {
         let plan = toolchain.compile_plan(sources, bounds).ok()?;

@@ -23,7 +23,7 @@ use supervision::impl_supervision_handlers;
 
 pub use self::cleaner::{Cleaner, ExpiryStream};
 pub use self::obsolete::ObsoleteRecordChecker;
-pub use self::scan::{DryRun, dry_run};
+pub use self::scan::{CleanupPreview, dry_run};
 
 /// How often the janitor looks for erasures, and for changes in its cluster.
 const CHECK_INTERVAL: Duration = Duration::from_secs(1);

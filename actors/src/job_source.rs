@@ -67,7 +67,7 @@ impl QueueDepth {
 
     /// Returns the number of waiting jobs with this priority.
     #[must_use]
-    pub fn of(self, priority: Priority) -> usize {
+    pub fn count_for_priority(self, priority: Priority) -> usize {
         match priority {
             Priority::High => self.high,
             Priority::Normal => self.normal,

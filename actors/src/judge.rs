@@ -80,13 +80,14 @@ use tokio::sync::{Notify, oneshot};
 
 pub use self::ahead::precompile;
 pub use self::answers::OUTPUT_ONLY_LANGUAGE;
-pub use self::communication::missing_pool;
+pub use self::communication::missing_communication_pool_reason;
 pub use self::environment::{JudgeEnvironment, MeasurementLocks, PrecompiledPackages};
 use self::errors::AttemptError;
 pub use self::forking::ForkPolicy;
 pub use self::function::{missing_driver_reason, starter_code};
 pub use self::jury::{
-    has_built_in_testlib, has_jury_programs, locate_testlib, missing_language, missing_testlib,
+    has_built_in_testlib, has_jury_programs, locate_testlib, missing_jury_language_reason,
+    missing_testlib_reason,
 };
 pub use self::options::{JudgingOptions, OptionsBySubmission, OptionsGuard, TranscriptMode};
 pub(crate) use self::placing::Seat;

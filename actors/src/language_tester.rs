@@ -228,7 +228,7 @@ async fn prepare_all(pools: &[PoolHandle]) -> Result<bool, PoolClosed> {
 /// judging. Never returns.
 pub async fn prepare_enabled_toolchains(pools: &Pools) {
     loop {
-        for pool in pools.all().iter().filter(|pool| pool.live_slots() > 1) {
+        for pool in pools.all().iter().filter(|pool| pool.warm_slot_count() > 1) {
             let toolchains = pool.toolchains();
             for tested in toolchains.all().filter(|tested| toolchains.lacks(tested)) {
                 if let Ok(lease) = pool.lease(Urgency::Foreground).await {

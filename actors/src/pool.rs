@@ -39,13 +39,13 @@ use tokio::sync::oneshot;
 use tokio::time::timeout;
 
 pub use self::cpus::slots_on_cpus;
-pub use self::host::{Host, MemoryLease};
+pub use self::host::{HostResources, MemoryLease};
 pub use self::lease::{PoolClosed, PoolHandle, SlotLease};
 pub(crate) use self::load::Load;
 pub(crate) use self::memory::processes_of;
 pub use self::memory::{MemoryOffer, memory_warning};
 pub use self::router::{Pools, Routing};
-pub use self::selection::{FallbackStep, Fallbacks, PoolKind, PoolRequirements, select};
+pub use self::selection::{FallbackStep, Fallbacks, PoolKind, PoolRequirements, select_pool_kind};
 pub use self::slots::Urgency;
 use crate::breaker::{BreakerConfig, BreakerState};
 use crate::sandbox::{BackendHealth, Sandbox, SandboxHandle};
@@ -97,7 +97,7 @@ pub struct PoolConfig {
     /// The circuit breaker of the sandbox backend.
     pub breaker: BreakerConfig,
     /// The machine it shares with the other pools.
-    pub host: Host,
+    pub host: HostResources,
     /// The memory budget for all its programs together; 0 means all of the machine's memory for
     /// programs.
     pub memory_bytes: u64,
@@ -235,7 +235,7 @@ impl Pool {
 
     /// Creates a sandbox on `slot` if one is needed and the slot has capacity.
     fn refill(&mut self, slot: usize, ctx: &mut Context<Self>) {
-        let ready = slot < self.handle.live_slots() && self.shutting.is_none();
+        let ready = slot < self.handle.warm_slot_count() && self.shutting.is_none();
         let sandboxes = &mut self.sandboxes[slot];
         let wants_spare = ready && sandboxes.spare.is_none() && !sandboxes.checking;
         let wanted = !sandboxes.takers.is_empty() || wants_spare;
@@ -293,7 +293,7 @@ impl Pool {
 
     /// Gives a fresh sandbox to the first waiter, or keeps it as the spare.
     fn offer(&mut self, slot: usize, sandbox: SandboxHandle, ctx: &mut Context<Self>) {
-        let ready = slot < self.handle.live_slots() || self.handle.is_held(slot);
+        let ready = slot < self.handle.warm_slot_count() || self.handle.is_held(slot);
         let sandboxes = &mut self.sandboxes[slot];
         sandboxes.spare = Some(sandbox);
         while let Some(taker) = sandboxes.takers.pop_front() {
@@ -452,7 +452,7 @@ impl Handler<SetLive> for Pool {
     type Result = ();
 
     fn handle(&mut self, _: SetLive, ctx: &mut Self::Context) {
-        for slot in self.handle.live_slots()..self.sandboxes.len() {
+        for slot in self.handle.warm_slot_count()..self.sandboxes.len() {
             if !self.handle.is_held(slot) {
                 self.sandboxes[slot].spare = None;
             }

@@ -39,13 +39,15 @@ pub(crate) use self::inventory::MAX_DELETIONS;
 pub use self::inventory::{Entry, Inventory, VersionMark, VersionState};
 pub use self::limits::MeasuredLimitsCache;
 pub use self::missing::PackageUnavailable;
-pub use self::scoring::{RuleWrites, ScoringRules, UnknownVersionPolicy, VersionRules};
+pub use self::scoring::{
+    ScoringRuleWrites, ScoringRules, UnknownVersionPolicy, VersionScoringRules,
+};
 pub use self::shared_files::{SharedFiles, walk_tree};
 pub use self::state::VersionKey;
-pub use self::testcases::{Answer, OpenTestcase, OpenTestcases};
+pub use self::testcases::{AnswerContent, OpenTestcase, OpenTestcaseCache};
 use self::uploads::Uploads;
 pub use self::uploads::{StagedPackage, UploadError};
-pub use self::versions::{StagingDir, StoredPackages, sync_all};
+pub use self::versions::{StagingDir, StoredPackages, fsync_tree};
 
 /// The code for a problem of another system in a configured directory.
 const FOREIGN: &str = "package_foreign";
@@ -80,7 +82,7 @@ struct Shared {
     packages: RwLock<Contents>,
     cache: PackageCache,
     limits: MeasuredLimitsCache,
-    testcases: OpenTestcases,
+    testcases: OpenTestcaseCache,
     imposed: OnceLock<Duration>,
     /// How many times slower than the jury's this machine is: given limits are multiplied by it.
     factor: OnceLock<f64>,
@@ -143,7 +145,7 @@ impl ProblemLibrary {
                 packages: RwLock::new(contents),
                 cache,
                 limits: MeasuredLimitsCache::open(&data_dir.join("time-limits.json")),
-                testcases: OpenTestcases::default(),
+                testcases: OpenTestcaseCache::default(),
                 imposed: OnceLock::new(),
                 factor: OnceLock::new(),
                 uploads: OnceLock::new(),
@@ -261,7 +263,7 @@ impl ProblemLibrary {
 
     /// Whether the problem exists and comes from a configured directory.
     #[must_use]
-    pub fn is_configured(&self, id: &ProblemId) -> bool {
+    pub fn is_served_from_configured_directory(&self, id: &ProblemId) -> bool {
         let contents = self.contents();
         !contents.uploaded.contains(id) && contents.by_id.contains_key(id)
     }
@@ -280,7 +282,7 @@ impl ProblemLibrary {
 
     /// Testcase files, opened on demand.
     #[must_use]
-    pub fn testcases(&self) -> &OpenTestcases {
+    pub fn testcase_cache(&self) -> &OpenTestcaseCache {
         &self.shared.testcases
     }
 
@@ -384,7 +386,7 @@ fn package_roots(dir: &Path, broken: &mut Vec<BrokenPackage>) -> Vec<PathBuf> {
     // A stray settings file must not hide the packages beside it.
     let mut inside = std::fs::read_dir(dir).into_iter().flatten().flatten();
     if let Some(message) = foreign_advice(dir)
-        && !inside.any(|it| packages::has_settings(&it.path()))
+        && !inside.any(|it| packages::has_problem_config_file(&it.path()))
     {
         let root = dir.to_owned();
         let code = FOREIGN;
@@ -395,7 +397,7 @@ fn package_roots(dir: &Path, broken: &mut Vec<BrokenPackage>) -> Vec<PathBuf> {
         });
         return Vec::new();
     }
-    if packages::has_settings(dir) {
+    if packages::has_problem_config_file(dir) {
         return vec![dir.to_owned()];
     }
     let entries = match std::fs::read_dir(dir) {
@@ -413,7 +415,7 @@ fn package_roots(dir: &Path, broken: &mut Vec<BrokenPackage>) -> Vec<PathBuf> {
     paths.sort();
     let (paths, skipped): (Vec<_>, Vec<_>) = paths
         .into_iter()
-        .partition(|it| packages::has_settings(it) && formats::detect(it).is_none());
+        .partition(|it| packages::has_problem_config_file(it) && formats::detect(it).is_none());
     for root in skipped {
         if let Some((code, message)) = skip_reason(&root) {
             broken.push(BrokenPackage {
@@ -455,7 +457,7 @@ fn skip_reason(path: &Path) -> Option<(&'static str, String)> {
             format!("{shown} is not served without a problem.yaml: add one, or upload it");
         return Some(("package_misnamed", message));
     }
-    let deeper = inside().find(|entry| packages::has_settings(&entry.path()))?;
+    let deeper = inside().find(|entry| packages::has_problem_config_file(&entry.path()))?;
     let message = format!(
         "{} is one directory too deep: add {shown} to the problem directories",
         deeper.path().display()
@@ -474,7 +476,7 @@ fn foreign_advice(dir: &Path) -> Option<String> {
 
 /// Checks the testcases of a function problem against its signature. Blocks.
 fn check_function_data(package: &ProblemPackage) -> Result<(), BrokenPackage> {
-    let checked = package.check_function_data();
+    let checked = package.check_testcases_against_signature();
     checked.map_err(|error| broken(&package.root, &error))
 }
 

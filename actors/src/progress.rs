@@ -15,10 +15,10 @@ use judging::erasures::Erasure;
 use judging::grading::ScoreScale;
 use judging::identities::{Incarnations, NameHolder};
 use judging::ids::{ContentHash, ContestId, ProblemId, TeamId, TenantId, Timestamp, UserId};
-use judging::judgements::ScoringBasis;
+use judging::judgements::ScoringSchemeKey;
 use judging::submissions::Submission;
 use judging::verdicts::Verdict;
-use store::{AttemptGroup, AttemptResult, CurrentResult, Store, StoreError, Tally};
+use store::{AttemptGroup, AttemptResult, AttemptTally, CurrentResult, Store, StoreError};
 
 use crate::contests::Contests;
 use crate::problems::ProblemLibrary;
@@ -49,8 +49,8 @@ pub struct ProblemProgress {
 pub struct UserProgress {
     /// The problems that the user has tried, ordered by id.
     pub problems: Vec<ProblemProgress>,
-    /// Whether the user has more than [`MAX_SUBMISSION_READS`] submissions that are not summarised yet, or the
-    /// scoreboard of a contest that adds subtasks was unavailable.
+    /// Whether the user has more than [`MAX_SUBMISSION_READS`] submissions that are not summarised
+    /// yet, or the scoreboard of a contest that adds subtasks was unavailable.
     pub incomplete: bool,
 }
 
@@ -59,12 +59,15 @@ pub(crate) fn attempt(
     submission: &Submission,
     result: CurrentResult,
     outcomes: &mut OutcomeReader<'_>,
-) -> Option<Tally> {
-    scored(&AttemptGroup::of(submission, Some(result))?, outcomes)
+) -> Option<AttemptTally> {
+    scored(
+        &AttemptGroup::from_submission(submission, Some(result))?,
+        outcomes,
+    )
 }
 
 /// Returns what attempts with a verdict add to their user's progress.
-fn scored(attempts: &AttemptGroup, outcomes: &mut OutcomeReader<'_>) -> Option<Tally> {
+fn scored(attempts: &AttemptGroup, outcomes: &mut OutcomeReader<'_>) -> Option<AttemptTally> {
     let mut tally = attempts.unsolved_tally();
     match attempts.result {
         AttemptResult::Pending | AttemptResult::Void => return None,
@@ -74,7 +77,7 @@ fn scored(attempts: &AttemptGroup, outcomes: &mut OutcomeReader<'_>) -> Option<T
             tally.minimises = scale.minimises;
             tally.best_score = score;
             tally.solved_at = scale
-                .solves(Verdict::Ac, score)
+                .counts_as_solved(Verdict::Ac, score)
                 .then_some(attempts.received.first);
         }
     }
@@ -90,19 +93,19 @@ fn scale_at(
     let AttemptResult::Accepted { version, .. } = attempts.result else {
         return ScoreScale::default();
     };
-    let basis = version.map(|hash| ScoringBasis {
+    let basis = version.map(|hash| ScoringSchemeKey {
         version: ContentHash(hash),
         at: Timestamp(judged_at),
     });
     outcomes
-        .rules(&attempts.problem.as_str().into(), basis)
+        .scoring_rules(&attempts.problem.as_str().into(), basis)
         .scale
 }
 
 /// The attempts of a user at one problem.
 #[derive(Default)]
 struct Sum {
-    tally: Tally,
+    tally: AttemptTally,
     pending: u64,
     /// The contests that add subtasks, each with a team for which the user has earned points.
     teams: BTreeSet<(ContestId, TeamId)>,
@@ -112,11 +115,11 @@ struct Sum {
 type Sums = BTreeMap<String, Sum>;
 
 /// The tallies of deleted attempts by the id of their problem.
-type Tallies = HashMap<String, Vec<(Incarnations, Tally)>>;
+type Tallies = HashMap<String, Vec<(Incarnations, AttemptTally)>>;
 
 /// Stored attempts with the same result, or the tally of deleted ones.
 struct Found {
-    tally: Tally,
+    tally: AttemptTally,
     is_pending: bool,
     incarnations: Incarnations,
     /// A tally does not record its team.
@@ -278,7 +281,7 @@ impl<'a> ProgressReader<'a> {
         (user, holder): (&UserId, NameHolder),
     ) -> Result<Tallies, StoreError> {
         let mut kept = Tallies::new();
-        for (incarnations, tally) in self.store.tallies(tenant, user)? {
+        for (incarnations, tally) in self.store.deleted_attempt_tallies(tenant, user)? {
             if self.counts(&tally, incarnations, holder) {
                 let of_problem = kept.entry(tally.problem.clone()).or_default();
                 of_problem.push((incarnations, tally));
@@ -353,7 +356,7 @@ impl<'a> ProgressReader<'a> {
     fn team_of_deleted(
         &mut self,
         contest: &ContestId,
-        tally: &Tally,
+        tally: &AttemptTally,
     ) -> Result<Option<TeamId>, StoreError> {
         if !self.kept.contains_key(contest) {
             let results = self.store.results_of_deleted_submissions(contest, None)?;
@@ -364,7 +367,7 @@ impl<'a> ProgressReader<'a> {
         let result = results[first..]
             .iter()
             .take_while(|it| it.received_at.0 == tally.last_at)
-            .find(|it| tally.belongs_to(it.judgement.submission));
+            .find(|it| tally.is_only_for_submission(it.judgement.submission));
         Ok(result.map(|it| it.team.clone()))
     }
 
@@ -374,12 +377,12 @@ impl<'a> ProgressReader<'a> {
         let now = self.store.clock().now();
         let mut is_incomplete = false;
         for (contest, team) in &sum.teams {
-            let total = self.boards.inspect(contest, |board| {
-                board.history().subtask_total(team, problem, now)
+            let total = self.boards.with_scoreboard(contest, |board| {
+                board.inputs().subtask_total(team, problem, now)
             });
             is_incomplete |= total.is_none();
             if let Some(total) = total.flatten() {
-                let mut reached = Tally::default();
+                let mut reached = AttemptTally::default();
                 reached.solved_at = total.solved_at.map(|at| at.0);
                 reached.best_score = Some(total.score);
                 sum.tally.add(&reached);
@@ -390,7 +393,10 @@ impl<'a> ProgressReader<'a> {
 
     /// Applies what the jury has decided since a contest submission was deleted. Returns `None` if
     /// it is ignored.
-    fn with_decisions(&mut self, mut tally: Tally) -> Result<Option<Tally>, StoreError> {
+    fn with_decisions(
+        &mut self,
+        mut tally: AttemptTally,
+    ) -> Result<Option<AttemptTally>, StoreError> {
         let Some(contest) = &tally.contest else {
             return Ok(Some(tally));
         };
@@ -401,7 +407,7 @@ impl<'a> ProgressReader<'a> {
             self.decided.insert(contest.clone(), results);
         }
         let mut results = self.decided[contest].iter();
-        let result = results.find(|it| tally.belongs_to(it.judgement.submission));
+        let result = results.find(|it| tally.is_only_for_submission(it.judgement.submission));
         match result.map(KeptResult::current_outcome) {
             Some(None) => return Ok(None),
             Some(Some(outcome)) if outcome.is_overridden => {
@@ -410,7 +416,7 @@ impl<'a> ProgressReader<'a> {
                     max_score: outcome.max_score,
                     ..ScoreScale::default()
                 };
-                let solves = scale.solves(outcome.verdict, outcome.score);
+                let solves = scale.counts_as_solved(outcome.verdict, outcome.score);
                 tally.solved_at = solves.then_some(tally.last_at);
                 tally.best_score = outcome.score.filter(|_| outcome.verdict == Verdict::Ac);
             }
@@ -420,7 +426,7 @@ impl<'a> ProgressReader<'a> {
     }
 
     /// Whether attempts are by this user, and no new problem has the id of theirs.
-    fn counts(&self, tally: &Tally, of: Incarnations, user: NameHolder) -> bool {
+    fn counts(&self, tally: &AttemptTally, of: Incarnations, user: NameHolder) -> bool {
         let id = ProblemId(tally.problem.clone());
         let at = Timestamp(tally.last_at);
         user.matches_incarnation(of.user, at)
@@ -431,7 +437,7 @@ impl<'a> ProgressReader<'a> {
                     .matches_incarnation(of.problem, at))
     }
 
-    fn is_frozen(&self, tally: &Tally) -> bool {
+    fn is_frozen(&self, tally: &AttemptTally) -> bool {
         let contest = tally
             .contest
             .as_deref()
@@ -441,7 +447,7 @@ impl<'a> ProgressReader<'a> {
     }
 
     /// Whether even the problem is a secret: its contest has not started, or has a broken file.
-    fn is_secret(&self, tally: &Tally) -> bool {
+    fn is_secret(&self, tally: &AttemptTally) -> bool {
         let now = self.store.clock().now();
         tally
             .contest

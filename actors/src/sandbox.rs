@@ -19,7 +19,7 @@ use std::time::Duration;
 
 use actix::prelude::*;
 use futures_util::future::BoxFuture;
-use sandboxes::outcome::{Outcome, max_withheld_time};
+use sandboxes::outcome::{Outcome, max_time_lost_to_host};
 use sandboxes::sandbox::{
     BackendError, CollectLimits, CollectedFile, Content, Executable, PlacedFile, RequestedFile,
     Run, Sandbox as Isolated, Slot,
@@ -300,7 +300,8 @@ async fn next_outcome(
         if let Ok(outcome) = timeout(round, sandbox.finish()).await {
             return outcome;
         }
-        if sandbox.status_updates() == status_updates || waited > max_withheld_time(wall_limit) {
+        if sandbox.status_updates() == status_updates || waited > max_time_lost_to_host(wall_limit)
+        {
             return Err(BackendError::Lost("no outcome arrived in time".to_owned()));
         }
         waited += round;

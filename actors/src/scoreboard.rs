@@ -1,5 +1,5 @@
 //! Live scoreboards. They are built from the store, updated from the event log, and sent to
-//! subscribers as immutable [`Table`]s.
+//! subscribers as immutable [`ScoreboardTable`]s.
 //!
 //! The API layer holds [`Boards`], and [`ScoreboardActor`] updates it from the log. The scoring
 //! rules are in `contests::scoreboards`.
@@ -23,7 +23,7 @@ use supervision::impl_supervision_handlers;
 
 pub use boards::{BoardSnapshot, Boards};
 pub use outcomes::OutcomeReader;
-pub use table::Table;
+pub use table::ScoreboardTable;
 pub use watchers::UpdateCost;
 
 /// Events applied per batch, so that the actor can respond to pings in between.

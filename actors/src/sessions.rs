@@ -1,10 +1,10 @@
 //! Live sessions, which subscribe to submissions and scoreboards and receive their updates.
 //!
-//! The API layer holds a [`Hub`]. [`Hub::open_session`] returns a [`Session`] for subscribing and an
-//! [`Inbox`], which is a stream of [`Delivery`]. The [`HubFeeder`] actor follows the event log and
-//! feeds the hub. Each frame and its encoding ([`Frame::encoded`]) are created once and shared by
-//! all sessions. A session that does not read loses its queue and gets a resync, so its memory use
-//! is bounded.
+//! The API layer holds a [`Hub`]. [`Hub::open_session`] returns a [`Session`] for subscribing and
+//! an [`Inbox`], which is a stream of [`Delivery`]. The [`HubFeeder`] actor follows the event log
+//! and feeds the hub. Each frame and its encoding ([`Frame::encoded_for_audience`]) are created
+//! once and shared by all sessions. A session that does not read loses its queue and gets a resync,
+//! so its memory use is bounded.
 
 mod entrants;
 mod frame;

@@ -268,7 +268,7 @@ impl Toolchains {
         let ToolchainState::On { toolchain, .. } = &mut *state else {
             return false;
         };
-        match toolchain.relocate(&self.shared.host) {
+        match toolchain.locate_again(&self.shared.host) {
             Ok(now) if now.fingerprint() == toolchain.fingerprint() => return false,
             Ok(now) => *toolchain = self.shared.kept.equip(Arc::new(now)),
             Err(_) => *state = ToolchainState::Testing,

@@ -56,7 +56,7 @@ impl ObjectUses {
 }
 
 /// The contests and the open rejudgings at one moment.
-pub struct UsageSnapshot {
+pub struct ObjectUsesSnapshot {
     store: Store,
     contests: Arc<Contests>,
     rejudgings: Vec<Rejudging>,
@@ -82,7 +82,7 @@ struct Members {
     submissions: Vec<SubmissionId>,
 }
 
-impl UsageSnapshot {
+impl ObjectUsesSnapshot {
     /// Reads the open rejudgings. Blocks.
     ///
     /// # Errors
@@ -130,7 +130,7 @@ impl UsageSnapshot {
         match object {
             DeletableObject::Problem(id) => {
                 uses.contests
-                    .extend(library.contests_listing(&self.contests, id));
+                    .extend(library.contests_with_problem(&self.contests, id));
                 uses.rejudgings = self.rejudgings(|it| it.versions.iter().any(|it| it.0 == *id));
                 uses.unjudged = self.unjudged(|it| it.problem == *id)?;
             }
@@ -145,11 +145,13 @@ impl UsageSnapshot {
                 uses.rejudgings = self.rejudgings(|it| it.contests.contains(id));
             }
             DeletableObject::Tenant(name) => {
-                let is_own = |id: &ProblemId| id.split().is_some_and(|it| it.0 == name);
+                let is_own =
+                    |id: &ProblemId| id.split_tenant_and_name().is_some_and(|it| it.0 == name);
                 let borrows = |contest: &&Arc<Contest>| {
                     let names = contest.problems.iter();
-                    let mut ids =
-                        names.filter_map(|it| library.contest_problem_id(contest, &it.id));
+                    let mut ids = names.filter_map(|it| {
+                        library.contest_problem_id_unless_deleted(contest, &it.id)
+                    });
                     contest.tenant != *name
                         && contest.phase(now) != Phase::Over
                         && ids.any(|id| is_own(&id))

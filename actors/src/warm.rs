@@ -1,7 +1,7 @@
 //! Speeds up compilations with what recent ones suggest: precompiled preambles and spare compilers.
 //!
-//! The compile cache compiles through [`WarmCompilers`], which records the demand. The [`CompilerWarmer`]
-//! actor meets it in the background, and releases what is no longer used.
+//! The compile cache compiles through [`WarmCompilers`], which records the demand. The
+//! [`CompilerWarmer`] actor meets it in the background, and releases what is no longer used.
 //!
 //! **Invariant**: a compilation never waits for a preamble or a spare compiler, and is repeated in
 //! the ordinary way if it fails with one.

@@ -20,7 +20,7 @@ use judging::judgements::{RunReport, VerdictReport};
 use judging::submissions::{Priority, SourceFile, Submission};
 use judging::verdicts::Verdict;
 use store::event_log::EventLog;
-use store::{Filter, Store, StoreConfig};
+use store::{Store, StoreConfig, SubmissionFilter};
 use supervision::clock::SystemClock;
 use supervision::{Faults, Supervision};
 use uuid::Uuid;
@@ -157,7 +157,7 @@ fn report(n: u64) -> VerdictReport {
 
 /// Appends forever. Prints `A n` when a submission is acknowledged and `J n` when its verdict is.
 fn child(dir: &Path, first: u64) {
-    let log = Arc::new(open(dir).log());
+    let log = Arc::new(open(dir).event_log());
     let runtime = tokio::runtime::Builder::new_current_thread()
         .enable_all()
         .build()
@@ -309,7 +309,7 @@ fn check(dir: &Path, acknowledged: &Acknowledged, from: u64, context: &str) {
     let mut since = 0;
     let mut expected = 1;
     loop {
-        let events = store.log().read(since, 1000).expect("it reads");
+        let events = store.event_log().read(since, 1000).expect("it reads");
         let Some(last) = events.last() else { break };
         since = last.seq;
         for event in &events {
@@ -345,7 +345,9 @@ fn check(dir: &Path, acknowledged: &Acknowledged, from: u64, context: &str) {
         pending.len(),
         "{context}: what is pending is a job again"
     );
-    let page = store.list(&Filter::default(), None, 10).expect("it lists");
+    let page = store
+        .list_submissions(&SubmissionFilter::default(), None, 10)
+        .expect("it lists");
     assert_eq!(page.items.is_empty(), seqs.is_empty(), "{context}");
     store.close();
 }

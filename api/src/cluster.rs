@@ -205,7 +205,7 @@ async fn started(
     path: web::Path<(String, uuid::Uuid)>,
 ) -> Result<HttpResponse, ApiError> {
     let (name, instance) = path.into_inner();
-    roster::record_start(state.members.as_ref().ok_or_else(absent)?, name, instance);
+    roster::record_peer_gateway_start(state.members.as_ref().ok_or_else(absent)?, name, instance);
     Ok(HttpResponse::Ok().finish())
 }
 

@@ -66,7 +66,7 @@ impl Fixture {
             .hash;
         let key = ("sum".into(), hash);
         problems.store_and_hold(&incoming, &key).unwrap();
-        problems.adopt_marks(
+        problems.merge_newer_entries(
             &vec![problems.next_inventory_entry(key, VersionState::Uploaded, Timestamp(1))].into(),
         );
         problems.reconcile_versions().unwrap();
@@ -183,7 +183,7 @@ async fn judgehost_can_fetch_packages_artifacts_and_snapshots() {
     let fixture = Fixture::new();
     let source = b"int main() {}\n".repeat(5000);
     let accepted = Event::SubmissionAccepted(Box::new(submission(source.clone())));
-    let log = fixture.state.store.log();
+    let log = fixture.state.store.event_log();
     log.append(vec![accepted]).await.unwrap();
     let server = start(listener(), fixture.state.clone(), 1024, None).unwrap();
     let quiz = fixture.state.problems.get(&"quiz".into()).unwrap();

@@ -31,7 +31,7 @@ use gavel_config::judge0::Settings;
 use gavel_config::model::Config;
 use gavel_server::system::System;
 use gavel_service::access::{Credentials, VerifiedCredentials};
-use gavel_service::{Caller, Deadline, Refusal, RunDraft, RunState, Service};
+use gavel_service::{Caller, Refusal, RunDeadline, RunDraft, RunState, Service};
 
 /// A compatible API.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -196,7 +196,7 @@ impl Foreign {
         caller: &Caller,
         draft: RunDraft,
         reservation: impl Sized,
-        deadline: Deadline,
+        deadline: RunDeadline,
     ) -> Result<Option<RunState>, Refusal> {
         let runs = self.service().runs();
         let run = |draft| runs.submit_and_wait(caller, draft, reservation, deadline);
@@ -242,7 +242,10 @@ impl Foreign {
             if api != CompatApi::Piston {
                 origin::check(request.headers(), system)?;
             }
-            return Ok(self.service().access().default_caller(self.account(api))?);
+            return Ok(self
+                .service()
+                .access()
+                .caller_without_key(self.account(api))?);
         }
         let (mut caller, grant) = identity::counted(system, request, identified)?;
         match grant {
@@ -264,7 +267,7 @@ impl Foreign {
     async fn first_valid(&self, request: &HttpRequest, keys: &[SentKey]) -> Identified {
         let access = self.service().access();
         let address = identity::address(&self.system, request);
-        access.catch_up().await?;
+        access.wait_for_cluster_changes().await?;
         let mut first_refusal = None;
         for SentKey { token, .. } in keys {
             match access

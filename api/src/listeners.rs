@@ -239,7 +239,7 @@ fn serve_packages(
         advertise.clone()
     };
     tracing::info!(url, "packages are served to judgehosts");
-    gateway.announce_url(url);
+    gateway.announce_package_url(url);
     Ok(Some(running))
 }
 

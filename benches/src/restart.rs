@@ -64,7 +64,7 @@ fn upload(dir: &Path, count: u32) -> anyhow::Result<()> {
         let staged = StagedPackage::read(&incoming, &id.as_str().into())?;
         let key = (staged.package.id.clone(), staged.package.hash);
         library.store_and_hold(&incoming, &key)?;
-        library.adopt_marks(
+        library.merge_newer_entries(
             &vec![library.next_inventory_entry(key, VersionState::Uploaded, wall_now())].into(),
         );
         library.reconcile_versions()?;

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use anyhow::Context;
 use sandboxes::bench::{
-    Programs, StartTimeComparison, compare_with_unsandboxed, measure_overshoot,
+    Programs, StartTimeComparison, compare_with_unsandboxed, measure_cpu_limit_overshoot,
     measure_sandbox_lifecycles,
 };
 use sandboxes::native::{NativeBackend, NativeConfig};
@@ -52,8 +52,9 @@ async fn measure(programs: &Programs, output: &mut Output) -> anyhow::Result<()>
         compare_with_unsandboxed(&backend, slots[0], &programs.nothing, spaced_runs, GAP).await?;
     show(output, "one run, 50 ms between runs", spaced)?;
     let count = if output.divisor > 1 { 2 } else { 11 };
-    let mut over =
-        millis(&measure_overshoot(&backend, slots[0], &programs.spin, LIMIT, count).await?);
+    let mut over = millis(
+        &measure_cpu_limit_overshoot(&backend, slots[0], &programs.spin, LIMIT, count).await?,
+    );
     let limit = LIMIT.as_secs_f64() * 1e3;
     let figure = Figure::new(
         "sandbox",

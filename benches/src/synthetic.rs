@@ -63,7 +63,7 @@ impl Template {
         http_load::on_this_thread(judge::judge_all(server.address, 1))?;
         drop(server);
         let store = open(StoreConfig::new(dir.path().join("data")))?;
-        let stored = store.log().read(0, 1000);
+        let stored = store.event_log().read(0, 1000);
         store.close();
         let events = Vec::from_iter(stored?.iter().map(|stored| stored.event.clone()));
         ensure!(
@@ -142,7 +142,7 @@ impl Template {
         let filled = http_load::on_this_thread(async {
             for group in Vec::from_iter(0..count).chunks(group_size) {
                 let events = group.iter().flat_map(|number| self.copy(*number, &adjust));
-                store.log().append(events.collect()).await?;
+                store.event_log().append(events.collect()).await?;
             }
             Ok(())
         });

@@ -84,7 +84,7 @@ impl<T: Send + 'static> LogConsumer<T> {
         cursor: Cursor,
         batch: usize,
     ) -> Result<Self, FollowError> {
-        let log = Arc::new(records.store().log());
+        let log = Arc::new(records.store().event_log());
         let resumed = cursor.adapt_to_log(records.store())?;
         let read = resumed.lowest_position();
         Ok(Self {
@@ -147,11 +147,11 @@ impl<T: Send + 'static> LogConsumer<T> {
         *unsettled.entry(seq).or_default() += 1;
         self.deliveries
             .spawn(async move { (receiver, seq, delivery.await) });
-        self.save_soon();
+        self.schedule_cursor_save();
     }
 
     /// Has the cursor stored within a second.
-    pub fn save_soon(&mut self) {
+    pub fn schedule_cursor_save(&mut self) {
         (self.is_in_use, self.has_moved) = (true, true);
     }
 
@@ -190,7 +190,7 @@ impl<T: Send + 'static> LogConsumer<T> {
         let receivers = self.unsettled.iter();
         let unsettled =
             receivers.filter_map(|(name, all)| Some((name.clone(), *all.keys().next()?)));
-        let cursor = self.resumed.advanced(self.read, unsettled);
+        let cursor = self.resumed.advanced_to(self.read, unsettled);
         let records = self.records.clone();
         let key = self.key.clone();
         self.writing

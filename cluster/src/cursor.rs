@@ -32,7 +32,7 @@ pub struct Cursor {
 
 /// Returns the short name under which a cursor lists a receiver.
 #[must_use]
-pub fn receiver_name(description: &str) -> String {
+pub fn hashed_receiver_name(description: &str) -> String {
     let mut name = ContentHash::of(description.as_bytes()).to_string();
     name.truncate(24);
     name
@@ -77,7 +77,7 @@ impl Cursor {
         let Some((seq, id)) = self.last else {
             return Ok(self);
         };
-        let log = store.log();
+        let log = store.event_log();
         let is_other = match log
             .read(seq - 1, 1)?
             .first()
@@ -100,7 +100,7 @@ impl Cursor {
     /// Returns the cursor of a task that resumed from this one and has read up to `read`.
     /// `unsettled` has the first unsettled event of each receiver that has one.
     #[must_use]
-    pub fn advanced(&self, read: u64, unsettled: impl Iterator<Item = (String, u64)>) -> Self {
+    pub fn advanced_to(&self, read: u64, unsettled: impl Iterator<Item = (String, u64)>) -> Self {
         let through = read.max(self.through);
         // While the log is being replayed, lagging receivers keep their earlier positions.
         let before = self.behind.iter();
@@ -131,18 +131,18 @@ mod tests {
 
     #[test]
     fn a_lagging_receiver_keeps_its_position_and_holds_back_no_other() {
-        let lagging = Cursor::starting_after(0).advanced(50, [("a".to_owned(), 7)].into_iter());
+        let lagging = Cursor::starting_after(0).advanced_to(50, [("a".to_owned(), 7)].into_iter());
         assert_eq!(
             (lagging.position_of("a"), lagging.position_of("b")),
             (6, 50)
         );
-        let replaying = lagging.advanced(20, std::iter::empty());
+        let replaying = lagging.advanced_to(20, std::iter::empty());
         assert_eq!(
             (replaying.position_of("a"), replaying.position_of("b")),
             (20, 50)
         );
         assert_eq!(
-            lagging.advanced(60, std::iter::empty()),
+            lagging.advanced_to(60, std::iter::empty()),
             Cursor::starting_after(60)
         );
     }
@@ -151,7 +151,7 @@ mod tests {
     fn too_many_lagging_receivers_share_the_lowest_position() {
         let lagging = (0..=NAMED as u64).map(|n| (n.to_string(), n + 5));
         assert_eq!(
-            Cursor::starting_after(0).advanced(9000, lagging),
+            Cursor::starting_after(0).advanced_to(9000, lagging),
             Cursor::starting_after(4)
         );
     }

@@ -35,7 +35,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 pub use barrier::{ReadBarrier, StaleReason};
-pub use broken_files::BrokenFileReports;
+pub use broken_files::BrokenFileReporter;
 pub use copies::VersionReplicator;
 pub use languages::{ClusterLanguages, LanguageTable};
 pub use leader::LeaderState;
@@ -50,11 +50,11 @@ pub use members::{
 };
 pub use peer_checks::PeerChecks;
 
-pub use records::StreamRecords;
+pub use records::StreamRecordLog;
 pub use sharing::{PackageSync, ShareError};
 pub use toolchains::{AnnouncedEnvironment, AnnouncedToolchain};
 pub use usage::report_usage;
-pub use waking::announce_packages;
+pub use waking::announce_packages_to_prefetch;
 
 use crate::stream_log::StreamLog;
 

@@ -27,4 +27,4 @@ pub use jobs::{AmqpJobs, JudgehostDependencies};
 pub use local_content::{LocalContent, NoLocalContent};
 pub use log::HostLog;
 pub use prefetching::prefetch;
-pub use shared::{CapabilityCheck, SelfTest, ToolchainDifferences};
+pub use shared::{CapabilityCheck, SelfTest, ToolchainDifferenceCheck};

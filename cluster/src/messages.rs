@@ -32,7 +32,7 @@ pub use commits::CommitMessage;
 pub use envelope::{Envelope, JobMetadata, ReplyForm, ReplyTo};
 pub(crate) use notices::{Notice, TO_ALL, key_of_host};
 pub use notices::{RELAYED_WAKES_CAPABILITY, UpcomingPackages};
-pub use passed::{passed_job_message, passing_history};
+pub use passed::{passed_job_message, read_passing_history};
 pub(crate) use size::publish_fitting;
 
 /// Larger source files are sent separately, because a submission's message is stored in two queues
@@ -63,7 +63,7 @@ pub const COMMIT_PART_TYPE: &str = "commit.part.v1";
 /// A history starts.
 pub const HISTORY_STARTED_TYPE: &str = "history.started.v1";
 /// Sequence numbers that a gateway has used outside the history are skipped.
-pub const NUMBERS_SKIPPED_TYPE: &str = "numbers.skipped.v1";
+pub const SEQUENCE_NUMBERS_SKIPPED_TYPE: &str = "numbers.skipped.v1";
 /// From here on, the leader decides what expires.
 pub const EXPIRY_STARTED_TYPE: &str = "expiry.started.v1";
 /// The leader has decided to delete some data.
@@ -177,7 +177,7 @@ impl StreamMessage {
             Self::Released(_) => SUBMISSIONS_RELEASED_TYPE,
             Self::Results(_) => RESULTS_RESTORED_TYPE,
             Self::Start(_) => HISTORY_STARTED_TYPE,
-            Self::Skip(_) => NUMBERS_SKIPPED_TYPE,
+            Self::Skip(_) => SEQUENCE_NUMBERS_SKIPPED_TYPE,
             Self::ExpiryStart(_) => EXPIRY_STARTED_TYPE,
             Self::Expiry(_) => EXPIRY_DECIDED_TYPE,
             Self::Amended(_) => AMENDED_TYPE,
@@ -278,7 +278,7 @@ impl StreamMessage {
             SUBMISSIONS_RELEASED_TYPE => Ok(Self::Released(parse(body)?)),
             RESULTS_RESTORED_TYPE => Ok(Self::Results(parse(body)?)),
             HISTORY_STARTED_TYPE => Ok(Self::Start(parse(body)?)),
-            NUMBERS_SKIPPED_TYPE => Ok(Self::Skip(parse(body)?)),
+            SEQUENCE_NUMBERS_SKIPPED_TYPE => Ok(Self::Skip(parse(body)?)),
             EXPIRY_STARTED_TYPE => Ok(Self::ExpiryStart(parse(body)?)),
             EXPIRY_DECIDED_TYPE => Ok(Self::Expiry(parse(body)?)),
             AMENDED_TYPE => Ok(Self::Amended(parse(body)?)),
@@ -288,7 +288,9 @@ impl StreamMessage {
                 set if kind == RECORD_TYPE && set.is_committed() => {
                     Err(UnreadableMessage::OverwritesCommit)
                 }
-                set if set.bytes() > records::MAX_BYTES => Err(UnreadableMessage::TooLarge),
+                set if set.bytes() > records::MAX_RECORD_TOTAL_BYTES => {
+                    Err(UnreadableMessage::TooLarge)
+                }
                 set => Ok(Self::Record(set)),
             },
             PROGRESS_TYPE => Ok(Self::Progress(parse(body)?)),

@@ -14,9 +14,9 @@ mod secrets;
 mod self_check;
 mod status;
 
-pub use clocks::ClockSamples;
+pub use clocks::ClockOffsetSamples;
 pub use faults::{Fault, FaultKind, SILENCE_THRESHOLD_MS};
 pub use pauses::AnnouncedPause;
 pub use secrets::{SecretCheck, SecretKind};
 pub use self_check::SelfCheck;
-pub use status::{MemberStatus, OwnStatus};
+pub use status::{MemberStatus, SelfCheckResults};

@@ -14,6 +14,6 @@ mod replies;
 mod sender;
 
 pub use addresses::ReplyAddress;
-pub use feeds::{FEEDS, Feed};
-pub use parts::{OutboundSender, OutcomeBuilder, OutputInclusion};
+pub use feeds::{FEED_RECORDS, Feed};
+pub use parts::{OutboundSender, OutputInclusion, ResultPayloadBuilder};
 pub use sender::ReplySender;

@@ -63,7 +63,7 @@ use doubts::UnconfirmedSubmissions;
 use echoes::Echoes;
 pub use expiring::StreamExpiry;
 pub use handover::{RevocationReplayRequest, RevocationReplayer};
-pub use joining::HistorySource;
+pub use joining::PeerHistoryAccess;
 pub(crate) use status::Attachment;
 pub use status::ReplicaStatus;
 pub use summary::Agreement;
@@ -167,7 +167,7 @@ impl StreamLog {
     #[must_use]
     pub fn new(parts: StreamLogDependencies) -> Self {
         Self {
-            reads: parts.store.log(),
+            reads: parts.store.event_log(),
             shared: Arc::new(Shared {
                 broker: parts.broker,
                 topology: parts.topology,
@@ -220,7 +220,7 @@ impl EventLog for StreamLog {
     fn append(&self, events: Vec<Event>) -> BoxFuture<'static, Result<u64, LogError>> {
         let shared = Arc::clone(&self.shared);
         async move {
-            let mut seq = shared.store.log().last_seq();
+            let mut seq = shared.store.event_log().last_seq();
             let mut amendments = Vec::new();
             for event in events {
                 match event {
@@ -335,7 +335,7 @@ impl Shared {
     /// gateways that expire by themselves need it.
     fn key_free_at(&self, submission: &Submission) -> Option<u64> {
         let key = submission.idempotency_key.as_ref()?;
-        let seq = self.store.log().last_seq();
+        let seq = self.store.event_log().last_seq();
         matches!(
             self.store.idempotency_entry(&submission.tenant, key),
             Ok(None)
@@ -408,7 +408,7 @@ impl Shared {
         let key = format!("run.{}", event.submission());
         let message = StreamMessage::Progress(Box::new(event));
         Message {
-            exchange: self.topology.live_exchange(),
+            exchange: self.topology.live_progress_exchange(),
             key,
             body: message.body(),
             properties: message.properties(self.clock.now()).with_delivery_mode(1),
@@ -434,7 +434,7 @@ impl Shared {
 
     /// Returns a receiver that changes when more events are on disk.
     pub(crate) fn store_grown(&self) -> watch::Receiver<u64> {
-        self.store.log().watch()
+        self.store.event_log().watch()
     }
 
     /// See [`StreamLog::lag`].

@@ -31,13 +31,14 @@ use crate::broker::{Broker, BrokerError};
 /// The pool kinds as they appear in routing keys and queue names.
 pub const POOL_KINDS: [&str; 3] = ["container", "microvm", "trusted"];
 /// The part after the pool in those names: the priorities of submissions and of runs.
-pub const PRIORITIES: [&str; 6] = ["high", "normal", "low", "run.high", "run.normal", "run.low"];
+pub const PRIORITY_QUEUE_SUFFIXES: [&str; 6] =
+    ["high", "normal", "low", "run.high", "run.normal", "run.low"];
 /// The prefix of everything this version declares.
-pub const PREFIX: &str = "gavel.v1";
+pub const DEFAULT_NAME_PREFIX: &str = "gavel.v1";
 /// The routing key of verdicts. It is the only event key that judgehosts may publish with.
 pub const VERDICT_ROUTING_KEY: &str = "ev.judged";
 /// The routing key of jobs that a judgehost could not start. It is bound to the dead-letter queue.
-pub const PASSED_ROUTING_KEY: &str = "passed";
+pub const UNSTARTED_JOB_ROUTING_KEY: &str = "passed";
 /// A delivery limit that is never reached; see the module's invariants.
 pub const UNLIMITED_DELIVERIES: i64 = 1_000_000;
 /// The default size of the stream.
@@ -52,7 +53,7 @@ pub struct Topology {
 
 impl Default for Topology {
     fn default() -> Self {
-        Self::new(PREFIX)
+        Self::new(DEFAULT_NAME_PREFIX)
     }
 }
 
@@ -105,12 +106,12 @@ impl Topology {
 
     /// The fanout exchange that is bound only to the stream. Lost events are republished through
     /// it.
-    pub fn repair_exchange(&self) -> String {
+    pub fn stream_repair_exchange(&self) -> String {
         self.named("repair")
     }
 
     /// The topic exchange of transient progress; keys `run.…` and `host.…`.
-    pub fn live_exchange(&self) -> String {
+    pub fn live_progress_exchange(&self) -> String {
         self.named("live")
     }
 
@@ -203,7 +204,10 @@ impl Topology {
     /// # Errors
     /// As [`Broker::connect_once`]; [`BrokerError::Topology`] names the queue that differs and what
     /// to do.
-    pub async fn check(&self, broker: &Broker) -> Result<BrokerInfo, BrokerError> {
+    pub async fn check_broker_compatibility(
+        &self,
+        broker: &Broker,
+    ) -> Result<BrokerInfo, BrokerError> {
         checking::check(self, broker).await
     }
 
@@ -238,7 +242,7 @@ impl Topology {
     ///
     /// # Errors
     /// As [`Topology::declare`].
-    pub async fn declare_live_queue(
+    pub async fn declare_live_progress_queue(
         &self,
         channel: &Channel,
         node: &str,
@@ -247,8 +251,8 @@ impl Topology {
         declaring::declare_live(self, channel, node, keys).await
     }
 
-    /// Like [`Topology::declare_live_queue`], but declares the queue of wake-up messages for the
-    /// jobs of `pools`.
+    /// Like [`Topology::declare_live_progress_queue`], but declares the queue of wake-up messages
+    /// for the jobs of `pools`.
     ///
     /// # Errors
     /// As [`Topology::declare`].

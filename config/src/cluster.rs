@@ -47,7 +47,7 @@ impl Default for Amqp {
             urls: Vec::new(),
             password_file: PathBuf::new(),
             ca_file: PathBuf::new(),
-            prefix: ::cluster::topology::PREFIX.to_owned(),
+            prefix: ::cluster::topology::DEFAULT_NAME_PREFIX.to_owned(),
             trusted_producers: Vec::new(),
             producer_priorities: Vec::new(),
             producer_replies: Vec::new(),

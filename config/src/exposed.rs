@@ -61,7 +61,7 @@ fn real(path: &Path) -> PathBuf {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::layers::{Sources, load};
+    use crate::layers::{ConfigSources, load};
 
     #[test]
     fn problem_and_data_paths_visible_in_sandboxes_are_refused() {
@@ -80,9 +80,9 @@ mod tests {
             let text =
                 format!("[paths]\nproblems = ['{problems}']\ndata = '{data}'\nlinked = '{linked}'");
             std::fs::write(&file, text).unwrap();
-            let sources = Sources {
+            let sources = ConfigSources {
                 file: Some(file),
-                ..Sources::default()
+                ..ConfigSources::default()
             };
             let ConfigErrors(found) = check_answers_are_hidden(&load(&sources).unwrap(), &shown)
                 .err()

@@ -70,7 +70,7 @@ impl std::error::Error for ConfigErrors {}
 
 /// The sources of values that override the defaults.
 #[derive(Debug, Default)]
-pub struct Sources {
+pub struct ConfigSources {
     /// A file that must exist. If `None`, `gavel.toml` is read if it exists.
     pub file: Option<PathBuf>,
     /// The environment variables.
@@ -83,12 +83,12 @@ pub struct Sources {
 ///
 /// # Errors
 /// Returns all errors from all layers, not only the first.
-pub fn load(sources: &Sources) -> Result<Config, ConfigErrors> {
+pub fn load(sources: &ConfigSources) -> Result<Config, ConfigErrors> {
     load_on(sources, &Machine::detect())
 }
 
 /// Like [`load`], but validates against the resources of `machine`.
-pub(super) fn load_on(sources: &Sources, machine: &Machine) -> Result<Config, ConfigErrors> {
+pub(super) fn load_on(sources: &ConfigSources, machine: &Machine) -> Result<Config, ConfigErrors> {
     let mut errors = Vec::new();
     let mut merged = Figment::from(Serialized::defaults(Config::default()));
     let keys = leaf_keys(&merged);

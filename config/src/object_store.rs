@@ -4,7 +4,7 @@ use std::path::{Path, PathBuf};
 
 use serde::{Deserialize, Serialize};
 use store::bucket::{Bucket, BucketError, Credentials, Endpoint};
-use store::{ObjectTier, bucket};
+use store::{ObjectStoreTier, bucket};
 
 use super::check::Found;
 use super::units::TimeSpan;
@@ -75,11 +75,11 @@ impl ObjectStore {
     }
 
     /// Creates the client for sources and outputs, if a bucket is configured.
-    pub fn tier(&self) -> Result<Option<ObjectTier>, BucketError> {
+    pub fn tier(&self) -> Result<Option<ObjectStoreTier>, BucketError> {
         let Some(endpoint) = self.endpoint().filter(|_| !self.bucket.is_empty()) else {
             return Ok(None);
         };
-        Ok(Some(ObjectTier {
+        Ok(Some(ObjectStoreTier {
             bucket: Bucket::new(&endpoint, &self.bucket)?,
             prefix: self.prefix.clone(),
             keep_local: self.keep_local.0,

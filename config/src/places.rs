@@ -67,7 +67,7 @@ impl KeySources {
 
     /// Lists the pool keys that an error message mentions, each with its source. Defaults to the
     /// key that selects the backend.
-    pub fn locations_to_change(&self, kind: PoolKind, refusal: &str) -> String {
+    pub fn describe_keys_to_change(&self, kind: PoolKind, refusal: &str) -> String {
         let key = |name: &str| format!("pools.{}.{name}", kind.name());
         let spoken_of =
             |name: &&&str| refusal.contains(&format!("`{name}`")) || refusal.contains(&key(name));
@@ -101,7 +101,7 @@ mod tests {
         ]));
         let check = |refusal: &str, expected: &str| {
             assert_eq!(
-                places.locations_to_change(PoolKind::Container, refusal),
+                places.describe_keys_to_change(PoolKind::Container, refusal),
                 expected
             );
         };

@@ -53,7 +53,7 @@ impl BackendKind {
     }
 
     /// Returns the keys and values that have the effect of [`Pools::use_only`].
-    pub fn settings(self) -> Vec<(String, String)> {
+    pub fn settings_to_use_only_this(self) -> Vec<(String, String)> {
         let mut pools = Pools::default();
         pools.use_only(self);
         let backend = |kind: PoolKind| {

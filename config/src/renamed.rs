@@ -65,7 +65,7 @@ mod tests {
 
     #[test]
     fn backend_is_an_alias_of_wall_in_files_variables_and_flags() {
-        use crate::layers::{Sources, load};
+        use crate::layers::{ConfigSources, load};
         use crate::pools::BackendKind;
         let file = tempfile::NamedTempFile::new().unwrap();
         std::fs::write(&file, "[pools.trusted]\nbackend = \"trusted\"\n").unwrap();
@@ -84,7 +84,7 @@ mod tests {
             ),
             (file, vec![], flag("wall", "off"), BackendKind::Off),
         ] {
-            let sources = Sources {
+            let sources = ConfigSources {
                 file,
                 environment,
                 flags,

@@ -38,7 +38,7 @@ impl ResourceBudget {
         let cpu_budget: usize = pools().map(|it| it.cpu_budget as usize).sum();
         let max_programs = machine
             .limits
-            .slots()
+            .slots_within_cpu_quota()
             .map_or(cpus.len(), |it| it.max(cpu_budget).min(cpus.len()));
         let mut warnings = Vec::new();
         if let Some(millis) = machine

@@ -49,7 +49,7 @@ const OF_JUDGEHOSTS: &[&str] = &[
 
 impl Config {
     /// Returns a digest of each setting that all members with this role should share.
-    pub fn shared_settings(&self, role: Role) -> BTreeMap<String, String> {
+    pub fn shared_setting_digests(&self, role: Role) -> BTreeMap<String, String> {
         let keys = match role {
             Role::Gateway => OF_GATEWAYS,
             Role::Judgehost if self.pools.judging => OF_JUDGEHOSTS,
@@ -94,7 +94,7 @@ mod tests {
     fn check(one: &str, other: &str, expected: &[&str]) {
         let [one, other] = [one, other].map(|text| {
             let config: Config = toml::from_str(text).unwrap();
-            config.shared_settings(Role::Gateway)
+            config.shared_setting_digests(Role::Gateway)
         });
         let differing = one.keys().filter(|key| one[*key] != other[*key]);
         assert_eq!(Vec::from_iter(differing), expected);
@@ -107,7 +107,7 @@ mod tests {
             (Role::Gateway, OF_GATEWAYS),
             (Role::Judgehost, OF_JUDGEHOSTS),
         ] {
-            let found = Config::default().shared_settings(role);
+            let found = Config::default().shared_setting_digests(role);
             assert_eq!(Vec::from_iter(found.keys()), keys);
             for key in keys {
                 assert!(guide.contains(&format!("`{key}`")), "the guide lacks {key}");

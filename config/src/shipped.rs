@@ -5,7 +5,7 @@ use std::path::Path;
 
 use serde_json::Value;
 
-use super::layers::{ConfigError, ConfigErrors, Sources, load_on};
+use super::layers::{ConfigError, ConfigErrors, ConfigSources, load_on};
 use super::machine::Machine;
 use super::model::Config;
 use super::pools::BackendKind;
@@ -33,7 +33,7 @@ fn image() -> Variables {
 /// that exist only in the image.
 fn check(container: &str, own: Variables, machine: &Machine) -> Option<Config> {
     let empty = tempfile::NamedTempFile::new().unwrap();
-    let sources = Sources {
+    let sources = ConfigSources {
         file: Some(empty.path().to_owned()),
         environment: image().into_iter().chain(own).collect(),
         flags: Vec::new(),

@@ -5,8 +5,8 @@ use std::path::PathBuf;
 
 use serde::{Deserialize, Serialize};
 use workspaces::apps::AppUrlPattern;
-use workspaces::config::{MODEL_SECRET, Secret};
-use workspaces::registries::Registries;
+use workspaces::config::{APP_MODEL_SECRET_NAME, Secret};
+use workspaces::registries::AllowedPackageRegistries;
 
 use super::check::Found;
 use super::machine::Machine;
@@ -122,7 +122,7 @@ impl Apps {
     pub fn model_secret(&self) -> Option<Secret> {
         let url = self.model_url.trim_end_matches('/');
         (!url.is_empty()).then(|| Secret {
-            name: MODEL_SECRET.to_owned(),
+            name: APP_MODEL_SECRET_NAME.to_owned(),
             url: url.trim_end_matches("/chat/completions").to_owned(),
             header: "authorization".to_owned(),
             file: self.model_key_file.clone(),
@@ -155,7 +155,7 @@ impl Apps {
 impl Workspaces {
     /// Returns the CPUs reserved for workspaces, which judging does not use.
     pub fn reserved_cpus(&self) -> Vec<u32> {
-        actors::pool::resources::parse_list(&self.cpus)
+        actors::pool::resources::parse_cpu_list(&self.cpus)
     }
 }
 
@@ -213,7 +213,7 @@ pub(super) fn problems(config: &Config, machine: &Machine, found: &mut Found) {
         "apps.url",
         "expected a URL like https://*.apps.example.org",
     );
-    if let Err(error) = Registries::parse(&workspaces.registries) {
+    if let Err(error) = AllowedPackageRegistries::parse(&workspaces.registries) {
         found.add("workspaces.registries".to_owned(), error);
     }
     apps.check_model(found);

@@ -239,7 +239,7 @@ impl ContestBody {
             contest.teams.retain(|team| ids.contains(&team.id.0));
             TeamBody::apply_within(teams, &mut contest.teams, limits)?;
         }
-        contest.update_overtime();
+        contest.update_longest_extra_time();
         Ok(())
     }
 
@@ -436,7 +436,7 @@ fn problems(
     for (index, entry) in entries.into_iter().enumerate() {
         let field = |name: &str| format!("problems[{index}].{name}");
         let id = ProblemId(limits.required(&field("id"), &entry.id, MAX_NAME)?);
-        let id = ProblemId::from(id.name_for(&old.tenant));
+        let id = ProblemId::from(id.name_seen_by_tenant(&old.tenant));
         let is_used = |label: &String| all.iter().any(|it| it.label == *label);
         let mut free = (index..).map(default_label);
         let label = match &entry.label {

@@ -17,7 +17,7 @@ use crate::{Contest, Pause, Phase, Schedule, Team};
 
 /// The time in which the submissions of one team count.
 #[derive(Clone, Copy, Debug)]
-pub struct Clock<'a> {
+pub struct TeamClock<'a> {
     /// Its start and its exclusive end. `None` until the team starts its window.
     pub span: Option<(Timestamp, Timestamp)>,
     pauses: &'a [Pause],
@@ -36,7 +36,7 @@ pub enum ClockState {
     Ended,
 }
 
-impl Clock<'_> {
+impl TeamClock<'_> {
     /// Returns the state at time `at`.
     #[must_use]
     pub fn state(&self, at: Timestamp) -> ClockState {
@@ -78,19 +78,19 @@ impl Schedule {
 
     /// Whether both give every team the same clock.
     #[must_use]
-    pub fn has_same_clocks(&self, other: &Self) -> bool {
+    pub fn has_same_team_clocks(&self, other: &Self) -> bool {
         (self.start, self.end, self.cutoff) == (other.start, other.end, other.cutoff)
             && (self.window, &self.pauses) == (other.window, &other.pauses)
     }
 
     /// Returns the clock of a team.
     #[must_use]
-    pub fn clock_of(&self, team: &Team) -> Clock<'_> {
+    pub fn clock_of(&self, team: &Team) -> TeamClock<'_> {
         let extra = team.extra_time.unwrap_or_default();
         if team.is_virtual {
             let whole = self.elapsed(self.end);
             let length = self.window.map_or(whole, |it| it.min(whole)) + extra;
-            return Clock {
+            return TeamClock {
                 span: team
                     .started_at
                     .map(|start| (start, plus(start, millis(length)))),
@@ -107,7 +107,7 @@ impl Schedule {
                 .filter(|start| (self.start..deadline).contains(start))
                 .map(|start| (start, self.after(start, window + extra).min(deadline))),
         };
-        Clock {
+        TeamClock {
             span,
             pauses: &self.pauses,
             paused_at: self.paused_at,
@@ -136,7 +136,7 @@ impl Schedule {
 impl Contest {
     /// Returns the clock of a team, which need not be in the contest yet.
     #[must_use]
-    pub fn clock(&self, team: &TeamId) -> Clock<'_> {
+    pub fn clock(&self, team: &TeamId) -> TeamClock<'_> {
         match self.teams.find(team) {
             Some(team) => self.schedule.clock_of(&team),
             None => self.schedule.clock_of(&Team::new(team.clone(), 0)),
@@ -194,7 +194,7 @@ impl Contest {
     }
 
     /// Gives the schedule the longest extra time. Call it after a change of the teams.
-    pub fn update_overtime(&mut self) {
+    pub fn update_longest_extra_time(&mut self) {
         self.schedule.overtime = self.teams.counts().longest_extra_time();
     }
 }

@@ -137,7 +137,9 @@ impl Contest {
     ) -> Result<(), SubmissionRejection> {
         match self.teams.get(team).map(|team| team.status) {
             Some(TeamStatus::Disqualified) => return Err(SubmissionRejection::Disqualified),
-            None if !self.would_register(team) => return Err(SubmissionRejection::UnknownTeam),
+            None if !self.would_auto_register(team) => {
+                return Err(SubmissionRejection::UnknownTeam);
+            }
             _ => {}
         }
         let state = self.clock(team).state(at);
@@ -169,7 +171,7 @@ impl Contest {
 
     /// Returns whether a first submission adds this team to the contest.
     #[must_use]
-    pub fn would_register(&self, team: &TeamId) -> bool {
+    pub fn would_auto_register(&self, team: &TeamId) -> bool {
         self.settings.open_registration
             && self.teams.find(team).is_none()
             && self.teams.len() < MAX_TEAMS
@@ -179,7 +181,7 @@ impl Contest {
     /// Returns the entry of a problem, which is listed under the id by which the tenant knows it.
     #[must_use]
     pub fn problem_entry(&self, problem: &ProblemId) -> Option<&ContestProblem> {
-        let name = problem.name_for(&self.tenant);
+        let name = problem.name_seen_by_tenant(&self.tenant);
         self.problems.iter().find(|it| it.id.as_str() == name)
     }
 

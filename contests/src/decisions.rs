@@ -7,10 +7,10 @@ use judging::records::{DECISION, RecordType, TypedKey};
 use serde::{Deserialize, Serialize};
 
 /// The decisions that add penalty time.
-pub const PENALTIES: RecordType<ContestDecision, 2> =
+pub const PENALTY_RECORDS: RecordType<ContestDecision, 2> =
     RecordType::new(DECISION, "penalty/{contest}/{id}");
 /// The decisions that pause judging.
-pub const PAUSES: RecordType<ContestDecision, 2> =
+pub const JUDGING_PAUSE_RECORDS: RecordType<ContestDecision, 2> =
     RecordType::new(DECISION, "pause/{contest}/{id}");
 
 /// A decision about a contest.
@@ -59,8 +59,8 @@ impl ContestDecision {
     #[must_use]
     pub fn key(&self, contest: &ContestId, id: &str) -> TypedKey<Self> {
         match self.effect {
-            Effect::Penalty { .. } => PENALTIES.key([contest, &id]),
-            Effect::Pause { .. } => PAUSES.key([contest, &id]),
+            Effect::Penalty { .. } => PENALTY_RECORDS.key([contest, &id]),
+            Effect::Pause { .. } => JUDGING_PAUSE_RECORDS.key([contest, &id]),
         }
     }
 

@@ -37,7 +37,7 @@ impl Feedback {
                 ordinal: run.ordinal,
                 testcase: format!("secret/{}", run.ordinal),
                 verdict: run.verdict,
-                message: match run.is_partial() {
+                message: match run.is_partially_correct() {
                     true => PARTIALLY_CORRECT.to_owned(),
                     false => in_words(run.verdict).to_owned(),
                 },

@@ -11,7 +11,7 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
-use super::records::{FILE_TEXTS, Write};
+use super::records::{APPLIED_FILE_TEXT_RECORDS, Write};
 use super::{Contest, ContestErrors, ContestProblem, Freeze, Phase, Schedule, Team};
 
 /// The characters in one record of a file's text. Escaped, they still fit into a record.
@@ -25,7 +25,7 @@ pub struct ContestFile {
     /// The contest as the file describes it.
     pub contest: Contest,
     /// Whether this server has seen it before.
-    pub sighting: FileComparison,
+    pub sighting: FileChangeSinceLastStart,
     text: String,
     hash: String,
     anchor: Timestamp,
@@ -33,7 +33,7 @@ pub struct ContestFile {
 
 /// How a file compares with the one that the same server read at its previous start.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum FileComparison {
+pub enum FileChangeSinceLastStart {
     /// It had no file for this contest.
     New,
     /// The file had other content.
@@ -82,7 +82,7 @@ impl ContestFile {
     pub fn parse(text: String, anchor: Timestamp) -> Result<Self, ContestErrors> {
         Ok(Self {
             contest: Contest::parse(&text, anchor)?,
-            sighting: FileComparison::New,
+            sighting: FileChangeSinceLastStart::New,
             hash: ContentHash::of(text.as_bytes()).to_string(),
             text,
             anchor,
@@ -103,10 +103,12 @@ impl ContestFile {
         };
         match self.sighting {
             _ if applied.hash == self.hash => {
-                self.sighting != FileComparison::Unchanged && exists && applied.removed.is_some()
+                self.sighting != FileChangeSinceLastStart::Unchanged
+                    && exists
+                    && applied.removed.is_some()
             }
-            FileComparison::Changed => true,
-            FileComparison::New | FileComparison::Unchanged => {
+            FileChangeSinceLastStart::Changed => true,
+            FileChangeSinceLastStart::New | FileChangeSinceLastStart::Unchanged => {
                 !applied.earlier.contains(&self.hash)
             }
         }
@@ -123,11 +125,13 @@ impl ContestFile {
 
     /// Returns the records that hold the text.
     #[must_use]
-    pub fn text_writes(&self) -> Vec<Write> {
+    pub fn writes_to_store_text(&self) -> Vec<Write> {
         let characters = Vec::from_iter(self.text.chars());
         let pieces = characters.chunks(PIECE_CHARS).map(String::from_iter);
         let write = |(number, piece): (usize, String)| {
-            FILE_TEXTS.key([&self.contest.id, &number]).to_write(&piece)
+            APPLIED_FILE_TEXT_RECORDS
+                .key([&self.contest.id, &number])
+                .to_write(&piece)
         };
         pieces.enumerate().map(write).collect()
     }
@@ -163,7 +167,7 @@ impl ContestFile {
             merged.problems = merge_problems(current, old, new);
             merge_teams(&mut merged, old, new);
             merged.move_assigned_starts(current, now);
-            merged.update_overtime();
+            merged.update_longest_extra_time();
         }
         let mut state = merged.file.take().unwrap_or_default();
         if !state.hash.is_empty() {

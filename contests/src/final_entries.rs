@@ -17,7 +17,7 @@ const PER_PIECE: usize = 200;
 
 /// The submissions of a finalised contest, in memory or in the store.
 #[derive(Clone)]
-pub struct FinalEntries(Arc<List>);
+pub struct FinalSubmissionIds(Arc<List>);
 
 struct List {
     /// Absent if the list was made in memory.
@@ -39,7 +39,7 @@ pub(crate) struct Piece {
     ids: Vec<u64>,
 }
 
-impl FinalEntries {
+impl FinalSubmissionIds {
     /// Returns the list of these submissions.
     pub fn of(ids: impl Iterator<Item = SubmissionId>) -> Self {
         let ids = sorted(ids.map(shortened).collect());
@@ -51,7 +51,7 @@ impl FinalEntries {
 
     /// Returns a list that is read when it is used.
     #[must_use]
-    pub fn stored(source: Box<dyn TeamSource>) -> Self {
+    pub fn lazy(source: Box<dyn TeamSource>) -> Self {
         Self(Arc::new(List {
             source: Some(source),
             loaded: OnceLock::new(),
@@ -86,15 +86,15 @@ impl FinalEntries {
     }
 }
 
-impl PartialEq for FinalEntries {
+impl PartialEq for FinalSubmissionIds {
     fn eq(&self, other: &Self) -> bool {
         Arc::ptr_eq(&self.0, &other.0) || self.load() == other.load()
     }
 }
 
-impl Eq for FinalEntries {}
+impl Eq for FinalSubmissionIds {}
 
-impl fmt::Debug for FinalEntries {
+impl fmt::Debug for FinalSubmissionIds {
     fn fmt(&self, formatter: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.0.loaded.fmt(formatter)
     }

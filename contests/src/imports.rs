@@ -18,8 +18,8 @@ use std::path::PathBuf;
 
 pub use self::contest_yaml::Overrides;
 pub use self::lists::is_unsupported_account_type;
-pub use self::roster::columns::{Field, Layout, SheetColumn, SheetPreview};
-pub use self::roster::matching::{ExistingRoster, Logins};
+pub use self::roster::columns::{Field, SheetColumn, SheetLayout, SheetPreview};
+pub use self::roster::matching::{ExistingRoster, LoginsByTeam};
 use crate::logos::Logo;
 use crate::{Affiliation, ContestBody, ProblemEntry, TeamBody};
 

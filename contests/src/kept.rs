@@ -9,10 +9,10 @@ use judging::packages::Subtask;
 use judging::records::{DECIDED_RESULT, RecordType};
 use serde::{Deserialize, Serialize};
 
-use crate::scoreboards::{Change, Outcome};
+use crate::scoreboards::{Outcome, ScoreboardEvent};
 
 /// The kept results about which the jury has decided.
-pub const DECIDED_RESULTS: RecordType<KeptResult, 2> =
+pub const JURY_DECIDED_RESULT_RECORDS: RecordType<KeptResult, 2> =
     RecordType::new(DECIDED_RESULT, "result/{contest}/{submission}");
 
 /// The result of a deleted submission.
@@ -40,7 +40,7 @@ impl KeptResult {
         let current = CurrentJudgement::of(self.judgement.submission, &self.amendments);
         let mut outcome = self.outcome.clone();
         if let Some((verdict, score)) = current.overridden {
-            outcome.earned = outcome.earned_subtasks().to_vec();
+            outcome.earned = outcome.base_subtasks_for_override().to_vec();
             // Version 1 of the rules counts subtasks only while their sum is the score.
             if score != outcome.score {
                 outcome.subtasks.retain_mut(|(path, points)| {
@@ -55,22 +55,22 @@ impl KeptResult {
 
     /// Returns the changes that give a scoreboard this result, whatever it had before.
     #[must_use]
-    pub fn scoreboard_changes(&self) -> [Change; 2] {
+    pub fn scoreboard_changes(&self) -> [ScoreboardEvent; 2] {
         let submission = self.judgement.submission;
         let decisions = u32::try_from(self.amendments.len()).unwrap_or(u32::MAX);
         let judgement = JudgementId {
             submission,
             generation: self.judgement.generation.saturating_add(decisions),
         };
-        let submitted = Change::Submitted {
+        let submitted = ScoreboardEvent::Submitted {
             submission,
             team: self.team.clone(),
             problem: self.problem.clone(),
             at: self.received_at,
         };
         match self.current_outcome() {
-            Some(outcome) => [submitted, Change::Judged { judgement, outcome }],
-            None => [submitted, Change::Withdrawn { submission }],
+            Some(outcome) => [submitted, ScoreboardEvent::Judged { judgement, outcome }],
+            None => [submitted, ScoreboardEvent::Withdrawn { submission }],
         }
     }
 }

@@ -35,11 +35,13 @@ pub use self::body::{
     ContestBody, EditError, MAX_PROBLEMS, PauseBody, ProblemEntry, TeamBody, check_id, check_text,
     parse_json,
 };
-pub use self::clocks::{Clock, ClockState};
+pub use self::clocks::{ClockState, TeamClock};
 pub use self::contest::{Contest, ContestProblem, SubmissionRejection};
 pub use self::feedback::Feedback;
-pub use self::files::{ContestFile, FileComparison, FileState, guess_problem_and_tenant_ids};
-pub use self::final_entries::FinalEntries;
+pub use self::files::{
+    ContestFile, FileChangeSinceLastStart, FileState, guess_problem_and_tenant_ids,
+};
+pub use self::final_entries::FinalSubmissionIds;
 pub use self::reading::ContestErrors;
 pub use self::schedule::{Freeze, Pause, Phase, Schedule, ScheduleAction, ScheduleChange};
 pub use self::search::Search;

@@ -111,7 +111,7 @@ mod tests {
             (Ok(logo), Ok(media_type)) => {
                 assert_eq!((&*logo.media_type, &*logo.bytes()), (media_type, bytes));
                 let record = serde_json::to_string(&logo).unwrap();
-                assert!(record.len() + 100 < judging::records::MAX_BYTES);
+                assert!(record.len() + 100 < judging::records::MAX_RECORD_TOTAL_BYTES);
             }
             (Err(rule), Err(word)) => assert!(rule.contains(word), "{rule}"),
             (found, _) => panic!("{found:?}"),

@@ -125,7 +125,7 @@ impl Keys for Reader<'_> {
         form: &str,
         convert: impl FnOnce(&Value) -> Option<T>,
     ) -> Option<T> {
-        yaml::read(self.map, key, form, convert).unwrap_or_else(|error| {
+        yaml::convert_optional_field(self.map, key, form, convert).unwrap_or_else(|error| {
             self.error(key, &error.to_string());
             None
         })
@@ -138,7 +138,7 @@ impl<'a> Reader<'a> {
     }
 
     fn value(&self, key: &str) -> Option<&'a Value> {
-        yaml::get(self.map, key)
+        yaml::get_non_null(self.map, key)
     }
 
     fn unknown(&mut self, known: &[&str]) {
@@ -154,7 +154,7 @@ impl<'a> Reader<'a> {
 
     fn text(&mut self, key: &str) -> Option<String> {
         self.read(key, "text", |value| {
-            yaml::text(value).filter(|text| !text.trim().is_empty())
+            yaml::scalar_as_string(value).filter(|text| !text.trim().is_empty())
         })
     }
 
@@ -163,7 +163,7 @@ impl<'a> Reader<'a> {
             self.error(key, "is missing");
             return String::new();
         };
-        let id = yaml::text(value).unwrap_or_default();
+        let id = yaml::scalar_as_string(value).unwrap_or_default();
         if let Err(error) = check_id(key, &id) {
             let found = yaml::display_value(value);
             self.errors
@@ -177,7 +177,7 @@ impl<'a> Reader<'a> {
         let is_open = body.open_registration == Some(true);
         ContestBody {
             name: Some(body.name.unwrap_or_else(|| id.to_owned())),
-            languages: self.read("languages", "a list of names", yaml::texts),
+            languages: self.read("languages", "a list of names", yaml::list_as_strings),
             medals: self.read("medals", "like {gold: 4, silver: 4, bronze: 4}", as_in_json),
             problems: Some(self.problems()),
             teams: (!is_open || self.value("teams").is_some()).then(|| self.teams(is_open)),
@@ -221,8 +221,11 @@ impl<'a> Reader<'a> {
 
     fn time(&mut self, key: &str) -> Option<Timestamp> {
         let value = self.value(key)?;
-        let zone = self.value("time_zone").and_then(yaml::text);
-        let time = parse_local_time(&yaml::text(value).unwrap_or_default(), zone.as_deref());
+        let zone = self.value("time_zone").and_then(yaml::scalar_as_string);
+        let time = parse_local_time(
+            &yaml::scalar_as_string(value).unwrap_or_default(),
+            zone.as_deref(),
+        );
         if let Err(reason) = &time {
             self.error(
                 key,
@@ -237,7 +240,7 @@ impl<'a> Reader<'a> {
             self.error(key, "is missing");
         }
         let length = self.read(key, "like 5:00:00 or 5h", |value| {
-            parse_human_duration(&yaml::text(value)?)
+            parse_human_duration(&yaml::scalar_as_string(value)?)
         });
         if required && length == Some(Duration::ZERO) {
             self.error(key, "must be longer than zero");
@@ -250,7 +253,7 @@ impl<'a> Reader<'a> {
             self.error("start_time", "is missing");
             return now;
         };
-        let text = yaml::text(value).unwrap_or_default();
+        let text = yaml::scalar_as_string(value).unwrap_or_default();
         let shift = |offset: &str| parse_human_duration(offset).map(millis);
         let relative = match text.trim().strip_prefix("now") {
             Some("") => Some(now),
@@ -348,7 +351,7 @@ impl<'a> Reader<'a> {
                 name: reader.text("name"),
                 organization: reader.text("organization"),
                 status: reader.read("status", statuses, as_in_json),
-                groups: reader.read("groups", "a list of names", yaml::texts),
+                groups: reader.read("groups", "a list of names", yaml::list_as_strings),
                 location: reader.text("location"),
                 icpc_id: reader.text("icpc_id"),
                 extra_time: reader.clock_length("extra_time"),

@@ -14,10 +14,10 @@ use super::{
     Affiliation, Contest, ContestProblem, FileState, IdMap, Schedule, Settings, Team, TeamSet,
     Teams,
 };
-use crate::final_entries::{FinalEntries, Piece};
+use crate::final_entries::{FinalSubmissionIds, Piece};
 
 /// The head. The contest exists once this is written.
-pub const HEADS: RecordType<ContestHead, 1> = RecordType::new(CONTEST, "{contest}");
+pub const CONTEST_HEAD_RECORDS: RecordType<ContestHead, 1> = RecordType::new(CONTEST, "{contest}");
 /// Its name and rules.
 const SETTINGS: RecordType<Settings, 1> = RecordType::new(CONTEST, "{contest}/settings");
 /// Its times.
@@ -28,12 +28,12 @@ const FINAL_ENTRIES: RecordType<Piece, 2> = RecordType::new(CONTEST, "{contest}/
 const PROBLEMS: RecordType<Placed<ContestProblem>, 2> =
     RecordType::new(CONTEST, "{contest}/problem/{name}");
 /// What the name of each problem means.
-pub const BINDINGS: RecordType<ProblemBinding, 2> =
+pub const PROBLEM_BINDING_RECORDS: RecordType<ProblemBinding, 2> =
     RecordType::new(CONTEST, "{contest}/binding/{name}");
 /// Each team with its position.
 const TEAMS: RecordType<Placed<Team>, 2> = RecordType::new(CONTEST, "{contest}/team/{id}");
 /// The team for which an account plays.
-pub const MEMBERS: RecordType<TeamId, 2> =
+pub const TEAM_MEMBER_RECORDS: RecordType<TeamId, 2> =
     RecordType::new(CONTEST, "{contest}/member/{account id}");
 /// Each removed team that has a history.
 const REMOVED_TEAMS: RecordType<Team, 2> = RecordType::new(CONTEST, "{contest}/removed-team/{id}");
@@ -46,9 +46,11 @@ const GROUPS: RecordType<Affiliation, 2> = RecordType::new(CONTEST, "{contest}/g
 /// Any record of a contest except its head.
 pub const CONTEST_PARTS: RecordType<IgnoredAny, 2> = RecordType::new(CONTEST, "{contest}/{part}");
 /// The version of the file that was last applied.
-pub const FILE_STATES: RecordType<FileState, 1> = RecordType::new(CONTEST, "{contest}/file");
+pub const APPLIED_FILE_VERSION_RECORDS: RecordType<FileState, 1> =
+    RecordType::new(CONTEST, "{contest}/file");
 /// The text of that version, in pieces.
-pub const FILE_TEXTS: RecordType<String, 2> = RecordType::new(CONTEST, "{contest}/text/{number}");
+pub const APPLIED_FILE_TEXT_RECORDS: RecordType<String, 2> =
+    RecordType::new(CONTEST, "{contest}/text/{number}");
 
 /// The owner of a contest.
 #[derive(Clone, Debug, Serialize, Deserialize)]
@@ -76,9 +78,9 @@ pub struct ContestAssembler {
     schedule: Option<Schedule>,
     /// When the results were finalised, according to the first record of the final entries.
     listed_at: Option<Timestamp>,
-    /// Reads the final entries. It must be set anew when one of [their records](is_final_entries)
-    /// changes.
-    pub final_entries: Option<FinalEntries>,
+    /// Reads the final entries. It must be set anew when one of [their
+    /// records](is_final_submission_ids_record) changes.
+    pub final_entries: Option<FinalSubmissionIds>,
     problems: BTreeMap<String, Placed<ContestProblem>>,
     bindings: BTreeMap<ProblemId, ProblemBinding>,
     /// Applying one of their records reads all of them, unless they are in memory.
@@ -101,9 +103,9 @@ pub fn is_team_set_record(part: &str) -> bool {
         .is_some_and(|(sort, _)| sorts.contains(&sort))
 }
 
-/// Whether a record is a piece of the [`FinalEntries`].
+/// Whether a record is a piece of the [`FinalSubmissionIds`].
 #[must_use]
-pub fn is_final_entries(part: &str) -> bool {
+pub fn is_final_submission_ids_record(part: &str) -> bool {
     part.starts_with("final/")
 }
 
@@ -120,11 +122,12 @@ pub fn account_id_of_member_key(part: &str) -> Option<&str> {
 }
 
 impl TeamSet {
-    /// Like [`ContestAssembler::set`], for a record that [belongs to the teams](is_team_set_record).
+    /// Like [`ContestAssembler::apply_record`], for a record that [belongs to the
+    /// teams](is_team_set_record).
     ///
     /// # Errors
     /// Fails if the value does not match the key. Nothing changes then.
-    pub fn apply(&mut self, part: &str, value: &str) -> Result<(), serde_json::Error> {
+    pub fn apply_record(&mut self, part: &str, value: &str) -> Result<(), serde_json::Error> {
         match part.split_once('/').unwrap_or((part, "")) {
             ("team", id) if value.is_empty() => drop(self.remove_record(&id.into())),
             ("team", _) => self.put(parse_team(value)?),
@@ -143,7 +146,7 @@ impl ContestAssembler {
     ///
     /// # Errors
     /// Fails if the value does not match the key. Nothing changes then.
-    pub fn set(&mut self, part: &str, value: &str) -> Result<(), serde_json::Error> {
+    pub fn apply_record(&mut self, part: &str, value: &str) -> Result<(), serde_json::Error> {
         match part.split_once('/').unwrap_or((part, "")) {
             ("", _) => self.head = parse(value)?,
             ("settings", _) => self.settings = parse(value)?,
@@ -158,7 +161,7 @@ impl ContestAssembler {
                 Some(binding) => drop(self.bindings.insert(name.into(), binding)),
                 None => drop(self.bindings.remove(&ProblemId::from(name))),
             },
-            _ if is_team_set_record(part) => self.teams.apply(part, value)?,
+            _ if is_team_set_record(part) => self.teams.apply_record(part, value)?,
             _ => {}
         }
         Ok(())
@@ -166,7 +169,7 @@ impl ContestAssembler {
 
     /// Returns the state of the contest's file, which outlives a deleted contest.
     #[must_use]
-    pub fn file_state(&self) -> Option<&FileState> {
+    pub fn applied_file_version(&self) -> Option<&FileState> {
         self.file.as_ref()
     }
 
@@ -195,7 +198,7 @@ impl ContestAssembler {
             teams: self.teams.clone(),
             file: self.file.clone(),
         };
-        contest.update_overtime();
+        contest.update_longest_extra_time();
         Some(contest)
     }
 }
@@ -216,7 +219,12 @@ pub fn diff_writes(old: Option<&Contest>, new: &Contest) -> [Vec<Write>; 2] {
     let id = &new.id;
     let had = old.map_or(&none, |it| &it.teams);
     let has = &new.teams;
-    all.extend(keyed_writes(&MEMBERS, id, &had.members, &has.members));
+    all.extend(keyed_writes(
+        &TEAM_MEMBER_RECORDS,
+        id,
+        &had.members,
+        &has.members,
+    ));
     all.extend(keyed_writes(&REMOVED_TEAMS, id, &had.removed, &has.removed));
     all.extend(keyed_writes(
         &ORGANIZATIONS,
@@ -273,7 +281,7 @@ fn parts(contest: &Contest) -> BTreeMap<String, Write> {
         external_id: contest.external_id.clone(),
     };
     let mut all = vec![
-        HEADS.key([id]).to_write(&head),
+        CONTEST_HEAD_RECORDS.key([id]).to_write(&head),
         SETTINGS.key([id]).to_write(&contest.settings),
         SCHEDULES.key([id]).to_write(&contest.schedule),
     ];
@@ -284,10 +292,10 @@ fn parts(contest: &Contest) -> BTreeMap<String, Write> {
         contest
             .file
             .iter()
-            .map(|it| FILE_STATES.key([id]).to_write(it)),
+            .map(|it| APPLIED_FILE_VERSION_RECORDS.key([id]).to_write(it)),
     );
     for (name, binding) in &contest.bindings {
-        all.push(BINDINGS.key([id, name]).to_write(binding));
+        all.push(PROBLEM_BINDING_RECORDS.key([id, name]).to_write(binding));
     }
     for (position, problem) in (0..).zip(&contest.problems) {
         let placed = Placed {

@@ -8,7 +8,7 @@ use std::time::Duration;
 use judging::ids::Timestamp;
 use serde::{Deserialize, Serialize};
 
-use super::{EditError, FinalEntries};
+use super::{EditError, FinalSubmissionIds};
 use crate::clocks::fields::MAX_LENGTH;
 
 /// The most pauses of one contest.
@@ -28,7 +28,8 @@ pub struct Schedule {
         skip_serializing_if = "Option::is_none"
     )]
     pub window: Option<Duration>,
-    /// The longest extra time of an official team. See [`crate::Contest::update_overtime`].
+    /// The longest extra time of an official team. See
+    /// [`crate::Contest::update_longest_extra_time`].
     #[serde(skip)]
     pub overtime: Duration,
     /// When an organiser ended all extra time.
@@ -49,7 +50,7 @@ pub struct Schedule {
     /// The submissions that count in the final results, which have records of their own. Results
     /// that were finalised before 0.3.0 have no such list.
     #[serde(skip)]
-    pub final_entries: Option<FinalEntries>,
+    pub final_entries: Option<FinalSubmissionIds>,
 }
 
 /// An interval that does not count as contest time.

@@ -54,7 +54,7 @@ pub use self::rows::{Cell, CountedSubtask, GroupRank, Medal, OwnRow, Row};
 pub use self::standings::{RowOrder, Standings};
 pub use self::supplement::FeedSupplement;
 pub use self::valuation::ProblemValuation;
-use crate::{Contest, FinalEntries, SharedMap};
+use crate::{Contest, FinalSubmissionIds, SharedMap};
 
 /// The most teams that an edit changes without a noticeable delay.
 const FEW_TEAMS: usize = 256;
@@ -102,7 +102,7 @@ pub enum View {
 
 /// An event that affects a scoreboard.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Change {
+pub enum ScoreboardEvent {
     /// A submission was received.
     Submitted {
         /// The submission.
@@ -206,7 +206,7 @@ impl Scoreboard {
 
     /// Returns what the boards are computed from.
     #[must_use]
-    pub fn history(&self) -> &ScoreboardInputs {
+    pub fn inputs(&self) -> &ScoreboardInputs {
         &self.history
     }
 
@@ -236,13 +236,13 @@ impl Scoreboard {
 
     /// Returns the list of submissions for results that become final now.
     #[must_use]
-    pub fn final_entries(&self) -> FinalEntries {
-        FinalEntries::of(self.history.entries.keys().copied())
+    pub fn submission_ids_to_finalize(&self) -> FinalSubmissionIds {
+        FinalSubmissionIds::of(self.history.entries.keys().copied())
     }
 
     /// Returns the submissions that were stored after the results became final, ordered by id.
     #[must_use]
-    pub fn excluded_submissions(&self) -> Vec<SubmissionId> {
+    pub fn submissions_excluded_from_final_results(&self) -> Vec<SubmissionId> {
         let contest = &self.history.contest;
         let all = self.history.entries.iter();
         let excluded =
@@ -254,7 +254,7 @@ impl Scoreboard {
 
     /// Returns the scale of the last accepted submission to each problem, by its listed id.
     #[must_use]
-    pub fn scales(&self, view: View) -> HashMap<ProblemId, ScoreScale> {
+    pub fn score_scales(&self, view: View) -> HashMap<ProblemId, ScoreScale> {
         let both = self
             .history
             .contest
@@ -306,9 +306,9 @@ impl Scoreboard {
     }
 
     /// Applies a change. Judgements of unknown submissions are ignored.
-    pub fn apply(&mut self, change: &Change) {
+    pub fn apply(&mut self, change: &ScoreboardEvent) {
         match change {
-            Change::Submitted {
+            ScoreboardEvent::Submitted {
                 submission,
                 team,
                 problem,
@@ -325,8 +325,8 @@ impl Scoreboard {
                     .insert((team.clone(), *at, *submission), ());
                 self.put(*submission, entry);
             }
-            Change::Submitted { .. } => {}
-            Change::Judged { judgement, outcome } => {
+            ScoreboardEvent::Submitted { .. } => {}
+            ScoreboardEvent::Judged { judgement, outcome } => {
                 let entry = self.history.entries.get(&judgement.submission);
                 let newest = |entry: &Entry| entry.judged.as_ref().map_or(0, |it| it.0);
                 if let Some(entry) = entry.filter(|it| newest(it) <= judgement.generation) {
@@ -337,19 +337,19 @@ impl Scoreboard {
                     self.put(judgement.submission, entry);
                 }
             }
-            Change::Withdrawn { submission } => {
+            ScoreboardEvent::Withdrawn { submission } => {
                 if let Some(entry) = self.history.entries.remove(submission) {
                     self.jury.update(*submission, &entry, &self.history);
                     self.public.update(*submission, &entry, &self.history);
                 }
             }
-            Change::Penalised { team, minutes } => {
+            ScoreboardEvent::Penalised { team, minutes } => {
                 if self.history.penalties.insert(team.clone(), *minutes) != Some(*minutes) {
                     self.jury.penalise(team);
                     self.public.penalise(team);
                 }
             }
-            Change::Thawed => {
+            ScoreboardEvent::Thawed => {
                 self.history.is_thawed = true;
                 for (id, entry) in self.history.in_order() {
                     self.public.update(id, entry, &self.history);
@@ -367,7 +367,7 @@ impl Scoreboard {
     /// Returns whether any row of a board has changed since the last call to
     /// [`Scoreboard::standings`].
     #[must_use]
-    pub fn has_changed(&self, view: View) -> bool {
+    pub fn has_changed_since_last_standings(&self, view: View) -> bool {
         self.board(view).has_changed()
     }
 

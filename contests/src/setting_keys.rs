@@ -23,7 +23,7 @@ pub(crate) trait Keys {
     /// Reads a window or extra time.
     fn clock_length(&mut self, key: &str) -> Option<String> {
         self.read(key, fields::LENGTHS, |it| {
-            yaml::text(it).filter(|text| fields::length(key, text).is_ok())
+            yaml::scalar_as_string(it).filter(|text| fields::length(key, text).is_ok())
         })
     }
 }
@@ -46,9 +46,9 @@ pub(crate) fn settings(keys: &mut impl Keys) -> ContestBody {
         fork_server: flag("fork_server"),
         open_registration: flag("open_registration"),
         virtual_participation: flag("virtual_participation"),
-        name: keys.read("name", "text", yaml::text),
-        formal_name: keys.read("formal_name", "text", yaml::text),
-        rules: keys.read("rules", "text", yaml::text),
+        name: keys.read("name", "text", yaml::scalar_as_string),
+        formal_name: keys.read("formal_name", "text", yaml::scalar_as_string),
+        rules: keys.read("rules", "text", yaml::scalar_as_string),
         scoring: keys.read("scoring", rules, as_in_json).or(of_type),
         penalty_minutes: keys.read("penalty_time", "whole minutes", minutes),
         feedback: keys.read("feedback", "verdict, testcase or full", as_in_json),
@@ -60,7 +60,7 @@ pub(crate) fn settings(keys: &mut impl Keys) -> ContestBody {
 }
 
 pub(crate) fn length(value: &Value) -> Option<Duration> {
-    match yaml::text(value)?.trim_start_matches('+') {
+    match yaml::scalar_as_string(value)?.trim_start_matches('+') {
         "0" => Some(Duration::ZERO),
         text => parse_human_duration(text),
     }

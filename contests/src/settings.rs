@@ -173,7 +173,7 @@ impl Settings {
 
     /// Whether only the total is rounded, and not the score of each problem.
     #[must_use]
-    pub fn has_exact_totals(&self) -> bool {
+    pub fn rounds_only_totals(&self) -> bool {
         self.scoring_version >= 3
     }
 

@@ -131,7 +131,10 @@ impl Sheet {
     ///
     /// # Errors
     /// [`SheetError`].
-    pub fn read_long_list(bytes: &[u8], weight: impl Fn(&str) -> u32) -> Result<Self, SheetError> {
+    pub fn read_with_higher_limits(
+        bytes: &[u8],
+        weight: impl Fn(&str) -> u32,
+    ) -> Result<Self, SheetError> {
         if bytes.starts_with(WORKBOOK_START) {
             return Self::read(bytes, weight);
         }

@@ -159,7 +159,7 @@ impl Team {
 
     /// Whether both have the same name and organisation, apart from case and spacing.
     #[must_use]
-    pub fn is_named_like(&self, other: &Self) -> bool {
+    pub fn has_same_name_and_organization(&self, other: &Self) -> bool {
         let names = |it: &Self| (folded(&it.name), it.organization.as_deref().map(folded));
         names(self) == names(other)
     }
@@ -202,11 +202,11 @@ impl TeamSet {
     }
 
     /// Returns the teams with a higher id than `after`, or all of them.
-    pub fn after<'a>(
+    pub fn iter_after<'a>(
         &'a self,
         after: Option<&TeamId>,
     ) -> impl Iterator<Item = &'a Arc<Team>> + use<'a> {
-        self.by_id.after(after).map(|it| it.1)
+        self.by_id.iter_after(after).map(|it| it.1)
     }
 
     /// Returns the logos in use.
@@ -216,7 +216,7 @@ impl TeamSet {
 
     /// Returns the teams in the order in which they were added.
     #[must_use]
-    pub fn in_order(&self) -> Vec<&Arc<Team>> {
+    pub fn in_insertion_order(&self) -> Vec<&Arc<Team>> {
         let mut all = Vec::from_iter(self.iter());
         all.sort_by_key(|team| team.position);
         all
@@ -288,7 +288,9 @@ impl TeamSet {
     /// Names the removed team.
     pub fn check_id_reuse(&self, team: &Team) -> Result<(), EditError> {
         match self.removed.get(team.id.as_str()) {
-            Some(old) if self.get(&team.id).is_none() && !old.is_named_like(team) => {
+            Some(old)
+                if self.get(&team.id).is_none() && !old.has_same_name_and_organization(team) =>
+            {
                 let of = old.organization.as_ref().map(|it| format!(" of {it}"));
                 Err(EditError::Conflict(format!(
                     "the id {} belongs to the removed team {}{}, which has submissions, questions \

@@ -247,7 +247,7 @@ fn contest_round_trips_through_records_and_edits_write_only_changes() {
     let new = edit(&old, &body, 0).unwrap();
     for (from, to) in [(None, &old), (Some(&old), &new)] {
         for records::Write { key, value, .. } in diff_writes(from, to).concat() {
-            assembly.set(split_key(&key).1, &value).unwrap();
+            assembly.apply_record(split_key(&key).1, &value).unwrap();
         }
         assert_eq!(assembly.contest(&to.id).as_ref(), Some(to));
     }
@@ -286,15 +286,15 @@ fn changed_contest_file_overrides_edits_only_in_the_changed_fields() {
         (minutes(&merged), &merged.problems),
         ([0, 240, 315], &edited.problems)
     );
-    let teams = merged.teams.in_order().into_iter();
+    let teams = merged.teams.in_insertion_order().into_iter();
     let teams = Vec::from_iter(teams.map(|it| format!("{} {:?}", it.name, it.status)));
     assert_eq!(teams, ["Other Hidden", "late Ranked", "t3 Ranked"]);
 
     // Another gateway still has the first version. Only going back to it is a change.
     let mut first = first;
     for (sighting, is_due) in [
-        (FileComparison::Unchanged, false),
-        (FileComparison::Changed, true),
+        (FileChangeSinceLastStart::Unchanged, false),
+        (FileChangeSinceLastStart::Changed, true),
     ] {
         first.sighting = sighting;
         assert_eq!(first.needs_applying(merged.file.as_ref(), true), is_due);

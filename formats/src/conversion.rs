@@ -57,7 +57,7 @@ pub struct Converted {
     pub plan: BuildPlan,
     /// What was left out or assumed.
     pub warnings: Vec<PackageWarning>,
-    /// What was not used. The caller must apply [`ImportOrigin::check`].
+    /// What was not used. The caller must apply [`ImportOrigin::check_no_verdict_affecting_loss`].
     pub origin: ImportOrigin,
 }
 

@@ -7,15 +7,17 @@ use std::fmt;
 use std::path::{Path, PathBuf};
 
 use judging::packages::archives::foreign::FOREIGN_SETTINGS_FILES;
-use judging::packages::{PackageError, has_settings, has_test_group_dirs, is_package, plain};
+use judging::packages::{
+    PackageError, has_problem_config_file, has_test_group_dirs, is_package, plain,
+};
 
 use super::model::Problem;
 use super::olympiad::programs;
 use super::source::ProblemDir;
 
 /// The reason why an FPS file is refused.
-pub const FPS_UNSUPPORTED_MESSAGE: &str = "FPS (FreeProblemSet XML, from HUSTOJ) is not supported; import the \
-    test data as a plain folder instead";
+pub const FPS_UNSUPPORTED_MESSAGE: &str = "FPS (FreeProblemSet XML, from HUSTOJ) is not \
+    supported; import the test data as a plain folder instead";
 const QDUOJ_REFUSAL: &str =
     "QDUOJ exports are not supported; import the directory testcase as a plain folder instead";
 const PCMS_REFUSAL: &str =
@@ -207,7 +209,7 @@ pub fn is_fps(start: &[u8]) -> bool {
 fn is_kattis(dir: &Path) -> bool {
     let has = |name: &str| dir.join(name).exists();
     has_test_group_dirs(dir)
-        && (has_settings(dir) || has(".timelimit") || has("submissions/accepted"))
+        && (has_problem_config_file(dir) || has(".timelimit") || has("submissions/accepted"))
 }
 
 /// Old CMS tasks keep their settings outside their directory. As a plain folder, such a task would

@@ -53,9 +53,10 @@ pub struct Problem {
     pub judging: judging::Judging,
     /// Makes it a communication problem. A checker then judges what the manager prints.
     pub manager: Option<ManagerProgram>,
-    /// The programs that [`Generation::generator`] refers to.
+    /// The programs that [`GeneratorInvocation::generator`] refers to.
     pub generators: Vec<Program>,
-    /// The input validators that [`ValidatorInvocation::validator`] refers to. They accept with exit code 0.
+    /// The input validators that [`ValidatorInvocation::validator`] refers to. They accept with
+    /// exit code 0.
     pub validators: Vec<Program>,
     /// The jury's solutions.
     pub solutions: Vec<Solution>,
@@ -180,12 +181,12 @@ pub enum Input {
     /// The problem contains it.
     Given(Content),
     /// A generator writes it.
-    Generated(Generation),
+    Generated(GeneratorInvocation),
 }
 
 /// A run of a generator.
 #[derive(Clone, Debug, Default)]
-pub struct Generation {
+pub struct GeneratorInvocation {
     /// An index into [`Problem::generators`].
     pub generator: usize,
     /// The arguments, which are passed unchanged.

@@ -73,12 +73,12 @@ impl<'a> Node<'a> {
     }
 
     pub(crate) fn value(&self, key: &str) -> Option<&'a Value> {
-        yaml::get(self.map, key)
+        yaml::get_non_null(self.map, key)
     }
 
     /// Reads a scalar. Empty text counts as absent.
     pub(crate) fn text(&self, key: &str) -> Result<Option<String>> {
-        let text = self.one(key, "text", yaml::text)?;
+        let text = self.one(key, "text", yaml::scalar_as_string)?;
         Ok(text.filter(|text| !text.is_empty()))
     }
 
@@ -101,7 +101,7 @@ impl<'a> Node<'a> {
     }
 
     pub(crate) fn texts(&self, key: &str) -> Result<Vec<String>> {
-        self.many(key, "a list of strings", yaml::text)
+        self.many(key, "a list of strings", yaml::scalar_as_string)
     }
 
     /// Converts a value. `expected` describes the valid ones.

@@ -9,7 +9,7 @@ pub(crate) mod testing;
 pub(crate) mod tools;
 
 use judging::packages::PackageError;
-use judging::validation::Preset;
+use judging::validation::ComparisonPreset;
 
 use super::model::scoring::{Aggregation, Subtask};
 use super::model::{Answer, ExpectedResult, Problem, ScoreFraction};
@@ -27,7 +27,7 @@ pub(crate) type Result<T, E = PackageError> = std::result::Result<T, E>;
 /// Returns a problem that is compiled and compared as in CMS.
 pub(crate) fn problem() -> Problem {
     let mut problem = Problem::default();
-    problem.judging.comparison = Some(Preset::Cms);
+    problem.judging.comparison = Some(ComparisonPreset::Cms);
     problem.judging.defines = vec!["EVAL".to_owned()];
     problem
 }

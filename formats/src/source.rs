@@ -10,7 +10,7 @@ use std::cell::{Cell, RefCell};
 use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 
-use judging::packages::archives::foreign::{is_dispensable, is_echo_generator_link};
+use judging::packages::archives::foreign::{is_echo_generator_link, is_safe_to_omit};
 use judging::packages::leftovers::{self, UnusedFile};
 use judging::packages::report::Resemblance;
 use judging::packages::tree::{Dir, Entry, PackageTree};
@@ -231,7 +231,7 @@ impl ProblemDir {
 
     /// Records that a file has an effect on the package.
     pub(crate) fn mark_used(&self, content: &Content) {
-        self.used.borrow_mut().extend(content.identity());
+        self.used.borrow_mut().extend(content.canonical_path());
     }
 
     /// Records that the original system does not use the file `path` either.
@@ -355,7 +355,7 @@ impl ProblemDir {
     }
 
     fn entries(&self, dir: &Dir) -> Result<Vec<Entry>, PackageError> {
-        let mut names = self.tree.names(dir)?;
+        let mut names = self.tree.entry_names(dir)?;
         let litter = ["__MACOSX", "__pycache__", "Thumbs.db", "desktop.ini"];
         names.retain(|name| !litter.contains(&name.as_str()));
         let mut entries = Vec::new();
@@ -363,7 +363,7 @@ impl ProblemDir {
             let path = dir.path.join(&name).to_string_lossy().into_owned();
             match self.tree.find(dir, &name) {
                 Err(PackageError::EscapingLink { .. }) if self.is_echo(&path) => {}
-                Err(PackageError::EscapingLink { .. }) if is_dispensable(&path) => {
+                Err(PackageError::EscapingLink { .. }) if is_safe_to_omit(&path) => {
                     self.warn(&path, "is a link out of the problem and is left out");
                 }
                 found => entries.extend(found?),

@@ -10,7 +10,7 @@ use std::path::Path;
 use std::time::Duration;
 
 use judging::packages;
-use judging::packages::archives::foreign::id_from_name;
+use judging::packages::archives::foreign::problem_id_from_base_name;
 use judging::packages::{PackageError, ProblemPackage};
 
 use super::SourceFormat::{Cms, Dmoj, Fps, Hydro, Pcms, Polygon, Qduoj, Tps};
@@ -108,7 +108,10 @@ fn other_formats_and_collections_are_refused_by_name() {
 #[test]
 fn problem_id_drops_the_revision_suffix_of_polygon_archives_only() {
     let names = ["a-b-12$linux", "a-1$windows (2)", "a-12", "..-1$linux"];
-    assert_eq!(names.map(id_from_name), ["a-b", "a", "a-12", "..-1$linux"]);
+    assert_eq!(
+        names.map(problem_id_from_base_name),
+        ["a-b", "a", "a-12", "..-1$linux"]
+    );
 }
 
 #[test]

@@ -12,7 +12,9 @@ pub(crate) mod yaml;
 use std::path::Path;
 use std::time::Duration;
 
-use ::judging::packages::{EXTENDED_VERSION, FILE_NAME_RULE, PackageError, is_file_name};
+use ::judging::packages::{
+    EXTENDED_FORMAT_VERSION, IO_FILE_NAME_RULE, PackageError, is_valid_io_file_name,
+};
 use serde_json::json;
 
 pub(crate) use self::output::{Output, is_path};
@@ -83,9 +85,9 @@ fn check(problem: &Problem, source: &ProblemDir) -> Result<(), PackageError> {
         }
     }
     let mut files = problem.input_file.iter().chain(&problem.output_file);
-    match files.find(|name| !is_file_name(name)) {
+    match files.find(|name| !is_valid_io_file_name(name)) {
         Some(name) => broken(&format!(
-            "the input or output \"{name}\" must be {FILE_NAME_RULE}"
+            "the input or output \"{name}\" must be {IO_FILE_NAME_RULE}"
         )),
         None => Ok(()),
     }
@@ -104,7 +106,7 @@ fn name_after_answers(problem: &mut Problem) {
 
 fn metadata(problem: &Problem, out: &mut Output<'_>) {
     let mut set = |key, value| out.set("problem.yaml", key, value);
-    set("problem_format_version", json!(EXTENDED_VERSION));
+    set("problem_format_version", json!(EXTENDED_FORMAT_VERSION));
     if problem.allow_file_writing {
         set("allow_file_writing", json!(true));
     }

@@ -6,7 +6,7 @@ use std::io::{Cursor, Write};
 use std::path::Path;
 
 use contests::imports::accounts::AccountList;
-use contests::imports::{ExistingRoster, Import, Layout, Overrides};
+use contests::imports::{ExistingRoster, Import, Overrides, SheetLayout};
 use contests::{Contest, TeamBody};
 use judging::ids::Timestamp;
 use statements::{ConverterJob, ConverterOutput, Statements};
@@ -104,7 +104,7 @@ pub fn spreadsheet(data: &[u8]) {
     let mut known = ExistingRoster::default();
     // The second import matches the rows with the teams of the first.
     for _ in 0..2 {
-        let import = Import::of_sheet(&bytes, &Layout::default(), &known);
+        let import = Import::of_sheet(&bytes, &SheetLayout::default(), &known);
         assert!(
             !WORKBOOK.contains(&data) || import.teams.len() == 1,
             "the seeds are valid"

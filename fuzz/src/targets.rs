@@ -140,7 +140,7 @@ fn grade(package: &ProblemPackage) {
     let mut grading = Grading::new(package);
     let result = TestcaseResult {
         multiplier: Some(0.3),
-        ..TestcaseResult::of(Verdict::Ac)
+        ..TestcaseResult::from_verdict(Verdict::Ac)
     };
     while let Some(testcase) = grading.start_next_testcase() {
         grading.record(testcase, result);

@@ -181,12 +181,12 @@ impl Amendment {
         has_verdict: impl FnMut(JudgementId) -> bool,
     ) -> bool {
         known.iter().all(|it| it.id != self.id)
-            && self.required_verdicts().into_iter().all(has_verdict)
+            && self.prerequisite_judgements().into_iter().all(has_verdict)
     }
 
     /// Returns the verdicts that must precede this amendment in the log.
     #[must_use]
-    pub fn required_verdicts(&self) -> [JudgementId; 2] {
+    pub fn prerequisite_judgements(&self) -> [JudgementId; 2] {
         [JudgementId::first(self.submission), self.measured()]
     }
 

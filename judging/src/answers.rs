@@ -25,7 +25,8 @@ pub fn unpack(
     content: &[u8],
     max_bytes: u64,
 ) -> Result<Vec<SourceFile>, String> {
-    let is_answer = |entry: &Entry| entry.is_visible_file() && entry.parts().all(|it| it != "..");
+    let is_answer =
+        |entry: &Entry| entry.is_visible_file() && entry.path_components().all(|it| it != "..");
     let files = zips::read_files(content, MAX_FILES, max_bytes, is_answer);
     let mut files = files.map_err(|error| match error {
         ReadError::TooManyEntries => format!("the archive has more than {MAX_FILES} files"),

@@ -21,7 +21,7 @@ pub const DEFAULT_FULL_SCORE: f64 = 100.0;
 
 /// The calling convention of a program in a package: its arguments and how its result is read.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
-pub enum Convention {
+pub enum CallingConvention {
     /// The package format's convention: the output is on standard input, exit code 42 accepts and
     /// 43 rejects.
     #[default]
@@ -118,7 +118,7 @@ impl CheckerOutput<'_> {
     }
 }
 
-impl Convention {
+impl CallingConvention {
     /// Returns the convention of a program that declares `protocol`.
     #[must_use]
     pub fn from_protocol(protocol: Protocol, is_interactor: bool) -> Self {
@@ -188,7 +188,8 @@ impl Convention {
             .unwrap_or(self.protocol().checker_arguments())
     }
 
-    /// Returns whether the result is complete only after [`Convention::result_from_score_file`].
+    /// Returns whether the result is complete only after
+    /// [`CallingConvention::result_from_score_file`].
     #[must_use]
     pub fn has_score_file(self) -> bool {
         matches!(self.protocol(), Protocol::Lemon | Protocol::HydroKattis)
@@ -236,7 +237,7 @@ impl Convention {
         };
         let checked = match self {
             _ if was_stopped => Ok(CheckerResult {
-                decision: validators::decide_with_label(&who, evidence),
+                decision: validators::decision_from_exit_with_label(&who, evidence),
                 points: None,
                 message: printed.stderr.trim().to_owned(),
             }),

@@ -27,5 +27,5 @@ pub use body::{
 pub use editor::{Edit, Editor, SourceNameLookup};
 pub use effects::RequestedSettings;
 pub use error::DefinitionError;
-pub use group_names::readable_directory;
+pub use group_names::directory_display_name;
 pub use reading::{Definition, TestcaseContent};

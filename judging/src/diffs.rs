@@ -184,7 +184,8 @@ mod tests {
     proptest! {
         #[test]
         fn diff_is_empty_exactly_when_the_output_is_as_expected(answer in "[ab \n]{0,8}", output in "[ab \n]{0,8}") {
-            let is_expected = crate::outputs::matches_expected_output(output.as_bytes(), answer.as_bytes());
+            let is_expected =
+                crate::outputs::matches_expected_output(output.as_bytes(), answer.as_bytes());
             prop_assert_eq!(of(&answer, &output).lines.is_empty(), is_expected);
         }
     }

@@ -7,8 +7,8 @@ mod body;
 use std::collections::HashSet;
 
 pub use self::body::{
-    Fields, NamePolicy, ParsedSubmissionBody, RunRequestBody, prefers_strict,
-    unknown_field_warnings,
+    JsonFieldReader, NameLengthPolicy, ParsedSubmissionBody, RunRequestBody,
+    prefers_strict_handling, unknown_field_warnings,
 };
 use crate::answers::has_zip_signature;
 use crate::bytes::from_base64;
@@ -192,7 +192,8 @@ pub fn check_files_are_text(files: &[SourceFile]) -> Result<(), DraftError> {
     files.iter().try_for_each(check_text)
 }
 
-/// Like [`check_files_are_text`], for answers. They are compared as they are, so UTF-16 is rejected.
+/// Like [`check_files_are_text`], for answers. They are compared as they are, so UTF-16 is
+/// rejected.
 ///
 /// # Errors
 /// [`Code::InvalidSource`].

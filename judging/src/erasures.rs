@@ -54,7 +54,7 @@ impl Erasure {
     /// Like [`Erasure::new`], but covers every submission that was accepted so far, whatever its
     /// time. That needs `times` to be open-ended.
     #[must_use]
-    pub fn covering_all_accepted(
+    pub fn covering_all_received(
         times: &Range<Timestamp>,
         now: Timestamp,
         earlier: Option<Self>,
@@ -151,23 +151,23 @@ mod tests {
 
     #[test]
     fn numbered_erasure_covers_submissions_by_log_order_not_by_clock() {
-        let first = Erasure::covering_all_accepted(&ALWAYS, Timestamp(100), None);
+        let first = Erasure::covering_all_received(&ALWAYS, Timestamp(100), None);
         assert!(covers(first, 130, 0), "accepted before, by a fast clock");
         assert!(
             !covers(first, 70, 1),
             "accepted afterwards, by a slow clock"
         );
-        let second = Erasure::covering_all_accepted(&ALWAYS, Timestamp(90), Some(first));
+        let second = Erasure::covering_all_received(&ALWAYS, Timestamp(90), Some(first));
         assert!(covers(second, 130, 1));
         assert!(!covers(second, 70, 2));
     }
 
     #[test]
     fn erasure_of_adopted_data_spares_later_submissions() {
-        let rest = Erasure::covering_all_accepted(&(Timestamp(50)..NEVER), Timestamp(100), None);
+        let rest = Erasure::covering_all_received(&(Timestamp(50)..NEVER), Timestamp(100), None);
         assert!(!covers(rest, 40, 0));
         let adopted = ALWAYS.start..Timestamp(50);
-        let both = Erasure::covering_all_accepted(&adopted, Timestamp(200), Some(rest));
+        let both = Erasure::covering_all_received(&adopted, Timestamp(200), Some(rest));
         assert!(covers(both, 40, 0));
         assert!(!covers(both, 150, 1));
     }
@@ -182,9 +182,9 @@ mod tests {
 
     #[test]
     fn repeated_erasure_ends_at_its_decision_and_is_repeated_once() {
-        let shared = Erasure::covering_all_accepted(&ALWAYS, Timestamp(10), None);
+        let shared = Erasure::covering_all_received(&ALWAYS, Timestamp(10), None);
         for (current, named) in [(None, 0), (Some(shared), 1)] {
-            let forked = Erasure::covering_all_accepted(&ALWAYS, Timestamp(100), current);
+            let forked = Erasure::covering_all_received(&ALWAYS, Timestamp(100), current);
             let repeated = forked.merged_into(current).unwrap();
             assert!(covers(repeated, 90, named));
             assert!(!covers(repeated, 110, named));

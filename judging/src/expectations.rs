@@ -1,5 +1,5 @@
 //! The expected result of a jury submission, and whether a judgement matches it. `gavel verify`
-//! relies only on [`Expectation::judge`].
+//! relies only on [`Expectation::check_report`].
 //!
 //! There are two kinds of expectation:
 //!
@@ -72,7 +72,7 @@ pub struct Requirement {
     /// Text that must appear in at least one judge message.
     pub message: Option<String>,
     /// How the rules are used to infer the time limit.
-    pub time_limit: TimeLimitUse,
+    pub time_limit: TimeLimitInferenceRole,
 }
 
 impl Requirement {
@@ -83,14 +83,18 @@ impl Requirement {
         let mut permitted = self.permitted.clone();
         let mut required = self.required.clone();
         match self.time_limit {
-            TimeLimitUse::Lower if permitted.is_empty() => {
+            TimeLimitInferenceRole::Lower if permitted.is_empty() => {
                 permitted = vec![Verdict::Ac, Verdict::Wa, Verdict::Rte];
             }
-            TimeLimitUse::Lower => permitted.retain(|verdict| *verdict != Verdict::Tle),
-            TimeLimitUse::Upper if required.is_empty() || required.contains(&Verdict::Tle) => {
+            TimeLimitInferenceRole::Lower => permitted.retain(|verdict| *verdict != Verdict::Tle),
+            TimeLimitInferenceRole::Upper
+                if required.is_empty() || required.contains(&Verdict::Tle) =>
+            {
                 required = vec![Verdict::Tle];
             }
-            TimeLimitUse::Upper | TimeLimitUse::ByVerdicts | TimeLimitUse::No => {}
+            TimeLimitInferenceRole::Upper
+            | TimeLimitInferenceRole::ByVerdicts
+            | TimeLimitInferenceRole::No => {}
         }
         (permitted, required)
     }
@@ -98,26 +102,26 @@ impl Requirement {
     /// Returns whether it sets an upper bound on the time limit, because some run must be too slow.
     fn bounds_from_above(&self) -> bool {
         match self.time_limit {
-            TimeLimitUse::Upper => true,
-            TimeLimitUse::ByVerdicts => self.required == [Verdict::Tle],
-            TimeLimitUse::No | TimeLimitUse::Lower => false,
+            TimeLimitInferenceRole::Upper => true,
+            TimeLimitInferenceRole::ByVerdicts => self.required == [Verdict::Tle],
+            TimeLimitInferenceRole::No | TimeLimitInferenceRole::Lower => false,
         }
     }
 
     fn bounds_from_below(&self) -> bool {
         match self.time_limit {
-            TimeLimitUse::Lower => true,
-            TimeLimitUse::ByVerdicts => {
+            TimeLimitInferenceRole::Lower => true,
+            TimeLimitInferenceRole::ByVerdicts => {
                 !self.permitted.is_empty() && !self.permitted.contains(&Verdict::Tle)
             }
-            TimeLimitUse::No | TimeLimitUse::Upper => false,
+            TimeLimitInferenceRole::No | TimeLimitInferenceRole::Upper => false,
         }
     }
 }
 
 /// How a requirement is used to infer the time limit (2025-09, "Timelimit inference").
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Encode, Decode)]
-pub enum TimeLimitUse {
+pub enum TimeLimitInferenceRole {
     /// Derived from its verdicts: a lower bound if TLE is not permitted, and an upper bound if only
     /// TLE is required.
     #[default]
@@ -154,7 +158,7 @@ pub enum ExpectationResult {
 impl Expectation {
     /// Returns the acceptable final verdicts for display, such as `[AC]` or `[RTE, TLE]`.
     #[must_use]
-    pub fn verdicts(&self) -> Vec<Verdict> {
+    pub fn acceptable_verdicts(&self) -> Vec<Verdict> {
         if !self.final_verdicts.is_empty() {
             return self.final_verdicts.clone();
         }

@@ -30,7 +30,7 @@ use crate::verdicts::Verdict;
 pub use achieved::{PARTIALLY_CORRECT, SolveStatus, score_text};
 pub use custom::{GraderCall, GraderReply};
 pub use points::{TestcasePoints, equal_share_of_remainder, sum_of_points};
-pub use replay::{PartScore, PointLossReason, ScoringScheme, part_scores};
+pub use replay::{GroupOrSubtaskScore, PointLossReason, ScoringScheme, group_or_subtask_scores};
 pub use scale::ScoreScale;
 
 /// The result of judging one testcase.
@@ -47,7 +47,7 @@ pub struct TestcaseResult {
 impl TestcaseResult {
     /// A result without a score of its own.
     #[must_use]
-    pub fn of(verdict: Verdict) -> Self {
+    pub fn from_verdict(verdict: Verdict) -> Self {
         Self {
             verdict,
             score: None,
@@ -189,7 +189,8 @@ impl Grading {
     }
 
     /// Returns the custom grader call that the grade is waiting for, if any. Call this after each
-    /// [`Grading::record`] and [`Grading::record_grader_reply`]. Testcases may keep running meanwhile.
+    /// [`Grading::record`] and [`Grading::record_grader_reply`]. Testcases may keep running
+    /// meanwhile.
     #[must_use]
     pub fn next_grader_call(&self) -> Option<GraderCall> {
         match &self.0 {

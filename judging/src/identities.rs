@@ -9,9 +9,11 @@ use crate::ids::{ProblemId, Timestamp};
 use crate::records::{NAME, RecordType};
 
 /// The holders of the ids of problems.
-pub const PROBLEM_HOLDERS: RecordType<NameHolder, 1> = RecordType::new(NAME, "problem/{id}");
+pub const PROBLEM_ID_HOLDER_RECORDS: RecordType<NameHolder, 1> =
+    RecordType::new(NAME, "problem/{id}");
 /// The holders of the names of users.
-pub const USER_HOLDERS: RecordType<NameHolder, 2> = RecordType::new(NAME, "user/{tenant}/{name}");
+pub const USER_NAME_HOLDER_RECORDS: RecordType<NameHolder, 2> =
+    RecordType::new(NAME, "user/{tenant}/{name}");
 
 /// The problem or user that has a name now.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -62,7 +64,7 @@ fn is_zero(number: &u32) -> bool {
 impl Incarnations {
     /// Whether both are the first holders of their names, and the user was never erased.
     #[must_use]
-    pub fn are_first(&self) -> bool {
+    pub fn has_no_name_reuse_or_erasure(&self) -> bool {
         *self == Self::default()
     }
 }

@@ -29,7 +29,7 @@ impl SubmissionId {
     /// Returns the id as a number, which is fast to compare. Most ids are time-based, so the
     /// numbers increase.
     #[must_use]
-    pub fn number(self) -> u128 {
+    pub fn as_u128(self) -> u128 {
         self.0.as_u128()
     }
 }

@@ -4,8 +4,8 @@
 //! B-tree node of 640 bytes. The parser here adds up this overhead while it builds the value, and
 //! stops at a limit.
 //!
-//! **Invariant:** besides the bytes of its strings, a value takes at most [`BASE_OVERHEAD`] plus
-//! twice the size of the document.
+//! **Invariant:** besides the bytes of its strings, a value takes at most
+//! [`BASE_MEMORY_OVERHEAD_BYTES`] plus twice the size of the document.
 
 mod compact;
 
@@ -19,7 +19,7 @@ use crate::text::strip_bom;
 
 /// The overhead that a document of any size may have. The largest valid run, with 1000 files and
 /// 7000 arguments, needs two thirds of it.
-pub const BASE_OVERHEAD: usize = 2 << 20;
+pub const BASE_MEMORY_OVERHEAD_BYTES: usize = 2 << 20;
 /// The same for the strings of all items of a batch: 500 short arguments for each of 1000 runs.
 const BATCH_ALLOWANCE: usize = 16 << 20;
 /// Further overhead for each byte of the document.
@@ -62,10 +62,10 @@ pub struct Parsed<T> {
 /// # Errors
 /// [`JsonError`].
 pub fn parse(text: &[u8]) -> Result<Value, JsonError> {
-    Ok(parse_bounded(text, BASE_OVERHEAD)?.value)
+    Ok(parse_bounded(text, BASE_MEMORY_OVERHEAD_BYTES)?.value)
 }
 
-/// Parses a document with another allowance than [`BASE_OVERHEAD`].
+/// Parses a document with another allowance than [`BASE_MEMORY_OVERHEAD_BYTES`].
 ///
 /// # Errors
 /// [`JsonError`].
@@ -105,7 +105,7 @@ pub fn parse_batch<T>(
     max: usize,
     read: impl Fn(Value) -> T,
 ) -> Result<Parsed<Vec<T>>, JsonError> {
-    let mut meter = Meter::new(text, BASE_OVERHEAD);
+    let mut meter = Meter::new(text, BASE_MEMORY_OVERHEAD_BYTES);
     let mut items = Vec::new();
     let mut take = |index, item| {
         // If the key is given twice, the last list counts.

@@ -55,7 +55,7 @@ impl RunReport {
     ///
     /// Stored rows and members of 0.4.0 have no field for this. No other code reads the message.
     #[must_use]
-    pub fn is_partial(&self) -> bool {
+    pub fn is_partially_correct(&self) -> bool {
         self.message.starts_with(PARTIALLY_CORRECT)
     }
 }
@@ -131,7 +131,7 @@ pub struct VerdictReport {
 
 /// Selects the scoring rules of a judgement among those of its problem.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct ScoringBasis {
+pub struct ScoringSchemeKey {
     /// The version that it was judged with.
     pub version: ContentHash,
     /// When the verdict was reached.
@@ -183,10 +183,10 @@ impl Cancellation {
 impl VerdictReport {
     /// Returns what selects its scoring rules, unless judging failed before it had a package.
     #[must_use]
-    pub fn scoring_basis(&self) -> Option<ScoringBasis> {
+    pub fn scoring_scheme_key(&self) -> Option<ScoringSchemeKey> {
         let version = self.provenance.as_ref()?.package;
         let at = self.ended_at;
-        Some(ScoringBasis { version, at })
+        Some(ScoringSchemeKey { version, at })
     }
 
     /// Returns the cancellation, if the judgement was cancelled.

@@ -8,9 +8,9 @@ const MAX_BYTES: usize = 4096;
 
 /// The warning about metadata that breaks the limits. Released versions ignored the field, so it
 /// makes a request invalid only if an unknown field would.
-pub const INVALID_METADATA: &str = "the field /metadata cannot be stored: it must be an object of \
-                                    at most 50 strings, integers or booleans, and 4096 bytes of \
-                                    JSON; send other values as strings";
+pub const INVALID_METADATA_WARNING: &str = "the field /metadata cannot be stored: it must be an \
+    object of at most 50 strings, integers or booleans, and 4096 bytes of \
+    JSON; send other values as strings";
 
 /// A small, flat object that Gavel stores and returns, but never interprets.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]

@@ -39,7 +39,7 @@ pub fn file_output_name(path: &str) -> String {
 
 /// How much of an output is kept.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
-pub enum OutputState {
+pub enum OutputCompleteness {
     /// The complete output.
     #[default]
     Whole,
@@ -55,10 +55,10 @@ pub struct Output<'a> {
     /// The stored content.
     pub content: &'a [u8],
     /// Whether the content is complete, truncated or expired.
-    pub kept: OutputState,
+    pub kept: OutputCompleteness,
 }
 
-impl OutputState {
+impl OutputCompleteness {
     fn prefix(self) -> &'static str {
         match self {
             Self::Whole => "out/whole/",
@@ -94,9 +94,9 @@ pub fn output_attachment(name: &str, mut content: Vec<u8>, is_cut: bool) -> Atta
         content.truncate(error.valid_up_to());
     }
     let kept = if is_cut {
-        OutputState::Cut
+        OutputCompleteness::Cut
     } else {
-        OutputState::Whole
+        OutputCompleteness::Whole
     };
     Attachment {
         name: kept.attachment_name(name),
@@ -106,7 +106,7 @@ pub fn output_attachment(name: &str, mut content: Vec<u8>, is_cut: bool) -> Atta
 
 impl RunReport {
     /// Records the measurements of a first run, which did not count.
-    pub fn set_first_measurement(&mut self, first: &Evidence) {
+    pub fn set_evidence_before_rerun(&mut self, first: &Evidence) {
         let attachment = Attachment {
             name: FIRST_MEASUREMENT.to_owned(),
             content: serde_json::to_vec(first).expect("it has no map"),
@@ -116,13 +116,13 @@ impl RunReport {
 
     /// The measurements of the first run, if the testcase was run again.
     #[must_use]
-    pub fn first_measurement(&self) -> Option<Evidence> {
+    pub fn evidence_before_rerun(&self) -> Option<Evidence> {
         let mut all = self.attachments.iter();
         serde_json::from_slice(&all.find(|it| it.name == FIRST_MEASUREMENT)?.content).ok()
     }
 
     /// Records the part of the wall time that the host withheld.
-    pub fn record_withheld_wall_time(&mut self, withheld: Duration) {
+    pub fn record_wall_time_lost_to_host(&mut self, withheld: Duration) {
         if withheld >= MIN_WITHHELD {
             let attachment = Attachment {
                 name: WITHHELD.to_owned(),
@@ -134,7 +134,7 @@ impl RunReport {
 
     /// The part of the wall time that the host withheld, if it was recorded.
     #[must_use]
-    pub fn withheld_wall_time(&self) -> Option<Duration> {
+    pub fn wall_time_lost_to_host(&self) -> Option<Duration> {
         let attachment = self.attachments.iter().find(|it| it.name == WITHHELD)?;
         serde_json::from_slice(&attachment.content)
             .ok()
@@ -144,7 +144,7 @@ impl RunReport {
     /// All outputs with their names.
     pub fn outputs(&self) -> impl Iterator<Item = (&str, Output<'_>)> {
         self.attachments.iter().filter_map(|one| {
-            let (kept, name) = OutputState::parse_attachment_name(&one.name)?;
+            let (kept, name) = OutputCompleteness::parse_attachment_name(&one.name)?;
             Some((
                 name,
                 Output {
@@ -169,7 +169,7 @@ impl RunReport {
     pub fn staff_files(&self) -> impl Iterator<Item = &Attachment> {
         self.attachments.iter().filter(|attachment| {
             let name = attachment.name.as_str();
-            OutputState::parse_attachment_name(name).is_none()
+            OutputCompleteness::parse_attachment_name(name).is_none()
                 && ![FIRST_MEASUREMENT, WITHHELD].contains(&name)
         })
     }

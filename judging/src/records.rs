@@ -16,11 +16,11 @@ use serde::{Deserialize, Serialize};
 pub use self::aggregates::Aggregate;
 pub use self::commits::Commit;
 pub use self::kinds::*;
-pub use self::types::{Prefix, RecordType, TypedKey, Write};
+pub use self::types::{RecordType, TypedKey, TypedKeyPrefix, Write};
 use crate::ids::{ContentHash, Timestamp};
 
 /// The maximum total size of kind, key and value.
-pub const MAX_BYTES: usize = 64 << 10;
+pub const MAX_RECORD_TOTAL_BYTES: usize = 64 << 10;
 
 /// The bit that marks the revisions of committed records. It puts them above every revision that
 /// a gateway without commits can choose.
@@ -51,7 +51,7 @@ impl RecordSet {
 
     /// Marks this write as part of a commit.
     #[must_use]
-    pub fn committed(mut self) -> Self {
+    pub fn marked_as_committed(mut self) -> Self {
         self.revision |= COMMITTED;
         self
     }
@@ -74,7 +74,7 @@ impl RecordSet {
         known.is_none_or(|known| (self.revision, &self.value) > (known.revision, &known.value))
     }
 
-    /// Returns the size to compare with [`MAX_BYTES`].
+    /// Returns the size to compare with [`MAX_RECORD_TOTAL_BYTES`].
     #[must_use]
     pub fn bytes(&self) -> usize {
         self.kind.len() + self.key.len() + self.value.len()

@@ -1,7 +1,7 @@
 //! Makes a verdict's report fit into a message.
 
 use crate::judgements::{Attachment, VerdictReport};
-use crate::outputs::{OutputState, output_attachment};
+use crate::outputs::{OutputCompleteness, output_attachment};
 
 /// No message is cut below this many bytes, and no smaller attachment is removed.
 const MIN_PART_BYTES: usize = 64;
@@ -53,7 +53,7 @@ impl VerdictReport {
 
 /// Returns false for other attachments, such as pictures, of which a part is useless.
 fn cut_output(attachment: &mut Attachment, max_bytes: usize) -> bool {
-    let Some((_, name)) = OutputState::parse_attachment_name(&attachment.name) else {
+    let Some((_, name)) = OutputCompleteness::parse_attachment_name(&attachment.name) else {
         return false;
     };
     *attachment = output_attachment(name, attachment.content[..max_bytes].to_vec(), true);

@@ -1,6 +1,7 @@
 //! Keeps large files, such as packages and exports, out of the disk space that a store reserves.
 //!
-//! A process with a permanent store calls [`install_check`]. In any other, nothing is refused.
+//! A process with a permanent store calls [`install_disk_space_check`]. In any other, nothing is
+//! refused.
 
 use std::fs::File;
 use std::io::{self, Seek, SeekFrom, Write};
@@ -16,7 +17,7 @@ pub type DiskSpaceCheck = fn(&Path, u64) -> bool;
 static RULE: OnceLock<DiskSpaceCheck> = OnceLock::new();
 
 /// Applies `rule` for the rest of this process.
-pub fn install_check(rule: DiskSpaceCheck) {
+pub fn install_disk_space_check(rule: DiskSpaceCheck) {
     RULE.get_or_init(|| rule);
 }
 

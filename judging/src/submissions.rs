@@ -142,7 +142,10 @@ pub struct Extras {
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub accepted_with: Option<Box<ContentHash>>,
     /// Tells its problem and its user from others that have had their names.
-    #[serde(default, skip_serializing_if = "Incarnations::are_first")]
+    #[serde(
+        default,
+        skip_serializing_if = "Incarnations::has_no_name_reuse_or_erasure"
+    )]
     pub incarnations: Incarnations,
     /// Set for the jury's copy of another submission, which is judged on all testcases with this
     /// version of the problem.
@@ -218,7 +221,7 @@ impl Submission {
 
     /// Returns whether a user is waiting for the result interactively.
     #[must_use]
-    pub fn is_awaited(&self) -> bool {
+    pub fn is_awaited_by_user(&self) -> bool {
         self.extras.snippet.is_some_and(|head| head.awaited)
     }
 

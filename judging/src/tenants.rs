@@ -75,14 +75,14 @@ impl ProblemId {
 
     /// Returns the tenant and the name, if the id has both.
     #[must_use]
-    pub fn split(&self) -> Option<(&str, &str)> {
+    pub fn split_tenant_and_name(&self) -> Option<(&str, &str)> {
         self.0.split_once(SEPARATOR)
     }
 
     /// Returns the id by which a tenant knows the problem.
     #[must_use]
-    pub fn name_for(&self, tenant: &str) -> &str {
-        match self.split() {
+    pub fn name_seen_by_tenant(&self, tenant: &str) -> &str {
+        match self.split_tenant_and_name() {
             Some((owner, name)) if owner == tenant => name,
             _ => self.as_str(),
         }
@@ -93,7 +93,8 @@ impl Submission {
     /// Returns the id by which the submission's tenant knows its problem.
     #[must_use]
     pub fn problem_name(&self) -> &str {
-        self.problem.name_for(self.tenant.name_or_operator())
+        self.problem
+            .name_seen_by_tenant(self.tenant.name_or_operator())
     }
 
     /// `TENANT/USER`, or the user alone where it belongs to no tenant. A rerun has the user of its

@@ -6,7 +6,7 @@ mod scores;
 use crate::evidence::{Evidence, Exit, Stop};
 use crate::rules::SignalName;
 
-pub use self::scores::{ScoreRule, Scores};
+pub use self::scores::{ScoreRule, ValidatorScores};
 
 /// Exit code of a validator that accepts.
 pub const ACCEPT_CODE: i32 = 42;
@@ -33,7 +33,7 @@ pub const TEAM_MESSAGE: FeedbackFile = FeedbackFile {
     cap_bytes: 8 << 10,
 };
 /// The score of the testcase: one number.
-pub const SCORE: FeedbackFile = FeedbackFile {
+pub const SCORE_FILE: FeedbackFile = FeedbackFile {
     name: "score.txt",
     cap_bytes: 1 << 10,
 };
@@ -60,7 +60,7 @@ const fn image(name: &'static str) -> FeedbackFile {
 }
 
 /// Images for judges and for the team (2025-09, "Reporting additional feedback").
-pub const IMAGES: [FeedbackFile; 8] = [
+pub const FEEDBACK_IMAGE_FILES: [FeedbackFile; 8] = [
     image("judgeimage.png"),
     image("judgeimage.jpg"),
     image("judgeimage.jpeg"),
@@ -72,11 +72,11 @@ pub const IMAGES: [FeedbackFile; 8] = [
 ];
 /// All recognised feedback files except [`NEXT_PASS_FILE`].
 pub const FEEDBACK_FILES: [FeedbackFile; 13] = {
-    let [a, b, c, d, e, f, g, h] = IMAGES;
+    let [a, b, c, d, e, f, g, h] = FEEDBACK_IMAGE_FILES;
     [
         JUDGE_MESSAGE,
         TEAM_MESSAGE,
-        SCORE,
+        SCORE_FILE,
         SCORE_MULTIPLIER,
         DIFF_POSITION,
         a,
@@ -104,13 +104,14 @@ pub enum Decision {
 /// Interprets the exit status of the validator `name`. Code 42 accepts and 43 rejects. Everything
 /// else is a judge error, including code 0, signals and exceeded limits.
 #[must_use]
-pub fn decide(name: &str, evidence: &Evidence) -> Decision {
-    decide_with_label(&format!("output validator {name}"), evidence)
+pub fn decision_from_exit(name: &str, evidence: &Evidence) -> Decision {
+    decision_from_exit_with_label(&format!("output validator {name}"), evidence)
 }
 
-/// Like [`decide`], but messages call the program `who`, such as `static validator check.py`.
+/// Like [`decision_from_exit`], but messages call the program `who`, such as
+/// `static validator check.py`.
 #[must_use]
-pub fn decide_with_label(who: &str, evidence: &Evidence) -> Decision {
+pub fn decision_from_exit_with_label(who: &str, evidence: &Evidence) -> Decision {
     let reason = match (evidence.stop, evidence.exit) {
         _ if evidence.oom_kills > 0 => "exceeded its memory limit".to_owned(),
         (Some(Stop::CpuLimit | Stop::WallLimit), _) => "exceeded its time limit".to_owned(),
@@ -191,7 +192,7 @@ mod tests {
             oom_kills,
             output_bytes: 0,
         };
-        let found = match decide("check", &evidence) {
+        let found = match decision_from_exit("check", &evidence) {
             Decision::Accept => "accept".to_owned(),
             Decision::Reject => "reject".to_owned(),
             Decision::JudgeError(reason) => reason,

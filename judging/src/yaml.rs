@@ -4,8 +4,8 @@
 //! numbers and booleans. Here they are converted only when the caller asks for that type (`number`,
 //! `whole`, `flag`).
 //!
-//! Readers of settings convert values with [`read`] or [`convert`], and add the file and the key to
-//! the error.
+//! Readers of settings convert values with [`convert_optional_field`] or [`convert`], and add the
+//! file and the key to the error.
 
 mod errors;
 
@@ -254,7 +254,7 @@ pub(crate) fn quoted_words(text: &str) -> Option<Vec<String>> {
 }
 
 /// Returns the value of a key. A null value counts as absent.
-pub fn get<'a>(map: &'a Map<String, Value>, key: &str) -> Option<&'a Value> {
+pub fn get_non_null<'a>(map: &'a Map<String, Value>, key: &str) -> Option<&'a Value> {
     map.get(key).filter(|value| !value.is_null())
 }
 
@@ -262,13 +262,13 @@ pub fn get<'a>(map: &'a Map<String, Value>, key: &str) -> Option<&'a Value> {
 ///
 /// # Errors
 /// As [`convert`].
-pub fn read<'a, T>(
+pub fn convert_optional_field<'a, T>(
     map: &'a Map<String, Value>,
     key: &str,
     expected: &str,
     conversion: impl FnOnce(&'a Value) -> Option<T>,
 ) -> Result<Option<T>, InvalidValue> {
-    get(map, key)
+    get_non_null(map, key)
         .map(|value| convert(value, expected, conversion))
         .transpose()
 }
@@ -327,7 +327,7 @@ pub fn boolean(value: &Value) -> Option<bool> {
 }
 
 /// A scalar as text; numbers and booleans as they print.
-pub fn text(value: &Value) -> Option<String> {
+pub fn scalar_as_string(value: &Value) -> Option<String> {
     match value {
         Value::String(text) => Some(text.clone()),
         Value::Number(number) => Some(number.to_string()),
@@ -336,9 +336,9 @@ pub fn text(value: &Value) -> Option<String> {
     }
 }
 
-/// Converts a list of scalars, each with [`text`].
-pub fn texts(value: &Value) -> Option<Vec<String>> {
-    value.as_array()?.iter().map(text).collect()
+/// Converts a list of scalars, each with [`scalar_as_string`].
+pub fn list_as_strings(value: &Value) -> Option<Vec<String>> {
+    value.as_array()?.iter().map(scalar_as_string).collect()
 }
 
 #[cfg(test)]
@@ -439,8 +439,12 @@ mod tests {
                 format!("a: '{text}'\n"),
             ] {
                 let found = parse(&yaml).unwrap();
-                assert_eq!(super::text(&found["a"]).as_deref(), Some(text), "{yaml}");
-                let again = found.get("b").map(|value| super::text(value).unwrap());
+                assert_eq!(
+                    scalar_as_string(&found["a"]).as_deref(),
+                    Some(text),
+                    "{yaml}"
+                );
+                let again = found.get("b").map(|value| scalar_as_string(value).unwrap());
                 assert!(again.is_none_or(|again| again == text), "{yaml}");
             }
         }
@@ -474,7 +478,10 @@ mod tests {
     #[test]
     fn null_is_absent_and_an_invalid_value_is_quoted() {
         let map = parse("{a: ~, b: [x, 007], c: [[]]}").unwrap();
-        let list = |key| read(&map, key, "a list", texts).map_err(|it| it.to_string());
+        let list = |key| {
+            convert_optional_field(&map, key, "a list", list_as_strings)
+                .map_err(|it| it.to_string())
+        };
         assert_eq!((list("a"), list("z")), (Ok(None), Ok(None)));
         assert_eq!(list("b").unwrap().unwrap(), ["x", "007"]);
         assert_eq!(list("c").unwrap_err(), "must be a list, found [[]]");

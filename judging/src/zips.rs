@@ -49,7 +49,7 @@ pub struct Entry {
 
 impl Entry {
     /// Returns the components of the path, without empty ones and `.`.
-    pub fn parts(&self) -> impl Iterator<Item = &str> {
+    pub fn path_components(&self) -> impl Iterator<Item = &str> {
         self.path
             .split('/')
             .filter(|part| !["", "."].contains(part))
@@ -64,14 +64,16 @@ impl Entry {
     /// Returns whether it is in a directory in which macOS stores the attributes of files.
     #[must_use]
     pub fn is_macos_metadata(&self) -> bool {
-        self.parts().any(|part| part == "__MACOSX")
+        self.path_components().any(|part| part == "__MACOSX")
     }
 
     /// Returns whether it is a named file that is neither hidden nor in a hidden directory.
     #[must_use]
     pub fn is_visible_file(&self) -> bool {
-        let is_hidden = self.parts().any(|it| it.starts_with('.') && it != "..");
-        let has_name = self.parts().next().is_some();
+        let is_hidden = self
+            .path_components()
+            .any(|it| it.starts_with('.') && it != "..");
+        let has_name = self.path_components().next().is_some();
         has_name && !is_hidden && !self.is_dir() && !self.is_macos_metadata()
     }
 }
@@ -116,7 +118,7 @@ pub fn entries<R: Read + Seek>(archive: &mut ZipArchive<R>) -> Result<Vec<Entry>
 ///
 /// # Errors
 /// Fails if the header of an entry is damaged.
-pub fn find_conflict<R: Read + Seek>(
+pub fn find_duplicate_or_overlapping_entries<R: Read + Seek>(
     archive: &mut ZipArchive<R>,
 ) -> Result<Option<&'static str>, ZipError> {
     if archive.has_duplicate_names() {
@@ -150,7 +152,7 @@ pub fn read_files(
         let mut bytes = Vec::new();
         let count = limited.read_to_end(&mut bytes).map_err(invalid)?;
         left = left.checked_sub(count as u64).ok_or(ReadError::TooLarge)?;
-        files.push((Vec::from_iter(entry.parts()).join("/"), bytes));
+        files.push((Vec::from_iter(entry.path_components()).join("/"), bytes));
     }
     Ok(files)
 }
@@ -266,7 +268,7 @@ pub(crate) mod tests {
         let names: [&[u8]; 2] = [b"main.c"; 2];
         check_visible(&names, &[("main.c", 1)]);
         let mut archive = open(Cursor::new(with_raw_names(&names)), 10).unwrap();
-        let conflict = find_conflict(&mut archive).unwrap();
+        let conflict = find_duplicate_or_overlapping_entries(&mut archive).unwrap();
         assert_eq!(conflict, Some("two entries with the same name"));
     }
 

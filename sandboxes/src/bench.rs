@@ -17,7 +17,7 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 
 use crate::link::embedded;
 use crate::link::faults::step;
-use crate::outcome::{Exit, Outcome, Stop};
+use crate::outcome::{Exit, Outcome, RunStopReason};
 use crate::sandbox::{Backend, BackendError, Executable, Limits, Run, Sandbox, Slot};
 
 pub use self::interactions::{InteractionTimes, compile_interactive_program, measure_interactions};
@@ -234,7 +234,7 @@ async fn figure(
     Ok(u64::try_from(took).unwrap_or(u64::MAX))
 }
 
-fn expect(outcome: &Outcome, stop: Option<Stop>) -> Result<(), BackendError> {
+fn expect(outcome: &Outcome, stop: Option<RunStopReason>) -> Result<(), BackendError> {
     let is_expected = match stop {
         // The runner has killed the program, so its exit status says nothing.
         Some(_) => outcome.stop == stop,
@@ -253,7 +253,7 @@ fn expect(outcome: &Outcome, stop: Option<Stop>) -> Result<(), BackendError> {
 ///
 /// # Errors
 /// [`BackendError`] if the sandbox fails or the program is not stopped by the CPU limit.
-pub async fn measure_overshoot(
+pub async fn measure_cpu_limit_overshoot(
     backend: &dyn Backend,
     slot: Slot,
     spin: &Path,
@@ -266,7 +266,7 @@ pub async fn measure_overshoot(
     for _ in 0..count {
         sandbox.start(run(&file, limit)).await?;
         let outcome = sandbox.finish().await?;
-        expect(&outcome, Some(Stop::CpuLimit))?;
+        expect(&outcome, Some(RunStopReason::CpuLimit))?;
         times.push(u64::try_from(outcome.cpu.saturating_sub(limit).as_nanos()).unwrap_or(u64::MAX));
     }
     sandbox.destroy().await?;

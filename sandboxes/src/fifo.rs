@@ -131,7 +131,7 @@ pub fn has_had_writer(reader: &File) -> Result<bool> {
 ///
 /// # Errors
 /// Fails if the host is out of descriptors.
-pub fn output_file() -> Result<File> {
+pub fn create_stdout_memfd() -> Result<File> {
     let file = memfd_create("gavel-output", MemfdFlags::CLOEXEC)?;
     Ok(File::from(file))
 }

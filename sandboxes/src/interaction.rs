@@ -20,7 +20,7 @@ use std::time::Duration;
 use rustix::fs::{FileType, Gid, Uid};
 use rustix::pipe::{PipeFlags, fcntl_setpipe_size, pipe_with};
 
-pub use self::clock::{InteractionClock, MeterReading, RunMeter};
+pub use self::clock::{InteractionClock, LiveRunReading, LiveRunStatus};
 pub use self::recorder::{RecordedMessage, Recorder, RecorderPipes, Recording};
 
 /// Pipe capacity. This is the most that an unprivileged Linux user may request by default, and
@@ -37,7 +37,7 @@ pub struct Interaction {
     /// Standard output: the write end of a [`Pipe`]. The output is not captured.
     pub stdout: Arc<File>,
     /// Receives the run's live status.
-    pub meter: Arc<RunMeter>,
+    pub meter: Arc<LiveRunStatus>,
     /// The handles of the [`crate::fifo::Fifo`]s that the program may open. With these, its
     /// standard streams may be regular files. See [`crate::sandbox::Backend::has_fifos`].
     pub fifos: Vec<Arc<File>>,

@@ -6,7 +6,7 @@ use std::os::unix::fs::FileExt;
 use std::sync::Arc;
 use std::time::Duration;
 
-pub use runner::protocol::{NotForkedReason, max_withheld_time};
+pub use runner::protocol::{NotForkedReason, max_time_lost_to_host};
 use rustix::fs::{MemfdFlags, SealFlags, fcntl_add_seals, memfd_create};
 
 /// How a program ended.
@@ -20,7 +20,7 @@ pub enum Exit {
 
 /// Why the runner stopped a program.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Stop {
+pub enum RunStopReason {
     /// CPU time reached the limit.
     CpuLimit,
     /// Wall time reached the limit.
@@ -124,7 +124,7 @@ pub struct Outcome {
     /// How the program ended.
     pub exit: Exit,
     /// Why the runner stopped the program, if it did.
-    pub stop: Option<Stop>,
+    pub stop: Option<RunStopReason>,
     /// CPU time of all of the run's processes, from the cgroup's counter.
     pub cpu: Duration,
     /// Wall time, monotonic clock.
@@ -172,14 +172,14 @@ impl Outcome {
     /// Such a run is repeated once, with [`RETRY_WALL_TIME_FACTOR`].
     #[must_use]
     pub fn needs_wall_time_retry(&self) -> bool {
-        self.may_be_starved && self.stop == Some(Stop::WallLimit)
+        self.may_be_starved && self.stop == Some(RunStopReason::WallLimit)
     }
 
     /// Whether it exceeded `cpu_limit`, and stolen time may be the reason. Less than a tenth of the
     /// limit is noise, which would have every endless loop on a virtual machine repeated.
     #[must_use]
     pub fn may_be_slowed_by_steal_time(&self, cpu_limit: Duration) -> bool {
-        let is_too_slow = self.cpu > cpu_limit || self.stop == Some(Stop::CpuLimit);
+        let is_too_slow = self.cpu > cpu_limit || self.stop == Some(RunStopReason::CpuLimit);
         let would_fit = self.cpu.saturating_sub(self.stolen) <= cpu_limit;
         is_too_slow && would_fit && self.stolen >= cpu_limit / 10
     }

@@ -8,7 +8,7 @@ use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use rustix::thread::{CpuSet, sched_getaffinity};
 
 pub use self::cgroups::CgroupLimits;
-pub use self::cores::{Cores, parse_list};
+pub use self::cores::{Cores, parse_cpu_list};
 use crate::sandbox::BackendError;
 
 /// Returns the CPUs that this thread may use.

@@ -89,7 +89,7 @@ impl RestrictedConfig {
     }
 
     /// Makes a directory readable. Returns false if the programs' user may not enter its parents.
-    pub fn add_if_reachable(&mut self, bind: Bind) -> bool {
+    pub fn allow_reading_if_reachable(&mut self, bind: Bind) -> bool {
         let Ok(host) = bind.host.canonicalize() else {
             return false;
         };
@@ -143,7 +143,7 @@ impl Backend for RestrictedBackend {
 ///
 /// # Errors
 /// As [`RestrictedBackend::new`].
-pub fn probe() -> Result<String, BackendError> {
+pub fn probe_isolation() -> Result<String, BackendError> {
     try_sandbox(directories(&RestrictedConfig::default())?)?;
     let user = if rustix::process::geteuid().is_root() {
         "run as unprivileged users"

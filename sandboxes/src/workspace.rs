@@ -18,7 +18,7 @@ use std::process::ExitStatus;
 use std::sync::Arc;
 use std::time::Duration;
 
-use runner::protocol::Fault;
+use runner::protocol::StepFailure;
 use runner::workspace::Request;
 pub use runner::workspace::{Command, WORK_DIR};
 use tokio::io::unix::AsyncFd;
@@ -28,10 +28,10 @@ use tokio::net::{TcpListener, TcpSocket, TcpStream, UnixStream};
 use self::making::Resources;
 pub use self::making::{WorkspaceFactory, WorkspaceFactoryConfig};
 pub use self::proc_files::ProcFiles;
-pub use self::withheld::WithheldTime;
+pub use self::withheld::TimeLostToHost;
 use crate::link::faults::{backend_error, step};
 use crate::link::socket::Socket;
-pub use crate::native::Usage;
+pub use crate::native::WorkspaceResourceUsage;
 use crate::sandbox::BackendError;
 
 /// A long-lived sandbox. [`WorkspaceSandbox::destroy`] destroys it, and dropping it does so in the
@@ -69,7 +69,7 @@ impl WorkspaceSandbox {
             .map_err(step("reach the sandbox"))?;
         loop {
             let (response, mut beside) = socket
-                .receive::<Result<(), Fault>>()
+                .receive::<Result<(), StepFailure>>()
                 .await
                 .map_err(step("read the sandbox's response"))?;
             *remaining -= 1;
@@ -95,7 +95,7 @@ impl WorkspaceSandbox {
     }
 
     /// Returns the resource usage so far.
-    pub fn usage(&self) -> Usage {
+    pub fn usage(&self) -> WorkspaceResourceUsage {
         self.remains()
             .as_ref()
             .map(|resources| resources.groups.usage())
@@ -112,7 +112,7 @@ impl WorkspaceSandbox {
 
     /// Returns the time that the host has withheld. Call this at least once a second, because it
     /// also takes the samples.
-    pub fn sample_withheld_time(&self) -> WithheldTime {
+    pub fn sample_time_lost_to_host(&self) -> TimeLostToHost {
         let read = |resources: &mut Resources| {
             resources.clock.read(|| {
                 let (used, threads) = resources.groups.cpu_and_threads();

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::sync::atomic::AtomicUsize;
 use std::time::{Duration, Instant};
 
-use actors::compile_cache::ProgramErasure;
+use actors::compile_cache::CompiledProgramEraser;
 use actors::descriptors::DescriptorLimit;
 use actors::judge::JudgeEnvironment;
 use actors::problems::ProblemLibrary;
@@ -19,7 +19,7 @@ use ipnet::IpNet;
 use sandboxes::languages::Catalogue;
 use store::Store;
 use supervision::clock::{Clock, SystemClock};
-use supervision::{RootConfig, Supervision, install_panic_hook};
+use supervision::{Supervision, WatchdogConfig, install_panic_hook};
 use tokio::sync::{Notify, watch};
 
 use crate::amqp::{ClusterLink, Gateway};
@@ -39,12 +39,12 @@ mod storage;
 mod tasks;
 mod workspaces;
 
-pub use self::workspaces::{workspace_profiles, workspace_program};
+pub use self::workspaces::{find_program_needed_by_profiles, workspace_profiles};
 pub use connections::ConnectionLimits;
-pub use judging::Judging;
+pub use judging::JudgingSubsystem;
 use judging::SubsystemBuilder;
 pub use settings::{
-    cluster_member_name, create_supervision, leniency_with_links, load_languages,
+    allow_symlinks_into, cluster_member_name, create_supervision, load_languages,
     load_languages_and_environments, load_problems,
 };
 pub use simulation::TestDoubles;
@@ -52,7 +52,7 @@ use storage::Storage;
 
 /// Exit code when the supervisor gives up (`EX_SOFTWARE`). The service manager restarts the
 /// process, and unfinished jobs are requeued.
-pub const SUPERVISOR_EXIT_CODE: u8 = 70;
+pub const SUPERVISOR_GAVE_UP_EXIT_CODE: u8 = 70;
 /// Time for actors to stop after a failed startup.
 const FAILED_START_DELAY: Duration = Duration::from_millis(100);
 /// How long a shutdown waits for each group of background tasks.
@@ -146,8 +146,8 @@ pub struct System {
     /// The start time.
     pub since: Instant,
     /// The judging subsystem. A gateway has none.
-    judging: Option<Judging>,
-    programs: Arc<ProgramErasure>,
+    judging: Option<JudgingSubsystem>,
+    programs: Arc<CompiledProgramEraser>,
     /// The storage subsystem. A judgehost has neither this nor `service`.
     storage: Option<Storage>,
     service: Option<Arc<Service>>,
@@ -183,11 +183,11 @@ impl System {
             system.start_workspaces(config).await?;
         }
         system.start_tasks(config, &launch)?;
-        let mut root = RootConfig::default();
+        let mut root = WatchdogConfig::default();
         root.shutdown_timeout += config.shutdown.notice.0 + config.shutdown.drain.0;
         system
             .supervision
-            .start_root(root, service_manager::watchdog(), exit_without_shutdown)
+            .start_watchdog(root, service_manager::watchdog(), exit_without_shutdown)
             .context("failed to start the root supervisor")?;
         tracing::info!(after = ?system.since.elapsed(), problems = system.problems.list().len(), "ready");
         Ok(system)
@@ -307,7 +307,7 @@ impl System {
     }
 
     /// Returns the judging subsystem. A gateway has none.
-    pub fn judging(&self) -> Option<&Judging> {
+    pub fn judging(&self) -> Option<&JudgingSubsystem> {
         self.judging.as_ref()
     }
 
@@ -315,14 +315,14 @@ impl System {
     ///
     /// # Panics
     /// Panics in a gateway.
-    pub fn expect_judging(&self) -> &Judging {
+    pub fn expect_judging(&self) -> &JudgingSubsystem {
         self.judging
             .as_ref()
             .expect("only a gateway has no judging subsystem, and no such command starts one")
     }
 
     /// Returns the environment in which a package's programs run. A gateway has none.
-    pub fn environment(&self) -> Option<&JudgeEnvironment> {
+    pub fn judge_environment(&self) -> Option<&JudgeEnvironment> {
         self.judging().map(|it| &*it.environment)
     }
 
@@ -352,7 +352,7 @@ impl System {
     }
 
     /// Waits until supervision gives up on an essential actor.
-    pub async fn wait_for_escalation(&self) {
+    pub async fn wait_until_supervisor_gives_up(&self) {
         self.given_up.notified().await;
     }
 
@@ -363,9 +363,12 @@ impl System {
         let is_stuck = |pool: &actors::pool::PoolHandle| {
             !pool.is_healthy() && pools.retry_after(pool.kind(), None).is_some()
         };
-        while tokio::time::timeout(Duration::from_millis(200), self.wait_for_escalation())
-            .await
-            .is_err()
+        while tokio::time::timeout(
+            Duration::from_millis(200),
+            self.wait_until_supervisor_gives_up(),
+        )
+        .await
+        .is_err()
         {
             if let Some(pool) = pools.all().iter().find(|it| is_stuck(it)) {
                 return anyhow::anyhow!(
@@ -380,7 +383,7 @@ impl System {
     /// Lets the other gateways serve reads without this one during a broker outage.
     async fn record_stop(&self, link: &ClusterLink) {
         let Some(storage) = &self.storage else { return };
-        let recorded = roster::record_stop(&storage.records, &link.members, &link.name);
+        let recorded = roster::record_own_gateway_stop(&storage.records, &link.members, &link.name);
         let recorded = tokio::time::timeout(TASK_STOP_TIMEOUT, recorded).await;
         if !matches!(recorded, Ok(Ok(()))) {
             tracing::warn!("failed to record the shutdown; the other gateways take it for a crash");
@@ -417,7 +420,7 @@ impl System {
 /// Ends the process as a crash would, which loses nothing that was acknowledged.
 fn exit_without_shutdown() {
     tracing::error!("the shutdown did not finish in time; exiting");
-    std::process::exit(SUPERVISOR_EXIT_CODE.into());
+    std::process::exit(SUPERVISOR_GAVE_UP_EXIT_CODE.into());
 }
 
 /// Connects to the cluster, if one is configured.

@@ -55,7 +55,7 @@ pub(crate) use self::account_search::EnabledAccount;
 pub use self::authentication::{Credentials, VerifiedCredentials};
 use self::logins::Logins;
 use self::records::SITE_STATE;
-pub use self::revoking::revoked_value;
+pub use self::revoking::value_after_revocation;
 pub(crate) use self::secrets::random;
 pub use self::secrets::{Secret, random_bytes};
 pub use self::tokens::Issuers;
@@ -172,7 +172,7 @@ impl Access {
 
     /// Waits until this server has every change that any server has acknowledged. Each request
     /// starts with this, before its credentials are checked.
-    pub async fn catch_up(&self) -> Result<(), Refusal> {
+    pub async fn wait_for_cluster_changes(&self) -> Result<(), Refusal> {
         Ok(self.records.catch_up().await?)
     }
 

@@ -33,10 +33,10 @@ pub use self::jury::evidence::TestcaseFile;
 pub use self::operations::status::StoreView;
 pub use self::parts::{Service, ServiceDependencies};
 pub use self::problems::statements::{
-    OpenFile, OpenFileContent, RenderedStatement, StatementDownload,
+    DownloadBody, FileDownload, RenderedStatement, StatementDownload,
 };
 pub use self::refusal::Refusal;
-pub use self::runs::{Deadline, RunDraft, RunFile, RunState};
+pub use self::runs::{RunDeadline, RunDraft, RunFile, RunState};
 pub use self::submissions::cancelling::CancelHook;
 pub use self::submissions::draft::Draft;
 pub use self::submissions::languages::{

@@ -33,14 +33,16 @@ pub(crate) use bundles::{Bundle, BundledProblem};
 pub(crate) use committing::HeldVersion;
 pub use committing::VersionPrecondition;
 pub use error::ProblemError;
-pub use foreign::{ArchiveContents, ConvertedProblem, ForeignProblem, refuse_fps};
+pub use foreign::{
+    ArchiveContents, ConvertedProblem, ForeignFormatProblem, reject_free_problem_set_xml,
+};
 pub use imports::{
     ImportJobs, ImportList, ImportRunner, ImportStatus, ImportView, JobError, StartedImport,
 };
 pub(crate) use listing::title;
 pub use listing::{ProblemList, ProblemQuery, ProblemView};
 pub(crate) use quota::Uploading;
-pub use reporting::ImportChoices;
+pub use reporting::ProblemImportOptions;
 pub use sources::{ReceivedArchive, VersionSource};
 pub use uploading::{PendingVersion, UploadedView};
 pub(crate) use uploading::{Turn, blocking};

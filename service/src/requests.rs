@@ -20,7 +20,7 @@ pub(crate) use self::guard::claim_key;
 pub use self::keys::{Claim, Fingerprint, IdempotencyKey};
 use self::quota::Quota;
 pub use self::resources::Resource;
-pub use self::responses::{Replay, StoredResponse};
+pub use self::responses::{ReplayedResponse, StoredResponse};
 pub(crate) use self::steps::RequestStep;
 
 /// Stores idempotency keys and their responses. It calls no other feature of the service.

@@ -62,7 +62,7 @@ impl RunDraft {
 
 /// How long a request may wait for its run.
 #[derive(Clone, Copy)]
-pub enum Deadline {
+pub enum RunDeadline {
     /// The run must start within this time, and may then finish.
     Start(Duration),
     /// The run must finish within this time, because the client stops waiting soon afterwards.
@@ -86,7 +86,10 @@ impl<'a> Runs<'a> {
 
     /// Returns the number of unfinished submissions and runs of the caller's tenant.
     pub fn unfinished_count(&self, caller: &Caller) -> usize {
-        self.parts.reception.gate().outstanding_of(&caller.tenant)
+        self.parts
+            .reception
+            .gate()
+            .outstanding_count_for_tenant(&caller.tenant)
     }
 
     /// Accepts a run. When this returns, the run is on disk and will be executed.
@@ -97,7 +100,11 @@ impl<'a> Runs<'a> {
     }
 
     /// Accepts a run whose id may already have been submitted, here or at another gateway.
-    pub async fn submit_by_id(&self, caller: &Caller, draft: RunDraft) -> Result<Receipt, Refusal> {
+    pub async fn submit_deduplicated_by_id(
+        &self,
+        caller: &Caller,
+        draft: RunDraft,
+    ) -> Result<Receipt, Refusal> {
         let run = Box::new(self.submission_of_run(caller, draft)?);
         self.service.take_by_id(caller, run, |_| Ok(())).await
     }
@@ -153,10 +160,10 @@ impl<'a> Runs<'a> {
         caller: &Caller,
         draft: RunDraft,
         reservation: impl Sized,
-        deadline: Deadline,
+        deadline: RunDeadline,
     ) -> Result<Option<RunState>, Refusal> {
         caller.require_scope(Scope::Read)?;
-        let (Deadline::Start(max_wait) | Deadline::Answer(max_wait)) = deadline;
+        let (RunDeadline::Start(max_wait) | RunDeadline::Answer(max_wait)) = deadline;
         let until = Instant::now() + max_wait;
         let reports_limit = draft.reports_rate_limit;
         let time_limit = draft.body.spec.limits.wall;
@@ -169,7 +176,7 @@ impl<'a> Runs<'a> {
         let unfinished_at_start = self.unfinished_count(caller);
         let left = until.saturating_duration_since(Instant::now());
         let mut ran = self.wait_for_run(caller, id, left).await?;
-        if ran.status == Status::Judging && matches!(deadline, Deadline::Start(_)) {
+        if ran.status == Status::Judging && matches!(deadline, RunDeadline::Start(_)) {
             // Compilation may take twice its limit in wall-clock time.
             ran = self
                 .wait_for_run(caller, id, self.max_limits().time * 4)
@@ -178,7 +185,7 @@ impl<'a> Runs<'a> {
         if ran.status == Status::Done {
             return Ok(Some(ran));
         }
-        if matches!(deadline, Deadline::Answer(_)) {
+        if matches!(deadline, RunDeadline::Answer(_)) {
             let unfinished = self.unfinished_count(caller).max(unfinished_at_start);
             capacity::warn_of_missed_deadline(unfinished, time_limit, max_wait);
         }

@@ -19,7 +19,7 @@ use std::sync::{Arc, OnceLock};
 use cluster::cursor::MAX_SEQ_DRIFT;
 use gavel_config::model::Config;
 use gavel_config::runs;
-use judging::drafts::{self, Fields};
+use judging::drafts::{self, JsonFieldReader};
 use judging::ids::Timestamp;
 use judging::records::Aggregate;
 use judging::webhooks::{PayloadFormat, Stage, Webhook};
@@ -34,7 +34,7 @@ use self::guard::Guard;
 use self::keyring::StateAtStart;
 use self::records::{IN_USE_SINCE, TENANT_WEBHOOKS, WEBHOOK_DISABLED_AT, webhooks_of};
 use self::sealing::ConfiguredKeys;
-pub use self::sealing::KeySource;
+pub use self::sealing::SealingKeySource;
 pub(crate) use self::sealing::{CLUSTER_KEYS_FILE, KEY_FILE, Key as SealingKey};
 use super::access::{Access, Secret, random_bytes};
 use super::commands::retrying;
@@ -74,7 +74,7 @@ pub struct WebhookSettings {
 }
 
 impl WebhookSettings {
-    pub fn new(config: &Config, key: KeySource, callback: fn(&RunState) -> Value) -> Self {
+    pub fn new(config: &Config, key: SealingKeySource, callback: fn(&RunState) -> Value) -> Self {
         Self {
             config: config.webhooks.clone(),
             public_url: config.http.public_url.trim_end_matches('/').to_owned(),
@@ -108,7 +108,7 @@ pub struct WebhookRequest {
 
 impl WebhookRequest {
     /// Reads the field `webhook` of a submission or run.
-    pub fn read(fields: &mut Fields) -> Result<Option<Box<Self>>, drafts::DraftError> {
+    pub fn read(fields: &mut JsonFieldReader) -> Result<Option<Box<Self>>, drafts::DraftError> {
         fields.value(
             &["webhook"],
             "an object with url, and optionally events (accepted, finished), fields and secret",
@@ -276,7 +276,7 @@ impl Webhooks {
     }
 
     /// Validates a webhook URL as far as possible without a DNS lookup.
-    pub fn check_receiver(&self, url: &str) -> Result<String, Refusal> {
+    pub fn check_url(&self, url: &str) -> Result<String, Refusal> {
         self.settings.guard.check(url).map_err(Refusal::invalid)
     }
 
@@ -318,7 +318,9 @@ impl Webhooks {
     }
 
     fn registered(&self, tenant: &str) -> Result<Vec<TenantWebhook>, Refusal> {
-        let all = self.records.all(&TENANT_WEBHOOKS.with_prefix([&tenant]))?;
+        let all = self
+            .records
+            .all_with_prefix(&TENANT_WEBHOOKS.with_prefix([&tenant]))?;
         Ok(all.into_iter().map(|(_, one)| one).collect())
     }
 
@@ -342,7 +344,7 @@ impl Webhooks {
         }
         Ok(Webhook {
             url: self
-                .check_receiver(&asked.url)
+                .check_url(&asked.url)
                 .map_err(|it| it.with_field("/url"))?,
             events: if asked.events.is_empty() {
                 vec![Stage::Finished]

@@ -17,7 +17,7 @@ use judging::ids::Timestamp;
 use store::records::Records;
 use uuid::Uuid;
 use workspaces::apps::AppUrlPattern;
-use workspaces::directory::{OrderError, WorkspaceDirectory};
+use workspaces::directory::{HostOrderError, WorkspaceDirectory};
 use workspaces::link::{ByteStream, HostOrder, Refused, StreamTarget};
 use workspaces::profiles::Offer;
 use workspaces::state::{Workspace, WorkspaceHead, contender_id};
@@ -95,7 +95,7 @@ impl Workspaces {
         self.addresses.get_or_init(|| addresses);
     }
 
-    pub fn may_create(&self, caller: &Caller) -> Result<(), Refusal> {
+    pub fn check_may_create(&self, caller: &Caller) -> Result<(), Refusal> {
         caller.require_scope(Scope::Submit)?;
         let role = format!("{:?}", caller.rights.role).to_lowercase();
         self.config
@@ -108,7 +108,7 @@ impl Workspaces {
     /// Returns all profiles and the default contenders. Both are empty if the caller may not create
     /// workspaces.
     pub fn profiles(&self, caller: &Caller) -> (Vec<Offer>, Vec<String>) {
-        self.may_create(caller)
+        self.check_may_create(caller)
             .map(|()| (self.directory.profiles(), self.config.contenders.clone()))
             .unwrap_or_default()
     }
@@ -156,7 +156,7 @@ impl Workspaces {
         self.find(caller, id, Scope::Submit).map(|it| self.view(it))
     }
 
-    pub async fn extend(
+    pub async fn extend_lifetime(
         &self,
         caller: &Caller,
         id: Uuid,
@@ -175,7 +175,7 @@ impl Workspaces {
     /// Sends an order that must not be repeated. The idempotency key is claimed first, because the
     /// host may act even if its response is lost.
     async fn order_once(&self, head: &WorkspaceHead, order: HostOrder) -> Result<(), Refusal> {
-        self.directory.check_host(head)?;
+        self.directory.check_host_connected(head)?;
         claim_key(&self.records).await?;
         Ok(self.directory.send_order(head, order).await?)
     }
@@ -227,7 +227,7 @@ impl Workspaces {
         view: impl Fn(Uuid) -> Result<T, Refusal>,
     ) -> Result<Page<T>, Refusal> {
         caller.require_scope(Scope::Read)?;
-        let all = self.directory.select(|it| {
+        let all = self.directory.filter_map_workspaces(|it| {
             caller.sees_workspace(&it.head).then(|| {
                 Some((
                     it.status.has_ended(),
@@ -270,11 +270,11 @@ impl From<Refused> for Refusal {
     }
 }
 
-impl From<OrderError> for Refusal {
-    fn from(error: OrderError) -> Self {
+impl From<HostOrderError> for Refusal {
+    fn from(error: HostOrderError) -> Self {
         match error {
-            OrderError::Refused(it) => it.into(),
-            OrderError::Record(it) => it.into(),
+            HostOrderError::Refused(it) => it.into(),
+            HostOrderError::Record(it) => it.into(),
         }
     }
 }

@@ -137,7 +137,7 @@ fn status(options: &Options) -> anyhow::Result<()> {
         text("broker"),
         text("name")
     );
-    match status.last_agreement_time() {
+    match status.last_replica_agreement_time() {
         Some(at) => println!(
             "Gateways: last agreed at {}",
             gavel_service::views::times::iso(at)

@@ -72,7 +72,7 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
     let directory = config.environments_dir();
     let store = EnvironmentStore::open(&directory)
         .with_context(|| format!("failed to open {}", directory.display()))?;
-    let old = store.read()?.environments;
+    let old = store.read_index()?.environments;
     let done = match args.command {
         Command::Add(add) => adding::run(&add, &config, &store),
         Command::List if args.place.json => Ok(()),
@@ -81,7 +81,7 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
         Command::Remove { name } => remove(&store, &name),
         Command::Export { names } => return export(&store, &names),
     };
-    let new = store.read()?.environments;
+    let new = store.read_index()?.environments;
     if new != old {
         losses::warn(
             &gavel_server::system::load_languages(&config)?,
@@ -107,11 +107,11 @@ fn change(
     edit: impl FnOnce(&mut Vec<Environment>) -> anyhow::Result<()>,
 ) -> anyhow::Result<()> {
     let _writing = store.lock()?;
-    let old = store.read()?;
+    let old = store.read_index()?;
     let mut all = old.environments.clone();
     edit(&mut all)?;
     store
-        .write(all)
+        .write_index(all)
         .context("failed to save the environments")?;
     if !old.wait_until_unused(APPLY_TIMEOUT) {
         anstream::eprintln!("warning: a running server has not applied the change yet");
@@ -157,7 +157,7 @@ fn remove(store: &EnvironmentStore, name: &str) -> anyhow::Result<()> {
 }
 
 fn export(store: &EnvironmentStore, names: &[String]) -> anyhow::Result<ExitCode> {
-    let all = store.read()?.environments;
+    let all = store.read_index()?.environments;
     anyhow::ensure!(!all.is_empty(), "there are no environments to export");
     for name in names {
         position(&all, name)?;
@@ -169,7 +169,7 @@ fn export(store: &EnvironmentStore, names: &[String]) -> anyhow::Result<ExitCode
 }
 
 fn list(store: &EnvironmentStore) -> anyhow::Result<()> {
-    let all = store.read()?.environments;
+    let all = store.read_index()?.environments;
     if all.is_empty() {
         anstream::println!("no environments in {}", store.directory().display());
         return Ok(());

@@ -9,11 +9,11 @@ use actors::judge::tools::JuryTools;
 use actors::judge::{JudgingOptions, TranscriptMode};
 use anyhow::{Context, anyhow, bail};
 use gavel_config::layers;
-use gavel_config::layers::Sources;
+use gavel_config::layers::ConfigSources;
 use gavel_config::model::{Config, Log, LogFormat};
 use gavel_config::pools::BackendKind;
 use gavel_config::units::{TimeSpan, parse_span};
-use gavel_server::system::{LaunchOptions, Role, System, leniency_with_links};
+use gavel_server::system::{LaunchOptions, Role, System, allow_symlinks_into};
 use gavel_service::submissions::views::shapes::{
     CompileView, ProvenanceView, RunView, SubmissionView,
 };
@@ -185,7 +185,7 @@ fn package(args: &Args, config: &Config, scratch: &Path) -> anyhow::Result<Locat
         args: args.plain.clone(),
         time_limit: args.time_limit.map(|limit| limit.0),
         solutions: Vec::new(),
-        linked: leniency_with_links(&config.paths.linked)?.linked,
+        linked: allow_symlinks_into(&config.paths.linked)?.linked,
         validating: Validating::WhileBuilding,
     };
     let located = opening.locate(&args.problem, scratch);
@@ -193,10 +193,10 @@ fn package(args: &Args, config: &Config, scratch: &Path) -> anyhow::Result<Locat
 }
 
 fn config(args: &Args, data: &Path) -> anyhow::Result<Config> {
-    let mut config = layers::load(&Sources {
+    let mut config = layers::load(&ConfigSources {
         environment: std::env::vars().collect(),
         flags: args.backend.map(BackendKind::as_flag).into_iter().collect(),
-        ..Sources::default()
+        ..ConfigSources::default()
     })?;
     config.use_scratch_data(data.to_owned());
     config.paths.contests = Vec::new();
@@ -315,7 +315,7 @@ async fn through(
     progress.finish();
     let done = service.read_submission(&caller, id).await?;
     let done = done
-        .unfiltered()
+        .into_unfiltered_if_jury()
         .context("the full result is not available")?;
     if let Some(refusal) = language_disabled_error(&system.expect_judging().pools, &done.language) {
         anstream::eprintln!("gavel: {}", refusal.to_one_line());

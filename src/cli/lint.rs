@@ -6,13 +6,14 @@ use std::process::ExitCode;
 
 use actors::judge::tools::JuryTools;
 use anyhow::{Context, anyhow};
-use gavel_config::layers::{self, Sources};
+use gavel_config::layers::{self, ConfigSources};
 use gavel_config::units::{TimeSpan, parse_span};
-use gavel_server::system::{leniency_with_links, load_languages};
+use gavel_server::system::{allow_symlinks_into, load_languages};
 use judging::packages::archives::{ArchiveLimits, is_archive, unpack_file};
 use judging::packages::report::{ImportOrigin, ProblemReport};
 use judging::packages::{
-    AllowedDeviations, Deviation, ProblemPackage, has_settings, is_package, lint, load_with, plain,
+    AllowedDeviations, Deviation, ProblemPackage, has_problem_config_file, is_package, lint,
+    load_with, plain,
 };
 use sandboxes::root::HostFs;
 use serde::Serialize;
@@ -103,11 +104,11 @@ impl<'a> Linter<'a> {
     fn new(args: &'a Args) -> anyhow::Result<Self> {
         let is_about_tools =
             |name: &str| name.starts_with("GAVEL_LANGUAGES_") || name == "GAVEL_JUDGING_TESTLIB";
-        let config = layers::load(&Sources {
+        let config = layers::load(&ConfigSources {
             environment: std::env::vars()
                 .filter(|it| is_about_tools(&it.0))
                 .collect(),
-            ..Sources::default()
+            ..ConfigSources::default()
         })?;
         let tools = JuryTools {
             catalogue: load_languages(&config)?,
@@ -116,7 +117,7 @@ impl<'a> Linter<'a> {
         };
         Ok(Self {
             args,
-            leniency: leniency_with_links(&args.linked)?,
+            leniency: allow_symlinks_into(&args.linked)?,
             tools,
         })
     }
@@ -147,7 +148,7 @@ impl<'a> Linter<'a> {
         );
         if problems.is_empty() {
             let takes_options = self.args.plain.sets_rules() || self.args.time_limit.is_some();
-            let is_completed = takes_options && is_package(dir) && !has_settings(dir);
+            let is_completed = takes_options && is_package(dir) && !has_problem_config_file(dir);
             if !is_completed && !plain::is_plain_test_folder(dir) {
                 return self.package(dir);
             }
@@ -175,7 +176,9 @@ impl<'a> Linter<'a> {
         let mut deviations = lint(dir, &self.leniency)?;
         if let Ok(package) = load_with(dir, &self.leniency) {
             let origin = ImportOrigin::of_package(&package)?;
-            if let Err(error) = origin.check(&name_of(dir), &self.args.plain.waiver()) {
+            if let Err(error) =
+                origin.check_no_verdict_affecting_loss(&name_of(dir), &self.args.plain.waiver())
+            {
                 deviations.push(Deviation {
                     file: name_of(dir).into(),
                     rule: error.code(),
@@ -227,7 +230,7 @@ impl<'a> Linter<'a> {
         let package = load_with(&located.root, &AllowedDeviations::default())?;
         self.show(&package, &pending.finish(&package)?);
         if let Some(origin) = located.origin {
-            origin.check(&name, &self.args.plain.waiver())?;
+            origin.check_no_verdict_affecting_loss(&name, &self.args.plain.waiver())?;
         }
         if missing.is_empty() {
             return Ok(());
@@ -255,7 +258,7 @@ impl<'a> Linter<'a> {
             Err(error) => note(&format!("{id}: {error}")),
         }
         if let Some(missing) =
-            actors::judge::missing_testlib(self.tools.testlib.as_deref(), package)
+            actors::judge::missing_testlib_reason(self.tools.testlib.as_deref(), package)
         {
             note(&format!("{id}: {missing}"));
         }

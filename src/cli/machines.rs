@@ -12,14 +12,14 @@ pub(super) fn installed() -> Result<(MicroVmConfig, HostFs)> {
     let directory = std::env::var_os("GAVEL_MICROVM")
         .map_or_else(|| PathBuf::from(".cache/microvm"), PathBuf::from);
     let mut config = MicroVmConfig::new(&directory, RootPlan::default());
-    let listing = config.listing_path();
+    let listing = config.image_listing_path();
     let listing = std::fs::read_to_string(&listing).with_context(|| {
         format!(
             "failed to read {}; run deploy/microvm/build to create it",
             listing.display()
         )
     })?;
-    let host = HostFs::of_listing(&listing, "microvm");
+    let host = HostFs::from_image_listing(&listing, "microvm");
     config.root = RootPlan::of_image(&host);
     Ok((config, host))
 }

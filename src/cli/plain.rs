@@ -12,11 +12,11 @@ use actors::format_error_chain;
 use formats::Converted;
 use gavel_config::units::{Size, parse_size, parse_span};
 use judging::definitions::Editor;
-use judging::packages::plain::{self, Options};
-use judging::packages::report::{ImportOrigin, Waiver};
+use judging::packages::plain::{self, PlainConversionOptions};
+use judging::packages::report::{ImportOrigin, WaivedImportFindings};
 use judging::packages::{
-    self, AllowedDeviations, FILE_NAME_RULE, PackageError, archives, has_settings, is_file_name,
-    is_package,
+    self, AllowedDeviations, IO_FILE_NAME_RULE, PackageError, archives, has_problem_config_file,
+    is_package, is_valid_io_file_name,
 };
 use judging::validation::Tolerance;
 use serde_json::json;
@@ -120,7 +120,7 @@ impl Opening {
     pub(super) fn locate(&self, problem: &Path, scratch: &Path) -> Result<Located, OpenError> {
         let located = self.locate_with_leftovers(problem, scratch)?;
         if let Some(origin) = &located.origin {
-            origin.check(&name_of(problem), &self.args.waiver())?;
+            origin.check_no_verdict_affecting_loss(&name_of(problem), &self.args.waiver())?;
         }
         Ok(located)
     }
@@ -157,7 +157,7 @@ impl Opening {
             let message = format!("{shown} is not a problem package: {why}");
             return Err(refusal("package_not_found", message));
         }
-        if !has_settings(&dir) {
+        if !has_problem_config_file(&dir) {
             return self.add_settings(&dir, linked, scratch);
         }
         if self.args.sets_rules()
@@ -183,7 +183,7 @@ impl Opening {
         }
         let root = scratch
             .join("imported")
-            .join(archives::foreign::id_from_name(&name));
+            .join(archives::foreign::problem_id_from_base_name(&name));
         let options = formats::Options {
             time_limit: self.time_limit,
             memory_bytes: self.args.memory_limit,
@@ -215,12 +215,12 @@ impl Opening {
         scratch: &Path,
     ) -> Result<Located, OpenError> {
         let root = scratch.join("plain").join(name_of(dir));
-        let options = Options {
+        let options = PlainConversionOptions {
             memory_bytes: self.args.memory_limit,
             validator_flags: self.args.validator_flags(),
             input_file: self.args.input_file.clone(),
             output_file: self.args.output_file.clone(),
-            ..Options::new(self.time_limit.unwrap_or(plain::DEFAULT_TIME_LIMIT))
+            ..PlainConversionOptions::new(self.time_limit.unwrap_or(plain::DEFAULT_TIME_LIMIT))
         };
         let origin = plain::write_package(dir, linked, &root, &options)?;
         self.add_solutions(&root)?;
@@ -289,8 +289,8 @@ impl Opening {
 }
 
 impl PlainArgs {
-    pub(super) fn waiver(&self) -> Waiver {
-        Waiver::new(self.ignore_leftovers, &self.waive.join(","))
+    pub(super) fn waiver(&self) -> WaivedImportFindings {
+        WaivedImportFindings::new(self.ignore_leftovers, &self.waive.join(","))
     }
 
     /// Whether an option is given that only a plain folder takes.
@@ -365,8 +365,8 @@ pub(super) fn name_of(dir: &Path) -> String {
 
 fn add_solution(root: &Path, solution: &Path) -> std::io::Result<()> {
     let name = solution.file_name().and_then(|name| name.to_str());
-    let name = name.filter(|name| is_file_name(name) && name.contains('.'));
-    let invalid = || format!("it needs an extension and {FILE_NAME_RULE}");
+    let name = name.filter(|name| is_valid_io_file_name(name) && name.contains('.'));
+    let invalid = || format!("it needs an extension and {IO_FILE_NAME_RULE}");
     let name = name.ok_or_else(|| std::io::Error::other(invalid()))?;
     let accepted = root.join("submissions/accepted");
     fs::create_dir_all(&accepted)?;
@@ -398,6 +398,6 @@ fn tolerance(text: &str) -> Result<String, &'static str> {
 }
 
 fn file_name(text: &str) -> Result<String, String> {
-    let valid = is_file_name(text).then(|| text.to_owned());
-    valid.ok_or_else(|| format!("expected {FILE_NAME_RULE}"))
+    let valid = is_valid_io_file_name(text).then(|| text.to_owned());
+    valid.ok_or_else(|| format!("expected {IO_FILE_NAME_RULE}"))
 }

@@ -19,12 +19,12 @@ use crate::process::signals::Signals;
 use gavel_api::listeners::BoundAddresses;
 use gavel_api::metrics;
 use gavel_config::layers;
-use gavel_config::layers::Sources;
+use gavel_config::layers::ConfigSources;
 use gavel_config::model::Config;
 use gavel_config::pools::BackendKind;
 use gavel_server::service_manager;
 use gavel_server::system::{
-    LaunchOptions, Role, SUPERVISOR_EXIT_CODE, System, cluster_member_name,
+    LaunchOptions, Role, SUPERVISOR_GAVE_UP_EXIT_CODE, System, cluster_member_name,
 };
 
 /// Server flags. They override the configuration file and the environment.
@@ -71,7 +71,7 @@ fn key_and_value(text: &str) -> Result<(String, String), String> {
 }
 
 impl Args {
-    pub(crate) fn sources(&self) -> Sources {
+    pub(crate) fn sources(&self) -> ConfigSources {
         let mut flags = Vec::new();
         let mut flag = |name: &str, key: &str, value: String| {
             flags.push((name.to_owned(), key.to_owned(), value));
@@ -97,13 +97,17 @@ impl Args {
                 flag(name, key, list.join(","));
             }
         }
-        for (key, value) in self.backend.into_iter().flat_map(BackendKind::settings) {
+        for (key, value) in self
+            .backend
+            .into_iter()
+            .flat_map(BackendKind::settings_to_use_only_this)
+        {
             flag("--backend", &key, value);
         }
         for (key, value) in &self.set {
             flag("--set", key, value.clone());
         }
-        Sources {
+        ConfigSources {
             file: self.config.clone(),
             environment: std::env::vars().collect(),
             flags,
@@ -177,7 +181,9 @@ async fn serve(
         biased;
         listening = addresses.listen(&config, &system, &counters) => listening.map_err(Err),
         _ = signals.next() => Err(Ok(ExitCode::SUCCESS)),
-        () = system.wait_for_escalation() => Err(Ok(ExitCode::from(SUPERVISOR_EXIT_CODE))),
+        () = system.wait_until_supervisor_gives_up() => {
+            Err(Ok(ExitCode::from(SUPERVISOR_GAVE_UP_EXIT_CODE)))
+        }
     };
     let listeners = match listening {
         Ok(listeners) => listeners,
@@ -209,7 +215,9 @@ async fn serve(
             system.record_shutdown();
             ExitCode::SUCCESS
         }
-        () = system.wait_for_escalation() => ExitCode::from(SUPERVISOR_EXIT_CODE),
+        () = system.wait_until_supervisor_gives_up() => {
+            ExitCode::from(SUPERVISOR_GAVE_UP_EXIT_CODE)
+        }
     };
     service_manager::notify("STOPPING=1");
     signals.exit_on_next_signal();

@@ -30,11 +30,11 @@ use super::plain::{Opening, PlainArgs, Validating};
 use crate::process::logging;
 use crate::process::signals::Signals;
 use gavel_config::layers;
-use gavel_config::layers::Sources;
+use gavel_config::layers::ConfigSources;
 use gavel_config::model::{Config, Log, LogFormat, is_valid_time_factor};
 use gavel_config::pools::BackendKind;
 use gavel_config::units::{TimeSpan, parse_span};
-use gavel_server::system::{LaunchOptions, Role, System, leniency_with_links};
+use gavel_server::system::{LaunchOptions, Role, System, allow_symlinks_into};
 use gavel_server::verify::inputs::{InvalidInput, SkippedValidator};
 use gavel_server::verify::ledger::CostTracker;
 use gavel_server::verify::options::VerifyOptions;
@@ -157,10 +157,10 @@ fn config(args: &Args, data: &Path) -> anyhow::Result<Config> {
         [name] => Some(backend(name)?),
         _ => bail!("only one sandbox backend can be given without --hostile"),
     };
-    let mut config = layers::load(&Sources {
+    let mut config = layers::load(&ConfigSources {
         environment: std::env::vars().collect(),
         flags: backend.map(BackendKind::as_flag).into_iter().collect(),
-        ..Sources::default()
+        ..ConfigSources::default()
     })?;
     config.use_scratch_data(data.join("data"));
     config.paths.problems = Vec::new();
@@ -198,7 +198,7 @@ async fn verify(
         args: args.plain.clone(),
         time_limit: args.time_limit.map(|limit| limit.0),
         solutions: args.solution.clone(),
-        linked: leniency_with_links(&config.paths.linked)?.linked,
+        linked: allow_symlinks_into(&config.paths.linked)?.linked,
         validating: match args.skip_input_validators {
             true => Validating::Never,
             false => Validating::Always,
@@ -322,7 +322,11 @@ async fn one(context: &VerifyContext<'_>, show: &Show, opened: Opened) -> anyhow
 async fn note_statements(system: &System, package: &Arc<ProblemPackage>) {
     // Conversions share the slots with the submissions of other packages.
     let wait = std::time::Duration::from_secs(600);
-    let notes = match system.service().statements_within(package, wait).await {
+    let notes = match system
+        .service()
+        .statements_with_timeout(package, wait)
+        .await
+    {
         Ok(all) => all.warnings().collect(),
         Err(refusal) => vec![refusal.to_one_line()],
     };

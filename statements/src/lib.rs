@@ -26,7 +26,7 @@ mod words;
 
 pub use comments::public_source;
 pub use converters::{ConvertFn, Converter, ConverterError, ConverterJob, ConverterOutput};
-pub use directory::{Content, LinkedFile};
+pub use directory::{LinkedFile, LinkedFileContent};
 pub use downloads::{Downloads, PackageFile};
 pub use prose::prose_to_html;
 pub use rendering::{RenderedContent, Statements};

@@ -8,7 +8,7 @@ use std::path::{Path, PathBuf};
 use std::process::Command;
 
 use statements::{
-    Content, ConverterError, ConverterJob, ConverterOutput, RenderedContent, Statements,
+    ConverterError, ConverterJob, ConverterOutput, LinkedFileContent, RenderedContent, Statements,
 };
 
 fn files(directory: &str) -> impl Iterator<Item = PathBuf> {
@@ -257,7 +257,7 @@ fn comments_reach_neither_the_html_nor_the_text_nor_a_figure() {
         "A %\nB\n\\end{a}"
     );
     let figure = &all.linked.values().next().unwrap().content;
-    assert!(matches!(figure, Content::Made(svg) if **svg == *b"<svg></svg>"));
+    assert!(matches!(figure, LinkedFileContent::Made(svg) if **svg == *b"<svg></svg>"));
 }
 
 #[test]

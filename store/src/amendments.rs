@@ -15,12 +15,12 @@ use crate::database::read;
 use crate::database::tables::Table;
 use crate::queries::generations::{durable_rows, generation, parse, rows};
 use crate::queries::reads::summary;
-use crate::queries::views::{State, SubmissionView, VerdictSummary};
+use crate::queries::views::{SubmissionState, SubmissionView, VerdictSummary};
 use crate::schema::codec::CodecError;
 use crate::schema::keys;
 use crate::schema::layouts::{AmendmentRecord, EventBody, JudgementRecord};
 use crate::writer::fold::{Batch, Ignored};
-use crate::{OutputFetch, Store, StoreError};
+use crate::{OutputDownloadScope, Store, StoreError};
 
 /// What an amendment did to its submission.
 #[derive(Clone, Debug, PartialEq)]
@@ -62,7 +62,7 @@ impl Batch<'_> {
             known => known?,
         };
         let mut judged = Vec::new();
-        for needed in amendment.required_verdicts() {
+        for needed in amendment.prerequisite_judgements() {
             let is_there = self.has(Table::Judgements, &keys::judgement(needed))?;
             judged.extend(is_there.then_some(needed));
         }
@@ -113,7 +113,7 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn summary_of(
+    pub fn verdict_summary_of(
         &self,
         current: &CurrentJudgement,
     ) -> Result<Option<VerdictSummary>, StoreError> {
@@ -127,15 +127,15 @@ impl Store {
         summary.transpose()
     }
 
-    /// Like [`Store::summary_of`], with the runs.
+    /// Like [`Store::verdict_summary_of`], with the runs.
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn report_of(
+    pub fn verdict_report_of(
         &self,
         current: &CurrentJudgement,
     ) -> Result<Option<VerdictReport>, StoreError> {
-        self.report_with_outputs(current, OutputFetch::Everything)
+        self.report_with_outputs(current, OutputDownloadScope::Everything)
     }
 
     /// Returns a submission as it was in one generation, or `None` if that has no verdict.
@@ -150,7 +150,7 @@ impl Store {
             .submission_view(id.submission)?
             .zip(self.verdict_summary_at(id)?);
         Ok(found.map(|(view, summary)| SubmissionView {
-            state: State::Judged(summary),
+            state: SubmissionState::Judged(summary),
             ..view
         }))
     }
@@ -191,7 +191,7 @@ impl Store {
     ) -> Result<Option<VerdictSummary>, StoreError> {
         let newest = self.shared.last_seq();
         match self.shared.with(|db| generation(db, id, newest))? {
-            Some(current) => self.summary_of(&current),
+            Some(current) => self.verdict_summary_of(&current),
             None => Ok(None),
         }
     }

@@ -30,7 +30,7 @@ use self::files::Files;
 pub(crate) use self::files::Found;
 pub use self::files::artifact_path;
 use self::queue::Queue;
-pub use self::remote::ObjectTier;
+pub use self::remote::ObjectStoreTier;
 use self::remote::Remote;
 use crate::StoreError;
 use crate::bucket::CONCURRENCY;
@@ -59,7 +59,7 @@ pub(crate) struct Artifacts {
 
 impl Artifacts {
     /// The artifacts of a data directory, which need not exist.
-    pub(crate) fn at(data: &Path, tier: Option<ObjectTier>) -> Result<Self, StoreError> {
+    pub(crate) fn at(data: &Path, tier: Option<ObjectStoreTier>) -> Result<Self, StoreError> {
         let files = Files::at(data);
         Ok(Self {
             remote: Remote::open(&files.dir, tier)?,
@@ -74,7 +74,7 @@ impl Artifacts {
     }
 
     /// The artifacts of a data directory. Creates their directory if it is missing.
-    pub(crate) fn create(data: &Path, tier: Option<ObjectTier>) -> Result<Self, StoreError> {
+    pub(crate) fn create(data: &Path, tier: Option<ObjectStoreTier>) -> Result<Self, StoreError> {
         let path = data.join(files::DIRECTORY);
         fs::create_dir_all(&path)
             .and_then(|()| File::open(&path)?.sync_all())

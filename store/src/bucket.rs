@@ -236,12 +236,12 @@ impl Bucket {
     ///
     /// # Errors
     /// [`BucketError`] if the listing is incomplete.
-    pub fn names_in(&self, directory: &str) -> Result<Vec<String>, BucketError> {
+    pub fn object_names_in(&self, directory: &str) -> Result<Vec<String>, BucketError> {
         let objects = self.objects_in(directory)?.into_iter();
         Ok(objects.map(|(name, _)| name).collect())
     }
 
-    /// Like [`Bucket::names_in`], with the time at which each object was last written.
+    /// Like [`Bucket::object_names_in`], with the time at which each object was last written.
     ///
     /// # Errors
     /// [`BucketError`] if the listing is incomplete.

@@ -13,7 +13,7 @@ use supervision::clock::Clock;
 use supervision::{Escalation, Supervision};
 use tokio::sync::{Notify, watch};
 
-use crate::artifacts::{Artifacts, ObjectTier};
+use crate::artifacts::{Artifacts, ObjectStoreTier};
 use crate::database::Database;
 use crate::disk_space;
 use crate::error::StoreError;
@@ -44,7 +44,7 @@ pub struct StoreConfig {
     /// empty one.
     pub is_replica: bool,
     /// The object store for old sources and outputs.
-    pub object_tier: Option<ObjectTier>,
+    pub object_tier: Option<ObjectStoreTier>,
     /// Raises the scheduling priority of the calling thread. The thread that writes calls it.
     pub raise_priority: fn() -> std::io::Result<()>,
     /// Is called every few seconds while a long start makes progress.
@@ -151,7 +151,7 @@ impl Store {
     }
 
     /// Returns how many attempts of a judgement were interrupted by a requested shutdown.
-    pub fn interrupted_attempts(&self, judgement: JudgementId) -> u32 {
+    pub fn attempts_interrupted_by_shutdown(&self, judgement: JudgementId) -> u32 {
         self.shared.excuses.of(judgement)
     }
 

@@ -106,7 +106,7 @@ impl Batch<'_> {
         let verdict = match amendment.action {
             Action::Override { verdict, .. } => Some(verdict_code(verdict)),
             _ => {
-                let [_, measured] = amendment.required_verdicts();
+                let [_, measured] = amendment.prerequisite_judgements();
                 let stored = self.value(Table::Judgements, &keys::judgement(measured))?;
                 judgement_in(stored.as_deref()).map(|judgement| judgement.verdict)
             }

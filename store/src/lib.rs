@@ -36,9 +36,9 @@ mod writer;
 pub(crate) use self::handle::Shared;
 pub use self::handle::{Store, StoreConfig};
 pub use amendments::AmendmentEffect;
-pub use artifacts::{ObjectTier, artifact_path};
+pub use artifacts::{ObjectStoreTier, artifact_path};
 pub use backup::export::ExportSink;
-pub use backup::loader::{Loader, RestoreGuard};
+pub use backup::loader::{DatabaseLoader, RestoreGuard};
 pub use backup::progress::Progress;
 pub use database::compaction::CompactionReport;
 pub use database::rows::rows_read;
@@ -47,27 +47,27 @@ pub use derived::attempts::{
 };
 pub use derived::teams::ContestsWithoutTeams;
 pub use error::StoreError;
-pub use queries::bodies::OutputFetch;
+pub use queries::bodies::OutputDownloadScope;
 pub use queries::heads::{CurrentResult, SubmissionHead};
 pub use queries::histories::{Generation, RunSummary, SubmissionHistory};
 pub use queries::verdict_cursor::VerdictCursor;
 pub use queries::verdict_log::LoggedVerdict;
 pub use queries::views::{
-    ContestEntry, Filter, IdempotencyEntry, Page, PendingJudgement, Phase, State, SubmissionView,
-    VerdictSummary,
+    ContestSubmissionSummary, IdempotencyEntry, PendingJudgement, SubmissionFilter,
+    SubmissionListPage, SubmissionPhase, SubmissionState, SubmissionView, VerdictSummary,
 };
 pub use records::recent_changes::RecordKey;
-pub use recovery::damage::ensure_complete;
-pub use recovery::{IntegrityReport, Losses, RevokeFn, StoppedStore};
+pub use recovery::damage::ensure_no_interrupted_restore_or_recovery;
+pub use recovery::{IntegrityReport, Losses, RevokeAccessFn, StoppedStore};
 pub use replica::history::{Digest, HistoryOrigin, ReplicaHistory, ReplicaState};
 pub use retention::decisions::{Accepted, Basis, Deletion, Expiry, ExpiryStart, Removal};
 pub use retention::erasures::ErasureStage;
-pub use retention::expiry::IndexRange;
-pub use retention::tally::Tally;
+pub use retention::expiry::ExpiryIndexRange;
+pub use retention::tally::AttemptTally;
 pub use schema::codec::CodecError;
 pub use schema::event_numbers::{block_start, progress_number};
 pub use schema::expiry_keys::{CleanupTarget, RetentionCategory};
 pub use shortage::ResourceShortage;
 pub use writer::requests::{
-    ApplyResult, Cleanup, DeferralChange, KeptRow, Position, ReplicatedEntry, UnsequencedData,
+    ApplyResult, CleanupStep, DeferralChange, KeptRow, Position, ReplicatedEntry, UnsequencedData,
 };

@@ -34,11 +34,11 @@ use crate::database::tables::Table;
 use crate::database::{Database, read};
 use crate::event_log::LogError;
 use crate::index::arrivals::{newest_first, oldest_first};
-use crate::queries::bodies::{OutputFetch, Prefetched};
+use crate::queries::bodies::{OutputDownloadScope, Prefetched};
 use crate::queries::generations::durable_rows;
 use crate::queries::reads::{event_at, state};
 use crate::queries::views::{
-    ContestEntry, IdempotencyEntry, PendingJudgement, State, SubmissionView,
+    ContestSubmissionSummary, IdempotencyEntry, PendingJudgement, SubmissionState, SubmissionView,
 };
 use crate::schema::codec::{decode, decode_among};
 use crate::schema::convert::{cancellation, priority_from, submission_from, verdict_from};
@@ -46,7 +46,7 @@ use crate::schema::keys;
 use crate::schema::layouts::{
     IdempotencyRecord, JudgementRecord, PendingRecord, QueuedRecord, SubmissionRecord,
 };
-use crate::writer::requests::{Cleanup, Request};
+use crate::writer::requests::{CleanupStep, Request};
 use crate::{Store, StoreError};
 
 impl Store {
@@ -91,10 +91,10 @@ impl Store {
     ) -> Result<SubmissionView, StoreError> {
         let seq = record.seq;
         let mut state = state(db, &self.shared.artifacts, id, newest)?;
-        if state == State::Queued
+        if state == SubmissionState::Queued
             && let Some(attempt) = self.shared.begun_elsewhere.attempt(id)
         {
-            state = State::Judging { attempt };
+            state = SubmissionState::Judging { attempt };
         }
         Ok(SubmissionView {
             seq,
@@ -118,7 +118,7 @@ impl Store {
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
     pub fn judgement(&self, id: JudgementId) -> Result<Option<VerdictReport>, StoreError> {
-        self.judgement_with_outputs(id, OutputFetch::Everything)
+        self.judgement_with_outputs(id, OutputDownloadScope::Everything)
     }
 
     /// Returns the sequence number of a submission's first verdict, or `None` if it has none yet.
@@ -147,7 +147,7 @@ impl Store {
         let current = self
             .shared
             .with(|db| generations::current(db, id, newest))?;
-        self.report_of(&current)
+        self.verdict_report_of(&current)
     }
 
     /// Up to `limit` events of one submission after `since`, in order and without evicted
@@ -297,7 +297,7 @@ impl Store {
 
     /// Returns the number of requests queued for the store thread.
     #[must_use]
-    pub fn waiting_appends(&self) -> usize {
+    pub fn queued_request_count(&self) -> usize {
         self.shared.intake.len()
     }
 
@@ -305,7 +305,10 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn contest_entries(&self, contest: &ContestId) -> Result<Vec<ContestEntry>, StoreError> {
+    pub fn contest_submission_summaries(
+        &self,
+        contest: &ContestId,
+    ) -> Result<Vec<ContestSubmissionSummary>, StoreError> {
         let newest = self.shared.last_seq();
         self.shared.with(|db| {
             let mut entries = Vec::new();
@@ -346,7 +349,7 @@ impl Store {
                 });
                 let problem = record.problem.as_str().into();
                 let received_at = Timestamp(record.received_at);
-                entries.push(ContestEntry {
+                entries.push(ContestSubmissionSummary {
                     submission,
                     team,
                     problem,
@@ -359,7 +362,7 @@ impl Store {
     }
 
     /// Applies steps of a cleanup in one commit. Returns the number of deleted submissions.
-    pub async fn apply_cleanup(&self, steps: Vec<Cleanup>) -> Result<usize, LogError> {
+    pub async fn apply_cleanup(&self, steps: Vec<CleanupStep>) -> Result<usize, LogError> {
         let (reply, answer) = oneshot::channel();
         self.ask(Request::Clean { steps, reply }, answer).await
     }

@@ -23,7 +23,9 @@ use std::sync::Arc;
 use futures_util::future::{BoxFuture, try_join_all};
 use futures_util::{FutureExt, TryFutureExt};
 use judging::records::commits::MAX_COMMIT_BYTES;
-use judging::records::{Commit, MAX_BYTES, Prefix, RecordSet, RecordType, TypedKey, Write};
+use judging::records::{
+    Commit, MAX_RECORD_TOTAL_BYTES, RecordSet, RecordType, TypedKey, TypedKeyPrefix, Write,
+};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use tokio::sync::watch;
@@ -33,7 +35,7 @@ pub use self::scanning::ScanOrder;
 pub use self::sorting::SortedKeys;
 pub use self::transaction::Transaction;
 use self::turns::Turns;
-pub use crate::derived::lookups::Field;
+pub use crate::derived::lookups::RecordLookupField;
 use crate::event_log::{EventLog, LogError};
 use crate::{Store, StoreError};
 
@@ -82,8 +84,8 @@ pub enum RecordError {
     /// A member of the cluster is too old to run beside this version.
     #[error("{0}")]
     OutdatedMember(String),
-    /// It has more than [`MAX_BYTES`].
-    #[error("the record is too large: it may have at most {MAX_BYTES} bytes")]
+    /// It has more than [`MAX_RECORD_TOTAL_BYTES`].
+    #[error("the record is too large: it may have at most {MAX_RECORD_TOTAL_BYTES} bytes")]
     TooLarge,
     /// A commit has more than [`MAX_COMMIT_BYTES`].
     #[error("the change is too large: it may write at most {MAX_COMMIT_BYTES} bytes")]
@@ -178,9 +180,9 @@ impl Records {
     ///
     /// # Errors
     /// [`RecordError::Read`] or [`RecordError::Value`].
-    pub fn all<T: DeserializeOwned>(
+    pub fn all_with_prefix<T: DeserializeOwned>(
         &self,
-        prefix: &Prefix<T>,
+        prefix: &TypedKeyPrefix<T>,
     ) -> Result<Vec<(String, T)>, RecordError> {
         let sets = self.store.records(Some((prefix.kind, &prefix.text)));
         let sets = sets.map_err(RecordError::Read)?.into_iter();
@@ -201,7 +203,7 @@ impl Records {
     ) -> Result<(Vec<T>, Vec<String>, u64), RecordError> {
         let (next, keys) = self.store.workspaces_since(cursor.unwrap_or(0));
         let Some(keys) = cursor.and(keys) else {
-            let all = self.all(&workspaces.all())?.into_iter();
+            let all = self.all_with_prefix(&workspaces.all())?.into_iter();
             return Ok((all.map(|(_, value)| value).collect(), Vec::new(), next));
         };
         let mut written = Vec::new();
@@ -240,7 +242,10 @@ impl Records {
     ///
     /// # Errors
     /// [`RecordError::Read`].
-    pub fn deletions<T>(&self, prefix: &Prefix<T>) -> Result<Vec<Write>, RecordError> {
+    pub fn deletion_writes<T>(
+        &self,
+        prefix: &TypedKeyPrefix<T>,
+    ) -> Result<Vec<Write>, RecordError> {
         let sets = self.store.records(Some((prefix.kind, &prefix.text)));
         let present = sets
             .map_err(RecordError::Read)?
@@ -273,7 +278,7 @@ impl Records {
     /// The sequence number of the newest event in the store, for records that refer to the log.
     #[must_use]
     pub fn last_seq(&self) -> u64 {
-        self.store.log().last_seq()
+        self.store.event_log().last_seq()
     }
 
     /// Returns the store that holds the records.
@@ -301,7 +306,7 @@ impl Records {
             key,
             value,
         };
-        if set.bytes() > MAX_BYTES {
+        if set.bytes() > MAX_RECORD_TOTAL_BYTES {
             return Err(RecordError::TooLarge);
         }
         Ok(set)

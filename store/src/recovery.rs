@@ -18,9 +18,9 @@ use judging::records::RecordSet;
 use serde::{Deserialize, Serialize};
 
 use crate::StoreError;
-use crate::artifacts::{Artifacts, ObjectTier};
+use crate::artifacts::{Artifacts, ObjectStoreTier};
 use crate::backup::export::{Export, ExportSink};
-use crate::backup::loader::Loader;
+use crate::backup::loader::DatabaseLoader;
 use crate::backup::progress::Progress;
 use crate::database::checkpoint::Checkpoint;
 use crate::database::tables::Table;
@@ -60,12 +60,12 @@ pub struct Losses {
 }
 
 /// Returns the new value of a record if the record grants access, so that it no longer does.
-pub type RevokeFn = fn(&RecordSet) -> Option<String>;
+pub type RevokeAccessFn = fn(&RecordSet) -> Option<String>;
 
 /// The store of a data directory that no server uses. It holds the directory's lock.
 pub struct StoppedStore {
     data: PathBuf,
-    tier: Option<ObjectTier>,
+    tier: Option<ObjectStoreTier>,
     _lock: File,
 }
 
@@ -92,7 +92,7 @@ impl StoppedStore {
 
     /// Sets the object store from which evicted files are read.
     #[must_use]
-    pub fn with_object_tier(self, tier: Option<ObjectTier>) -> Self {
+    pub fn with_object_tier(self, tier: Option<ObjectStoreTier>) -> Self {
         Self { tier, ..self }
     }
 
@@ -101,7 +101,7 @@ impl StoppedStore {
     /// # Errors
     /// [`StoreError`] if the check cannot be done. Damage is part of the report.
     pub fn check(&self, progress: &dyn Progress) -> Result<IntegrityReport, StoreError> {
-        damage::ensure_complete(&self.data)?;
+        damage::ensure_no_interrupted_restore_or_recovery(&self.data)?;
         let dir = self.data.join("store");
         let database = OfflineDatabase::read(&dir, progress)?;
         let report = self.examine(&database, &mut |_, _| Ok(()), progress)?;
@@ -145,7 +145,7 @@ impl StoppedStore {
         sink: &mut dyn ExportSink,
         progress: &dyn Progress,
     ) -> Result<(), StoreError> {
-        damage::ensure_complete(&self.data)?;
+        damage::ensure_no_interrupted_restore_or_recovery(&self.data)?;
         let dir = self.data.join("store");
         let database = OfflineDatabase::read(&dir, progress)?;
         let damage = database.damage.first().cloned();
@@ -173,7 +173,7 @@ impl StoppedStore {
     pub fn recover(
         &self,
         now: Timestamp,
-        revoke: RevokeFn,
+        revoke: RevokeAccessFn,
         progress: &dyn Progress,
     ) -> Result<(IntegrityReport, Option<PathBuf>), StoreError> {
         let dir = self.data.join("store");
@@ -187,17 +187,17 @@ impl StoppedStore {
             self.install(&next, &recovered)?;
             return Ok((report, damage::moved_aside(&self.data)));
         }
-        Loader::discard(&recovered)?;
-        damage::ensure_complete(&self.data)?;
+        DatabaseLoader::discard(&recovered)?;
+        damage::ensure_no_interrupted_restore_or_recovery(&self.data)?;
         let database = OfflineDatabase::read(&dir, progress)?;
         let report = self.examine(&database, &mut |_, _| Ok(()), progress)?;
         if report.damage.is_empty() {
             return Ok((report, None));
         }
-        Loader::discard(&next)?;
+        DatabaseLoader::discard(&next)?;
         let revoke = report.lost.records.then_some((revoke, now));
         if let Err(error) = self.rebuild(&database, &next, revoke, progress) {
-            Loader::discard(&next)?;
+            DatabaseLoader::discard(&next)?;
             return Err(error);
         }
         let failed = StoreError::file(&self.data);
@@ -211,10 +211,10 @@ impl StoppedStore {
         &self,
         database: &OfflineDatabase,
         next: &Path,
-        revoke: Option<(RevokeFn, Timestamp)>,
+        revoke: Option<(RevokeAccessFn, Timestamp)>,
         progress: &dyn Progress,
     ) -> Result<(), StoreError> {
-        let mut loader = Loader::create(next)?;
+        let mut loader = DatabaseLoader::create(next)?;
         let mut output = |key, value| loader.put(key, Some(value));
         self.examine(database, &mut output, progress)?;
         let mut digest = None;

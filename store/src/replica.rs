@@ -220,17 +220,17 @@ impl Store {
     }
 
     /// Applies log entries in order. Resolves when they are durable.
-    pub fn replicate(
+    pub fn apply_replicated_entries(
         &self,
         entries: Vec<ReplicatedEntry>,
     ) -> BoxFuture<'static, Result<Vec<ApplyResult>, LogError>> {
-        self.replicate_with_callback(entries, |_| {})
+        self.apply_replicated_entries_with_callback(entries, |_| {})
     }
 
     /// Applies log entries in order. Once they are durable, the callback runs on the store thread
     /// and then the future resolves. The callback lets other threads continue without waiting for
     /// the caller to wake up. On failure it is dropped.
-    pub fn replicate_with_callback(
+    pub fn apply_replicated_entries_with_callback(
         &self,
         entries: Vec<ReplicatedEntry>,
         on_durable: impl FnOnce(&[ApplyResult]) + Send + 'static,
@@ -336,7 +336,7 @@ impl Store {
     }
 
     /// Records that a judgement is running on another machine. This is kept in memory only.
-    pub fn record_remote_start(&self, judgement: JudgementId, attempt: u32) {
+    pub fn record_remote_judging_start(&self, judgement: JudgementId, attempt: u32) {
         self.shared.begun_elsewhere.note(judgement, attempt);
     }
 }

@@ -26,31 +26,33 @@ use crate::schema::layouts::{
     SubmissionRecord, entry_bodies, judgement_bodies, run_entry_bodies,
 };
 use crate::writer::fold::{Batch, rows};
-use crate::writer::requests::Cleanup;
+use crate::writer::requests::CleanupStep;
 
 /// Returns the number of deleted submissions.
-pub(crate) fn clean(batch: &mut Batch<'_>, steps: Vec<Cleanup>) -> Result<usize, StoreError> {
+pub(crate) fn clean(batch: &mut Batch<'_>, steps: Vec<CleanupStep>) -> Result<usize, StoreError> {
     let mut deleted = 0;
     for step in steps {
         match step {
             // A gateway may have decided this just before it read that the leader decides.
-            Cleanup::Expire(expiry) if batch.expires_through_stream()? => postpone(batch, expiry)?,
-            Cleanup::Expire(expiry) => deleted += expire(batch, expiry)?.len(),
-            Cleanup::Index(target, submission) => {
+            CleanupStep::Expire(expiry) if batch.expires_through_stream()? => {
+                postpone(batch, expiry)?
+            }
+            CleanupStep::Expire(expiry) => deleted += expire(batch, expiry)?.len(),
+            CleanupStep::Index(target, submission) => {
                 if batch.has(Table::Submissions, &keys::submission(submission.id))? {
                     batch.put_empty(Table::Expiry, target.key(&submission));
                 }
             }
-            Cleanup::Advance(target, seq) => {
+            CleanupStep::Advance(target, seq) => {
                 batch.put(Table::Meta, target.cursor(), &AppliedRecord { seq })?;
             }
-            Cleanup::NoteErased(key, erasure) => batch.note_erased(&key, erasure)?,
-            Cleanup::ForgetErasedFiles(hashes) => {
+            CleanupStep::NoteErased(key, erasure) => batch.note_erased(&key, erasure)?,
+            CleanupStep::ForgetErasedFiles(hashes) => {
                 for hash in &hashes {
                     batch.remove(Table::Cursors, keys::erased_file(hash));
                 }
             }
-            Cleanup::FinishErasure(key, erasure) => batch.finish_erasure(&key, erasure)?,
+            CleanupStep::FinishErasure(key, erasure) => batch.finish_erasure(&key, erasure)?,
         }
     }
     Ok(deleted)
@@ -329,7 +331,7 @@ mod tests {
 
     use super::*;
     use crate::database::Database;
-    use crate::samples::{accepted, deletion, judged, submission};
+    use crate::samples::{deletion, judged_event, submission, submission_accepted_event};
 
     /// Otherwise the verdict would remain forever without its submission.
     #[test]
@@ -337,7 +339,10 @@ mod tests {
         let dir = tempfile::tempdir().expect("a directory");
         let database = Database::open(&dir.path().join("store"), 1 << 20).expect("it opens");
         let all = || vec![deletion(submission(1, "user"), 1)];
-        for (event, deleted) in [(accepted(1), 0), (judged(1, Verdict::Ac), 0)] {
+        for (event, deleted) in [
+            (submission_accepted_event(1), 0),
+            (judged_event(1, Verdict::Ac), 0),
+        ] {
             let seq = crate::database::applied(&database).expect("it reads");
             let mut batch = Batch::new(&database, seq, Timestamp(7));
             batch.apply(event).expect("it folds");

@@ -13,10 +13,10 @@ use judging::verdicts::Verdict;
 use uuid::Uuid;
 
 use crate::database::tables::Table;
-use crate::{Cleanup, Deletion, Expiry, Removal, Store};
+use crate::{CleanupStep, Deletion, Expiry, Removal, Store};
 
 /// The `n`-th submission id: ids sort as their numbers do.
-pub fn id(n: u64) -> SubmissionId {
+pub fn nth_submission_id(n: u64) -> SubmissionId {
     SubmissionId(Uuid::from_u128(
         0x0190_0000_0000_7000_8000_0000_0000_0000 | (u128::from(n) << 80),
     ))
@@ -24,14 +24,14 @@ pub fn id(n: u64) -> SubmissionId {
 
 pub fn first_judgement_id(n: u64) -> JudgementId {
     JudgementId {
-        submission: id(n),
+        submission: nth_submission_id(n),
         generation: 1,
     }
 }
 
 pub fn submission(n: u64, user: &str) -> Submission {
     Submission {
-        id: id(n),
+        id: nth_submission_id(n),
         problem: "hello".into(),
         language: "cpp".into(),
         entry_point: None,
@@ -50,11 +50,11 @@ pub fn submission(n: u64, user: &str) -> Submission {
     }
 }
 
-pub fn accepted(n: u64) -> Event {
+pub fn submission_accepted_event(n: u64) -> Event {
     Event::SubmissionAccepted(Box::new(submission(n, "user")))
 }
 
-pub fn started(n: u64, attempt: u32) -> Event {
+pub fn judging_started_event(n: u64, attempt: u32) -> Event {
     Event::JudgingStarted {
         judgement: first_judgement_id(n),
         judgehost: "host".to_owned(),
@@ -134,14 +134,14 @@ pub fn report(n: u64, verdict: Verdict) -> VerdictReport {
     }
 }
 
-pub fn judged(n: u64, verdict: Verdict) -> Event {
+pub fn judged_event(n: u64, verdict: Verdict) -> Event {
     Event::Judged(Box::new(report(n, verdict)))
 }
 
 /// A deletion that keeps no result.
-pub fn deletion(submission: Submission, generation: u32) -> Cleanup {
+pub fn deletion(submission: Submission, generation: u32) -> CleanupStep {
     let deletion = Deletion::new(&submission, generation, None, None).expect("it keeps nothing");
-    Cleanup::Expire(Expiry {
+    CleanupStep::Expire(Expiry {
         removals: vec![Removal::Submission(deletion)],
         ..Expiry::default()
     })
@@ -150,7 +150,7 @@ pub fn deletion(submission: Submission, generation: u32) -> Cleanup {
 impl Store {
     /// Applies removals in one commit. Returns the number of deleted submissions.
     pub async fn expire(&self, removals: Vec<Removal>) -> usize {
-        let step = Cleanup::Expire(Expiry {
+        let step = CleanupStep::Expire(Expiry {
             removals,
             ..Expiry::default()
         });
@@ -189,14 +189,14 @@ impl Store {
         read.expect("it reads");
         // The newest events are also in memory, with those that were deleted.
         self.shared.recent.clear();
-        let events = self.log().read(0, usize::MAX).expect("it reads");
+        let events = self.event_log().read(0, usize::MAX).expect("it reads");
         lines.extend(events.iter().map(|event| format!("{event:?}")));
         lines
     }
 
     /// Deletes up to `limit` judged submissions that were received before a time, in one commit.
     pub async fn delete_before(&self, before: Timestamp, limit: usize) -> usize {
-        let mut heads = self.heads_after(0).expect("it reads");
+        let mut heads = self.submission_heads_after(0).expect("it reads");
         let mut steps = Vec::new();
         while let Some(last) = heads.last().map(|head| head.seq) {
             heads.retain(|head| head.submission.received_at < before);
@@ -206,7 +206,7 @@ impl Store {
                         .map(|result| deletion(head.submission, result.judgement.generation)),
                 );
             }
-            heads = self.heads_after(last).expect("it reads");
+            heads = self.submission_heads_after(last).expect("it reads");
         }
         steps.truncate(limit);
         self.apply_cleanup(steps).await.expect("it deletes")

@@ -19,7 +19,7 @@ use crate::event_log::recent::Recent;
 use crate::handle::{Shared, Store, StoreConfig};
 use crate::index::arrivals;
 use crate::records::recent_changes;
-use crate::recovery::damage::{self, ensure_complete};
+use crate::recovery::damage::{self, ensure_no_interrupted_restore_or_recovery};
 use crate::replica::unlogged;
 use crate::writer;
 use crate::writer::interruptions::InterruptedAttempts;
@@ -124,7 +124,7 @@ fn open_database(config: &StoreConfig) -> Result<Database, StoreError> {
 
 /// Opens the database. A replica's damaged database is moved aside for an empty one.
 fn open_or_replace(config: &StoreConfig, stamp: i64) -> Result<Database, StoreError> {
-    ensure_complete(&config.dir)?;
+    ensure_no_interrupted_restore_or_recovery(&config.dir)?;
     compaction::files::resume(&config.dir)?;
     let opened = match damage::missing_database(&config.dir) {
         Some(reason) => Err(StoreError::damaged(&config.dir.join("store"), reason)),

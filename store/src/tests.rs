@@ -14,10 +14,10 @@ use uuid::Uuid;
 
 use crate::event_log::{EventLog, LogError};
 use crate::samples::{
-    accepted, first_judgement_id, id, judged, report, run, sample_compile_report, started,
-    submission,
+    first_judgement_id, judged_event, judging_started_event, nth_submission_id, report, run,
+    sample_compile_report, submission, submission_accepted_event,
 };
-use crate::{Filter, Phase, State, Store, StoreConfig, StoreError};
+use crate::{Store, StoreConfig, StoreError, SubmissionFilter, SubmissionPhase, SubmissionState};
 
 fn clock() -> Arc<dyn Clock> {
     Arc::new(ManualClock::new(Timestamp(5_000_000)))
@@ -38,8 +38,8 @@ pub(crate) fn temporary() -> (tempfile::TempDir, Store) {
 async fn what_was_appended_is_read_back_after_reopening() {
     let (dir, store) = temporary();
     let events = vec![
-        accepted(1),
-        started(1, 1),
+        submission_accepted_event(1),
+        judging_started_event(1, 1),
         Event::Compiled {
             judgement: first_judgement_id(1),
             compile: sample_compile_report("warning: x"),
@@ -52,11 +52,11 @@ async fn what_was_appended_is_read_back_after_reopening() {
             judgement: first_judgement_id(1),
             run: Box::new(run(2, Verdict::Wa)),
         },
-        judged(1, Verdict::Wa),
+        judged_event(1, Verdict::Wa),
     ];
-    assert_eq!(store.log().append(events.clone()).await, Ok(6));
+    assert_eq!(store.event_log().append(events.clone()).await, Ok(6));
     let check = |store: &Store| {
-        let log = store.log().read(0, 100).expect("it reads");
+        let log = store.event_log().read(0, 100).expect("it reads");
         assert_eq!(
             log.iter()
                 .map(|event| event.event.clone())
@@ -67,9 +67,14 @@ async fn what_was_appended_is_read_back_after_reopening() {
             log.iter().map(|event| event.seq).collect::<Vec<_>>(),
             [1, 2, 3, 4, 5, 6]
         );
-        assert_eq!(store.events_of(id(1), 2, 2).expect("it reads"), log[2..4]);
         assert_eq!(
-            store.submission(id(1)).expect("it reads"),
+            store
+                .events_of(nth_submission_id(1), 2, 2)
+                .expect("it reads"),
+            log[2..4]
+        );
+        assert_eq!(
+            store.submission(nth_submission_id(1)).expect("it reads"),
             Some(submission(1, "user"))
         );
         assert_eq!(
@@ -77,22 +82,33 @@ async fn what_was_appended_is_read_back_after_reopening() {
             Some(report(1, Verdict::Wa))
         );
         assert_eq!(
-            store.latest_judgement(id(1)).expect("it reads"),
+            store
+                .latest_judgement(nth_submission_id(1))
+                .expect("it reads"),
             Some(report(1, Verdict::Wa))
         );
         assert!(store.pending_judgements().expect("it reads").is_empty());
     };
     check(&store);
     store.close();
-    assert!(matches!(store.submission(id(1)), Err(StoreError::NotOpen)));
+    assert!(matches!(
+        store.submission(nth_submission_id(1)),
+        Err(StoreError::NotOpen)
+    ));
     assert_eq!(
-        store.log().append(vec![accepted(2)]).await,
+        store
+            .event_log()
+            .append(vec![submission_accepted_event(2)])
+            .await,
         Err(LogError::Busy)
     );
     let again = open(dir.path());
     check(&again);
     assert_eq!(
-        again.log().append(vec![accepted(2)]).await,
+        again
+            .event_log()
+            .append(vec![submission_accepted_event(2)])
+            .await,
         Ok(7),
         "numbers go on"
     );
@@ -101,18 +117,25 @@ async fn what_was_appended_is_read_back_after_reopening() {
 #[tokio::test]
 async fn the_first_verdict_wins_and_late_progress_is_ignored() {
     let (_dir, store) = temporary();
-    let log = store.log();
+    let log = store.event_log();
     assert_eq!(
-        log.append(vec![accepted(1), judged(1, Verdict::Ac)]).await,
+        log.append(vec![
+            submission_accepted_event(1),
+            judged_event(1, Verdict::Ac)
+        ])
+        .await,
         Ok(2)
     );
     assert_eq!(
-        log.append(vec![judged(1, Verdict::Wa), started(1, 2)])
-            .await,
+        log.append(vec![
+            judged_event(1, Verdict::Wa),
+            judging_started_event(1, 2)
+        ])
+        .await,
         Ok(2)
     );
     assert_eq!(
-        log.append(vec![judged(9, Verdict::Ac)]).await,
+        log.append(vec![judged_event(9, Verdict::Ac)]).await,
         Ok(2),
         "an unknown submission has no pending judgement"
     );
@@ -138,12 +161,15 @@ async fn large_bodies_become_artifacts_and_come_back() {
         Event::SubmissionAccepted(Box::new(large.clone())),
         Event::Judged(Box::new(verdict.clone())),
     ];
-    store.log().append(events).await.expect("it appends");
+    store.event_log().append(events).await.expect("it appends");
     assert_eq!(crate::samples::artifact_count(dir.path()), 3);
     store.close();
     let store = open(dir.path());
     let content = large.files[0].content.clone();
-    assert_eq!(store.submission(id(1)).expect("it reads"), Some(large));
+    assert_eq!(
+        store.submission(nth_submission_id(1)).expect("it reads"),
+        Some(large)
+    );
     assert_eq!(
         store.judgement(first_judgement_id(1)).expect("it reads"),
         Some(verdict)
@@ -168,19 +194,23 @@ fn thirty() -> Vec<Event> {
         events.push(Event::SubmissionAccepted(Box::new(one)));
         if n <= 20 {
             let verdict = if n % 4 == 0 { Verdict::Ac } else { Verdict::Wa };
-            events.push(judged(n, verdict));
+            events.push(judged_event(n, verdict));
         }
     }
     events
 }
 
 /// Pages through a list in steps of four.
-fn all(store: &Store, filter: &Filter) -> Vec<u64> {
+fn all(store: &Store, filter: &SubmissionFilter) -> Vec<u64> {
     let mut found = Vec::new();
     let mut before = None;
     loop {
-        let page = store.list(filter, before, 4).expect("it lists");
-        let number = |id_| (1..=30).find(|n| id(*n) == id_).expect("known");
+        let page = store.list_submissions(filter, before, 4).expect("it lists");
+        let number = |id_| {
+            (1..=30)
+                .find(|n| nth_submission_id(*n) == id_)
+                .expect("known")
+        };
         found.extend(page.items.iter().map(|view| number(view.submission.id)));
         before = page.next;
         if before.is_none() {
@@ -192,16 +222,20 @@ fn all(store: &Store, filter: &Filter) -> Vec<u64> {
 #[tokio::test]
 async fn lists_filter_and_page_newest_first() {
     let (_dir, store) = temporary();
-    store.log().append(thirty()).await.expect("it appends");
-    let check = |filter: Filter, expected: &dyn Fn(u64) -> bool| {
+    store
+        .event_log()
+        .append(thirty())
+        .await
+        .expect("it appends");
+    let check = |filter: SubmissionFilter, expected: &dyn Fn(u64) -> bool| {
         let expected: Vec<u64> = (1..=30).rev().filter(|n| expected(*n)).collect();
         assert_eq!(all(&store, &filter), expected);
     };
-    let any = Filter::default;
+    let any = SubmissionFilter::default;
     check(any(), &|_| true);
     let tenant = Some("tenant".into());
     check(
-        Filter {
+        SubmissionFilter {
             tenant,
             user: Some("carol".into()),
             ..any()
@@ -209,7 +243,7 @@ async fn lists_filter_and_page_newest_first() {
         &|n| n % 3 == 0,
     );
     check(
-        Filter {
+        SubmissionFilter {
             user: Some("carol".into()),
             ..any()
         },
@@ -217,7 +251,7 @@ async fn lists_filter_and_page_newest_first() {
     );
     let contest = Some("final".into());
     check(
-        Filter {
+        SubmissionFilter {
             contest,
             user: Some("bob".into()),
             ..any()
@@ -225,35 +259,35 @@ async fn lists_filter_and_page_newest_first() {
         &|n| n % 2 == 0 && n % 3 != 0,
     );
     check(
-        Filter {
+        SubmissionFilter {
             problem: Some("adding".into()),
             ..any()
         },
         &|n| n % 5 == 0,
     );
     check(
-        Filter {
+        SubmissionFilter {
             verdict: Some(Verdict::Ac),
             ..any()
         },
         &|n| n <= 20 && n % 4 == 0,
     );
     check(
-        Filter {
-            phase: Some(Phase::Judged),
+        SubmissionFilter {
+            phase: Some(SubmissionPhase::Judged),
             ..any()
         },
         &|n| n <= 20,
     );
     check(
-        Filter {
+        SubmissionFilter {
             team: Some("nobody".into()),
             ..any()
         },
         &|_| false,
     );
     check(
-        Filter {
+        SubmissionFilter {
             language: Some("java".into()),
             ..any()
         },
@@ -279,11 +313,13 @@ async fn submissions_with_ids_without_a_timestamp_are_listed_and_expired() {
         Event::Judged(Box::new(verdict))
     };
     let events = (1..=40).flat_map(|n| [accepted(n), judged(n)]).collect();
-    store.log().append(events).await.expect("it appends");
+    store.event_log().append(events).await.expect("it appends");
     let mut listed = Vec::new();
     let mut before = None;
     for late in 41.. {
-        let page = store.list(&Filter::default(), before, 7).expect("it lists");
+        let page = store
+            .list_submissions(&SubmissionFilter::default(), before, 7)
+            .expect("it lists");
         listed.extend(page.items.into_iter().map(|view| view.submission.id));
         before = page.next;
         if before.is_none() {
@@ -291,7 +327,7 @@ async fn submissions_with_ids_without_a_timestamp_are_listed_and_expired() {
         }
         // New submissions do not shift the pages.
         let event = vec![accepted(late)];
-        store.log().append(event).await.expect("it appends");
+        store.event_log().append(event).await.expect("it appends");
     }
     assert_eq!(listed, (1..=40).rev().map(named).collect::<Vec<_>>());
 
@@ -308,33 +344,37 @@ async fn view_shows_each_state_of_a_judgement() {
     let (_dir, store) = temporary();
     let state = || {
         store
-            .submission_view(id(1))
+            .submission_view(nth_submission_id(1))
             .expect("it reads")
             .expect("it is there")
             .state
     };
     store
-        .log()
-        .append(vec![accepted(1)])
+        .event_log()
+        .append(vec![submission_accepted_event(1)])
         .await
         .expect("it appends");
-    assert_eq!(state(), State::Queued);
+    assert_eq!(state(), SubmissionState::Queued);
     store
-        .log()
-        .append(vec![started(1, 2)])
+        .event_log()
+        .append(vec![judging_started_event(1, 2)])
         .await
         .expect("it appends");
-    assert_eq!(state(), State::Judging { attempt: 2 });
+    assert_eq!(state(), SubmissionState::Judging { attempt: 2 });
     assert_eq!(store.pending_judgements().expect("it reads")[0].attempts, 2);
     store
-        .log()
-        .append(vec![judged(1, Verdict::Tle)])
+        .event_log()
+        .append(vec![judged_event(1, Verdict::Tle)])
         .await
         .expect("it appends");
-    assert!(
-        matches!(state(), State::Judged(summary) if summary.verdict == Verdict::Tle && summary.run_count == 2)
+    assert!(matches!(state(), SubmissionState::Judged(summary)
+            if summary.verdict == Verdict::Tle && summary.run_count == 2));
+    assert_eq!(
+        store
+            .submission_view(nth_submission_id(2))
+            .expect("it reads"),
+        None
     );
-    assert_eq!(store.submission_view(id(2)).expect("it reads"), None);
 }
 
 #[tokio::test]
@@ -347,7 +387,7 @@ async fn an_idempotency_key_is_used_once_per_tenant() {
         Event::SubmissionAccepted(Box::new(keyed))
     };
     store
-        .log()
+        .event_log()
         .append(vec![keyed(1, "a"), keyed(2, "a"), keyed(3, "b")])
         .await
         .expect("it appends");
@@ -356,40 +396,47 @@ async fn an_idempotency_key_is_used_once_per_tenant() {
             .idempotency_entry(&"a".into(), "once")
             .expect("it reads")
             .map(|known| known.submission),
-        Some(id(1))
+        Some(nth_submission_id(1))
     );
     assert_eq!(
         store
             .idempotency_entry(&"b".into(), "once")
             .expect("it reads")
             .map(|known| known.submission),
-        Some(id(3))
+        Some(nth_submission_id(3))
     );
-    assert_eq!(store.submission(id(2)).expect("it reads"), None);
+    assert_eq!(
+        store.submission(nth_submission_id(2)).expect("it reads"),
+        None
+    );
 }
 
 #[tokio::test]
 async fn events_of_one_group_commit_are_read_and_deleted_one_by_one() {
     let (dir, store) = temporary();
-    let log = store.log();
-    log.append((1..=6).map(accepted).collect())
+    let log = store.event_log();
+    log.append((1..=6).map(submission_accepted_event).collect())
         .await
         .expect("it appends");
-    log.append([2, 3, 6].map(|n| judged(n, Verdict::Ac)).to_vec())
+    log.append([2, 3, 6].map(|n| judged_event(n, Verdict::Ac)).to_vec())
         .await
         .expect("it appends");
     assert_eq!(store.delete_before(Timestamp(i64::MAX), 2).await, 2);
     store.close();
     let store = open(dir.path());
     let seqs = |since, limit| -> Vec<u64> {
-        let events = store.log().read(since, limit).expect("it reads");
+        let events = store.event_log().read(since, limit).expect("it reads");
         events.iter().map(|event| event.seq).collect()
     };
     assert_eq!(seqs(0, 10), [1, 4, 5, 6, 9]);
     assert_eq!(seqs(1, 2), [4, 5], "from within a row, and no more of it");
     assert_eq!(seqs(5, 10), [6, 9]);
-    let first_of = |n| store.events_of(id(n), 0, 1).expect("it reads");
-    assert_eq!(first_of(4)[0].event, accepted(4));
+    let first_of = |n| {
+        store
+            .events_of(nth_submission_id(n), 0, 1)
+            .expect("it reads")
+    };
+    assert_eq!(first_of(4)[0].event, submission_accepted_event(4));
     assert_eq!(first_of(4)[0].seq, 4);
     assert!(first_of(3).is_empty());
     let pending = store.pending_judgements().expect("it reads");
@@ -417,9 +464,11 @@ async fn survives(point: &str) {
     let seen = Arc::clone(&escalations);
     let tree = Supervision::new(Faults::on(), move |escalation| seen.lock().push(escalation));
     let store = Store::open(StoreConfig::new(dir.path()), &tree, clock()).expect("it opens");
-    let log = store.log();
-    log.append(vec![accepted(1)]).await.expect("it appends");
-    assert!(tree.faults().arm(point, 1));
+    let log = store.event_log();
+    log.append(vec![submission_accepted_event(1)])
+        .await
+        .expect("it appends");
+    assert!(tree.faults().arm_panic_point(point, 1));
     let mut large = submission(2, "user");
     large.files[0].content = vec![b'y'; 10_000];
     let failed = log
@@ -430,7 +479,7 @@ async fn survives(point: &str) {
         "{point}: {failed:?}"
     );
     let mut follower = log.watch();
-    log.append(vec![accepted(3)])
+    log.append(vec![submission_accepted_event(3)])
         .await
         .expect("the store goes on");
     assert!(follower.borrow_and_update().to_owned() >= 2);
@@ -438,17 +487,28 @@ async fn survives(point: &str) {
     let seqs: Vec<u64> = events.iter().map(|event| event.seq).collect();
     assert_eq!(seqs, (1..=seqs.len() as u64).collect::<Vec<_>>(), "{point}");
     assert!(
-        store.submission(id(1)).expect("it reads").is_some(),
+        store
+            .submission(nth_submission_id(1))
+            .expect("it reads")
+            .is_some(),
         "{point}"
     );
     assert!(
-        store.submission(id(3)).expect("it reads").is_some(),
+        store
+            .submission(nth_submission_id(3))
+            .expect("it reads")
+            .is_some(),
         "{point}"
     );
-    let stored = store.submission(id(2)).expect("it reads").is_some();
+    let stored = store
+        .submission(nth_submission_id(2))
+        .expect("it reads")
+        .is_some();
     assert_eq!(
         stored,
-        events.iter().any(|event| event.event.submission() == id(2)),
+        events
+            .iter()
+            .any(|event| event.event.submission() == nth_submission_id(2)),
         "{point}: what is stored is published"
     );
     assert_eq!(

@@ -12,12 +12,12 @@ use parking_lot::Mutex;
 #[derive(Clone, Debug, Default)]
 pub struct Faults {
     armed: Option<Arc<Mutex<HashMap<String, u32>>>>,
-    deadly: Option<Arc<KillSwitch>>,
+    deadly: Option<Arc<CrashTriggers>>,
 }
 
 /// The conditions under which fault injection kills the process.
 #[derive(Debug, Default)]
-pub struct KillSwitch {
+pub struct CrashTriggers {
     /// The name of a point; empty for none.
     pub at: String,
     /// A text that kills the process when a submission's source contains it; empty for none.
@@ -42,7 +42,7 @@ impl Faults {
 
     /// Enables fault injection, and kills the process under the conditions in `deadly`.
     #[must_use]
-    pub fn with_kill_switch(deadly: KillSwitch) -> Self {
+    pub fn with_kill_switch(deadly: CrashTriggers) -> Self {
         Self {
             deadly: Some(Arc::new(deadly)),
             ..Self::on()
@@ -77,7 +77,7 @@ impl Faults {
     }
 
     /// Makes the next `times` visits to `point` panic. Returns whether fault injection is enabled.
-    pub fn arm(&self, point: &str, times: u32) -> bool {
+    pub fn arm_panic_point(&self, point: &str, times: u32) -> bool {
         if let Some(armed) = &self.armed {
             armed.lock().insert(point.to_owned(), times);
         }
@@ -157,7 +157,7 @@ mod tests {
     #[test]
     fn armed_fault_point_panics_the_requested_number_of_times() {
         let faults = Faults::on();
-        assert!(faults.arm("here", 2));
+        assert!(faults.arm_panic_point("here", 2));
         let hits = (0..4)
             .filter(|_| catch_unwind(AssertUnwindSafe(|| faults.panic_point("here"))).is_err())
             .count();
@@ -167,7 +167,7 @@ mod tests {
     #[test]
     fn fault_points_cannot_be_armed_when_disabled() {
         let faults = Faults::off();
-        assert!(!faults.arm("here", 1));
+        assert!(!faults.arm_panic_point("here", 1));
         faults.panic_point("here");
     }
 }

@@ -10,7 +10,7 @@
 //! ([`Supervision::spawn_linked`]). Their parent gets a [`ChildDown`] with the reason and decides
 //! what to do.
 //!
-//! The root watchdog ([`Supervision::start_root`]) pings every long-lived actor and reads every
+//! The root watchdog ([`Supervision::start_watchdog`]) pings every long-lived actor and reads every
 //! thread's heartbeat. It escalates those that stay unresponsive, unless they wait for a disk.
 //! Escalation calls a callback once, which drains the server and exits with a non-zero code. If
 //! that takes too long, the watchdog ends the process.
@@ -42,9 +42,9 @@ mod turns;
 
 pub use self::tree::{Escalation, Ping, Supervision};
 pub use blocking_pool::blocking;
-pub use faults::{Faults, InjectPanic, KillSwitch, PanicPlace};
+pub use faults::{CrashTriggers, Faults, InjectPanic, PanicPlace};
 pub use intensity::{RestartDecision as RestartVerdict, RestartLimit, RestartWindow};
 pub use linked::{ChildDown, ExitReason};
 pub use panics::{install_panic_hook, panic_text};
 pub use registry::{ActorKind, ActorStatus, RegistrationGuard, Registry};
-pub use root::{Heartbeat, RootConfig};
+pub use root::{Heartbeat, WatchdogConfig};

@@ -93,7 +93,7 @@ impl Registry {
     /// Dropping the guard during a panic counts as a panic. `inject` makes the actor reachable for
     /// fault injection.
     #[must_use]
-    pub fn register_external(
+    pub fn register_external_actor(
         &self,
         kind: &'static str,
         inject: Option<WeakRecipient<InjectPanic>>,

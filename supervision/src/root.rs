@@ -21,7 +21,7 @@ const ROUNDS_PER_PERIOD: u64 = 30;
 
 /// The watchdog's interval and tolerance.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct RootConfig {
+pub struct WatchdogConfig {
     /// The interval between pings, which is also their timeout.
     pub every: Duration,
     /// The number of unexplained missed responses after which an actor counts as dead.
@@ -33,7 +33,7 @@ pub struct RootConfig {
     pub shutdown_timeout: Duration,
 }
 
-impl Default for RootConfig {
+impl Default for WatchdogConfig {
     fn default() -> Self {
         Self {
             every: Duration::from_secs(2),
@@ -123,7 +123,7 @@ const MAX_PAUSE: Duration = Duration::from_secs(600);
 
 impl Supervision {
     /// Tells the watchdog that actors may not respond until the result is dropped.
-    pub fn announce_pause(&self) -> Arc<std::time::Instant> {
+    pub fn announce_actor_pause(&self) -> Arc<std::time::Instant> {
         let began = Arc::new(std::time::Instant::now());
         *self.inner.beats.pause.lock() = Arc::downgrade(&began);
         began
@@ -173,7 +173,7 @@ impl Beats {
 
 pub(crate) fn start(
     supervision: &Supervision,
-    config: RootConfig,
+    config: WatchdogConfig,
     mut watch: Watch,
     lives: impl Fn() + Send + 'static,
     exit: impl FnOnce() + Send + 'static,
@@ -235,7 +235,11 @@ impl Watch {
     }
 
     /// Checks all actors and threads once. Returns false if it escalated.
-    pub(crate) async fn round(&mut self, supervision: &Supervision, config: RootConfig) -> bool {
+    pub(crate) async fn round(
+        &mut self,
+        supervision: &Supervision,
+        config: WatchdogConfig,
+    ) -> bool {
         let registry = supervision.registry();
         let beats = &supervision.inner.beats;
         self.rounds += 1;

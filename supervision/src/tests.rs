@@ -11,7 +11,7 @@ use super::*;
 use crate::activity::Activity;
 use crate::impl_supervision_handlers;
 
-const ROOT: RootConfig = RootConfig {
+const ROOT: WatchdogConfig = WatchdogConfig {
     every: Duration::from_secs(2),
     misses: 3,
     busy_misses: 20,
@@ -383,8 +383,8 @@ fn a_supervised_thread_goes_on_after_a_panic_and_gives_up_after_four() {
 #[test]
 fn an_adopted_actor_is_counted_while_it_lives() {
     let (tree, _) = tree();
-    let first = tree.registry().register_external("session", None);
-    let second = tree.registry().register_external("session", None);
+    let first = tree.registry().register_external_actor("session", None);
+    let second = tree.registry().register_external_actor("session", None);
     drop(first);
     assert_eq!(
         tree.registry()
@@ -406,7 +406,7 @@ fn liveness_signals_stop_after_the_root_escalates() {
     let hangs = move |_: &Heartbeat| assert!(held.recv().is_err());
     let hung = tree.supervise_thread("hung", hangs).unwrap();
     let (says, received) = std::sync::mpsc::channel();
-    let config = RootConfig {
+    let config = WatchdogConfig {
         every: Duration::from_millis(1),
         ..ROOT
     };

@@ -9,7 +9,7 @@ use crate::faults::{Faults, InjectPanic, PanicPlace};
 use crate::intensity::RestartLimit;
 use crate::linked::ChildDown;
 use crate::registry::Registry;
-use crate::root::{Heartbeat, RootConfig};
+use crate::root::{Heartbeat, WatchdogConfig};
 use crate::{linked, root, supervised, threads};
 
 /// Checks that a long-lived actor still responds.
@@ -136,13 +136,13 @@ impl Supervision {
     /// Starts the root watchdog, a thread that pings every long-lived actor and reads every
     /// heartbeat until the tree is dropped or escalates. After each round it calls `lives`, which
     /// must not block. It calls `exit` if the tree outlives an escalation by
-    /// [`RootConfig::shutdown_timeout`].
+    /// [`WatchdogConfig::shutdown_timeout`].
     ///
     /// # Errors
     /// If the operating system cannot create the thread.
-    pub fn start_root(
+    pub fn start_watchdog(
         &self,
-        config: RootConfig,
+        config: WatchdogConfig,
         lives: impl Fn() + Send + 'static,
         exit: impl FnOnce() + Send + 'static,
     ) -> std::io::Result<()> {

@@ -140,7 +140,7 @@ fn a_stage_that_runs_no_test_fails() {
 }
 
 #[test]
-fn every_name_that_selects_tests_must_match() {
+fn script_fails_if_an_only_or_leave_out_filter_matches_no_test() {
     let repository = Repository::new(EXAMPLE);
     repository.check(
         "only=rows:: leave_out=slow deploy/test core long",

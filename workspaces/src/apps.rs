@@ -180,7 +180,7 @@ impl ClientConnection {
             ));
         }
         if status.restarting {
-            let title = match status.has_running_prompt() {
+            let title = match status.is_applying_follow_up_prompt() {
                 true => "This app is being changed",
                 false => "This app is restarting",
             };

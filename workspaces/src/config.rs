@@ -6,7 +6,7 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 /// The name of the secret through which profiles reach `apps.model_url`.
-pub const MODEL_SECRET: &str = "app-model";
+pub const APP_MODEL_SECRET_NAME: &str = "app-model";
 
 /// The settings of a workspace host. `docs/reference/configuration.md` lists the keys.
 #[derive(Clone)]
@@ -32,7 +32,7 @@ pub struct HostConfig {
     /// Non-public hosts and networks that workspaces may connect to.
     pub allow: Vec<String>,
     /// The package registries for profiles that ask for them.
-    pub registries: crate::registries::Registries,
+    pub registries: crate::registries::AllowedPackageRegistries,
     /// The secrets that profiles may use.
     pub secrets: Vec<Secret>,
     /// The name of the model that generates apps, or an empty string.

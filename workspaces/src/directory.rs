@@ -35,7 +35,7 @@ const WORKSPACES: RecordType<Workspace, 1> = RecordType::new(WORKSPACE, "{id}");
 
 /// Why an order failed.
 #[derive(Debug, thiserror::Error)]
-pub enum OrderError {
+pub enum HostOrderError {
     /// The host refused the order, or no host is available.
     #[error(transparent)]
     Refused(#[from] Refused),
@@ -141,7 +141,7 @@ impl WorkspaceDirectory {
                     it.saved,
                     it.suspended,
                     it.restarting,
-                    it.has_running_prompt(),
+                    it.is_applying_follow_up_prompt(),
                 )
             };
             if is_from_host && (old.revision == 0 || stored(old) != stored(new)) {
@@ -170,7 +170,7 @@ impl WorkspaceDirectory {
     }
 
     /// Filters and maps all workspaces with `pick`.
-    pub fn select<T>(&self, pick: impl Fn(&Workspace) -> Option<T>) -> Vec<T> {
+    pub fn filter_map_workspaces<T>(&self, pick: impl Fn(&Workspace) -> Option<T>) -> Vec<T> {
         self.catch_up();
         self.entries
             .lock()
@@ -201,7 +201,8 @@ impl WorkspaceDirectory {
         preferred: Option<&str>,
         drained: &[String],
     ) -> Result<HostGreeting, Refused> {
-        let living = self.select(|it| (!it.status.has_ended()).then(|| it.head.host.clone()));
+        let living =
+            self.filter_map_workspaces(|it| (!it.status.has_ended()).then(|| it.head.host.clone()));
         let mut hosts = Vec::from_iter(self.hosts.lock().values().map(|it| it.greeting().clone()));
         hosts.sort_by_cached_key(|host| {
             (
@@ -271,7 +272,7 @@ impl WorkspaceDirectory {
         mut tx: Transaction,
         heads: Vec<WorkspaceHead>,
         options: StartOptions,
-    ) -> tokio::task::JoinHandle<Result<(), OrderError>> {
+    ) -> tokio::task::JoinHandle<Result<(), HostOrderError>> {
         for head in heads.iter().cloned() {
             let key = WORKSPACES.key([&head.id]);
             let status = Status::default();
@@ -305,7 +306,7 @@ impl WorkspaceDirectory {
         &self,
         head: &WorkspaceHead,
         order: HostOrder,
-    ) -> Result<(), OrderError> {
+    ) -> Result<(), HostOrderError> {
         let away = || not_responding(head);
         let link = self.link(head).ok_or_else(away)?;
         let concerned = tokio::time::timeout(Duration::from_secs(20), link.order(order))
@@ -327,7 +328,7 @@ impl WorkspaceDirectory {
     }
 
     /// Fails if no order can be sent to the host of a workspace.
-    pub fn check_host(&self, head: &WorkspaceHead) -> Result<(), Refused> {
+    pub fn check_host_connected(&self, head: &WorkspaceHead) -> Result<(), Refused> {
         self.link(head)
             .map(drop)
             .ok_or_else(|| not_responding(head))

@@ -154,7 +154,7 @@ pub fn offered_profiles(
 }
 
 /// A program on the host, and the profiles that need it.
-pub struct NeededProgram {
+pub struct ProgramNeededByProfiles {
     /// Its path on the host.
     pub path: PathBuf,
     /// The names of the profiles.
@@ -162,16 +162,16 @@ pub struct NeededProgram {
 }
 
 /// Finds the program `name`, if it is installed and a profile without an image needs it.
-pub fn needed_program(
+pub fn find_needed_host_program(
     config: &HostConfig,
     catalogue: &Catalogue,
     name: &str,
-) -> Result<Option<NeededProgram>, ProfileError> {
+) -> Result<Option<ProgramNeededByProfiles>, ProfileError> {
     let mut profiles = profiles::load(config.profiles.as_deref())?;
     profiles.retain(|_, it| it.image.is_none() && it.needs.iter().any(|needed| needed == name));
     let path = tools::find(name, &tools::on_host(&config.tools, catalogue));
     let needed = path.filter(|_| !profiles.is_empty());
-    Ok(needed.map(|path| NeededProgram {
+    Ok(needed.map(|path| ProgramNeededByProfiles {
         path,
         profiles: profiles.into_keys().collect(),
     }))

@@ -213,7 +213,7 @@ impl Profile {
             missing: Vec::new(),
             races: self.races && !self.command.is_empty(),
             unavailable: missing.map(|secret| {
-                if secret == crate::config::MODEL_SECRET {
+                if secret == crate::config::APP_MODEL_SECRET_NAME {
                     return format!("the profile {name} needs a model; set apps.model_url");
                 }
                 format!("the profile {name} needs the secret {secret} in workspaces.secrets")

@@ -16,7 +16,7 @@ const DELAY: Duration = Duration::from_secs(3);
 
 /// Returns the profiles that share first place. The list is empty if no contender has succeeded, or
 /// if a running one could still change the result.
-pub fn leaders(all: &[Workspace], now: Timestamp) -> Vec<String> {
+pub fn first_place_profiles(all: &[Workspace], now: Timestamp) -> Vec<String> {
     let statuses = || all.iter().map(|it| &it.status);
     let has_tests = statuses().any(ran_tests);
     // A contender that is running may yet find tests.
@@ -28,7 +28,7 @@ pub fn leaders(all: &[Workspace], now: Timestamp) -> Vec<String> {
             it.reason == Some(Reason::Completed) && (!has_tests || it.check == Some(Check::Passed));
         it.bell
             .filter(|_| counts)
-            .map(|bell| effective_time(it, bell))
+            .map(|bell| time_for_ranking(it, bell))
     };
     let Some(best) = statuses().filter_map(finished).min() else {
         return Vec::new();
@@ -48,7 +48,7 @@ pub fn leaders(all: &[Workspace], now: Timestamp) -> Vec<String> {
         let so_far = Duration::from_millis(millis).saturating_sub(DELAY);
         let is_unknown = it.throttled && it.withheld.is_none();
         !it.has_ended()
-            && (is_unknown || is_close(it, effective_time(it, it.bell.unwrap_or(so_far))))
+            && (is_unknown || is_close(it, time_for_ranking(it, it.bell.unwrap_or(so_far))))
     };
     if statuses().any(may_catch_up) {
         return Vec::new();
@@ -60,7 +60,7 @@ pub fn leaders(all: &[Workspace], now: Timestamp) -> Vec<String> {
 }
 
 /// Whether every rival of `winner` dropped out before it finished, ran tests or used up its time.
-pub fn is_walkover(all: &[Workspace], winner: &str) -> bool {
+pub fn all_opponents_dropped_out(all: &[Workspace], winner: &str) -> bool {
     let competitors = all.iter().filter(|it| it.head.profile != winner);
     competitors.map(|it| &it.status).all(|it| {
         it.has_ended() && it.bell.is_none() && !ran_tests(it) && it.reason != Some(Reason::Expired)
@@ -72,7 +72,7 @@ fn ran_tests(status: &Status) -> bool {
 }
 
 /// Returns the time that counts. A claim gains nothing by leaving the work to the check.
-pub fn effective_time(status: &Status, elapsed: Duration) -> Duration {
+pub fn time_for_ranking(status: &Status, elapsed: Duration) -> Duration {
     let withheld = status.withheld.unwrap_or_default();
     elapsed.saturating_sub(withheld).max(status.check_time)
 }

@@ -29,14 +29,14 @@ const PUBLIC: [(&str, &[&str]); 6] = [
 
 /// The registries and mirrors that the operator allows.
 #[derive(Clone, Debug, Default)]
-pub struct Registries {
+pub struct AllowedPackageRegistries {
     /// The allowed hosts other than mirrors, in the form of a profile's `hosts`.
     pub(crate) hosts: Vec<String>,
     /// The URLs of mirrors by registry name. Each ends with a slash.
     mirrors: BTreeMap<&'static str, Url>,
 }
 
-impl Registries {
+impl AllowedPackageRegistries {
     /// Parses the setting. An error does not quote the entry, which might contain a password.
     pub fn parse(entries: &[String]) -> Result<Self, String> {
         if entries.len() > MAX_ENTRIES {

@@ -105,7 +105,7 @@ pub struct Workspace {
 impl Workspace {
     /// Returns the times at which it used its owner's quota: its creation and each follow-up
     /// prompt. A race counts once.
-    pub fn quota_uses(&self) -> Vec<Timestamp> {
+    pub fn quota_use_times(&self) -> Vec<Timestamp> {
         let Self { head, status } = self;
         if head.job.is_some_and(|job| contender_id(job, 0) != head.id) {
             return Vec::new();
@@ -241,7 +241,7 @@ impl Status {
     }
 
     /// Whether a follow-up prompt is being worked on.
-    pub fn has_running_prompt(&self) -> bool {
+    pub fn is_applying_follow_up_prompt(&self) -> bool {
         self.change
             .as_ref()
             .is_some_and(|it| it.state == ChangeState::Running)
@@ -249,7 +249,7 @@ impl Status {
 
     /// Notes why the running change failed. It keeps running until the earlier version responds.
     pub(crate) fn fail_change(&mut self, why: &str) {
-        if self.has_running_prompt()
+        if self.is_applying_follow_up_prompt()
             && let Some(change) = &mut self.change
         {
             change

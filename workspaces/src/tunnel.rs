@@ -22,7 +22,7 @@ use tokio_util::compat::{Compat, FuturesAsyncReadCompatExt, TokioAsyncReadCompat
 use uuid::Uuid;
 
 pub use self::gateway::accept;
-pub use self::host::dial;
+pub use self::host::maintain_gateway_tunnels;
 use crate::link::{ByteStream, HostOrder, StreamTarget};
 
 /// The maximum message size. An order with the largest allowed files fits.

@@ -39,7 +39,7 @@ impl AddressLimiter {
     }
 
     /// Reports each further request that is allowed to `outbox`.
-    pub fn report_to(&self, outbox: Arc<UsageOutbox>) {
+    pub fn report_usage_to(&self, outbox: Arc<UsageOutbox>) {
         self.outbox.get_or_init(|| outbox);
     }
 

@@ -25,7 +25,7 @@ const UNMEASURED: Duration = Duration::from_secs(30);
 
 /// The result of admitting a submission.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct Admitted {
+pub struct AdmissionDecision {
     /// Whether its tenant or its party has exceeded its fair share. Where jobs are scheduled by
     /// share, others go first.
     pub deferred: bool,
@@ -63,7 +63,7 @@ impl Checks {
         &mut self,
         config: &AdmissionConfig,
         asking: &AdmissionRequest<'_>,
-    ) -> Result<Admitted, AdmissionError> {
+    ) -> Result<AdmissionDecision, AdmissionError> {
         let AdmissionRequest {
             submission,
             client,
@@ -121,7 +121,7 @@ impl Checks {
         if client.is_run {
             self.load.awaits(submission.id, limits.tenant);
         }
-        Ok(Admitted { deferred, may_stop })
+        Ok(AdmissionDecision { deferred, may_stop })
     }
 
     fn is_over_share(

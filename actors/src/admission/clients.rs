@@ -262,7 +262,7 @@ mod tests {
     use proptest::prelude::*;
 
     use super::*;
-    use store::samples::id;
+    use store::samples::nth_submission_id;
 
     proptest! {
         /// Three gateways read one event log with a delay, evict clients and restart. The model
@@ -311,8 +311,8 @@ mod tests {
                         assert!(passes(then) && !passes(then - 1));
                         continue;
                     }
-                    clients.take(&limits, id(number), Moment { now, wall });
-                    log.push((wall, id(number)));
+                    clients.take(&limits, nth_submission_id(number), Moment { now, wall });
+                    log.push((wall, nth_submission_id(number)));
                 }
             }
             // A gateway responds only after it has read its own submission from the event log.

@@ -18,7 +18,7 @@ use serde::Serialize;
 use store::{PendingJudgement, Store};
 use supervision::clock::Clock;
 
-use super::checks::{AdmissionRequest, Admitted, Checks};
+use super::checks::{AdmissionDecision, AdmissionRequest, Checks};
 use super::client::AdmissionClient;
 use super::clients::{Limits, Moment};
 use super::config::AdmissionConfig;
@@ -59,7 +59,7 @@ impl AdmissionTicket {
 
 /// The outcome of an operation that a circuit breaker guards.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum OperationOutcome {
+pub enum BreakerOutcome {
     /// The operation succeeded.
     Succeeded,
     /// The operation failed for a reason that is unrelated to the request.
@@ -131,7 +131,7 @@ impl AdmissionGate {
         &self,
         submission: &Submission,
         client: &AdmissionClient,
-    ) -> Result<Admitted, AdmissionError> {
+    ) -> Result<AdmissionDecision, AdmissionError> {
         self.count_log();
         let limits = Limits::of(&self.config, &submission.tenant, &submission.user, client);
         let at = self.moment(&limits);
@@ -247,7 +247,7 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
         let checks = Some(self.checks.lock()).filter(|checks| checks.load.waits(id))?;
         let drain = *checks.load.drain();
         if now >= *until
-            || checks.load.total() <= SHORT_QUEUE && !positions.contains_key(&id.number())
+            || checks.load.total() <= SHORT_QUEUE && !positions.contains_key(&id.as_u128())
         {
             let waiting = checks.load.line();
             let fairness = self.config.fairness;
@@ -260,7 +260,7 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
             // On a busy host, a period that began at `now` could be over already.
             *until = self.clock.monotonic() + ttl;
         }
-        let position = *positions.get(&id.number())?;
+        let position = *positions.get(&id.as_u128())?;
         Some(QueuePosition {
             position,
             wait: drain.estimated_time_for(position),
@@ -268,7 +268,7 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
     }
 
     /// How many submissions of a tenant have no verdict yet.
-    pub fn outstanding_of(&self, tenant: &TenantId) -> usize {
+    pub fn outstanding_count_for_tenant(&self, tenant: &TenantId) -> usize {
         self.checks.lock().load.waiting(Mark::of(tenant)).of_tenant
     }
 
@@ -283,9 +283,9 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
 
     /// Reports an outcome to the event log's circuit breaker, which guards the store or, in a
     /// cluster, the broker.
-    pub fn record_outcome(&self, outcome: OperationOutcome) {
+    pub fn record_outcome(&self, outcome: BreakerOutcome) {
         let mut checks = self.checks.lock();
-        if outcome == OperationOutcome::Succeeded && checks.breaker.is_none() {
+        if outcome == BreakerOutcome::Succeeded && checks.breaker.is_none() {
             return;
         }
         let breaker = checks.log_name();
@@ -293,8 +293,8 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
         let core = checks.log_breaker(self.config.breaker);
         let before = core.state(now);
         match outcome {
-            OperationOutcome::Succeeded => core.record_success(),
-            OperationOutcome::Failed => core.record_failure(now),
+            BreakerOutcome::Succeeded => core.record_success(),
+            BreakerOutcome::Failed => core.record_failure(now),
         }
         let after = core.state(now);
         drop(checks);
@@ -370,7 +370,7 @@ metrics::counter!("gavel_admitted_total", "priority" => priority.name(), "deferr
             )
         };
         let pending: Vec<_> = pending.iter().map(marked).collect();
-        let queued = pending.iter().map(|(id, ..)| id.number()).collect();
+        let queued = pending.iter().map(|(id, ..)| id.as_u128()).collect();
         let load = &mut self.checks.lock().load;
         load.keep_only(&queued, ON_ITS_WAY, now);
         for (id, whose, priority) in pending {

@@ -53,7 +53,7 @@ pub(super) struct Load {
     /// The tenant of each synchronous run that has not started. These amount to a few seconds of
     /// work.
     awaited: BTreeMap<u128, Mark>,
-    /// Keyed by [`SubmissionId::number`]. With a long backlog, a hash table would cause a cache
+    /// Keyed by [`SubmissionId::as_u128`]. With a long backlog, a hash table would cause a cache
     /// miss for each submission and would block all requests while it grows.
     members: BTreeMap<u128, Member>,
     tenants: ByMark<usize>,
@@ -114,7 +114,7 @@ impl Load {
 
     /// Records that a client is waiting for the run that was just added.
     pub(super) fn awaits(&mut self, id: SubmissionId, tenant: Mark) {
-        self.awaited.insert(id.number(), tenant);
+        self.awaited.insert(id.as_u128(), tenant);
     }
 
     /// Estimates how many submissions would start before a new synchronous run: the tenant's own
@@ -127,7 +127,7 @@ impl Load {
     /// Whether a submission is outstanding and has not begun.
     pub(super) fn waits(&self, id: SubmissionId) -> bool {
         self.members
-            .get(&id.number())
+            .get(&id.as_u128())
             .is_some_and(|it| !it.has_begun)
     }
 
@@ -168,7 +168,7 @@ impl Load {
     ) {
         let passes = self.has_backlog()
             && (priority == Priority::High || !self.waiting(tenant).is_longest());
-        let Entry::Vacant(unknown) = self.members.entry(id.number()) else {
+        let Entry::Vacant(unknown) = self.members.entry(id.as_u128()) else {
             return;
         };
         if passes {
@@ -193,11 +193,11 @@ impl Load {
     pub(super) fn begin(&mut self, id: SubmissionId, now: Duration) {
         if let Some(member) = self
             .members
-            .get_mut(&id.number())
+            .get_mut(&id.as_u128())
             .filter(|it| !it.has_begun)
         {
             member.has_begun = true;
-            self.awaited.remove(&id.number());
+            self.awaited.remove(&id.as_u128());
             self.begun += 1;
             self.changed(now);
         }
@@ -217,7 +217,7 @@ impl Load {
 
     /// Removes a submission and returns whether it was present.
     pub(super) fn remove(&mut self, id: SubmissionId, now: Duration) -> bool {
-        let Some(member) = self.members.remove(&id.number()) else {
+        let Some(member) = self.members.remove(&id.as_u128()) else {
             return false;
         };
         for (counts, mark) in [
@@ -233,7 +233,7 @@ impl Load {
         }
         *self.slot(member.priority) -= 1;
         self.begun -= usize::from(member.has_begun);
-        self.awaited.remove(&id.number());
+        self.awaited.remove(&id.as_u128());
         self.changed(now);
         true
     }

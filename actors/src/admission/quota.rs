@@ -121,7 +121,7 @@ impl QuotaLog {
 mod tests {
     use super::*;
     use proptest::prelude::*;
-    use store::samples::id;
+    use store::samples::nth_submission_id;
 
     #[test]
     fn full_minute_quota_frees_up_when_its_oldest_entry_expires() {
@@ -129,7 +129,7 @@ mod tests {
         let mut log = QuotaLog::default();
         for n in 0..5 {
             assert_eq!(log.wait_time(&limits, Timestamp(n * 1000)), None);
-            log.record(Timestamp(n * 1000), id(0), limits.depth());
+            log.record(Timestamp(n * 1000), nth_submission_id(0), limits.depth());
         }
         assert_eq!(
             log.wait_time(&limits, Timestamp(5000)),
@@ -145,7 +145,7 @@ mod tests {
             per_day: 0,
         };
         let mut log = QuotaLog::default();
-        (0..100).for_each(|at| log.record(Timestamp(at), id(0), 100));
+        (0..100).for_each(|at| log.record(Timestamp(at), nth_submission_id(0), 100));
         assert_eq!(log.wait_time(&limits, Timestamp(100)), None);
     }
 
@@ -162,7 +162,7 @@ mod tests {
                 match log.wait_time(&limits, Timestamp(now)) {
                     None => {
                         prop_assert!(within(MINUTE_MS) < 5 && within(DAY_MS) < 50);
-                        log.record(Timestamp(now), id(number), limits.depth());
+                        log.record(Timestamp(now), nth_submission_id(number), limits.depth());
                         taken.push(now);
                     }
                     Some((wait, _)) => {

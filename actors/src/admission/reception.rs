@@ -11,9 +11,9 @@ use judging::submissions::Submission;
 use store::event_log::{EventLog, LogError};
 use store::{Store, StoreError};
 
-use super::checks::Admitted;
+use super::checks::AdmissionDecision;
 use super::client::AdmissionClient;
-use super::gate::{AdmissionGate, AdmissionTicket, OperationOutcome};
+use super::gate::{AdmissionGate, AdmissionTicket, BreakerOutcome};
 use super::refusal::AdmissionError;
 
 /// When to retry while the store cannot write.
@@ -124,7 +124,7 @@ impl SubmissionAcceptor {
     async fn append(
         &self,
         submission: Box<Submission>,
-        admitted: Admitted,
+        admitted: AdmissionDecision,
         ticket: &AdmissionTicket,
         client: &AdmissionClient,
     ) -> Result<u64, AdmissionError> {
@@ -155,7 +155,7 @@ impl SubmissionAcceptor {
                 })
             }
             Ok(Ok(seq)) => {
-                self.gate.record_outcome(OperationOutcome::Succeeded);
+                self.gate.record_outcome(BreakerOutcome::Succeeded);
                 Ok(seq)
             }
             Ok(Err(LogError::Busy)) => {
@@ -169,7 +169,7 @@ impl SubmissionAcceptor {
             }
             Ok(Err(LogError::Failed(reason))) => {
                 tracing::error!(submission = %ticket.submission, reason, "failed to store a submission");
-                self.gate.record_outcome(OperationOutcome::Failed);
+                self.gate.record_outcome(BreakerOutcome::Failed);
                 let message = "The store failed; the submission may or may not have been stored.";
                 Err(AdmissionError::temporary(
                     Code::StoreFailed,
@@ -182,7 +182,7 @@ impl SubmissionAcceptor {
             }
             Err(_) => {
                 tracing::error!(submission = %ticket.submission, "timed out while storing a submission");
-                self.gate.record_outcome(OperationOutcome::Failed);
+                self.gate.record_outcome(BreakerOutcome::Failed);
                 let message =
                     "The store timed out; the submission may or may not have been stored.";
                 Err(AdmissionError::temporary(

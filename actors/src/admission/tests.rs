@@ -7,7 +7,7 @@ use judging::ids::Timestamp;
 use judging::submissions::{Priority, Submission};
 use judging::verdicts::Verdict;
 use store::event_log::EventLog;
-use store::samples::{id, judged, submission};
+use store::samples::{judged_event, nth_submission_id, submission};
 use store::{Store, StoreConfig};
 use supervision::clock::{Clock, ManualClock};
 use supervision::{Faults, PanicPlace, Supervision};
@@ -31,7 +31,7 @@ fn fixture(config: AdmissionConfig) -> Fixture {
     let store =
         Store::open(StoreConfig::new(dir.path()), &tree, Arc::clone(&shared)).expect("it opens");
     let gate = Arc::new(AdmissionGate::new(config, &store, shared));
-    let reception = SubmissionAcceptor::new(gate, Arc::new(store.log()), &store);
+    let reception = SubmissionAcceptor::new(gate, Arc::new(store.event_log()), &store);
     Fixture {
         _dir: dir,
         clock,
@@ -138,14 +138,14 @@ async fn broker_failures_open_the_breaker_until_a_probe_succeeds() {
     let fixture = fixture(AdmissionConfig::default());
     let gate = fixture.reception.gate();
     gate.set_broker_outage(None);
-    (0..5).for_each(|_| gate.record_outcome(OperationOutcome::Failed));
+    (0..5).for_each(|_| gate.record_outcome(BreakerOutcome::Failed));
     let ask = |n| gate.check(&fixture.by(n, "user"), &free());
     let refusal = ask(0).unwrap_err();
     assert_eq!(refusal.code.name(), "broker_unavailable");
     assert_eq!(refusal.retry_after, Some(Duration::from_secs(1)));
     fixture.clock.advance(Duration::from_secs(1));
     assert!(ask(1).is_ok() && ask(2).is_err());
-    gate.record_outcome(OperationOutcome::Succeeded);
+    gate.record_outcome(BreakerOutcome::Succeeded);
     assert!(ask(3).is_ok() && ask(4).is_ok());
 }
 
@@ -244,7 +244,7 @@ async fn the_same_key_gives_the_same_receipt_and_another_body_a_conflict() {
         (conflict.code.name(), conflict.code.status()),
         ("idempotency_conflict", 409)
     );
-    assert_eq!(fixture.store.log().last_seq(), 1);
+    assert_eq!(fixture.store.event_log().last_seq(), 1);
 }
 
 #[tokio::test]
@@ -263,7 +263,7 @@ async fn of_concurrent_requests_with_one_key_one_wins_and_all_get_its_receipt() 
         .map(|receipt| receipt.expect("all are answered").submission)
         .collect();
     assert!(ids.iter().all(|one| *one == ids[0]));
-    assert_eq!(fixture.store.log().last_seq(), 1);
+    assert_eq!(fixture.store.event_log().last_seq(), 1);
     assert_eq!(
         fixture.reception.gate().status().outstanding,
         1,
@@ -309,14 +309,14 @@ async fn shedding_hits_the_tenant_with_most_jobs_and_spares_high_priority() {
     of(23, "flood", Priority::High)
         .await
         .expect("high is never shed");
-    let verdicts = (0..14).map(|n| judged(n, Verdict::Ac)).collect();
+    let verdicts = (0..14).map(|n| judged_event(n, Verdict::Ac)).collect();
     fixture
         .store
-        .log()
+        .event_log()
         .append(verdicts)
         .await
         .expect("it appends");
-    let events = fixture.store.log().read(0, 100).expect("it reads");
+    let events = fixture.store.event_log().read(0, 100).expect("it reads");
     fixture.reception.gate().apply_events(&events);
     assert_eq!(fixture.reception.gate().status().outstanding, 9);
     of(24, "flood", Priority::Normal)
@@ -343,15 +343,18 @@ async fn run_is_refused_when_its_expected_wait_is_too_long() {
         fixture.clock.advance(Duration::from_secs(1));
         fixture
             .store
-            .log()
-            .append(vec![judged(n, Verdict::Ac)])
+            .event_log()
+            .append(vec![judged_event(n, Verdict::Ac)])
             .await
             .expect("it appends");
-        let newest = fixture.store.log().last_seq();
-        fixture
-            .reception
-            .gate()
-            .apply_events(&fixture.store.log().read(newest - 1, 1).expect("it reads"));
+        let newest = fixture.store.event_log().last_seq();
+        fixture.reception.gate().apply_events(
+            &fixture
+                .store
+                .event_log()
+                .read(newest - 1, 1)
+                .expect("it reads"),
+        );
     }
     let refusal = fixture
         .accept(21, "user", &run)
@@ -371,7 +374,12 @@ async fn a_failing_store_opens_its_breaker_and_one_probe_closes_it() {
     let fixture = fixture(AdmissionConfig::default());
     let gate = fixture.reception.gate();
     for n in 0..5 {
-        assert!(fixture.tree.faults().arm("store.before_commit", 1));
+        assert!(
+            fixture
+                .tree
+                .faults()
+                .arm_panic_point("store.before_commit", 1)
+        );
         let refusal = fixture
             .accept(n, "user", &free())
             .await
@@ -383,8 +391,8 @@ async fn a_failing_store_opens_its_breaker_and_one_probe_closes_it() {
             break;
         }
     }
-    gate.record_outcome(OperationOutcome::Failed);
-    gate.record_outcome(OperationOutcome::Failed);
+    gate.record_outcome(BreakerOutcome::Failed);
+    gate.record_outcome(BreakerOutcome::Failed);
     assert_eq!(
         gate.status().breakers,
         [("store".to_owned(), BreakerState::Open)]
@@ -411,7 +419,7 @@ async fn a_failing_store_opens_its_breaker_and_one_probe_closes_it() {
 #[actix::test]
 async fn admission_actor_tracks_outstanding_jobs_after_a_panic() {
     let fixture = fixture(AdmissionConfig::default());
-    let log: Arc<dyn EventLog> = Arc::new(fixture.store.log());
+    let log: Arc<dyn EventLog> = Arc::new(fixture.store.event_log());
     let gate = Arc::clone(fixture.reception.gate());
     let addr = fixture
         .tree
@@ -421,8 +429,8 @@ async fn admission_actor_tracks_outstanding_jobs_after_a_panic() {
     assert!(fixture.tree.inject_panic("admission", PanicPlace::Spawned));
     fixture
         .store
-        .log()
-        .append(vec![judged(1, Verdict::Ac)])
+        .event_log()
+        .append(vec![judged_event(1, Verdict::Ac)])
         .await
         .expect("it appends");
     while fixture.reception.gate().status().outstanding != 1 {
@@ -433,7 +441,7 @@ async fn admission_actor_tracks_outstanding_jobs_after_a_panic() {
         fixture.store.pending_judgements().expect("it reads")[0]
             .judgement
             .submission,
-        id(2)
+        nth_submission_id(2)
     );
     assert_eq!(
         fixture
@@ -452,10 +460,10 @@ async fn gateways_share_a_token_bucket_and_a_replay_does_not_empty_it() {
     let gateways = [(); 3].map(|()| {
         let clock = Arc::clone(&fixture.clock);
         let gate = AdmissionGate::new(AdmissionConfig::default(), &fixture.store, clock);
-        gate.share_limits(Arc::default());
+        gate.share_usage_with_other_gateways(Arc::default());
         SubmissionAcceptor::new(
             Arc::new(gate),
-            Arc::new(fixture.store.log()),
+            Arc::new(fixture.store.event_log()),
             &fixture.store,
         )
     });
@@ -464,7 +472,7 @@ async fn gateways_share_a_token_bucket_and_a_replay_does_not_empty_it() {
         for (n, gateway) in (0..12).zip(used.iter().cycle()) {
             let taken = gateway.accept(fixture.by(first + n, "ada").into(), &client);
             assert_eq!(taken.await.is_ok(), n < 10, "{first} + {n}");
-            let events = fixture.store.log().read(0, 99).expect("it reads");
+            let events = fixture.store.event_log().read(0, 99).expect("it reads");
             gateway.gate().apply_events(&events);
         }
         fixture.clock.advance(Duration::from_secs(60));

@@ -75,7 +75,7 @@ impl UsageOutbox {
 
     /// Returns the uses in a report, or none if it is from this outbox.
     #[must_use]
-    pub fn remote_uses(&self, mut report: UsageReport) -> Vec<LimitUsage> {
+    pub fn usage_from_other_gateway(&self, mut report: UsageReport) -> Vec<LimitUsage> {
         let is_own = report.origin == self.origin;
         report.uses.truncate(if is_own { 0 } else { MAX_USES });
         report.uses

@@ -22,7 +22,7 @@ fn start(world: &World, mode: AutoscaleMode) -> Addr<Autoscaler> {
 async fn autoscaler_adds_slots_while_jobs_are_waiting() {
     let world = World::warm(4, 1, &[Package::echo("echo", 1)]);
     let _autoscaler = start(&world, AutoscaleMode::Local);
-    assert_eq!(world.pool.live_slots(), 1);
+    assert_eq!(world.pool.warm_slot_count(), 1);
     let ids: Vec<_> = (0..4)
         .map(|_| world.submit("echo", "sum\n1? gate go"))
         .collect();
@@ -30,7 +30,7 @@ async fn autoscaler_adds_slots_while_jobs_are_waiting() {
     while world.pool.report().busy < 4 {
         tokio::task::yield_now().await;
     }
-    assert_eq!(world.pool.live_slots(), 4);
+    assert_eq!(world.pool.warm_slot_count(), 4);
     world.script.open("go");
     for id in ids {
         world.verdict(id).await;
@@ -46,7 +46,7 @@ async fn external_and_off_modes_do_not_resize_the_pool() {
         world.script.until("run 1").await;
         tokio::time::pause();
         tokio::time::sleep(Duration::from_millis(100)).await;
-        assert_eq!(world.pool.live_slots(), 1, "{mode:?}");
+        assert_eq!(world.pool.warm_slot_count(), 1, "{mode:?}");
         world.script.open("go");
         tokio::time::resume();
         world.verdict(id).await;

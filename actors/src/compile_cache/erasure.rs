@@ -17,14 +17,14 @@ use store::retention::policy::Period;
 const ROUND_FILE: &str = "erasure-round";
 
 /// The last round that this process has completed.
-pub struct ProgramErasure {
+pub struct CompiledProgramEraser {
     file: PathBuf,
     delete: Box<dyn Fn() -> io::Result<()> + Send + Sync>,
     round: AtomicI64,
     max_age: Mutex<Option<Period>>,
 }
 
-impl ProgramErasure {
+impl CompiledProgramEraser {
     /// Reads the round from a data directory. If it is missing, the next one is done again.
     /// `delete` removes the copies of submitted programs that this process has, and may block.
     #[must_use]
@@ -50,14 +50,14 @@ impl ProgramErasure {
         *self.max_age.lock()
     }
 
-    /// Sets [`ProgramErasure::max_age`].
+    /// Sets [`CompiledProgramEraser::max_age`].
     pub fn set_max_age(&self, period: Period) {
         *self.max_age.lock() = Some(period);
     }
 
     /// Returns the last completed round, or 0.
     #[must_use]
-    pub fn completed_round(&self) -> i64 {
+    pub fn last_erasure_round(&self) -> i64 {
         self.round.load(Ordering::Acquire)
     }
 
@@ -65,8 +65,8 @@ impl ProgramErasure {
     ///
     /// # Errors
     /// Fails if a program cannot be deleted or the round cannot be saved.
-    pub async fn run_round(self: &Arc<Self>, round: i64) -> io::Result<()> {
-        if round <= self.completed_round() {
+    pub async fn erase_for_round(self: &Arc<Self>, round: i64) -> io::Result<()> {
+        if round <= self.last_erasure_round() {
             return Ok(());
         }
         let this = Arc::clone(self);

@@ -57,7 +57,7 @@ impl Contests {
 
     /// Whether a contest of the tenant has started and not ended.
     #[must_use]
-    pub fn has_open(&self, tenant: &str, at: Timestamp) -> bool {
+    pub fn has_running_contest(&self, tenant: &str, at: Timestamp) -> bool {
         self.ending_from(tenant, at.0).any(|it| it.is_open(at))
     }
 
@@ -76,7 +76,7 @@ impl Contests {
     #[must_use]
     pub fn is_embargoed(&self, problem: &ProblemId, now: Timestamp) -> bool {
         let (owner, name) = problem
-            .split()
+            .split_tenant_and_name()
             .unwrap_or((OPERATOR_TENANT, problem.as_str()));
         let names = |words: &BTreeSet<String>| {
             words.contains(name) && (owner == OPERATOR_TENANT || words.contains(owner))
@@ -201,7 +201,9 @@ fn set<K: Ord + Clone, V: Clone>(map: &mut SharedMap<K, V>, key: K, value: Optio
 }
 
 fn bare_name(problem: &ProblemId) -> &str {
-    problem.split().map_or(problem.as_str(), |(_, name)| name)
+    problem
+        .split_tenant_and_name()
+        .map_or(problem.as_str(), |(_, name)| name)
 }
 
 #[cfg(test)]
@@ -233,8 +235,9 @@ mod tests {
                 ids
             );
         }
-        let open =
-            |tenant: &str| [1, 6, 7].map(|it: i64| all.has_open(tenant, Timestamp(it * HOUR)));
+        let open = |tenant: &str| {
+            [1, 6, 7].map(|it: i64| all.has_running_contest(tenant, Timestamp(it * HOUR)))
+        };
         assert_eq!(open("one"), [false, true, false]);
         assert_eq!(open("two"), [true; 3]);
         assert_eq!(open("removed"), [false; 3]);

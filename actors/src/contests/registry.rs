@@ -6,8 +6,8 @@ use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
 use contests::records::{
-    ContestAssembler, FILE_TEXTS, Write, diff_writes, is_final_entries, is_team_set_record,
-    split_key,
+    APPLIED_FILE_TEXT_RECORDS, ContestAssembler, Write, diff_writes,
+    is_final_submission_ids_record, is_team_set_record, split_key,
 };
 use contests::{Contest, ContestFile, FileState, Phase};
 use judging::ids::{ContestId, TeamId, Timestamp};
@@ -57,7 +57,7 @@ impl Registry {
                 ..State::default()
             }),
         };
-        let count = store.journal_count();
+        let count = store.record_change_count();
         let contests = registry.load(&mut registry.state.lock())?;
         *registry.current.write() = (count, Arc::new(contests));
         Ok(Arc::new(registry))
@@ -73,7 +73,7 @@ impl Registry {
     #[must_use]
     pub fn current(&self) -> Arc<Contests> {
         let (count, contests) = self.current.read().clone();
-        if count == self.store.journal_count() {
+        if count == self.store.record_change_count() {
             return contests;
         }
         self.update(&mut self.state.lock()).unwrap_or(contests)
@@ -132,19 +132,19 @@ impl Registry {
 
     /// Returns the contests whose file may have changes that are not stored yet.
     #[must_use]
-    pub fn with_unstored_changes(&self) -> Vec<ContestId> {
+    pub fn contests_with_unstored_file_changes(&self) -> Vec<ContestId> {
         self.state.lock().unstored.iter().cloned().collect()
     }
 
-    /// Notes that no gateway has a contest's file any more, which [`Registry::file_writes`] then
-    /// stores.
+    /// Notes that no gateway has a contest's file any more, which
+    /// [`Registry::writes_for_contest_file_changes`] then stores.
     pub fn note_removed_file(&self, id: ContestId) {
         self.state.lock().unstored.insert(id);
     }
 
     /// Whether the changes of a contest's file wait until its final results are reopened.
     #[must_use]
-    pub fn is_file_on_hold(&self, contest: &Contest) -> bool {
+    pub fn file_changes_wait_for_reopening(&self, contest: &Contest) -> bool {
         self.is_held(contest) && self.state.lock().unstored.contains(&contest.id)
     }
 
@@ -153,7 +153,10 @@ impl Registry {
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn file_writes(&self, id: &ContestId) -> Result<Option<[Vec<Write>; 2]>, StoreError> {
+    pub fn writes_for_contest_file_changes(
+        &self,
+        id: &ContestId,
+    ) -> Result<Option<[Vec<Write>; 2]>, StoreError> {
         let mut state = self.state.lock();
         self.update(&mut state)?;
         let stored = state.assemblies.get(id).and_then(|it| it.contest(id));
@@ -166,7 +169,11 @@ impl Registry {
         };
         let [early, late] = diff_writes(stored.as_ref(), &merged);
         // The previous text is needed until everything else is stored.
-        let text = self.files.valid.get(id).map(ContestFile::text_writes);
+        let text = self
+            .files
+            .valid
+            .get(id)
+            .map(ContestFile::writes_to_store_text);
         Ok(Some([early, [text.unwrap_or_default(), late].concat()]))
     }
 
@@ -179,8 +186,8 @@ impl Registry {
 
     fn update(&self, state: &mut State) -> Result<Arc<Contests>, StoreError> {
         let (since, mut contests) = self.current.read().clone();
-        let (count, records) = self.store.records_since(CONTEST, since)?;
-        let (_, keys) = self.store.journal_since(since);
+        let (count, records) = self.store.changed_records_since(CONTEST, since)?;
+        let (_, keys) = self.store.changed_record_keys_since(since);
         let has = |kind: &str| {
             keys.as_ref()
                 .is_none_or(|keys| keys.iter().any(|it| it.0 == kind))
@@ -214,12 +221,12 @@ impl Registry {
         for record in records {
             let (id, part) = split_key(&record.key);
             let assembly = state.assemblies.entry(id.clone()).or_default();
-            if is_final_entries(part) {
+            if is_final_submission_ids_record(part) {
                 assembly.final_entries = Some(entries_in_store(&self.store, &id));
             }
             if is_team_set_record(part) && !assembly.teams.are_in_memory() {
                 with_other_teams.insert(id.clone());
-            } else if let Err(error) = assembly.set(part, &record.value) {
+            } else if let Err(error) = assembly.apply_record(part, &record.value) {
                 tracing::error!(key = record.key, %error, "a record of a contest cannot be read");
             }
             changed.insert(id);
@@ -332,7 +339,7 @@ impl Registry {
         let applied = state
             .assemblies
             .get(id)
-            .and_then(ContestAssembler::file_state);
+            .and_then(ContestAssembler::applied_file_version);
         let now = self.files.read_at;
         let Some(file) = self.files.valid.get(id) else {
             return Ok(stored.cloned().and_then(|mut contest| {
@@ -378,7 +385,7 @@ impl Registry {
         for number in 0..applied.pieces {
             let record = self
                 .store
-                .record(CONTEST, &FILE_TEXTS.key([id, &number]).text)?;
+                .record(CONTEST, &APPLIED_FILE_TEXT_RECORDS.key([id, &number]).text)?;
             text.extend(record.and_then(|it| serde_json::from_str::<String>(&it.value).ok()));
         }
         // The hash also shows a missing piece.

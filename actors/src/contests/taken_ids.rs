@@ -1,6 +1,6 @@
 //! Keeps a contest file from taking the id, and thereby the submissions, of another contest.
 
-use contests::records::{ContestHead, FILE_STATES, HEADS};
+use contests::records::{APPLIED_FILE_VERSION_RECORDS, CONTEST_HEAD_RECORDS, ContestHead};
 use contests::{ContestFile, FileState};
 use judging::records::CONTEST;
 use store::{Store, StoreError};
@@ -43,10 +43,10 @@ pub(super) fn why_taken(
 ) -> Result<Option<&'static str>, StoreError> {
     let id = &file.contest.id;
     // Before version 0.2.0, a contest had submissions but no records.
-    let Some(head) = store.record(CONTEST, &HEADS.key([id]).text)? else {
+    let Some(head) = store.record(CONTEST, &CONTEST_HEAD_RECORDS.key([id]).text)? else {
         return Ok(None);
     };
-    let applied = store.record(CONTEST, &FILE_STATES.key([id]).text)?;
+    let applied = store.record(CONTEST, &APPLIED_FILE_VERSION_RECORDS.key([id]).text)?;
     let applied = applied.and_then(|it| serde_json::from_str::<FileState>(&it.value).ok());
     if let Ok(head) = serde_json::from_str::<ContestHead>(&head.value) {
         let is_foreign = applied.is_none() && head.tenant != file.contest.tenant;

@@ -7,7 +7,7 @@ use std::sync::{Arc, Weak};
 
 use contests::records::{CONTEST_PARTS, split_key};
 use contests::{
-    Contest, FinalEntries, Phase, TeamCounts, TeamSet, TeamSource, Teams, TeamsUnavailable,
+    Contest, FinalSubmissionIds, Phase, TeamCounts, TeamSet, TeamSource, Teams, TeamsUnavailable,
 };
 use judging::ids::{ContestId, Timestamp};
 use judging::records::CONTEST;
@@ -54,8 +54,8 @@ impl IdleTeams {
             let teams = &contest.teams;
             let entries = contest.schedule.final_entries.as_ref();
             let is_in_memory =
-                teams.are_in_memory() || entries.is_some_and(FinalEntries::is_in_memory);
-            if teams.are_unavailable() || entries.is_some_and(FinalEntries::is_unavailable) {
+                teams.are_in_memory() || entries.is_some_and(FinalSubmissionIds::is_in_memory);
+            if teams.are_unavailable() || entries.is_some_and(FinalSubmissionIds::is_unavailable) {
                 due.push(&**contest);
             } else if is_in_memory
                 && contest.phase(now) == Phase::Over
@@ -85,8 +85,8 @@ pub(super) fn in_store(store: &Store, contest: &ContestId, figures: TeamCounts) 
 }
 
 /// Returns final entries that are read from the store when they are used.
-pub(super) fn entries_in_store(store: &Store, contest: &ContestId) -> FinalEntries {
-    FinalEntries::stored(StoredTeams::source(store, contest))
+pub(super) fn entries_in_store(store: &Store, contest: &ContestId) -> FinalSubmissionIds {
+    FinalSubmissionIds::lazy(StoredTeams::source(store, contest))
 }
 
 struct StoredTeams {
@@ -113,7 +113,7 @@ impl TeamSource for StoredTeams {
         let records = self.store.team_records(&self.contest);
         let mut teams = TeamSet::default();
         for record in records.map_err(|error| self.report(&error))? {
-            if let Err(error) = teams.apply(split_key(&record.key).1, &record.value) {
+            if let Err(error) = teams.apply_record(split_key(&record.key).1, &record.value) {
                 tracing::error!(key = record.key, %error, "a record of a contest cannot be read");
             }
         }

@@ -3,8 +3,8 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use contests::records::{CONTEST_PARTS, MEMBERS, Write, diff_writes, team_write};
-use contests::{Contest, FinalEntries, Phase, Team, TeamStatus, TeamsUnavailable};
+use contests::records::{CONTEST_PARTS, TEAM_MEMBER_RECORDS, Write, diff_writes, team_write};
+use contests::{Contest, FinalSubmissionIds, Phase, Team, TeamStatus, TeamsUnavailable};
 use judging::ids::{ContestId, SubmissionId, TeamId, Timestamp};
 use judging::records::{RecordType, TENANT};
 use serde_json::{Value, json};
@@ -55,11 +55,11 @@ impl Site {
         let old = self.get("past");
         let mut new = Contest::clone(&old);
         new.schedule.finalised = Some(at);
-        new.schedule.final_entries = Some(FinalEntries::of((0..count).map(submission)));
+        new.schedule.final_entries = Some(FinalSubmissionIds::of((0..count).map(submission)));
         write(&self.store, diff_writes(Some(&old), &new).concat()).await;
     }
 
-    fn final_entries(&self) -> FinalEntries {
+    fn final_entries(&self) -> FinalSubmissionIds {
         self.get("past").schedule.final_entries.clone().unwrap()
     }
 
@@ -126,7 +126,9 @@ async fn edits_apply_whether_or_not_the_teams_are_in_memory() {
             extra_time: Some(Duration::from_secs(3600)),
             ..Team::new("d".into(), 3)
         };
-        let member = MEMBERS.key([&id, &"ada"]).to_write(&TeamId::from("d"));
+        let member = TEAM_MEMBER_RECORDS
+            .key([&id, &"ada"])
+            .to_write(&TeamId::from("d"));
         write(&site.store, vec![team_write(&id, &added), member]).await;
         let after = site.get("past");
         assert_eq!(after.teams.are_in_memory(), is_read);
@@ -134,7 +136,7 @@ async fn edits_apply_whether_or_not_the_teams_are_in_memory() {
         assert_eq!(after.schedule.latest_deadline(), Timestamp(160 * MINUTE));
         assert_eq!(after.teams.team_of("ada"), Some("d".into()));
         assert_eq!(
-            after.teams.in_order().last().map(|team| &***team),
+            after.teams.in_insertion_order().last().map(|team| &***team),
             Some(&added)
         );
         assert!(!is_read || after.teams.changes_since(&before.teams).len() == 1);

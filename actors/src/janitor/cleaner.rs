@@ -12,7 +12,7 @@ use store::event_log::{EventLog, LogError};
 use store::records::Records;
 use store::retention::guard::RetentionGuard;
 use store::retention::policy::Periods;
-use store::{Cleanup, Expiry, ExpiryStart, Store, StoreError};
+use store::{CleanupStep, Expiry, ExpiryStart, Store, StoreError};
 
 use crate::contests::Registry;
 use crate::format_error_chain;
@@ -116,7 +116,7 @@ impl Cleaner {
         if let Some(stream) = self.shared_stream() {
             return stream.publish(expiry).await;
         }
-        let step = Cleanup::Expire(expiry);
+        let step = CleanupStep::Expire(expiry);
         self.store.apply_cleanup(vec![step]).await.map(drop)
     }
 
@@ -128,11 +128,13 @@ impl Cleaner {
         let shared = match self.stream.as_deref() {
             Some(stream) if !stream.is_current() => return Ok(()),
             Some(stream) if !stream.is_leader() => {
-                self.guard.share_as_follower(&self.records).await
+                self.guard.publish_periods_as_follower(&self.records).await
             }
             stream => {
                 let gateway = stream.map(ExpiryStream::gateway);
-                self.guard.share_as_leader(&self.records, gateway).await
+                self.guard
+                    .publish_state_as_leader(&self.records, gateway)
+                    .await
             }
         };
         shared.map_err(|error| LogError::Failed(format_error_chain(&error)))?;
@@ -180,7 +182,7 @@ impl Cleaner {
 
     /// Waits until the scoreboards have read the log up to an event, or to its end.
     pub async fn await_scoreboards(&self, seq: u64) {
-        while (self.followed)() < seq.min(self.store.log().last_seq()) {
+        while (self.followed)() < seq.min(self.store.event_log().last_seq()) {
             tokio::time::sleep(FOLLOW_INTERVAL).await;
         }
     }

@@ -6,7 +6,9 @@
 use judging::erasures::Erasure;
 use judging::ids::{TenantId, UserId};
 use store::event_log::LogError;
-use store::{Cleanup, CleanupTarget, ErasureStage, Expiry, Removal, StoreError, SubmissionHead};
+use store::{
+    CleanupStep, CleanupTarget, ErasureStage, Expiry, Removal, StoreError, SubmissionHead,
+};
 
 use super::cleaner::Cleaner;
 use super::scan::Chunk;
@@ -38,7 +40,7 @@ impl Cleaner {
                 is_done &= self.erase_submissions(&tenant, &user, erasure).await?;
             }
             if is_done {
-                let step = Cleanup::NoteErased(key, erasure);
+                let step = CleanupStep::NoteErased(key, erasure);
                 self.store.apply_cleanup(vec![step]).await?;
             }
         }
@@ -61,7 +63,9 @@ impl Cleaner {
         let are_gone = || {
             let tenant = tenant.clone();
             let user = user.clone();
-            self.blocking(move |this| Ok(!this.store.has_erased_tallies(&tenant, &user)?))
+            self.blocking(move |this| {
+                Ok(!this.store.has_tallies_pending_erasure(&tenant, &user)?)
+            })
         };
         if self.decides() && !are_gone().await? {
             let expiry = Expiry {

@@ -9,7 +9,7 @@ use judging::records::{Aggregate, REJUDGING, REVISION};
 use store::event_log::LogError;
 use store::retention::policy::Policy;
 use store::{
-    Basis, Cleanup, CleanupTarget, CurrentResult, Deletion, Expiry, Removal, StoreError,
+    Basis, CleanupStep, CleanupTarget, CurrentResult, Deletion, Expiry, Removal, StoreError,
     SubmissionHead,
 };
 
@@ -17,7 +17,7 @@ use super::cleaner::{Cleaner, Cutoff};
 use super::scan::{Chunk, Scan};
 use crate::progress;
 use crate::scoreboard::OutcomeReader;
-use crate::usage::UsageSnapshot;
+use crate::usage::ObjectUsesSnapshot;
 
 /// Deletions per commit. That is a few hundred rows, which take milliseconds on the store thread.
 const DELETE_BATCH_SIZE: usize = 10;
@@ -29,7 +29,7 @@ pub(super) struct Plan {
     removals: Vec<(Removal, u64)>,
     basis: Option<Basis>,
     /// The changes to this store's own index and cursor, which follow the removals.
-    bookkeeping: Vec<Cleanup>,
+    bookkeeping: Vec<CleanupStep>,
 }
 
 impl Cleaner {
@@ -76,7 +76,7 @@ impl Cleaner {
         // The basis comes first. A change after it, such as a longer period, voids the decision.
         let basis = Some(self.basis_of(&chunk.heads)?);
         let policy = read_policy()?;
-        let usage = UsageSnapshot::read(&self.store, self.contests.current())?;
+        let usage = ObjectUsesSnapshot::read(&self.store, self.contests.current())?;
         let has_expired = |head: &SubmissionHead| {
             usage.has_expired(&policy, target, &head.submission, cutoff.now)
         };
@@ -91,12 +91,12 @@ impl Cleaner {
             .iter()
             .filter_map(|head| head.submission.contest.as_ref());
         let mut aggregates = BTreeSet::from_iter(contests.map(Aggregate::contest));
-        aggregates.insert(Aggregate::site());
+        aggregates.insert(Aggregate::shared_by_all_tenants());
         let mut prefixes = vec![(REJUDGING.to_owned(), OPEN_REJUDGING_KEY_PREFIX.to_owned())];
         for aggregate in aggregates {
             prefixes.push((REVISION.to_owned(), aggregate.to_string()));
         }
-        self.store.basis(prefixes)
+        self.store.records_fingerprint(prefixes)
     }
 
     pub(super) fn plan(
@@ -118,7 +118,7 @@ impl Cleaner {
                 _ if needs_nothing => {}
                 (None, _) if is_indexed => {}
                 (None, _) => {
-                    let step = Cleanup::Index(target, Box::new(head.submission));
+                    let step = CleanupStep::Index(target, Box::new(head.submission));
                     plan.bookkeeping.push(step);
                 }
                 (Some(_), CleanupTarget::Outputs) => {
@@ -133,7 +133,7 @@ impl Cleaner {
                 }
             }
         }
-        let advance = chunk.cursor.map(|seq| Cleanup::Advance(target, seq));
+        let advance = chunk.cursor.map(|seq| CleanupStep::Advance(target, seq));
         plan.bookkeeping.extend(advance);
         Ok(plan)
     }

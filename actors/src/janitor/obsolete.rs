@@ -146,14 +146,18 @@ mod tests {
 
     #[tokio::test]
     async fn only_obsolete_records_are_purged() {
-        use store::samples::{accepted, id};
+        use store::samples::{nth_submission_id, submission_accepted_event};
 
         let dir = tempfile::tempdir().unwrap();
         let clock = Arc::new(ManualClock::new(Timestamp(9)));
         let tree = Supervision::new(Faults::off(), |_| {});
         let store =
             Store::open(StoreConfig::new(dir.path()), &tree, Arc::clone(&clock) as _).unwrap();
-        store.log().append(vec![accepted(1)]).await.unwrap();
+        store
+            .event_log()
+            .append(vec![submission_accepted_event(1)])
+            .await
+            .unwrap();
         let cleaner = crate::janitor::tests::cleaner(&store, &Default::default(), clock.clone());
         let of = |kind: &str, key: &str, value: &str| RecordSet {
             kind: kind.to_owned(),
@@ -161,10 +165,10 @@ mod tests {
             value: value.to_owned(),
             revision: 9,
         };
-        let members = |n| format!(r#"{{"submissions": ["{}"]}}"#, id(n));
+        let members = |n| format!(r#"{{"submissions": ["{}"]}}"#, nth_submission_id(n));
         let mut kept = vec![
             of("workspace", "living", "{}"),
-            of("withdrawn", &id(1).to_string(), "true"),
+            of("withdrawn", &nth_submission_id(1).to_string(), "true"),
             of("rejudging", "head/used", "{}"),
             of("rejudging", "members/used/0", &members(1)),
             of("rejudging", "head/running", "{}"),
@@ -176,8 +180,8 @@ mod tests {
         store.write_local_records(kept.clone()).await.unwrap();
         let digest = store.records_digest().unwrap();
         let mut others = vec![
-            of("withdrawn", &id(2).to_string(), "true"),
-            of("delivery", &format!("reply {} a", id(2)), ""),
+            of("withdrawn", &nth_submission_id(2).to_string(), "true"),
+            of("delivery", &format!("reply {} a", nth_submission_id(2)), ""),
             of("run-file", "file/a", "{}"),
             of("request", "claim/a", "{}"),
             of("request", "response/a/b/0", ""),

@@ -54,7 +54,7 @@ impl Cleaner {
             None => KEEP_COMMITS_ALONE_MS,
         };
         let before = Timestamp(cutoff.now.0 - period_ms);
-        let kept = self.blocking(|this| this.store.kept_commits()).await?;
+        let kept = self.blocking(|this| this.store.retained_commits()).await?;
         let is_due = kept.first().is_some_and(|(_, at)| *at < before);
         if is_due && self.may_expire(cutoff) {
             self.remove(vec![Removal::Commits(before)]).await?;

@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use judging::ids::Timestamp;
 use store::retention::policy::{Period, Policy};
-use store::{CleanupTarget, IndexRange, Store, StoreError, SubmissionHead};
+use store::{CleanupTarget, ExpiryIndexRange, Store, StoreError, SubmissionHead};
 
 use crate::contests::{LoadedContestFiles, Registry};
-use crate::usage::UsageSnapshot;
+use crate::usage::ObjectUsesSnapshot;
 
 /// A submission that is further in the future was received with a wrong clock. It must not stop
 /// the cursor.
@@ -20,7 +20,7 @@ pub(super) struct Scan {
     store: Store,
     now: Timestamp,
     shortest: Period,
-    ranges: Vec<IndexRange>,
+    ranges: Vec<ExpiryIndexRange>,
     cursor: u64,
 }
 
@@ -39,10 +39,10 @@ impl Scan {
         now: Timestamp,
     ) -> Result<Self, StoreError> {
         let mut ranges = Vec::new();
-        for &kind in target.kinds() {
+        for &kind in target.retention_categories() {
             for owner in store.tenants_in_expiry_index(kind)? {
                 let times = policy.expired_time_ranges(&owner, kind, now).into_iter();
-                ranges.extend(times.map(|times| IndexRange::new(kind, &owner, times)));
+                ranges.extend(times.map(|times| ExpiryIndexRange::new(kind, &owner, times)));
             }
         }
         Ok(Self {
@@ -57,7 +57,7 @@ impl Scan {
     /// Returns the next chunk, or `None` at the end. Blocks.
     pub(super) fn next_chunk(&mut self) -> Result<Option<Chunk>, StoreError> {
         while let Some(range) = self.ranges.last_mut() {
-            let heads = self.store.next_indexed_submissions(range)?;
+            let heads = self.store.next_submissions_in_expiry_index(range)?;
             if !heads.is_empty() {
                 return Ok(Some(Chunk {
                     heads,
@@ -68,7 +68,7 @@ impl Scan {
         }
         let young =
             self.shortest.cutoff(self.now)..Timestamp(self.now.0.saturating_add(MAX_AHEAD_MS));
-        let mut heads = self.store.heads_after(self.cursor)?;
+        let mut heads = self.store.submission_heads_after(self.cursor)?;
         while heads
             .pop_if(|it| young.contains(&it.submission.received_at))
             .is_some()
@@ -81,7 +81,7 @@ impl Scan {
 
 /// What a cleanup would delete.
 #[derive(Debug, Default, PartialEq, Eq)]
-pub struct DryRun {
+pub struct CleanupPreview {
     /// The numbers of practice submissions, contest submissions and further large outputs, by
     /// tenant. Data without a tenant has the empty name. Internal tenants are not counted.
     pub tenants: BTreeMap<String, [usize; 3]>,
@@ -93,11 +93,11 @@ pub struct DryRun {
 ///
 /// # Errors
 /// [`StoreError`] when the store cannot be read.
-pub fn dry_run(store: &Store, policy: &Policy) -> Result<DryRun, StoreError> {
-    let mut found = DryRun::default();
+pub fn dry_run(store: &Store, policy: &Policy) -> Result<CleanupPreview, StoreError> {
+    let mut found = CleanupPreview::default();
     let now = store.clock().now();
     // This also works without a running server, so it reads the stored contests.
-    let usage = UsageSnapshot::read(
+    let usage = ObjectUsesSnapshot::read(
         store,
         Registry::open(store, LoadedContestFiles::default())?.current(),
     )?;
@@ -124,7 +124,7 @@ pub fn dry_run(store: &Store, policy: &Policy) -> Result<DryRun, StoreError> {
                 };
                 if count > 0 {
                     let counts = found.tenants.entry(policy.tenant_of(submission).to_owned());
-                    counts.or_default()[target.kind_of(submission) as usize] += count;
+                    counts.or_default()[target.retention_category_of(submission) as usize] += count;
                 }
             }
         }

@@ -9,8 +9,8 @@ use judging::ids::Timestamp;
 use judging::verdicts::Verdict;
 use store::event_log::EventLog;
 use store::retention::guard::RetentionGuard;
-use store::samples::{id, judged, report, sample_compile_report, submission};
-use store::{Filter, Store, StoreConfig};
+use store::samples::{judged_event, nth_submission_id, report, sample_compile_report, submission};
+use store::{Store, StoreConfig, SubmissionFilter};
 use supervision::clock::ManualClock;
 use supervision::{Faults, Supervision};
 
@@ -67,11 +67,11 @@ async fn expired_submissions_are_deleted_with_their_dependent_data() {
     ];
     events.extend([
         Event::SubmissionAccepted(Box::new(contest)),
-        judged(1, Verdict::Ac),
+        judged_event(1, Verdict::Ac),
         Event::Judged(Box::new(loud)),
     ]);
-    events.extend([judged(4, Verdict::Ac), judged(5, Verdict::Ac)]);
-    store.log().append(events).await.expect("it appends");
+    events.extend([judged_event(4, Verdict::Ac), judged_event(5, Verdict::Ac)]);
+    store.event_log().append(events).await.expect("it appends");
     assert_eq!(files(dir.path()), 3);
     std::fs::write(dir.path().join("artifacts/tmp-abc"), b"half").expect("it writes");
     let orphan = judging::ids::ContentHash::of(b"nobody").to_string();
@@ -95,7 +95,12 @@ async fn expired_submissions_are_deleted_with_their_dependent_data() {
         }
     );
     let kept: Vec<bool> = (1..=5)
-        .map(|n| store.submission(id(n)).expect("it reads").is_some())
+        .map(|n| {
+            store
+                .submission(nth_submission_id(n))
+                .expect("it reads")
+                .is_some()
+        })
         .collect();
     assert_eq!(
         kept,
@@ -105,7 +110,7 @@ async fn expired_submissions_are_deleted_with_their_dependent_data() {
     assert_eq!(files(dir.path()), 1, "what another submission names stays");
     assert_eq!(
         store
-            .submission(id(4))
+            .submission(nth_submission_id(4))
             .expect("it reads")
             .expect("kept")
             .files[0]
@@ -120,7 +125,7 @@ async fn expired_submissions_are_deleted_with_their_dependent_data() {
     );
     assert_eq!(
         store
-            .list(&Filter::default(), None, 10)
+            .list_submissions(&SubmissionFilter::default(), None, 10)
             .expect("it lists")
             .items
             .len(),
@@ -134,7 +139,7 @@ async fn expired_submissions_are_deleted_with_their_dependent_data() {
     let tree = Supervision::new(Faults::off(), |_| {});
     let clock = Arc::new(ManualClock::default());
     let store = Store::open(StoreConfig::new(dir.path()), &tree, clock).expect("it opens");
-    let left = store.log().read(0, 100).expect("it reads");
+    let left = store.event_log().read(0, 100).expect("it reads");
     let left: Vec<u64> = left.iter().map(|event| event.seq).collect();
     assert_eq!(left, [3, 4, 5, 8, 9]);
 }

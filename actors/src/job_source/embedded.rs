@@ -56,7 +56,7 @@ impl EmbeddedJobSource {
         classify: PoolSelector,
         slots: impl Fn(PoolKind) -> usize,
     ) -> Result<Self, StoreError> {
-        let log = store.log();
+        let log = store.event_log();
         let wake = Arc::new(Notify::new());
         store.notify_on_commit(Arc::clone(&wake));
         let cursor = log.last_seq();
@@ -66,7 +66,7 @@ impl EmbeddedJobSource {
             .map(|one| PendingJudgement {
                 attempts: one
                     .attempts
-                    .saturating_sub(store.interrupted_attempts(one.judgement)),
+                    .saturating_sub(store.attempts_interrupted_by_shutdown(one.judgement)),
                 ..one
             });
         let (queued, spent): (Vec<_>, Vec<_>) =

@@ -32,7 +32,7 @@ fn index(pool: PoolKind) -> usize {
 
 /// Consecutive judgements get adjacent keys, so inserting into a long queue causes no cache miss.
 fn key(judgement: JudgementId) -> (u128, u32) {
-    (judgement.submission.number(), judgement.generation)
+    (judgement.submission.as_u128(), judgement.generation)
 }
 
 /// A judgement that waits.
@@ -78,7 +78,7 @@ impl Arrival {
             tenant: submission.tenant.clone(),
             party: submission.submitter(),
             priority: submission.priority,
-            join: match submission.is_awaited() || is_contested {
+            join: match submission.is_awaited_by_user() || is_contested {
                 true => Join::Ahead,
                 false => Join::InTurn,
             },
@@ -129,7 +129,10 @@ impl Queue {
     /// How many wait, for all pools together.
     pub(super) fn depth(&self) -> QueueDepth {
         let sum = |priority| {
-            let queued = self.depths.iter().map(|depth| depth.of(priority));
+            let queued = self
+                .depths
+                .iter()
+                .map(|depth| depth.count_for_priority(priority));
             queued.sum::<usize>() + self.trials.held(priority) + self.restarts.held(priority)
         };
         QueueDepth {
@@ -184,7 +187,7 @@ impl Queue {
             waiting: true,
         };
         unknown.insert(place);
-        let waiting = self.depth().of(CLASSES[class]);
+        let waiting = self.depth().count_for_priority(CLASSES[class]);
         let one = Waiting { judgement, attempt };
         let (turn, ticket) = match join {
             Join::InTurn | Join::Ahead => (
@@ -219,7 +222,7 @@ impl Queue {
         let pools: Vec<usize> = pools.iter().map(|pool| index(*pool)).collect();
         let waits = |class: usize| {
             let mut depths = pools.iter().map(|pool| self.depths[*pool]);
-            depths.any(|depth| depth.of(CLASSES[class]) > 0)
+            depths.any(|depth| depth.count_for_priority(CLASSES[class]) > 0)
         };
         let chosen = self.choice.next([0, 1, 2].map(waits))?;
         let class = CLASSES.iter().position(|known| *known == chosen)?;

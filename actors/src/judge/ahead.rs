@@ -30,7 +30,12 @@ pub async fn precompile(env: &JudgeEnvironment, package: &ProblemPackage) -> boo
         remember(env, package);
         return true;
     }
-    let Ok(lease) = env.pools.first().lease(Urgency::Background).await else {
+    let Ok(lease) = env
+        .pools
+        .internal_work_pool()
+        .lease(Urgency::Background)
+        .await
+    else {
         return false;
     };
     tokio::select! {

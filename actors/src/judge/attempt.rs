@@ -77,7 +77,8 @@ impl<'a> Attempt<'a> {
         }
         let toolchain = lease.toolchain(submission.language.as_str()).await?;
         reporter.language(toolchain.version());
-        let own = |limits: MeasuredLimits| limits.for_language(toolchain.language().base_id());
+        let own =
+            |limits: MeasuredLimits| limits.for_language(toolchain.language().base_language_id());
         let known = options.time_limit;
         if let Some(limit) = known.or_else(|| env.library.time_limits(package).map(own)) {
             reporter.limits(&limits_of(package, limit, &toolchain, lease.pool()));
@@ -101,7 +102,7 @@ impl<'a> Attempt<'a> {
                 return Ok(Ending::CompileError);
             }
         };
-        let limit = time_limit(toolchain.language().base_id()).await?;
+        let limit = time_limit(toolchain.language().base_language_id()).await?;
         let mut prepared = Box::pin(self.prepare(limit, &toolchain, &artifact)).await?;
         prepared.apply(options);
         reporter.limits(&prepared.limits);

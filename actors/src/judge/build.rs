@@ -1,7 +1,7 @@
 //! Compiles programs through the cache, either in the leased slot's pool or in the pool that
 //! compiles for it.
 
-use sandboxes::languages::{CompileBounds, Sources, Toolchain};
+use sandboxes::languages::{BaseCompileLimits, Sources, Toolchain};
 use sandboxes::sandbox::BackendError;
 
 use super::environment::JudgeEnvironment;
@@ -20,7 +20,7 @@ pub(super) async fn build(
     env: &JudgeEnvironment,
     toolchain: &Toolchain,
     sources: &Sources,
-    bounds: &CompileBounds,
+    bounds: &BaseCompileLimits,
     lease: &SlotLease,
 ) -> Result<CompileOutcome, AttemptError> {
     if let Some(compiler) = env.pools.compile_pool_for(lease.pool().kind())
@@ -39,12 +39,12 @@ async fn build_in(
     compiler: &PoolHandle,
     toolchain: &Toolchain,
     sources: &Sources,
-    bounds: &CompileBounds,
+    bounds: &BaseCompileLimits,
     lease: &SlotLease,
 ) -> Result<Option<CompileOutcome>, AttemptError> {
     let id = &toolchain.language().id;
     let same = |other: &Toolchain| other.version() == toolchain.version();
-    let bounds = CompileBounds {
+    let bounds = BaseCompileLimits {
         memory_bytes: bounds
             .memory_bytes
             .min(compiler.bounds().max_compile_memory_bytes),
@@ -86,7 +86,7 @@ async fn build_in(
             Ok(_) | Err(_) => Ok(None),
         }
     };
-    let built = lease.yield_during(elsewhere).await;
+    let built = lease.release_slot_during(elsewhere).await;
     built.map_err(|_| AttemptError::Closed)?
 }
 
@@ -96,11 +96,11 @@ pub(super) async fn build_on(
     env: &JudgeEnvironment,
     toolchain: &Toolchain,
     sources: &Sources,
-    bounds: &CompileBounds,
+    bounds: &BaseCompileLimits,
     lease: &SlotLease,
 ) -> Result<CompileOutcome, AttemptError> {
     let factor = lease.pool().time_factor();
-    let bounds = CompileBounds {
+    let bounds = BaseCompileLimits {
         cpu: bounds.cpu.mul_f64(factor),
         wall: bounds.wall.mul_f64(factor),
         ..*bounds

@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use judging::checkers::{Convention, DEFAULT_FULL_SCORE, Protocol};
+use judging::checkers::{CallingConvention, DEFAULT_FULL_SCORE, Protocol};
 use judging::grading::largest_testcase_score;
 use judging::packages::{ProblemPackage, ProgramSource, Testcase};
 use judging::submissions::SourceFile;
@@ -11,14 +11,14 @@ use sandboxes::sandbox::{BOX_DIR, Content, PlacedFile, WORK_DIR};
 
 use super::pass::Turn;
 use super::validator::FEEDBACK;
-use crate::problems::Answer;
+use crate::problems::AnswerContent;
 
 /// What an interactor writes for a checker, in its feedback directory.
 pub(super) const INTERACTOR_OUTPUT: &str = "interactor.out";
 
 /// How one validator is called.
 pub(super) struct Calling {
-    convention: Convention,
+    convention: CallingConvention,
     /// The arguments, with placeholders.
     arguments: Vec<String>,
     /// The full scores by the name of the testcase, if the arguments mention them.
@@ -123,8 +123,8 @@ impl Calling {
             return vec![input];
         }
         let content = match &turn.files.answer {
-            Answer::Bytes(bytes) => Content::Bytes(bytes.clone()),
-            Answer::File(file, _) => Content::Shown(Arc::clone(file)),
+            AnswerContent::Bytes(bytes) => Content::Bytes(bytes.clone()),
+            AnswerContent::File(file, _) => Content::Shown(Arc::clone(file)),
         };
         vec![input, placed(answer, content)]
     }

@@ -19,7 +19,7 @@ use super::jury;
 use super::pass::Turn;
 use super::validator::Validators;
 use crate::pool::SlotLease;
-use crate::problems::{Answer, OpenTestcase, OpenTestcases};
+use crate::problems::{AnswerContent, OpenTestcase, OpenTestcaseCache};
 
 /// The wrong outputs, with their names in messages.
 const WRONG_OUTPUTS: [(&str, &str); 2] = [
@@ -74,7 +74,9 @@ pub(super) async fn warning(
         program.limits.cpu = program.limits.cpu.min(MAX_CPU);
     }
     // The library's cache must not keep the files of a version that may be discarded.
-    let files = OpenTestcases::default().get(package, index).await;
+    let files = OpenTestcaseCache::default()
+        .get_or_open(package, index)
+        .await;
     let files = files.map_err(AttemptError::Package)?;
     let turn = Turn::first(testcase, &files);
     let mut validators = Validators::new(lease, &programs, false);
@@ -95,7 +97,8 @@ pub(super) async fn warning(
         let answer = answer_of(&files).map_err(AttemptError::Package)?;
         let judged = validators.judge(&turn, &answer).await;
         let right = Tried::of(judged.map_err(AttemptError::Backend)?);
-        let is_blank = matches!(&files.answer, Answer::Bytes(it) if it.trim_ascii().is_empty());
+        let is_blank =
+            matches!(&files.answer, AnswerContent::Bytes(it) if it.trim_ascii().is_empty());
         describe(&right, &wrong, is_blank, package.function.is_some())
     };
     Ok(finding.map(|it| format!("on {}, {}", testcase.name, text_excerpt(&it, 1000))))
@@ -116,8 +119,8 @@ fn choose_testcase(package: &ProblemPackage) -> Option<(usize, &Testcase)> {
 
 fn answer_of(files: &OpenTestcase) -> std::io::Result<CapturedOutput> {
     Ok(match &files.answer {
-        Answer::Bytes(bytes) => CapturedOutput::of_bytes(bytes.clone()),
-        Answer::File(file, len) => CapturedOutput::of_file(file.try_clone()?, *len),
+        AnswerContent::Bytes(bytes) => CapturedOutput::of_bytes(bytes.clone()),
+        AnswerContent::File(file, len) => CapturedOutput::of_file(file.try_clone()?, *len),
     })
 }
 

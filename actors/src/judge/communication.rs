@@ -18,7 +18,7 @@ use judging::packages::{Communication, ProblemPackage};
 use judging::rules::Cause;
 use judging::validators::Decision;
 use judging::verdicts::Verdict;
-use sandboxes::outcome::{CapturedOutput, Exit, Outcome, Stop};
+use sandboxes::outcome::{CapturedOutput, Exit, Outcome, RunStopReason};
 use sandboxes::sandbox::{BackendError, Content, PlacedFile, Run, Sandbox};
 
 use self::exchange::{BROKEN_PIPE, Exchanged, Interruption, Rules, exchange, printed_score};
@@ -55,7 +55,10 @@ pub(super) fn obstacle(package: &ProblemPackage, pool: &PoolHandle) -> Option<St
 
 /// Names what this machine lacks for a communication problem, if none of its pools can run it.
 #[must_use]
-pub fn missing_pool(pools: &Pools, package: &ProblemPackage) -> Option<String> {
+pub fn missing_communication_pool_reason(
+    pools: &Pools,
+    package: &ProblemPackage,
+) -> Option<String> {
     let reasons = pools.all().iter().map(|pool| obstacle(package, pool));
     let reasons: Vec<String> = reasons.collect::<Option<_>>()?;
     Some(format!("a suitable pool: {}", reasons.first()?))
@@ -221,7 +224,7 @@ impl SlotRuns<'_> {
             (Decision::Reject, Cause::Signal(_)) => outcome.exit != BROKEN_PIPE,
             (Decision::Reject, _) => true,
         });
-        conditions.doubtful = outcome.stop == Some(Stop::WallLimit)
+        conditions.doubtful = outcome.stop == Some(RunStopReason::WallLimit)
             || (failed.is_some() && outcome.may_be_slowed_by_steal_time(cpu_limit))
             || self.is_narrow_miss(turn.testcase, &evidence, failed.as_ref());
         let mut traces = vec![Trace::stderr(&outcome)];

@@ -8,7 +8,7 @@ use judging::packages::{JurySubmission, ProblemPackage};
 use judging::submissions::Submission;
 use judging::text::to_compiler_encoding;
 use sandboxes::languages::{
-    Artifact, ArtifactRule, CompileBounds, CompileFailure, SourceFile, Sources, Toolchain,
+    Artifact, ArtifactRule, BaseCompileLimits, CompileFailure, SourceFile, Sources, Toolchain,
 };
 use sandboxes::sandbox::PlacedFile;
 
@@ -188,9 +188,9 @@ pub(super) async fn jury_submission(
     Ok((lease.toolchain(&language.id).await?, sources))
 }
 
-fn compile_bounds(package: &ProblemPackage, bounds: &PoolBounds) -> CompileBounds {
+fn compile_bounds(package: &ProblemPackage, bounds: &PoolBounds) -> BaseCompileLimits {
     let cpu = package.limits.compilation_time;
-    CompileBounds {
+    BaseCompileLimits {
         cpu,
         wall: (cpu * 2).max(cpu + Duration::from_secs(1)),
         memory_bytes: package
@@ -198,6 +198,6 @@ fn compile_bounds(package: &ProblemPackage, bounds: &PoolBounds) -> CompileBound
             .compilation_memory_bytes
             .min(bounds.max_compile_memory_bytes),
         output_bytes: bounds.max_program_bytes,
-        ..CompileBounds::default()
+        ..BaseCompileLimits::default()
     }
 }

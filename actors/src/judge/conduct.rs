@@ -77,7 +77,7 @@ async fn place_and_judge(
         job,
         package: &package,
         lease: &placed.lease,
-        options: env.options.of(submission.id),
+        options: env.options.for_submission(submission.id),
         progress,
     };
     let time_limit = async |language: &str| match attempt.options.time_limit {

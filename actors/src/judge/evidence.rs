@@ -27,11 +27,11 @@ const OPEN_FILES: u32 = 256;
 pub(super) fn evidence(outcome: &Outcome) -> Option<Evidence> {
     let stop = match outcome.stop {
         None => None,
-        Some(outcome::Stop::CpuLimit) => Some(Stop::CpuLimit),
-        Some(outcome::Stop::WallLimit) => Some(Stop::WallLimit),
-        Some(outcome::Stop::Idle) => Some(Stop::Idle),
-        Some(outcome::Stop::OutputLimit) => Some(Stop::OutputLimit),
-        Some(outcome::Stop::Cancelled) => return None,
+        Some(outcome::RunStopReason::CpuLimit) => Some(Stop::CpuLimit),
+        Some(outcome::RunStopReason::WallLimit) => Some(Stop::WallLimit),
+        Some(outcome::RunStopReason::Idle) => Some(Stop::Idle),
+        Some(outcome::RunStopReason::OutputLimit) => Some(Stop::OutputLimit),
+        Some(outcome::RunStopReason::Cancelled) => return None,
     };
     let exit = match outcome.exit {
         outcome::Exit::Code(code) => Exit::Code(code),
@@ -97,7 +97,7 @@ pub(super) fn memory_limit(
     pool: &PoolHandle,
 ) -> u64 {
     let default_bytes = pool.bounds().default_memory_bytes;
-    let general = package.limits.general_memory_bytes(default_bytes);
+    let general = package.limits.problem_wide_memory_bytes(default_bytes);
     factors(package, toolchain).scale_memory_bytes(own.memory_bytes.unwrap_or(general))
 }
 

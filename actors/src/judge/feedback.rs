@@ -10,8 +10,8 @@ use judging::checkers::Points;
 use judging::invisible::InvisibleChar;
 use judging::judgements::Attachment;
 use judging::validators::{
-    DIFF_POSITION, FEEDBACK_FILES, IMAGES, JUDGE_MESSAGE, NEXT_PASS_FILE, SCORE, SCORE_MULTIPLIER,
-    TEAM_MESSAGE,
+    DIFF_POSITION, FEEDBACK_FILES, FEEDBACK_IMAGE_FILES, JUDGE_MESSAGE, NEXT_PASS_FILE, SCORE_FILE,
+    SCORE_MULTIPLIER, TEAM_MESSAGE,
 };
 use sandboxes::excerpt::text_excerpt;
 use sandboxes::outcome::CapturedOutput;
@@ -86,7 +86,7 @@ impl Feedback {
             Some(text_excerpt(String::from_utf8_lossy(bytes).trim_end(), cap))
         };
         let non_empty = |name, cap| text(name, cap).filter(|text| !text.is_empty());
-        let texts = [JUDGE_MESSAGE, TEAM_MESSAGE, SCORE, SCORE_MULTIPLIER].into_iter();
+        let texts = [JUDGE_MESSAGE, TEAM_MESSAGE, SCORE_FILE, SCORE_MULTIPLIER].into_iter();
         let traces = texts.filter_map(|known| {
             let (file, bytes) = contents.get(known.name)?;
             let shown_elsewhere = if known == JUDGE_MESSAGE {
@@ -106,10 +106,10 @@ impl Feedback {
             traces: traces.collect(),
             judge_message: non_empty(JUDGE_MESSAGE.name, MESSAGE_BYTES),
             team_message: non_empty(TEAM_MESSAGE.name, MESSAGE_BYTES),
-            score: text(SCORE.name, MESSAGE_BYTES),
+            score: text(SCORE_FILE.name, MESSAGE_BYTES),
             score_multiplier: text(SCORE_MULTIPLIER.name, MESSAGE_BYTES),
             next_pass,
-            attachments: IMAGES
+            attachments: FEEDBACK_IMAGE_FILES
                 .iter()
                 .chain([&DIFF_POSITION])
                 .filter_map(|known| {

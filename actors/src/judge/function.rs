@@ -11,7 +11,8 @@ use std::io;
 use std::sync::Arc;
 
 use judging::functions::{
-    Driver, MAX_VALUE_BYTES, Parameter, ResultType, Signature, Type, escaped, find_result,
+    Driver, MAX_VALUE_BYTES, Parameter, ResultType, Signature, Type, escape_if_keyword,
+    find_return_value_line,
 };
 use judging::judgements::Attachment;
 use judging::outputs::{RETURN_VALUE, output_attachment};
@@ -28,7 +29,7 @@ use super::included::select;
 use super::output::read_all;
 use super::pass::PassEnding;
 use super::refused::is_also;
-use crate::problems::{Answer, OpenTestcase};
+use crate::problems::{AnswerContent, OpenTestcase};
 
 /// Up to this many bytes are processed without another thread.
 const INLINE_BYTES: u64 = 16 << 10;
@@ -162,9 +163,9 @@ fn prototype(signature: &Signature, keywords: &str) -> Prototype {
 fn callable(name: &str, parameters: &[Parameter], returns: Type, keywords: &str) -> Prototype {
     let parameters = parameters
         .iter()
-        .map(|it| (escaped(keywords, &it.name), it.r#type.to_string()));
+        .map(|it| (escape_if_keyword(keywords, &it.name), it.r#type.to_string()));
     Prototype {
-        name: escaped(keywords, name),
+        name: escape_if_keyword(keywords, name),
         key: name.to_owned(),
         parameters: parameters.collect(),
         returns: returns.to_string(),
@@ -246,7 +247,7 @@ impl Call {
     ) -> io::Result<(CapturedOutput, Returned)> {
         let output = stdout.bytes()?;
         // `unless_invalid` reports an invalid testcase.
-        let found = find_result(&output, &self.marker);
+        let found = find_return_value_line(&output, &self.marker);
         let (Some((json, line)), Ok(result)) = (found, self.result_type(files)?) else {
             return Ok((stdout.clone(), Returned::Nothing));
         };
@@ -343,8 +344,8 @@ fn difference(
     flags: &Flags,
 ) -> io::Result<(Decision, Option<String>)> {
     let expected = match &files.answer {
-        Answer::Bytes(bytes) => bytes.clone(),
-        Answer::File(file, len) => read_all(file, (*len).min(MAX_VALUE_BYTES))?,
+        AnswerContent::Bytes(bytes) => bytes.clone(),
+        AnswerContent::File(file, len) => read_all(file, (*len).min(MAX_VALUE_BYTES))?,
     };
     let value = value.bytes()?;
     let compared = call.result_type(files)?.and_then(|it| {

@@ -56,7 +56,10 @@ pub(super) fn data_among(
 ) -> Vec<PlacedFile> {
     let data = files.into_iter().filter(|file| {
         let (_, extension) = file.name.rsplit_once('.').unwrap_or_default();
-        !HEADERS.contains(&extension) && catalogue.detect([file.name.as_str()]).is_none()
+        !HEADERS.contains(&extension)
+            && catalogue
+                .detect_by_file_names([file.name.as_str()])
+                .is_none()
     });
     let placed = data.map(|file| PlacedFile {
         path: file.name,
@@ -93,7 +96,7 @@ pub(super) fn select<'a, T>(
     let find = |wanted: &dyn Fn(&str) -> bool| entries.clone().find(|it| wanted(it.0));
     let means = |name: &str, id: &str| catalogue.get(name).is_some_and(|known| known.id == id);
     let found = find(&|name| means(name, &language.id))
-        .or_else(|| find(&|name| means(name, language.base_id())))
+        .or_else(|| find(&|name| means(name, language.base_language_id())))
         .or_else(|| find(&|name| is_also(catalogue, language, name)))
         .or_else(|| find(&|name| name == "default"));
     found.map(|it| it.1)

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use judging::checkers::TestlibRole;
 use judging::evidence::{Evidence, Exit};
-use judging::packages::{FUNCTION_FILE, ProblemPackage, Testcase};
+use judging::packages::{FUNCTION_SPEC_FILE, ProblemPackage, Testcase};
 use judging::validators::ACCEPT_CODE;
 use sandboxes::excerpt::excerpt;
 use sandboxes::outcome::Outcome;
@@ -71,7 +71,11 @@ pub async fn check_inputs(
         });
     }
     for source in &package.input_validators {
-        let lease = env.pools.first().lease(Urgency::Background).await;
+        let lease = env
+            .pools
+            .internal_work_pool()
+            .lease(Urgency::Background)
+            .await;
         let lease = lease.map_err(|closed| closed.to_string())?;
         let checked = match jury::program(env, package, "the input validator", source, &lease).await
         {
@@ -104,7 +108,7 @@ async fn check_signature(
         if let Err(error) = checked.map_err(|error| error.to_string())? {
             found.push(BadInput {
                 testcase: testcase.name.clone(),
-                validator: FUNCTION_FILE.to_owned(),
+                validator: FUNCTION_SPEC_FILE.to_owned(),
                 reason: format!("rejects {}", format_error_chain(&error)),
             });
         }
@@ -133,7 +137,11 @@ async fn check_with(
         if testcase.static_validation.is_some() {
             continue;
         }
-        let opened = env.library.testcases().get(package, index).await;
+        let opened = env
+            .library
+            .testcase_cache()
+            .get_or_open(package, index)
+            .await;
         let opened = opened.map_err(AttemptError::Package)?;
         let input = Arc::clone(&opened.input);
         let outcome = run(&mut sandbox, validator, testcase, input).await;

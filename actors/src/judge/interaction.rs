@@ -16,10 +16,10 @@ mod transcript;
 
 use std::time::Duration;
 
-use judging::checkers::Convention;
+use judging::checkers::CallingConvention;
 use judging::validators::{ACCEPT_CODE, Decision, REJECT_CODE};
 use judging::verdicts::Verdict;
-use sandboxes::outcome::{Exit, Outcome, RETRY_WALL_TIME_FACTOR, Stop};
+use sandboxes::outcome::{Exit, Outcome, RETRY_WALL_TIME_FACTOR, RunStopReason};
 use sandboxes::sandbox::{BackendError, Limits, Run};
 
 use self::conditions::Conditions;
@@ -51,7 +51,7 @@ struct Codes {
 }
 
 impl Codes {
-    fn of(convention: Convention) -> Self {
+    fn of(convention: CallingConvention) -> Self {
         match convention.is_interactor() {
             // Exit code 7 accepts and reports points.
             true => Self {
@@ -89,7 +89,7 @@ impl SlotRuns<'_> {
             judged = self
                 .judge_passes(sandbox, index, None, Some(&mut conditions))
                 .await?;
-            judged.report.set_first_measurement(&first);
+            judged.report.set_evidence_before_rerun(&first);
         }
         conditions.attach(&mut judged, "of the judged run");
         let verdict = judged.result.verdict;
@@ -333,7 +333,9 @@ fn gave_no_verdict(interaction_outcome: &InteractionOutcome) -> bool {
         .map(|outcome| outcome.stop);
     matches!(
         stop,
-        Ok(Some(Stop::WallLimit | Stop::Idle | Stop::CpuLimit))
+        Ok(Some(
+            RunStopReason::WallLimit | RunStopReason::Idle | RunStopReason::CpuLimit
+        ))
     )
 }
 

@@ -7,12 +7,14 @@ use std::io;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use judging::checkers::Convention;
+use judging::checkers::CallingConvention;
 use judging::ids::ContentHash;
 use judging::packages::constants::substitute;
 use judging::packages::{OutputValidation, ProblemPackage, ProgramSource};
 use judging::text::to_compiler_encoding;
-use sandboxes::languages::{Catalogue, CompileBounds, Language, SourceFile, Sources, Toolchain};
+use sandboxes::languages::{
+    BaseCompileLimits, Catalogue, Language, SourceFile, Sources, Toolchain,
+};
 use sandboxes::sandbox::Limits;
 
 use super::build::build;
@@ -48,7 +50,7 @@ pub(super) struct JuryProgram {
     /// Its name in the package.
     pub(super) name: String,
     /// Its calling convention: the arguments it takes and how it reports results.
-    pub(super) convention: Convention,
+    pub(super) convention: CallingConvention,
     /// Its arguments and files, if it is an output validator.
     pub(super) calling: Calling,
     pub(super) program: Program,
@@ -83,11 +85,11 @@ pub(super) async fn program(
     })?;
     let bounds = lease.pool().bounds();
     // The package's own limits on compiling are for submissions only.
-    let compile_bounds = CompileBounds {
-        memory_bytes: CompileBounds::default()
+    let compile_bounds = BaseCompileLimits {
+        memory_bytes: BaseCompileLimits::default()
             .memory_bytes
             .min(bounds.max_compile_memory_bytes),
-        ..CompileBounds::default()
+        ..BaseCompileLimits::default()
     };
     JURY_SCOPE.clone_into(&mut sources.cache_scope);
     let declared = source.settings.language.clone();
@@ -129,7 +131,7 @@ fn language_of<'a>(
 ) -> Option<&'a Arc<Language>> {
     match &source.settings.language {
         Some(name) => catalogue.get(name),
-        None => catalogue.detect_program(&sources.files),
+        None => catalogue.detect_package_program(&sources.files),
     }
 }
 
@@ -142,7 +144,7 @@ pub(super) async fn output_validators(
     let OutputValidation::Custom { validators, .. } = &package.validation else {
         return Ok(None);
     };
-    if let Some(reason) = package.validator_mismatch() {
+    if let Some(reason) = package.validator_mismatch_reason() {
         return Err(JudgingFailure::Permanent(reason.to_owned()));
     }
     let mut programs = Vec::with_capacity(validators.len());
@@ -191,8 +193,13 @@ pub(super) fn sources(package: &ProblemPackage) -> impl Iterator<Item = &Program
 /// Names a program of `package` whose language is not available in any pool on this machine, if
 /// there is one. Blocks.
 #[must_use]
-pub fn missing_language(pools: &Pools, package: &ProblemPackage) -> Option<String> {
-    let has = |id: &str| pools.all().iter().any(|it| it.may_support(id));
+pub fn missing_jury_language_reason(pools: &Pools, package: &ProblemPackage) -> Option<String> {
+    let has = |id: &str| {
+        pools
+            .all()
+            .iter()
+            .any(|it| it.language_works_or_is_being_tested(id))
+    };
     first_missing(&languages(pools, package), has)
 }
 
@@ -254,7 +261,11 @@ pub(super) async fn may_work_elsewhere(
         // Another machine may have a definition for it.
         return true;
     };
-    let state = env.pools.first().toolchains().state(&language.id);
+    let state = env
+        .pools
+        .internal_work_pool()
+        .toolchains()
+        .state(&language.id);
     !matches!(state, Some((_, ToolchainState::On { .. })))
         || (source.includes_testlib && !matches!(supply_testlib(env, &mut sources).await, Ok(None)))
 }
@@ -262,7 +273,10 @@ pub(super) async fn may_work_elsewhere(
 /// Returns the reason if the output validators of `package` need testlib and this machine lacks it,
 /// which is not the package's fault. `configured` is the configured path of the header. Blocks.
 #[must_use]
-pub fn missing_testlib(configured: Option<&Path>, package: &ProblemPackage) -> Option<String> {
+pub fn missing_testlib_reason(
+    configured: Option<&Path>,
+    package: &ProblemPackage,
+) -> Option<String> {
     let OutputValidation::Custom { validators, .. } = &package.validation else {
         return None;
     };

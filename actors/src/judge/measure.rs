@@ -52,7 +52,7 @@ pub(super) async fn time_limits(
         // Another judgement is measuring and may need a slot of this pool to compile, so release
         // this slot while waiting.
         Err(_) => {
-            let waited = lease.yield_during(lock.lock()).await;
+            let waited = lease.release_slot_during(lock.lock()).await;
             waited.map_err(|_| AttemptError::Closed)?
         }
     };
@@ -249,7 +249,7 @@ async fn judged(
         .judge(&mut reporter, async |_| Ok(PROVISIONAL_TIME_LIMIT))
         .await?;
     let report = reporter.report(ending);
-    let kept = promised.without_time_limit().judge(package, &report);
+    let kept = promised.without_time_limit().check_report(package, &report);
     if let ExpectationResult::No(reason) | ExpectationResult::Open(reason) = kept {
         return Err(JudgingFailure::Permanent(reason));
     }
@@ -303,9 +303,9 @@ fn job(
 /// Measures every time limit that is not known yet.
 #[derive(Clone, Copy, Debug, Message)]
 #[rtype(result = "()")]
-pub struct MeasureLimits;
+pub struct MeasureTimeLimits;
 
-/// Measures time limits in the background, when it starts and after each [`MeasureLimits`].
+/// Measures time limits in the background, when it starts and after each [`MeasureTimeLimits`].
 pub struct LimitMeasurer {
     env: Arc<JudgeEnvironment>,
     sweep: Option<SpawnHandle>,
@@ -337,7 +337,12 @@ async fn sweep(env: Arc<JudgeEnvironment>) {
         if package.kind.submit_answer || env.library.time_limit(&package).is_some() {
             continue;
         }
-        let Ok(lease) = env.pools.first().lease(Urgency::Background).await else {
+        let Ok(lease) = env
+            .pools
+            .internal_work_pool()
+            .lease(Urgency::Background)
+            .await
+        else {
             return;
         };
         match time_limits(&env, &package, &lease).await {
@@ -364,10 +369,10 @@ impl Supervised for LimitMeasurer {
     }
 }
 
-impl Handler<MeasureLimits> for LimitMeasurer {
+impl Handler<MeasureTimeLimits> for LimitMeasurer {
     type Result = ();
 
-    fn handle(&mut self, _: MeasureLimits, ctx: &mut Self::Context) {
+    fn handle(&mut self, _: MeasureTimeLimits, ctx: &mut Self::Context) {
         self.sweep(ctx);
     }
 }

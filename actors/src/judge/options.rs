@@ -67,7 +67,7 @@ impl OptionsBySubmission {
 
     /// The options of `submission`.
     #[must_use]
-    pub fn of(&self, submission: SubmissionId) -> JudgingOptions {
+    pub fn for_submission(&self, submission: SubmissionId) -> JudgingOptions {
         let shared = self.shared.lock();
         shared.get(&submission).copied().unwrap_or_default()
     }
@@ -96,9 +96,9 @@ mod tests {
             transcripts: Some(TranscriptMode::Always),
         };
         let held = all.set_scoped(one, options);
-        assert_eq!(all.of(one), options);
-        assert_eq!(all.of(other), JudgingOptions::default());
+        assert_eq!(all.for_submission(one), options);
+        assert_eq!(all.for_submission(other), JudgingOptions::default());
         drop(held);
-        assert_eq!(all.of(one), JudgingOptions::default());
+        assert_eq!(all.for_submission(one), JudgingOptions::default());
     }
 }

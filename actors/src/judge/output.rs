@@ -11,11 +11,11 @@ use judging::checkers::CheckerResult;
 use judging::invisible::{InvisibleChar, MAX_SEARCHED_BYTES};
 use judging::judgements::Attachment;
 use judging::outputs::{STDERR, STDOUT, output_attachment};
-use judging::validation::{Comparison, Flags, Preset, compare, compare_readers};
+use judging::validation::{Comparison, ComparisonPreset, Flags, compare, compare_readers};
 use sandboxes::excerpt::excerpt;
-use sandboxes::outcome::{CapturedOutput, Outcome, Stop};
+use sandboxes::outcome::{CapturedOutput, Outcome, RunStopReason};
 
-use crate::problems::{Answer, OpenTestcase};
+use crate::problems::{AnswerContent, OpenTestcase};
 
 /// Outputs up to this size are compared inline. That takes about 0.1 ms, which does not justify
 /// another thread.
@@ -27,7 +27,7 @@ pub(super) async fn compare_output(
     testcase: &Arc<OpenTestcase>,
     flags: &Flags,
 ) -> io::Result<Comparison> {
-    if let (Answer::Bytes(answer), true) = (&testcase.answer, output.len <= INLINE_BYTES) {
+    if let (AnswerContent::Bytes(answer), true) = (&testcase.answer, output.len <= INLINE_BYTES) {
         return Ok(compare(&output.bytes()?, answer, flags));
     }
     let output = output.clone();
@@ -39,11 +39,11 @@ pub(super) async fn compare_output(
 
 /// Judges `output` with the comparison of another judge.
 pub(super) async fn judge_with(
-    preset: &Preset,
+    preset: &ComparisonPreset,
     output: &CapturedOutput,
     testcase: &Arc<OpenTestcase>,
 ) -> io::Result<CheckerResult> {
-    if let (Answer::Bytes(answer), true) = (&testcase.answer, output.len <= INLINE_BYTES) {
+    if let (AnswerContent::Bytes(answer), true) = (&testcase.answer, output.len <= INLINE_BYTES) {
         return Ok(preset.judge(&output.bytes()?, answer));
     }
     let output = output.clone();
@@ -51,8 +51,10 @@ pub(super) async fn judge_with(
     let preset = preset.clone();
     let judged = supervision::blocking(move || {
         Ok(match &testcase.answer {
-            Answer::Bytes(answer) => preset.judge(&output.bytes()?, answer),
-            Answer::File(file, len) => preset.judge(&output.bytes()?, &read_all(file, *len)?),
+            AnswerContent::Bytes(answer) => preset.judge(&output.bytes()?, answer),
+            AnswerContent::File(file, len) => {
+                preset.judge(&output.bytes()?, &read_all(file, *len)?)
+            }
         })
     });
     judged.await.map_err(io::Error::other)?
@@ -65,8 +67,8 @@ pub(super) fn invisible_in(
 ) -> io::Result<Option<InvisibleChar>> {
     let output = output.read_prefix(MAX_SEARCHED_BYTES as u64)?;
     Ok(match &testcase.answer {
-        Answer::Bytes(answer) => InvisibleChar::find_first_not_in(&output, answer),
-        Answer::File(file, len) => InvisibleChar::find_first_not_in(
+        AnswerContent::Bytes(answer) => InvisibleChar::find_first_not_in(&output, answer),
+        AnswerContent::File(file, len) => InvisibleChar::find_first_not_in(
             &output,
             &read_all(file, (*len).min(MAX_SEARCHED_BYTES as u64))?,
         ),
@@ -78,8 +80,8 @@ pub(super) fn kept(outcome: &Outcome, max: u64) -> io::Result<Vec<Attachment>> {
     // Each stream may use at least half.
     let for_errors = (outcome.stderr.len() as u64).min(max - outcome.stdout.len.min(max / 2));
     let stdout = outcome.stdout.read_prefix(max - for_errors)?;
-    let is_cut =
-        (stdout.len() as u64) < outcome.stdout.len || outcome.stop == Some(Stop::OutputLimit);
+    let is_cut = (stdout.len() as u64) < outcome.stdout.len
+        || outcome.stop == Some(RunStopReason::OutputLimit);
     let stderr = excerpt(&outcome.stderr, for_errors as usize);
     Ok(vec![
         output_attachment(STDOUT, stdout, is_cut),
@@ -95,8 +97,8 @@ fn compare_large(
     let file = output.file()?;
     let output = Part::of(&file, output.len);
     match &testcase.answer {
-        Answer::Bytes(answer) => compare_readers(output, answer.as_slice(), flags),
-        Answer::File(file, len) => compare_readers(output, Part::of(file, *len), flags),
+        AnswerContent::Bytes(answer) => compare_readers(output, answer.as_slice(), flags),
+        AnswerContent::File(file, len) => compare_readers(output, Part::of(file, *len), flags),
     }
 }
 

@@ -167,9 +167,9 @@ pub fn missing_requirement(
             Ok(pool) => pool,
             Err(reason) => return Some(reason),
         };
-        let missing = match own.filter(|it| !pool.may_support(it)) {
+        let missing = match own.filter(|it| !pool.language_works_or_is_being_tested(it)) {
             Some(language) => language.to_owned(),
-            None => jury::first_missing(&of_jury, |it| pool.may_support(it))?,
+            None => jury::first_missing(&of_jury, |it| pool.language_works_or_is_being_tested(it))?,
         };
         Some(in_pool(kind, &format!("it lacks {missing}")))
     };

@@ -28,7 +28,7 @@ pub struct Unjudgeable {
 /// # Errors
 /// The reason if no machine could judge with the package.
 pub fn check_without_sandbox(package: &ProblemPackage) -> Result<(), Unjudgeable> {
-    if let Some(rule) = package.validator_mismatch() {
+    if let Some(rule) = package.validator_mismatch_reason() {
         return Err(unjudgeable(package, "package_rule", rule));
     }
     if package.lacks_time_limit() {
@@ -68,7 +68,12 @@ pub async fn run_preflight(
     }
     let not_checked =
         |error: AttemptError| Ok(Some(format!("its programs were not checked: {error}")));
-    let Ok(lease) = env.pools.first().lease(Urgency::Background).await else {
+    let Ok(lease) = env
+        .pools
+        .internal_work_pool()
+        .lease(Urgency::Background)
+        .await
+    else {
         return not_checked(AttemptError::Closed);
     };
     for source in jury::sources(package) {

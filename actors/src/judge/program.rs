@@ -9,7 +9,7 @@ use judging::evidence::Evidence;
 use judging::rules::{Cause, RunLimits, RunVerdict, run_verdict};
 use judging::verdicts::Verdict;
 use sandboxes::languages::{
-    Artifact, ArtifactRule, ExhaustedResource, MARKER_VARIABLE, RunPlan, Toolchain,
+    Artifact, ArtifactRule, ExhaustedResource, RESULT_MARKER_ENV_VAR, RunPlan, Toolchain,
 };
 use sandboxes::outcome::{Exit, Outcome};
 use sandboxes::sandbox::{Limits, PlacedFile, Run};
@@ -79,7 +79,7 @@ impl Program {
     pub(super) fn calling(mut self, call: Option<Call>) -> Self {
         let marker = call
             .iter()
-            .map(|it| format!("{MARKER_VARIABLE}={}", it.marker));
+            .map(|it| format!("{RESULT_MARKER_ENV_VAR}={}", it.marker));
         for plan in self.other_plans.values_mut().chain([&mut self.plan]) {
             plan.env.extend(marker.clone());
         }

@@ -415,5 +415,5 @@ async fn validator_is_compiled_in_parallel_with_the_first_submission() {
     let slow = "#include <bits/stdc++.h>\nint main() { std::regex all(\".*\"); std::cout << std::regex_match(\"\", all); return missing; }\n";
     let report = world.judge_file("first", "cpp", "main.cpp", slow).await;
     assert_eq!(report.verdict, Verdict::Ce);
-    assert_eq!(world.env.cache.size().0, 1);
+    assert_eq!(world.env.cache.entry_count_and_bytes().0, 1);
 }

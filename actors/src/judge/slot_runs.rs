@@ -221,8 +221,8 @@ impl<'a> SlotRuns<'a> {
         let opened = self
             .prepared
             .library
-            .testcases()
-            .get(self.prepared.package, testcase)
+            .testcase_cache()
+            .get_or_open(self.prepared.package, testcase)
             .await;
         opened.map_err(|error| RunError::Attempt(AttemptError::Package(error)))
     }

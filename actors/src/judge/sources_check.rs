@@ -1,7 +1,7 @@
 //! The static validator (2025-09, "Static validator"): it judges the sources of a submission, in a
 //! directory that holds them.
 
-use judging::checkers::Convention;
+use judging::checkers::CallingConvention;
 use judging::validators::Decision;
 use sandboxes::languages::Sources;
 use sandboxes::sandbox::{BackendError, Content, PlacedFile, Sandbox, WORK_DIR};
@@ -60,7 +60,7 @@ impl SourcesCheck {
         let who = ValidatorRole {
             title: "static validator",
             name,
-            convention: Convention::Kattis,
+            convention: CallingConvention::Kattis,
         };
         conclude(&mut sandbox, &who, limits, outcome).await
     }

@@ -18,7 +18,7 @@ use judging::run_spec::RunSpec;
 
 use judging::verdicts::Verdict;
 use sandboxes::crowding::BusyCpuGuard;
-use sandboxes::languages::{CompileBounds, Sources, Toolchain};
+use sandboxes::languages::{BaseCompileLimits, Sources, Toolchain};
 
 use self::running::Running;
 use super::JudgeEnvironment;
@@ -159,9 +159,9 @@ async fn compile(
     cpu: Duration,
     lease: &SlotLease,
 ) -> Result<CompileOutcome, AttemptError> {
-    let default = CompileBounds::default();
+    let default = BaseCompileLimits::default();
     let max = lease.pool().bounds();
-    let bounds = CompileBounds {
+    let bounds = BaseCompileLimits {
         cpu,
         wall: cpu * 2,
         memory_bytes: default.memory_bytes.min(max.max_compile_memory_bytes),

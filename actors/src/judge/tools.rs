@@ -42,7 +42,7 @@ impl JuryTools {
     pub fn of(env: &JudgeEnvironment) -> Self {
         Self {
             catalogue: env.pools.catalogue().clone(),
-            host: env.pools.first().toolchains().host().clone(),
+            host: env.pools.internal_work_pool().toolchains().host().clone(),
             testlib: env.testlib.clone(),
         }
     }
@@ -140,7 +140,7 @@ fn language<'a>(
     sources: &Sources,
 ) -> Option<&'a Arc<Language>> {
     declared.map_or_else(
-        || catalogue.detect_program(&sources.files),
+        || catalogue.detect_package_program(&sources.files),
         |it| catalogue.get(it),
     )
 }

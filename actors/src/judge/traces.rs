@@ -11,7 +11,7 @@ use judging::outputs::{
 };
 use judging::submissions::Submission;
 use sandboxes::excerpt::excerpt;
-use sandboxes::outcome::{CapturedOutput, Outcome, Stop};
+use sandboxes::outcome::{CapturedOutput, Outcome, RunStopReason};
 
 use crate::admission::max_min_shares;
 
@@ -41,7 +41,7 @@ impl Trace {
         Self {
             name: STDOUT.to_owned(),
             content: outcome.stdout.clone(),
-            is_cut: outcome.stop == Some(Stop::OutputLimit),
+            is_cut: outcome.stop == Some(RunStopReason::OutputLimit),
         }
     }
 

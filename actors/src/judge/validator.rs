@@ -6,7 +6,7 @@
 
 use std::sync::Arc;
 
-use judging::checkers::{CheckerOutput, Convention, Protocol};
+use judging::checkers::{CallingConvention, CheckerOutput, Protocol};
 use judging::packages::Testcase;
 use judging::validators::{self, Decision, FEEDBACK_FILES};
 use sandboxes::excerpt::text_excerpt;
@@ -43,7 +43,7 @@ pub(super) struct ValidatorRole<'a> {
     /// Its name in the package.
     pub(super) name: &'a str,
     /// How its result is read.
-    pub(super) convention: Convention,
+    pub(super) convention: CallingConvention,
 }
 
 /// Runs a package's validators for one judgement. Their sandbox is created for the first testcase
@@ -140,7 +140,7 @@ impl<'a> Validators<'a> {
     }
 
     /// Returns a validator's calling convention.
-    pub(super) fn convention(&self, index: usize) -> Convention {
+    pub(super) fn convention(&self, index: usize) -> CallingConvention {
         self.programs[index].convention
     }
 
@@ -361,7 +361,7 @@ pub(super) async fn conclude(
         stderr: &String::from_utf8_lossy(&outcome.stderr),
     };
     let Some(checked) = who.convention.parse_result(who.name, &evidence, printed) else {
-        let decision = validators::decide_with_label(&called, &evidence);
+        let decision = validators::decision_from_exit_with_label(&called, &evidence);
         if decision == Decision::Reject && feedback.judge_message.is_none() {
             // Many validators give their reason only on standard error.
             let reason = text_excerpt(printed.stderr.trim(), MESSAGE_BYTES);

@@ -23,7 +23,7 @@ impl Pool {
             let Some(mut spare) = self.sandboxes[slot].spare.take() else {
                 continue;
             };
-            if slot >= self.handle.live_slots() {
+            if slot >= self.handle.warm_slot_count() {
                 // This slot is not kept ready. The sandbox was created for a request that was
                 // abandoned.
                 continue;

@@ -25,7 +25,7 @@ pub(super) trait Member: Send + Sync {
 
 /// A machine's CPUs and memory for programs; cheap to clone.
 #[derive(Clone)]
-pub struct Host {
+pub struct HostResources {
     shared: Arc<HostShared>,
 }
 
@@ -38,7 +38,7 @@ struct HostShared {
     asked: Notify,
 }
 
-impl Host {
+impl HostResources {
     /// Creates a host with `memory_bytes` of memory for programs.
     #[must_use]
     pub fn new(memory_bytes: u64) -> Self {
@@ -118,12 +118,12 @@ impl Host {
 
 /// Memory that programs may use until this is dropped.
 pub struct MemoryLease {
-    host: Host,
+    host: HostResources,
     account: usize,
     bytes: u64,
 }
 
-impl Host {
+impl HostResources {
     /// Waits for memory within the budgets of the pool's `account` and of the machine.
     pub(super) async fn memory(&self, account: usize, bytes: u64) -> MemoryLease {
         loop {

@@ -2,7 +2,7 @@
 //!
 //! **Invariants**: no slot is granted while the circuit breaker is open, so work waits instead of
 //! failing. A task that waits for a slot of another pool holds none; see
-//! [`SlotLease::yield_during`].
+//! [`SlotLease::release_slot_during`].
 
 mod cores;
 mod held;
@@ -18,7 +18,7 @@ use sandboxes::sandbox::{Backend, BackendError, Slot};
 use supervision::clock::Clock;
 use tokio::sync::oneshot;
 
-use super::host::{Host, Member};
+use super::host::{HostResources, Member};
 use super::load::Load;
 use super::selection::PoolKind;
 use super::slots::{SlotTable, Urgency};
@@ -123,7 +123,7 @@ impl PoolHandle {
 
     /// Whether a language works in this pool, or is still being tested.
     #[must_use]
-    pub fn may_support(&self, language: &str) -> bool {
+    pub fn language_works_or_is_being_tested(&self, language: &str) -> bool {
         let state = self.toolchains().state(language);
         state.is_some_and(|(_, it)| !matches!(it, ToolchainState::Off { .. }))
     }
@@ -185,18 +185,18 @@ impl PoolHandle {
 
     /// How many slots are to be kept ready.
     #[must_use]
-    pub fn warm_target(&self) -> WarmTarget {
+    pub fn warm_slot_target(&self) -> WarmTarget {
         self.shared.config.target
     }
 
     /// How many of its slots are kept ready now.
     #[must_use]
-    pub fn live_slots(&self) -> usize {
+    pub fn warm_slot_count(&self) -> usize {
         self.shared.state.lock().table.live()
     }
 
     /// Sets the number of ready slots. Surplus slots finish their current work first.
-    pub fn set_live_slots(&self, live: usize) {
+    pub fn set_warm_slot_count(&self, live: usize) {
         self.shared.state.lock().table.set_live(live);
         self.host().settle();
         if let Some(addr) = self.shared.addr.get() {
@@ -215,7 +215,7 @@ impl PoolHandle {
         &self.shared.config
     }
 
-    pub(super) fn host(&self) -> &Host {
+    pub(super) fn host(&self) -> &HostResources {
         &self.shared.config.host
     }
 

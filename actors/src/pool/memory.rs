@@ -60,7 +60,7 @@ impl MemoryOffer {
     /// Says why the highest memory limit of a problem cannot apply here.
     #[must_use]
     pub fn shortfall_reason_for_package(&self, package: &ProblemPackage) -> Option<String> {
-        let general = package.limits.general_memory_bytes(self.default_bytes);
+        let general = package.limits.problem_wide_memory_bytes(self.default_bytes);
         let limits = package.testcase_limits.iter();
         let highest = limits.map(|own| own.memory_bytes.unwrap_or(general)).max();
         let is_run = !package.kind.submit_answer;

@@ -9,8 +9,8 @@ use judging::packages::ProblemPackage;
 use judging::submissions::Submission;
 use sandboxes::languages::Catalogue;
 
-use super::host::Host;
-use super::selection::{Fallbacks, PoolKind, PoolRequirements, select};
+use super::host::HostResources;
+use super::selection::{Fallbacks, PoolKind, PoolRequirements, select_pool_kind};
 use super::{PoolHandle, PoolReport};
 use crate::toolchains::ToolchainState;
 
@@ -61,7 +61,7 @@ impl Routing {
             .unwrap_or_default();
         let inherited = || ancestors.iter().find_map(|it| self.cpu_demand.get(it));
         let demand = self.cpu_demand.get(language).or_else(inherited);
-        let kind = select(PoolRequirements {
+        let kind = select_pool_kind(PoolRequirements {
             verified_user: self.is_verified(&submission.qualified_user()),
             language,
             ancestors,
@@ -83,7 +83,7 @@ pub struct Pools {
 }
 
 struct Shared {
-    host: Host,
+    host: HostResources,
     handles: Vec<PoolHandle>,
     routing: Routing,
 }
@@ -92,7 +92,12 @@ impl Pools {
     /// Combines the pools of one machine. The first one also runs internal work, such as measuring
     /// time limits and checking packages.
     #[must_use]
-    pub fn new(host: Host, first: PoolHandle, others: Vec<PoolHandle>, routing: Routing) -> Self {
+    pub fn new(
+        host: HostResources,
+        first: PoolHandle,
+        others: Vec<PoolHandle>,
+        routing: Routing,
+    ) -> Self {
         let handles = std::iter::once(first).chain(others).collect();
         Self {
             shared: Arc::new(Shared {
@@ -105,7 +110,7 @@ impl Pools {
 
     /// Returns the first pool, which runs internal work.
     #[must_use]
-    pub fn first(&self) -> &PoolHandle {
+    pub fn internal_work_pool(&self) -> &PoolHandle {
         &self.shared.handles[0]
     }
 
@@ -117,7 +122,7 @@ impl Pools {
 
     /// The machine they share.
     #[must_use]
-    pub fn host(&self) -> &Host {
+    pub fn host(&self) -> &HostResources {
         &self.shared.host
     }
 
@@ -130,7 +135,7 @@ impl Pools {
     /// The definitions of all languages.
     #[must_use]
     pub fn catalogue(&self) -> &Catalogue {
-        self.first().toolchains().catalogue()
+        self.internal_work_pool().toolchains().catalogue()
     }
 
     /// Returns the preferred pool for a submission to the problem `package`, or for a run.
@@ -153,7 +158,7 @@ impl Pools {
     }
 
     /// Returns the pools to which the rules can send any submission.
-    pub fn reachable(&self) -> impl Iterator<Item = &PoolHandle> {
+    pub fn routable_pools(&self) -> impl Iterator<Item = &PoolHandle> {
         self.all()
             .iter()
             .filter(|it| self.shared.routing.can_route_to(it.kind()))
@@ -172,8 +177,12 @@ impl Pools {
         let state = |kind| self.get(kind).map(PoolHandle::is_healthy);
         let kinds = [PoolKind::Container, PoolKind::Microvm, PoolKind::Trusted];
         let server = |kind| {
-            let resolved = self.shared.routing.fallbacks.resolve(kind, state);
-            resolved.unwrap_or(self.first().kind())
+            let resolved = self
+                .shared
+                .routing
+                .fallbacks
+                .choose_serving_pool(kind, state);
+            resolved.unwrap_or(self.internal_work_pool().kind())
         };
         kinds
             .into_iter()
@@ -241,7 +250,7 @@ impl Pools {
 
     /// Whether two programs can run on the hyperthreads of one core.
     #[must_use]
-    pub fn shares_cores(&self) -> bool {
+    pub fn programs_may_share_a_core(&self) -> bool {
         let slots = self.max_leases();
         self.host().ledger(|ledger| ledger.shares_cores(slots))
     }
@@ -258,7 +267,7 @@ impl Pools {
         self.all()
             .iter()
             .any(|it| it.has_waiters() && it.is_healthy())
-            || self.first().lacks_memory()
+            || self.internal_work_pool().lacks_memory()
     }
 
     /// Returns as soon as [a job waits](Self::has_waiting_jobs).

@@ -93,7 +93,7 @@ const MIB: u64 = 1 << 20;
 
 /// The pool a submission should go to.
 #[must_use]
-pub fn select(needs: PoolRequirements<'_>) -> PoolKind {
+pub fn select_pool_kind(needs: PoolRequirements<'_>) -> PoolKind {
     if needs.verified_user && needs.memory_bytes > 1024 * MIB {
         PoolKind::Trusted
     } else if COMPILED.contains(&needs.language)
@@ -165,7 +165,7 @@ impl Fallbacks {
     /// Returns the pool that serves `wanted` now: the first working one on its path, or else the
     /// first existing one, where jobs then wait.
     #[must_use]
-    pub fn resolve(
+    pub fn choose_serving_pool(
         &self,
         wanted: PoolKind,
         state: impl Fn(PoolKind) -> Option<bool>,
@@ -198,7 +198,7 @@ mod tests {
             memory_bytes: memory_mib * MIB,
             cpu_millis,
         };
-        assert_eq!(select(needs), expected, "{needs:?}");
+        assert_eq!(select_pool_kind(needs), expected, "{needs:?}");
     }
 
     #[test]
@@ -224,7 +224,7 @@ mod tests {
         working: &[PoolKind],
         broken: &[PoolKind],
     ) -> Option<PoolKind> {
-        chain.resolve(wanted, |kind| {
+        chain.choose_serving_pool(wanted, |kind| {
             let works = working.contains(&kind);
             (works || broken.contains(&kind)).then_some(works)
         })

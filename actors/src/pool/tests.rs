@@ -156,13 +156,13 @@ async fn yielded_lease_lets_others_run_and_resumes_first() {
         let other = world.pool.lease(Urgency::Foreground).await.unwrap();
         assert_eq!(other.slot(), lease.slot());
     };
-    lease.yield_during(others).await.unwrap();
+    lease.release_slot_during(others).await.unwrap();
     assert_eq!(world.pool.report().busy, 1);
     let mut late = std::pin::pin!(world.pool.lease(Urgency::Foreground));
     assert!(late.as_mut().now_or_never().is_none());
     // While the lease is set aside, another request gets the slot, so the lease has to wait.
     let again = {
-        let mut aside = std::pin::pin!(lease.yield_during(std::future::ready(())));
+        let mut aside = std::pin::pin!(lease.release_slot_during(std::future::ready(())));
         assert!(aside.as_mut().now_or_never().is_none());
         let other = late.await.unwrap();
         assert!(aside.as_mut().now_or_never().is_none());
@@ -263,14 +263,14 @@ async fn slots_that_are_not_kept_ready_have_no_spares() {
     while world.pool.report().spares < 1 {
         tokio::task::yield_now().await;
     }
-    world.pool.set_live_slots(3);
+    world.pool.set_warm_slot_count(3);
     while world.pool.report().spares < 3 {
         tokio::task::yield_now().await;
     }
-    world.pool.set_live_slots(2);
+    world.pool.set_warm_slot_count(2);
     world.script.until("destroy").await;
     assert_eq!(
-        (world.pool.report().spares, world.pool.live_slots()),
+        (world.pool.report().spares, world.pool.warm_slot_count()),
         (2, 2)
     );
     world.pool.shut_down().await;

@@ -66,7 +66,9 @@ impl Inventory {
     /// # Errors
     /// If a record cannot be read.
     pub fn from_records(records: &Records) -> Result<Self, RecordError> {
-        let all = records.all(&PACKAGE_VERSIONS.all())?.into_iter();
+        let all = records
+            .all_with_prefix(&PACKAGE_VERSIONS.all())?
+            .into_iter();
         Ok(Vec::from_iter(all.map(|(_, it)| it.entry)).into())
     }
 }
@@ -78,7 +80,7 @@ impl ProblemLibrary {
         let records = || Records::new(store, store.clone());
         let records = self.shared.records.get_or_init(records);
         self.state().can_fetch = can_fetch;
-        for entry in self.unrecorded_marks(usize::MAX) {
+        for entry in self.entries_without_record(usize::MAX) {
             if let Err(error) = self.drop_if_undone(records, entry) {
                 tracing::error!(%error, "failed to check whether a version was undone");
             }
@@ -89,7 +91,7 @@ impl ProblemLibrary {
     /// Drops a mark that a crash has left on disk after its commit was undone.
     fn drop_if_undone(&self, records: &Records, entry: Entry) -> Result<(), RecordError> {
         let key = PACKAGE_VERSIONS.key([&entry.problem, &entry.hash]);
-        let undone = records.store().undone_package_values(&key.text);
+        let undone = records.store().undone_package_record_values(&key.text);
         let is_same =
             |value: &String| serde_json::from_str::<Entry>(value).is_ok_and(|it| it == entry);
         if undone.map_err(RecordError::Read)?.iter().any(is_same) {
@@ -157,9 +159,9 @@ impl ProblemLibrary {
     }
 
     /// Puts marks into effect that have no record, unless later ones are known.
-    pub fn adopt_marks(&self, theirs: &Inventory) {
+    pub fn merge_newer_entries(&self, theirs: &Inventory) {
         let mut state = self.state();
-        let later = Vec::from_iter(theirs.newer_than(&state.known));
+        let later = Vec::from_iter(theirs.entries_newer_than(&state.known));
         later.iter().for_each(|it| state.unrecorded.record(it));
         let marks = later
             .into_iter()
@@ -169,7 +171,7 @@ impl ProblemLibrary {
 
     /// Returns up to `limit` of the adopted marks that still need a record.
     #[must_use]
-    pub fn unrecorded_marks(&self, limit: usize) -> Vec<Entry> {
+    pub fn entries_without_record(&self, limit: usize) -> Vec<Entry> {
         self.state().unrecorded.entries().take(limit).collect()
     }
 
@@ -184,14 +186,14 @@ impl ProblemLibrary {
             return;
         };
         let followed = &self.shared.followed;
-        if followed.load(Ordering::Acquire) == records.store().journal_count() {
+        if followed.load(Ordering::Acquire) == records.store().record_change_count() {
             return;
         }
         let mut state = self.shared.state.lock();
         let since = followed.load(Ordering::Acquire);
         let read = || changes(records, since, &state.known);
         // Reading all records may never fit between two commits. The journal completes it.
-        let read = match records.store().journal_since(since) {
+        let read = match records.store().changed_record_keys_since(since) {
             (_, Some(_)) if since != NEVER => records.read_consistently(read),
             _ => read(),
         };
@@ -251,7 +253,7 @@ fn changes(records: &Records, since: u64, known: &Inventory) -> Result<(u64, Mar
         let (problem, hash) = key.rsplit_once('/')?;
         Some((problem.into(), hash.parse().ok()?))
     };
-    let (count, journal) = records.store().journal_since(since);
+    let (count, journal) = records.store().changed_record_keys_since(since);
     let keys: BTreeSet<_> = if let Some(journal) = journal.filter(|_| since != NEVER) {
         let own = journal.iter().filter(|(kind, _)| *kind == PACKAGE);
         own.filter_map(|(_, key)| parse(key)).collect()

@@ -108,7 +108,10 @@ impl Inventory {
     pub fn problems_of<'a>(&'a self, tenant: &'a str) -> impl Iterator<Item = &'a ProblemId> {
         let later = self.marks.range(ProblemId::of_tenant(tenant, "")..);
         let ids = later.map(|(id, _)| id);
-        ids.take_while(move |id| id.split().is_some_and(|(owner, _)| owner == tenant))
+        ids.take_while(move |id| {
+            id.split_tenant_and_name()
+                .is_some_and(|(owner, _)| owner == tenant)
+        })
     }
 
     /// Returns the last operation on a version.
@@ -119,7 +122,7 @@ impl Inventory {
 
     /// Whether a version was uploaded and not deleted since.
     #[must_use]
-    pub fn has(&self, problem: &ProblemId, hash: ContentHash) -> bool {
+    pub fn has_version(&self, problem: &ProblemId, hash: ContentHash) -> bool {
         let mark = self.last_operation(problem, hash);
         mark.is_some_and(|mark| mark.fate == VersionState::Uploaded)
     }
@@ -150,7 +153,7 @@ impl Inventory {
     }
 
     /// Returns the entries that `other` lacks or has with an earlier mark.
-    pub fn newer_than(&self, other: &Self) -> impl Iterator<Item = Entry> {
+    pub fn entries_newer_than(&self, other: &Self) -> impl Iterator<Item = Entry> {
         self.entries().filter(|entry| {
             let known = other.last_operation(&entry.problem, entry.hash);
             known.is_none_or(|known| known < entry.mark)

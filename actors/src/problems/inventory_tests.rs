@@ -23,7 +23,7 @@ fn inventory(entries: &[Entry]) -> Inventory {
 /// Merges `other` into a copy of `own`.
 fn merged(own: &Inventory, other: &Inventory) -> Inventory {
     let mut own = own.clone();
-    let news: Vec<Entry> = other.newer_than(&own).collect();
+    let news: Vec<Entry> = other.entries_newer_than(&own).collect();
     news.iter().for_each(|entry| own.record(entry));
     own
 }
@@ -107,9 +107,9 @@ proptest! {
         prop_assert_eq!(&all, &merged(&a, &merged(&b, &c)), "in other company");
         prop_assert_eq!(&all, &merged(&merged(&c, &b), &a), "in another order");
         prop_assert_eq!(&all, &merged(&merged(&all, &b), &all), "again");
-        prop_assert_eq!(all.newer_than(&all).count(), 0);
+        prop_assert_eq!(all.entries_newer_than(&all).count(), 0);
         for one in [&a, &b, &c] {
-            prop_assert_eq!(one.newer_than(&all).count(), 0, "nothing was missed");
+            prop_assert_eq!(one.entries_newer_than(&all).count(), 0, "nothing was missed");
             prop_assert_eq!(one == &all, one.digest() == all.digest());
         }
     }

@@ -84,7 +84,7 @@ impl ProblemLibrary {
             contest
                 .problems
                 .iter()
-                .filter_map(move |it| self.contest_problem_id(contest, &it.id))
+                .filter_map(move |it| self.contest_problem_id_unless_deleted(contest, &it.id))
         });
         let versions = ids.filter_map(|id| self.active_version(&id).map(|hash| (id, hash)));
         let mut seen = HashSet::new();
@@ -109,13 +109,17 @@ impl ProblemLibrary {
         };
         let was_paused = || {
             let records = self.shared.records.get();
-            records.is_some_and(|it| it.store().was_problem_paused(submission).unwrap_or(true))
+            records.is_some_and(|it| {
+                it.store()
+                    .was_problem_paused_since_submission(submission)
+                    .unwrap_or(true)
+            })
         };
         let accepted = extras.accepted_with.as_deref().copied();
         let earlier = accepted.filter(|it| Some(*it) != in_use && is_kept(it) && !was_paused());
         // A job that waited while its problem was deleted must not get the next one with that id.
-        let in_use =
-            in_use.filter(|_| accepted == in_use || self.is_for_current_incarnation(submission));
+        let in_use = in_use
+            .filter(|_| accepted == in_use || self.is_for_current_problem_with_id(submission));
         extras.pinned_problem_version().or(earlier).or(in_use)
     }
 

@@ -102,7 +102,7 @@ impl ProblemLibrary {
     }
 
     /// Returns a future that resolves when versions or their files change after this call.
-    pub fn changed(&self) -> impl Future<Output = ()> + Send + use<> {
+    pub fn wait_for_version_change(&self) -> impl Future<Output = ()> + Send + use<> {
         let mut own = self.shared.changed.subscribe();
         let mut records = self.shared.records.get().map(|it| it.watch());
         let library = self.clone();

@@ -19,8 +19,8 @@ use crate::contests::Contests;
 impl ProblemLibrary {
     /// Returns the id of the problem that a tenant means by a name now.
     #[must_use]
-    pub fn resolve_for(&self, tenant: &str, name: &ProblemId) -> ProblemId {
-        match name.split() {
+    pub fn resolve_name_for_tenant(&self, tenant: &str, name: &ProblemId) -> ProblemId {
+        match name.split_tenant_and_name() {
             Some((OPERATOR_TENANT, name)) => name.into(),
             None if tenant != OPERATOR_TENANT => {
                 let own = ProblemId::of_tenant(tenant, name.as_str());
@@ -32,19 +32,24 @@ impl ProblemLibrary {
     }
 
     /// Returns the id that the submissions to a contest's problem have. A different problem may
-    /// have that id now, so use [`ProblemLibrary::contest_problem_id`] to find a package.
+    /// have that id now, so use [`ProblemLibrary::contest_problem_id_unless_deleted`] to find a
+    /// package.
     #[must_use]
-    pub fn submission_problem_id(&self, contest: &Contest, name: &ProblemId) -> ProblemId {
+    pub fn problem_id_in_submissions(&self, contest: &Contest, name: &ProblemId) -> ProblemId {
         match contest.bindings.get(name) {
             Some(binding) => binding.problem.clone(),
-            None => self.resolve_for(&contest.tenant, name),
+            None => self.resolve_name_for_tenant(&contest.tenant, name),
         }
     }
 
     /// Returns the id of a contest's problem, unless that problem was deleted.
     #[must_use]
-    pub fn contest_problem_id(&self, contest: &Contest, name: &ProblemId) -> Option<ProblemId> {
-        let id = self.submission_problem_id(contest, name);
+    pub fn contest_problem_id_unless_deleted(
+        &self,
+        contest: &Contest,
+        name: &ProblemId,
+    ) -> Option<ProblemId> {
+        let id = self.problem_id_in_submissions(contest, name);
         let bound = contest.bindings.get(name).and_then(|it| it.incarnation);
         bound
             .is_none_or(|it| it == self.holder_of_id(&id).incarnation)
@@ -53,7 +58,7 @@ impl ProblemLibrary {
 
     /// Returns the contests of all tenants that list the problem that has this id now.
     #[must_use]
-    pub fn contests_listing(&self, all: &Contests, id: &ProblemId) -> Vec<Arc<Contest>> {
+    pub fn contests_with_problem(&self, all: &Contests, id: &ProblemId) -> Vec<Arc<Contest>> {
         let holder = LazyCell::new(|| self.holder_of_id(id));
         let lists = |contest: &&Arc<Contest>| {
             contest.problem_entry(id).is_some_and(|listed| {
@@ -61,7 +66,7 @@ impl ProblemLibrary {
                     .bindings
                     .get(&listed.id)
                     .and_then(|it| it.incarnation);
-                self.submission_problem_id(contest, &listed.id) == *id
+                self.problem_id_in_submissions(contest, &listed.id) == *id
                     && bound.is_none_or(|it| it == holder.incarnation)
             })
         };
@@ -70,7 +75,7 @@ impl ProblemLibrary {
 
     /// Whether a submission is for the problem that has its id now, and not for a deleted one.
     #[must_use]
-    pub fn is_for_current_incarnation(&self, submission: &Submission) -> bool {
+    pub fn is_for_current_problem_with_id(&self, submission: &Submission) -> bool {
         let incarnation = submission.extras.incarnations.problem;
         // A judgehost has no records. Its gateway has checked the submission.
         self.shared.records.get().is_none()
@@ -82,7 +87,7 @@ impl ProblemLibrary {
     /// Whether a configured directory has this problem, which then outlives its uploaded versions.
     #[must_use]
     pub fn is_in_configured_directory(&self, id: &ProblemId) -> bool {
-        self.is_configured(id) || self.contents().covered.contains_key(id)
+        self.is_served_from_configured_directory(id) || self.contents().covered.contains_key(id)
     }
 
     /// Returns the holder of an id. While the store is restarting, it is the last known one.

@@ -6,7 +6,7 @@
 
 use judging::grading::{ScoreScale, ScoringScheme};
 use judging::ids::{ContentHash, ProblemId, Timestamp};
-use judging::judgements::ScoringBasis;
+use judging::judgements::ScoringSchemeKey;
 use judging::packages::ProblemPackage;
 use judging::records::{RecordType, SCORING, TypedKey, Write};
 use serde::de::DeserializeOwned;
@@ -62,21 +62,21 @@ pub struct ScoringRules {
 
 /// The rules of all judgements with one version.
 #[derive(Clone, Copy, Debug)]
-pub struct VersionRules {
+pub struct VersionScoringRules {
     /// Those that apply up to a time.
     substitute: Option<(Timestamp, ScoringRules)>,
     default_rules: ScoringRules,
 }
 
-impl VersionRules {
+impl VersionScoringRules {
     /// Returns the rules of a judgement that ended at this time.
     #[must_use]
-    pub fn at(&self, at: Timestamp) -> ScoringRules {
+    pub fn for_judgement_ended_at(&self, at: Timestamp) -> ScoringRules {
         let substitute = self.substitute.filter(|(until, _)| at <= *until);
         substitute.map_or(self.default_rules, |(_, rules)| rules)
     }
 
-    /// Whether they may change when [`ProblemLibrary::has_rules`] becomes true.
+    /// Whether they may change when [`ProblemLibrary::has_scoring_rules`] becomes true.
     #[must_use]
     pub fn is_provisional(&self) -> bool {
         self.default_rules.is_estimated && self.substitute.is_none()
@@ -94,12 +94,12 @@ pub enum UnknownVersionPolicy {
 
 /// Writes of rules. Each step must be durable before the next, or all must be in one commit.
 #[derive(Default)]
-pub struct RuleWrites {
+pub struct ScoringRuleWrites {
     /// The schemes, the rules and the substitutes.
     pub steps: [Vec<Write>; 3],
 }
 
-impl RuleWrites {
+impl ScoringRuleWrites {
     /// Adds the rules of a version.
     pub fn add(&mut self, problem: &ProblemId, package: &ProblemPackage) {
         let scale = package.score_scale();
@@ -127,34 +127,43 @@ impl RuleWrites {
 impl ProblemLibrary {
     /// Returns the range of a judgement's score.
     #[must_use]
-    pub fn score_scale(&self, problem: &ProblemId, basis: Option<ScoringBasis>) -> ScoreScale {
-        self.rules(problem, basis).scale
+    pub fn score_scale(&self, problem: &ProblemId, basis: Option<ScoringSchemeKey>) -> ScoreScale {
+        self.scoring_rules(problem, basis).scale
     }
 
     /// Returns the rules of a judgement. A run has none.
     #[must_use]
-    pub fn rules(&self, problem: &ProblemId, basis: Option<ScoringBasis>) -> ScoringRules {
+    pub fn scoring_rules(
+        &self,
+        problem: &ProblemId,
+        basis: Option<ScoringSchemeKey>,
+    ) -> ScoringRules {
         let basis = basis.filter(|_| !problem.as_str().is_empty());
         basis.map_or_else(ScoringRules::default, |it| {
-            self.version_rules(problem, it.version).at(it.at)
+            self.scoring_rules_for_version(problem, it.version)
+                .for_judgement_ended_at(it.at)
         })
     }
 
     /// Returns the rules of the judgements with a version. Blocks if it has no record yet.
     #[must_use]
-    pub fn version_rules(&self, problem: &ProblemId, version: ContentHash) -> VersionRules {
+    pub fn scoring_rules_for_version(
+        &self,
+        problem: &ProblemId,
+        version: ContentHash,
+    ) -> VersionScoringRules {
         let estimate = |other: Option<ContentHash>| ScoringRules {
             is_estimated: true,
             ..other
-                .and_then(|it| self.rules_without_substitute(problem, it))
+                .and_then(|it| self.exact_scoring_rules(problem, it))
                 .unwrap_or_default()
         };
         let substitute = self.scoring_record(&SUBSTITUTES.key([problem, &version]));
         let substitute = substitute.map(|it| (it.until, estimate(it.version)));
         let default = self
-            .rules_without_substitute(problem, version)
+            .exact_scoring_rules(problem, version)
             .or(substitute.map(|it| it.1));
-        VersionRules {
+        VersionScoringRules {
             default_rules: default.unwrap_or_else(|| estimate(self.active_version(problem))),
             substitute,
         }
@@ -162,7 +171,7 @@ impl ProblemLibrary {
 
     /// Returns the rules of a version itself, if they are known. Blocks if it has no record yet.
     #[must_use]
-    pub fn rules_without_substitute(
+    pub fn exact_scoring_rules(
         &self,
         problem: &ProblemId,
         version: ContentHash,
@@ -216,7 +225,7 @@ impl ProblemLibrary {
 
     /// Whether the store has the rules of a version, or a substitute.
     #[must_use]
-    pub fn has_rules(&self, problem: &ProblemId, version: ContentHash) -> bool {
+    pub fn has_scoring_rules(&self, problem: &ProblemId, version: ContentHash) -> bool {
         self.scoring_record(&RULES.key([problem, &version]))
             .is_some()
             || self
@@ -229,12 +238,12 @@ impl ProblemLibrary {
     ///
     /// # Errors
     /// [`RecordError`] when the store cannot be read.
-    pub fn add_missing_rules(
+    pub fn add_missing_scoring_rules(
         &self,
         records: &Records,
         problem: &ProblemId,
         unknown: UnknownVersionPolicy,
-        writes: &mut RuleWrites,
+        writes: &mut ScoringRuleWrites,
     ) -> Result<bool, RecordError> {
         // This is read before the substitutes, because whoever changes it writes those first.
         let in_use = self.active_version(problem);
@@ -259,7 +268,7 @@ impl ProblemLibrary {
                 .is_some();
             if let Ok(Some(package)) = self.version(problem, version) {
                 writes.add(problem, &package);
-            } else if self.with_inventory(|it| it.has(problem, version)) {
+            } else if self.with_inventory(|it| it.has_version(problem, version)) {
                 is_complete &=
                     self.check_files(problem, version) != Err(PackageUnavailable::Arriving);
             } else if (unknown == UnknownVersionPolicy::IsGone || is_marked || in_use.is_some())

@@ -51,7 +51,7 @@ impl ProblemLibrary {
 
     /// Whether some files have waited too long for their commit.
     #[must_use]
-    pub fn has_expired_holds(&self, now: Timestamp) -> bool {
+    pub fn has_expired_version_holds(&self, now: Timestamp) -> bool {
         self.state()
             .held
             .values()
@@ -59,7 +59,7 @@ impl ProblemLibrary {
     }
 
     /// Gives up those files. The store must have caught up, because it may lack their commit.
-    pub fn release_expired_holds(&self, now: Timestamp) {
+    pub fn release_expired_version_holds(&self, now: Timestamp) {
         self.state()
             .held
             .retain(|_, it| now.0 - it.since.0 <= HOLD_MS);
@@ -68,7 +68,7 @@ impl ProblemLibrary {
     /// Keeps the files of deleted versions until the result is dropped. New versions are not
     /// described meanwhile, so a backup adopts none whose commit it lacks.
     #[must_use]
-    pub fn pause_removals(&self) -> Option<Arc<()>> {
+    pub fn pause_version_file_removal(&self) -> Option<Arc<()>> {
         let _disk = self.uploads().ok()?.disk.lock();
         Some(Arc::clone(&self.state().pause))
     }

@@ -60,7 +60,7 @@ pub(super) struct Fetches {
 
 impl State {
     pub(super) fn exists(&self, key: &VersionKey) -> bool {
-        self.known.has(&key.0, key.1)
+        self.known.has_version(&key.0, key.1)
     }
 
     pub(super) fn loaded(&self, key: &VersionKey) -> Option<Arc<ProblemPackage>> {

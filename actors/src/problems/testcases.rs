@@ -27,12 +27,12 @@ pub struct OpenTestcase {
     /// The input.
     pub input: Arc<File>,
     /// The answer.
-    pub answer: Answer,
+    pub answer: AnswerContent,
 }
 
 /// An answer, in memory when it is small.
 #[derive(Debug)]
-pub enum Answer {
+pub enum AnswerContent {
     /// The whole content.
     Bytes(Vec<u8>),
     /// The file and its size.
@@ -41,7 +41,7 @@ pub enum Answer {
 
 /// The open testcases of all problems, the least recently used closed first.
 #[derive(Debug, Default)]
-pub struct OpenTestcases {
+pub struct OpenTestcaseCache {
     open: Arc<Mutex<Lru>>,
 }
 
@@ -63,17 +63,17 @@ impl OpenTestcase {
     pub(crate) fn of_input(input: &str) -> io::Result<Self> {
         Ok(Self {
             input: Arc::new(anonymous_copy(input.as_bytes())?),
-            answer: Answer::Bytes(Vec::new()),
+            answer: AnswerContent::Bytes(Vec::new()),
         })
     }
 }
 
-impl OpenTestcases {
+impl OpenTestcaseCache {
     /// Returns the testcase at `index` of `package`, opening its files if necessary.
     ///
     /// # Errors
     /// If a file cannot be opened or read. The message names the file.
-    pub async fn get(
+    pub async fn get_or_open(
         &self,
         package: &ProblemPackage,
         index: usize,
@@ -172,13 +172,13 @@ fn anonymous_copy(mut content: impl io::Read) -> io::Result<File> {
     Ok(copy)
 }
 
-fn open_answer(path: &Path) -> io::Result<Answer> {
+fn open_answer(path: &Path) -> io::Result<AnswerContent> {
     let file = File::open(path)?;
     let len = file.metadata()?.len();
     if len > SMALL_ANSWER_BYTES {
-        return Ok(Answer::File(Arc::new(file), len));
+        return Ok(AnswerContent::File(Arc::new(file), len));
     }
     let mut bytes = vec![0; usize::try_from(len).unwrap_or(0)];
     file.read_exact_at(&mut bytes, 0)?;
-    Ok(Answer::Bytes(bytes))
+    Ok(AnswerContent::Bytes(bytes))
 }

@@ -16,7 +16,7 @@ use tokio::sync::watch;
 
 use super::inventory::Inventory;
 use super::state::VersionKey;
-use super::versions::{StagingDir, Versions, sync_all};
+use super::versions::{StagingDir, Versions, fsync_tree};
 use super::{BrokenPackage, ProblemLibrary, broken};
 
 /// The directory of uploaded versions.
@@ -92,7 +92,7 @@ impl ProblemLibrary {
             }
             state.files.entry(key).or_default();
         }
-        self.adopt_marks(&inventory);
+        self.merge_newer_entries(&inventory);
         self.shared.uploads.get_or_init(|| Uploads {
             versions,
             disk: Mutex::default(),
@@ -126,7 +126,7 @@ impl ProblemLibrary {
         key: &VersionKey,
     ) -> Result<Arc<ProblemPackage>, UploadError> {
         self.link_duplicate_files(&key.0, &incoming.path().join(key.0.as_str()));
-        sync_all(incoming.path()).map_err(UploadError::Disk)?;
+        fsync_tree(incoming.path()).map_err(UploadError::Disk)?;
         match self.place(incoming, key, false) {
             // Its files were there already, and are damaged.
             Err(UploadError::Package(_)) if incoming.path().exists() => {
@@ -139,7 +139,7 @@ impl ProblemLibrary {
     /// Like [`ProblemLibrary::store_and_hold`] for files that are on disk already. Returns whether
     /// they are.
     #[must_use]
-    pub fn hold_stored(&self, key: &VersionKey) -> bool {
+    pub fn hold_version_if_on_disk(&self, key: &VersionKey) -> bool {
         let Ok(Some(_loaded)) = self.load_version(key) else {
             return false;
         };
@@ -148,7 +148,7 @@ impl ProblemLibrary {
     }
 
     /// Ends the hold on a version whose commit is known already.
-    pub fn release_hold(&self, key: &VersionKey) {
+    pub fn release_version_hold(&self, key: &VersionKey) {
         self.state().held.remove(key);
     }
 

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use futures_util::FutureExt;
 use judging::ids::{ContentHash, Timestamp};
-use judging::records::commits::{CommitId, Condition, REVISIONS};
+use judging::records::commits::{AGGREGATE_REVISION_RECORDS, CommitId, Condition};
 use judging::records::{Aggregate, Commit, RecordSet, Write};
 use store::records::Records;
 use store::{Store, StoreConfig};
@@ -106,7 +106,7 @@ impl Fixture {
             self.library
                 .next_inventory_entry((self.id.clone(), hash), Uploaded, Timestamp(1));
         let writes = [
-            REVISIONS.key([&aggregate]).to_write(&id),
+            AGGREGATE_REVISION_RECORDS.key([&aggregate]).to_write(&id),
             VersionRecord::from(entry).to_write(),
         ];
         let sets = writes.map(|it| RecordSet {
@@ -122,7 +122,7 @@ impl Fixture {
                 revision: None,
                 changes: true,
             }],
-            writes: sets.map(RecordSet::committed).into(),
+            writes: sets.map(RecordSet::marked_as_committed).into(),
             amendments: Vec::new(),
             restored: false,
         };
@@ -150,7 +150,7 @@ async fn latest_record_selects_the_version_and_files_in_use_are_kept() {
         assert_eq!(fixture.active(), hash);
     }
     fixture.restart();
-    assert_eq!(fixture.library.unrecorded_marks(9), []);
+    assert_eq!(fixture.library.entries_without_record(9), []);
     for hash in [configured, first, second] {
         assert_eq!(
             fixture.library.find_by_hash(hash).unwrap().unwrap().hash,
@@ -180,10 +180,10 @@ async fn a_crash_after_an_undone_upload_does_not_bring_it_back() {
         revision: set.revision,
     });
     store.expire(removals.collect()).await;
-    store.record_undone_packages(sets).await.unwrap();
+    store.note_undone_package_records(sets).await.unwrap();
     fixture.commit_first(winner).await;
     fixture.restart();
-    assert_eq!(fixture.library.unrecorded_marks(9), []);
+    assert_eq!(fixture.library.entries_without_record(9), []);
     assert_eq!(
         fixture
             .library
@@ -218,7 +218,7 @@ async fn an_uncommitted_or_undone_version_is_not_used_and_is_removed_later() {
     for (later_ms, left) in [(0, 3), (3_600_000, 1)] {
         fixture
             .library
-            .release_expired_holds(Timestamp(wall_now().0 + later_ms));
+            .release_expired_version_holds(Timestamp(wall_now().0 + later_ms));
         assert_eq!((fixture.active(), fixture.on_disk()), (first, left));
     }
 }
@@ -262,7 +262,7 @@ async fn damaged_version_is_unavailable_until_it_is_fetched_again() {
         Err(PackageUnavailable::Lost(_))
     ));
     assert_eq!(library.pending_at_startup_count(), 0);
-    let changed = library.changed();
+    let changed = library.wait_for_version_change();
     fixture.hold("3");
     assert!(changed.now_or_never().is_some());
     assert_eq!(fixture.active(), key.1);
@@ -275,8 +275,12 @@ async fn an_older_list_does_not_restore_a_deleted_version() {
     fixture.record(hash, Uploaded).await;
     let older = fixture.library.with_inventory(Clone::clone);
     fixture.record(hash, Deleted).await;
-    fixture.library.adopt_marks(&older);
-    assert!(fixture.library.is_configured(&fixture.id));
+    fixture.library.merge_newer_entries(&older);
+    assert!(
+        fixture
+            .library
+            .is_served_from_configured_directory(&fixture.id)
+    );
 }
 
 /// Every program that reads the package later sees the same files, including older Gavel versions.

@@ -319,12 +319,12 @@ fn sync(dir: &Path) -> io::Result<()> {
 ///
 /// # Errors
 /// If the disk fails.
-pub fn sync_all(dir: &Path) -> io::Result<()> {
+pub fn fsync_tree(dir: &Path) -> io::Result<()> {
     for entry in fs::read_dir(dir)? {
         let entry = entry?;
         let kind = entry.file_type()?;
         if kind.is_dir() {
-            sync_all(&entry.path())?;
+            fsync_tree(&entry.path())?;
         } else if kind.is_file() {
             File::open(entry.path())?.sync_all()?;
         }

@@ -1,12 +1,12 @@
 //! Turns amendments and penalties into changes of a scoreboard. A preview uses the same changes as
 //! applying does.
 
-use contests::decisions::{PENALTIES, penalty_minutes};
-use contests::scoreboards::Change;
+use contests::decisions::{PENALTY_RECORDS, penalty_minutes};
+use contests::scoreboards::ScoreboardEvent;
 use judging::amendments::{Amendment, CurrentJudgement};
 use judging::events::Event;
 use judging::ids::{ContestId, SubmissionId};
-use store::{OutputFetch, Store, StoreError};
+use store::{OutputDownloadScope, Store, StoreError};
 
 use super::outcomes::OutcomeReader;
 
@@ -17,7 +17,7 @@ pub(super) fn changes(
     outcomes: &mut OutcomeReader<'_>,
     submission: SubmissionId,
     considered: Option<&Amendment>,
-) -> Result<Option<(ContestId, Vec<Change>)>, StoreError> {
+) -> Result<Option<(ContestId, Vec<ScoreboardEvent>)>, StoreError> {
     let Some(head) = store.submission_view(submission)?.map(|it| it.submission) else {
         return Ok(None);
     };
@@ -25,7 +25,7 @@ pub(super) fn changes(
     amendments.extend(considered.cloned());
     let current = CurrentJudgement::of(submission, &amendments);
     let (Some(contest), Some(team), Some(summary)) =
-        (head.contest, head.team, store.summary_of(&current)?)
+        (head.contest, head.team, store.verdict_summary_of(&current)?)
     else {
         return Ok(None);
     };
@@ -36,10 +36,13 @@ pub(super) fn changes(
         return Ok(Some((contest, decided.scoreboard_changes().into())));
     }
     if current.ignored {
-        return Ok(Some((contest, vec![Change::Withdrawn { submission }])));
+        return Ok(Some((
+            contest,
+            vec![ScoreboardEvent::Withdrawn { submission }],
+        )));
     }
     let report = (summary.score.is_some() || summary.overridden)
-        .then(|| store.report_with_outputs(&current, OutputFetch::Nothing));
+        .then(|| store.report_with_outputs(&current, OutputDownloadScope::Nothing));
     let outcome = match report.transpose()?.flatten() {
         Some(report) => outcomes
             .outcome_of(&head.problem, &report)
@@ -47,14 +50,14 @@ pub(super) fn changes(
         None => summary.verdict.into(),
     };
     // The board lacks the submission if it was ignored until now.
-    let submitted = Change::Submitted {
+    let submitted = ScoreboardEvent::Submitted {
         submission,
         team,
         problem: head.problem,
         at: head.received_at,
     };
     let judgement = current.judgement;
-    let judged = Change::Judged { judgement, outcome };
+    let judged = ScoreboardEvent::Judged { judgement, outcome };
     Ok(Some((contest, vec![submitted, judged])))
 }
 
@@ -71,9 +74,12 @@ pub(super) fn is_superseded(store: &Store, event: &Event) -> bool {
 }
 
 /// Returns the changes that give a board its penalties.
-pub(super) fn penalties(store: &Store, contest: &ContestId) -> Result<Vec<Change>, StoreError> {
-    let sums = penalty_minutes(&store.decisions(PENALTIES, contest)?).into_iter();
+pub(super) fn penalties(
+    store: &Store,
+    contest: &ContestId,
+) -> Result<Vec<ScoreboardEvent>, StoreError> {
+    let sums = penalty_minutes(&store.contest_decisions(PENALTY_RECORDS, contest)?).into_iter();
     Ok(sums
-        .map(|(team, minutes)| Change::Penalised { team, minutes })
+        .map(|(team, minutes)| ScoreboardEvent::Penalised { team, minutes })
         .collect())
 }

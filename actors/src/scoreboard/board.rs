@@ -1,7 +1,8 @@
 //! The scoreboard of one contest and its subscribers.
 //!
-//! A subscriber gets the current [`Table`] and then newer ones, from which its session derives
-//! snapshots and deltas. A change without an event, such as a thaw or an edit, starts an epoch.
+//! A subscriber gets the current [`ScoreboardTable`] and then newer ones, from which its session
+//! derives snapshots and deltas. A change without an event, such as a thaw or an edit, starts an
+//! epoch.
 //!
 //! Tables are only computed for views that somebody reads.
 
@@ -9,11 +10,11 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time;
 
-use contests::scoreboards::{Change, Scoreboard, View};
+use contests::scoreboards::{Scoreboard, ScoreboardEvent, View};
 use contests::{Contest, Phase};
 use judging::ids::Timestamp;
 
-use super::table::Table;
+use super::table::ScoreboardTable;
 use super::watchers::{UpdateCost, Watchers};
 use crate::problems::VersionKey;
 use crate::sessions::{ContestNotice, Frame, FrameContent, Outbox};
@@ -37,7 +38,7 @@ pub(super) struct Board {
 
 /// One view of one board.
 struct Side {
-    table: Arc<Table>,
+    table: Arc<ScoreboardTable>,
     /// By their [`UpdateCost`].
     watchers: [Watchers; 2],
 }
@@ -53,7 +54,7 @@ impl Board {
     pub(super) fn new(mut scoreboard: Scoreboard, at: Instant) -> Self {
         let phase = scoreboard.contest().phase(at.now);
         let mut side = |view| Side {
-            table: Arc::new(Table::start_epoch(
+            table: Arc::new(ScoreboardTable::start_epoch(
                 &mut scoreboard,
                 view,
                 phase,
@@ -81,7 +82,7 @@ impl Board {
     }
 
     /// Applies the change that the event with the number `at.seq` causes.
-    pub(super) fn apply(&mut self, change: &Change, at: Instant) {
+    pub(super) fn apply(&mut self, change: &ScoreboardEvent, at: Instant) {
         let before = self.scoreboard.revision(View::Public);
         self.scoreboard.apply(change);
         if self.scoreboard.revision(View::Public) != before {
@@ -106,7 +107,7 @@ impl Board {
         let has_moved = schedule.phase(at.now) != self.phase;
         let thaws = !self.scoreboard.is_thawed() && schedule.is_thawed(at.now);
         if thaws {
-            self.scoreboard.apply(&Change::Thawed);
+            self.scoreboard.apply(&ScoreboardEvent::Thawed);
         }
         if thaws || has_moved {
             self.start_epoch(at);
@@ -114,9 +115,9 @@ impl Board {
     }
 
     /// Returns the table with all changes so far.
-    pub(super) fn table(&mut self, view: View) -> Arc<Table> {
+    pub(super) fn table(&mut self, view: View) -> Arc<ScoreboardTable> {
         let mut table = Arc::clone(&self.side(view).table);
-        if self.scoreboard.has_changed(view) {
+        if self.scoreboard.has_changed_since_last_standings(view) {
             table = Arc::new(table.next_version(&mut self.scoreboard, self.public_seq));
             self.side(view).table = Arc::clone(&table);
         }
@@ -157,8 +158,8 @@ impl Board {
     pub(super) fn send_changes_if_due(&mut self, at: Instant) -> Option<time::Instant> {
         let mut next = None;
         for view in VIEWS {
-            let version =
-                u64::from(self.scoreboard.has_changed(view)) + self.side(view).table.version;
+            let version = u64::from(self.scoreboard.has_changed_since_last_standings(view))
+                + self.side(view).table.version;
             for traffic in [UpdateCost::Light, UpdateCost::Heavy] {
                 match self.side(view).watchers[traffic as usize].due(version) {
                     Some(due) if due <= time::Instant::now() => {
@@ -187,7 +188,7 @@ impl Board {
     fn start_epoch(&mut self, at: Instant) {
         self.phase = self.scoreboard.contest().phase(at.now);
         for view in VIEWS {
-            let table = Table::start_epoch(
+            let table = ScoreboardTable::start_epoch(
                 &mut self.scoreboard,
                 view,
                 self.phase,

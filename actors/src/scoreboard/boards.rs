@@ -12,7 +12,7 @@ mod updating;
 
 use std::sync::Arc;
 
-use contests::scoreboards::{Change, Scoreboard, View};
+use contests::scoreboards::{Scoreboard, ScoreboardEvent, View};
 use judging::amendments::Amendment;
 use judging::ids::ContestId;
 use parking_lot::Mutex;
@@ -24,7 +24,7 @@ use self::state::State;
 use super::amending;
 use super::board::{Board, Instant};
 use super::outcomes::OutcomeReader;
-use super::table::Table;
+use super::table::ScoreboardTable;
 use super::watchers::UpdateCost;
 use crate::contests::Registry;
 use crate::problems::ProblemLibrary;
@@ -39,7 +39,7 @@ pub struct BoardSnapshot {
     /// The sequence number of the last event that the snapshot includes.
     pub seq: u64,
     /// The rows.
-    pub table: Arc<Table>,
+    pub table: Arc<ScoreboardTable>,
 }
 
 /// All boards.
@@ -81,7 +81,7 @@ impl Boards {
 
     /// Reads the scoreboard of a contest. That board is locked meanwhile. Returns `None` if there
     /// is no such contest, or if its board is behind or incomplete.
-    pub fn inspect<T>(
+    pub fn with_scoreboard<T>(
         &self,
         contest: &ContestId,
         read: impl FnOnce(&Scoreboard) -> T,
@@ -104,7 +104,7 @@ impl Boards {
     pub fn changes_from_amendments(
         &self,
         amendments: &[Amendment],
-    ) -> Result<Vec<Change>, StoreError> {
+    ) -> Result<Vec<ScoreboardEvent>, StoreError> {
         let mut all = Vec::new();
         let mut outcomes = OutcomeReader::new(&self.problems);
         for one in amendments {

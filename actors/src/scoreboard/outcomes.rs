@@ -6,18 +6,18 @@ use contests::scoreboards::Outcome;
 use judging::amendments::OVERRIDE_MESSAGE;
 use judging::grading::ScoringScheme;
 use judging::ids::{ContentHash, ProblemId};
-use judging::judgements::{ScoringBasis, VerdictReport};
+use judging::judgements::{ScoringSchemeKey, VerdictReport};
 use store::{Store, StoreError};
 
-use crate::problems::{ProblemLibrary, ScoringRules, VersionKey, VersionRules};
+use crate::problems::{ProblemLibrary, ScoringRules, VersionKey, VersionScoringRules};
 
 /// Reads the rules of each version only once. Its methods block.
 pub struct OutcomeReader<'a> {
     problems: &'a ProblemLibrary,
-    rules: HashMap<VersionKey, VersionRules>,
+    rules: HashMap<VersionKey, VersionScoringRules>,
     schemes: HashMap<Option<ContentHash>, Option<(ScoringScheme, u64)>>,
     /// The versions whose rules this gateway does not have yet. Their judgements must be read
-    /// again once [`ProblemLibrary::has_rules`] is true.
+    /// again once [`ProblemLibrary::has_scoring_rules`] is true.
     pub missing: Vec<VersionKey>,
 }
 
@@ -35,7 +35,7 @@ impl<'a> OutcomeReader<'a> {
 
     /// Returns the outcome of a judgement, without any subtasks that the jury has named.
     pub fn outcome_of(&mut self, problem: &ProblemId, report: &VerdictReport) -> Outcome {
-        let rules = self.rules(problem, report.scoring_basis());
+        let rules = self.scoring_rules(problem, report.scoring_scheme_key());
         if report.score.is_none() && report.message != OVERRIDE_MESSAGE {
             return Outcome::of(report, rules.scale, None);
         }
@@ -70,18 +70,22 @@ impl<'a> OutcomeReader<'a> {
         Ok(outcome.amended(&amendments))
     }
 
-    /// Like [`ProblemLibrary::rules`].
-    pub fn rules(&mut self, problem: &ProblemId, basis: Option<ScoringBasis>) -> ScoringRules {
-        let Some(ScoringBasis { version, at }) = basis else {
+    /// Like [`ProblemLibrary::scoring_rules`].
+    pub fn scoring_rules(
+        &mut self,
+        problem: &ProblemId,
+        basis: Option<ScoringSchemeKey>,
+    ) -> ScoringRules {
+        let Some(ScoringSchemeKey { version, at }) = basis else {
             return ScoringRules::default();
         };
         let key = (problem.clone(), version);
         let problems = self.problems;
         let found = self.rules.entry(key.clone());
-        let found = found.or_insert_with(|| problems.version_rules(problem, version));
+        let found = found.or_insert_with(|| problems.scoring_rules_for_version(problem, version));
         if found.is_provisional() && !self.missing.contains(&key) {
             self.missing.push(key);
         }
-        found.at(at)
+        found.for_judgement_ended_at(at)
     }
 }

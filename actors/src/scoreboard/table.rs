@@ -13,7 +13,7 @@ const KEPT_CHANGES: u64 = 1024;
 
 /// The rows of one view of a scoreboard.
 #[derive(Clone, Debug)]
-pub struct Table {
+pub struct ScoreboardTable {
     /// The contest.
     pub contest: Arc<Contest>,
     /// The phase of the contest during this epoch.
@@ -36,7 +36,7 @@ pub struct Table {
     earlier: SharedMap<u64, (u64, Arc<Standings>)>,
 }
 
-impl Table {
+impl ScoreboardTable {
     /// Starts an epoch with the current rows.
     pub fn start_epoch(
         scoreboard: &mut Scoreboard,
@@ -96,7 +96,7 @@ impl Table {
     }
 }
 
-impl PartialEq for Table {
+impl PartialEq for ScoreboardTable {
     fn eq(&self, other: &Self) -> bool {
         (self.epoch, self.version) == (other.epoch, other.version)
     }

@@ -9,7 +9,7 @@ use futures_util::{FutureExt, StreamExt};
 use judging::events::Event;
 use judging::ids::{ContestId, Timestamp};
 use judging::verdicts::Verdict;
-use store::samples::{judged, started, submission};
+use store::samples::{judged_event, judging_started_event, submission};
 use store::{Store, StoreConfig};
 use supervision::clock::ManualClock;
 use supervision::{Faults, PanicPlace, Ping, Supervision};
@@ -59,8 +59,8 @@ async fn fixture(before: Vec<Event>) -> Fixture {
     let clock = Arc::new(ManualClock::new(Timestamp(START)));
     let store = Store::open(StoreConfig::new(dir.path()), &tree, Arc::clone(&clock) as _)
         .expect("it opens");
-    store.log().append(before).await.expect("it appends");
-    let log: Arc<dyn EventLog> = Arc::new(store.log());
+    store.event_log().append(before).await.expect("it appends");
+    let log: Arc<dyn EventLog> = Arc::new(store.event_log());
     let registry = Registry::open(&store, files()).expect("it reads");
     let problems = ProblemLibrary::load(Vec::new(), dir.path());
     let boards = Boards::new(Arc::clone(&clock) as _, registry, &store, problems);
@@ -85,7 +85,12 @@ fn id() -> ContestId {
 
 impl Fixture {
     async fn append(&self, events: Vec<Event>) {
-        let seq = self.store.log().append(events).await.expect("it appends");
+        let seq = self
+            .store
+            .event_log()
+            .append(events)
+            .await
+            .expect("it appends");
         while self.boards.applied_seq() < seq {
             self.addr.send(Ping).await.ok();
         }
@@ -138,7 +143,7 @@ async fn a_reader_gets_the_events_that_the_actor_has_not_applied() {
     );
     without_actor.reload_all();
     let mut events = Vec::from_iter((1..=300).map(|n| by_team(n, "1", n as i64 / 2)));
-    events.push(judged(1, Verdict::Ac));
+    events.push(judged_event(1, Verdict::Ac));
     fixture.append(events).await;
     assert!(!without_actor.is_ready(&id()));
     let board = without_actor
@@ -151,13 +156,13 @@ async fn a_reader_gets_the_events_that_the_actor_has_not_applied() {
 
 #[actix::test]
 async fn board_is_built_from_the_store_and_updated_from_the_event_log() {
-    let fixture = fixture(vec![by_team(1, "1", 10), judged(1, Verdict::Ac)]).await;
+    let fixture = fixture(vec![by_team(1, "1", 10), judged_event(1, Verdict::Ac)]).await;
     assert_eq!(
         fixture.standings(View::Public),
         [row("1", 1, 10), row("2", 0, 0)]
     );
     fixture
-        .append(vec![by_team(2, "2", 5), judged(2, Verdict::Ac)])
+        .append(vec![by_team(2, "2", 5), judged_event(2, Verdict::Ac)])
         .await;
     assert_eq!(
         fixture.standings(View::Public),
@@ -180,7 +185,7 @@ async fn a_watcher_gets_the_current_table_and_then_each_change() {
         .expect("it watches");
     assert_eq!(drain(&mut inbox), ["s1"]);
     fixture
-        .append(vec![judged(1, Verdict::Ac), by_team(2, "2", 11)])
+        .append(vec![judged_event(1, Verdict::Ac), by_team(2, "2", 11)])
         .await;
     assert_eq!(drain(&mut inbox), ["d2", "d3"]);
     let table = fixture.snapshot(View::Public).table;
@@ -188,7 +193,7 @@ async fn a_watcher_gets_the_current_table_and_then_each_change() {
         table
             .standings_of(version)
             .unwrap()
-            .totals()
+            .problem_totals()
             .next()
             .map(|it| (it.solved, it.tried))
     };
@@ -198,7 +203,7 @@ async fn a_watcher_gets_the_current_table_and_then_each_change() {
         "earlier versions are kept"
     );
     drop(session);
-    fixture.append(vec![judged(2, Verdict::Wa)]).await;
+    fixture.append(vec![judged_event(2, Verdict::Wa)]).await;
     assert_eq!(drain(&mut inbox), [] as [&str; 0]);
 }
 
@@ -213,10 +218,13 @@ async fn a_board_that_is_ahead_of_the_hub_waits_for_the_events_of_a_submission()
         session.subscribe(topic, None).expect("it watches");
     }
     assert_eq!(drain(&mut inbox), ["s1"]);
-    let events = vec![started(1, 1), judged(1, Verdict::Ac)];
+    let events = vec![judging_started_event(1, 1), judged_event(1, Verdict::Ac)];
     fixture.append(events).await;
     assert_eq!(drain(&mut inbox), [] as [&str; 0]);
-    let feeder = HubFeeder::new(Arc::clone(&fixture.hub), Arc::new(fixture.store.log()));
+    let feeder = HubFeeder::new(
+        Arc::clone(&fixture.hub),
+        Arc::new(fixture.store.event_log()),
+    );
     let feeder = fixture.tree.supervise("sessions", 16, |_| feeder);
     while fixture.hub.last_published_seq() < 3 {
         feeder.send(Ping).await.ok();
@@ -232,7 +240,7 @@ async fn freeze_hides_results_from_the_public_until_the_thaw() {
         .subscribe(Topic::Board(id(), View::Public), None)
         .expect("it watches");
     fixture
-        .append(vec![by_team(1, "1", 250), judged(1, Verdict::Ac)])
+        .append(vec![by_team(1, "1", 250), judged_event(1, Verdict::Ac)])
         .await;
     assert_eq!(fixture.standings(View::Jury)[0], row("1", 1, 250));
     assert_eq!(fixture.standings(View::Public)[0].1, 0);
@@ -258,7 +266,7 @@ async fn board_recovers_from_a_panic_and_watchers_get_a_snapshot() {
         .subscribe(Topic::Board(id(), View::Jury), None)
         .expect("it watches");
     assert!(fixture.tree.inject_panic("scoreboard", PanicPlace::Handler));
-    fixture.append(vec![judged(1, Verdict::Ac)]).await;
+    fixture.append(vec![judged_event(1, Verdict::Ac)]).await;
     fixture.addr.send(Ping).await.expect("it is back");
     assert_eq!(fixture.standings(View::Jury)[0], row("1", 1, 10));
     assert_eq!(
@@ -288,8 +296,8 @@ async fn the_board_of_a_past_contest_is_in_memory_only_while_it_is_used() {
     assert!(!is_loaded_after(48));
     fixture
         .store
-        .log()
-        .append(vec![judged(1, Verdict::Ac)])
+        .event_log()
+        .append(vec![judged_event(1, Verdict::Ac)])
         .await
         .expect("it appends");
     fixture.boards.reload_all();
@@ -301,7 +309,7 @@ async fn the_board_of_a_past_contest_is_in_memory_only_while_it_is_used() {
         .subscribe(Topic::Board(id(), View::Public), None)
         .expect("it watches");
     assert!(is_loaded_after(1));
-    fixture.append(vec![judged(2, Verdict::Ac)]).await;
+    fixture.append(vec![judged_event(2, Verdict::Ac)]).await;
     assert_eq!(fixture.standings(View::Public)[0], row("2", 1, 5));
     drop(session);
     assert!(!is_loaded_after(1));
@@ -314,7 +322,7 @@ async fn a_busy_board_does_not_hold_up_another() {
     let barrier = Arc::new(std::sync::Barrier::new(2));
     let inside = Arc::clone(&barrier);
     let holder = std::thread::spawn(move || {
-        boards.inspect(&"beside".into(), |_| [inside.wait(), inside.wait()])
+        boards.with_scoreboard(&"beside".into(), |_| [inside.wait(), inside.wait()])
     });
     barrier.wait();
     assert!(!fixture.boards.is_ready(&"beside".into()));
@@ -324,7 +332,7 @@ async fn a_busy_board_does_not_hold_up_another() {
         .subscribe(Topic::Board(id(), View::Public), None)
         .expect("it watches");
     fixture
-        .append(vec![by_team(1, "1", 10), judged(1, Verdict::Ac)])
+        .append(vec![by_team(1, "1", 10), judged_event(1, Verdict::Ac)])
         .await;
     assert_eq!(drain(&mut inbox), ["s0", "d1", "d2"]);
     assert_eq!(fixture.standings(View::Public)[0], row("1", 1, 10));

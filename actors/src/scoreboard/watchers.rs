@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 
 use contests::scoreboards::StandingsDiff;
 
-use super::table::Table;
+use super::table::ScoreboardTable;
 use crate::sessions::{Frame, FrameContent, Outbox};
 
 /// The most messages or rows that are not followed by a pause.
@@ -31,7 +31,7 @@ pub enum UpdateCost {
 pub(super) struct Watchers {
     traffic: UpdateCost,
     /// The table that was last sent to all of them. It is `None` while there are none.
-    sent: Option<Arc<Table>>,
+    sent: Option<Arc<ScoreboardTable>>,
     paused_until: Instant,
     sessions: HashMap<u64, Arc<Outbox>>,
 }
@@ -47,7 +47,7 @@ impl Watchers {
     }
 
     /// Adds a session that has `table`.
-    pub(super) fn add(&mut self, session: u64, outbox: &Arc<Outbox>, table: Arc<Table>) {
+    pub(super) fn add(&mut self, session: u64, outbox: &Arc<Outbox>, table: Arc<ScoreboardTable>) {
         self.sent.get_or_insert(table);
         self.sessions.insert(session, Arc::clone(outbox));
     }
@@ -68,13 +68,14 @@ impl Watchers {
         (self.sent.as_ref()?.version != version).then_some(self.paused_until)
     }
 
-    pub(super) fn send(&mut self, table: &Arc<Table>, seq: u64) {
+    pub(super) fn send(&mut self, table: &Arc<ScoreboardTable>, seq: u64) {
         let Some(sent) = &mut self.sent else { return };
         let old = std::mem::replace(sent, Arc::clone(table));
         let messages = self.sessions.len();
         let mut rows = 0;
         if self.traffic == UpdateCost::Heavy && old.epoch == table.epoch {
-            rows = StandingsDiff::between(&old.standings, &table.standings).row_count();
+            rows =
+                StandingsDiff::between(&old.standings, &table.standings).estimated_changed_rows();
         }
         if messages.max(rows) > FREE_ITEMS {
             let pause = (MESSAGE_PAUSE * messages as u32).max(ROW_PAUSE * rows as u32);

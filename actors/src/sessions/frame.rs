@@ -10,7 +10,7 @@ use judging::events::Sequenced;
 use judging::ids::{ContestId, ProblemId};
 use parking_lot::Mutex;
 
-use crate::scoreboard::Table;
+use crate::scoreboard::ScoreboardTable;
 
 type Encoding = OnceLock<Box<dyn Any + Send + Sync>>;
 
@@ -24,7 +24,7 @@ pub enum FrameContent {
     /// News about a contest.
     Contest(ContestId, ContestNotice),
     /// A version of a scoreboard.
-    Board(Arc<Table>),
+    Board(Arc<ScoreboardTable>),
 }
 
 /// What has changed in a contest.
@@ -73,7 +73,7 @@ impl Frame {
     /// Returns the frame as encoded for an audience. The first session that needs the encoding
     /// creates it, and all others share it. `T` should be a cheap handle to bytes. Only the first
     /// `T` is cached, so any other type is encoded on every call.
-    pub fn encoded<T: Clone + Send + Sync + 'static>(
+    pub fn encoded_for_audience<T: Clone + Send + Sync + 'static>(
         &self,
         audience: Audience,
         mut encode: impl FnMut(&Self) -> T,
@@ -85,7 +85,8 @@ impl Frame {
             .unwrap_or_else(|| encode(self))
     }
 
-    /// Like [`Frame::encoded`], for anything that the sessions with the same `key` can share.
+    /// Like [`Frame::encoded_for_audience`], for anything that the sessions with the same `key` can
+    /// share.
     pub fn encoded_by_key<T: Clone + Send + Sync + 'static>(
         &self,
         key: String,

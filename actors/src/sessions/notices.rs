@@ -56,7 +56,7 @@ impl Subscribers {
             return notices;
         };
         for listed in &contest.problems {
-            let package = library.get(&library.submission_problem_id(contest, &listed.id));
+            let package = library.get(&library.problem_id_in_submissions(contest, &listed.id));
             let state = package.map(|it| (it.hash, library.time_limit(&it)));
             if before.get(&listed.id).is_some_and(|it| *it != state) {
                 notices.push(ContestNotice::Problem(listed.id.clone()));
@@ -112,7 +112,7 @@ impl Notices {
         store: &Store,
     ) {
         if self.by_contest.is_empty() {
-            self.announced = store.journal_count();
+            self.announced = store.record_change_count();
         }
         let subscribers = self.by_contest.entry(id.clone());
         let subscribers = subscribers.or_insert_with(|| {
@@ -144,7 +144,7 @@ impl Notices {
         if self.by_contest.is_empty() {
             return;
         }
-        let (count, keys) = store.journal_since(self.announced);
+        let (count, keys) = store.changed_record_keys_since(self.announced);
         self.announced = count;
         let mut news = HashMap::<ContestId, Vec<ContestNotice>>::new();
         for (kind, key) in keys.iter().flatten() {

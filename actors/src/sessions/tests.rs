@@ -8,7 +8,10 @@ use futures_util::{FutureExt, StreamExt};
 use judging::events::Event;
 use judging::ids::Timestamp;
 use judging::verdicts::Verdict;
-use store::samples::{accepted, first_judgement_id, id, judged, run, started};
+use store::samples::{
+    first_judgement_id, judged_event, judging_started_event, nth_submission_id, run,
+    submission_accepted_event,
+};
 use store::{Store, StoreConfig};
 use supervision::clock::ManualClock;
 use supervision::{Faults, PanicPlace, Ping, Supervision};
@@ -31,7 +34,7 @@ fn fixture() -> Fixture {
     let clock = Arc::new(ManualClock::new(Timestamp(9_000_000)));
     let store = Store::open(StoreConfig::new(dir.path()), &tree, Arc::clone(&clock) as _)
         .expect("it opens");
-    let log: Arc<dyn EventLog> = Arc::new(store.log());
+    let log: Arc<dyn EventLog> = Arc::new(store.event_log());
     let registry = crate::contests::Registry::open(&store, Default::default()).expect("it reads");
     let problems = crate::problems::ProblemLibrary::load(Vec::new(), dir.path());
     let boards = Boards::new(clock, registry, &store, problems);
@@ -49,7 +52,12 @@ fn fixture() -> Fixture {
 
 impl Fixture {
     async fn append(&self, events: Vec<Event>) -> u64 {
-        let seq = self.store.log().append(events).await.expect("it appends");
+        let seq = self
+            .store
+            .event_log()
+            .append(events)
+            .await
+            .expect("it appends");
         while self.hub.last_published_seq() < seq {
             self.addr.send(Ping).await.ok();
         }
@@ -81,26 +89,35 @@ async fn session_receives_only_subscribed_topics() {
     let fixture = fixture();
     let (mut session, mut inbox) = fixture.hub.open_session();
     session
-        .subscribe(Topic::Submission(id(1)), None)
+        .subscribe(Topic::Submission(nth_submission_id(1)), None)
         .expect("it listens");
     fixture
-        .append(vec![accepted(1), accepted(2), started(2, 1), started(1, 1)])
+        .append(vec![
+            submission_accepted_event(1),
+            submission_accepted_event(2),
+            judging_started_event(2, 1),
+            judging_started_event(1, 1),
+        ])
         .await;
     assert_eq!(drain(&mut inbox), [1, 4]);
-    session.unsubscribe(&Topic::Submission(id(1)));
-    fixture.append(vec![judged(1, Verdict::Ac)]).await;
+    session.unsubscribe(&Topic::Submission(nth_submission_id(1)));
+    fixture.append(vec![judged_event(1, Verdict::Ac)]).await;
     assert_eq!(drain(&mut inbox), [] as [i64; 0]);
 }
 
 #[actix::test]
 async fn subscription_replays_from_its_cursor_without_gaps_or_duplicates() {
     let fixture = fixture();
-    let mut events = vec![accepted(1), accepted(2), started(1, 1)];
+    let mut events = vec![
+        submission_accepted_event(1),
+        submission_accepted_event(2),
+        judging_started_event(1, 1),
+    ];
     events.extend(runs(1, 200));
     fixture.append(events).await;
     let (mut session, mut inbox) = fixture.hub.open_session();
     session
-        .subscribe(Topic::Submission(id(1)), Some(0))
+        .subscribe(Topic::Submission(nth_submission_id(1)), Some(0))
         .expect("it listens");
     // Read a part, let more happen, read on: the replay takes several pieces.
     let mut seen = Vec::new();
@@ -111,13 +128,16 @@ async fn subscription_replays_from_its_cursor_without_gaps_or_duplicates() {
         seen.push(i64::try_from(frame.seq).expect("small"));
     }
     fixture
-        .append(vec![judged(1, Verdict::Ac), judged(2, Verdict::Ac)])
+        .append(vec![
+            judged_event(1, Verdict::Ac),
+            judged_event(2, Verdict::Ac),
+        ])
         .await;
     seen.extend(drain(&mut inbox));
     let expected: Vec<i64> = (1..=204).filter(|seq| *seq != 2).collect();
     assert_eq!(seen, expected);
     let (mut late, mut inbox) = fixture.hub.open_session();
-    late.subscribe(Topic::Submission(id(1)), Some(202))
+    late.subscribe(Topic::Submission(nth_submission_id(1)), Some(202))
         .expect("it listens");
     assert_eq!(drain(&mut inbox), [203, 204]);
 }
@@ -126,15 +146,15 @@ async fn subscription_replays_from_its_cursor_without_gaps_or_duplicates() {
 async fn whenever_a_session_subscribes_it_sees_every_event_once() {
     let fixture = fixture();
     let total = 60;
-    fixture.append(vec![accepted(1)]).await;
+    fixture.append(vec![submission_accepted_event(1)]).await;
     let mut sessions: Vec<(Session, Inbox, Vec<i64>)> = Vec::new();
     for event in runs(1, total) {
         let (mut session, inbox) = fixture.hub.open_session();
         let since = u64::try_from(sessions.len()).expect("small") / 2;
         // The append is on its way while the session subscribes and reads.
-        let appended = fixture.store.log().append(vec![event]);
+        let appended = fixture.store.event_log().append(vec![event]);
         session
-            .subscribe(Topic::Submission(id(1)), Some(since))
+            .subscribe(Topic::Submission(nth_submission_id(1)), Some(since))
             .expect("it listens");
         sessions.push((session, inbox, Vec::new()));
         for (_, inbox, seen) in &mut sessions {
@@ -142,7 +162,7 @@ async fn whenever_a_session_subscribes_it_sees_every_event_once() {
         }
         appended.await.expect("it appends");
     }
-    fixture.append(vec![judged(1, Verdict::Ac)]).await;
+    fixture.append(vec![judged_event(1, Verdict::Ac)]).await;
     for (n, (_, inbox, seen)) in sessions.iter_mut().enumerate() {
         seen.extend(drain(inbox));
         let since = i64::try_from(n / 2).expect("small");
@@ -158,16 +178,20 @@ async fn whenever_a_session_subscribes_it_sees_every_event_once() {
 #[actix::test]
 async fn replays_and_live_events_of_several_submissions_arrive_in_log_order() {
     let fixture = fixture();
-    let mut events = vec![accepted(1), accepted(2), accepted(3)];
+    let mut events = vec![
+        submission_accepted_event(1),
+        submission_accepted_event(2),
+        submission_accepted_event(3),
+    ];
     let pairs = runs(1, 100).into_iter().zip(runs(2, 100));
     events.extend(pairs.flat_map(<[Event; 2]>::from));
     fixture.append(events).await;
     let (mut session, mut inbox) = fixture.hub.open_session();
     for (n, since) in [(3, None), (2, Some(0)), (1, Some(0))] {
-        let topic = Topic::Submission(id(n));
+        let topic = Topic::Submission(nth_submission_id(n));
         session.subscribe(topic, since).expect("it listens");
     }
-    fixture.append(vec![judged(3, Verdict::Ac)]).await;
+    fixture.append(vec![judged_event(3, Verdict::Ac)]).await;
     let expected: Vec<i64> = (1..=204).filter(|seq| *seq != 3).collect();
     assert_eq!(drain(&mut inbox), expected);
 }
@@ -177,11 +201,15 @@ async fn replays_and_live_events_of_several_submissions_arrive_in_log_order() {
 async fn client_with_a_cursor_from_another_gateway_gets_its_verdict() {
     let fixture = fixture();
     fixture
-        .append(vec![accepted(1), accepted(2), judged(1, Verdict::Ac)])
+        .append(vec![
+            submission_accepted_event(1),
+            submission_accepted_event(2),
+            judged_event(1, Verdict::Ac),
+        ])
         .await;
     let follow = |n, since| {
         let (mut session, inbox) = fixture.hub.open_session();
-        let topic = Topic::Submission(id(n));
+        let topic = Topic::Submission(nth_submission_id(n));
         session.subscribe(topic, Some(since)).expect("it listens");
         (session, inbox)
     };
@@ -191,7 +219,7 @@ async fn client_with_a_cursor_from_another_gateway_gets_its_verdict() {
     assert_eq!(drain(&mut inbox), [3]);
     let (_pending, mut inbox) = follow(2, 900);
     assert_eq!(drain(&mut inbox), [] as [i64; 0]);
-    fixture.append(vec![judged(2, Verdict::Ac)]).await;
+    fixture.append(vec![judged_event(2, Verdict::Ac)]).await;
     assert_eq!(drain(&mut inbox), [4]);
 }
 
@@ -200,9 +228,9 @@ async fn a_slow_session_is_told_to_resync_and_goes_on() {
     let fixture = fixture();
     let (mut session, mut inbox) = fixture.hub.open_session();
     session
-        .subscribe(Topic::Submission(id(1)), None)
+        .subscribe(Topic::Submission(nth_submission_id(1)), None)
         .expect("it listens");
-    let mut events = vec![accepted(1)];
+    let mut events = vec![submission_accepted_event(1)];
     events.extend(runs(1, u32::try_from(QUEUE_FRAMES).expect("small") + 9));
     fixture.append(events).await;
     let dropped = i64::try_from(QUEUE_FRAMES).expect("small") + 1;
@@ -210,7 +238,7 @@ async fn a_slow_session_is_told_to_resync_and_goes_on() {
         .chain(dropped + 1..=dropped + 9)
         .collect();
     assert_eq!(drain(&mut inbox), expected);
-    fixture.append(vec![judged(1, Verdict::Ac)]).await;
+    fixture.append(vec![judged_event(1, Verdict::Ac)]).await;
     assert_eq!(drain(&mut inbox), [dropped + 10]);
 }
 
@@ -219,12 +247,15 @@ async fn sessions_survive_a_panic_of_the_feeder() {
     let fixture = fixture();
     let (mut session, mut inbox) = fixture.hub.open_session();
     session
-        .subscribe(Topic::Submission(id(1)), None)
+        .subscribe(Topic::Submission(nth_submission_id(1)), None)
         .expect("it listens");
-    fixture.append(vec![accepted(1)]).await;
+    fixture.append(vec![submission_accepted_event(1)]).await;
     assert!(fixture.tree.inject_panic("sessions", PanicPlace::Spawned));
     fixture
-        .append(vec![started(1, 1), judged(1, Verdict::Ac)])
+        .append(vec![
+            judging_started_event(1, 1),
+            judged_event(1, Verdict::Ac),
+        ])
         .await;
     assert_eq!(drain(&mut inbox), [1, 2, 3]);
     assert_eq!(
@@ -244,19 +275,20 @@ async fn one_event_is_encoded_once_for_all_sessions() {
         (0..100).map(|_| fixture.hub.open_session()).collect();
     for (session, _) in &mut sessions {
         session
-            .subscribe(Topic::Submission(id(1)), None)
+            .subscribe(Topic::Submission(nth_submission_id(1)), None)
             .expect("it listens");
     }
-    fixture.append(vec![accepted(1)]).await;
+    fixture.append(vec![submission_accepted_event(1)]).await;
     let encoded = AtomicUsize::new(0);
     for (_, inbox) in &mut sessions {
         let Some(Delivery::Frame(frame)) = inbox.next().await else {
             panic!("a frame")
         };
-        let text: Arc<str> = frame.encoded(judging::audiences::Audience::Staff, |frame| {
-            encoded.fetch_add(1, Ordering::Relaxed);
-            format!("event {}", frame.seq).into()
-        });
+        let text: Arc<str> =
+            frame.encoded_for_audience(judging::audiences::Audience::Staff, |frame| {
+                encoded.fetch_add(1, Ordering::Relaxed);
+                format!("event {}", frame.seq).into()
+            });
         assert_eq!(&*text, "event 1");
     }
     assert_eq!(encoded.load(Ordering::Relaxed), 1);
@@ -268,15 +300,15 @@ async fn topics_are_bounded_and_freed() {
     let (mut session, _inbox) = fixture.hub.open_session();
     for n in 0..MAX_TOPICS {
         session
-            .subscribe(Topic::Submission(id(n as u64)), None)
+            .subscribe(Topic::Submission(nth_submission_id(n as u64)), None)
             .expect("it listens");
     }
-    let refused = session.subscribe(Topic::Submission(id(9999)), None);
+    let refused = session.subscribe(Topic::Submission(nth_submission_id(9999)), None);
     assert_eq!(refused, Err(SubscribeError::TooManyTopics));
     session
-        .subscribe(Topic::Submission(id(0)), Some(0))
+        .subscribe(Topic::Submission(nth_submission_id(0)), Some(0))
         .expect("a topic it has already");
-    session.unsubscribe(&Topic::Submission(id(0)));
+    session.unsubscribe(&Topic::Submission(nth_submission_id(0)));
     let unknown = session.subscribe(
         Topic::Board("none".into(), crate::scoreboard::View::Public),
         None,

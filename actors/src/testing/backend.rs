@@ -16,7 +16,7 @@ use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use parking_lot::Mutex;
-use sandboxes::outcome::{CapturedOutput, Exit, Outcome, Stop};
+use sandboxes::outcome::{CapturedOutput, Exit, Outcome, RunStopReason};
 use sandboxes::sandbox::{
     Backend, BackendError, CollectLimits, CollectedFile, Content, PlacedFile, RequestedFile, Run,
     Sandbox, Slot,
@@ -169,7 +169,7 @@ impl Sandbox for Scripted {
             self.cancelled -= 1;
             self.queue.pop_front();
             let mut outcome = blank();
-            outcome.stop = Some(Stop::Cancelled);
+            outcome.stop = Some(RunStopReason::Cancelled);
             Ok(outcome)
         })
     }
@@ -325,14 +325,14 @@ impl Scripted {
                 outcome.cpu =
                     Duration::from_millis(planned.unwrap_or_else(|| rest.parse().unwrap()));
                 if outcome.cpu >= run.limits.cpu {
-                    outcome.stop = Some(Stop::CpuLimit);
+                    outcome.stop = Some(RunStopReason::CpuLimit);
                     outcome.exit = Exit::Signal(9);
                 }
             }
             "wall" => {
                 outcome.wall = Duration::from_millis(rest.parse().unwrap());
                 if outcome.wall >= run.limits.wall {
-                    outcome.stop = Some(Stop::WallLimit);
+                    outcome.stop = Some(RunStopReason::WallLimit);
                     outcome.exit = Exit::Signal(9);
                 }
             }
@@ -342,7 +342,7 @@ impl Scripted {
             "stolen" => outcome.stolen = Duration::from_millis(rest.parse().unwrap()),
             "starved" => return Err(BackendError::Starved),
             "oom" => outcome.oom_kills = 1,
-            "flood" => outcome.stop = Some(Stop::OutputLimit),
+            "flood" => outcome.stop = Some(RunStopReason::OutputLimit),
             "take" => {
                 outcome.wall = Duration::from_millis(rest.parse().unwrap());
                 tokio::time::sleep(outcome.wall).await;

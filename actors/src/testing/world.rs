@@ -12,7 +12,7 @@ use judging::judgements::VerdictReport;
 use judging::submissions::{Priority, SourceFile, Submission};
 use sandboxes::languages::Catalogue;
 use sandboxes::native::{MAX_NATIVE_PROGRAM_BYTES, NativeBackend, NativeConfig};
-use sandboxes::root::{Account, HostFs, RootPlan};
+use sandboxes::root::{HostFs, PasswdEntry, RootPlan};
 use sandboxes::sandbox::{Backend, Slot};
 use supervision::clock::SystemClock;
 use supervision::{Faults, Supervision};
@@ -28,7 +28,7 @@ use crate::judge::{
     TranscriptMode,
 };
 use crate::pool::{
-    FallbackStep, Host as Machine, Pool, PoolBounds, PoolConfig, PoolHandle, PoolKind, Pools,
+    FallbackStep, HostResources, Pool, PoolBounds, PoolConfig, PoolHandle, PoolKind, Pools,
     Routing, WarmTarget,
 };
 use crate::problems::ProblemLibrary;
@@ -117,7 +117,7 @@ pub(crate) struct World {
 
 /// A pool of containers with `live` slots kept ready.
 fn pool_config(
-    host: &Machine,
+    host: &HostResources,
     toolchains: Toolchains,
     slots: Vec<Slot>,
     live: usize,
@@ -206,7 +206,7 @@ impl World {
 
     fn native(packages: &[Package], cpus: &[u32], first_uid: u32) -> Self {
         let slots = crate::pool::slots_on_cpus(cpus, u32::MAX);
-        let accounts = slots.iter().map(|slot| Account {
+        let accounts = slots.iter().map(|slot| PasswdEntry {
             name: format!("slot{}", slot.index),
             id: first_uid + slot.index,
         });
@@ -248,7 +248,7 @@ impl World {
         }
         let clock = SystemClock::shared();
         let supervision = Supervision::new(Faults::on(), |escalation| panic!("{escalation:?}"));
-        let host = Machine::new(8 << 30);
+        let host = HostResources::new(8 << 30);
         let config = pool_config(&host, toolchains.next().unwrap(), slots, live);
         let others = toolchains.map(|toolchains| {
             let kind = PoolKind::Trusted;

@@ -66,7 +66,7 @@ impl WarmCompilers {
         if self.config.spare_compilers > 0
             && lease.pool().backend() != "restricted"
             && let Some((wanted, request)) =
-                SpareCompilerPlan::with_request_for(toolchain, sources, plan)
+                SpareCompilerPlan::plan_and_request_for(toolchain, sources, plan)
         {
             let spare = self.spares.lock().take(&plan.language.id, wanted, lease);
             self.is_active.send_replace(true);
@@ -79,7 +79,7 @@ impl WarmCompilers {
             }
         }
         if self.config.preamble_bytes > 0
-            && let Some(preamble) = Preamble::of(toolchain, sources, plan)
+            && let Some(preamble) = Preamble::from_sources(toolchain, sources, plan)
         {
             let keys = Vec::from_iter(preamble.cache_keys());
             let recipe = || (preamble.clone(), lease.pool().clone());

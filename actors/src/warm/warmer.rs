@@ -102,11 +102,13 @@ impl Work {
         let (preamble, pool) = &next.recipe;
         if next.is_frequent {
             let lease = pool.lease(Urgency::Foreground).await.map_err(|_| Yielded)?;
-            let _memory = lease.reserve_memory(preamble.memory_bytes()).await;
+            let _memory = lease
+                .reserve_memory(preamble.precompile_memory_bytes())
+                .await;
             self.precompile(next.key, preamble, &lease).await;
         } else if let Some(lease) = pool.try_lease_idle() {
             let _memory = lease
-                .try_reserve_memory(preamble.memory_bytes())
+                .try_reserve_memory(preamble.precompile_memory_bytes())
                 .ok_or(Yielded)?;
             let work = self.precompile(next.key, preamble, &lease);
             self.while_idle(work).await?;
@@ -118,7 +120,10 @@ impl Work {
         let root = &self.warm.config.directory;
         let built = async {
             let path = root.join(uuid::Uuid::now_v7().to_string());
-            if !disk_space::has_space_after(root.parent().unwrap_or(root), preamble.max_bytes()) {
+            if !disk_space::has_space_after(
+                root.parent().unwrap_or(root),
+                preamble.max_precompiled_bytes(),
+            ) {
                 let source = std::io::ErrorKind::StorageFull.into();
                 return Err(PrecompileError::Keep { path, source });
             }

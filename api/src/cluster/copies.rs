@@ -27,7 +27,7 @@ pub(super) async fn hold(
     }
     let key = (query.into_inner().problem, parse(&hash)?);
     let copies = state.copies.as_ref().ok_or_else(absent)?;
-    let held = copies.hold_for_peer(&state.problems, &key).await;
+    let held = copies.fetch_and_hold_for_peer(&state.problems, &key).await;
     held.map_err(|error| ApiError::internal("copy a version", &error))?;
     Ok(HttpResponse::NoContent().finish())
 }

@@ -11,7 +11,7 @@ use judging::verdicts::Verdict;
 use serde_json::{Value, json};
 
 use super::{ApiError, CompatApi, CompatResult, Failure, Foreign, Routes, results};
-use gavel_service::{Deadline, RunDraft};
+use gavel_service::{RunDeadline, RunDraft};
 
 /// Less than Dify's own timeout of one minute.
 const MAX_WAIT: Duration = Duration::from_secs(55);
@@ -79,7 +79,7 @@ async fn run(
     super::launching::adapt(CompatApi::Dify, foreign.service(), &mut body);
     let draft = RunDraft::new(body);
     // An operator who allows longer runs has raised Dify's timeout too.
-    let deadline = Deadline::Answer(MAX_WAIT.max(time * 2));
+    let deadline = RunDeadline::Answer(MAX_WAIT.max(time * 2));
     let ran = foreign
         .run_held(&request, &caller, draft, reservation, deadline)
         .await

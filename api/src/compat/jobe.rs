@@ -7,7 +7,7 @@ mod parameters;
 mod request;
 
 use actix_web::{HttpRequest, HttpResponse, ResponseError, web};
-use gavel_service::{Deadline, RunDraft};
+use gavel_service::{RunDeadline, RunDraft};
 
 use self::languages::LANGUAGES;
 use self::outcomes::Outcome;
@@ -80,7 +80,7 @@ async fn execute(
         reports_rate_limit: true,
         ..RunDraft::new(spec.body)
     };
-    let deadline = Deadline::Start(foreign.config.jobe.max_wait.0);
+    let deadline = RunDeadline::Start(foreign.config.jobe.max_wait.0);
     let ran = foreign
         .run_held(request, &caller, draft, reservation, deadline)
         .await;

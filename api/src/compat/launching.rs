@@ -78,10 +78,10 @@ fn debug_build(language: &Language, spec: &mut RunSpec) {
     }
     match extension(language) {
         "c" | "cs" | "d" | "f90" | "m" | "pas" => {
-            spec.launch.changes_mut().without = words(CONTEST_FLAGS);
+            spec.launch.definition_changes_mut().without = words(CONTEST_FLAGS);
         }
         "cpp" => {
-            let changes = spec.launch.changes_mut();
+            let changes = spec.launch.definition_changes_mut();
             changes.without = words(CONTEST_FLAGS);
             changes.lists = [("dialect".to_owned(), words("-std=gnu++17"))].into();
             changes.precompiled = Some(DEBUG_HEADERS.to_owned());
@@ -102,10 +102,11 @@ fn prepend_options(spec: &mut RunSpec, options: &str) {
 fn plain_start(language: &Language, spec: &mut RunSpec) {
     let has_files = !spec.archive.is_empty() || spec.files.iter().any(|it| !it.is_source);
     match extension(language) {
-        "java" if has_files => spec.launch.changes_mut().class_path = words("."),
+        "java" if has_files => spec.launch.definition_changes_mut().class_path = words("."),
         // As with Rscript, the value of each top-level expression is printed.
         "R" if language.programs.contains_key("r") => {
-            spec.launch.changes_mut().run = words("{r} --vanilla --no-echo --file={entry} --args");
+            spec.launch.definition_changes_mut().run =
+                words("{r} --vanilla --no-echo --file={entry} --args");
         }
         _ => {}
     }
@@ -118,7 +119,7 @@ fn judge0(language: &Language, body: &mut RunRequestBody) {
         spec.files.insert(0, File::source(&name, source));
     }
     if language.programs.contains_key("sqlite") {
-        let run = &mut spec.launch.changes_mut().run;
+        let run = &mut spec.launch.definition_changes_mut().run;
         *run = words("{sqlite} -batch -init /dev/null db.sqlite");
         run.push(".read {entry}".to_owned());
     }
@@ -127,8 +128,8 @@ fn judge0(language: &Language, body: &mut RunRequestBody) {
 
 fn piston(language: &Language, spec: &mut RunSpec) {
     match extension(language) {
-        "c" => spec.launch.changes_mut().flags = words("-std=gnu11"),
-        "sql" => spec.launch.changes_mut().without = words("-bail"),
+        "c" => spec.launch.definition_changes_mut().flags = words("-std=gnu11"),
+        "sql" => spec.launch.definition_changes_mut().without = words("-bail"),
         _ => {}
     }
     report_signals(language, spec);

@@ -14,10 +14,10 @@ use serde_json::{Value, json};
 
 use self::runtimes::Runtime;
 use super::{ApiError, CompatApi, CompatResult, Failure, Foreign, Routes, results};
-use gavel_service::{Deadline, RunDraft};
+use gavel_service::{RunDeadline, RunDraft};
 
 /// Piston has no queue timeout, but no client waits longer than this.
-const DEADLINE: Deadline = Deadline::Start(Duration::from_secs(600));
+const DEADLINE: RunDeadline = RunDeadline::Start(Duration::from_secs(600));
 
 pub(super) fn routes(all: &mut Routes) {
     for line in [
@@ -122,7 +122,7 @@ fn run_stage(run: &RunReport) -> Value {
     let used = run.evidence;
     let is_flood = run
         .output(judging::outputs::STDERR)
-        .is_some_and(|it| it.kept == judging::outputs::OutputState::Cut);
+        .is_some_and(|it| it.kept == judging::outputs::OutputCompleteness::Cut);
     let end = match (run.verdict, used.exit) {
         _ if is_flood => killed("EL", "stderr length exceeded"),
         (Verdict::Tle, _) if used.stop == Some(Stop::WallLimit) => {

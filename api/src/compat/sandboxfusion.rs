@@ -18,7 +18,7 @@ use serde::de::DeserializeOwned;
 use serde_json::{Map, Value, json};
 
 use super::{ApiError, CompatApi, CompatResult, Failure, Foreign, Routes, launching, results};
-use gavel_service::{Deadline, RunDraft, RunState, Service};
+use gavel_service::{RunDeadline, RunDraft, RunState, Service};
 
 const API: CompatApi = CompatApi::SandboxFusion;
 /// SandboxFusion's languages. Those that Gavel lacks, such as CUDA, return `SandboxError`.
@@ -81,7 +81,7 @@ async fn run_code(
             &caller,
             RunDraft::new(body),
             reservation,
-            Deadline::Answer(max_wait),
+            RunDeadline::Answer(max_wait),
         )
         .await
         .map_err(|it| API.failure(it))?;

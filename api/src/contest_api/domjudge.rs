@@ -95,10 +95,10 @@ async fn submit(
     body.reservation.grow(body.bytes.len())?;
     let form = read_form(&request, std::mem::take(&mut body.bytes).into()).await?;
     let service = system.service();
-    let mut packed = service.domjudge_draft(&caller, &id, form)?;
+    let mut packed = service.draft_from_domjudge_form(&caller, &id, form)?;
     packed.draft.idempotency_key = idempotency_key(request.headers())?;
     let submitted = service.api_submit(&caller, &id, packed).await;
-    rate_limits::note(&request, service.remaining_limits(&caller));
+    rate_limits::note(&request, service.submission_limit_statuses(&caller));
     let mut object = submitted?;
     // Before Python 3.11, the client cannot parse `Z`.
     let time = object["time"].as_str().map(|it| it.replace('Z', "+00:00"));

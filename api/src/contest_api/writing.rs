@@ -89,11 +89,11 @@ async fn submit(
     } = body;
     let submission = parse_json(&bytes).map_err(Refusal::from)?;
     drop(bytes);
-    let mut packed = service.api_draft(&caller, id, submission)?;
+    let mut packed = service.draft_from_api_submission(&caller, id, submission)?;
     packed.draft.idempotency_key = idempotency_key(request.headers())?;
     reservation.grow(packed.max_bytes)?;
     let submitted = service.api_submit(&caller, id, packed).await;
-    rate_limits::note(request, service.remaining_limits(&caller));
+    rate_limits::note(request, service.submission_limit_statuses(&caller));
     Ok(submitted?)
 }
 

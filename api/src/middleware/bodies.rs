@@ -40,7 +40,7 @@ pub(crate) struct Body {
 impl Body {
     /// Parses the body as JSON.
     pub(crate) fn json(self) -> Result<(Value, Reservation), ApiError> {
-        self.parse(|bytes| json::parse_bounded(bytes, json::BASE_OVERHEAD))
+        self.parse(|bytes| json::parse_bounded(bytes, json::BASE_MEMORY_OVERHEAD_BYTES))
     }
 
     /// Parses the body and frees its bytes. The reservation then covers the parsed value.

@@ -63,7 +63,7 @@ pub(crate) async fn identify(
     let headers = request.headers();
     let only_reads = request.method().is_safe();
     if !DIAGNOSES.contains(&request.path()) {
-        access.catch_up().await?;
+        access.wait_for_cluster_changes().await?;
     } else if let Some(gateway) = system.gateway() {
         gateway.barrier.try_catch_up().await;
     }

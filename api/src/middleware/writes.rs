@@ -11,7 +11,7 @@ use actix_web::middleware::Next;
 use actix_web::{Error, HttpRequest, HttpResponse, web};
 use gavel_service::access::VerifiedCredentials;
 use gavel_service::requests::{
-    Claim, IdempotencyKey, Replay, Resource, StoredResponse, WriteGuard,
+    Claim, IdempotencyKey, ReplayedResponse, Resource, StoredResponse, WriteGuard,
 };
 use gavel_service::{Refusal, Service};
 
@@ -144,7 +144,7 @@ async fn run_once(
     }
     let result = run(&guard, request, next).await;
     if !guard.has_committed() && result.as_ref().is_ok_and(|it| it.status().is_success()) {
-        guard.claim_key().await;
+        guard.claim_idempotency_key().await;
     }
     if guard.has_committed() {
         let (response, stored) = copy(result?);
@@ -203,18 +203,18 @@ async fn replay(
     let mut response = HttpResponse::Ok();
     response.insert_header((REPLAYED, "true"));
     let (status, body) = match key.replay(claim, default != 204).await? {
-        Replay::Exact(stored) => {
+        ReplayedResponse::Exact(stored) => {
             for header in stored.headers {
                 response.insert_header(header);
             }
             (stored.status, stored.body.into_bytes())
         }
         // A provisional body has the format of Gavel's own API.
-        Replay::Provisional(_) if declared.is_null() => {
+        ReplayedResponse::Provisional(_) if declared.is_null() => {
             let message = "a request with this Idempotency-Key was executed; read the resource";
             return Err(ApiError::new(Code::AlreadyExecuted, message));
         }
-        Replay::Provisional(body) => {
+        ReplayedResponse::Provisional(body) => {
             response.content_type("application/json");
             (default, body)
         }

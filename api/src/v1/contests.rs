@@ -99,10 +99,12 @@ pub(crate) async fn problems(
         cursor: query.cursor.clone(),
     };
     let id = ContestId(id.into_inner());
-    service.prepare_scoreboard(&caller, &id).await;
+    service.wait_for_scoreboard_ready(&caller, &id).await;
     Ok(web::Json(
         service
-            .retry_while_fetching(|| service.contest_problems(&caller, &id, query.view, &page))
+            .retry_while_fetching_problem_files(|| {
+                service.contest_problems(&caller, &id, query.view, &page)
+            })
             .await?,
     ))
 }
@@ -236,7 +238,9 @@ pub(crate) async fn own_row(
     let team = TeamId(team);
     let problem = query.0.problem.map(ProblemId);
     Ok(web::Json(
-        service.own_row(&caller, &id, team, problem).await?,
+        service
+            .team_scoreboard_row(&caller, &id, team, problem)
+            .await?,
     ))
 }
 

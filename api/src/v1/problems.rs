@@ -25,7 +25,7 @@ pub(crate) async fn list(
 ) -> Result<web::Json<ProblemList>, ApiError> {
     Ok(web::Json(
         service
-            .retry_while_fetching(|| service.problems(&caller, &query))
+            .retry_while_fetching_problem_files(|| service.problems(&caller, &query))
             .await?,
     ))
 }

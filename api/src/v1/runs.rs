@@ -13,7 +13,7 @@ use gavel_service::runs::views::standalone::SnippetView;
 use gavel_service::submissions::views::shapes::Status;
 use gavel_service::webhooks::WebhookRequest;
 use gavel_service::{Caller, Refusal, RunDraft, RunState, Scope, Service, parse_submission_id};
-use judging::drafts::{Fields, NamePolicy};
+use judging::drafts::{JsonFieldReader, NameLengthPolicy};
 use judging::ids::SubmissionId;
 use judging::submissions::Priority;
 use serde::Deserialize;
@@ -134,7 +134,7 @@ pub(crate) async fn create(
     let run = async |draft| {
         let receipt = service.runs().submit(&caller, draft).await;
         drop(reservation);
-        rate_limits::note(&request, service.remaining_limits(&caller));
+        rate_limits::note(&request, service.submission_limit_statuses(&caller));
         let receipt = receipt?;
         Ok((
             waited(&system, &caller, receipt.submission, wait).await?,
@@ -170,7 +170,7 @@ pub(crate) async fn read(
 ) -> Result<web::Json<SnippetView>, ApiError> {
     system
         .service()
-        .wait_for_offset(query.min_offset.unwrap_or(0))
+        .wait_for_replica_offset(query.min_offset.unwrap_or(0))
         .await?;
     Ok(web::Json(SnippetView::from(
         &waited(&system, &caller, parse_submission_id(&id)?, wait.time()?).await?,
@@ -179,7 +179,7 @@ pub(crate) async fn read(
 
 /// Parses the body. Also returns the unknown fields.
 pub(crate) fn draft(service: &Service, json: Value) -> Result<(RunDraft, Vec<String>), ApiError> {
-    let mut fields = Fields::of(json, NamePolicy::AsGiven)?;
+    let mut fields = JsonFieldReader::of(json, NameLengthPolicy::AsGiven)?;
     let draft = RunDraft::new(fields.read_run_request(service.runs().max_limits())?);
     Ok((
         RunDraft {

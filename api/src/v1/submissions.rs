@@ -24,7 +24,7 @@ use gavel_service::{Caller, Service, parse_submission_id};
 use judging::ids::{ContestId, LanguageId, ProblemId, SubmissionId, TeamId, TenantId, UserId};
 use judging::verdicts::Verdict;
 use serde::Deserialize;
-use store::{Filter, Phase};
+use store::{SubmissionFilter, SubmissionPhase};
 use utoipa::IntoParams;
 
 use crate::error::{ApiError, Code};
@@ -102,7 +102,7 @@ pub(crate) async fn list(
         _unique: _,
     } = query.into_inner();
     let asks_for_results = verdict.is_some() || solved.is_some();
-    let filter = Filter {
+    let filter = SubmissionFilter {
         standalone_runs: Some(false),
         // A client that asks for accepted submissions is looking for solved problems.
         samples_only: samples_only.or(asks_for_results.then_some(false)),
@@ -114,11 +114,11 @@ pub(crate) async fn list(
         language: language.map(LanguageId),
         verdict: verdict.as_deref().map(parse_verdict).transpose()?,
         phase: status.map(|status| match status {
-            Status::Queued => Phase::Queued,
-            Status::Judging => Phase::Judging,
-            Status::Done => Phase::Judged,
+            Status::Queued => SubmissionPhase::Queued,
+            Status::Judging => SubmissionPhase::Judging,
+            Status::Done => SubmissionPhase::Judged,
         }),
-        ..Filter::default()
+        ..SubmissionFilter::default()
     };
     Ok(web::Json(
         service
@@ -156,7 +156,7 @@ pub(crate) async fn read(
     let service = system.service();
     let id = parse_submission_id(&id)?;
     if let Some(offset) = query.min_offset {
-        service.wait_for_offset(offset).await?;
+        service.wait_for_replica_offset(offset).await?;
     }
     await_verdict(&system, &caller, id, wait.time()?).await;
     Ok(web::Json(service.read_submission(&caller, id).await?))

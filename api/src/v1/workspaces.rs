@@ -189,7 +189,7 @@ pub(crate) async fn create(
     request: HttpRequest,
     payload: web::Payload,
 ) -> Result<HttpResponse, ApiError> {
-    workspaces.may_create(&caller)?;
+    workspaces.check_may_create(&caller)?;
     let (new, _reservation): (NewWorkspace, _) = body(&request, payload, MAX_BODY).await?;
     let files = encoded(new.files.unwrap_or_default())?;
     let options = StartOptions {
@@ -321,7 +321,7 @@ pub(crate) async fn extend(
     let (Extension { ttl }, _) = body(&request, payload, 1024).await?;
     Ok(web::Json(
         workspaces
-            .extend(&caller, *id, duration(ttl, "/ttl")?)
+            .extend_lifetime(&caller, *id, duration(ttl, "/ttl")?)
             .await?,
     ))
 }
@@ -379,7 +379,7 @@ pub(crate) async fn download(
     Authenticated(caller): Authenticated,
     id: web::Path<Uuid>,
 ) -> Result<HttpResponse, ApiError> {
-    let archive = workspaces.files(&caller, *id).await?;
+    let archive = workspaces.open_files_archive(&caller, *id).await?;
     let name = format!("{:.8}.tar.gz", id.to_string());
     Ok(HttpResponse::Ok()
         .content_type("application/gzip")

@@ -4,7 +4,7 @@ use std::time::Instant;
 
 use actors::scoreboard::View;
 use actors::sessions::Topic;
-use gavel_service::contests::scoreboards::{BoardOptions, RowSelection};
+use gavel_service::contests::scoreboards::{RowSelection, ScoreboardSubscriptionOptions};
 use gavel_service::parse_submission_id;
 use gavel_service::workspaces::following::OutputFormat;
 use judging::ids::ContestId;
@@ -25,7 +25,7 @@ pub(crate) enum Request {
         topic: Topic,
         since: Option<u64>,
         queue: bool,
-        board: BoardOptions,
+        board: ScoreboardSubscriptionOptions,
     },
     /// Ends a subscription.
     Unsubscribe {
@@ -241,8 +241,8 @@ fn request(
     }
 }
 
-fn board_options(payload: &Payload) -> BoardOptions {
-    BoardOptions {
+fn board_options(payload: &Payload) -> ScoreboardSubscriptionOptions {
+    ScoreboardSubscriptionOptions {
         range: RowSelection {
             from: payload.from,
             to: payload.to,
@@ -343,7 +343,7 @@ mod tests {
             &format!(r#"{{"type":"subscribe","payload":{{"submissionId":"{id}","since":7}}}}"#),
             Ok(Request::Subscribe {
                 queue: false,
-                board: BoardOptions::default(),
+                board: ScoreboardSubscriptionOptions::default(),
                 topic: submission.clone(),
                 since: Some(7),
             }),
@@ -356,7 +356,7 @@ mod tests {
             r#"{"type":"subscribe","payload":{"contestId":"demo"}}"#,
             Ok(Request::Subscribe {
                 queue: false,
-                board: BoardOptions::default(),
+                board: ScoreboardSubscriptionOptions::default(),
                 topic: Topic::Board("demo".into(), View::Public),
                 since: None,
             }),

@@ -26,7 +26,7 @@ use actix_web_actors::ws::{CloseCode, CloseReason, Message, ProtocolError, Webso
 use actors::sessions::{Delivery, Inbox, Topic};
 use gavel_server::system::System;
 use gavel_service::access::VerifiedCredentials;
-use gavel_service::contests::scoreboards::BoardOptions;
+use gavel_service::contests::scoreboards::ScoreboardSubscriptionOptions;
 use gavel_service::submissions::views::feed;
 use gavel_service::views::times;
 use gavel_service::{Caller, Subscriptions};
@@ -175,11 +175,14 @@ impl Session {
         let text = text.to_owned();
         let caught_up = wrap_future::<_, Self>(async move {
             let result = match needs_barrier {
-                true => system.service().access().catch_up().await,
+                true => system.service().access().wait_for_cluster_changes().await,
                 false => Ok(()),
             };
             if let Some((caller, id)) = board {
-                system.service().prepare_scoreboard(&caller, &id).await;
+                system
+                    .service()
+                    .wait_for_scoreboard_ready(&caller, &id)
+                    .await;
             }
             result
         });
@@ -255,13 +258,13 @@ impl Session {
         &mut self,
         topic: Topic,
         since: Option<u64>,
-        board: &BoardOptions,
+        board: &ScoreboardSubscriptionOptions,
         name: Option<SubscriptionName>,
         ctx: &mut WebsocketContext<Self>,
     ) -> Result<(), ApiError> {
         if let Some(awaited) = self.watch.subscribe(topic, since, board)? {
             ctx.run_later(ARRIVAL, move |session, ctx| {
-                if let Err(refusal) = session.watch.expire_if_missing(awaited) {
+                if let Err(refusal) = session.watch.unsubscribe_if_submission_missing(awaited) {
                     complain(&refusal.into(), name.as_ref(), ctx);
                 }
             });
@@ -358,7 +361,7 @@ impl Actor for Session {
             self.system
                 .supervision
                 .registry()
-                .register_external("session", Some(inject)),
+                .register_external_actor("session", Some(inject)),
         );
         if let Some(inbox) = self.inbox.take() {
             ctx.add_stream(inbox);
@@ -442,7 +445,7 @@ impl StreamHandler<Delivery> for Session {
                     0,
                     times::now(),
                     Dropped {
-                        last_seq: self.watch.visible_seq(last_seq),
+                        last_seq: self.watch.seq_visible_to_caller(last_seq),
                     },
                 ));
             }

@@ -197,7 +197,7 @@ pub(super) async fn fill(
 ) -> anyhow::Result<()> {
     let connection = fixture.connect().await?;
     let channel = confirming(&connection).await?;
-    let exchange = topology.repair_exchange();
+    let exchange = topology.stream_repair_exchange();
     let mut left = events_wanted;
     while left > 0 {
         let mut confirms = Vec::new();

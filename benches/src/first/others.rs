@@ -6,10 +6,11 @@ use std::sync::Arc;
 
 use anyhow::anyhow;
 use sandboxes::languages::{
-    Artifact, ArtifactRule, Catalogue, CompileBounds, Language, LanguageState, compile, self_test,
+    Artifact, ArtifactRule, BaseCompileLimits, Catalogue, Language, LanguageState, compile,
+    self_test,
 };
 use sandboxes::native::{NativeBackend, NativeConfig};
-use sandboxes::root::{Account, HostFs, RootPlan};
+use sandboxes::root::{HostFs, PasswdEntry, RootPlan};
 use sandboxes::sandbox::{BOX_DIR, Backend, Slot, WORK_DIR};
 
 use super::trial::{Trial, quoted};
@@ -22,7 +23,7 @@ const SECONDS: u32 = 10;
 /// machine.
 pub(super) fn backend(catalogue: &Catalogue) -> anyhow::Result<NativeBackend> {
     let mut config = NativeConfig::new(RootPlan::default());
-    let account = Account {
+    let account = PasswdEntry {
         name: "bench".to_owned(),
         id: config.first_uid,
     };
@@ -47,7 +48,7 @@ pub(super) async fn trial(
     };
     let test = &language.self_test;
     let sources = toolchain.single_source(test.source.as_str());
-    let plan = toolchain.compile_plan(&sources, &CompileBounds::default())?;
+    let plan = toolchain.compile_plan(&sources, &BaseCompileLimits::default())?;
     // The main class is known only after compiling.
     let mut sandbox = backend.prepare(slot).await?;
     let compiled = compile(&mut *sandbox, &plan).await?.result;

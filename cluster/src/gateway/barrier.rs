@@ -105,7 +105,7 @@ impl ReadBarrier {
         }
         self.overdue.fetch_max(needed, Ordering::SeqCst);
         if !shared.has_broker() {
-            self.state()?;
+            self.check_freshness()?;
         }
         Err(StaleReason::Behind)
     }
@@ -113,7 +113,7 @@ impl ReadBarrier {
     /// Brings the gateway up to date if that is quick. This is for diagnoses, which must also be
     /// answered by a gateway that is behind.
     pub async fn try_catch_up(&self) {
-        if self.state().is_ok() {
+        if self.check_freshness().is_ok() {
             // The round's result becomes the state.
             let _ = self.pass_within(SHORT_WAIT).await;
         }
@@ -124,7 +124,7 @@ impl ReadBarrier {
     /// # Errors
     /// [`StaleReason`] if the last round failed, the next one is overdue, or the replica is not
     /// near the end of the stream.
-    pub fn state(&self) -> Result<(), StaleReason> {
+    pub fn check_freshness(&self) -> Result<(), StaleReason> {
         let (last_round, result) = self.ended.borrow().clone();
         result?;
         // A dead connection looks like a quiet stream, so the lag does not show it. A recent round

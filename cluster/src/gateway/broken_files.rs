@@ -21,7 +21,7 @@ const MAX_WORD_BYTES: usize = 48 << 10;
 
 /// The dependencies of the task.
 #[derive(Clone)]
-pub struct BrokenFileReports {
+pub struct BrokenFileReporter {
     /// The name of this gateway.
     pub name: String,
     /// Its contests.
@@ -34,7 +34,7 @@ pub struct BrokenFileReports {
     pub barrier: Arc<ReadBarrier>,
 }
 
-impl BrokenFileReports {
+impl BrokenFileReporter {
     /// Runs forever.
     pub async fn run(self) {
         let mut own = BTreeMap::new();
@@ -45,7 +45,7 @@ impl BrokenFileReports {
             );
         }
         loop {
-            if self.barrier.state().is_ok()
+            if self.barrier.check_freshness().is_ok()
                 && let Err(error) = self.update(&own).await
             {
                 tracing::debug!(%error, "failed to report the broken contest files; will retry");
@@ -68,7 +68,7 @@ impl BrokenFileReports {
     }
 
     async fn update(&self, own: &BTreeMap<String, BrokenFile>) -> Result<(), RecordError> {
-        let stored = BTreeMap::from_iter(self.records.all(&BROKEN_FILES.all())?);
+        let stored = BTreeMap::from_iter(self.records.all_with_prefix(&BROKEN_FILES.all())?);
         for (key, file) in own {
             if stored.get(key) != Some(file) {
                 self.records
@@ -91,7 +91,7 @@ impl BrokenFileReports {
         if gateway == self.name {
             return Ok(true);
         }
-        if !self.members.is_discovery_complete() || self.members.has_gateway(gateway) {
+        if !self.members.is_discovery_complete() || self.members.is_gateway_live(gateway) {
             return Ok(false);
         }
         let files = self.contests.files();

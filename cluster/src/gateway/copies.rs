@@ -83,14 +83,14 @@ impl VersionReplicator {
     ///
     /// # Errors
     /// If it cannot be fetched or stored.
-    pub async fn hold_for_peer(
+    pub async fn fetch_and_hold_for_peer(
         &self,
         library: &ProblemLibrary,
         key: &VersionKey,
     ) -> Result<(), ShareError> {
         let own = library.clone();
         let wanted = key.clone();
-        if supervision::blocking(move || own.hold_stored(&wanted)).await? {
+        if supervision::blocking(move || own.hold_version_if_on_disk(&wanted)).await? {
             return Ok(());
         }
         let deadline = Instant::now() + DISCOVERY_TIME;

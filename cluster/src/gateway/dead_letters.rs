@@ -26,12 +26,12 @@ use super::{ClusterLanguages, Members};
 use crate::broker::start_consumer;
 use crate::messages::{
     Envelope, GENERATION_HEADER, StreamMessage, WakeNotice, integer_header, passed_job_message,
-    passing_history,
+    read_passing_history,
 };
 use crate::publisher::{Message, PublishError};
 use crate::rules::Millis;
 use crate::rules::delivery::SourceQueue;
-use crate::rules::delivery::early_dead_letter_count;
+use crate::rules::delivery::delivery_count_if_dead_lettered_early;
 use crate::rules::passing::{
     DELIVERIES_EXHAUSTED, DeadLetterAction, HeldDeadLetter, HostAvailability, MissingResource,
     PassingHistory,
@@ -135,10 +135,12 @@ async fn handle(
         generation: u32::try_from(generation).unwrap_or(1),
     };
     let _rests = members.rests(judgement);
-    let mut passed = passing_history(&delivery.properties).unwrap_or_default();
-    if delivery.routing_key.as_str() != topology::PASSED_ROUTING_KEY {
+    let mut passed = read_passing_history(&delivery.properties).unwrap_or_default();
+    if delivery.routing_key.as_str() != topology::UNSTARTED_JOB_ROUTING_KEY {
         let count = integer_header(&delivery.properties, "x-delivery-count");
-        match early_dead_letter_count(count.and_then(|count| u64::try_from(count).ok())) {
+        match delivery_count_if_dead_lettered_early(
+            count.and_then(|count| u64::try_from(count).ok()),
+        ) {
             None => return end_unless_judged(shared, members, judgement, *envelope).await,
             Some(deliveries) => passed.deliveries = deliveries,
         }
@@ -287,7 +289,7 @@ async fn find_another(
             DeadLetterAction::HandOver => {
                 // A gateway that has just connected may not have heard the right judgehost yet.
                 if members.is_discovery_complete() {
-                    let listed = table.listed_versions();
+                    let listed = table.versions_to_judge_with();
                     resting.passed.waived = members.waivers(pool, &resting.passed, &listed);
                 }
                 return hand_over(shared, judgement, envelope, resting.passed).await;

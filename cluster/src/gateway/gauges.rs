@@ -5,7 +5,7 @@ use std::collections::HashMap;
 use std::time::Duration;
 
 use actors::autoscaler::need::{PoolLoadSample, SlotBounds, SlotEstimator};
-use actors::calibration::compare;
+use actors::calibration::compare_judgehost_speeds;
 use actors::pool::PoolKind;
 use judging::judgements::VerdictReport;
 use judging::submissions::Priority;
@@ -82,7 +82,7 @@ impl Gauges {
 
     /// Counts the judgehosts whose calibration differs from the others', and logs each once.
     fn compare_speeds(&mut self, members: &Members) {
-        let mut hosts = compare(members.calibrations());
+        let mut hosts = compare_judgehost_speeds(members.calibrations());
         hosts.retain(|host| host.differs);
         for host in hosts
             .iter()

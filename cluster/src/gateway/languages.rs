@@ -124,7 +124,7 @@ impl LanguageTable {
     /// Returns the versions to judge with: the offered ones, or the recorded ones until this
     /// gateway has heard all judgehosts.
     #[must_use]
-    pub fn listed_versions(&self) -> ToolchainVersions {
+    pub fn versions_to_judge_with(&self) -> ToolchainVersions {
         let all = match self.has_all_announcements {
             true => self.offered.iter(),
             false => self.recorded.iter(),
@@ -284,7 +284,7 @@ impl ClusterLanguages {
     }
 
     fn read(&self) -> Result<Toolchains, RecordError> {
-        let all = self.records.all(&LANGUAGES.all())?.into_iter();
+        let all = self.records.all_with_prefix(&LANGUAGES.all())?.into_iter();
         Ok(all
             .filter_map(|(key, value)| Some((key.split_once('/')?.1.to_owned(), value)))
             .collect())
@@ -364,7 +364,10 @@ mod tests {
             Vec::from_iter(table.mismatches.iter().map(ToString::to_string)),
             [r#"judgehost j0: its toolchain for c differs: it has "2", but the API lists "1""#]
         );
-        assert_eq!(json!(table.listed_versions()), json!({"c": "1", "d": "1"}));
+        assert_eq!(
+            json!(table.versions_to_judge_with()),
+            json!({"c": "1", "d": "1"})
+        );
     }
 
     #[test]

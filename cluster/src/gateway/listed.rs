@@ -68,7 +68,7 @@ impl Members {
     /// Whether the gateways list only other versions of a language than `own`. This is false while
     /// a gateway announces no versions, because that one could not waive them.
     #[must_use]
-    pub fn lists_other_version(&self, language: &str, own: &str) -> bool {
+    pub fn gateways_require_other_toolchain_version(&self, language: &str, own: &str) -> bool {
         let mut is_listed = false;
         let mut is_allowed = false;
         self.for_each_member(|member| {
@@ -143,7 +143,8 @@ pub(super) mod tests {
         let [own, other, starting, older] =
             [json!({"c": "1"}), json!({"c": "2"}), json!({}), Value::Null]
                 .map(|versions| lists("gateway", versions));
-        let yields = |all: &[Value]| members(all).lists_other_version("c", "1");
+        let yields =
+            |all: &[Value]| members(all).gateways_require_other_toolchain_version("c", "1");
         assert!(yields(&[other.clone(), starting.clone(), json!({})]));
         assert!(!yields(&[other.clone(), own]));
         assert!(!yields(&[other, older]));

@@ -68,7 +68,7 @@ pub enum JudgementUpdate {
 #[must_use]
 pub fn cancellation_message(topology: &Topology, gateway: &str, judgement: JudgementId) -> Message {
     Message {
-        exchange: topology.live_exchange(),
+        exchange: topology.live_progress_exchange(),
         key: format!("host.gateway.{gateway}"),
         body: serde_json::to_vec(&judgement).unwrap_or_default(),
         properties: BasicProperties::default().with_type(CANCELLED.into()),
@@ -129,7 +129,7 @@ fn believed(announcement: Announcement, under: &str) -> Option<Announcement> {
 #[must_use]
 pub fn announcement_message(topology: &Topology, announcement: &Announcement) -> Message {
     Message {
-        exchange: topology.live_exchange(),
+        exchange: topology.live_progress_exchange(),
         key: key(announcement),
         body: serde_json::to_vec(announcement).unwrap_or_default(),
         properties: BasicProperties::default()
@@ -151,7 +151,7 @@ async fn listen(
     };
     let queue = parts
         .topology
-        .declare_live_queue(&channel, "member", what)
+        .declare_live_progress_queue(&channel, "member", what)
         .await;
     let queue = queue.map_err(std::io::Error::other)?;
     let options = BasicConsumeOptions {

@@ -14,7 +14,7 @@ use supervision::clock::Clock;
 use tokio::sync::watch;
 
 use super::AnnouncedToolchain;
-use crate::operating::{MemberStatus, OwnStatus};
+use crate::operating::{MemberStatus, SelfCheckResults};
 use crate::rules::Millis;
 use crate::rules::passing::HostAvailability;
 use crate::rules::presence::{AnnouncementKind, Member, Presence, Role};
@@ -182,7 +182,7 @@ pub struct Members {
     clock: Arc<dyn Clock>,
     presence: Mutex<Presence<Announcement>>,
     gateways: watch::Sender<Vec<String>>,
-    own: Mutex<OwnStatus>,
+    own: Mutex<SelfCheckResults>,
     /// Gateway URLs from the configuration.
     configured: Vec<String>,
     /// The number of announcements received.
@@ -209,7 +209,7 @@ impl Members {
             clock,
             presence: Mutex::new(Presence::new(FORGET_AFTER)),
             gateways: watch::Sender::new(configured.clone()),
-            own: Mutex::new(OwnStatus::starting()),
+            own: Mutex::new(SelfCheckResults::starting()),
             configured,
             announcements: AtomicU64::new(0),
             resting: Mutex::default(),
@@ -276,11 +276,11 @@ impl Members {
 
     /// Returns what this process has found out about itself.
     #[must_use]
-    pub fn own_status(&self) -> OwnStatus {
+    pub fn self_check_results(&self) -> SelfCheckResults {
         self.own.lock().clone()
     }
 
-    pub(crate) fn set_own_status(&self, status: OwnStatus) {
+    pub(crate) fn set_own_status(&self, status: SelfCheckResults) {
         *self.own.lock() = status;
     }
 
@@ -472,7 +472,7 @@ impl Members {
 
     /// Returns whether the named gateway is live.
     #[must_use]
-    pub fn has_gateway(&self, name: &str) -> bool {
+    pub fn is_gateway_live(&self, name: &str) -> bool {
         let now = self.now();
         self.presence.lock().is_live(Role::Gateway, name, now)
     }

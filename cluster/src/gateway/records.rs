@@ -26,7 +26,7 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 
 /// The record log of a cluster, backed by the stream.
 #[derive(Clone)]
-pub struct StreamRecords {
+pub struct StreamRecordLog {
     /// The event log of this gateway.
     pub log: StreamLog,
     /// The other processes of the cluster.
@@ -39,7 +39,7 @@ pub struct StreamRecords {
     pub skips_barrier: bool,
 }
 
-impl RecordLog for StreamRecords {
+impl RecordLog for StreamRecordLog {
     fn append(&self, set: RecordSet) -> BoxFuture<'_, Result<(), RecordError>> {
         Box::pin(async move {
             // The known gateways are recorded even if one of them is outdated.
@@ -98,7 +98,7 @@ impl RecordLog for StreamRecords {
     }
 }
 
-impl StreamRecords {
+impl StreamRecordLog {
     /// Fails if a live gateway is outdated or would ignore one of these kinds.
     fn check_support(&self, kinds: BTreeSet<&str>) -> Result<(), RecordError> {
         if let Some(advice) = self.members.outdated_member(Some(Role::Gateway)) {

@@ -101,7 +101,7 @@ impl Releasing<'_> {
             *pauses.lock().entry(of.clone()).or_insert_with(look_up)
         };
         let may = |note: &JobMetadata| {
-            (note.via == self.shared.name || (leads && !self.members.has_gateway(&note.via)))
+            (note.via == self.shared.name || (leads && !self.members.is_gateway_live(&note.via)))
                 && !note.of.as_ref().is_some_and(is_paused)
         };
         let chosen = self.shared.turns.choose(queue, capacity, may);

@@ -56,7 +56,7 @@ pub struct KnownGateway {
 impl KnownGateway {
     /// Whether it may have acknowledged changes after this record was read.
     #[must_use]
-    pub fn may_be_ahead(&self) -> bool {
+    pub fn may_have_newer_changes(&self) -> bool {
         self.stopped.is_none() && !self.silent
     }
 }
@@ -80,7 +80,7 @@ pub fn gateways_with_local_expiry(
 /// [`RecordError`] when the records cannot be read.
 pub fn known_gateways(records: &Records) -> Result<Vec<(String, KnownGateway)>, RecordError> {
     let prefix = GATEWAYS.all();
-    let all = records.all(&prefix)?.into_iter();
+    let all = records.all_with_prefix(&prefix)?.into_iter();
     Ok(all
         .map(|(mut key, gateway)| (key.split_off(prefix.text.len()), gateway))
         .collect())
@@ -98,7 +98,7 @@ pub async fn forget_gateway(records: &Records, name: &str) -> Result<(), RecordE
 ///
 /// # Errors
 /// [`RecordError`] when the gateway is not up to date, or the record cannot be written.
-pub async fn record_stop(
+pub async fn record_own_gateway_stop(
     records: &Records,
     members: &Members,
     name: &str,
@@ -108,12 +108,12 @@ pub async fn record_stop(
     let Some((_, mut own)) = all.into_iter().find(|gateway| gateway.0 == name) else {
         return Ok(());
     };
-    own.stopped = Some(members.instance());
+    own.stopped = Some(members.process_instance_id());
     records.set(&GATEWAYS.key([&name]), &own).await
 }
 
 /// Notes that a gateway has told this one directly of its start.
-pub fn record_start(members: &Members, name: String, instance: Uuid) {
+pub fn record_peer_gateway_start(members: &Members, name: String, instance: Uuid) {
     let mut started = members.started.lock();
     if started.len() >= MAX_MEMBERS {
         started.pop_first();
@@ -139,7 +139,7 @@ impl PeerChecks {
             if other != *name
                 && let Some(url) = peer.url
             {
-                requests.push(client.report_start(url, name, self.members.instance()));
+                requests.push(client.report_start(url, name, self.members.process_instance_id()));
             }
         }
         join_all(requests).await;
@@ -156,13 +156,13 @@ impl PeerChecks {
 ///
 /// # Errors
 /// [`RecordError`] when the records cannot be read.
-pub fn have_commits_started(records: &Records) -> Result<bool, RecordError> {
+pub fn cluster_has_written_commit(records: &Records) -> Result<bool, RecordError> {
     Ok(records.get(&COMMITS_STARTED.key([]))?.is_some())
 }
 
 /// Writes the marker that precedes the first commit, unless it exists.
 pub(super) async fn mark_commits(records: &Records) -> Result<(), RecordError> {
-    if !have_commits_started(records)? {
+    if !cluster_has_written_commit(records)? {
         records.set(&COMMITS_STARTED.key([]), &true).await?;
     }
     Ok(())
@@ -186,7 +186,7 @@ pub async fn record_live_gateways(
     barrier: Arc<ReadBarrier>,
 ) {
     loop {
-        if barrier.state().is_ok()
+        if barrier.check_freshness().is_ok()
             && let Err(error) = update(&name, &records, &members).await
         {
             tracing::debug!(%error, "failed to store the known gateways; will retry");

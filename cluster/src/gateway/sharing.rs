@@ -68,7 +68,7 @@ impl PackageSync {
         let mut started = HashSet::new();
         let mut running = FuturesUnordered::new();
         loop {
-            let changed = self.library.changed();
+            let changed = self.library.wait_for_version_change();
             for key in self.library.versions_to_fetch(self.clock.monotonic()) {
                 if started.len() < FETCHES && started.insert(key.clone()) {
                     running.push(self.fetch_committed(key));
@@ -86,7 +86,7 @@ impl PackageSync {
         let (problem, hash) = &key;
         match fetch(&self.transfer, &self.library, &key).await {
             Ok(()) => {
-                self.library.release_hold(&key);
+                self.library.release_version_hold(&key);
                 tracing::info!(%problem, %hash, "imported a package that was uploaded to another gateway");
             }
             Err(error) => {

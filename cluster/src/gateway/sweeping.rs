@@ -25,7 +25,7 @@ use crate::messages::{Envelope, RESEND_HEADER, StreamMessage, VerdictMessage, wi
 use crate::publisher::Message;
 use crate::rules::Millis;
 use crate::rules::presence::Role;
-use crate::rules::sweeper::{SweepAction, Sweeper, SweeperConfig};
+use crate::rules::sweeper::{LostJobSweeper, SweepAction, SweeperConfig};
 use crate::stream_log::Shared;
 use crate::topology::{self, JobQueue, depth};
 
@@ -44,7 +44,7 @@ const CHUNK: usize = 512;
 
 struct Sweeping<'a> {
     shared: &'a Arc<Shared>,
-    sweeper: Sweeper,
+    sweeper: LostJobSweeper,
     /// The queue of each job that has no verdict yet.
     due: HashMap<JudgementId, JobQueue>,
     cursor: u64,
@@ -82,9 +82,9 @@ impl<'a> Sweeping<'a> {
     fn new(shared: &'a Arc<Shared>, config: SweeperConfig, useless: Duration) -> Self {
         let mut sweeping = Self {
             shared,
-            sweeper: Sweeper::new(config),
+            sweeper: LostJobSweeper::new(config),
             due: HashMap::new(),
-            cursor: shared.store.log().last_seq(),
+            cursor: shared.store.event_log().last_seq(),
             useless,
             gauges: Gauges::new(shared.now()),
             counted_at: 0,
@@ -136,7 +136,7 @@ impl<'a> Sweeping<'a> {
         members: &Members,
     ) -> Result<(), lapin::Error> {
         let channel = connection.create_channel().await?;
-        let mut grown = self.shared.store.log().watch();
+        let mut grown = self.shared.store.event_log().watch();
         loop {
             let _ = tokio::time::timeout(EVERY, grown.changed()).await;
             self.follow();
@@ -184,7 +184,7 @@ impl<'a> Sweeping<'a> {
 
     /// Processes the events that were logged since the last call.
     fn follow(&mut self) {
-        let log = self.shared.store.log();
+        let log = self.shared.store.event_log();
         loop {
             let events = log.read(self.cursor, CHUNK).unwrap_or_default();
             let Some(last) = events.last() else { return };
@@ -441,8 +441,8 @@ mod tests {
         let config = StoreConfig::new(dir.path());
         let store = Store::open(config, &supervision, SystemClock::shared()).unwrap();
         store
-            .log()
-            .append(vec![samples::accepted(1)])
+            .event_log()
+            .append(vec![samples::submission_accepted_event(1)])
             .await
             .unwrap();
         let mut pending = Vec::new();

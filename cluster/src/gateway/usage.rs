@@ -21,7 +21,7 @@ pub async fn report_usage((outbox, publisher, topology): (Arc<UsageOutbox>, Publ
     loop {
         let report = outbox.next_report().await;
         publisher.publish_transient(Message {
-            exchange: topology.live_exchange(),
+            exchange: topology.live_progress_exchange(),
             key: USED_KEY.to_owned(),
             body: serde_json::to_vec(&report).unwrap_or_default(),
             properties: BasicProperties::default().with_type(USED.into()),

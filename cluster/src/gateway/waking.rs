@@ -15,7 +15,7 @@ use super::gauges::KINDS;
 use crate::messages::{Notice, TO_ALL, UpcomingPackages, WakeNotice, key_of_host};
 use crate::publisher::Publisher;
 use crate::rules::presence::Role;
-use crate::rules::waking::{WakeCandidate, WakeSelector};
+use crate::rules::waking::{JudgehostSelector, WakeCandidate};
 use crate::topology::{JobQueue, Topology, WakeQueue, depth};
 
 /// How long the chosen judgehost has to pull its job.
@@ -33,7 +33,7 @@ struct Relay<'a> {
     gateway: &'a Housekeeping,
     channel: Channel,
     wakes: WakeQueue,
-    waking: WakeSelector,
+    waking: JudgehostSelector,
     /// The last known depths by the name of the queue, and when they were last sent.
     depths: BTreeMap<String, u32>,
     reported_at: Instant,
@@ -64,7 +64,7 @@ async fn lead(gateway: &Housekeeping) -> Result<(), lapin::Error> {
         gateway,
         channel: connection.create_channel().await?,
         wakes: WakeQueue::open(&shared.topology, &connection, "leader").await?,
-        waking: WakeSelector::default(),
+        waking: JudgehostSelector::default(),
         depths: BTreeMap::new(),
         reported_at: Instant::now(),
         fresh: HashMap::new(),
@@ -205,7 +205,7 @@ impl Relay<'_> {
 }
 
 /// Tells the judgehosts which packages to fetch in advance. Runs forever.
-pub async fn announce_packages(
+pub async fn announce_packages_to_prefetch(
     publisher: Publisher,
     topology: Topology,
     upcoming: impl Fn() -> UpcomingPackages,

@@ -9,7 +9,7 @@ use super::{ProblemDetails, ResultPayload, SubmissionRequest};
 
 /// A request was accepted and is durable.
 #[derive(Clone, Debug)]
-pub struct Accepted {
+pub struct AcceptedRequest {
     /// Its sequence number in the event log.
     pub seq: u64,
     /// Whether the message is a duplicate of one that was accepted earlier.
@@ -24,7 +24,7 @@ pub struct Accepted {
 
 /// A request was not accepted.
 #[derive(Clone, Debug)]
-pub enum Refused {
+pub enum IntakeRefusal {
     /// Temporary: the queue is full, or the broker accepts no messages.
     Later {
         /// The delay before the next attempt.
@@ -38,7 +38,10 @@ pub enum Refused {
 /// Creates submissions from requests. A request may be passed twice, with the same id.
 pub trait Acceptor: Send + Sync {
     /// Accepts a request. Returns when it is as durable as after an HTTP `202`.
-    fn accept(&self, request: SubmissionRequest) -> BoxFuture<'static, Result<Accepted, Refused>>;
+    fn accept(
+        &self,
+        request: SubmissionRequest,
+    ) -> BoxFuture<'static, Result<AcceptedRequest, IntakeRefusal>>;
 
     /// Whether this gateway can accept requests. If not, the intake leaves them to other gateways.
     fn is_open(&self) -> bool {

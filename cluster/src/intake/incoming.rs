@@ -130,7 +130,7 @@ impl Default for IntakeBounds {
 impl IntakeBounds {
     /// Returns the permissions of a broker user.
     #[must_use]
-    pub fn producer(&self, user: &str) -> &ProducerPermissions {
+    pub fn producer_permissions(&self, user: &str) -> &ProducerPermissions {
         self.producers.get(user).unwrap_or(&self.default_producer)
     }
 }

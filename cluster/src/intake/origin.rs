@@ -19,7 +19,7 @@ pub(super) const FOR: &str = "x-gavel-user-id";
 pub(super) fn sender<'a>(incoming: &'a IncomingMessage, bounds: &IntakeBounds) -> Option<&'a str> {
     let user = incoming.user_id.as_deref()?;
     let other = incoming.text_header(FOR);
-    let other = other.filter(|_| bounds.producer(user).may_impersonate);
+    let other = other.filter(|_| bounds.producer_permissions(user).may_impersonate);
     Some(other.unwrap_or(user))
 }
 
@@ -46,7 +46,7 @@ pub(super) fn tenant(
     bounds: &IntakeBounds,
 ) -> Result<TenantId, ProblemDetails> {
     let own = TenantId(producer.to_owned());
-    let may = incoming.user_id.is_some() && bounds.producer(producer).may_impersonate;
+    let may = incoming.user_id.is_some() && bounds.producer_permissions(producer).may_impersonate;
     match incoming.text_header("x-gavel-tenant") {
         Some(named) if named == producer => Ok(own),
         Some(named) if may && is_producer_or_key_name(named) => Ok(TenantId(named.to_owned())),
@@ -78,7 +78,7 @@ pub(super) fn reply_to(
         _ => return Ok(None),
     };
     let producer = producer(incoming, bounds)?;
-    if !may_reply_to(queue, &producer, bounds.producer(&producer)) {
+    if !may_reply_to(queue, &producer, bounds.producer_permissions(&producer)) {
         let unknown = match sender(incoming, bounds) {
             Some(_) => "",
             None => " (the producer of messages without user_id)",

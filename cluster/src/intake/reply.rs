@@ -13,7 +13,7 @@ use judging::times::format_time;
 use serde_json::{Map, Value, json};
 use store::AmendmentEffect;
 
-use super::acceptor::Accepted;
+use super::acceptor::AcceptedRequest;
 use super::{ProblemDetails, RequestedWork, SubmissionRequest};
 use crate::messages::{ReplyForm, ReplyTo};
 
@@ -132,7 +132,7 @@ impl ResultPayload {
 pub fn accepted_reply(
     to: &ReplyTo,
     request: &SubmissionRequest,
-    accepted: &Accepted,
+    accepted: &AcceptedRequest,
 ) -> Option<Reply> {
     if request.final_reply_only {
         return None;

@@ -2,8 +2,8 @@
 //! later whether the problem and the language exist.
 
 use judging::drafts::{
-    DraftError, Fields, NamePolicy, ParsedSubmissionBody, RunRequestBody, SubmissionSizeLimits,
-    prefers_strict, unknown_field_warnings,
+    DraftError, JsonFieldReader, NameLengthPolicy, ParsedSubmissionBody, RunRequestBody,
+    SubmissionSizeLimits, prefers_strict_handling, unknown_field_warnings,
 };
 use judging::ids::{SubmissionId, TenantId, Timestamp, UserId};
 use judging::submissions::{Priority, USER_NAME_RULE, is_user_name};
@@ -36,7 +36,11 @@ pub enum RequestedWork {
 }
 
 impl RequestedWork {
-    fn read(fields: &mut Fields, is_run: bool, bounds: &IntakeBounds) -> Result<Self, DraftError> {
+    fn read(
+        fields: &mut JsonFieldReader,
+        is_run: bool,
+        bounds: &IntakeBounds,
+    ) -> Result<Self, DraftError> {
         if is_run {
             return Ok(Self::Run(Box::new(
                 fields.read_run_request(bounds.run_limits)?,
@@ -133,7 +137,8 @@ pub fn parse_submission_request(
     let expires_at = properties::expires_at(incoming, &opened)?;
     let at = opened.root;
     let placed = |refusal| ProblemDetails::from_draft_error(refusal, at);
-    let mut fields = Fields::of(opened.body.into(), NamePolicy::Bounded).map_err(placed)?;
+    let mut fields =
+        JsonFieldReader::of(opened.body.into(), NameLengthPolicy::Bounded).map_err(placed)?;
     let id = match fields.text("id").map_err(placed)? {
         Some(text) => named_id(&text, at)?,
         None => derived_id(&producer, opened.source.as_deref(), &message_id),
@@ -142,7 +147,7 @@ pub fn parse_submission_request(
     let work = RequestedWork::read(&mut fields, is_run, bounds).map_err(placed)?;
     let webhook = fields.value(&["webhook"], "an object").map_err(placed)?;
     let mut warnings = unknown_field_warnings(&fields.unread_fields());
-    let is_strict = prefers_strict(
+    let is_strict = prefers_strict_handling(
         ["prefer", "Prefer"]
             .iter()
             .filter_map(|header| incoming.text_header(header)),
@@ -168,7 +173,7 @@ pub fn parse_submission_request(
         webhook,
         warnings,
         is_strict,
-        priority: priority.min(bounds.producer(&producer).highest),
+        priority: priority.min(bounds.producer_permissions(&producer).highest),
         arrived_at: incoming.arrived_at,
         received_at: properties::submitted_at(incoming, sent_at),
         expires_at,

@@ -9,7 +9,7 @@ use lapin::options::{BasicAckOptions, BasicRejectOptions};
 use supervision::clock::wall_now;
 use tokio::time::Instant;
 
-use super::acceptor::{Accepted, Acceptor, Refused};
+use super::acceptor::{AcceptedRequest, Acceptor, IntakeRefusal};
 use super::waiting::{Waiting, Weight};
 use super::{
     Code, IncomingMessage, IntakeBounds, ProblemDetails, SubmissionRequest, amqp, parking,
@@ -107,10 +107,10 @@ impl Shared {
                     self.notify(request, accepted).await;
                     return Settled::Done(if repeated { "repeated" } else { "accepted" });
                 }
-                Err(Refused::Never(problem)) => {
+                Err(IntakeRefusal::Never(problem)) => {
                     return Settled::Refuse(Rejection::of(request.clone(), problem));
                 }
-                Err(Refused::Later { retry_after }) => {
+                Err(IntakeRefusal::Later { retry_after }) => {
                     let again =
                         Instant::now() + retry_after.clamp(MIN_RETRY_DELAY, MAX_RETRY_DELAY);
                     if again >= until {
@@ -123,7 +123,7 @@ impl Shared {
         }
     }
 
-    async fn notify(&self, request: &SubmissionRequest, accepted: Accepted) {
+    async fn notify(&self, request: &SubmissionRequest, accepted: AcceptedRequest) {
         let Some(to) = &request.reply else {
             if !accepted.warnings.is_empty() {
                 let submission = request.id;

@@ -21,7 +21,9 @@ use super::local_content::LocalContent;
 use super::outbox::Outbox;
 use super::passing::PreparingGuard;
 use super::pull::fetch;
-use super::shared::{CapabilityCheck, HasLanguage, Place, SelfTest, Shared, ToolchainDifferences};
+use super::shared::{
+    CapabilityCheck, HasLanguage, Place, SelfTest, Shared, ToolchainDifferenceCheck,
+};
 use crate::broker::Broker;
 use crate::publisher::Publisher;
 use crate::topology::{JobQueue, Topology};
@@ -52,7 +54,7 @@ pub struct JudgehostDependencies {
     /// Reports what this host lacks to judge a submission.
     pub lacks: CapabilityCheck,
     /// Compares the toolchains that a submission needs with the listed ones.
-    pub differences: ToolchainDifferences,
+    pub differences: ToolchainDifferenceCheck,
     /// Tells from the notice of a job whether to pull it at once.
     pub has_language: HasLanguage,
     /// Tests whether this host can judge.

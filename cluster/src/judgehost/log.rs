@@ -113,7 +113,7 @@ impl Shared {
         let key = format!("run.{}", event.submission());
         let message = StreamMessage::Progress(Box::new(event));
         Message {
-            exchange: self.topology.live_exchange(),
+            exchange: self.topology.live_progress_exchange(),
             key,
             body: message.body(),
             properties: message.properties(self.clock.now()).with_delivery_mode(1),

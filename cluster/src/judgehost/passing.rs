@@ -190,7 +190,7 @@ impl Shared {
         metrics::counter!("gavel_jobs_passed_on_total").increment(1);
         Message {
             exchange: self.topology.exchange(),
-            key: topology::PASSED_ROUTING_KEY.to_owned(),
+            key: topology::UNSTARTED_JOB_ROUTING_KEY.to_owned(),
             ..passed_job_message(envelope.clone(), judgement, passed, self.clock.now())
         }
     }

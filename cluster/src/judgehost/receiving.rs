@@ -17,7 +17,8 @@ use super::outbox_file::Name;
 use super::passing::PreparingGuard;
 use super::shared::{Held, Shared};
 use crate::messages::{
-    Envelope, GENERATION_HEADER, StreamMessage, VerdictMessage, integer_header, passing_history,
+    Envelope, GENERATION_HEADER, StreamMessage, VerdictMessage, integer_header,
+    read_passing_history,
 };
 use crate::rules::delivery::{
     DeliveryAction, MAX_JOB_QUEUE_DELIVERIES, SourceQueue, delivery_action,
@@ -55,7 +56,7 @@ pub(super) async fn receive(
     };
     let count = integer_header(&delivery.properties, "x-delivery-count");
     let count = count.and_then(|count| u64::try_from(count).ok());
-    let mut passed = passing_history(&delivery.properties).unwrap_or_default();
+    let mut passed = read_passing_history(&delivery.properties).unwrap_or_default();
     let attempt = match delivery_action(origin, count, shared.outbox.has(name)) {
         DeliveryAction::RepublishStored => return republish(shared, name, delivery.acker),
         DeliveryAction::ReenterQuarantine => {

@@ -31,7 +31,9 @@ use crate::messages::{Envelope, UpcomingPackages};
 use crate::operating::AnnouncedPause;
 use crate::publisher::Publisher;
 use crate::rules::Millis;
-use crate::rules::delivery::{HostSlotUsage, PullOrder, PullTarget, QueuedKinds, SourceQueue};
+use crate::rules::delivery::{
+    HostSlotUsage, NonEmptyJobQueues, PullOrder, PullTarget, SourceQueue,
+};
 use crate::rules::host_health::HostHealth;
 use crate::rules::passing::PassingHistory;
 use crate::topology::{JobQueue, Topology};
@@ -44,7 +46,7 @@ pub type CapabilityCheck =
 
 /// Returns the languages that judging a submission needs, its own first. Each comes with whether
 /// the API lists another toolchain than this host's. It may be empty if none of them differs.
-pub type ToolchainDifferences =
+pub type ToolchainDifferenceCheck =
     Arc<dyn Fn(&Submission, Option<&ProblemPackage>) -> Vec<(String, bool)> + Send + Sync>;
 
 /// Whether this host may have a language for the jobs of a pool.
@@ -121,7 +123,7 @@ pub(super) struct Shared {
     pub(super) transfer: Option<TransferClient>,
     pub(super) shelf: Arc<dyn LocalContent>,
     pub(super) lacks: CapabilityCheck,
-    pub(super) differences: ToolchainDifferences,
+    pub(super) differences: ToolchainDifferenceCheck,
     pub(super) has_language: HasLanguage,
     pub(super) self_test: SelfTest,
     pub(super) faults: Faults,
@@ -181,9 +183,9 @@ impl State {
     }
 
     /// Returns which kinds of jobs are queued for these pools.
-    pub(super) fn waiting(&self, pools: &[PoolKind]) -> QueuedKinds {
+    pub(super) fn waiting(&self, pools: &[PoolKind]) -> NonEmptyJobQueues {
         let any = |priority| self.place_for(pools, PullTarget::Job(priority)).is_some();
-        QueuedKinds {
+        NonEmptyJobQueues {
             high: any(Priority::High),
             normal: any(Priority::Normal),
             low: any(Priority::Low),

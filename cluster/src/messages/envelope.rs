@@ -111,7 +111,7 @@ pub struct JobMetadata {
 impl JobMetadata {
     /// Serialises the note.
     #[must_use]
-    pub fn bytes(&self) -> Vec<u8> {
+    pub fn to_bytes(&self) -> Vec<u8> {
         serde_json::to_vec(self).unwrap_or_default()
     }
 
@@ -163,7 +163,7 @@ impl Envelope {
     /// # Errors
     /// Fails if the store cannot be read.
     pub fn from_stored(store: &Store, id: SubmissionId) -> Result<Option<Self>, StoreError> {
-        let Some((mut submission, hashes)) = store.submission_with_hashes(id)? else {
+        let Some((mut submission, hashes)) = store.submission_with_file_hashes(id)? else {
             return Ok(None);
         };
         let names = submission.files.drain(..).map(|file| file.name);

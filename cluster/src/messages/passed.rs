@@ -14,7 +14,7 @@ const PASSED: &str = "x-gavel-passed";
 
 /// Returns the history of a job that was passed on.
 #[must_use]
-pub fn passing_history(properties: &BasicProperties) -> Option<PassingHistory> {
+pub fn read_passing_history(properties: &BasicProperties) -> Option<PassingHistory> {
     serde_json::from_str(&string_header(properties, PASSED)?).ok()
 }
 

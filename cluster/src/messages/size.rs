@@ -72,7 +72,7 @@ pub(crate) async fn publish_fitting(
 #[cfg(test)]
 mod tests {
     use judging::judgements::Attachment;
-    use judging::outputs::{OutputState, STDOUT, output_attachment};
+    use judging::outputs::{OutputCompleteness, STDOUT, output_attachment};
     use judging::verdicts::Verdict;
     use store::samples;
 
@@ -104,9 +104,9 @@ mod tests {
     #[test]
     fn a_verdict_loses_its_largest_parts_first_and_keeps_its_runs() {
         for (max_bytes, attachments, kept) in [
-            (MAX_BYTES, 2, OutputState::Whole),
-            (200_000, 1, OutputState::Whole),
-            (20_000, 1, OutputState::Cut),
+            (MAX_BYTES, 2, OutputCompleteness::Whole),
+            (200_000, 1, OutputCompleteness::Whole),
+            (20_000, 1, OutputCompleteness::Cut),
         ] {
             let report = encoded_in(max_bytes);
             assert_eq!((report.verdict, report.runs.len()), (Verdict::Wa, 20));

@@ -5,9 +5,9 @@ const SAMPLES: usize = 3;
 
 /// For the latest announcements of a member, the time of sending minus the time of receiving.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct ClockSamples(Vec<i64>);
+pub struct ClockOffsetSamples(Vec<i64>);
 
-impl ClockSamples {
+impl ClockOffsetSamples {
     /// Adds a sample in milliseconds, and drops the oldest one.
     pub(crate) fn add(&mut self, offset_ms: i64) {
         self.0.insert(0, offset_ms);

@@ -14,7 +14,8 @@ use crate::rules::presence::Role;
 /// The record of the list.
 pub const DRAIN_LIST_RECORD: RecordType<DrainList, 0> = RecordType::new(CLUSTER, "drained");
 /// The order in which members were drained.
-pub const DRAIN_ORDER: RecordType<Vec<MemberName>, 0> = RecordType::new(CLUSTER, "drain-order");
+pub const DRAIN_ORDER_RECORD: RecordType<Vec<MemberName>, 0> =
+    RecordType::new(CLUSTER, "drain-order");
 /// The maximum length of the list, which is part of every gateway's announcement.
 pub const MAX_DRAINED_MEMBERS: usize = 200;
 
@@ -69,7 +70,7 @@ impl fmt::Display for MemberName {
 
 /// Shortens a list that is too long by forgetting judgehosts that are gone, the earliest first.
 /// Later ones may only be down for maintenance.
-pub fn prune_absent(
+pub fn prune_absent_judgehosts(
     drained: &mut BTreeSet<MemberName>,
     order: &[MemberName],
     live: &BTreeSet<MemberName>,
@@ -93,7 +94,7 @@ mod tests {
         let mut order = vec![MemberName::new(Role::Gateway, "g")];
         order.extend((0..MAX_DRAINED_MEMBERS).rev().map(host));
         let mut drained = BTreeSet::from_iter(order.clone());
-        prune_absent(&mut drained, &order, &BTreeSet::from([order[1].clone()]));
+        prune_absent_judgehosts(&mut drained, &order, &BTreeSet::from([order[1].clone()]));
         order.remove(2);
         assert_eq!(drained, BTreeSet::from_iter(order));
     }

@@ -1,10 +1,10 @@
-//! Spreads the [deletion of compiled programs](ProgramErasure) through announcements, because
-//! judgehosts cannot read the stream.
+//! Spreads the [deletion of compiled programs](CompiledProgramEraser) through announcements,
+//! because judgehosts cannot read the stream.
 
 use std::sync::Arc;
 use std::time::Duration;
 
-use actors::compile_cache::ProgramErasure;
+use actors::compile_cache::CompiledProgramEraser;
 use store::retention::policy::Period;
 use tokio::sync::Notify;
 
@@ -42,21 +42,21 @@ pub fn shortest_retention(members: &Members) -> Option<Period> {
 }
 
 /// Follows the highest round of the gateways, and announces each change. Runs forever.
-pub async fn follow_erasure_rounds(
-    programs: Arc<ProgramErasure>,
+pub async fn delete_compiled_programs_after_erasures(
+    programs: Arc<CompiledProgramEraser>,
     members: Arc<Members>,
     announce: Arc<Notify>,
 ) {
-    let mut announced = programs.completed_round();
+    let mut announced = programs.last_erasure_round();
     loop {
         let highest = announced_erasure_rounds(&members, Role::Gateway)
             .into_iter()
             .max();
-        if let Err(error) = programs.run_round(highest.unwrap_or(0)).await {
+        if let Err(error) = programs.erase_for_round(highest.unwrap_or(0)).await {
             tracing::warn!(%error, "failed to delete compiled programs after an erasure; retrying");
             tokio::time::sleep(RETRY_DELAY).await;
         }
-        if std::mem::replace(&mut announced, programs.completed_round()) != announced {
+        if std::mem::replace(&mut announced, programs.last_erasure_round()) != announced {
             announce.notify_one();
         }
         tokio::time::sleep(INTERVAL).await;

@@ -35,11 +35,11 @@ pub struct AnnouncedPause {
 
 impl AnnouncedPause {
     /// Returns the pauses to announce, or `None` if the store cannot be read.
-    pub fn all(
+    pub fn current_and_recent(
         store: &Store,
         in_use: impl Fn(&ProblemId) -> Option<ContentHash>,
     ) -> Option<Vec<Self>> {
-        let mut all = store.pauses().ok()?;
+        let mut all = store.all_problem_pauses().ok()?;
         let now = store.clock().now();
         all.retain(|(_, _, ended)| ended.is_none_or(|end| now.0 - end.0 < ANNOUNCED_FOR_MS));
         // Pauses that still last sort first, then the latest ends, so the limit drops the oldest.

@@ -32,7 +32,7 @@ pub struct SecretCheck {
 impl SecretKind {
     /// Returns the setting that names the secret's file.
     #[must_use]
-    pub fn setting(self) -> &'static str {
+    pub fn file_setting_name(self) -> &'static str {
         match self {
             Self::Cluster => "cluster.secret_file",
             Self::Gateway => "cluster.gateway_secret_file",

@@ -17,7 +17,7 @@ use uuid::Uuid;
 use super::drains::DrainList;
 use super::probe::{self, ProbeError};
 use super::secrets::{Participant, SecretCheck, SecretKind};
-use super::status::OwnStatus;
+use super::status::SelfCheckResults;
 use crate::gateway::Members;
 use crate::judgehost::AmqpJobs;
 use crate::rules::presence::Role;
@@ -68,7 +68,7 @@ struct Target {
 impl SelfCheck {
     /// Runs forever.
     pub async fn run(self) {
-        let mut own = self.members.own_status();
+        let mut own = self.members.self_check_results();
         own.is_host_drained |= self.jobs.is_some() && fs::metadata(&self.drain_file).await.is_ok();
         own.has_gateway_secret = self.has_gateway_secret;
         let mut probed = Vec::new();
@@ -97,11 +97,13 @@ impl SelfCheck {
                 }
                 jobs.set_paused(own.pause_reason().is_some());
             }
-            let list = self
-                .records
-                .as_ref()
-                .map(|records| (DrainList::read(records).ok(), records.store().pauses().ok()));
-            if own != self.members.own_status() || list != stored {
+            let list = self.records.as_ref().map(|records| {
+                (
+                    DrainList::read(records).ok(),
+                    records.store().all_problem_pauses().ok(),
+                )
+            });
+            if own != self.members.self_check_results() || list != stored {
                 stored = list;
                 self.members.set_own_status(own.clone());
                 self.announce.notify_one();
@@ -131,7 +133,7 @@ impl SelfCheck {
     }
 
     /// Applies the newest list that a gateway announces. Without one, nothing changes.
-    async fn follow_drains(&self, own: &mut OwnStatus, all: &[Participant]) {
+    async fn follow_drains(&self, own: &mut SelfCheckResults, all: &[Participant]) {
         let newest = all
             .iter()
             .filter(|member| member.role == Role::Gateway)
@@ -195,7 +197,12 @@ impl SelfCheck {
 
     /// `failed` has the targets that could not be reached in the previous check. A listener is
     /// reported at its second failure in a row, so that a busy moment causes no warning.
-    async fn probe_all(&self, targets: &[Target], failed: &mut Vec<Target>, own: &mut OwnStatus) {
+    async fn probe_all(
+        &self,
+        targets: &[Target],
+        failed: &mut Vec<Target>,
+        own: &mut SelfCheckResults,
+    ) {
         let answers = join_all(targets.iter().map(|target| self.probe(target))).await;
         let earlier = std::mem::take(&mut own.secret_checks);
         let was_untrusted = std::mem::take(&mut own.certificate_errors);
@@ -246,7 +253,7 @@ impl SelfCheck {
     }
 
     /// Names some problems in which the first gateway with other directories differs from this one.
-    async fn differing_problems(&self, all: &[Participant], own: &OwnStatus) -> Vec<String> {
+    async fn differing_problems(&self, all: &[Participant], own: &SelfCheckResults) -> Vec<String> {
         let (Some(library), Some(secret)) = (&self.problems, &self.secret) else {
             return Vec::new();
         };
@@ -289,7 +296,7 @@ impl SelfCheck {
         if answer == Some(false) && earlier != answer {
             tracing::warn!(
                 gateway,
-                setting = kind.setting(),
+                setting = kind.file_setting_name(),
                 "a gateway refuses a secret"
             );
         }
@@ -301,7 +308,7 @@ impl SelfCheck {
         })
     }
 
-    fn judge_secrets(&self, own: &mut OwnStatus, all: &[Participant]) {
+    fn judge_secrets(&self, own: &mut SelfCheckResults, all: &[Participant]) {
         let this = Participant {
             role: self.role(),
             name: self.name.clone(),

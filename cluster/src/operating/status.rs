@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use uuid::Uuid;
 
-use super::clocks::ClockSamples;
+use super::clocks::ClockOffsetSamples;
 use super::drains::DrainList;
 use super::pauses::AnnouncedPause;
 use super::secrets::{SecretCheck, SecretKind};
@@ -60,7 +60,7 @@ pub struct MemberStatus {
     pub sent_at: Option<Timestamp>,
     /// What the receiver has seen of that clock.
     #[serde(skip)]
-    pub clock: ClockSamples,
+    pub clock: ClockOffsetSamples,
     /// Gateways only: the digest of the packages in `paths.problems`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub problem_directories: Option<String>,
@@ -86,7 +86,7 @@ pub struct MemberStatus {
 
 /// The results of this process's [`super::SelfCheck`].
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct OwnStatus {
+pub struct SelfCheckResults {
     pub(super) instance: Uuid,
     /// Whether the process has heard the gateways, or has waited long enough for them.
     pub(super) is_checked: bool,
@@ -103,7 +103,7 @@ pub struct OwnStatus {
 impl Members {
     /// Counts this process as building tests or trying an upload, until the result is dropped.
     #[must_use]
-    pub fn begin_build(&self) -> Arc<()> {
+    pub fn mark_as_building(&self) -> Arc<()> {
         Arc::clone(&self.builds)
     }
 
@@ -115,12 +115,12 @@ impl Members {
 
     /// Returns the id of this process.
     #[must_use]
-    pub fn instance(&self) -> Uuid {
-        self.own_status().instance
+    pub fn process_instance_id(&self) -> Uuid {
+        self.self_check_results().instance
     }
 }
 
-impl OwnStatus {
+impl SelfCheckResults {
     pub(crate) fn starting() -> Self {
         Self {
             instance: Uuid::now_v7(),

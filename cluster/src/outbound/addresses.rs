@@ -4,11 +4,11 @@
 use judging::ids::{JudgementId, SubmissionId};
 use judging::records::{DELIVERY, RecordType};
 use serde::{Deserialize, Serialize};
-use store::OutputFetch;
+use store::OutputDownloadScope;
 use store::records::RecordError;
 
 use super::OutboundSender;
-use crate::cursor::receiver_name;
+use crate::cursor::hashed_receiver_name;
 use crate::intake::ResultPayload;
 use crate::messages::{JobMetadata, ReplyTo};
 
@@ -29,7 +29,7 @@ pub struct ReplyAddress {
 }
 
 fn name(to: &ReplyTo) -> String {
-    receiver_name(&format!("{:?}", (&to.queue, &to.correlation_id, to.form)))
+    hashed_receiver_name(&format!("{:?}", (&to.queue, &to.correlation_id, to.form)))
 }
 
 impl OutboundSender {
@@ -78,7 +78,7 @@ impl OutboundSender {
         let judgement = JudgementId::first(submission);
         let report = self
             .store
-            .judgement_with_outputs(judgement, OutputFetch::Nothing);
+            .judgement_with_outputs(judgement, OutputDownloadScope::Nothing);
         if report.map_err(RecordError::Read)?.is_none() {
             return Ok(None);
         }
@@ -104,7 +104,7 @@ impl OutboundSender {
             .map(|to| (None, ReplyAddress { to, traceparent }));
         let additional = self
             .records
-            .all(&REPLY_ADDRESSES.with_prefix([&submission]))?;
+            .all_with_prefix(&REPLY_ADDRESSES.with_prefix([&submission]))?;
         let additional = additional
             .into_iter()
             .map(|(key, address)| (Some(key), address));

@@ -36,7 +36,7 @@ use crate::topology::declare_queue;
 const FEED_CURSORS: RecordType<Cursor, 1> = RecordType::new(DELIVERY, "feed {id}");
 
 /// The feeds, by the broker user that reads them.
-pub const FEEDS: RecordType<Feed, 1> = RecordType::new(FEED, "{broker user}");
+pub const FEED_RECORDS: RecordType<Feed, 1> = RecordType::new(FEED, "{broker user}");
 
 /// The first delay after an error.
 const RETRY_DELAY: Duration = Duration::from_secs(1);
@@ -92,8 +92,11 @@ impl OutboundSender {
             // A replica that is catching up would act on outdated records.
             if changes.has_changed().unwrap_or(false) && self.duty.may_begin_leader_work() {
                 changes.mark_unchanged();
-                let feeds: HashMap<String, Feed> =
-                    self.records.all(&FEEDS.all())?.into_iter().collect();
+                let feeds: HashMap<String, Feed> = self
+                    .records
+                    .all_with_prefix(&FEED_RECORDS.all())?
+                    .into_iter()
+                    .collect();
                 let outdated = running.extract_if(|user, (feed, _)| feeds.get(user) != Some(feed));
                 outdated.for_each(|(_, (_, task))| task.abort());
                 for (user, feed) in feeds {
@@ -164,8 +167,8 @@ impl FeedTask {
         let records = &self.outbound.records;
         let deleted = async {
             records.delete(&self.feed.cursor_key()).await?;
-            let mut tx = records.begin([Aggregate::site()]).await?;
-            let key = FEEDS.key([&self.user]);
+            let mut tx = records.begin([Aggregate::shared_by_all_tenants()]).await?;
+            let key = FEED_RECORDS.key([&self.user]);
             if records.get(&key)?.as_ref() == Some(&self.feed) {
                 tx.delete(&key);
             }
@@ -199,12 +202,12 @@ impl FeedTask {
         let mut consumer = self.resume().await?;
         loop {
             let read = consumer.position();
-            self.note_lag(store.log().last_seq().saturating_sub(read));
+            self.note_lag(store.event_log().last_seq().saturating_sub(read));
             if let ConsumerStep::Events(events) = consumer.next().await? {
                 let messages = self.messages(read, &events)?;
                 if !messages.is_empty() {
                     self.publish(messages, read).await?;
-                    consumer.save_soon();
+                    consumer.schedule_cursor_save();
                 }
             }
         }
@@ -293,7 +296,13 @@ impl FeedTask {
             } else if delay > RETRY_DELAY && !std::mem::replace(&mut has_warned, true) {
                 tracing::warn!(queue = self.queue, %error, "a feed is full or unavailable; it will catch up");
             }
-            self.note_lag(self.outbound.store.log().last_seq().saturating_sub(read));
+            self.note_lag(
+                self.outbound
+                    .store
+                    .event_log()
+                    .last_seq()
+                    .saturating_sub(read),
+            );
             tokio::time::sleep(delay).await;
             delay = (delay * 2).min(MAX_BACKOFF);
         }

@@ -8,7 +8,7 @@ use judging::amendments::Amendment;
 use judging::ids::JudgementId;
 use judging::judgements::VerdictReport;
 use store::records::Records;
-use store::{OutputFetch, Store, StoreError, SubmissionView};
+use store::{OutputDownloadScope, Store, StoreError, SubmissionView};
 use supervision::Faults;
 use supervision::clock::Clock;
 
@@ -27,7 +27,7 @@ pub enum OutputInclusion {
 }
 
 /// Builds the message about a finished submission or run.
-pub type OutcomeBuilder =
+pub type ResultPayloadBuilder =
     fn(&ProblemLibrary, SubmissionView, VerdictReport, OutputInclusion) -> ResultPayload;
 
 /// Sends replies and feeds. Cheap to clone.
@@ -44,7 +44,7 @@ pub struct OutboundSender {
     /// Whether this gateway is the one that sends.
     pub duty: LeaderDuty,
     /// Builds the messages.
-    pub describe: OutcomeBuilder,
+    pub describe: ResultPayloadBuilder,
     /// The problems, whose rules say what a score means.
     pub problems: ProblemLibrary,
     /// The clock.
@@ -96,8 +96,8 @@ impl OutboundSender {
                 .as_ref()
                 .is_some_and(|found| found.submission.is_standalone_run());
             let fetch = match outputs {
-                OutputInclusion::Included if is_run => OutputFetch::WithoutEvidence,
-                _ => OutputFetch::Nothing,
+                OutputInclusion::Included if is_run => OutputDownloadScope::WithoutEvidence,
+                _ => OutputDownloadScope::Nothing,
             };
             Ok::<_, StoreError>(found.zip(self.store.judgement_with_outputs(judgement, fetch)?))
         };

@@ -12,7 +12,7 @@ use super::addresses::REPLY_ADDRESSES;
 use super::sender::MAX_WAITING;
 use super::{OutboundSender, OutputInclusion, ReplyAddress};
 use crate::consumer::{ConsumerStep, FollowError, LogConsumer};
-use crate::cursor::{Cursor, MAX_SEQ_DRIFT, receiver_name};
+use crate::cursor::{Cursor, MAX_SEQ_DRIFT, hashed_receiver_name};
 use crate::intake::amqp::{message_from_reply, with_traceparent};
 
 /// The position of the replies in the log.
@@ -55,7 +55,7 @@ impl OutboundSender {
                         if !consumer.is_in_use
                             && self.store.submission_note(submission.id)?.is_some() =>
                     {
-                        consumer.save_soon()
+                        consumer.schedule_cursor_save()
                     }
                     _ => {}
                 }
@@ -69,8 +69,10 @@ impl OutboundSender {
         let stored: Option<Cursor> = self.records.get(&REPLY_CURSOR.key([]))?;
         // No cursor is stored until a producer has asked for a reply.
         let is_in_use = stored.is_some();
-        let of_older_version = self.store.cursor(&format!("replies/{}", self.name))?;
-        let newest = self.store.log().last_seq();
+        let of_older_version = self
+            .store
+            .legacy_follower_cursor(&format!("replies/{}", self.name))?;
+        let newest = self.store.event_log().last_seq();
         let (guessed_through, cursor) =
             match stored.or(of_older_version.map(Cursor::starting_after)) {
                 Some(cursor) => (cursor.lowest_position(), cursor),
@@ -92,7 +94,7 @@ impl OutboundSender {
     ) -> Result<(), FollowError> {
         // `record` is the key of an address if it is an additional one.
         for (record, address) in self.addresses(judgement.submission)? {
-            let receiver = receiver_name(&address.to.queue);
+            let receiver = hashed_receiver_name(&address.to.queue);
             if !consumer.is_new_for_receiver(&receiver, event.seq) {
                 continue;
             }

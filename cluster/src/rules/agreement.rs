@@ -53,7 +53,7 @@ pub struct LocalGateway<'a> {
 
 /// The result of one round of comparisons.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct ComparisonResult {
+pub struct PeerComparison {
     /// Whether every peer was compared and is equal.
     pub all_agree: bool,
     /// What the gateway announces.
@@ -107,14 +107,14 @@ impl CheckpointLog {
     }
 
     /// Compares this replica with the peers that are serving.
-    pub fn compare(&mut self, own: LocalGateway<'_>, peers: &[Peer]) -> ComparisonResult {
+    pub fn compare(&mut self, own: LocalGateway<'_>, peers: &[Peer]) -> PeerComparison {
         let compared = peers.iter().filter_map(|peer| self.find(own, peer));
         let (equal, differing): (Vec<_>, Vec<_>) = compared.partition(|one| one.is_equal(own));
         let Some(offset) = differing.iter().map(|one| one.theirs.offset).min() else {
             self.difference = None;
-            return ComparisonResult {
+            return PeerComparison {
                 all_agree: equal.len() == peers.len(),
-                ..ComparisonResult::default()
+                ..PeerComparison::default()
             };
         };
         let difference = self
@@ -128,7 +128,7 @@ impl CheckpointLog {
         // Gateways of 0.4.0 decide in pairs, and all must use the same rule.
         let all_vote = peers.iter().all(|peer| peer.standing.vote.is_some());
         if all_vote && supporters + differing.len() < peers.len() && !has_waited {
-            return ComparisonResult::default();
+            return PeerComparison::default();
         }
         let vote = Vote {
             differing: differing.iter().map(|one| one.peer.instance).collect(),
@@ -144,7 +144,7 @@ impl CheckpointLog {
             _ => one.outweighs(own, vote.has_majority, false),
         };
         let stronger = differing.iter().find(must_yield);
-        ComparisonResult {
+        PeerComparison {
             all_agree: false,
             yields_to: stronger.map(|one| one.peer.name.clone()),
             vote,

@@ -84,7 +84,7 @@ pub fn delivery_action(
 /// deliveries from the job queue against the quarantine's limit. Returns `None` if the job got all
 /// its deliveries.
 #[must_use]
-pub fn early_dead_letter_count(delivery_count: Option<u64>) -> Option<u32> {
+pub fn delivery_count_if_dead_lettered_early(delivery_count: Option<u64>) -> Option<u32> {
     let count = u32::try_from(delivery_count?).ok()?;
     let all = MAX_JOB_QUEUE_DELIVERIES + MAX_QUARANTINE_DELIVERIES;
     (MAX_JOB_QUEUE_DELIVERIES..all)
@@ -105,7 +105,7 @@ pub struct HostSlotUsage {
 
 /// The kinds of jobs that appear to be queued. A pull may still find the queue empty.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct QueuedKinds {
+pub struct NonEmptyJobQueues {
     /// Jobs of high priority.
     pub high: bool,
     /// Jobs of normal priority.
@@ -148,7 +148,7 @@ impl PullOrder {
     pub fn next(
         &mut self,
         slots: HostSlotUsage,
-        waiting: QueuedKinds,
+        waiting: NonEmptyJobQueues,
         now: Millis,
     ) -> Option<PullTarget> {
         if !waiting.quarantine {
@@ -185,7 +185,7 @@ impl Default for PullOrder {
 mod tests {
     use super::*;
 
-    const ALL: QueuedKinds = QueuedKinds {
+    const ALL: NonEmptyJobQueues = NonEmptyJobQueues {
         high: true,
         normal: true,
         low: true,
@@ -242,7 +242,7 @@ mod tests {
         );
         let counts = [None, Some(0), Some(3), Some(4), Some(6), Some(7)];
         assert_eq!(
-            counts.map(early_dead_letter_count),
+            counts.map(delivery_count_if_dead_lettered_early),
             [None, None, None, Some(4), Some(6), None]
         );
     }
@@ -264,9 +264,9 @@ mod tests {
 
     #[test]
     fn low_priority_cannot_take_the_last_free_slot() {
-        let low = QueuedKinds {
+        let low = NonEmptyJobQueues {
             low: true,
-            ..QueuedKinds::default()
+            ..NonEmptyJobQueues::default()
         };
         let mut order = PullOrder::default();
         assert_eq!(
@@ -282,7 +282,7 @@ mod tests {
 
     #[test]
     fn a_quarantined_job_runs_alone_and_is_not_starved() {
-        let waiting = QueuedKinds {
+        let waiting = NonEmptyJobQueues {
             quarantine: true,
             ..ALL
         };

@@ -63,7 +63,11 @@ pub enum HandoverAction {
 
 /// `may_publish` is false after a restore, because the operator has chosen the older state.
 #[must_use]
-pub fn decide(item: HandoverItem, found: StateInHistory, may_publish: bool) -> HandoverAction {
+pub fn handover_action(
+    item: HandoverItem,
+    found: StateInHistory,
+    may_publish: bool,
+) -> HandoverAction {
     match (item, found) {
         (HandoverItem::Rebuilt, _) | (_, StateInHistory::Present | StateInHistory::Purged) => {
             HandoverAction::Skip
@@ -95,17 +99,17 @@ mod tests {
         ];
         for (item, [missing, restored, conflicting]) in table {
             assert_eq!(
-                decide(item, StateInHistory::Missing, true),
+                handover_action(item, StateInHistory::Missing, true),
                 missing,
                 "{item:?}"
             );
             assert_eq!(
-                decide(item, StateInHistory::Missing, false),
+                handover_action(item, StateInHistory::Missing, false),
                 restored,
                 "{item:?}"
             );
             for may_publish in [false, true] {
-                let decided = |found| decide(item, found, may_publish);
+                let decided = |found| handover_action(item, found, may_publish);
                 assert_eq!(
                     decided(StateInHistory::Conflicting),
                     conflicting,

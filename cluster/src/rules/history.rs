@@ -143,7 +143,7 @@ pub struct Peer {
 
 /// What a replica has found in the part of the stream that it has not applied.
 #[derive(Clone, Debug, Default)]
-pub struct StreamSurvey {
+pub struct UnappliedStreamScan {
     /// The first offset of the stream.
     pub first: u64,
     /// Its last offset, which is found after the peers' announcements were read.
@@ -185,7 +185,7 @@ pub enum RecoveryPlan {
     Refused,
 }
 
-impl StreamSurvey {
+impl UnappliedStreamScan {
     /// Notes the next message.
     pub fn record_message(
         &mut self,

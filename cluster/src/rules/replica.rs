@@ -7,7 +7,7 @@
 
 /// A replica's position in the stream, stored in the same transaction as the fold.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Position {
+pub struct ReplicaPosition {
     /// Offset of the last folded message.
     pub offset: u64,
     /// Identifies the message at `offset`. It must identify one *publish*, not one event. A
@@ -27,7 +27,7 @@ pub enum StartOffset {
 
 /// The result of comparing the stream with the replica's position.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum StreamComparison {
+pub enum StreamContinuity {
     /// The stream is the one that the replica knows. Continue reading.
     Resumed,
     /// The stream lost its tail or was recreated. The replica needs a history again.
@@ -39,7 +39,7 @@ pub enum StreamComparison {
 
 /// Returns where a replica starts reading.
 #[must_use]
-pub fn start_offset(stored: Option<&Position>) -> StartOffset {
+pub fn start_offset(stored: Option<&ReplicaPosition>) -> StartOffset {
     stored.map_or(StartOffset::FromStart, |stored| {
         StartOffset::At(stored.offset)
     })
@@ -53,27 +53,27 @@ pub fn start_offset(stored: Option<&Position>) -> StartOffset {
 /// consumer that attaches past the end never receives a delivery.
 #[must_use]
 pub fn classify_first_delivery(
-    stored: Option<&Position>,
+    stored: Option<&ReplicaPosition>,
     last_in_stream: Option<u64>,
     first: Option<(u64, &str)>,
-) -> StreamComparison {
+) -> StreamContinuity {
     let Some(stored) = stored else {
         return match first {
             // The first message ever has offset 0, so retention must have deleted the start.
-            Some((offset, _)) if offset > 0 => StreamComparison::Gap,
-            _ => StreamComparison::Resumed,
+            Some((offset, _)) if offset > 0 => StreamContinuity::Gap,
+            _ => StreamContinuity::Resumed,
         };
     };
     if last_in_stream.is_none_or(|last| last < stored.offset) {
-        return StreamComparison::Regressed;
+        return StreamContinuity::Regressed;
     }
     match first {
-        None => StreamComparison::Resumed,
+        None => StreamContinuity::Resumed,
         Some((offset, anchor)) if offset == stored.offset && anchor == stored.anchor => {
-            StreamComparison::Resumed
+            StreamContinuity::Resumed
         }
-        Some((offset, _)) if offset > stored.offset => StreamComparison::Gap,
-        Some(_) => StreamComparison::Regressed,
+        Some((offset, _)) if offset > stored.offset => StreamContinuity::Gap,
+        Some(_) => StreamContinuity::Regressed,
     }
 }
 
@@ -81,8 +81,8 @@ pub fn classify_first_delivery(
 mod tests {
     use super::*;
 
-    fn at(offset: u64) -> Position {
-        Position {
+    fn at(offset: u64) -> ReplicaPosition {
+        ReplicaPosition {
             offset,
             anchor: format!("m{offset}"),
         }
@@ -92,7 +92,7 @@ mod tests {
         stored: Option<u64>,
         last: Option<u64>,
         first: Option<(u64, &str)>,
-        found: StreamComparison,
+        found: StreamContinuity,
     ) {
         let stored = stored.map(at);
         assert_eq!(
@@ -110,28 +110,28 @@ mod tests {
 
     #[test]
     fn anchor_message_distinguishes_a_recreated_stream() {
-        check(Some(7), Some(7), Some((7, "m7")), StreamComparison::Resumed);
-        check(Some(7), Some(9), Some((7, "m7")), StreamComparison::Resumed);
+        check(Some(7), Some(7), Some((7, "m7")), StreamContinuity::Resumed);
+        check(Some(7), Some(9), Some((7, "m7")), StreamContinuity::Resumed);
         check(
             Some(7),
             Some(9),
             Some((7, "other")),
-            StreamComparison::Regressed,
+            StreamContinuity::Regressed,
         );
         check(
             Some(7),
             Some(9),
             Some((3, "m3")),
-            StreamComparison::Regressed,
+            StreamContinuity::Regressed,
         );
     }
 
     #[test]
     fn position_past_the_end_is_detected_without_a_delivery() {
-        check(Some(7), Some(6), None, StreamComparison::Regressed);
-        check(Some(7), None, None, StreamComparison::Regressed);
-        check(Some(0), None, None, StreamComparison::Regressed);
-        check(Some(7), Some(7), None, StreamComparison::Resumed);
+        check(Some(7), Some(6), None, StreamContinuity::Regressed);
+        check(Some(7), None, None, StreamContinuity::Regressed);
+        check(Some(0), None, None, StreamContinuity::Regressed);
+        check(Some(7), Some(7), None, StreamContinuity::Resumed);
     }
 
     #[test]
@@ -140,20 +140,20 @@ mod tests {
             Some(5),
             Some(9000),
             Some((8820, "m8820")),
-            StreamComparison::Gap,
+            StreamContinuity::Gap,
         );
         check(
             None,
             Some(9000),
             Some((8820, "m8820")),
-            StreamComparison::Gap,
+            StreamContinuity::Gap,
         );
     }
 
     #[test]
     fn fresh_replica_accepts_an_empty_or_complete_stream() {
-        check(None, None, None, StreamComparison::Resumed);
-        check(None, Some(3), None, StreamComparison::Resumed);
-        check(None, Some(3), Some((0, "m0")), StreamComparison::Resumed);
+        check(None, None, None, StreamContinuity::Resumed);
+        check(None, Some(3), None, StreamContinuity::Resumed);
+        check(None, Some(3), Some((0, "m0")), StreamContinuity::Resumed);
     }
 }

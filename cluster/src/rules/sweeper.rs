@@ -58,7 +58,7 @@ pub enum SweepAction {
     GiveUp(JudgementId),
 }
 
-/// What the last [`Sweeper::record_queue_depth`] found out about a job.
+/// What the last [`LostJobSweeper::record_queue_depth`] found out about a job.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Count {
     Unknown,
@@ -89,7 +89,7 @@ struct Host {
 
 /// Tracks the judgements that have no verdict yet.
 #[derive(Clone, Debug)]
-pub struct Sweeper {
+pub struct LostJobSweeper {
     config: SweeperConfig,
     open: HashMap<JudgementId, Open>,
     by_age: BTreeSet<(Millis, JudgementId)>,
@@ -112,7 +112,7 @@ fn queue_index(priority: Priority, pool: PoolKind) -> usize {
     pool * 3 + priority
 }
 
-impl Sweeper {
+impl LostJobSweeper {
     /// Creates a sweeper with no pending judgements.
     #[must_use]
     pub fn new(config: SweeperConfig) -> Self {
@@ -329,8 +329,8 @@ mod tests {
         }
     }
 
-    fn owing(numbers: &[u128]) -> Sweeper {
-        let mut sweeper = Sweeper::new(SweeperConfig {
+    fn owing(numbers: &[u128]) -> LostJobSweeper {
+        let mut sweeper = LostJobSweeper::new(SweeperConfig {
             judgement_limit: 10_000,
             ..SweeperConfig::default()
         });

@@ -24,12 +24,12 @@ pub struct WakeCandidate {
 
 /// Remembers the jobs that the announcements cannot show yet.
 #[derive(Debug, Default)]
-pub struct WakeSelector {
+pub struct JudgehostSelector {
     /// When each judgehost was first woken after an announcement, and how often since.
     woken: HashMap<String, (Millis, usize)>,
 }
 
-impl WakeSelector {
+impl JudgehostSelector {
     /// Chooses a judgehost, and counts the job towards its load.
     pub fn choose(
         &mut self,
@@ -76,7 +76,7 @@ mod tests {
     #[test]
     fn burst_of_jobs_wakes_each_free_slot_once() {
         let mut free = Vec::from_iter(hosts(0).iter().map(|host| host.slots - host.running));
-        let mut waking = WakeSelector::default();
+        let mut waking = JudgehostSelector::default();
         for now in 0..free.iter().sum::<usize>() as Millis {
             let name = waking.choose(hosts(now), "sum", now).unwrap();
             free[name.parse::<usize>().unwrap()] -= 1;
@@ -86,7 +86,7 @@ mod tests {
 
     #[test]
     fn idle_host_that_last_got_the_problem_is_woken_unless_it_is_silent() {
-        let mut waking = WakeSelector::default();
+        let mut waking = JudgehostSelector::default();
         let first = waking.choose(hosts(0), "sum", 0);
         assert_ne!(waking.choose(hosts(900), "sum", 900), first);
         assert_eq!(waking.choose(hosts(0), "sum", 2000), first);

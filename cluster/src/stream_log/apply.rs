@@ -17,7 +17,7 @@ use tokio::sync::Notify;
 use super::attach::{self, in_time};
 use super::detached::Detached;
 use super::folding::fold;
-use super::joining::{self, HistorySource};
+use super::joining::{self, PeerHistoryAccess};
 use super::reader::{QUIET, Reader, Received};
 use super::{Shared, StreamLog, catching_up, comparing, handover, rereading};
 use crate::broker::ConnectionPurpose;
@@ -28,14 +28,14 @@ const PAUSE: Duration = Duration::from_millis(200);
 
 /// Keeps the replica of `log` at the end of the stream, and in agreement with the other gateways.
 /// Runs forever.
-pub async fn run(log: StreamLog, source: HistorySource) {
+pub async fn run(log: StreamLog, source: PeerHistoryAccess) {
     tokio::join!(
         keep_attached(&log.shared, &source),
         comparing::run(&log.shared, &source)
     );
 }
 
-async fn keep_attached(shared: &Arc<Shared>, source: &HistorySource) {
+async fn keep_attached(shared: &Arc<Shared>, source: &PeerHistoryAccess) {
     let mut since: Option<Instant> = None;
     let mut knows_turns = false;
     shared.set_phase(HistoryPhase::Attaching);
@@ -96,7 +96,7 @@ async fn keep_attached(shared: &Arc<Shared>, source: &HistorySource) {
 async fn attached(
     shared: &Arc<Shared>,
     connection: &Connection,
-    source: &HistorySource,
+    source: &PeerHistoryAccess,
 ) -> Result<Infallible, Detached> {
     let state = shared.load_summary()?;
     let (last, reader) = in_time(async {

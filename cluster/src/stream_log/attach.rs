@@ -14,7 +14,7 @@ use super::reader::{PREFETCH, Reader, position};
 use super::{ECHO, Shared};
 use crate::broker::start_consumer;
 use crate::publisher::PublishError;
-use crate::rules::replica::{self, StartOffset, StreamComparison};
+use crate::rules::replica::{self, StartOffset, StreamContinuity};
 
 /// How much earlier than the replica's last read the survey of another stream begins. It allows for
 /// the difference between the clocks of the gateway and the broker.
@@ -34,13 +34,13 @@ pub(super) async fn resume(
     state: &ReplicaState,
     last: u64,
 ) -> Result<Option<Reader>, Detached> {
-    let stored = state.position.clone().map(|at| replica::Position {
+    let stored = state.position.clone().map(|at| replica::ReplicaPosition {
         offset: at.offset,
         anchor: at.anchor,
     });
     let resumes = |first: Option<(u64, &str)>| {
         replica::classify_first_delivery(stored.as_ref(), Some(last), first)
-            == StreamComparison::Resumed
+            == StreamContinuity::Resumed
     };
     if !resumes(None) {
         return Ok(None);

@@ -30,7 +30,7 @@ impl Shared {
     /// Addresses a message to the stream and to no queue.
     pub(crate) fn stream_only(&self, message: &StreamMessage, at: Timestamp) -> Message {
         Message {
-            exchange: self.topology.repair_exchange(),
+            exchange: self.topology.stream_repair_exchange(),
             key: String::new(),
             body: message.body(),
             properties: self.name_history(message.properties(at)),

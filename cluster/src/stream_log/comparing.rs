@@ -10,7 +10,7 @@ use uuid::Uuid;
 
 use super::Shared;
 use super::detached::Detached;
-use super::joining::HistorySource;
+use super::joining::PeerHistoryAccess;
 use crate::messages::StreamMessage;
 use crate::rules::history::{HistoryBase, HistoryPhase, Peer, StartMarker};
 use crate::rules::presence::Role;
@@ -20,7 +20,7 @@ const INTERVAL: Duration = Duration::from_secs(1);
 const MAX_COMPARED: u64 = 20_000;
 
 /// Runs forever.
-pub(super) async fn run(shared: &Shared, source: &HistorySource) {
+pub(super) async fn run(shared: &Shared, source: &PeerHistoryAccess) {
     let mut awaited = HashMap::new();
     let began = shared.clock.now();
     loop {
@@ -45,7 +45,7 @@ pub(super) async fn run(shared: &Shared, source: &HistorySource) {
 /// `awaited` has the announcements whose messages this replica had not reached at the last check.
 async fn check(
     shared: &Shared,
-    source: &HistorySource,
+    source: &PeerHistoryAccess,
     awaited: &mut HashMap<Uuid, Peer>,
 ) -> Result<(), Detached> {
     let aside = super::handover::blocking(&shared.store, Store::stores_set_aside).await?;
@@ -60,7 +60,7 @@ async fn check(
         return Ok(());
     };
     let peers = source.live_peers(&shared.name);
-    let instance = members.instance();
+    let instance = members.process_instance_id();
     let offset = |peer: &Peer| peer.standing.checkpoint.map(|checkpoint| checkpoint.offset);
     let mut serving = Vec::new();
     for peer in peers
@@ -102,7 +102,7 @@ async fn check(
 
 /// Returns the marker that starts a history from the stream itself. It replaces no other.
 pub(super) fn first_marker(store: &Store) -> Result<StreamMessage, StoreError> {
-    let newest = store.log().last_seq();
+    let newest = store.event_log().last_seq();
     // Other gateways may have purged somewhat more by the time that they read the marker.
     let purged = match store.expiry_cursor(CleanupTarget::Submissions)? {
         0 => 0,

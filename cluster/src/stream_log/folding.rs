@@ -74,7 +74,9 @@ pub(super) async fn replicate(
             }
         };
         let entries = prepared.entries(shared)?;
-        let folded = shared.store.replicate_with_callback(entries, notify);
+        let folded = shared
+            .store
+            .apply_replicated_entries_with_callback(entries, notify);
         match folded.await {
             Ok(folded) => return Ok(folded),
             // The store's thread is restarting after a failure, or is overloaded.

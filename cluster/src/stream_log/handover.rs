@@ -54,11 +54,11 @@ pub(super) async fn run(
     sink: Arc<dyn Sink>,
     restrictions: Option<&RevocationReplayer>,
 ) -> Result<(), Detached> {
-    for dir in store.previous_stores()? {
+    for dir in store.stores_awaiting_handover()? {
         let missing = || Detached::Store("this replica cannot repeat restrictions".to_owned());
         let restrictions = restrictions.ok_or_else(missing)?;
         let path = dir.clone();
-        let report = match blocking(store, move |store| store.open_previous(&path)).await {
+        let report = match blocking(store, move |store| store.open_previous_store(&path)).await {
             Ok(old) => {
                 let report = hand_over(&old, store, &sink, restrictions).await;
                 old.close();
@@ -87,7 +87,7 @@ async fn hand_over(
     let is_restore = new_state.restored_at > old_state.restored_at;
     // Clients and the followers of this log have seen these numbers. Until a history starts, an
     // older gateway may run, which would not skip them.
-    if old_state.seq > new.log().last_seq() && new_state.history.is_some() {
+    if old_state.seq > new.event_log().last_seq() && new_state.history.is_some() {
         let skip = StreamMessage::Skip(old_state.seq);
         sink.send(skip, new.clock().now()).await?;
     }

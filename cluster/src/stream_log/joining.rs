@@ -24,7 +24,7 @@ use super::reader::{Reader, Received};
 use crate::gateway::{Members, roster};
 use crate::messages::{CommitMessage, StreamMessage};
 use crate::rules::history::{
-    HistoryBase, HistoryPhase, Peer, RecoveryPlan, StartMarker, StreamSurvey,
+    HistoryBase, HistoryPhase, Peer, RecoveryPlan, StartMarker, UnappliedStreamScan,
 };
 use crate::rules::presence::Role;
 use crate::transfer::TransferClient;
@@ -43,7 +43,7 @@ const OUTDATED: Duration = Duration::from_secs(6);
 
 /// How a replica reaches the other gateways.
 #[derive(Clone, Default)]
-pub struct HistorySource {
+pub struct PeerHistoryAccess {
     /// Their announcements.
     pub members: Option<Arc<Members>>,
     /// Has this gateway announce itself at once.
@@ -57,7 +57,7 @@ pub struct HistorySource {
     pub restrictions: Option<RevocationReplayer>,
 }
 
-impl HistorySource {
+impl PeerHistoryAccess {
     /// Returns the live gateways other than `own`.
     pub(super) fn live_peers(&self, own: &str) -> Vec<Peer> {
         let Some(members) = &self.members else {
@@ -94,7 +94,7 @@ impl HistorySource {
 }
 
 /// Keeps an empty gateway from starting a cluster of its own beside one that has data.
-pub(super) async fn await_peers_with_data(shared: &Shared, source: &HistorySource) {
+pub(super) async fn await_peers_with_data(shared: &Shared, source: &PeerHistoryAccess) {
     if !shared.load_summary().is_ok_and(|state| state.is_empty) || source.members.is_none() {
         return;
     }
@@ -117,7 +117,7 @@ pub(super) async fn await_peers_with_data(shared: &Shared, source: &HistorySourc
 pub(super) async fn join(
     shared: &Shared,
     connection: &Connection,
-    source: &HistorySource,
+    source: &PeerHistoryAccess,
 ) -> Result<(), Detached> {
     tracing::warn!("the stream is not the one this replica knows; looking for its history");
     let own = shared.load_summary()?;
@@ -231,7 +231,7 @@ pub(super) fn phase_of(plan: &RecoveryPlan) -> HistoryPhase {
 
 /// Takes the snapshot of a gateway from which this one differs. If that gateway stops serving, this
 /// one goes on with its own data, so that a difference never leaves the cluster without a gateway.
-pub(super) async fn yield_to(shared: &Shared, source: &HistorySource, peer: &str) {
+pub(super) async fn yield_to(shared: &Shared, source: &PeerHistoryAccess, peer: &str) {
     tracing::error!(
         peer,
         "this gateway differs from another one, and takes its snapshot"
@@ -281,14 +281,14 @@ async fn begin_survey(
     shared: &Shared,
     connection: &Connection,
     own: &ReplicaState,
-) -> Result<(StreamSurvey, Reader), Detached> {
+) -> Result<(UnappliedStreamScan, Reader), Detached> {
     let end = last_offset(shared, connection).await?;
     let resumed = resume(shared, connection, own, end).await?;
-    let survey = StreamSurvey {
+    let survey = UnappliedStreamScan {
         first: first_offset(shared, connection).await?,
         has_position: resumed.is_some() && own.position.is_some(),
         running: running_gateways(&shared.store)?,
-        ..StreamSurvey::default()
+        ..UnappliedStreamScan::default()
     };
     match resumed {
         Some(reader) => Ok((survey, reader)),
@@ -302,12 +302,12 @@ pub(super) fn running_gateways(store: &Store) -> Result<Vec<String>, Detached> {
     let known = known.map_err(|error| Detached::Store(actors::format_error_chain(&error)))?;
     let running = known
         .into_iter()
-        .filter(|(_, gateway)| gateway.may_be_ahead());
+        .filter(|(_, gateway)| gateway.may_have_newer_changes());
     Ok(running.map(|(name, _)| name).collect())
 }
 
 async fn read_on(
-    survey: &mut StreamSurvey,
+    survey: &mut UnappliedStreamScan,
     reader: &mut Reader,
     own: &ReplicaState,
 ) -> Result<(), Detached> {
@@ -332,7 +332,7 @@ async fn read_on(
     }
 }
 
-pub(super) fn note(survey: &mut StreamSurvey, own: &ReplicaState, received: &Received) {
+pub(super) fn note(survey: &mut UnappliedStreamScan, own: &ReplicaState, received: &Received) {
     survey.named.extend(received.history);
     survey.has_client_writes |= received.message.as_ref().is_some_and(is_client_write);
     survey.record_message(own, &received.position, received.start_marker());
@@ -365,7 +365,11 @@ pub(super) async fn adopt(shared: &Shared, marker: StartMarker) -> Result<(), De
 }
 
 /// Replaces the store with the snapshot of one of these gateways.
-async fn fetch(shared: &Shared, source: &HistorySource, names: &[String]) -> Result<(), String> {
+async fn fetch(
+    shared: &Shared,
+    source: &PeerHistoryAccess,
+    names: &[String],
+) -> Result<(), String> {
     let transfer = source
         .peers
         .as_ref()
@@ -396,9 +400,12 @@ pub(super) async fn import(shared: &Shared, file: &Path) -> Result<(), Detached>
     tracing::info!("a peer's snapshot was taken over");
     let is_blank = shared.standing.state.lock().is_blank.replace(false);
     if is_blank == Some(true)
-        && let Some(newest) = shared.store.previous_stores()?.pop()
+        && let Some(newest) = shared.store.stores_awaiting_handover()?.pop()
     {
-        blocking(&shared.store, move |store| store.discard_previous(&newest)).await?;
+        blocking(&shared.store, move |store| {
+            store.discard_previous_store(&newest)
+        })
+        .await?;
     }
     Ok(())
 }

@@ -29,7 +29,7 @@ impl Shared {
             .with_type(SUBMISSIONS_RELEASED_TYPE.into())
             .with_message_id(id.as_str().into());
         let marker = Message {
-            exchange: self.topology.repair_exchange(),
+            exchange: self.topology.stream_repair_exchange(),
             key: String::new(),
             body: b"[]".to_vec(),
             properties: with_header(

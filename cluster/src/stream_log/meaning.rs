@@ -211,7 +211,7 @@ impl Shared {
             Some(StreamMessage::Accepted(envelope)) => {
                 let deferral = envelope.deferred.then(|| DeferralChange::Deferred {
                     submission: envelope.id(),
-                    note: envelope.job_metadata().bytes(),
+                    note: envelope.job_metadata().to_bytes(),
                 });
                 (self.accepted(envelope)?.into_iter().collect(), deferral)
             }
@@ -296,7 +296,7 @@ fn aside(message: &StreamMessage) -> Option<UnsequencedData> {
     let note = envelope
         .reply
         .as_ref()
-        .map(|_| envelope.job_metadata().bytes());
+        .map(|_| envelope.job_metadata().to_bytes());
     let note = note.filter(|note| note.len() <= MAX_NOTE_BYTES)?;
     Some(UnsequencedData::Note(envelope.id(), note))
 }

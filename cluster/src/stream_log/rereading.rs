@@ -76,7 +76,7 @@ async fn fold(shared: &Shared, group: &[Received]) -> Result<(), Detached> {
                     .await
                     .map_err(of_store)?;
                 store
-                    .log()
+                    .event_log()
                     .append(message.events())
                     .await
                     .map_err(of_store)?;

@@ -21,7 +21,7 @@ use std::time::Duration;
 use actors::contests::LoadedContestFiles;
 use judging::ids::{ContentHash, Timestamp};
 use store::retention::policy::RetentionConfig;
-use store::{ExportSink, Loader};
+use store::{DatabaseLoader, ExportSink};
 use supervision::clock::{Clock, ManualClock};
 
 use self::gateway::{Gateway, Mode};
@@ -238,11 +238,12 @@ impl World {
         self.stop_all();
         self.lose_stream(0);
         self.gateways[at].wipe();
-        let mut loader = Loader::create(&self.gateways[at].dir.path().join("store")).unwrap();
+        let mut loader =
+            DatabaseLoader::create(&self.gateways[at].dir.path().join("store")).unwrap();
         backup
             .0
             .iter()
-            .for_each(|rows| loader.add_exported(rows).unwrap());
+            .for_each(|rows| loader.add_exported_rows(rows).unwrap());
         loader.mark_restored(self.clock.now()).unwrap();
         loader.finish().unwrap();
         self.gateways[at].start(Mode::Gateway);

@@ -124,7 +124,7 @@ impl Shared {
     /// Reads the state of the store, before the replica attaches.
     pub(super) fn load_summary(&self) -> Result<ReplicaState, Detached> {
         let mut stored = self.store.replica_state()?;
-        if !self.store.previous_stores()?.is_empty() {
+        if !self.store.stores_awaiting_handover()?.is_empty() {
             self.lose_history(
                 "this gateway is comparing its old store with the cluster's data".to_owned(),
             );
@@ -148,7 +148,7 @@ impl Shared {
         after: Position,
     ) -> Result<(), Detached> {
         self.store
-            .start_history(history.clone(), origin, after)
+            .start_following_history(history.clone(), origin, after)
             .await?;
         tracing::info!(history = %history.id, predecessor = ?history.earlier.first(), "a history has started");
         let mut state = self.standing.state.lock();

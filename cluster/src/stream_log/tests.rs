@@ -90,7 +90,12 @@ async fn submission_that_repeats_an_idempotency_key_counts_as_applied() {
         restored: false,
         key_free_at: None,
     });
-    let folded = log.shared.store.replicate(entries.collect()).await.unwrap();
+    let folded = log
+        .shared
+        .store
+        .apply_replicated_entries(entries.collect())
+        .await
+        .unwrap();
     assert!(!folded[1].applied, "it never was");
     let has = |submission: Submission| {
         let (envelope, _) = Envelope::pack(submission);

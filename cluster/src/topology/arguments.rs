@@ -2,7 +2,9 @@
 
 use lapin::types::{AMQPValue, FieldTable};
 
-use super::{PASSED_ROUTING_KEY, POOL_KINDS, PRIORITIES, Topology, UNLIMITED_DELIVERIES};
+use super::{
+    POOL_KINDS, PRIORITY_QUEUE_SUFFIXES, Topology, UNLIMITED_DELIVERIES, UNSTARTED_JOB_ROUTING_KEY,
+};
 
 /// Redeliveries of a job before it goes to quarantine.
 const JOB_LIMIT: i64 = 3;
@@ -107,7 +109,7 @@ impl Topology {
             Queue::new(
                 self.dead_letter_queue(),
                 Arguments::quorum(UNLIMITED_DELIVERIES),
-                vec![bind(&dlx, "dead"), bind(&main, PASSED_ROUTING_KEY)],
+                vec![bind(&dlx, "dead"), bind(&main, UNSTARTED_JOB_ROUTING_KEY)],
             ),
             Queue::new(
                 self.invalid_message_queue(),
@@ -153,7 +155,7 @@ impl Topology {
                 arguments,
                 vec![bind(&dlx, &key)],
             ));
-            for priority in PRIORITIES {
+            for priority in PRIORITY_QUEUE_SUFFIXES {
                 // No length limit and no TTL: admission control bounds the queue, and an accepted
                 // job is never dropped.
                 let arguments = Arguments::quorum(JOB_LIMIT).dead_letters(self, key.clone());
@@ -179,7 +181,7 @@ impl Topology {
 
     fn bindings_of_the_stream(&self) -> Vec<Binding> {
         let exact = POOL_KINDS.iter().flat_map(|pool| {
-            PRIORITIES
+            PRIORITY_QUEUE_SUFFIXES
                 .iter()
                 .map(move |priority| Self::job_routing_key(pool, priority))
         });
@@ -191,7 +193,7 @@ impl Topology {
             })
             .collect();
         bindings.push(Binding {
-            exchange: self.repair_exchange(),
+            exchange: self.stream_repair_exchange(),
             key: String::new(),
         });
         bindings

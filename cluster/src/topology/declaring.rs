@@ -25,8 +25,8 @@ pub(super) fn exchanges(topology: &Topology) -> [(String, ExchangeKind); 6] {
         (topology.exchange(), ExchangeKind::Topic),
         (topology.intake_exchange(), ExchangeKind::Topic),
         (topology.dead_letter_exchange(), ExchangeKind::Direct),
-        (topology.repair_exchange(), ExchangeKind::Fanout),
-        (topology.live_exchange(), ExchangeKind::Topic),
+        (topology.stream_repair_exchange(), ExchangeKind::Fanout),
+        (topology.live_progress_exchange(), ExchangeKind::Topic),
         (topology.wake_exchange(), ExchangeKind::Topic),
     ]
 }
@@ -185,13 +185,13 @@ pub(super) async fn declare_live(
 ) -> Result<String, BrokerError> {
     let name = declare_transient(
         channel,
-        &topology.live_exchange(),
+        &topology.live_progress_exchange(),
         node,
         Arguments::transient(1000, 10_000),
     )
     .await?;
     for key in keys {
-        bind(channel, &name, &topology.live_exchange(), key).await?;
+        bind(channel, &name, &topology.live_progress_exchange(), key).await?;
     }
     Ok(name)
 }

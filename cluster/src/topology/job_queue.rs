@@ -18,7 +18,7 @@ impl JobQueue {
     /// Returns the queue of a submission. Queues are FIFO, so a run that a client is waiting for
     /// goes to the high-priority queue.
     pub(crate) fn of(pool: PoolKind, submission: &Submission) -> Self {
-        let priority = if submission.is_awaited() {
+        let priority = if submission.is_awaited_by_user() {
             Priority::High
         } else {
             submission.priority

@@ -13,7 +13,7 @@ use std::io;
 
 use judging::ids::{ContentHash, ProblemId};
 use judging::packages::{self, ProblemPackage};
-use store::ObjectTier;
+use store::ObjectStoreTier;
 use store::bucket::{Bucket, BucketError};
 
 use super::assembly::Assembly;
@@ -39,7 +39,7 @@ pub struct PackageBucket {
 impl PackageBucket {
     /// Uses the bucket and the prefix of `tier`.
     #[must_use]
-    pub fn new(tier: ObjectTier) -> Self {
+    pub fn new(tier: ObjectStoreTier) -> Self {
         let root = format!("{}/packages", tier.prefix.trim_end_matches('/'));
         Self {
             bucket: tier.bucket,
@@ -78,7 +78,8 @@ impl PackageBucket {
         }
         // A sweep that has just ended may have removed it, if this version was once deleted.
         self.bucket.put_all(vec![object])?;
-        let mut stored = HashSet::<String>::from_iter(self.bucket.names_in(&self.files(id))?);
+        let mut stored =
+            HashSet::<String>::from_iter(self.bucket.object_names_in(&self.files(id))?);
         let files = manifest.files.iter();
         let (small, large) =
             by_size(files.filter(|file| stored.insert(file.content.hash.to_string())));

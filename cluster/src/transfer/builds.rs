@@ -23,7 +23,7 @@ use uuid::Uuid;
 
 pub use self::queue::{BuildQueue, unpack_tests};
 pub use self::trials::{
-    TRIAL_TIMEOUT, TRIALS_CAPABILITY, TrialClaim, TrialReport, UploadCheckQueue,
+    TrialClaim, TrialReport, UPLOAD_CHECK_CAPABILITY, UPLOAD_CHECK_TIMEOUT, UploadCheckQueue,
 };
 pub use self::worker::BuildWorker;
 

@@ -127,7 +127,7 @@ impl Secret {
 
     /// Sets the certificate authorities of the gateways. By default, none is trusted.
     #[must_use]
-    pub fn with_authorities(self, authorities: Vec<CertificateDer<'static>>) -> Self {
+    pub fn with_ca_certificates(self, authorities: Vec<CertificateDer<'static>>) -> Self {
         Self {
             authorities: authorities.into(),
             ..self
@@ -136,7 +136,7 @@ impl Secret {
 
     /// Returns the certificate authorities of the gateways.
     #[must_use]
-    pub fn authorities(&self) -> Vec<CertificateDer<'static>> {
+    pub fn ca_certificates(&self) -> Vec<CertificateDer<'static>> {
         self.authorities.to_vec()
     }
 

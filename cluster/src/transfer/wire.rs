@@ -64,13 +64,13 @@ pub fn snapshot_path() -> String {
 
 /// Returns the path at which a judgehost claims the trial of an upload.
 #[must_use]
-pub fn trials_path() -> String {
+pub fn upload_checks_path() -> String {
     format!("{BASE_PATH}/trials")
 }
 
 /// Returns the path for the result of a claimed trial.
 #[must_use]
-pub fn trial_report_path(token: uuid::Uuid) -> String {
+pub fn upload_check_report_path(token: uuid::Uuid) -> String {
     format!("{BASE_PATH}/trials/{token}/report")
 }
 

@@ -15,7 +15,7 @@ use judging::submissions::{Priority, SourceFile, Submission};
 use judging::verdicts::Verdict;
 use proptest::prelude::*;
 use store::event_log::EventLog;
-use store::{Position, ReplicatedEntry, State as StoreState, Store, StoreConfig};
+use store::{Position, ReplicatedEntry, Store, StoreConfig, SubmissionState as StoreState};
 use supervision::clock::SystemClock;
 use supervision::{Faults, Supervision};
 use uuid::Uuid;
@@ -200,7 +200,11 @@ impl Pair {
             at: Timestamp(3_000_000),
             events,
         };
-        let by_store = self.store.replicate(vec![entry]).await.expect("it folds");
+        let by_store = self
+            .store
+            .apply_replicated_entries(vec![entry])
+            .await
+            .expect("it folds");
         let last = folded.last() == Some(&Folded::Applied);
         assert_eq!(
             (by_store[0].seq, by_store[0].applied),
@@ -235,7 +239,7 @@ impl Pair {
             .collect();
         due.sort_unstable();
         assert_eq!(due, self.model.pending().collect::<Vec<_>>());
-        assert_eq!(self.store.log().last_seq(), self.applied);
+        assert_eq!(self.store.event_log().last_seq(), self.applied);
     }
 }
 

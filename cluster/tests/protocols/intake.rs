@@ -11,7 +11,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use cluster::intake::acceptor::{Accepted, Refused};
+use cluster::intake::acceptor::{AcceptedRequest, IntakeRefusal};
 use cluster::intake::{Code, HeaderValue, IntakeBounds, ProblemDetails};
 use fixture::{Fixture, Script, hello, submission, taken, verdict, verdict_reply};
 use lapin::BasicProperties;
@@ -49,7 +49,7 @@ async fn submission_message_is_accepted_answered_and_acknowledged() {
 #[tokio::test]
 async fn a_message_sent_again_is_answered_with_the_verdict() {
     let script = Script::of(|request, before| {
-        Ok(Accepted {
+        Ok(AcceptedRequest {
             repeated: before > 0,
             verdict: (before > 0).then(|| verdict(request.id)),
             ..taken()
@@ -126,7 +126,7 @@ async fn parked_message_is_not_routed_by_its_cc_header() {
 async fn submission_for_an_unknown_problem_is_rejected_and_parked() {
     let script = Script::of(|request, _| {
         let message = format!("there is no problem {}", submission(request).problem);
-        Err(Refused::Never(
+        Err(IntakeRefusal::Never(
             ProblemDetails::new(Code::UnknownProblem, message).with_pointer("/problem"),
         ))
     });
@@ -147,7 +147,7 @@ async fn deferred_message_does_not_block_later_messages() {
     let asked = Arc::clone(&may_pass);
     let script = Script::of(move |request, _| {
         if request.message_id == "slow" && !asked.load(Ordering::SeqCst) {
-            return Err(Refused::Later {
+            return Err(IntakeRefusal::Later {
                 retry_after: Duration::from_millis(60),
             });
         }
@@ -173,7 +173,7 @@ async fn deferred_message_does_not_block_later_messages() {
 /// More messages are deferred than the prefetch count, as happens to low priority under load.
 #[tokio::test]
 async fn urgent_submission_overtakes_deferred_ones() {
-    let later = Refused::Later {
+    let later = IntakeRefusal::Later {
         retry_after: Duration::from_secs(30),
     };
     let script = Script::of(move |request, _| match request.priority {
@@ -194,7 +194,7 @@ async fn urgent_submission_overtakes_deferred_ones() {
 
 #[tokio::test]
 async fn deferred_messages_are_requeued_when_the_gateway_stops() {
-    let later = Refused::Later {
+    let later = IntakeRefusal::Later {
         retry_after: Duration::from_secs(30),
     };
     let fixture = Fixture::new(Script::of(move |_, _| Err(later.clone()))).await;
@@ -221,7 +221,7 @@ async fn gateway_that_cannot_accept_leaves_messages_in_the_queue() {
 
 #[tokio::test]
 async fn message_that_expires_while_deferred_is_rejected() {
-    let later = Refused::Later {
+    let later = IntakeRefusal::Later {
         retry_after: Duration::from_millis(50),
     };
     let fixture = Fixture::new(Script::of(move |_, _| Err(later.clone()))).await;
@@ -237,7 +237,7 @@ async fn message_that_expires_while_deferred_is_rejected() {
 /// The broker silently dead-letters a message that is requeued too often.
 #[tokio::test]
 async fn message_deferred_for_too_long_is_rejected_as_overloaded() {
-    let later = Refused::Later {
+    let later = IntakeRefusal::Later {
         retry_after: Duration::from_millis(50),
     };
     let bounds = IntakeBounds {

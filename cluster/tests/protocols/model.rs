@@ -271,7 +271,7 @@ mod tests {
         state.fold(&judged(1, 1, 3));
         let amendment = rejudging(first.submission, 1);
         let copy = StreamEvent::Judged {
-            judgement: amendment.required_verdicts()[1],
+            judgement: amendment.prerequisite_judgements()[1],
             payload: 7,
             verdict: 5,
         };

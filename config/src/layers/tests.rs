@@ -6,12 +6,12 @@ fn sources(
     file: &str,
     environment: &[(&str, &str)],
     flags: &[(&str, &str, &str)],
-) -> (tempfile::TempDir, Sources) {
+) -> (tempfile::TempDir, ConfigSources) {
     let dir = tempfile::tempdir().unwrap();
     let path = dir.path().join("gavel.toml");
     std::fs::write(&path, file).unwrap();
     let own = |text: &&str| (*text).to_owned();
-    let sources = Sources {
+    let sources = ConfigSources {
         file: Some(path),
         environment: environment
             .iter()
@@ -134,9 +134,9 @@ fn broken_toml_and_a_missing_file_name_the_file() {
             .to_string()
             .contains("gavel.toml")
     );
-    let missing = Sources {
+    let missing = ConfigSources {
         file: Some("/nonexistent/gavel.toml".into()),
-        ..Sources::default()
+        ..ConfigSources::default()
     };
     assert!(
         load(&missing)

@@ -82,7 +82,9 @@ fn team_window_is_capped_by_the_contest_end_and_round_trips_through_records() {
     );
     let mut assembly = ContestAssembler::default();
     for write in diff_writes(None, &contest).concat() {
-        assembly.set(split_key(&write.key).1, &write.value).unwrap();
+        assembly
+            .apply_record(split_key(&write.key).1, &write.value)
+            .unwrap();
     }
     assert_eq!(assembly.contest(&contest.id), Some(contest));
 }

@@ -19,7 +19,7 @@ use super::objects::{
 };
 use super::{Feed, FeedError};
 use crate::contest_api::{Version, scoreboard_rows};
-use crate::scoreboards::{Change, Outcome, Row, Scoreboard, View};
+use crate::scoreboards::{Outcome, Row, Scoreboard, ScoreboardEvent, View};
 use crate::{Contest, ContestProblem, Schedule, Scoring, Settings, Team};
 
 const STATES: [&str; 6] = [
@@ -108,14 +108,14 @@ impl Feed {
         });
         for (number, (ms, id, one)) in (0..).zip(&counted) {
             let submission = SubmissionId(Uuid::from_u128(number));
-            board.apply(&Change::Submitted {
+            board.apply(&ScoreboardEvent::Submitted {
                 submission,
                 team: one.team.as_deref().unwrap_or_default().into(),
                 problem: one.problem.as_str().into(),
                 at: Timestamp(ms - self.clock_of(one, &contest).start),
             });
             if let Some(judgement) = current.get(id) {
-                board.apply(&Change::Judged {
+                board.apply(&ScoreboardEvent::Judged {
                     judgement: JudgementId::first(submission),
                     outcome: self.outcome(judgement, one, contest.settings.scoring, &mut warnings),
                 });
@@ -124,7 +124,7 @@ impl Feed {
         for (team, minutes) in self.supplement.iter().flat_map(|it| &it.penalty_minutes) {
             let team = team.clone();
             let minutes = (*minutes).min(u32::MAX.into());
-            board.apply(&Change::Penalised { team, minutes });
+            board.apply(&ScoreboardEvent::Penalised { team, minutes });
         }
         // After a pause, the contest's clock is as if it had started later.
         let origin = counted.last().and_then(|(ms, _, it)| Some(it.time?.0 - ms));

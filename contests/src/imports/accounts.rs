@@ -164,9 +164,9 @@ fn read_sheet(bytes: &[u8]) -> Result<Sheet, SheetError> {
     let is_standard = |name: &str| is_among(name, &STANDARD);
     let is_known = |name: &str| is_standard(name) || is_among(name, &[LOGIN, PASSWORD]);
     let is_login = |name: &String| is_among(name, &[STANDARD_LOGIN]);
-    match Sheet::read_long_list(bytes, |name| is_standard(name).into()) {
+    match Sheet::read_with_higher_limits(bytes, |name| is_standard(name).into()) {
         Ok(sheet) if sheet.headings.iter().any(is_login) => Ok(sheet),
-        _ => Sheet::read_long_list(bytes, |name| is_known(name).into()),
+        _ => Sheet::read_with_higher_limits(bytes, |name| is_known(name).into()),
     }
 }
 
@@ -206,14 +206,14 @@ fn cell<'a>(row: &'a Row, name: &str) -> Option<&'a String> {
 fn yaml_cell(value: &Value) -> String {
     match value {
         Value::Array(all) => Vec::from_iter(all.iter().map(yaml_cell)).join(" "),
-        other => yaml::text(other).unwrap_or_default(),
+        other => yaml::scalar_as_string(other).unwrap_or_default(),
     }
 }
 
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::imports::{AccountKind, ExistingRoster, Import, Layout};
+    use crate::imports::{AccountKind, ExistingRoster, Import, SheetLayout};
 
     fn read(text: &str) -> Result<AccountList, AccountListError> {
         match text.starts_with('-') {
@@ -246,7 +246,7 @@ mod tests {
             check(&text, &["ada:secret:judge:"]);
             let import = Import::of_sheet(
                 text.as_bytes(),
-                &Layout::default(),
+                &SheetLayout::default(),
                 &ExistingRoster::default(),
             );
             let account = &import.accounts[0];

@@ -111,7 +111,7 @@ fn settings(
     });
 
     let languages = entry.take(&["languages"]).and_then(|value| {
-        let names = yaml::texts(&value);
+        let names = yaml::list_as_strings(&value);
         if names.is_none() {
             notes.warn(format!(
                 "{}: languages is no list of ids, and is ignored",

@@ -48,7 +48,7 @@ impl Entry {
     }
 
     pub(super) fn text(&mut self, keys: &[&str], notes: &mut ImportDiagnostics) -> Option<String> {
-        self.typed(keys, "text", notes, yaml::text)
+        self.typed(keys, "text", notes, yaml::scalar_as_string)
     }
 
     pub(super) fn flag(&mut self, key: &str, notes: &mut ImportDiagnostics) -> Option<bool> {
@@ -62,7 +62,7 @@ impl Entry {
         notes: &mut ImportDiagnostics,
     ) -> Option<Vec<String>> {
         self.typed(keys, "a list of names", notes, |value| {
-            yaml::texts(value).or_else(|| Some(vec![yaml::text(value)?]))
+            yaml::list_as_strings(value).or_else(|| Some(vec![yaml::scalar_as_string(value)?]))
         })
     }
 

@@ -273,7 +273,8 @@ pub(super) fn team(
     let name = entry.text(&["name"], notes);
     // The Contest API has coordinates here, to which DOMjudge adds a description.
     let location = entry.take(&["location", "room"]);
-    let location = location.and_then(|it| yaml::text(it.get("description").unwrap_or(&it)));
+    let location =
+        location.and_then(|it| yaml::scalar_as_string(it.get("description").unwrap_or(&it)));
     let statuses = "ranked, unranked, hidden or disqualified";
     let status = entry.typed(&["status"], statuses, notes, as_in_json);
     let body = TeamBody {

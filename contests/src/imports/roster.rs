@@ -11,7 +11,7 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 
 use judging::times::format_reltime;
 
-use self::columns::{ADVICE, Field, Layout, Roster};
+use self::columns::{ADVICE, Field, Roster, SheetLayout};
 use self::matching::{ExistingRoster, Matcher};
 use super::accounts::role_name;
 use super::{AccountKind, Import, ListedAccount, ListedTeam, is_unsupported_account_type};
@@ -95,7 +95,7 @@ impl Entry {
 impl Import {
     /// Reads a spreadsheet.
     #[must_use]
-    pub fn of_sheet(bytes: &[u8], layout: &Layout, known: &ExistingRoster) -> Self {
+    pub fn of_sheet(bytes: &[u8], layout: &SheetLayout, known: &ExistingRoster) -> Self {
         let mut import = Self::default();
         let read = layout.read(bytes);
         if let Err(reason) = read.and_then(|it| import.read_roster(&it, known)) {

@@ -38,7 +38,7 @@ fn lines(import: &Import) -> Vec<String> {
 fn sheet(text: &str) -> Import {
     Import::of_sheet(
         text.as_bytes(),
-        &Layout::default(),
+        &SheetLayout::default(),
         &ExistingRoster::default(),
     )
 }

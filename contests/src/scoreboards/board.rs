@@ -221,7 +221,7 @@ impl Board {
     }
 
     pub(super) fn column(&self, problem: &ProblemId, contest: &Contest) -> Option<usize> {
-        let name = problem.name_for(&contest.tenant);
+        let name = problem.name_seen_by_tenant(&contest.tenant);
         self.problem_index.get(name).copied()
     }
 
@@ -234,7 +234,7 @@ impl Board {
         let is_hidden = self.view == View::Public && is_late && !history.is_thawed;
         let (_, outcome) = entry.judged.as_ref()?;
         (!is_hidden && outcome.verdict != Verdict::Je).then(|| {
-            match rule.valuation.apply(outcome) {
+            match rule.valuation.convert_to_contest_points(outcome) {
                 Cow::Borrowed(_) => Arc::clone(outcome),
                 Cow::Owned(valued) => Arc::new(valued),
             }

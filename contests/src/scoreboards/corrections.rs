@@ -7,13 +7,17 @@ use std::time::Duration;
 use judging::ids::SubmissionId;
 
 use super::board::Board;
-use super::{Change, Entry, ProblemValuation, Row, Scoreboard, ScoreboardInputs, View};
+use super::{Entry, ProblemValuation, Row, Scoreboard, ScoreboardEvent, ScoreboardInputs, View};
 use crate::{Contest, Scoring};
 
 impl ScoreboardInputs {
     /// Returns the jury's rows under a version of the contest, after further changes.
     #[must_use]
-    pub fn rows_after_changes(mut self, contest: Arc<Contest>, changes: &[Change]) -> Vec<Row> {
+    pub fn rows_after_changes(
+        mut self,
+        contest: Arc<Contest>,
+        changes: &[ScoreboardEvent],
+    ) -> Vec<Row> {
         self.contest = contest;
         if changes.is_empty() {
             return Board::new(&self, View::Jury).rows(&self);
@@ -55,7 +59,7 @@ impl Contest {
         let one = &self.schedule;
         let two = &other.schedule;
         rules(self) != rules(other)
-            || !one.has_same_clocks(two)
+            || !one.has_same_team_clocks(two)
             || one.final_entries != two.final_entries
             || self.teams.differences(&other.teams).next().is_some()
     }

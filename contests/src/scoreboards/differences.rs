@@ -67,7 +67,7 @@ impl StandingsDiff {
     }
 
     /// Returns the shifts that may concern the lines of a window of the older version.
-    pub fn shifts(&self, window: &RowWindow<'_>) -> Vec<RankShift> {
+    pub fn rank_shifts(&self, window: &RowWindow<'_>) -> Vec<RankShift> {
         let concerns = |shift: &&Shift| {
             window.ends.is_some_and(|(first, last)| {
                 last.score > shift.after && shift.through.is_none_or(|it| first.score <= it)
@@ -79,13 +79,13 @@ impl StandingsDiff {
 
     /// Returns whether a line that did not change may have another rank.
     #[must_use]
-    pub fn has_shifts(&self) -> bool {
+    pub fn has_rank_shifts(&self) -> bool {
         !self.shifts.is_empty()
     }
 
     /// Estimates the number of rows whose content or rank has changed.
     #[must_use]
-    pub fn row_count(&self) -> usize {
+    pub fn estimated_changed_rows(&self) -> usize {
         let shifts = self.shifts.iter().map(|it| &it.ranks);
         let overall = shifts.filter(|it| it.group.is_none());
         self.added.len() + overall.map(|it| it.to + 1 - it.from).sum::<u32>() as usize

@@ -172,11 +172,11 @@ impl Game {
             Correction::RemoveTeam(id) => drop(contest.teams.remove(&id.into())),
             Correction::RemoveProblem => contest.problems.truncate(1),
         }
-        contest.update_overtime();
+        contest.update_longest_extra_time();
         Self { contest, results }
     }
 
-    fn changes(&self) -> Vec<Change> {
+    fn changes(&self) -> Vec<ScoreboardEvent> {
         self.results
             .iter()
             .flat_map(KeptResult::scoreboard_changes)
@@ -221,7 +221,7 @@ impl Game {
         let cells = TEAMS
             .iter()
             .flat_map(|team| ["p", "q"].map(|problem| (*team, problem)));
-        let history = board.history();
+        let history = board.inputs();
         cells
             .map(|(team, problem)| history.subtask_total(&team.into(), &problem.into(), now))
             .collect()
@@ -238,9 +238,9 @@ impl Game {
                         max_score: outcome.max_score,
                         ..ScoreScale::default()
                     };
-                    scale.solves(outcome.verdict, outcome.score)
+                    scale.counts_as_solved(outcome.verdict, outcome.score)
                 };
-                let history = board.history();
+                let history = board.inputs();
                 let total = history.subtask_total(&row.team_id, &cell.problem_id, Timestamp(0));
                 let is_solved = self.outcomes(&row, cell).iter().any(solves)
                     || total.is_some_and(|total| total.solved_at.is_some());
@@ -282,7 +282,7 @@ impl Game {
         let has_solution = all.iter().any(|it| it.score.is_none_or(|it| it >= 100.0));
         let has_all_subtasks = [0, 1].into_iter().any(|version| {
             let own = || all.iter().filter(|it| it.scheme == Some(version));
-            (0..3).all(|number| own().any(|it| it.earned_subtasks()[number].1 > 0.0))
+            (0..3).all(|number| own().any(|it| it.base_subtasks_for_override()[number].1 > 0.0))
         });
         assert!(!cell.solved || has_solution || has_all_subtasks);
         assert_eq!(
@@ -365,7 +365,7 @@ proptest! {
         let mut board = Scoreboard::new(Arc::new(game.contest.clone()));
         let before = game.update(&mut board);
         let next = game.with(one.clone());
-        let history = board.history().clone();
+        let history = board.inputs().clone();
         let is_affected = history.is_affected_by_edit(&game.contest, &next.contest);
         let preview = history.rows_after_changes(Arc::new(next.contest.clone()), &next.changes());
         prop_assert_eq!(&next.update(&mut board), &preview);

@@ -108,20 +108,20 @@ impl World {
             Step::Withdraw(which) => {
                 self.tries.remove(which.get(&ids));
                 let submission = SubmissionId(Uuid::from_u128(*which.get(&ids)));
-                Change::Withdrawn { submission }
+                ScoreboardEvent::Withdrawn { submission }
             }
             Step::Penalise(team, minutes) => {
                 self.penalties.insert(TEAMS[team], minutes);
                 let team = TEAMS[team].into();
-                Change::Penalised { team, minutes }
+                ScoreboardEvent::Penalised { team, minutes }
             }
             Step::Thaw => {
                 self.is_thawed = true;
-                Change::Thawed
+                ScoreboardEvent::Thawed
             }
             edit => {
                 self.edit(edit);
-                self.contest.update_overtime();
+                self.contest.update_longest_extra_time();
                 self.is_thawed &= self.contest.has_same_setup(board.contest());
                 return board.replace_contest(Arc::new(self.contest.clone()), Timestamp(0));
             }

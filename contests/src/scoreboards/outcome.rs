@@ -1,7 +1,7 @@
 //! What scoring needs to know about a judgement.
 
 use judging::amendments::{Amendment, OVERRIDE_MESSAGE, SubtaskScores};
-use judging::grading::{PartScore, ScoreScale, ScoringScheme};
+use judging::grading::{GroupOrSubtaskScore, ScoreScale, ScoringScheme};
 use judging::judgements::VerdictReport;
 use judging::packages::Subtask;
 use judging::verdicts::Verdict;
@@ -95,7 +95,7 @@ impl Outcome {
 
     /// Returns the subtasks from which a further override starts.
     #[must_use]
-    pub fn earned_subtasks(&self) -> &[(String, f64)] {
+    pub fn base_subtasks_for_override(&self) -> &[(String, f64)] {
         match self.earned.is_empty() {
             true => &self.subtasks,
             false => &self.earned,
@@ -106,7 +106,7 @@ impl Outcome {
     /// nothing says which of them have lost points.
     #[must_use]
     pub fn counted_subtasks(&self) -> &[(String, f64)] {
-        let earned = self.earned_subtasks();
+        let earned = self.base_subtasks_for_override();
         let sum = earned.iter().map(|it| it.1).sum();
         let is_reached = self.score.is_none_or(|it| it > sum || is_close(sum, it));
         if self.verdict == Verdict::Ac && is_reached {
@@ -145,11 +145,14 @@ impl Outcome {
     /// Grades the subtasks again from the runs. Returns none unless their sum is the score. A
     /// subtask without a score counts as 0.
     #[must_use]
-    pub fn regrade_subtasks(report: &VerdictReport, scheme: &ScoringScheme) -> Vec<PartScore> {
+    pub fn regrade_subtasks(
+        report: &VerdictReport,
+        scheme: &ScoringScheme,
+    ) -> Vec<GroupOrSubtaskScore> {
         let Some(score) = report.score else {
             return Vec::new();
         };
-        let mut subtasks = scheme.part_scores(&report.runs);
+        let mut subtasks = scheme.group_or_subtask_scores(&report.runs);
         subtasks.retain(|it| it.is_subtask);
         let sum: f64 = subtasks.iter().filter_map(|it| it.score).sum();
         if !is_close(sum, score) {
@@ -161,7 +164,7 @@ impl Outcome {
 
 /// Returns the subtasks that the runs have earned, unless the problem does not add them up.
 fn measured_subtasks(report: &VerdictReport, scheme: &ScoringScheme) -> Vec<(String, f64)> {
-    let mut parts = scheme.part_scores(&report.runs);
+    let mut parts = scheme.group_or_subtask_scores(&report.runs);
     let whole = parts
         .iter()
         .find(|it| it.path == "secret")

@@ -1,7 +1,8 @@
 //! What a contest adds to the progress of a user.
 //!
-//! A single submission solves a problem if [`judging::grading::ScoreScale::solves`] says so. Under
-//! rules that add subtasks, a team can also reach the full score with several submissions.
+//! A single submission solves a problem if [`judging::grading::ScoreScale::counts_as_solved`] says
+//! so. Under rules that add subtasks, a team can also reach the full score with several
+//! submissions.
 //!
 //! **Invariant**: the total comes from the code that scores the boards, and has no frozen result.
 
@@ -51,7 +52,7 @@ impl ScoreboardInputs {
         let clock = contest.schedule.clock_of(contest.teams.get(team)?);
         let mut attempts = Attempts::default();
         for (id, entry) in self.entries_of(team) {
-            let counts = entry.problem.name_for(&contest.tenant) == listed.id.as_str()
+            let counts = entry.problem.name_seen_by_tenant(&contest.tenant) == listed.id.as_str()
                 && clock.includes(entry.at)
                 && !contest.is_excluded_from_final_results(id, team)
                 && !contest.schedule.hides_verdict(entry.at, now);
@@ -59,7 +60,7 @@ impl ScoreboardInputs {
                 && outcome.verdict == Verdict::Ac
                 && counts
             {
-                let valued = Arc::new(valuation.apply(outcome).into_owned());
+                let valued = Arc::new(valuation.convert_to_contest_points(outcome).into_owned());
                 attempts.set(rule, (entry.at, id), Some(Some(valued)));
             }
         }

@@ -64,7 +64,7 @@ impl ScoreboardInputs {
 
     /// Plans a resolver. The result is the same before and after the thaw.
     #[must_use]
-    pub fn resolve(mut self) -> Resolution {
+    pub fn plan_resolver_steps(mut self) -> Resolution {
         self.is_thawed = false;
         let mut board = Board::new(&self, View::Public);
         let start = board.standings(&self).clone();
@@ -83,7 +83,7 @@ impl ScoreboardInputs {
         for (id, entry) in self.in_order() {
             if freeze.is_some_and(|freeze| entry.at >= freeze)
                 && let Some(problem) = board.column(&entry.problem, &self.contest)
-                && let Some(line) = start.get(&entry.team)
+                && let Some(line) = start.row_of_team(&entry.team)
                 && line
                     .results
                     .cells
@@ -98,7 +98,7 @@ impl ScoreboardInputs {
         let mut unresolved = frozen_rows.len();
         while let Some(from) = unresolved.checked_sub(1) {
             let lowest = board.standings(&self).all.slice(from..unresolved).next();
-            let team = lowest.and_then(|(_, it)| start.get(&it.team.id));
+            let team = lowest.and_then(|(_, it)| start.row_of_team(&it.team.id));
             let team = &team.expect("the board keeps its teams").team.id;
             let Some((problem, entries)) = frozen.get_mut(&team).and_then(BTreeMap::pop_first)
             else {
@@ -109,7 +109,9 @@ impl ScoreboardInputs {
                 board.update(id, entry, &self);
             }
             let standings = board.standings(&self);
-            let line = standings.get(team).expect("the board keeps its teams");
+            let line = standings
+                .row_of_team(team)
+                .expect("the board keeps its teams");
             let to = standings.all.position(line);
             let row = &line.results;
             // A team can also fall, if its last submission counts.
@@ -144,7 +146,7 @@ mod tests {
 
     use super::*;
     use crate::Contest;
-    use crate::scoreboards::{Change, Outcome, Scoreboard};
+    use crate::scoreboards::{Outcome, Scoreboard, ScoreboardEvent};
     use judging::ids::{JudgementId, SubmissionId, Timestamp};
     use judging::verdicts::Verdict::{Ac, Ce, Je, Wa};
 
@@ -161,13 +163,13 @@ mod tests {
         let mut board = Scoreboard::new(Contest::parse(&file, Timestamp(0)).unwrap().into());
         for (number, (team, problem, minute, verdict, score)) in (0..).zip(tries) {
             let submission = SubmissionId(Uuid::from_u128(number));
-            board.apply(&Change::Submitted {
+            board.apply(&ScoreboardEvent::Submitted {
                 submission,
                 team: format!("t{team}").as_str().into(),
                 problem: format!("p{problem}").as_str().into(),
                 at: Timestamp(minute * 60_000),
             });
-            board.apply(&Change::Judged {
+            board.apply(&ScoreboardEvent::Judged {
                 judgement: JudgementId::first(submission),
                 outcome: Outcome {
                     score: Some(score.into()),
@@ -185,9 +187,9 @@ mod tests {
             tries in prop::collection::vec((0..6u8, 0..3u8, 0..11i64, 0..5usize, 0..4u8), 0..50),
         ) {
             let mut board = played(rules, tries);
-            let plan = board.history().clone().resolve();
+            let plan = board.inputs().clone().plan_resolver_steps();
             prop_assert_eq!(&plan.frozen_rows, &board.rows(View::Public));
-            board.apply(&Change::Thawed);
+            board.apply(&ScoreboardEvent::Thawed);
             prop_assert_eq!(&plan.final_rows, &board.rows(View::Public));
 
             let mut rows = Vec::from_iter(plan.frozen_rows.into_iter().zip(plan.tie_keys));

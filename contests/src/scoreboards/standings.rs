@@ -107,7 +107,7 @@ impl Standings {
 
     /// Returns the line of a team.
     #[must_use]
-    pub fn get(&self, team: &TeamId) -> Option<&Arc<UnrankedRow>> {
+    pub fn row_of_team(&self, team: &TeamId) -> Option<&Arc<UnrankedRow>> {
         self.by_id.get(team)
     }
 
@@ -206,7 +206,7 @@ impl Standings {
     }
 
     /// Returns the totals of each problem.
-    pub fn totals(&self) -> impl Iterator<Item = ProblemTotals> {
+    pub fn problem_totals(&self) -> impl Iterator<Item = ProblemTotals> {
         let columns = self.columns.iter().enumerate();
         columns.map(|(problem, column)| ProblemTotals {
             problem,

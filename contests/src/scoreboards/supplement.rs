@@ -40,7 +40,7 @@ impl FeedSupplement {
 impl ScoreboardInputs {
     /// Returns what is needed besides the event feed to compute this scoreboard.
     #[must_use]
-    pub fn supplement(&self) -> FeedSupplement {
+    pub fn event_feed_supplement(&self) -> FeedSupplement {
         let settings = &self.contest.settings;
         let mut subtasks = BTreeMap::new();
         let mut versions = BTreeMap::new();
@@ -52,7 +52,7 @@ impl ScoreboardInputs {
                 && !contest
                     .schedule
                     .is_excluded_from_final_results(*id, &entry.team);
-            matters.then(|| (id.to_string(), valuation.apply(outcome)))
+            matters.then(|| (id.to_string(), valuation.convert_to_contest_points(outcome)))
         });
         for (id, outcome) in valued {
             if outcome.score.is_some() && !settings.has_legacy_scoring() {

@@ -17,8 +17,8 @@ pub(super) fn contest() -> Contest {
     Contest::parse(text, Timestamp(0)).unwrap()
 }
 
-pub(super) fn submitted(id: u128, team: &str, problem: &str, at_ms: i64) -> Change {
-    Change::Submitted {
+pub(super) fn submitted(id: u128, team: &str, problem: &str, at_ms: i64) -> ScoreboardEvent {
+    ScoreboardEvent::Submitted {
         submission: SubmissionId(Uuid::from_u128(id)),
         team: team.into(),
         problem: problem.into(),
@@ -26,13 +26,13 @@ pub(super) fn submitted(id: u128, team: &str, problem: &str, at_ms: i64) -> Chan
     }
 }
 
-fn judged(id: u128, generation: u32, verdict: Verdict) -> Change {
+fn judged(id: u128, generation: u32, verdict: Verdict) -> ScoreboardEvent {
     ended(id, generation, verdict.into())
 }
 
-pub(super) fn ended(id: u128, generation: u32, outcome: Outcome) -> Change {
+pub(super) fn ended(id: u128, generation: u32, outcome: Outcome) -> ScoreboardEvent {
     let submission = SubmissionId(Uuid::from_u128(id));
-    Change::Judged {
+    ScoreboardEvent::Judged {
         judgement: JudgementId {
             submission,
             generation,
@@ -87,7 +87,7 @@ fn print(rows: &[Row]) -> String {
         .collect()
 }
 
-fn board(changes: &[Change]) -> Scoreboard {
+fn board(changes: &[ScoreboardEvent]) -> Scoreboard {
     let mut board = Scoreboard::new(Arc::new(contest()));
     for change in changes {
         board.apply(change);
@@ -202,7 +202,7 @@ fn rejudge_that_accepts_an_earlier_submission_removes_later_penalties() {
     insta::assert_snapshot!(print(&changed_rows(&mut board, View::Jury, &before)), @"1 Argon 1 10 A1/0/0+10! B0/0/0");
     board.apply(&judged(1, 1, Verdict::Wa));
     board.apply(&judged(1, 2, Verdict::Ac));
-    assert!(!board.has_changed(View::Jury));
+    assert!(!board.has_changed_since_last_standings(View::Jury));
     // A replica of a repaired log may learn that another verdict counts.
     board.apply(&judged(1, 2, Verdict::Wa));
     assert_eq!(board.rows(View::Jury)[0].total_time, 70);
@@ -229,7 +229,7 @@ fn the_freeze_hides_verdicts_until_the_thaw() {
     assert_eq!(schedule.freeze_notice(Timestamp(240 * MINUTE - 1)), None);
     insta::assert_snapshot!(schedule.freeze_notice(Timestamp(240 * MINUTE)).unwrap(), @"The scoreboard was frozen with 60 minutes remaining - submissions in the last 60 minutes of the contest are still shown as pending.");
     let before = board.standings(View::Public);
-    board.apply(&Change::Thawed);
+    board.apply(&ScoreboardEvent::Thawed);
     assert_eq!(changed_rows(&mut board, View::Public, &before).len(), 2);
     assert_eq!(print(&board.rows(View::Public)), jury);
 }
@@ -290,7 +290,7 @@ fn pauses_do_not_count_as_contest_time_and_past_boards_can_be_rebuilt() {
     assert!(board.replace_contest(Arc::new(paused), Timestamp(0)));
     assert_eq!(board.rows(View::Jury)[0].total_time, 20 + 20);
     let past = board
-        .history()
+        .inputs()
         .clone()
         .scoreboard_until(Timestamp(50 * MINUTE));
     assert!(print(&past.rows(View::Jury)).starts_with("1 Argon 0 0 A1/1/0 "));
@@ -344,7 +344,9 @@ fn a_submission_that_is_stored_after_finalising_counts_only_after_reopening() {
         let now = Timestamp(i64::MAX);
         let mut store = |old: Option<&Contest>, new: &Contest| {
             for write in diff_writes(old, new).concat() {
-                assembly.set(split_key(&write.key).1, &write.value).unwrap();
+                assembly
+                    .apply_record(split_key(&write.key).1, &write.value)
+                    .unwrap();
             }
             // Reading them from a store is tested in `actors`.
             assembly.final_entries = new.schedule.final_entries.clone();
@@ -360,7 +362,7 @@ fn a_submission_that_is_stored_after_finalising_counts_only_after_reopening() {
             .schedule
             .apply_action(ScheduleAction::Finalise, now)
             .unwrap();
-        contest.schedule.final_entries = Some(board.final_entries());
+        contest.schedule.final_entries = Some(board.submission_ids_to_finalize());
         // One arrives before the commit, and one after it.
         board.apply(&submitted(1000, "a", "p", MINUTE));
         let finalised = store(None, &contest);
@@ -368,7 +370,7 @@ fn a_submission_that_is_stored_after_finalising_counts_only_after_reopening() {
         board.apply(&submitted(1001, "n", "p", MINUTE));
         board.apply(&judged(1001, 1, Verdict::Ac));
         assert_eq!(board.rows(View::Jury), rows);
-        assert_eq!(board.excluded_submissions().len(), 2);
+        assert_eq!(board.submissions_excluded_from_final_results().len(), 2);
 
         contest
             .schedule
@@ -378,7 +380,7 @@ fn a_submission_that_is_stored_after_finalising_counts_only_after_reopening() {
         assert_eq!(board.rows(View::Jury)[0].num_solved, 1);
         assert_eq!(
             (
-                board.excluded_submissions().len(),
+                board.submissions_excluded_from_final_results().len(),
                 board.unjudged_submissions().len()
             ),
             (0, 1)

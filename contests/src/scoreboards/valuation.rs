@@ -34,7 +34,7 @@ impl ProblemValuation {
             is_given: listed.points.is_some(),
             converts: contest.settings.scoring != Scoring::Icpc && !is_older,
             is_legacy: contest.settings.has_legacy_scoring(),
-            is_exact: contest.settings.has_exact_totals(),
+            is_exact: contest.settings.rounds_only_totals(),
         }
     }
 
@@ -65,7 +65,7 @@ impl ProblemValuation {
 
     /// Returns an outcome with its scores in points.
     #[must_use]
-    pub fn apply(self, outcome: &Outcome) -> Cow<'_, Outcome> {
+    pub fn convert_to_contest_points(self, outcome: &Outcome) -> Cow<'_, Outcome> {
         let mut valued = Cow::Borrowed(outcome);
         let max = outcome.max_score.filter(|it| *it > 0.0);
         if outcome.verdict != Verdict::Ac {
@@ -136,7 +136,7 @@ mod tests {
             };
             let value = |it: &Contest| {
                 ProblemValuation::of(it, &it.problems[0])
-                    .apply(&outcome)
+                    .convert_to_contest_points(&outcome)
                     .score
             };
             let mut contest = contest();

@@ -27,7 +27,7 @@ proptest! {
                 None => assert_eq!(map.remove(&key), plain.remove(&key)),
             }
             assert!(is_balanced(&map));
-            assert!(map.after(Some(&key)).eq(plain.range(key + 1..)));
+            assert!(map.iter_after(Some(&key)).eq(plain.range(key + 1..)));
             assert_eq!(map.last_key(), plain.keys().next_back());
             versions.push((map.clone(), plain.clone()));
         }

@@ -81,7 +81,7 @@ impl<K, V> SharedMap<K, V> {
 
 impl<K: Ord, V> SharedMap<K, V> {
     /// Returns the entries with a higher key than `after`, or all of them.
-    pub fn after<'a>(
+    pub fn iter_after<'a>(
         &'a self,
         after: Option<&K>,
     ) -> impl Iterator<Item = (&'a K, &'a V)> + use<'a, K, V> {

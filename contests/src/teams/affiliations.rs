@@ -98,7 +98,7 @@ impl<'a> AffiliationDirectory<'a> {
     /// Returns all groups.
     #[must_use]
     pub fn groups(&self) -> AffiliationListing<'a> {
-        let teams = self.teams.in_order().into_iter();
+        let teams = self.teams.in_insertion_order().into_iter();
         let uses = teams.flat_map(|team| team.groups.iter().map(move |it| (&**team, &**it, None)));
         self.groups
             .list(uses, |id, name| json!({"id": id, "name": name}))
@@ -107,10 +107,14 @@ impl<'a> AffiliationDirectory<'a> {
     /// Returns all organisations.
     #[must_use]
     pub fn organizations(&self) -> AffiliationListing<'a> {
-        let uses = self.teams.in_order().into_iter().filter_map(|team| {
-            let name = team.organization.as_deref()?;
-            Some((&**team, name, team.organization_id.as_deref()))
-        });
+        let uses = self
+            .teams
+            .in_insertion_order()
+            .into_iter()
+            .filter_map(|team| {
+                let name = team.organization.as_deref()?;
+                Some((&**team, name, team.organization_id.as_deref()))
+            });
         let object = |id: &str, name: &str| json!({"id": id, "name": name, "formal_name": name});
         self.organizations.list(uses, object)
     }

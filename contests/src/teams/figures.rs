@@ -23,7 +23,7 @@ pub enum Figure {
 
 impl Figure {
     /// Returns the properties of a team.
-    pub fn of(team: &Team) -> impl Iterator<Item = Self> + use<> {
+    pub fn all_of_team(team: &Team) -> impl Iterator<Item = Self> + use<> {
         let is_public = team.status.is_public();
         let is_official = !team.is_virtual && team.status != TeamStatus::Disqualified;
         let figures = [
@@ -42,7 +42,7 @@ pub struct TeamCounts(SharedMap<Figure, usize>);
 impl TeamCounts {
     /// Counts a team that was added or removed.
     pub fn adjust_counts(&mut self, team: &Team, is_added: bool) {
-        for figure in Figure::of(team) {
+        for figure in Figure::all_of_team(team) {
             self.0.adjust_count(figure, is_added);
         }
     }

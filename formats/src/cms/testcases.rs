@@ -1,7 +1,9 @@
 //! Takes the tests from `input/` and `output/`, or describes how to build them.
 
 use super::outline::{Call, Origin, Outline, VALIDATED_FILE};
-use crate::model::{Answer, Content, Generation, Input, Problem, Test, ValidatorInvocation};
+use crate::model::{
+    Answer, Content, GeneratorInvocation, Input, Problem, Test, ValidatorInvocation,
+};
 use crate::olympiad::Result;
 use crate::olympiad::tools::Tools;
 use crate::source::ProblemDir;
@@ -24,10 +26,10 @@ pub(super) fn add(
                 Input::Given(Content::from_bytes(text.as_str()))
             }
             Origin::Generated(Call { path, args }) if !is_complete => {
-                Input::Generated(Generation {
+                Input::Generated(GeneratorInvocation {
                     generator: generators.call(source, path, args)?,
                     args: args.clone(),
-                    ..Generation::default()
+                    ..GeneratorInvocation::default()
                 })
             }
             _ => Input::Given(source.find(&input_path(index))?.ok_or_else(|| {

@@ -6,7 +6,7 @@ use super::init::Levels;
 use super::launchers;
 use super::programs::Sources;
 use crate::model::Problem;
-use crate::model::judging::{Checker, Preset, Protocol, ToleranceKind};
+use crate::model::judging::{Checker, ComparisonPreset, Protocol, ToleranceKind};
 use crate::nodes::{Document, Node, Result};
 use crate::source::ProblemDir;
 
@@ -20,7 +20,7 @@ const BUILT_IN_KEYS: &str = "precision error_mode filter_new_line split_on point
 /// The checker of a case.
 #[derive(Debug, PartialEq)]
 enum Choice {
-    BuiltIn(Preset),
+    BuiltIn(ComparisonPreset),
     Bridged(Bridged),
 }
 
@@ -105,10 +105,10 @@ fn choice(level: &Node<'_>) -> Result<Choice> {
     }
     Ok(Choice::BuiltIn(match name.as_str() {
         "bridged" => return Ok(Choice::Bridged(Bridged::read(&args)?)),
-        "standard" => Preset::Dmoj,
-        "easy" => Preset::DmojEasy,
-        "identical" => Preset::Identical,
-        "unordered" => Preset::DmojUnordered,
+        "standard" => ComparisonPreset::Dmoj,
+        "easy" => ComparisonPreset::DmojEasy,
+        "identical" => ComparisonPreset::Identical,
+        "unordered" => ComparisonPreset::DmojUnordered,
         "floatsabs" => floats(&args, ToleranceKind::Absolute)?,
         "floatsrel" => floats(&args, ToleranceKind::Relative)?,
         "floats" => match args.text("error_mode")?.as_deref() {
@@ -117,18 +117,18 @@ fn choice(level: &Node<'_>) -> Result<Choice> {
             Some("relative") => floats(&args, ToleranceKind::Relative)?,
             _ => return Err(args.error("error_mode", "must be default, absolute or relative")),
         },
-        "rstripped" => Preset::DmojRstripped {
+        "rstripped" => ComparisonPreset::DmojRstripped {
             skips_empty_lines: args.flag("filter_new_line")?.unwrap_or(false),
         },
         "sorted" => match args.text("split_on")?.as_deref() {
-            None | Some("lines") => Preset::DmojSorted,
-            Some("whitespace") => Preset::DmojUnordered,
+            None | Some("lines") => ComparisonPreset::DmojSorted,
+            Some("whitespace") => ComparisonPreset::DmojUnordered,
             _ => return Err(args.error("split_on", "must be lines or whitespace")),
         },
         "linecount" if args.mentions("match") => {
             return Err(args.unsupported("match", "is Python code for DMOJ's own judge"));
         }
-        "linecount" => Preset::DmojLinecount,
+        "linecount" => ComparisonPreset::DmojLinecount,
         "linematches" => linematches(&args)?,
         name => {
             return Err(level.unsupported("checker", &format!("\"{name}\" is not one of DMOJ's")));
@@ -136,17 +136,17 @@ fn choice(level: &Node<'_>) -> Result<Choice> {
     }))
 }
 
-fn floats(args: &Node<'_>, error: ToleranceKind) -> Result<Preset> {
+fn floats(args: &Node<'_>, error: ToleranceKind) -> Result<ComparisonPreset> {
     let precision = args.one("precision", "a number of digits up to 300", |value| {
         yaml::number(value).filter(|it| it.abs() <= 300.0)
     })?;
-    Ok(Preset::DmojFloats {
+    Ok(ComparisonPreset::DmojFloats {
         precision: precision.map_or(6, |it| it as i32),
         error,
     })
 }
 
-fn linematches(args: &Node<'_>) -> Result<Preset> {
+fn linematches(args: &Node<'_>) -> Result<ComparisonPreset> {
     let mut weights = args.many("point_distribution", "a list of whole numbers", |value| {
         u32::try_from(yaml::whole_number(value)?).ok()
     })?;
@@ -157,7 +157,7 @@ fn linematches(args: &Node<'_>) -> Result<Preset> {
         return Err(args.error("point_distribution", "must have a number above 0"));
     }
     let needs_all_lines = args.flag("filler_lines_required")?.unwrap_or(true);
-    Ok(Preset::DmojLinematches {
+    Ok(ComparisonPreset::DmojLinematches {
         weights,
         needs_all_lines,
     })

@@ -6,7 +6,9 @@ use judging::packages::LintRule;
 
 use super::init::{self, Levels};
 use super::programs::Sources;
-use crate::model::{Answer, Content, DataKind, Generation, Input, NamedFile, Problem, Test};
+use crate::model::{
+    Answer, Content, DataKind, GeneratorInvocation, Input, NamedFile, Problem, Test,
+};
 use crate::nodes::Result;
 use crate::source::{Archive, ProblemDir, base_name};
 
@@ -112,12 +114,12 @@ fn origins(
             "the file is missing, so the generator gets no input",
         );
     }
-    let generation = Generation {
+    let generation = GeneratorInvocation {
         generator,
         args,
         falls_back_to_stdin: is_legacy && stdin.is_some(),
         stdin,
-        ..Generation::default()
+        ..GeneratorInvocation::default()
     };
     let answer = match output {
         Some(path) => Answer::Given(files.file(&path)?),

@@ -96,7 +96,7 @@ pub(super) fn argument(value: &Value) -> Option<String> {
                 None => text,
             })
         }
-        _ => yaml::text(value),
+        _ => yaml::scalar_as_string(value),
     }
 }
 

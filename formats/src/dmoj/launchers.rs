@@ -1,7 +1,7 @@
 //! Adds code to programs that does at their start what DMOJ's sandbox does for them: it turns off
 //! the buffer of standard output, and creates links to the standard streams.
 
-use judging::packages::is_file_name;
+use judging::packages::is_valid_io_file_name;
 
 use super::init::Levels;
 use super::programs::c_family;
@@ -80,7 +80,7 @@ pub(super) fn unbuffer(source: &ProblemDir, program: &mut Program) {
         program.other_sources.push(file.name.clone());
         program.files.push(file);
     } else if let Some((_, extension @ ("py" | "py2" | "py3"))) = main.rsplit_once('.')
-        && is_file_name(&main)
+        && is_valid_io_file_name(&main)
     {
         let file = launcher.python(&main, extension);
         program.main.clone_from(&file.name);
@@ -101,7 +101,7 @@ fn links(settings: &Node<'_>) -> Result<Vec<(String, &'static str)>> {
             "/dev/null" => "/dev/null",
             _ => return Err(settings.unsupported(name, "does not lead to a standard stream")),
         };
-        if !is_file_name(name) || links.len() == MAX_LINKS {
+        if !is_valid_io_file_name(name) || links.len() == MAX_LINKS {
             let message = format!("must be one of at most {MAX_LINKS} plain file names");
             return Err(settings.error(name, &message));
         }

@@ -2,13 +2,13 @@
 
 use super::init;
 use crate::model::Problem;
-use crate::model::judging::Preset;
+use crate::model::judging::ComparisonPreset;
 use crate::model::scoring::{Aggregation, PassRule, Subtask, SubtaskTest};
 use crate::source::ProblemDir;
 
 /// Returns whether a test is judged by `linecount`.
 pub(super) fn judges(problem: &Problem, test: usize) -> bool {
-    comparison(problem, test) == Some(Preset::DmojLinecount)
+    comparison(problem, test) == Some(ComparisonPreset::DmojLinecount)
 }
 
 /// Makes partial points count as a failure.
@@ -20,7 +20,7 @@ pub(super) fn adapt(source: &ProblemDir, problem: &mut Problem) {
     if tests().any(|it| {
         matches!(
             comparison(problem, it),
-            Some(Preset::DmojLinematches { .. })
+            Some(ComparisonPreset::DmojLinematches { .. })
         )
     }) {
         let message = "partial points of linecount do not count as a failure beside linematches";
@@ -49,9 +49,9 @@ pub(super) fn adapt(source: &ProblemDir, problem: &mut Problem) {
     }
 }
 
-fn comparison(problem: &Problem, test: usize) -> Option<Preset> {
+fn comparison(problem: &Problem, test: usize) -> Option<ComparisonPreset> {
     match problem.tests.get(test)?.checker_args.last() {
-        Some(name) => Preset::named(name),
+        Some(name) => ComparisonPreset::named(name),
         None => problem.judging.comparison.clone(),
     }
 }

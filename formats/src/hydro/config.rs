@@ -199,7 +199,7 @@ pub(super) fn memory(node: &Node<'_>) -> Result<Option<u64>> {
 
 /// Splits a value into its number and its unit in lower case.
 fn quantity(value: &Value) -> Option<(f64, String)> {
-    let text = yaml::text(value)?.to_ascii_lowercase();
+    let text = yaml::scalar_as_string(value)?.to_ascii_lowercase();
     let number = text.trim_end_matches(|it: char| it.is_ascii_alphabetic());
     let unit = text.strip_prefix(number)?.to_owned();
     Some((

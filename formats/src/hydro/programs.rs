@@ -4,7 +4,9 @@ use judging::packages::{Communication, ProcessIo};
 
 use super::config::{Kind, TestData};
 use super::languages;
-use crate::model::judging::{Checker, Grader, Judging, Preset, Protocol, StandardChecker};
+use crate::model::judging::{
+    Checker, ComparisonPreset, Grader, Judging, Protocol, StandardChecker,
+};
 use crate::model::{ManagerProgram, NamedFile, Problem, Program};
 use crate::nodes::{Node, Result};
 use crate::source::base_name;
@@ -73,9 +75,9 @@ fn checker(data: &TestData<'_>, config: &Node<'_>, judging: &mut Judging) -> Res
             }
             let is_strict = built_in == "strict";
             judging.comparison = Some(if is_strict {
-                Preset::HydroStrict
+                ComparisonPreset::HydroStrict
             } else {
-                Preset::Hydro
+                ComparisonPreset::Hydro
             });
             return Ok(());
         }
@@ -89,7 +91,7 @@ fn checker(data: &TestData<'_>, config: &Node<'_>, judging: &mut Judging) -> Res
     };
     if let Some(name) = name.filter(|it| protocol == Protocol::HydroTestlib && !it.contains('.')) {
         if let Some(standard) = StandardChecker::named(&name) {
-            judging.comparison = Some(Preset::Testlib(standard));
+            judging.comparison = Some(ComparisonPreset::Testlib(standard));
             return Ok(());
         }
         if !data.source.is_file(&data.path(&name)) {

@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use judging::packages::is_file_name;
+use judging::packages::is_valid_io_file_name;
 use serde_json::Map;
 
 use super::config::Kind;
@@ -66,7 +66,7 @@ fn add_images(problem: &mut Problem) -> BTreeMap<String, String> {
         if !["png", "jpg", "jpeg", "gif", "svg", "webp", "bmp"].contains(&extension.as_str()) {
             continue;
         }
-        if !is_file_name(&name) {
+        if !is_valid_io_file_name(&name) {
             name = format!("renamed-image-{}.{extension}", renamed.len() + 1);
             renamed.insert(as_url(&file.name), name.clone());
         }

@@ -1,7 +1,7 @@
 //! How the submissions of an imported problem are compiled, and how their output is judged.
 
 pub use judging::checkers::Protocol;
-pub use judging::validation::{Preset, StandardChecker, ToleranceKind};
+pub use judging::validation::{ComparisonPreset, StandardChecker, ToleranceKind};
 
 use super::{NamedFile, Program};
 
@@ -9,8 +9,9 @@ use super::{NamedFile, Program};
 #[derive(Clone, Debug, Default)]
 pub struct Judging {
     /// How output is compared if there is no checker or interactor. `None` compares tokens with
-    /// regard to case. A test overrides it with [`Preset::to_validator_args`] as its checker arguments.
-    pub comparison: Option<Preset>,
+    /// regard to case. A test overrides it with [`ComparisonPreset::to_validator_args`] as its
+    /// checker arguments.
+    pub comparison: Option<ComparisonPreset>,
     /// Judges the output, or the file that the interactor wrote.
     pub checker: Option<Checker>,
     /// Talks to the submission over its standard streams.

@@ -95,7 +95,8 @@ pub(crate) fn read(source: &ProblemDir, path: &str, provided: &[NamedFile]) -> R
 fn check_same(source: &ProblemDir, known: &NamedFile, other: &NamedFile) -> Result<()> {
     let known = &known.content;
     let other = &other.content;
-    let is_other_file = known.identity().is_some() && known.identity() != other.identity();
+    let is_other_file =
+        known.canonical_path().is_some() && known.canonical_path() != other.canonical_path();
     if is_other_file && source.text_of(known)? != source.text_of(other)? {
         let reason = format!(
             "a program uses both it and {}; rename one of them",

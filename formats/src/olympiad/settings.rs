@@ -32,7 +32,7 @@ impl<'a> Settings<'a> {
     }
 
     pub(crate) fn get(&self, key: &str) -> Option<&Value> {
-        yaml::get(&self.map, key)
+        yaml::get_non_null(&self.map, key)
     }
 
     /// Converts the value of `key`, which must be `what`.
@@ -42,7 +42,8 @@ impl<'a> Settings<'a> {
         what: &str,
         convert: impl FnOnce(&Value) -> Option<T>,
     ) -> Result<Option<T>> {
-        yaml::read(&self.map, key, what, convert).map_err(|why| self.error(format!("{key} {why}")))
+        yaml::convert_optional_field(&self.map, key, what, convert)
+            .map_err(|why| self.error(format!("{key} {why}")))
     }
 
     /// Returns the map under `key`, which is empty if the key is missing.
@@ -55,11 +56,11 @@ impl<'a> Settings<'a> {
     }
 
     pub(crate) fn text(&self, key: &str) -> Result<Option<String>> {
-        self.typed(key, "text", yaml::text)
+        self.typed(key, "text", yaml::scalar_as_string)
     }
 
     pub(crate) fn texts(&self, key: &str) -> Result<Vec<String>> {
-        let texts = self.typed(key, "a list of strings", yaml::texts)?;
+        let texts = self.typed(key, "a list of strings", yaml::list_as_strings)?;
         Ok(texts.unwrap_or_default())
     }
 

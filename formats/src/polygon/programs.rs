@@ -2,11 +2,13 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use judging::packages::{LintRule, PackageError, is_file_name};
+use judging::packages::{LintRule, PackageError, is_valid_io_file_name};
 
 use super::Package;
 use super::xml::Element;
-use crate::model::judging::{Checker, Grader, Judging, Preset, Protocol, StandardChecker};
+use crate::model::judging::{
+    Checker, ComparisonPreset, Grader, Judging, Protocol, StandardChecker,
+};
 use crate::model::{Content, NamedFile, Program};
 use crate::source::base_name;
 use crate::writer::names;
@@ -66,7 +68,7 @@ impl<'a> Resources<'a> {
             if [".sty", ".tex", ".ftl"].iter().any(|it| path.ends_with(it)) {
                 continue;
             }
-            if assets.is_empty() && !(exists && is_file_name(base_name(path))) {
+            if assets.is_empty() && !(exists && is_valid_io_file_name(base_name(path))) {
                 let message = "is left out, because it is missing or has an invalid name";
                 package.source.warn_as(path, LintRule::Missing, message);
                 continue;
@@ -116,7 +118,7 @@ impl<'a> Resources<'a> {
         let is_complete = has_testlib && self.path(checker).is_some();
         match name.and_then(|it| StandardChecker::named(it.trim_end_matches(".cpp"))) {
             Some(standard) if !is_complete && judging.interactor.is_none() => {
-                judging.comparison = Some(Preset::Testlib(standard));
+                judging.comparison = Some(ComparisonPreset::Testlib(standard));
             }
             _ => judging.checker = Some(read(checker)?),
         }

@@ -1,12 +1,12 @@
 //! Reads the tests. A file that the package contains is used as it is, and the others are built.
 
-use judging::packages::{LintRule, PackageError, is_file_name};
+use judging::packages::{LintRule, PackageError, is_valid_io_file_name};
 
 use super::Package;
 use super::programs::Resources;
 use super::xml::Element;
 use crate::model::{
-    Answer, Generation, Input, Problem, Program, Sample, Test, ValidatorInvocation,
+    Answer, GeneratorInvocation, Input, Problem, Program, Sample, Test, ValidatorInvocation,
 };
 use crate::source::base_name;
 
@@ -196,7 +196,7 @@ impl Generators<'_> {
         command: &str,
         from_file: Option<&str>,
         number: usize,
-    ) -> Result<Generation, PackageError> {
+    ) -> Result<GeneratorInvocation, PackageError> {
         let package = self.package;
         let broken = |why: &str| package.error(format!("test {number} ({command:.200}): {why}"));
         let mut calls = Vec::new();
@@ -211,7 +211,7 @@ impl Generators<'_> {
         }
         let files = match from_file {
             None => Vec::new(),
-            Some(name) if !is_file_name(name) => {
+            Some(name) if !is_valid_io_file_name(name) => {
                 return Err(broken("from-file is not a file name"));
             }
             Some(name) => match name.parse::<u32>() {
@@ -222,12 +222,12 @@ impl Generators<'_> {
             },
         };
         let (generator, args) = calls.remove(0);
-        Ok(Generation {
+        Ok(GeneratorInvocation {
             generator,
             args,
             files,
             filters: calls,
-            ..Generation::default()
+            ..GeneratorInvocation::default()
         })
     }
 

@@ -37,7 +37,9 @@ impl Archive {
         })?;
         let shared = Arc::new(Mutex::new(zip));
         let mut zip = shared.lock().unwrap_or_else(PoisonError::into_inner);
-        if let Some(conflict) = zips::find_conflict(&mut zip).map_err(invalid)? {
+        if let Some(conflict) =
+            zips::find_duplicate_or_overlapping_entries(&mut zip).map_err(invalid)?
+        {
             return Err(format!("has {conflict}"));
         }
         let max = bounds.max_unpacked_bytes(file.bytes);

@@ -69,7 +69,7 @@ impl Content {
 
     /// Returns a key that all links and paths to one file or member share.
     #[must_use]
-    pub fn identity(&self) -> Option<PathBuf> {
+    pub fn canonical_path(&self) -> Option<PathBuf> {
         match &self.0.origin {
             Origin::File(real) => Some(real.clone()),
             Origin::Member(_) => Some(self.path().into()),

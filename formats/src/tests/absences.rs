@@ -3,7 +3,7 @@
 use std::fs;
 use std::path::Path;
 
-use judging::packages::report::{ImportOrigin, Waiver};
+use judging::packages::report::{ImportOrigin, WaivedImportFindings};
 use judging::packages::{self, PackageError};
 use proptest::prelude::*;
 
@@ -44,7 +44,8 @@ const OPTIONAL: [&str; 6] = [
 ];
 
 fn upload(dir: &Path) -> Result<(), PackageError> {
-    ImportOrigin::of_package(&packages::load(dir)?)?.check("p", &Waiver::default())
+    ImportOrigin::of_package(&packages::load(dir)?)?
+        .check_no_verdict_affecting_loss("p", &WaivedImportFindings::default())
 }
 
 proptest! {
@@ -88,14 +89,18 @@ fn lfs_pointer() -> String {
 fn git_lfs_pointer_as_test_data_is_refused_in_plain_and_dmoj_packages() {
     let pointer = lfs_pointer();
     let dir = folder(&[("1.in", "1"), ("1.out", &pointer)]);
-    let plain = packages::plain::convert(dir.path(), packages::plain::DEFAULT_TIME_LIMIT).unwrap();
+    let plain =
+        packages::plain::convert_to_package(dir.path(), packages::plain::DEFAULT_TIME_LIMIT)
+            .unwrap();
     let settings = (
         "init.yml",
         "test_cases: [{in: 1.in, out: 1.out, points: 1}]",
     );
     let dir = folder(&[("1.in", "1"), ("1.out", &pointer), settings]);
     for origin in [plain, import(dir.path()).unwrap().converted.origin] {
-        let error = origin.check("p", &Waiver::default()).unwrap_err();
+        let error = origin
+            .check_no_verdict_affecting_loss("p", &WaivedImportFindings::default())
+            .unwrap_err();
         assert!(
             error.to_string().contains("1.out (it is only a Git LFS"),
             "{error}"
@@ -144,7 +149,9 @@ fn outcome(dir: &Path) -> Result<(String, Files), PackageError> {
     let done = import(dir)?;
     let converted = &done.converted;
     let mut package = files(&done.root);
-    converted.origin.check("p", &Waiver::default())?;
+    converted
+        .origin
+        .check_no_verdict_affecting_loss("p", &WaivedImportFindings::default())?;
     let judging = ["data/secret", "output_validator", "include", "scoring"];
     package.retain(|path, _| judging.iter().any(|it| path.starts_with(it)));
     Ok((format!("{converted:?}"), package))

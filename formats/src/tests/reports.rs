@@ -71,7 +71,7 @@ fn imported(all: Files<'_>) -> Result<(ImportOrigin, Vec<Vec<u8>>), packages::Pa
         ));
     }
     let origin = match plain::is_plain_test_folder(dir.path()) {
-        true => plain::convert(dir.path(), plain::DEFAULT_TIME_LIMIT)?,
+        true => plain::convert_to_package(dir.path(), plain::DEFAULT_TIME_LIMIT)?,
         false => ImportOrigin::of_package(&packages::load(dir.path())?)?,
     };
     let tests = packages::load(dir.path())?.testcases.into_iter();
@@ -137,7 +137,7 @@ fn unused_files_and_unknown_keys_are_reported_in_every_format() {
     ] {
         let (origin, _) = imported(&[PAIRS, FORMATS[format], &[file]].concat()).unwrap();
         let message = origin
-            .check("p", &Default::default())
+            .check_no_verdict_affecting_loss("p", &Default::default())
             .unwrap_err()
             .to_string();
         assert!(message.contains(expected), "{message}");
@@ -196,7 +196,9 @@ fn explicit_settings_outrank_the_name_of_a_file() {
     ] {
         let (origin, _) = imported(&[PAIRS, FORMATS[format], more].concat()).unwrap();
         assert_eq!(
-            origin.check("p", &Default::default()).is_err(),
+            origin
+                .check_no_verdict_affecting_loss("p", &Default::default())
+                .is_err(),
             is_refused,
             "{more:?}"
         );

@@ -3,11 +3,13 @@
 use std::collections::HashSet;
 
 use judging::packages::LintRule;
-use judging::packages::plain::copying::copy_text;
+use judging::packages::plain::copying::copy_normalizing_text;
 
 use super::gen_data;
 use super::outline::{Case, Outline, SUBTASKS};
-use crate::model::{Answer, Content, Generation, Input, Problem, Test, ValidatorInvocation};
+use crate::model::{
+    Answer, Content, GeneratorInvocation, Input, Problem, Test, ValidatorInvocation,
+};
 use crate::olympiad::settings::Settings;
 use crate::olympiad::tools::Tools;
 use crate::olympiad::{Result, programs, shell_words};
@@ -81,12 +83,12 @@ impl Inputs<'_> {
             _ => {
                 let path = program(source, "gen", command);
                 let path = path.ok_or_else(|| wrong(format!("gen/ has no generator {command}")))?;
-                Ok(Input::Generated(Generation {
+                Ok(Input::Generated(GeneratorInvocation {
                     generator: self.generators.call(source, &path, args)?,
                     args: args.to_vec(),
                     header: self.header.clone(),
                     footer: self.footer.clone(),
-                    ..Generation::default()
+                    ..GeneratorInvocation::default()
                 }))
             }
         }
@@ -106,8 +108,8 @@ impl Inputs<'_> {
         }
         self.source.mark_used(&content);
         let mut bytes = self.header.clone();
-        let read =
-            content.read_with(|from| copy_text(from, &mut bytes, |start| start.contains(&0)));
+        let read = content
+            .read_with(|from| copy_normalizing_text(from, &mut bytes, |start| start.contains(&0)));
         read.map_err(|cause| self.source.error(path, format!("cannot be read: {cause}")))?;
         bytes.extend(&self.footer);
         Ok(Input::Given(Content::from_bytes(bytes)))

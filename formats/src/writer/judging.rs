@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 
 use super::Output;
 use super::scoring::Layout;
-use crate::model::judging::{Grader, Preset};
+use crate::model::judging::{ComparisonPreset, Grader};
 use crate::model::{Problem, Program};
 
 pub(super) fn write(
@@ -93,7 +93,7 @@ fn validator_args(problem: &Problem, layout: &Layout, out: &mut Output<'_>) {
         default = judging
             .comparison
             .as_ref()
-            .map_or_else(by_tokens, Preset::to_validator_args);
+            .map_or_else(by_tokens, ComparisonPreset::to_validator_args);
         for group in ["sample", "secret"] {
             out.set(
                 &format!("data/{group}/test_group.yaml"),

@@ -10,15 +10,18 @@ use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
 
 use judging::packages::archives::ArchiveLimits;
-use judging::packages::plain::copying::{copy_text, create, create_parent};
-use judging::packages::{FILE_NAME_RULE, PackageError, is_file_name};
+use judging::packages::plain::copying::{
+    copy_normalizing_text, create_package_file, create_parent,
+};
+use judging::packages::{IO_FILE_NAME_RULE, PackageError, is_valid_io_file_name};
 use serde_json::{Map, Value};
 
 use super::yaml;
 use crate::model::{Content, DataKind, Program};
 use crate::source::ProblemDir;
 
-/// How often the files of a problem may be repeated on average, beyond [`ArchiveLimits::free_bytes`].
+/// How often the files of a problem may be repeated on average, beyond
+/// [`ArchiveLimits::free_bytes`].
 const MAX_REPEATS: u64 = 16;
 /// The maximum number of parts of a path.
 const MAX_DEPTH: usize = 24;
@@ -118,12 +121,12 @@ impl<'a> Output<'a> {
         kind: Option<DataKind>,
     ) -> Result<(), PackageError> {
         if !is_path(path) {
-            let rule = format!("cannot be stored as \"{path}\"; it needs {FILE_NAME_RULE}");
+            let rule = format!("cannot be stored as \"{path}\"; it needs {IO_FILE_NAME_RULE}");
             return Err(self.source.error(content.path(), rule));
         }
         self.source.mark_used(content);
         let target = self.target.join(path);
-        let key = content.identity().map(|identity| (identity, kind));
+        let key = content.canonical_path().map(|identity| (identity, kind));
         let first = key.as_ref().and_then(|key| self.written.get(key)).cloned();
         self.count(content.size(), first.is_some())?;
         let written = match first {
@@ -167,16 +170,16 @@ impl<'a> Output<'a> {
 
 /// Returns whether a package may have a file with this relative path.
 pub(crate) fn is_path(path: &str) -> bool {
-    path.split('/').count() <= MAX_DEPTH && path.split('/').all(is_file_name)
+    path.split('/').count() <= MAX_DEPTH && path.split('/').all(is_valid_io_file_name)
 }
 
 fn store(content: &Content, target: &Path, kind: Option<DataKind>) -> io::Result<()> {
     // Archives from Windows have no execute bits, so the name decides.
     let is_script = target.ends_with("build") || target.ends_with("run");
-    let mut to = BufWriter::new(create(target, is_script)?);
+    let mut to = BufWriter::new(create_package_file(target, is_script)?);
     content.read_with(|from| match kind {
         Some(kind) => kind.copy(from, &mut to),
-        None => copy_text(from, &mut to, is_binary),
+        None => copy_normalizing_text(from, &mut to, is_binary),
     })?;
     to.flush()
 }
@@ -193,8 +196,8 @@ impl DataKind {
         };
         match self {
             Self::Binary => io::copy(from, &mut to).map(drop),
-            Self::Text => copy_text(from, &mut to, |start| start.contains(&0)),
-            Self::Lines => copy_text(from, &mut to, |_| false),
+            Self::Text => copy_normalizing_text(from, &mut to, |start| start.contains(&0)),
+            Self::Lines => copy_normalizing_text(from, &mut to, |_| false),
         }?;
         if self == Self::Lines && to.last != b'\n' {
             to.write_all(b"\n")?;

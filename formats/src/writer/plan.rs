@@ -107,7 +107,7 @@ impl Planner<'_, '_> {
 
     fn generation(
         &mut self,
-        given: &model::Generation,
+        given: &model::GeneratorInvocation,
         data: DataKind,
     ) -> Result<Generation, PackageError> {
         let mut pipeline = vec![self.command(Role::Generator(given.generator), &given.args)?];
@@ -193,7 +193,7 @@ impl Planner<'_, '_> {
     /// Copies a file into the work directory. Its name there is a number, because a package could
     /// not hold every name that a program may have.
     fn store(&mut self, content: &Content, kind: Option<DataKind>) -> Result<String, PackageError> {
-        let key = content.identity().map(|identity| (identity, kind));
+        let key = content.canonical_path().map(|identity| (identity, kind));
         if let Some(name) = key.as_ref().and_then(|key| self.stored.get(key)) {
             return Ok(name.clone());
         }

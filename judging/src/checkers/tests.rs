@@ -5,12 +5,12 @@ use std::time::Duration;
 use super::*;
 use crate::evidence::Stop;
 
-const GUESSED: Convention = testlib(TestlibRole::Checker, false);
-const DECLARED: Convention = testlib(TestlibRole::Checker, true);
-const INTERACTOR: Convention = testlib(TestlibRole::Interactor, false);
+const GUESSED: CallingConvention = testlib(TestlibRole::Checker, false);
+const DECLARED: CallingConvention = testlib(TestlibRole::Checker, true);
+const INTERACTOR: CallingConvention = testlib(TestlibRole::Interactor, false);
 
-const fn testlib(role: TestlibRole, declared: bool) -> Convention {
-    Convention::Testlib { role, declared }
+const fn testlib(role: TestlibRole, declared: bool) -> CallingConvention {
+    CallingConvention::Testlib { role, declared }
 }
 
 fn exited(code: i32) -> Evidence {
@@ -27,7 +27,7 @@ fn exited(code: i32) -> Evidence {
 
 /// `expected` is the decision with its points and message, or `JE` and a part of the reason.
 #[track_caller]
-fn check(convention: Convention, code: i32, stdout: &str, stderr: &str, expected: &str) {
+fn check(convention: CallingConvention, code: i32, stdout: &str, stderr: &str, expected: &str) {
     let printed = CheckerOutput { stdout, stderr };
     let checked = convention
         .parse_result("check", &exited(code), printed)
@@ -136,7 +136,7 @@ fn a_declared_testlib_checker_needs_no_status_line() {
 
 #[test]
 fn a_cms_checker_prints_its_score() {
-    let cms = Convention::Cms;
+    let cms = CallingConvention::Cms;
     check(cms, 0, "1.0\n", "fine\n", "Accept | fine");
     check(cms, 0, "0.25\n", "", "Accept Fraction(0.25) | ");
     check(
@@ -156,7 +156,7 @@ fn a_cms_checker_prints_its_score() {
 fn checker_that_exceeds_a_limit_is_a_judge_error() {
     let stdout = "1";
     let stderr = "ok";
-    for (convention, code) in [(GUESSED, 0), (Convention::Cms, 0), (GUESSED, 42)] {
+    for (convention, code) in [(GUESSED, 0), (CallingConvention::Cms, 0), (GUESSED, 42)] {
         let evidence = Evidence {
             stop: Some(Stop::CpuLimit),
             ..exited(code)
@@ -180,7 +180,7 @@ fn a_crash_rejects_only_where_the_original_judge_rejects() {
         (Protocol::Hustoj, false, "", true),
         (Protocol::Testlib, false, "Assertion failed", false),
     ] {
-        let convention = Convention::from_protocol(protocol, is_interactor);
+        let convention = CallingConvention::from_protocol(protocol, is_interactor);
         let checked =
             convention.parse_result("check", &evidence, CheckerOutput { stdout: "", stderr });
         let decision = checked.unwrap().decision;
@@ -192,13 +192,16 @@ fn a_crash_rejects_only_where_the_original_judge_rejects() {
 #[test]
 fn each_checker_convention_has_its_own_argument_order() {
     assert_eq!(GUESSED.arguments(), "{input} {output} {answer}");
-    assert_eq!(Convention::Cms.arguments(), "{input} {answer} {output}");
     assert_eq!(
-        Convention::Kattis.arguments(),
+        CallingConvention::Cms.arguments(),
+        "{input} {answer} {output}"
+    );
+    assert_eq!(
+        CallingConvention::Kattis.arguments(),
         "{input} {answer} {feedback}/"
     );
     assert_eq!(
-        Convention::from_protocol(Protocol::Coci, true).arguments(),
+        CallingConvention::from_protocol(Protocol::Coci, true).arguments(),
         "{input} {answer}"
     );
 }
@@ -239,7 +242,8 @@ fn declared_conventions_are_read_as_their_judges_read_them() {
         "hydro-kattis;0;;;JE code 0",
     ] {
         let row = Vec::from_iter(row.split(';'));
-        let convention = Convention::from_protocol(Protocol::from_name(row[0]).unwrap(), false);
+        let convention =
+            CallingConvention::from_protocol(Protocol::from_name(row[0]).unwrap(), false);
         check(convention, row[1].parse().unwrap(), row[2], row[3], row[4]);
     }
 }

@@ -9,7 +9,9 @@ use serde_json::{Map, Value, json};
 use super::body::{ProblemBody, TestcaseBody};
 use super::error::{DefinitionError, invalid};
 use super::testcases::moves;
-use crate::packages::{FUNCTION_FILE, PackageEntry, PackageEntryKind, ProblemPackage, QUEUE_KEY};
+use crate::packages::{
+    FUNCTION_SPEC_FILE, PackageEntry, PackageEntryKind, ProblemPackage, QUEUE_KEY,
+};
 use crate::reserve::{self, DiskSpaceCheckedFile};
 use crate::{text, yaml};
 
@@ -122,7 +124,7 @@ impl<'a> Editor<'a> {
     ) -> io::Result<()> {
         let current = current.filter(|it| it.function.is_some());
         let version = current.map_or(Some(6), |it| it.priority_queue_version);
-        if version.is_none() || !root.join(FUNCTION_FILE).exists() {
+        if version.is_none() || !root.join(FUNCTION_SPEC_FILE).exists() {
             return Ok(());
         }
         let mut editor = Self {
@@ -133,7 +135,7 @@ impl<'a> Editor<'a> {
             largest_answer: 0,
             fixes_line_endings: false,
         };
-        if yaml::get(&editor.metadata, QUEUE_KEY).is_some() {
+        if yaml::get_non_null(&editor.metadata, QUEUE_KEY).is_some() {
             return Ok(());
         }
         editor.metadata.insert(QUEUE_KEY.into(), version.into());
@@ -170,7 +172,7 @@ impl<'a> Editor<'a> {
         if let Some(function) = &body.function {
             let checked = function.validate();
             checked.map_err(|reason| invalid("function", reason))?;
-            self.write(FUNCTION_FILE, format!("{:#}\n", json!(function)))?;
+            self.write(FUNCTION_SPEC_FILE, format!("{:#}\n", json!(function)))?;
         }
         if body.remove_function == Some(true) {
             if body.function.is_some() {
@@ -179,7 +181,7 @@ impl<'a> Editor<'a> {
                     "cannot be combined with function",
                 ));
             }
-            self.remove(FUNCTION_FILE)?;
+            self.remove(FUNCTION_SPEC_FILE)?;
         }
         self.set_settings(body)?;
         self.set_statement(body)?;

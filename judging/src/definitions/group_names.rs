@@ -32,7 +32,7 @@ pub(super) fn group_name(dir: &str) -> String {
 
 /// Returns the directory of a group with the characters of its name restored: `01-n = 1`.
 #[must_use]
-pub fn readable_directory(dir: &str) -> String {
+pub fn directory_display_name(dir: &str) -> String {
     match split_number(dir) {
         Some((number, _)) => format!("{number}-{}", group_name(dir)),
         None => dir.to_owned(),
@@ -84,7 +84,10 @@ mod tests {
         for name in ["small", "v1.20", "a.41", "b.c", "x.+1"] {
             assert_eq!(group_name(&format!("01-{name}")), name);
         }
-        assert_eq!(readable_directory(&directory_of(1, "n = 1")), "01-n = 1");
+        assert_eq!(
+            directory_display_name(&directory_of(1, "n = 1")),
+            "01-n = 1"
+        );
     }
 
     proptest! {

@@ -34,7 +34,11 @@ impl Editor<'_> {
         };
         let has_validator =
             stored.is_some_and(|it| matches!(it.validation, OutputValidation::Custom { .. }));
-        if compares && self.is_legacy && !has_validator && !packages::has_settings(&self.path("")) {
+        if compares
+            && self.is_legacy
+            && !has_validator
+            && !packages::has_problem_config_file(&self.path(""))
+        {
             // Such a folder gets the same rules as with the options of `gavel verify`.
             let body = ProblemBody {
                 comparison: body.comparison.or(Some(Comparison::Tolerance)),

@@ -5,7 +5,7 @@ use serde_json::{Map, Value, json};
 use super::body::ProblemBody;
 use super::editor::Editor;
 use super::error::{DefinitionError, invalid};
-use crate::packages::{FUNCTION_FILE, QUEUE_KEY};
+use crate::packages::{FUNCTION_SPEC_FILE, QUEUE_KEY};
 use crate::yaml;
 
 const MIB: u64 = 1 << 20;
@@ -56,7 +56,7 @@ impl Editor<'_> {
             None => {}
         }
         match body.priority_queue_version {
-            Some(version @ (5 | 6)) if self.path(FUNCTION_FILE).exists() => {
+            Some(version @ (5 | 6)) if self.path(FUNCTION_SPEC_FILE).exists() => {
                 drop(self.metadata.insert(QUEUE_KEY.into(), version.into()))
             }
             Some(_) => {

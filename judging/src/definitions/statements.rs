@@ -6,7 +6,7 @@ use super::body::{ProblemBody, StatementImage};
 use super::editor::Editor;
 use super::error::{DefinitionError, invalid};
 use crate::bytes::from_base64;
-use crate::packages::{ProblemPackage, is_file_name};
+use crate::packages::{ProblemPackage, is_valid_io_file_name};
 
 /// The size of the largest source that is converted to HTML.
 const MAX_TEXT_BYTES: usize = 256 << 10;
@@ -132,7 +132,7 @@ fn image_extension(name: &str) -> Option<&'static str> {
     let is_statement = name.starts_with("problem.") && written == "pdf";
     let mut known = IMAGE_EXTENSIONS.into_iter();
     let extension = known.find(|extension| written.eq_ignore_ascii_case(extension));
-    extension.filter(|_| is_file_name(name) && !is_statement)
+    extension.filter(|_| is_valid_io_file_name(name) && !is_statement)
 }
 
 /// Decodes a file, and checks that it can be shown as what its extension says.

@@ -13,7 +13,7 @@ use super::editor::Editor;
 use super::error::{DefinitionError, invalid};
 use super::group_names::{self, group_name};
 use super::line_endings;
-use crate::packages::{FUNCTION_FILE, Testcase};
+use crate::packages::{FUNCTION_SPEC_FILE, Testcase};
 
 pub(super) const SAMPLE: &str = "data/sample";
 pub(super) const SECRET: &str = "data/secret";
@@ -237,7 +237,7 @@ impl Editor<'_> {
         body: &TestcaseBody,
         is_new: bool,
     ) -> Result<(), DefinitionError> {
-        let is_function = self.path(FUNCTION_FILE).exists();
+        let is_function = self.path(FUNCTION_SPEC_FILE).exists();
         for (text, value, has_text, has_value) in [
             ("input", "args", body.input.is_some(), body.args.is_some()),
             (

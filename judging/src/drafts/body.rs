@@ -11,7 +11,7 @@ use serde_json::Value;
 use super::{DraftError, FileDraft, Source};
 use crate::codes::Code;
 use crate::ids::{ContestId, ProblemId, TeamId};
-use crate::metadata::{INVALID_METADATA, Metadata};
+use crate::metadata::{INVALID_METADATA_WARNING, Metadata};
 use crate::submissions::Priority;
 
 /// How many unknown fields are named, and with how many characters each.
@@ -23,14 +23,14 @@ const MAX_REPORTED_FIELDS: (usize, usize) = (16, 80);
 pub fn unknown_field_warnings(unknown: &[String]) -> Vec<String> {
     let (fields, characters) = MAX_REPORTED_FIELDS;
     let warn = |field: &String| match field.as_str() {
-        INVALID_METADATA => field.clone(),
+        INVALID_METADATA_WARNING => field.clone(),
         _ => format!("the field {field:.characters$} is unknown or duplicated"),
     };
     unknown.iter().take(fields).map(warn).collect()
 }
 
 /// Whether the value of a `Prefer` header asks for an error instead of warnings (RFC 7240, 4.4).
-pub fn prefers_strict<'a>(lines: impl Iterator<Item = &'a str>) -> bool {
+pub fn prefers_strict_handling<'a>(lines: impl Iterator<Item = &'a str>) -> bool {
     let mut all = lines
         .flat_map(|line| line.split(','))
         .filter_map(|one| one.split(';').next()?.split_once('='));
@@ -65,7 +65,7 @@ pub struct ParsedSubmissionBody {
 /// How empty or very long names are handled. The released interfaces differ in this, and therefore
 /// return different error codes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum NamePolicy {
+pub enum NameLengthPolicy {
     /// Used by HTTP: such names are passed on and match nothing.
     AsGiven,
     /// Used by RabbitMQ: an empty name counts as absent, and one of more than 256 bytes is
@@ -74,27 +74,27 @@ pub enum NamePolicy {
 }
 
 /// The fields of a JSON object that have not been read yet.
-pub struct Fields {
+pub struct JsonFieldReader {
     /// The fields by name. Most lookups are for absent names, for which a list is faster than a
     /// map.
     unread: Vec<(String, Value)>,
     /// The JSON pointer to this object in the body.
     at: String,
-    names: NamePolicy,
-    /// The unread fields of the objects in `files`, and [`INVALID_METADATA`] if it applies.
+    names: NameLengthPolicy,
+    /// The unread fields of the objects in `files`, and [`INVALID_METADATA_WARNING`] if it applies.
     unread_below: Vec<String>,
 }
 
-impl Fields {
+impl JsonFieldReader {
     /// Returns the fields of a body.
     ///
     /// # Errors
     /// [`Code::InvalidRequest`] if the body is not an object.
-    pub fn of(body: Value, names: NamePolicy) -> Result<Self, DraftError> {
+    pub fn of(body: Value, names: NameLengthPolicy) -> Result<Self, DraftError> {
         Self::within(body, String::new(), names)
     }
 
-    fn within(value: Value, at: String, names: NamePolicy) -> Result<Self, DraftError> {
+    fn within(value: Value, at: String, names: NameLengthPolicy) -> Result<Self, DraftError> {
         match value {
             Value::Object(map) => Ok(Self {
                 unread: map.into_iter().collect(),
@@ -213,8 +213,8 @@ impl Fields {
                 continue;
             };
             match (self.names, name.len()) {
-                (NamePolicy::Bounded, 0) => {}
-                (NamePolicy::Bounded, 257..) => {
+                (NameLengthPolicy::Bounded, 0) => {}
+                (NameLengthPolicy::Bounded, 257..) => {
                     return Err(self.invalid(field, format!("{field} should have 1 to 256 bytes")));
                 }
                 _ => return Ok(Some(name)),
@@ -244,7 +244,7 @@ impl Fields {
     fn metadata(&mut self) -> Option<Metadata> {
         let metadata = Metadata::new(self.take("metadata").filter(|it| !it.is_null())?);
         if metadata.is_none() {
-            self.unread_below.push(INVALID_METADATA.to_owned());
+            self.unread_below.push(INVALID_METADATA_WARNING.to_owned());
         }
         metadata
     }

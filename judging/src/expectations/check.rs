@@ -7,7 +7,7 @@ use super::scores::SCORE_TOLERANCE;
 use super::{
     Expectation, ExpectationResult, ExpectedScore, Glob, RequiredScore, Requirement, satisfies,
 };
-use crate::grading::{PartScore, TestcasePoints, part_scores};
+use crate::grading::{GroupOrSubtaskScore, TestcasePoints, group_or_subtask_scores};
 use crate::judgements::{RunReport, VerdictReport};
 use crate::packages::ProblemPackage;
 use crate::verdicts::Verdict;
@@ -17,7 +17,7 @@ struct Judged<'a> {
     package: &'a ProblemPackage,
     report: &'a VerdictReport,
     runs: HashMap<&'a str, &'a RunReport>,
-    parts: OnceCell<Vec<PartScore>>,
+    parts: OnceCell<Vec<GroupOrSubtaskScore>>,
 }
 
 impl ProblemPackage {
@@ -35,7 +35,11 @@ impl ProblemPackage {
 impl Expectation {
     /// Returns whether `report`, a judgement of the jury submission, matches this expectation.
     #[must_use]
-    pub fn judge(&self, package: &ProblemPackage, report: &VerdictReport) -> ExpectationResult {
+    pub fn check_report(
+        &self,
+        package: &ProblemPackage,
+        report: &VerdictReport,
+    ) -> ExpectationResult {
         let judged = Judged {
             package,
             report,
@@ -119,7 +123,7 @@ impl Expectation {
     /// Returns whether it expects AC and says nothing about scores.
     fn expects_full_solution(&self) -> bool {
         let says_nothing = |rule: &Requirement| rule.score.is_none();
-        self.verdicts() == [Verdict::Ac] && self.requirements.iter().all(says_nothing)
+        self.acceptable_verdicts() == [Verdict::Ac] && self.requirements.iter().all(says_nothing)
     }
 
     fn final_verdict(&self, found: Verdict) -> Option<ExpectationResult> {
@@ -225,7 +229,7 @@ impl Judged<'_> {
         };
         let parts = self
             .parts
-            .get_or_init(|| part_scores(self.package, &self.report.runs));
+            .get_or_init(|| group_or_subtask_scores(self.package, &self.report.runs));
         let parts = Vec::from_iter(parts.iter().filter(|part| scope.matches(&part.path)));
         if parts.is_empty() && self.package.scoring.is_some() {
             let scope = scope.text();

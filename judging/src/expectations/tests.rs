@@ -104,7 +104,7 @@ fn check(package: &ProblemPackage, cases: &[(&str, &str)]) {
     let submission = &package.submissions[0];
     let expected_result = submission.expectation.as_ref().unwrap();
     for (letters, expected) in cases {
-        let kept = expected_result.judge(package, &report(package, letters, None));
+        let kept = expected_result.check_report(package, &report(package, letters, None));
         let found = match &kept {
             ExpectationResult::Yes => "kept",
             ExpectationResult::No(_) => "broken",
@@ -260,7 +260,7 @@ fn submissions_yaml_adds_requirements_and_replaces_those_of_a_directory() {
     let wanted = groups.submissions[0].expectation.as_ref().unwrap();
     let measured = wanted.without_time_limit();
     let keeps = |letters| {
-        measured.judge(&groups, &report(&groups, letters, None)) == ExpectationResult::Yes
+        measured.check_report(&groups, &report(&groups, letters, None)) == ExpectationResult::Yes
     };
     assert!(keeps("AAAA") && !keeps("AWAA"));
     let replaced = with(
@@ -315,7 +315,8 @@ fn expected_scores_are_checked() {
     let kept = |expected_result: &'static str, letters: &str, score: Option<f64>| {
         let package = package(&yaml, true, "mixed/a.py", &files(expected_result));
         let expectation = package.submissions[0].expectation.clone().unwrap();
-        expectation.judge(&package, &report(&package, letters, score)) == ExpectationResult::Yes
+        expectation.check_report(&package, &report(&package, letters, score))
+            == ExpectationResult::Yes
     };
     let ranged = "mixed:\n  score: [20, 40]\n";
     assert!(kept(ranged, "AAAT", Some(30.0)));
@@ -332,12 +333,12 @@ fn expected_scores_are_checked() {
     let legacy = in_directory("partially_accepted");
     let expected_result = legacy.submissions[0].expectation.clone().unwrap();
     assert_eq!(
-        expected_result.judge(&legacy, &report(&legacy, "AAAA", Some(40.0))),
+        expected_result.check_report(&legacy, &report(&legacy, "AAAA", Some(40.0))),
         ExpectationResult::Yes
     );
     let best = report(&legacy, "AAAA", Some(100.0));
     assert_eq!(
-        expected_result.judge(&legacy, &best),
+        expected_result.check_report(&legacy, &best),
         ExpectationResult::Yes
     );
     assert!(expected_result.score_warning(&legacy, &best).is_some());

@@ -2,7 +2,7 @@
 
 use std::fmt;
 
-use super::reader::{Item, JsonTypeError, Place, Reader, shortened};
+use super::reader::{Item, JsonTypeError, Place, Reader, one_line_excerpt};
 use super::types::Type;
 use crate::validation::Flags;
 
@@ -71,7 +71,7 @@ struct Comparison<'a> {
 
 impl Comparison<'_> {
     fn values(&mut self, of: Type) -> Result<Option<Difference>, JsonTypeError> {
-        let Some(item) = of.item() else {
+        let Some(item) = of.list_item_type() else {
             let returned = self.returned.item(of.scalar)?;
             let expected = self.expected.item(of.scalar)?;
             return Ok(self.items(&returned, &expected));
@@ -114,7 +114,7 @@ impl Comparison<'_> {
         let same = same.take_while(|(left, right)| left == right).count();
         let start = returned.floor_char_boundary(same.saturating_sub(40));
         let dots = if start > 0 { "..." } else { "" };
-        let shown = |text: &str| format!("{dots}{}", shortened(&text.as_bytes()[start..]));
+        let shown = |text: &str| format!("{dots}{}", one_line_excerpt(&text.as_bytes()[start..]));
         Some(Difference {
             path: self.returned.path(),
             returned: shown(&returned),

@@ -183,7 +183,7 @@ impl<'a> Reader<'a> {
 
     /// Reads a whole value without keeping it.
     pub(super) fn skip(&mut self, of: Type) -> Result<(), JsonTypeError> {
-        let Some(item) = of.item() else {
+        let Some(item) = of.list_item_type() else {
             return self.item(of.scalar).map(drop);
         };
         self.open(of)?;
@@ -208,8 +208,8 @@ impl<'a> Reader<'a> {
         let found = match (rest, token_length(rest)) {
             ([], _) => "nothing".to_owned(),
             ([0xef, 0xbb, 0xbf, ..], _) => "a byte order mark".to_owned(),
-            ([b'[' | b'{', ..], _) => shortened(rest),
-            (_, length) => shortened(&rest[..length.max(1)]),
+            ([b'[' | b'{', ..], _) => one_line_excerpt(rest),
+            (_, length) => one_line_excerpt(&rest[..length.max(1)]),
         };
         JsonTypeError {
             path: self.path(),
@@ -253,7 +253,7 @@ fn is_number(token: &[u8]) -> bool {
 
 /// Returns the beginning of a text for a message, on one line.
 #[must_use]
-pub fn shortened(text: &[u8]) -> String {
+pub fn one_line_excerpt(text: &[u8]) -> String {
     let start = String::from_utf8_lossy(&text[..text.len().min(4 * SHOWN_CHARS + 4)]);
     let mut letters = start.chars().map(|it| if it < ' ' { ' ' } else { it });
     let mut shown: String = letters.by_ref().take(SHOWN_CHARS).collect();

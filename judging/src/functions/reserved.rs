@@ -75,7 +75,7 @@ fn is_keyword(language: &str, name: &str) -> bool {
 
 /// Returns how a function or parameter is spelled in a language with the keywords of `language`.
 #[must_use]
-pub fn escaped(language: &str, name: &str) -> String {
+pub fn escape_if_keyword(language: &str, name: &str) -> String {
     let lower = name.to_ascii_lowercase();
     match language {
         _ if !is_keyword(language, name) => name.to_owned(),
@@ -85,7 +85,7 @@ pub fn escaped(language: &str, name: &str) -> String {
 }
 
 impl Method {
-    /// Like [`escaped`], for the name of this method.
+    /// Like [`escape_if_keyword`], for the name of this method.
     #[must_use]
     pub fn escaped_name(&self, language: &str) -> String {
         let name = self.name.as_str();
@@ -96,7 +96,7 @@ impl Method {
             // A property may be a keyword, and Go capitalises methods.
             "JavaScript" | "Go" => name.to_owned(),
             "Java" if has(OF_OBJECTS, name) && !overrides && !overloads => format!("{name}_"),
-            _ => escaped(language, name),
+            _ => escape_if_keyword(language, name),
         }
     }
 }

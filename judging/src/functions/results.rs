@@ -3,7 +3,7 @@
 use std::fmt;
 
 use super::compare::{compare, compare_each};
-use super::reader::{JsonTypeError, Reader, shortened};
+use super::reader::{JsonTypeError, Reader, one_line_excerpt};
 use super::signature::{IgnoreOrder, Method, Signature};
 use super::types::{MAX_DEPTH, Type};
 use crate::validation::Flags;
@@ -75,7 +75,7 @@ impl ResultType<'_> {
         if self.calls.is_none() && of.depth == 0 {
             return Ok(found);
         }
-        let [returned, expected] = [returned, expected].map(|it| shortened(it.trim_ascii()));
+        let [returned, expected] = [returned, expected].map(|it| one_line_excerpt(it.trim_ascii()));
         Ok(found.map(|it| format!("{prefix}{it}\nreturned: {returned}\nexpected: {expected}")))
     }
 

@@ -8,7 +8,7 @@ use std::collections::BTreeMap;
 use bincode::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
-use super::reader::shortened;
+use super::reader::one_line_excerpt;
 use super::reserved;
 use super::types::{Scalar, Type};
 
@@ -291,7 +291,7 @@ fn check_name(name: &str) -> Result<(), String> {
         return Err(format!(
             "{:?} must begin with a letter and consist of at most {MAX_NAME_BYTES} ASCII letters, \
              digits and single underscores",
-            shortened(name.as_bytes())
+            one_line_excerpt(name.as_bytes())
         ));
     }
     Ok(())

@@ -59,7 +59,7 @@ fn signature_names_are_validated_and_keywords_are_escaped_per_language() {
     ] {
         signature("f", &[(name, "int")]).unwrap();
         assert_eq!(
-            [language, "Python"].map(|it| escaped(it, name)),
+            [language, "Python"].map(|it| escape_if_keyword(it, name)),
             [expected, name]
         );
     }
@@ -202,10 +202,10 @@ fn doubles_are_compared_with_a_tolerance() {
 #[test]
 fn the_result_is_found_among_printed_text() {
     let output = b"debug\nM1 0\nno line end\nM [1]\nat exit\nM 2";
-    let (value, range) = find_result(output, "M").unwrap();
+    let (value, range) = find_return_value_line(output, "M").unwrap();
     assert_eq!((value, &output[range]), (&b"[1]"[..], &b"\nM [1]\n"[..]));
-    assert_eq!(find_result(b"\nM [1", "M"), None);
-    assert_eq!(find_result(b"[1]\n", "M"), None);
+    assert_eq!(find_return_value_line(b"\nM [1", "M"), None);
+    assert_eq!(find_return_value_line(b"[1]\n", "M"), None);
 }
 
 #[test]

@@ -6,7 +6,7 @@ use std::str::FromStr;
 use bincode::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 
-use super::reader::shortened;
+use super::reader::one_line_excerpt;
 
 /// The maximum nesting of lists: `int[][][][]`.
 pub const MAX_DEPTH: u8 = 4;
@@ -50,7 +50,7 @@ pub enum Scalar {
 impl Type {
     /// Returns the type of the items if this is a list.
     #[must_use]
-    pub fn item(self) -> Option<Self> {
+    pub fn list_item_type(self) -> Option<Self> {
         let depth = self.depth.checked_sub(1)?;
         let generic = self.generic.saturating_sub(1);
         Some(Self {
@@ -112,7 +112,7 @@ impl FromStr for Type {
             (array, generic) = (item, generic.saturating_add(1));
         }
         let base = array.trim_end_matches("[]");
-        let shown = || shortened(written.as_bytes());
+        let shown = || one_line_excerpt(written.as_bytes());
         let Some(scalar) = Scalar::ALL.into_iter().find(|it| it.name() == base) else {
             return Err(format!(
                 "unknown type {:?}; use int, long, double, bool, string, char, ListNode, \
@@ -151,7 +151,7 @@ impl From<Type> for String {
 
 impl fmt::Display for Type {
     fn fmt(&self, out: &mut fmt::Formatter<'_>) -> fmt::Result {
-        match self.item() {
+        match self.list_item_type() {
             None => out.write_str(self.scalar.name()),
             Some(item) if self.generic > 0 => write!(out, "List<{item}>"),
             Some(item) => write!(out, "{item}[]"),

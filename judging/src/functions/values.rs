@@ -4,7 +4,7 @@ use std::cmp::Ordering;
 use std::fmt::Write;
 use std::ops::Range;
 
-use super::reader::{Item, JsonTypeError, Reader, shortened};
+use super::reader::{Item, JsonTypeError, Reader, one_line_excerpt};
 use super::signature::{Method, Parameter, Signature};
 use super::types::{Scalar, Type};
 
@@ -45,7 +45,7 @@ impl Signature {
             let is_named = |it: &&Method| matches!(&item, Item::String(name) if *name == it.name);
             let Some(method) = self.methods.iter().find(is_named) else {
                 let number = called.len() + 2;
-                let name = shortened(item.to_string().as_bytes());
+                let name = one_line_excerpt(item.to_string().as_bytes());
                 return Err(format!("call {number}: there is no method {name}"));
             };
             called.push(method);
@@ -109,7 +109,7 @@ impl Type {
         sorted: u8,
         out: &mut String,
     ) -> Result<(), JsonTypeError> {
-        let Some(item) = self.item() else {
+        let Some(item) = self.list_item_type() else {
             // Writing into a string cannot fail.
             let _ = write!(out, "{}", reader.item(self.scalar)?);
             return Ok(());
@@ -154,7 +154,10 @@ impl Type {
 /// of that line, and the range of the line with the line feeds before and after it. Everything
 /// outside that range was printed by the submission.
 #[must_use]
-pub fn find_result<'a>(output: &'a [u8], marker: &str) -> Option<(&'a [u8], Range<usize>)> {
+pub fn find_return_value_line<'a>(
+    output: &'a [u8],
+    marker: &str,
+) -> Option<(&'a [u8], Range<usize>)> {
     let line_feed_before = |end: usize| output[..end].iter().rposition(|byte| *byte == b'\n');
     let mut end = line_feed_before(output.len())?;
     loop {

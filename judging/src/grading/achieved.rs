@@ -31,7 +31,7 @@ impl ScoreScale {
             return SolveStatus::default();
         }
         let samples_only = submission.extras.samples_only;
-        let solved = !samples_only && self.solves(verdict, score);
+        let solved = !samples_only && self.counts_as_solved(verdict, score);
         let wording = || match score {
             None => "the samples passed".to_owned(),
             Some(it) if it > 0.0 => format!("partial score: {}", score_text(it, self.max_score)),

@@ -287,7 +287,7 @@ impl GroupGrading {
         guess: Guess,
         scores: bool,
     ) -> Result<ItemResult, Needs> {
-        let accepted = TestcaseResult::of(Verdict::Ac);
+        let accepted = TestcaseResult::from_verdict(Verdict::Ac);
         let result = match (self.states[testcase], guess) {
             (State::Done(result), _) => result,
             (_, Guess::AllBut(asked)) if asked != testcase => accepted,

@@ -35,7 +35,7 @@ pub struct ScoringScheme {
 
 /// The result of a test group, or of a subtask of `scoring.yaml`.
 #[derive(Clone, Debug, PartialEq)]
-pub struct PartScore {
+pub struct GroupOrSubtaskScore {
     /// The path of a group, such as `secret/small`, or `subtasks/NAME`.
     pub path: String,
     /// Its score, or `None` if that needs more runs or a custom grader.
@@ -61,8 +61,11 @@ pub enum PointLossReason<'a> {
 
 /// Returns the scores of the subtasks of `scoring.yaml`, or of all groups without that file.
 #[must_use]
-pub fn part_scores(package: &ProblemPackage, runs: &[RunReport]) -> Vec<PartScore> {
-    ScoringScheme::of(package).part_scores(runs)
+pub fn group_or_subtask_scores(
+    package: &ProblemPackage,
+    runs: &[RunReport],
+) -> Vec<GroupOrSubtaskScore> {
+    ScoringScheme::of(package).group_or_subtask_scores(runs)
 }
 
 impl ScoringScheme {
@@ -107,11 +110,11 @@ impl ScoringScheme {
     #[must_use]
     pub fn point_loss_reasons<'a>(
         &self,
-        parts: &[PartScore],
+        parts: &[GroupOrSubtaskScore],
         runs: &'a [RunReport],
     ) -> Vec<Option<PointLossReason<'a>>> {
         let runs: HashMap<_, _> = runs.iter().map(|run| (&run.testcase, run)).collect();
-        let loss = |part: &PartScore| {
+        let loss = |part: &GroupOrSubtaskScore| {
             let (names, has_requirements) = self.members(&part.path);
             let own = || names.iter().filter_map(|name| runs.get(name).copied());
             let rejected = own().filter(|run| run.verdict != Verdict::Ac);
@@ -149,22 +152,22 @@ impl ScoringScheme {
         )
     }
 
-    /// Like [`part_scores`].
+    /// Like [`group_or_subtask_scores`].
     #[must_use]
-    pub fn part_scores(&self, runs: &[RunReport]) -> Vec<PartScore> {
+    pub fn group_or_subtask_scores(&self, runs: &[RunReport]) -> Vec<GroupOrSubtaskScore> {
         let runs: HashMap<_, _> = runs.iter().map(|run| (&run.testcase, run)).collect();
         self.grade(|name| {
             runs.get(name).map(|run| TestcaseResult {
                 score: run.score,
-                ..TestcaseResult::of(run.verdict)
+                ..TestcaseResult::from_verdict(run.verdict)
             })
         })
     }
 
     /// Returns the subtasks with the scores of a program that passes every testcase.
     #[must_use]
-    pub fn max_subtask_scores(&self) -> Vec<PartScore> {
-        let mut parts = self.grade(|_| Some(TestcaseResult::of(Verdict::Ac)));
+    pub fn max_subtask_scores(&self) -> Vec<GroupOrSubtaskScore> {
+        let mut parts = self.grade(|_| Some(TestcaseResult::from_verdict(Verdict::Ac)));
         parts.retain(|it| it.is_subtask);
         parts
     }
@@ -183,7 +186,10 @@ impl ScoringScheme {
         u64::from_be_bytes([0, 0, a, b, c, d, e, f])
     }
 
-    fn grade(&self, result_of: impl Fn(&String) -> Option<TestcaseResult>) -> Vec<PartScore> {
+    fn grade(
+        &self,
+        result_of: impl Fn(&String) -> Option<TestcaseResult>,
+    ) -> Vec<GroupOrSubtaskScore> {
         let mut grading = match self.scoring.clone() {
             Some(scoring) => Grading(Rules::Subtasks(SubtaskGrading::new(scoring))),
             None => Grading::from_groups(&self.groups, self.kind, self.testcases.len()),
@@ -196,7 +202,7 @@ impl ScoringScheme {
         if let (Rules::Subtasks(grading), Some(scoring)) = (&grading.0, &self.scoring) {
             let scores = grading.scores().unwrap_or_default();
             let subtasks = scoring.subtasks.iter().enumerate();
-            let parts = subtasks.map(|(index, subtask)| PartScore {
+            let parts = subtasks.map(|(index, subtask)| GroupOrSubtaskScore {
                 path: subtask.path(),
                 score: scores.get(index).copied(),
                 max_score: scoring.max_score().map(|_| subtask.points),
@@ -206,7 +212,7 @@ impl ScoringScheme {
         }
         let secret = self.groups.iter().position(|it| it.name == "secret");
         let groups = self.groups.iter().zip(grading.group_scores());
-        let parts = groups.map(|(group, score)| PartScore {
+        let parts = groups.map(|(group, score)| GroupOrSubtaskScore {
             path: group.name.clone(),
             score,
             max_score: max_score(group),

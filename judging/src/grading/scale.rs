@@ -22,7 +22,7 @@ pub struct ScoreScale {
 impl ScoreScale {
     /// Returns whether a judgement with this verdict and score solves the problem.
     #[must_use]
-    pub fn solves(self, verdict: Verdict, score: Option<f64>) -> bool {
+    pub fn counts_as_solved(self, verdict: Verdict, score: Option<f64>) -> bool {
         let is_full = |it: f64| it > 0.0 && it + TOLERANCE >= self.max_score.unwrap_or(0.0);
         verdict == Verdict::Ac && (self.minimises || score.is_none_or(is_full))
     }

@@ -79,7 +79,10 @@ fn judge(tree: &(Vec<TestGroup>, usize), kind: ProblemKind, results: &str) -> St
     while let Some(testcase) = grading.start_next_testcase() {
         runs.push(testcase);
         assert!(grading.still_needs(testcase));
-        grading.record(testcase, TestcaseResult::of(verdict(results[testcase])));
+        grading.record(
+            testcase,
+            TestcaseResult::from_verdict(verdict(results[testcase])),
+        );
     }
     assert!(grading.is_finished());
     let grade = grading.grade().unwrap();
@@ -300,7 +303,7 @@ fn judging_all_testcases_does_not_change_the_grade() {
     let mut grading = Grading::from_groups(&flat.0, PASS_FAIL, 3).with_all_testcases();
     for (testcase, letter) in ['W', 'R', 'A'].into_iter().enumerate() {
         assert_eq!(grading.start_next_testcase(), Some(testcase));
-        grading.record(testcase, TestcaseResult::of(verdict(letter)));
+        grading.record(testcase, TestcaseResult::from_verdict(verdict(letter)));
     }
     assert_eq!(grading.start_next_testcase(), None);
     assert_eq!(grading.grade().unwrap().verdict, Verdict::Wa);
@@ -328,10 +331,10 @@ fn returned_testcase_is_handed_out_again() {
         (Some(0), Some(1), None)
     );
     grading.requeue(0);
-    grading.record(1, TestcaseResult::of(Verdict::Ac));
+    grading.record(1, TestcaseResult::from_verdict(Verdict::Ac));
     assert!(!grading.is_finished());
     assert_eq!(grading.start_next_testcase(), Some(0));
-    grading.record(0, TestcaseResult::of(Verdict::Wa));
+    grading.record(0, TestcaseResult::from_verdict(Verdict::Wa));
     assert_eq!(
         grading.grade(),
         Some(Grade {
@@ -382,7 +385,10 @@ proptest! {
     ) {
         let (root, sample, secret, groups) = configs;
         let tree = tree([root, sample, secret], 2, 3, &groups);
-        let results: Vec<TestcaseResult> = letters[..tree.1].iter().map(|&letter| TestcaseResult::of(verdict(letter))).collect();
+        let results: Vec<TestcaseResult> = letters[..tree.1]
+            .iter()
+            .map(|&letter| TestcaseResult::from_verdict(verdict(letter)))
+            .collect();
 
         let mut in_order = Grading::from_groups(&tree.0, SCORING, tree.1);
         while let Some(testcase) = in_order.start_next_testcase() {

@@ -15,7 +15,7 @@ pub(super) fn read(
     fields: &Fields<'_>,
     format: Format,
 ) -> Result<DescriptiveMetadata, PackageError> {
-    let text = |key| fields.value(key).and_then(yaml::text);
+    let text = |key| fields.value(key).and_then(yaml::scalar_as_string);
     let mut about = DescriptiveMetadata {
         uuid: text("uuid"),
         authors: authors(fields),

@@ -19,7 +19,7 @@ use std::path::{Path, PathBuf};
 use zip::CompressionMethod;
 use zip::read::{ZipArchive, ZipFile};
 
-use self::foreign::id_from_name;
+use self::foreign::problem_id_from_base_name;
 pub use self::layout::Layout;
 use self::layout::{Foreign, inside, place};
 use crate::reserve::{self, DiskSpaceCheckedFile};
@@ -32,8 +32,9 @@ pub struct ArchiveLimits {
     pub entries: usize,
     /// The maximum total size of the unpacked files.
     pub bytes: u64,
-    /// The maximum number of unpacked bytes per byte of the archive, beyond [`ArchiveLimits::free_bytes`].
-    /// Testcases that repeat one character compress a thousandfold, so small packages are exempt.
+    /// The maximum number of unpacked bytes per byte of the archive, beyond
+    /// [`ArchiveLimits::free_bytes`]. Testcases that repeat one character compress a thousandfold,
+    /// so small packages are exempt.
     pub ratio: u64,
     /// The number of unpacked bytes that is allowed regardless of the ratio.
     pub free_bytes: u64,
@@ -136,7 +137,10 @@ pub fn unpack_file(
         source,
     };
     let name = path.file_stem().unwrap_or_default();
-    let into = above.join(name.to_str().map_or(name, |it| id_from_name(it).as_ref()));
+    let into = above.join(
+        name.to_str()
+            .map_or(name, |it| problem_id_from_base_name(it).as_ref()),
+    );
     unpack(File::open(path).map_err(failed)?, &into, bounds)?;
     Ok(into)
 }
@@ -189,7 +193,9 @@ fn unpack_part(
         },
         OpenError::Invalid(error) => ArchiveError::Invalid(error),
     })?;
-    if let Some(conflict) = zips::find_conflict(&mut archive).map_err(ArchiveError::Invalid)? {
+    if let Some(conflict) =
+        zips::find_duplicate_or_overlapping_entries(&mut archive).map_err(ArchiveError::Invalid)?
+    {
         return Err(ArchiveError::Deceitful(conflict));
     }
     let names = names(&mut archive)?;

@@ -14,7 +14,7 @@ use super::extended;
 use super::fields::Fields;
 use super::package::{OutputValidation, ProblemKind, ProblemPackage};
 use super::tree::PackageTree;
-use crate::checkers::Convention;
+use crate::checkers::CallingConvention;
 
 /// How a process of the submission gets its two FIFOs.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
@@ -127,7 +127,7 @@ pub(super) fn declare_manager(
         if matches!(names[..], [_] | ["manager", "checker"]) {
             for (index, validator) in validators.iter_mut().enumerate() {
                 if index == 0 || !validator.convention.is_checker() {
-                    validator.convention = Convention::Cms;
+                    validator.convention = CallingConvention::Cms;
                 }
             }
             return Ok(());

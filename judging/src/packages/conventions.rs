@@ -5,7 +5,7 @@
 use super::error::PackageError;
 use super::fields::Fields;
 use super::package::ProgramSource;
-use crate::checkers::{Convention, TestlibRole};
+use crate::checkers::{CallingConvention, TestlibRole};
 
 const KEY: &str = "validator_convention";
 /// Says that nobody chose `testlib`. It is a key of its own, so that Gavel 0.2.0 reads the package.
@@ -66,9 +66,9 @@ impl Declared {
                 }
             };
             validator.convention = match self {
-                Self::Kattis => Convention::Kattis,
-                Self::Cms => Convention::Cms,
-                Self::Testlib | Self::AssumedTestlib => Convention::Testlib {
+                Self::Kattis => CallingConvention::Kattis,
+                Self::Cms => CallingConvention::Cms,
+                Self::Testlib | Self::AssumedTestlib => CallingConvention::Testlib {
                     role,
                     declared: self == Self::Testlib,
                 },

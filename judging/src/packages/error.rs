@@ -225,7 +225,7 @@ impl PackageWarning {
     /// Returns whether the package's author wrote something that has no effect, such as a misspelt
     /// key or an expectation for a program that does not exist.
     #[must_use]
-    pub fn is_about_ignored_text(&self) -> bool {
+    pub fn is_about_ineffective_setting(&self) -> bool {
         let rules = [
             LintRule::SubmissionsJson,
             LintRule::TimeLimit,

@@ -8,7 +8,7 @@ use super::package::ProgramSource;
 use super::package::{Format, ProblemKind};
 use super::submissions_yaml::Entries;
 use super::tree::PackageTree;
-use crate::expectations::{Expectation, ExpectedScore, Requirement, TimeLimitUse};
+use crate::expectations::{Expectation, ExpectedScore, Requirement, TimeLimitInferenceRole};
 use crate::verdicts::Verdict::{self, Ac, Ce, Mle, Ole, Rte, Tle, Wa};
 
 /// Bytes of a source that are searched for an annotation.
@@ -93,8 +93,8 @@ fn default_requirement(directory: &str, format: Format) -> Option<Requirement> {
     };
     // In legacy packages, only accepted submissions are used to infer the time limit.
     let time_limit = match (legacy, directory) {
-        (false, _) | (true, "accepted") => TimeLimitUse::ByVerdicts,
-        (true, _) => TimeLimitUse::No,
+        (false, _) | (true, "accepted") => TimeLimitInferenceRole::ByVerdicts,
+        (true, _) => TimeLimitInferenceRole::No,
     };
     Some(Requirement {
         from: directory.to_owned(),
@@ -326,7 +326,8 @@ mod tests {
     #[test]
     fn submission_directories_imply_expected_verdicts() {
         let verdicts = |directory, format| {
-            of_directory(directory, format, ProblemKind::default()).map(|found| found.verdicts())
+            of_directory(directory, format, ProblemKind::default())
+                .map(|found| found.acceptable_verdicts())
         };
         for format in [Format::Legacy, Format::V2025_09] {
             for (directory, expected) in [

@@ -7,12 +7,12 @@ use super::error::PackageError;
 use super::fields::Fields;
 
 /// The `problem_format_version` of a 2025-09 package with keys that a judge must not ignore.
-pub const EXTENDED_VERSION: &str = "2025-09-gavel.1";
+pub const EXTENDED_FORMAT_VERSION: &str = "2025-09-gavel.1";
 
 /// Returns whether `problem.yaml` declares the extended version.
 pub(super) fn is_declared(problem_yaml: &Fields<'_>) -> Result<bool, PackageError> {
     let version = problem_yaml.choice("problem_format_version")?;
-    Ok(version.as_deref() == Some(EXTENDED_VERSION))
+    Ok(version.as_deref() == Some(EXTENDED_FORMAT_VERSION))
 }
 
 /// Fails unless `problem.yaml` declares the extended version, which `key` needs.
@@ -26,6 +26,6 @@ pub(super) fn require(problem_yaml: &Fields<'_>, key: &str) -> Result<(), Packag
 /// Returns the error for a key of any file that is used without the extended version.
 pub(super) fn missing(fields: &Fields<'_>, key: &str) -> PackageError {
     fields.rule(format!(
-        "{key} requires \"problem_format_version: {EXTENDED_VERSION}\" in problem.yaml"
+        "{key} requires \"problem_format_version: {EXTENDED_FORMAT_VERSION}\" in problem.yaml"
     ))
 }

@@ -67,7 +67,7 @@ impl<'a> Fields<'a> {
     /// Returns the value of a key, or `None` if it is absent or null.
     pub(super) fn value(&self, key: &'static str) -> Option<&Value> {
         self.read.borrow_mut().insert(key);
-        yaml::get(&self.map, key)
+        yaml::get_non_null(&self.map, key)
     }
 
     /// Converts the value of a key. `expected` describes the valid ones.
@@ -78,7 +78,8 @@ impl<'a> Fields<'a> {
         convert: impl FnOnce(&Value) -> Option<T>,
     ) -> Result<Option<T>, PackageError> {
         self.know(&[key]);
-        yaml::read(&self.map, key, expected, convert).map_err(|_| self.wrong(key, expected))
+        yaml::convert_optional_field(&self.map, key, expected, convert)
+            .map_err(|_| self.wrong(key, expected))
     }
 
     /// All keys, in order.
@@ -188,7 +189,7 @@ impl<'a> Fields<'a> {
 
     /// Reads a string. Numbers and booleans are converted to text.
     pub(super) fn text(&self, key: &'static str) -> Result<Option<String>, PackageError> {
-        self.typed(key, "text", yaml::text)
+        self.typed(key, "text", yaml::scalar_as_string)
     }
 
     /// Reads a keyword and converts it to lower case.
@@ -208,7 +209,7 @@ impl<'a> Fields<'a> {
     pub(super) fn words(&self, key: &'static str) -> Result<Option<Vec<String>>, PackageError> {
         let split = |text: String| text.split_whitespace().map(str::to_owned).collect();
         self.typed(key, "a string or a list of strings", |value| {
-            yaml::texts(value).or_else(|| yaml::text(value).map(split))
+            yaml::list_as_strings(value).or_else(|| yaml::scalar_as_string(value).map(split))
         })
     }
 

@@ -13,7 +13,7 @@ use super::tree::PackageTree;
 use crate::functions::{MAX_VALUE_BYTES, Signature};
 
 /// The file that makes a package a function problem.
-pub const FUNCTION_FILE: &str = "function.json";
+pub const FUNCTION_SPEC_FILE: &str = "function.json";
 
 /// The key of `problem.yaml` that chooses JavaScript's priority queues. It is not a part of the
 /// signature, because older versions refuse a signature with an unknown field.
@@ -32,7 +32,7 @@ pub(super) fn read(
     tree: &PackageTree,
     kind: ProblemKind,
 ) -> Result<Option<Signature>, PackageError> {
-    let Some(file) = tree.find_file(&tree.root_dir(), FUNCTION_FILE)? else {
+    let Some(file) = tree.find_file(&tree.root_dir(), FUNCTION_SPEC_FILE)? else {
         return Ok(None);
     };
     let broken = |rule: String| PackageError::Rule {
@@ -55,7 +55,7 @@ impl ProblemPackage {
     ///
     /// # Errors
     /// The first [`PackageError`], which names the file and the argument.
-    pub fn check_function_data(&self) -> Result<(), PackageError> {
+    pub fn check_testcases_against_signature(&self) -> Result<(), PackageError> {
         let testcases = self.testcases.iter();
         let mut checks = testcases.filter_map(|testcase| self.signature_check_for(testcase));
         checks.try_for_each(|check| check.run())

@@ -237,8 +237,11 @@ impl Settings {
             return Ok(());
         };
         let words = |value: &Value| match value {
-            Value::Array(values) => values.iter().filter_map(crate::yaml::text).collect(),
-            value => crate::yaml::text(value)
+            Value::Array(values) => values
+                .iter()
+                .filter_map(crate::yaml::scalar_as_string)
+                .collect(),
+            value => crate::yaml::scalar_as_string(value)
                 .unwrap_or_default()
                 .split_whitespace()
                 .map(str::to_owned)

@@ -152,7 +152,7 @@ fn with_findings(tree: PackageTree, mut package: ProblemPackage) -> ProblemPacka
 /// Returns whether a directory is a problem package. A legacy package needs no settings.
 #[must_use]
 pub fn is_package(dir: &Path) -> bool {
-    has_settings(dir) || has_test_group_dirs(dir)
+    has_problem_config_file(dir) || has_test_group_dirs(dir)
 }
 
 /// Returns whether a directory has `data/sample` or `data/secret`.
@@ -163,7 +163,7 @@ pub fn has_test_group_dirs(dir: &Path) -> bool {
 
 /// Returns whether a directory has `problem.yaml` or `domjudge-problem.ini`.
 #[must_use]
-pub fn has_settings(dir: &Path) -> bool {
+pub fn has_problem_config_file(dir: &Path) -> bool {
     let mut metadata = ["problem.yaml", "domjudge-problem.ini"].iter();
     metadata.any(|name| dir.join(name).is_file())
 }

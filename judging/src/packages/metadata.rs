@@ -10,7 +10,7 @@ use super::communication::Communication;
 use super::constants::is_valid_constant_name;
 use super::conventions::Declared;
 use super::error::PackageError;
-use super::extended::{self, EXTENDED_VERSION};
+use super::extended::{self, EXTENDED_FORMAT_VERSION};
 use super::fields::Fields;
 use super::groups::OnReject;
 use super::limits;
@@ -47,7 +47,7 @@ pub(super) struct Metadata {
     pub(super) priority_queue_version: Option<u8>,
     /// Whether the version is a draft. Such packages may still use legacy grading.
     pub(super) is_draft: bool,
-    /// Whether the version is [`EXTENDED_VERSION`].
+    /// Whether the version is [`EXTENDED_FORMAT_VERSION`].
     pub(super) is_extended: bool,
     pub(super) language_factors: BTreeMap<String, LimitFactors>,
     pub(super) about: DescriptiveMetadata,
@@ -146,7 +146,7 @@ fn format(fields: &Fields<'_>) -> Result<Format, PackageError> {
     match version.trim() {
         "legacy" => Ok(Format::Legacy),
         "legacy-icpc" | "icpc" => Ok(Format::LegacyIcpc),
-        "2025-09" | EXTENDED_VERSION | "2023-07" | "draft" => Ok(Format::V2025_09),
+        "2025-09" | EXTENDED_FORMAT_VERSION | "2023-07" | "draft" => Ok(Format::V2025_09),
         draft if draft.strip_suffix("-draft").is_some_and(is_date) => Ok(Format::V2025_09),
         unknown => Err(fields.unknown_format(unknown)),
     }
@@ -158,13 +158,13 @@ fn names(fields: &Fields<'_>) -> (Option<String>, BTreeMap<String, String>) {
     let mut names = BTreeMap::new();
     let name = match fields.value("name") {
         Some(Value::Object(map)) => {
-            let texts = map
-                .iter()
-                .filter_map(|(language, name)| Some((language.clone(), yaml::text(name)?)));
+            let texts = map.iter().filter_map(|(language, name)| {
+                Some((language.clone(), yaml::scalar_as_string(name)?))
+            });
             names.extend(texts);
             names.get("en").or_else(|| names.values().next()).cloned()
         }
-        value => value.and_then(yaml::text),
+        value => value.and_then(yaml::scalar_as_string),
     };
     let name = name
         .map(|name| name.trim().to_owned())
@@ -382,7 +382,7 @@ fn constants(fields: &Fields<'_>) -> Result<BTreeMap<String, String>, PackageErr
                     ),
                 );
                 for (variant, value) in variants {
-                    let value = yaml::text(value).ok_or_else(wrong)?;
+                    let value = yaml::scalar_as_string(value).ok_or_else(wrong)?;
                     if variant == "value" {
                         constants.insert(name.clone(), value.clone());
                     }
@@ -390,7 +390,10 @@ fn constants(fields: &Fields<'_>) -> Result<BTreeMap<String, String>, PackageErr
                 }
             }
             value => {
-                constants.insert(name.clone(), yaml::text(value).ok_or_else(wrong)?);
+                constants.insert(
+                    name.clone(),
+                    yaml::scalar_as_string(value).ok_or_else(wrong)?,
+                );
             }
         }
     }

@@ -58,18 +58,18 @@ pub use attachments::check_attachments;
 pub use cache::PackageCache;
 pub use communication::{Communication, ProcessIo};
 pub use error::{PackageError, PackageWarning};
-pub use extended::EXTENDED_VERSION;
+pub use extended::EXTENDED_FORMAT_VERSION;
 pub use files::{PackageEntry, PackageEntryKind, content_hash, list_package_entries};
 pub(crate) use function::QUEUE_KEY;
-pub use function::{FUNCTION_FILE, TestcaseSignatureCheck};
+pub use function::{FUNCTION_SPEC_FILE, TestcaseSignatureCheck};
 pub use groups::{
     DefaultGrader, Grader, GroupConfig, GroupItem, OnReject, ScoreAggregation, ScoreMode,
     StaticValidation, TestGroup, VerdictMode,
 };
 pub use lint::{Deviation, lint};
 pub use lint_rules::LintRule;
-pub use load::{has_settings, has_test_group_dirs, is_package, load, load_with};
-pub use named_files::{FILE_NAME_RULE, MAX_IO_FILES_BYTES, is_file_name};
+pub use load::{has_problem_config_file, has_test_group_dirs, is_package, load, load_with};
+pub use named_files::{IO_FILE_NAME_RULE, MAX_IO_FILES_BYTES, is_valid_io_file_name};
 pub use package::{
     DescriptiveMetadata, Format, IncludedFiles, InputValidatorArgs, JurySubmission,
     MAX_SUBMISSION_BYTES, OutputValidation, PackageLimits, ProblemKind, ProblemPackage,

@@ -13,12 +13,12 @@ use super::tree::{PackageTree, is_name};
 pub const MAX_IO_FILES_BYTES: u64 = 240 << 20;
 
 /// The valid names of input and output files, for error messages.
-pub const FILE_NAME_RULE: &str = "a file name of at most 255 letters, digits, dots, dashes and \
+pub const IO_FILE_NAME_RULE: &str = "a file name of at most 255 letters, digits, dots, dashes and \
     underscores that does not begin with a dot or dash";
 
 /// Returns whether an input or output file may have this name.
 #[must_use]
-pub fn is_file_name(name: &str) -> bool {
+pub fn is_valid_io_file_name(name: &str) -> bool {
     name.len() <= 255 && is_name(name)
 }
 
@@ -32,7 +32,9 @@ pub(super) struct NamedFiles {
 impl NamedFiles {
     pub(super) fn read(fields: &Fields<'_>, kind: ProblemKind) -> Result<Self, PackageError> {
         let name = |key| match fields.text(key)? {
-            Some(name) if !is_file_name(&name) => Err(fields.wrong(key, FILE_NAME_RULE)),
+            Some(name) if !is_valid_io_file_name(&name) => {
+                Err(fields.wrong(key, IO_FILE_NAME_RULE))
+            }
             Some(_) if kind.interactive || kind.submit_answer => Err(fields.rule(format!(
                 "{key} cannot be used in an interactive or submit-answer problem"
             ))),

@@ -17,7 +17,7 @@ use super::run_limits::{LimitFactors, TestcaseLimits};
 use super::scoring::Scoring;
 use super::time_limits::TimeLimit;
 use super::tree::AllowedDeviations;
-use crate::checkers::Convention;
+use crate::checkers::CallingConvention;
 use crate::expectations::Expectation;
 use crate::functions::Signature;
 use crate::ids::{ContentHash, ProblemId};
@@ -142,7 +142,7 @@ impl ProblemPackage {
 
     /// Says why its output validators cannot judge this kind of problem, if they cannot.
     #[must_use]
-    pub fn validator_mismatch(&self) -> Option<&'static str> {
+    pub fn validator_mismatch_reason(&self) -> Option<&'static str> {
         let OutputValidation::Custom { validators, .. } = &self.validation else {
             return None;
         };
@@ -436,7 +436,7 @@ pub struct ProgramSource {
     /// The calling convention, if it is a validator. A program with its own scripts, or with a
     /// testlib modified to exit with 42 and 43, follows the package format unless the package
     /// declares otherwise.
-    pub convention: Convention,
+    pub convention: CallingConvention,
     /// Whether it includes `testlib.h`, which the judging machine provides if the program does not.
     pub includes_testlib: bool,
     /// The settings from its `gavel.yaml`, which is not among its files.

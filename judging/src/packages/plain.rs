@@ -1,9 +1,9 @@
 //! Converts a plain folder of testcases, such as `1.in` with `1.out`, into a 2025-09 package.
 //!
 //! **Invariants**: the package depends only on the names and contents of the files and on the
-//! [`Options`]. Its lexicographic order is the natural order of the original names. A file that is
-//! named like an input or an answer is either judged or reported as an error. The [`ImportOrigin`]
-//! names the other files that are not used.
+//! [`PlainConversionOptions`]. Its lexicographic order is the natural order of the original names.
+//! A file that is named like an input or an answer is either judged or reported as an error. The
+//! [`ImportOrigin`] names the other files that are not used.
 
 pub mod copying;
 mod names;
@@ -22,7 +22,7 @@ pub(super) use self::names::is_input;
 pub use self::scanning::COPIED_DIRECTORIES;
 use self::scanning::{Folder, Pair};
 use super::error::PackageError;
-use super::extended::EXTENDED_VERSION;
+use super::extended::EXTENDED_FORMAT_VERSION;
 use super::limits::STDERR_KEY;
 use super::load::is_package;
 use super::report::ImportOrigin;
@@ -34,12 +34,13 @@ pub const DEFAULT_TIME_LIMIT: Duration = Duration::from_secs(1);
 const MIB: u64 = 1 << 20;
 /// The format's default output limit.
 const MIN_OUTPUT_MIB: u64 = 8;
-/// The directory in which [`convert`] builds the package. Names with a leading dot are never read.
+/// The directory in which [`convert_to_package`] builds the package. Names with a leading dot are
+/// never read.
 const STAGING: &str = ".converting";
 
 /// The settings that a plain folder does not contain. They are checked when the package is loaded.
 #[derive(Clone, Debug, PartialEq)]
-pub struct Options {
+pub struct PlainConversionOptions {
     /// The problem's name. Without one, it is named after its directory.
     pub name: Option<String>,
     /// The CPU limit of a run.
@@ -54,7 +55,7 @@ pub struct Options {
     pub output_file: Option<String>,
 }
 
-impl Options {
+impl PlainConversionOptions {
     /// Returns the defaults: standard streams, and a case-sensitive comparison of tokens.
     #[must_use]
     pub fn new(time_limit: Duration) -> Self {
@@ -82,20 +83,23 @@ pub fn is_plain_test_folder(dir: &Path) -> bool {
     folder.map_or(true, |folder| folder.is_plain())
 }
 
-/// Replaces the contents of the plain folder `dir` by a package with the default [`Options`].
-/// Blocks while it copies every testcase.
+/// Replaces the contents of the plain folder `dir` by a package with the default
+/// [`PlainConversionOptions`]. Blocks while it copies every testcase.
 ///
 /// # Errors
 /// [`PackageError`] naming the file. The folder is unchanged unless the disk failed.
-pub fn convert(dir: &Path, time_limit: Duration) -> Result<ImportOrigin, PackageError> {
-    convert_with(dir, &Options::new(time_limit))
+pub fn convert_to_package(dir: &Path, time_limit: Duration) -> Result<ImportOrigin, PackageError> {
+    convert_to_package_with(dir, &PlainConversionOptions::new(time_limit))
 }
 
-/// Like [`convert`], with all settings.
+/// Like [`convert_to_package`], with all settings.
 ///
 /// # Errors
 /// [`PackageError`] naming the file. The folder is unchanged unless the disk failed.
-pub fn convert_with(dir: &Path, options: &Options) -> Result<ImportOrigin, PackageError> {
+pub fn convert_to_package_with(
+    dir: &Path,
+    options: &PlainConversionOptions,
+) -> Result<ImportOrigin, PackageError> {
     let staging = dir.join(STAGING);
     let origin = write_package(dir, &[], &staging, options).inspect_err(|_| {
         // It does not exist if the folder was refused before anything was written.
@@ -118,7 +122,7 @@ pub fn write_package(
     dir: &Path,
     linked: &[std::path::PathBuf],
     target: &Path,
-    options: &Options,
+    options: &PlainConversionOptions,
 ) -> Result<ImportOrigin, PackageError> {
     let leniency = AllowedDeviations {
         all_names: true,
@@ -148,7 +152,7 @@ fn write_group(
     writer: &mut Writer<'_>,
     group: &str,
     pairs: &[&Pair<'_>],
-    options: &Options,
+    options: &PlainConversionOptions,
 ) -> Result<u64, PackageError> {
     if pairs.is_empty() {
         return Ok(0);
@@ -168,8 +172,8 @@ fn write_group(
     Ok(largest)
 }
 
-fn problem_yaml(options: &Options, largest_answer: u64) -> String {
-    let mut yaml = format!("problem_format_version: {EXTENDED_VERSION}\n");
+fn problem_yaml(options: &PlainConversionOptions, largest_answer: u64) -> String {
+    let mut yaml = format!("problem_format_version: {EXTENDED_FORMAT_VERSION}\n");
     for (key, text) in [
         ("name", &options.name),
         ("input_file", &options.input_file),

@@ -9,10 +9,10 @@ use serde_json::Map;
 
 use super::error::PackageError;
 use super::fields::Fields;
-use super::named_files::{FILE_NAME_RULE, is_file_name};
+use super::named_files::{IO_FILE_NAME_RULE, is_valid_io_file_name};
 use super::package::{OutputValidation, ProblemPackage};
 use super::tree::{File, PackageTree};
-use crate::checkers::{Convention, Protocol, TestlibRole};
+use crate::checkers::{CallingConvention, Protocol, TestlibRole};
 
 /// The name of the file with a program's settings.
 pub const PROGRAM_SETTINGS_FILE: &str = "gavel.yaml";
@@ -33,7 +33,7 @@ pub struct ProgramSettings {
     /// Its files that are not passed to the compiler.
     pub support: Vec<String>,
     /// Its calling convention.
-    pub convention: Option<Convention>,
+    pub convention: Option<CallingConvention>,
     /// Arguments that replace those of the convention.
     pub arguments: Option<Vec<String>>,
     /// For included files: the name that the submitted source gets.
@@ -74,8 +74,8 @@ impl ProgramSettings {
         } else if top.starts_with("input_") {
             settings.convention = match fields.choice("convention")?.as_deref() {
                 None => None,
-                Some("kattis") => Some(Convention::Kattis),
-                Some("testlib") => Some(Convention::Testlib {
+                Some("kattis") => Some(CallingConvention::Kattis),
+                Some("testlib") => Some(CallingConvention::Testlib {
                     role: TestlibRole::Validator,
                     declared: true,
                 }),
@@ -83,8 +83,12 @@ impl ProgramSettings {
             };
         }
         fields.warn_unknown();
-        if !settings.submission_file.as_deref().is_none_or(is_file_name) {
-            return Err(fields.wrong("submission_file", FILE_NAME_RULE));
+        if !settings
+            .submission_file
+            .as_deref()
+            .is_none_or(is_valid_io_file_name)
+        {
+            return Err(fields.wrong("submission_file", IO_FILE_NAME_RULE));
         }
         let exists = |name: &String| files.iter().any(|it| it.0 == *name);
         if let Some(name) = settings.submission_file.as_ref().filter(|it| exists(it)) {
@@ -101,7 +105,7 @@ impl ProgramSettings {
     }
 }
 
-fn convention(fields: &Fields<'_>) -> Result<Option<Convention>, PackageError> {
+fn convention(fields: &Fields<'_>) -> Result<Option<CallingConvention>, PackageError> {
     let is_interactor = match fields.choice("role")?.as_deref() {
         None | Some("checker") => false,
         Some("interactor") => true,
@@ -121,7 +125,10 @@ fn convention(fields: &Fields<'_>) -> Result<Option<Convention>, PackageError> {
             protocol.name()
         )));
     }
-    Ok(Some(Convention::from_protocol(protocol, is_interactor)))
+    Ok(Some(CallingConvention::from_protocol(
+        protocol,
+        is_interactor,
+    )))
 }
 
 fn arguments(fields: &Fields<'_>, key: &'static str) -> Result<Option<Vec<String>>, PackageError> {
@@ -179,10 +186,14 @@ pub(super) fn check(
             continue;
         };
         if !is_extended {
-            let version = super::EXTENDED_VERSION;
+            let version = super::EXTENDED_FORMAT_VERSION;
             return broken(path, format!("requires problem_format_version: {version}"));
         }
-        if settings.convention.is_some_and(Convention::is_interactor) && !package.kind.interactive {
+        if settings
+            .convention
+            .is_some_and(CallingConvention::is_interactor)
+            && !package.kind.interactive
+        {
             return broken(
                 path,
                 "role is interactor, but the problem is not interactive".to_owned(),

@@ -11,7 +11,7 @@ use super::package::{ProgramFile, ProgramSource};
 use super::program_settings::{PROGRAM_SETTINGS_FILE, ProgramSettings};
 use super::testlib;
 use super::tree::{Dir, Entry, File, PackageTree};
-use crate::checkers::Convention;
+use crate::checkers::CallingConvention;
 
 /// The maximum number of files in one program.
 const MAX_FILES: usize = 2000;
@@ -206,7 +206,7 @@ pub(super) fn collect(
         true => testlib::TestlibUse::default(),
         false => testlib::find(&collected),
     };
-    let guessed = testlib.role.map(|role| Convention::Testlib {
+    let guessed = testlib.role.map(|role| CallingConvention::Testlib {
         role,
         declared: false,
     });

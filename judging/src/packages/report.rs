@@ -51,14 +51,14 @@ pub struct Absent {
 
 /// The findings that the user accepts, although they could change verdicts.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Waiver {
+pub struct WaivedImportFindings {
     /// Whether all are accepted.
     pub all: bool,
     /// Files and directories. Each may begin with the name of the problem.
     pub paths: Vec<String>,
 }
 
-impl Waiver {
+impl WaivedImportFindings {
     /// Reads paths that are separated by commas.
     #[must_use]
     pub fn new(all: bool, paths: &str) -> Self {
@@ -191,7 +191,11 @@ impl ImportOrigin {
     ///
     /// # Errors
     /// [`PackageError::Rule`] naming the files or directories.
-    pub fn check(&self, name: &str, waiver: &Waiver) -> Result<(), PackageError> {
+    pub fn check_no_verdict_affecting_loss(
+        &self,
+        name: &str,
+        waiver: &WaivedImportFindings,
+    ) -> Result<(), PackageError> {
         let counts = |path: &str| !waiver.covers(name, path);
         let absent = self.absent.iter().filter(|it| counts(&it.path));
         let suspects = self

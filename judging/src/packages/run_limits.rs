@@ -6,7 +6,7 @@ use std::time::Duration;
 use bincode::{Decode, Encode};
 
 use super::error::PackageError;
-use super::extended::{self, EXTENDED_VERSION};
+use super::extended::{self, EXTENDED_FORMAT_VERSION};
 use super::fields::Fields;
 use super::lint_rules::LintRule;
 use super::metadata::Metadata;
@@ -47,7 +47,8 @@ impl TestcaseLimits {
                 fields.warn(
                     LintRule::UnusedKey,
                     &format!(
-                        "limits has no effect unless problem_format_version is {EXTENDED_VERSION}"
+                        "limits has no effect unless problem_format_version is \
+                         {EXTENDED_FORMAT_VERSION}"
                     ),
                 );
             }
@@ -107,7 +108,7 @@ impl super::PackageLimits {
     /// Returns the memory limit of testcases without one of their own. `default_bytes` is the
     /// operator's limit for problems that state none, which can only lower the format's.
     #[must_use]
-    pub fn general_memory_bytes(&self, default_bytes: u64) -> u64 {
+    pub fn problem_wide_memory_bytes(&self, default_bytes: u64) -> u64 {
         match self.memory_given {
             true => self.memory_bytes,
             false => self.memory_bytes.min(default_bytes),
@@ -142,7 +143,7 @@ impl ProblemPackage {
         let mut limits = self.testcase_limits.iter();
         let all_have_own = limits.all(|it| it.memory_bytes.is_some());
         let highest = self.declared_memory_limit().filter(|_| all_have_own);
-        highest.unwrap_or(self.limits.general_memory_bytes(default_bytes))
+        highest.unwrap_or(self.limits.problem_wide_memory_bytes(default_bytes))
     }
 
     /// Returns the time limit of a testcase when that of the problem is `general`. A limit that was

@@ -8,7 +8,7 @@ use super::error::PackageError;
 use super::fields::Fields;
 use super::lint_rules::LintRule;
 use super::tree::{Dir, PackageTree};
-use crate::expectations::{Glob, RequiredScore, Requirement, TimeLimitUse};
+use crate::expectations::{Glob, RequiredScore, Requirement, TimeLimitInferenceRole};
 use crate::verdicts::Verdict;
 use crate::yaml;
 
@@ -53,7 +53,7 @@ pub(super) struct Partial {
     pub(super) required: Option<Vec<Verdict>>,
     pub(super) score: Option<RequiredScore>,
     pub(super) message: Option<String>,
-    pub(super) time_limit: Option<TimeLimitUse>,
+    pub(super) time_limit: Option<TimeLimitInferenceRole>,
 }
 
 impl Partial {
@@ -240,10 +240,10 @@ fn partial(fields: &Fields<'_>) -> Result<Partial, PackageError> {
         message: either(fields, "message", "judge_message")?,
         time_limit: match fields.choice("use_for_time_limit")?.as_deref() {
             None => None,
-            Some("true") => Some(TimeLimitUse::ByVerdicts),
-            Some("false") => Some(TimeLimitUse::No),
-            Some("lower") => Some(TimeLimitUse::Lower),
-            Some("upper") => Some(TimeLimitUse::Upper),
+            Some("true") => Some(TimeLimitInferenceRole::ByVerdicts),
+            Some("false") => Some(TimeLimitInferenceRole::No),
+            Some("lower") => Some(TimeLimitInferenceRole::Lower),
+            Some("upper") => Some(TimeLimitInferenceRole::Upper),
             Some(_) => {
                 return Err(fields.wrong("use_for_time_limit", "true, false, lower or upper"));
             }
@@ -314,8 +314,8 @@ pub(super) fn people(value: Option<&Value>) -> Vec<String> {
 
 fn people_of(person: &Value) -> Option<String> {
     let text = match person {
-        Value::Object(map) => yaml::text(map.get("name")?)?,
-        other => yaml::text(other)?,
+        Value::Object(map) => yaml::scalar_as_string(map.get("name")?)?,
+        other => yaml::scalar_as_string(other)?,
     };
     let name = text.split('<').next().unwrap_or_default().trim();
     Some(if name.is_empty() {

@@ -214,7 +214,7 @@ impl PackageTree {
 
     /// The members of a directory, sorted by name, without those that are to be ignored.
     pub(crate) fn list(&self, dir: &Dir) -> Result<Vec<Entry>, PackageError> {
-        let names = self.names(dir)?;
+        let names = self.entry_names(dir)?;
         let entries = names
             .iter()
             .filter_map(|name| self.entry(dir, name).transpose());
@@ -222,7 +222,7 @@ impl PackageTree {
     }
 
     /// The sorted names in a directory, without those that are to be ignored.
-    pub fn names(&self, dir: &Dir) -> Result<Vec<String>, PackageError> {
+    pub fn entry_names(&self, dir: &Dir) -> Result<Vec<String>, PackageError> {
         let real = dir.chain.last().unwrap_or(&self.root);
         let failed = |source| self.read_error("list", &dir.path, source);
         let mut names = Vec::new();

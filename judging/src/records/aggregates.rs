@@ -46,7 +46,8 @@ impl Aggregate {
         Self::new("uses", format_args!("{problem}/{group}"))
     }
 
-    /// Every value of [`Aggregate::problem_usage_shard`] for a problem. Its deletion relies on them.
+    /// Every value of [`Aggregate::problem_usage_shard`] for a problem. Its deletion relies on
+    /// them.
     pub fn all_problem_usage_shards(problem: impl Display) -> impl Iterator<Item = Self> {
         (0..USER_GROUPS).map(move |group| Self::new("uses", format_args!("{problem}/{group}")))
     }
@@ -65,7 +66,7 @@ impl Aggregate {
 
     /// What all tenants share, such as their names.
     #[must_use]
-    pub fn site() -> Self {
+    pub fn shared_by_all_tenants() -> Self {
         Self::new("site", "")
     }
 }

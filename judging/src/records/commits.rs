@@ -14,7 +14,8 @@ use crate::amendments::Amendment;
 pub const MAX_COMMIT_BYTES: usize = 64 << 20;
 
 /// The revision of each aggregate. A commit has these records among its writes.
-pub const REVISIONS: RecordType<CommitId, 1> = RecordType::new(REVISION, "{aggregate}");
+pub const AGGREGATE_REVISION_RECORDS: RecordType<CommitId, 1> =
+    RecordType::new(REVISION, "{aggregate}");
 
 /// Identifies a commit, and the revision that it gives to its aggregates.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord, Serialize, Deserialize)]

@@ -31,7 +31,7 @@ pub struct TypedKey<V> {
 }
 
 /// The beginning of the keys of several records.
-pub struct Prefix<V> {
+pub struct TypedKeyPrefix<V> {
     /// The kind of record.
     pub kind: &'static str,
     /// The beginning as it is stored.
@@ -89,9 +89,12 @@ impl<V, const N: usize> RecordType<V, N> {
 
     /// Selects the records whose keys begin with these parts.
     #[must_use]
-    pub fn with_prefix<const M: usize>(&self, parts: [&(dyn Display + Sync); M]) -> Prefix<V> {
+    pub fn with_prefix<const M: usize>(
+        &self,
+        parts: [&(dyn Display + Sync); M],
+    ) -> TypedKeyPrefix<V> {
         const { assert!(M < N, "a prefix must leave a part open") };
-        Prefix {
+        TypedKeyPrefix {
             kind: self.kind,
             text: fill(self.pattern, &parts),
             value: PhantomData,
@@ -100,7 +103,7 @@ impl<V, const N: usize> RecordType<V, N> {
 
     /// Selects all these records.
     #[must_use]
-    pub fn all(&self) -> Prefix<V> {
+    pub fn all(&self) -> TypedKeyPrefix<V> {
         self.with_prefix([])
     }
 }

@@ -53,7 +53,7 @@ impl LaunchOverrides {
     }
 
     /// Returns the changes to the definition, in order to add one.
-    pub fn changes_mut(&mut self) -> &mut DefinitionChanges {
+    pub fn definition_changes_mut(&mut self) -> &mut DefinitionChanges {
         self.changes.get_or_insert_default()
     }
 }

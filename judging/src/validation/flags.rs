@@ -5,7 +5,7 @@ use std::str::FromStr;
 use bincode::{Decode, Encode};
 
 use super::floats::parse_float;
-use super::presets::Preset;
+use super::presets::ComparisonPreset;
 
 /// How tokens are compared.
 #[derive(Clone, Debug, Default, PartialEq, Encode, Decode)]
@@ -23,7 +23,7 @@ pub struct Flags {
     /// The maximum `|s-a|`. If it is set, numeric tokens of the answer are compared as numbers.
     pub absolute: Option<Tolerance>,
     /// The comparison of another judge, which replaces that of tokens.
-    pub preset: Option<Preset>,
+    pub preset: Option<ComparisonPreset>,
 }
 
 /// A tolerance, both as its original text and as a number.
@@ -115,8 +115,8 @@ impl Flags {
             && flag.as_ref() == "comparison"
         {
             let unknown = || FlagError::UnknownComparison(name.as_ref().to_owned());
-            let preset = Preset::named(name.as_ref()).ok_or_else(unknown)?;
-            return Ok(preset.as_plain_flags().unwrap_or(Self {
+            let preset = ComparisonPreset::named(name.as_ref()).ok_or_else(unknown)?;
+            return Ok(preset.to_equivalent_flags().unwrap_or(Self {
                 preset: Some(preset),
                 ..flags
             }));

@@ -2,8 +2,8 @@
 //! ("Default output validator specification"), with the additional flag `line_sensitive`.
 //!
 //! It works on bytes, not Unicode. It takes linear time and constant memory, and no input makes it
-//! panic. A [`Preset`] replaces it by the comparison of another judge, which needs both files in
-//! memory.
+//! panic. A [`ComparisonPreset`] replaces it by the comparison of another judge, which needs both
+//! files in memory.
 
 mod compare;
 mod decimal;
@@ -17,5 +17,5 @@ mod windows;
 pub use compare::{Comparison, Difference, DifferenceKind, compare};
 pub use flags::{FlagError, Flags, Tolerance};
 pub(crate) use floats::parse_float;
-pub use presets::{Preset, StandardChecker, ToleranceKind};
+pub use presets::{ComparisonPreset, StandardChecker, ToleranceKind};
 pub use windows::compare_readers;

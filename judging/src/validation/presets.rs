@@ -18,7 +18,7 @@ use crate::validators::Decision;
 
 /// A built-in comparison of another judge.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub enum Preset {
+pub enum ComparisonPreset {
     /// Equal bytes, as DMOJ's `identical`.
     Identical,
     /// The default of CMS: equal words on each line.
@@ -83,7 +83,7 @@ impl StandardChecker {
     }
 }
 
-impl Preset {
+impl ComparisonPreset {
     /// Judges an output. The message reveals the answer, so it is only for staff.
     #[must_use]
     pub fn judge(&self, output: &[u8], answer: &[u8]) -> CheckerResult {
@@ -103,7 +103,7 @@ impl Preset {
 
     /// Returns ordinary flags with the same meaning, if there are any. They need less memory.
     #[must_use]
-    pub fn as_plain_flags(&self) -> Option<Flags> {
+    pub fn to_equivalent_flags(&self) -> Option<Flags> {
         matches!(self, Self::Identical | Self::Cms).then(|| Flags {
             case_sensitive: true,
             space_change_sensitive: *self == Self::Identical,
@@ -116,7 +116,11 @@ impl Preset {
     fn earned(&self, output: &[u8], answer: &[u8]) -> Result<f64, Mismatch> {
         match self {
             Self::Identical | Self::Cms => {
-                match compare(output, answer, &self.as_plain_flags().unwrap_or_default()) {
+                match compare(
+                    output,
+                    answer,
+                    &self.to_equivalent_flags().unwrap_or_default(),
+                ) {
                     Comparison::Accepted => Ok(()),
                     Comparison::Rejected(it) => Err(Mismatch::Output(it.to_string())),
                 }
@@ -212,7 +216,7 @@ impl Preset {
     }
 }
 
-impl fmt::Display for Preset {
+impl fmt::Display for ComparisonPreset {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let name = match self {
             Self::Identical => "identical",

@@ -1,6 +1,6 @@
 //! The rules for the score files that validators write: `score.txt` and `score_multiplier.txt`.
 
-use super::{Decision, SCORE, SCORE_MULTIPLIER};
+use super::{Decision, SCORE_FILE, SCORE_MULTIPLIER};
 use crate::checkers::Points;
 use crate::grading::{TestcasePoints, largest_testcase_score};
 use crate::packages::{ProblemPackage, ScoreAggregation};
@@ -30,7 +30,7 @@ pub enum ScoreRule {
 
 /// The parsed score files of a validator.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
-pub struct Scores {
+pub struct ValidatorScores {
     /// `score.txt`.
     pub score: Option<f64>,
     /// `score_multiplier.txt`.
@@ -75,17 +75,17 @@ impl ScoreRule {
     /// Returns the score of a testcase, if `scores` determines it. A multiplier applies to the
     /// maximum score.
     #[must_use]
-    pub fn testcase_score(self, scores: Scores) -> Option<f64> {
+    pub fn testcase_score(self, scores: ValidatorScores) -> Option<f64> {
         match (scores, self) {
             (_, Self::Subtasks(rules)) => rules.score(scores.score, scores.multiplier),
             (
-                Scores {
+                ValidatorScores {
                     score: Some(score), ..
                 },
                 _,
             ) => Some(score),
             (
-                Scores {
+                ValidatorScores {
                     multiplier: Some(multiplier),
                     ..
                 },
@@ -97,7 +97,7 @@ impl ScoreRule {
 
     /// Returns whether `scores` are known to be less than the testcase's full score.
     #[must_use]
-    pub fn is_partial(self, scores: Scores) -> bool {
+    pub fn is_partial(self, scores: ValidatorScores) -> bool {
         let full = match self {
             Self::Bounded(full) => full,
             Self::Subtasks(rules) if rules.is_capped => rules.points,
@@ -116,7 +116,7 @@ impl ScoreRule {
         self,
         points: Option<Points>,
         accept_score: f64,
-    ) -> Result<(Decision, Scores), String> {
+    ) -> Result<(Decision, ValidatorScores), String> {
         let (score, multiplier) = match (self, points) {
             (Self::Subtasks(rules), Some(Points::Absolute(0.0))) if rules.is_unscored => {
                 (None, None)
@@ -124,7 +124,7 @@ impl ScoreRule {
             (Self::Subtasks(rules), Some(Points::Absolute(0.0) | Points::Fraction(0.0)))
                 if rules.rejects_zero =>
             {
-                return Ok((Decision::Reject, Scores::default()));
+                return Ok((Decision::Reject, ValidatorScores::default()));
             }
             (_, Some(Points::Fraction(part)))
                 if part > 1.0 && !matches!(self, Self::Subtasks(_)) =>
@@ -135,7 +135,7 @@ impl ScoreRule {
             }
             (Self::Forbidden(_) | Self::Ignored, Some(Points::Absolute(0.0)))
             | (Self::Forbidden(_), Some(Points::Fraction(_))) => {
-                return Ok((Decision::Reject, Scores::default()));
+                return Ok((Decision::Reject, ValidatorScores::default()));
             }
             (Self::Forbidden(why), Some(Points::Absolute(points))) => {
                 return Err(format!(
@@ -156,7 +156,7 @@ impl ScoreRule {
             }
             (_, Some(Points::Fraction(part))) => (Some(part * accept_score), None),
         };
-        let scores = Scores { score, multiplier };
+        let scores = ValidatorScores { score, multiplier };
         self.check(scores).map(|()| (Decision::Accept, scores))
     }
 
@@ -169,7 +169,7 @@ impl ScoreRule {
         decision: &Decision,
         score: Option<&str>,
         multiplier: Option<&str>,
-    ) -> Result<Scores, String> {
+    ) -> Result<ValidatorScores, String> {
         let legacy = matches!(
             self,
             Self::Allowed | Self::Required | Self::Forbidden("validation is not \"custom score\"")
@@ -186,18 +186,18 @@ impl ScoreRule {
         let is_idle =
             matches!(self, Self::Allowed | Self::Required) && *decision == Decision::Reject;
         if self == Self::Ignored || is_idle {
-            return Ok(Scores::default());
+            return Ok(ValidatorScores::default());
         }
         if score.is_some() && multiplier.is_some() {
             return Err(format!(
                 "wrote both {} and {}",
-                SCORE.name, SCORE_MULTIPLIER.name
+                SCORE_FILE.name, SCORE_MULTIPLIER.name
             ));
         }
         let (name, written) = match (score, multiplier) {
-            (Some(_), _) => (SCORE.name, true),
+            (Some(_), _) => (SCORE_FILE.name, true),
             (None, Some(_)) => (SCORE_MULTIPLIER.name, true),
-            (None, None) => (SCORE.name, false),
+            (None, None) => (SCORE_FILE.name, false),
         };
         match (decision, self) {
             (Decision::Reject, _) if written => {
@@ -211,7 +211,7 @@ impl ScoreRule {
             (Decision::Accept, Self::Required | Self::Unbounded) if score.is_none() => {
                 return Err(format!(
                     "accepted the output and did not write {}",
-                    SCORE.name
+                    SCORE_FILE.name
                 ));
             }
             (Decision::Accept, Self::Unbounded) if multiplier.is_some() => {
@@ -220,10 +220,14 @@ impl ScoreRule {
                 ));
             }
             (Decision::Accept, _) => {}
-            (Decision::Reject | Decision::JudgeError(_), _) => return Ok(Scores::default()),
+            (Decision::Reject | Decision::JudgeError(_), _) => {
+                return Ok(ValidatorScores::default());
+            }
         }
-        let scores = Scores {
-            score: score.map(|text| number(text, SCORE.name)).transpose()?,
+        let scores = ValidatorScores {
+            score: score
+                .map(|text| number(text, SCORE_FILE.name))
+                .transpose()?,
             multiplier: multiplier
                 .map(|text| number(text, SCORE_MULTIPLIER.name))
                 .transpose()?,
@@ -231,13 +235,13 @@ impl ScoreRule {
         self.check(scores)?;
         match self {
             Self::Subtasks(rules) if rules.is_unscored && scores.score == Some(0.0) => {
-                Ok(Scores::default())
+                Ok(ValidatorScores::default())
             }
             _ => Ok(scores),
         }
     }
 
-    fn check(self, scores: Scores) -> Result<(), String> {
+    fn check(self, scores: ValidatorScores) -> Result<(), String> {
         if let Self::Subtasks(rules) = self {
             return check_points(rules, scores);
         }
@@ -255,19 +259,19 @@ impl ScoreRule {
         match self {
             Self::Bounded(_) | Self::Unbounded if score < 0.0 => Err(format!(
                 "wrote {score} into {}, which must not be negative",
-                SCORE.name
+                SCORE_FILE.name
             )),
             // Allow for rounding, as in a third of 100 written with finitely many digits.
             Self::Bounded(max) if score > max + max.abs() * 1e-9 => Err(format!(
                 "wrote {score} into {}, which is above the testcase's maximum score {max}",
-                SCORE.name
+                SCORE_FILE.name
             )),
             _ => Ok(()),
         }
     }
 }
 
-fn check_points(rules: TestcasePoints, scores: Scores) -> Result<(), String> {
+fn check_points(rules: TestcasePoints, scores: ValidatorScores) -> Result<(), String> {
     let limits = [
         (scores.score, rules.points, "score"),
         (scores.multiplier, 1.0, "fraction"),

@@ -3,7 +3,9 @@
 //! **Invariant:** the architecture is checked before the call number, so a program cannot bypass a
 //! rule through the 32-bit or x32 ABI. Using either kills the process.
 
-use crate::policy::{Action, DenyCondition, RULES, Rule, UNREVIEWED_SYSCALLS, measuring, runs};
+use crate::policy::{
+    Action, DenyCondition, JUDGED_PROGRAM_RULES, Rule, UNREVIEWED_SYSCALLS, measuring, runs,
+};
 use libc::sock_filter;
 
 const LOAD: u16 = 0x20; // BPF_LD | BPF_W | BPF_ABS
@@ -224,19 +226,26 @@ fn exceptions(kernel: Kernel) -> Vec<Rule> {
 }
 
 fn with_exceptions(exceptions: &[Rule]) -> Vec<&Rule> {
-    let rules = exceptions.iter().chain(RULES).chain(measuring::RULES);
+    let rules = exceptions
+        .iter()
+        .chain(JUDGED_PROGRAM_RULES)
+        .chain(measuring::MEASUREMENT_INTEGRITY_RULES);
     rules.collect()
 }
 
 /// Builds the filter for judging and runs. The runner's own system calls pass `password`.
-pub fn assemble(kernel: Kernel, password: u64) -> Vec<sock_filter> {
+pub fn build_seccomp_filter(kernel: Kernel, password: u64) -> Vec<sock_filter> {
     let exceptions = exceptions(kernel);
-    assemble_rules(&with_exceptions(&exceptions), kernel, password)
+    build_seccomp_filter_from_rules(&with_exceptions(&exceptions), kernel, password)
 }
 
 /// Builds a filter from the given rules.
 #[must_use]
-pub fn assemble_rules(rules: &[&Rule], kernel: Kernel, password: u64) -> Vec<sock_filter> {
+pub fn build_seccomp_filter_from_rules(
+    rules: &[&Rule],
+    kernel: Kernel,
+    password: u64,
+) -> Vec<sock_filter> {
     let kill = match kernel {
         Kernel::Linux => KILL,
         Kernel::Gvisor => KILL_THREAD,
@@ -329,7 +338,7 @@ mod tests {
 
     #[test]
     fn o_direct_is_denied_only_for_fcntl_setfl() {
-        let program = assemble(Kernel::Linux, 1);
+        let program = build_seccomp_filter(Kernel::Linux, 1);
         let fcntl = |command: i32, flags: i32| {
             let arguments = [0, command, flags, 0, 0, 0].map(|value| value as u64);
             run(&program, ARCHITECTURE, libc::SYS_fcntl as u32, arguments)
@@ -359,7 +368,7 @@ mod tests {
             (Kernel::Gvisor, with_exceptions(&gvisor)),
             (Kernel::Linux, restricted),
         ] {
-            let program = assemble_rules(&rules, kernel, password);
+            let program = build_seccomp_filter_from_rules(&rules, kernel, password);
             for call in 0..600 {
                 for (index, value) in (0..6).flat_map(|at| values.iter().map(move |v| (at, *v))) {
                     let mut arguments = [0; 6];

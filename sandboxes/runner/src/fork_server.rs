@@ -11,7 +11,7 @@ mod starting;
 use std::io::{Error, ErrorKind, Result};
 use std::os::fd::{AsRawFd, OwnedFd, RawFd};
 
-use runner::protocol::{NotForkedReason, Output, RunMeasurements, RunRequest};
+use runner::protocol::{NotForkedReason, RunMeasurements, RunRequest, StdoutDestination};
 
 use self::parent::{Parent, require};
 use crate::ended_run::ProgramExit;
@@ -111,8 +111,9 @@ impl Worker<'_> {
     /// Starts the run by a fork and reduces its time limits by the parent's startup. Returns `None`
     /// if it must start plainly.
     pub(crate) fn fork(&mut self, run: &mut RunRequest, launch: &Launch) -> Step<Option<Forked>> {
-        let is_candidate =
-            run.fork_server.is_some() && !run.exempts_output && run.stdout == Output::Inline;
+        let is_candidate = run.fork_server.is_some()
+            && !run.exempts_output
+            && run.stdout == StdoutDestination::Inline;
         // Starting a parent pays off only if more than one run is forked from it.
         let expects_more_runs = run.is_one_of_many || self.forking.has_had_candidate;
         let is_wanted = is_candidate && expects_more_runs;

@@ -15,7 +15,7 @@ use std::time::{Duration, Instant};
 
 use bincode::{Decode, Encode};
 use runner::frames::{self, HEADER_BYTES};
-use runner::machine::{GuestReply, GuestRequest, PORT_NAME, PROBE_MARKER};
+use runner::machine::{GuestReply, GuestRequest, PROBE_MARKER, VIRTIO_PORT_NAME};
 use runner::protocol::{CgroupDirs, Isolation, SlotSetup};
 
 use crate::faults::{Step, StepContext, broken};
@@ -182,7 +182,7 @@ fn open_port() -> Step<OwnedFd> {
         let entries = std::fs::read_dir("/sys/class/virtio-ports").ok()?;
         for entry in entries.flatten() {
             let name = std::fs::read_to_string(entry.path().join("name")).unwrap_or_default();
-            if name.trim_end() == PORT_NAME {
+            if name.trim_end() == VIRTIO_PORT_NAME {
                 let device = format!("/dev/{}", entry.file_name().to_string_lossy());
                 return sys::open(&device, libc::O_RDWR).ok();
             }

@@ -8,8 +8,8 @@ use std::io::{Error, ErrorKind, Result};
 use std::os::fd::{AsRawFd, OwnedFd, RawFd};
 use std::path::Path;
 
-use runner::machine::{FIRST_DESCRIPTOR, LaunchRequest, LaunchResponse};
-use runner::protocol::{Fault, FaultKind};
+use runner::machine::{FIRST_INHERITED_DESCRIPTOR, LaunchRequest, LaunchResponse};
+use runner::protocol::{StepFailure, StepFailureKind};
 
 use crate::channel::Channel;
 use crate::faults::{Step, StepContext};
@@ -86,8 +86,8 @@ fn start(launch: &LaunchRequest, descriptors: &[OwnedFd]) -> Step<(libc::pid_t, 
     }
     let _ = sys::wait(pid, 0);
     let (errno, step) = words.split_once('\n').unwrap_or(("0", &words));
-    Err(Fault {
-        kind: FaultKind::Backend,
+    Err(StepFailure {
+        kind: StepFailureKind::Backend,
         step: format!("{step} ({})", launch.program),
         errno: errno.parse().unwrap_or(0),
     })
@@ -107,9 +107,9 @@ fn read_to_end(pipe: &mut OwnedFd) -> Result<String> {
     Ok(String::from_utf8_lossy(&buffer[..length]).into_owned())
 }
 
-fn failure(step: &str, error: Error) -> Fault {
-    Fault {
-        kind: FaultKind::Backend,
+fn failure(step: &str, error: Error) -> StepFailure {
+    StepFailure {
+        kind: StepFailureKind::Backend,
         step: step.to_owned(),
         errno: error.raw_os_error().unwrap_or(0),
     }
@@ -122,8 +122,10 @@ fn enclose(launch: &LaunchRequest, descriptors: &[OwnedFd], launcher: libc::pid_
         let index = RawFd::try_from(index).unwrap_or(0);
         // SAFETY: no pointers. The received descriptors have low numbers, so none that is still
         // needed is overwritten.
-        sys::check(unsafe { libc::dup2(descriptor.as_raw_fd(), FIRST_DESCRIPTOR + index) })
-            .step("put a descriptor in its place")?;
+        sys::check(unsafe {
+            libc::dup2(descriptor.as_raw_fd(), FIRST_INHERITED_DESCRIPTOR + index)
+        })
+        .step("put a descriptor in its place")?;
     }
     if let Some(errors) = descriptors.last() {
         // SAFETY: no pointers.

@@ -6,14 +6,14 @@
 
 use bincode::{Decode, Encode};
 
-use crate::protocol::{Fault, SlotSetup};
+use crate::protocol::{SlotSetup, StepFailure};
 
 /// The number of the first [`LaunchRequest`] descriptor in the started process. The others follow
 /// in order.
-pub const FIRST_DESCRIPTOR: i32 = 100;
+pub const FIRST_INHERITED_DESCRIPTOR: i32 = 100;
 
 /// The port's name, by which the guest finds it.
-pub const PORT_NAME: &str = "gavel.0";
+pub const VIRTIO_PORT_NAME: &str = "gavel.0";
 
 /// The bytes that the guest writes to its port in probe mode, to show that guests can run on this
 /// host.
@@ -37,7 +37,7 @@ pub struct LaunchRequest {
 
 /// The launcher's response: the id of the started process, or the step that failed.
 #[derive(Clone, Debug, Encode, Decode)]
-pub struct LaunchResponse(pub Result<u32, Fault>);
+pub struct LaunchResponse(pub Result<u32, StepFailure>);
 
 /// A message from the host to the guest.
 #[derive(Clone, Debug, Encode, Decode)]
@@ -59,9 +59,9 @@ pub enum GuestRequest {
 #[derive(Clone, Debug, Encode, Decode)]
 pub enum GuestReply {
     /// The result of mounting the root and opening the port.
-    Booted(Result<(), Fault>),
+    Booted(Result<(), StepFailure>),
     /// The result of building the sandbox.
-    Ready(Result<(), Fault>),
+    Ready(Result<(), StepFailure>),
     /// The result of resuming. On success, the worker accepts requests.
-    Awake(Result<(), Fault>),
+    Awake(Result<(), StepFailure>),
 }

@@ -193,7 +193,7 @@ pub const PRIVATE_FUTEX_RULES: &[Rule] = &[
 ];
 
 /// The rules for judged programs.
-pub const RULES: &[Rule] = &[
+pub const JUDGED_PROGRAM_RULES: &[Rule] = &[
     // New namespaces expose kernel code that is otherwise only available to administrators.
     given(
         call!(SYS_clone),

@@ -6,8 +6,8 @@
 //!
 //! If host and runner share a kernel, files are passed as descriptors with the frame, in the order
 //! of the fields that refer to them. Otherwise, copies of the files follow the frame
-//! ([`crate::stream`]), a run's output is attached to its result ([`Output::Attached`]), and data
-//! between two programs is relayed in separate messages ([`PipeMessage`]).
+//! ([`crate::stream`]), a run's output is attached to its result ([`StdoutDestination::Attached`]),
+//! and data between two programs is relayed in separate messages ([`PipeMessage`]).
 //!
 //! **Invariant:** replies are sent in the order of the requests.
 
@@ -17,7 +17,7 @@ mod measured;
 use bincode::{Decode, Encode};
 
 pub use self::fork_server::{ForkServer, NotForkedReason};
-pub use self::measured::{ExitKind, RunMeasurements, RunStatus, StopReason, max_withheld_time};
+pub use self::measured::{ExitKind, RunMeasurements, RunStatus, StopReason, max_time_lost_to_host};
 
 pub use crate::policy::runs::Policy;
 pub use crate::user_map::{UserMap, UserMapping};
@@ -36,22 +36,22 @@ pub enum Blob {
 
 /// A failed step. The host turns it into an error, or into a verdict about a program's files.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub struct Fault {
+pub struct StepFailure {
     /// What kind of failure it is.
-    pub kind: FaultKind,
-    /// The step that failed, or the complete message for [`FaultKind::Refused`].
+    pub kind: StepFailureKind,
+    /// The step that failed, or the complete message for [`StepFailureKind::Refused`].
     pub step: String,
     /// The error number, 0 if none.
     pub errno: i32,
 }
 
-/// Kinds of [`Fault`].
+/// Kinds of [`StepFailure`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
-pub enum FaultKind {
+pub enum StepFailureKind {
     /// The sandbox itself failed and cannot be used any more.
     Backend,
-    /// The host withheld more than [`max_withheld_time`] from a run. The sandbox cannot be used any
-    /// more.
+    /// The host withheld more than [`max_time_lost_to_host`] from a run. The sandbox cannot be used
+    /// any more.
     Starved,
     /// A file that the program created, or a path from the host, violates a rule. The sandbox is
     /// still usable.
@@ -82,20 +82,20 @@ pub enum ShimRequest {
 #[derive(Clone, Debug, Encode, Decode)]
 pub enum ShimReply {
     /// The result of setting up the slot.
-    Ready(Result<(), Fault>),
+    Ready(Result<(), StepFailure>),
     /// The reply to [`ShimRequest::Prepare`].
     Prepared {
         /// The id of the sandbox.
         id: u64,
         /// Success, or the step that failed.
-        result: Result<(), Fault>,
+        result: Result<(), StepFailure>,
     },
     /// The reply to [`ShimRequest::Destroy`].
     Destroyed {
         /// The id of the sandbox.
         id: u64,
         /// Success if everything was removed, or the step that failed.
-        result: Result<(), Fault>,
+        result: Result<(), StepFailure>,
     },
 }
 
@@ -127,7 +127,7 @@ pub enum Isolation {
     /// Namespaces, cgroups, seccomp, Landlock, a read-only root.
     Native {
         /// The entries of the root file system.
-        root: Vec<RootEntry>,
+        root: Vec<RootFsEntry>,
         /// The cgroups.
         groups: CgroupDirs,
         /// Prefix of the names of this slot's groups, such as `s0`.
@@ -214,7 +214,7 @@ pub enum CgroupDirs {
 
 /// One entry of the read-only root. Missing parent directories are made with mode 755.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub enum RootEntry {
+pub enum RootFsEntry {
     /// A host directory or file, read-only.
     Bind {
         /// The path on the host.
@@ -338,7 +338,7 @@ pub enum Program {
 
 /// Where standard output goes.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
-pub enum Output {
+pub enum StdoutDestination {
     /// For sockets. Up to [`INLINE_OUTPUT_BYTES`] are returned in [`RunMeasurements::stdout`].
     /// Longer output is passed as a descriptor with [`Reply::Finished`].
     Inline,
@@ -355,7 +355,7 @@ pub enum Output {
     },
 }
 
-impl Output {
+impl StdoutDestination {
     /// Whether the run is one of two programs that communicate with each other.
     #[must_use]
     pub fn is_interactive(&self) -> bool {
@@ -404,7 +404,7 @@ pub struct RunRequest {
     /// Standard input. `None` means empty input.
     pub stdin: Option<Blob>,
     /// Standard output.
-    pub stdout: Output,
+    pub stdout: StdoutDestination,
     /// The CPU time limit in microseconds.
     pub cpu_us: u64,
     /// The wall time limit in microseconds.
@@ -452,13 +452,13 @@ pub struct RunRequest {
 #[derive(Clone, Debug, Encode, Decode)]
 pub enum Reply {
     /// The result of [`Request::Place`], [`Request::Furnish`] or [`Request::ResetWork`].
-    Done(Result<(), Fault>),
+    Done(Result<(), StepFailure>),
     /// A run has finished, and all of its processes have ended.
     Finished {
         /// The number of the run.
         number: u64,
         /// The measurements, or the step that failed.
-        result: Result<Box<RunMeasurements>, Fault>,
+        result: Result<Box<RunMeasurements>, StepFailure>,
     },
     /// A periodic status update of a run in an interaction, or of one that the host starves.
     Pulse(RunStatus),
@@ -477,7 +477,7 @@ pub enum Reply {
     /// A batch of collected files, with one descriptor for each, in order.
     Collected {
         /// The files of this reply.
-        result: Result<Vec<FileResponse>, Fault>,
+        result: Result<Vec<FileResponse>, StepFailure>,
         /// Whether another reply follows.
         more: bool,
     },

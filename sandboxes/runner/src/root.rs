@@ -9,7 +9,7 @@
 
 use std::path::Path;
 
-use runner::protocol::{Isolation, RootEntry, UserMapping};
+use runner::protocol::{Isolation, RootFsEntry, UserMapping};
 
 use crate::faults::{Step, StepContext, broken};
 use crate::sys;
@@ -49,7 +49,10 @@ pub(crate) fn build(isolation: &Isolation, more: &[Device]) -> Step<()> {
     sys::unshare(libc::CLONE_NEWNS).step("make a mount namespace")?;
     sys::mount("none", "/", "", libc::MS_REC | libc::MS_PRIVATE, "").step("make mounts private")?;
     let covered = |point: &str| {
-        root.iter().any(|entry| matches!(entry, RootEntry::Bind { host, .. } if Path::new(host).starts_with(point)))
+        root.iter().any(|entry| match entry {
+            RootFsEntry::Bind { host, .. } => Path::new(host).starts_with(point),
+            _ => false,
+        })
     };
     let base = MOUNT_POINTS
         .into_iter()
@@ -136,9 +139,9 @@ fn make_device(path: &str, major: u32, minor: u32) -> std::io::Result<()> {
     std::fs::set_permissions(path, std::os::unix::fs::PermissionsExt::from_mode(0o666))
 }
 
-fn add(tree: &str, entry: &RootEntry, by_root: bool) -> Step<()> {
+fn add(tree: &str, entry: &RootFsEntry, by_root: bool) -> Step<()> {
     match entry {
-        RootEntry::Bind {
+        RootFsEntry::Bind {
             host,
             inside,
             is_directory,
@@ -163,12 +166,12 @@ fn add(tree: &str, entry: &RootEntry, by_root: bool) -> Step<()> {
                 .and_then(|target| sys::protect(&target, libc::MOUNT_ATTR_NODEV, all))
                 .step(&format!("make {inside} read-only"))
         }
-        RootEntry::Symlink { inside, target } => {
+        RootFsEntry::Symlink { inside, target } => {
             let path = format!("{tree}{inside}");
             parent(&path)?;
             link(target, &path)
         }
-        RootEntry::File {
+        RootFsEntry::File {
             inside,
             bytes,
             mode,
@@ -180,6 +183,6 @@ fn add(tree: &str, entry: &RootEntry, by_root: bool) -> Step<()> {
             let mode = std::fs::Permissions::from_mode(*mode);
             std::fs::set_permissions(&path, mode).step(&format!("set the mode of {inside}"))
         }
-        RootEntry::Directory { inside } => directory(&format!("{tree}{inside}")),
+        RootFsEntry::Directory { inside } => directory(&format!("{tree}{inside}")),
     }
 }

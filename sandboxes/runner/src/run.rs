@@ -4,8 +4,8 @@ use std::ffi::CString;
 use std::os::fd::{AsRawFd, OwnedFd};
 
 use runner::protocol::{
-    Blob, ExitKind, Fault, FaultKind, INLINE_OUTPUT_BYTES, Output, Policy, Program,
-    RunMeasurements, RunRequest, StopReason,
+    Blob, ExitKind, INLINE_OUTPUT_BYTES, Policy, Program, RunMeasurements, RunRequest,
+    StdoutDestination, StepFailure, StepFailureKind, StopReason,
 };
 
 use crate::descriptors;
@@ -63,9 +63,9 @@ fn too_large_to_start() -> RunMeasurements {
     }
 }
 
-fn not_executed(error: &std::io::Error) -> Fault {
-    Fault {
-        kind: FaultKind::Exec,
+fn not_executed(error: &std::io::Error) -> StepFailure {
+    StepFailure {
+        kind: StepFailureKind::Exec,
         step: "execute the program".to_owned(),
         errno: error.raw_os_error().unwrap_or(0),
     }
@@ -199,7 +199,7 @@ impl Worker<'_> {
             Some(Blob::Inline(bytes)) => Some(memory_file(&bytes)?),
             Some(Blob::Mount) => return Err(broken("use a mount as standard input")),
         };
-        let mut awaited = run.stdout != Output::Inline || run.policy == Policy::Runs;
+        let mut awaited = run.stdout != StdoutDestination::Inline || run.policy == Policy::Runs;
         let stdin = match stdin {
             None => None,
             Some(file) => {
@@ -358,7 +358,7 @@ impl Worker<'_> {
         next: &mut impl FnMut(&str) -> Step<OwnedFd>,
     ) -> Step<(Option<OwnedFd>, OutputFile)> {
         match &run.stdout {
-            Output::Pipe => {
+            StdoutDestination::Pipe => {
                 let pipe = next("standard output")?;
                 // Include the input pipe. It is the partner's output, and the partner may start
                 // later and reopen it.
@@ -367,15 +367,15 @@ impl Worker<'_> {
                 }
                 Ok((None, OutputFile::Piped(Interaction::new(stdin, pipe)?)))
             }
-            Output::Pumped { input } => {
+            StdoutDestination::Pumped { input } => {
                 let interaction = Interaction::pumped(run.number, *input, self.uid)?;
                 Ok((stdin, OutputFile::Piped(interaction)))
             }
-            Output::Attached | Output::Inline => {
+            StdoutDestination::Attached | StdoutDestination::Inline => {
                 let owner = self.uid.filter(|_| !run.exempts_output);
                 let output = self.outputs.own(owner).step("make an output file")?;
                 outputs::rewind(output).step("empty the output file")?;
-                if run.stdout == Output::Attached {
+                if run.stdout == StdoutDestination::Attached {
                     outputs::disown(output).step("disown the output file")?;
                 }
                 if run.policy != Policy::Runs {
@@ -429,7 +429,7 @@ fn finished(
     };
     let stdout_bytes = bytes.min(run.output_bytes);
     let mut stdout = Vec::new();
-    if run.stdout == Output::Inline && stdout_bytes <= INLINE_OUTPUT_BYTES {
+    if run.stdout == StdoutDestination::Inline && stdout_bytes <= INLINE_OUTPUT_BYTES {
         stdout = vec![0; usize::try_from(stdout_bytes).unwrap_or(0)];
         let mut done = 0;
         while done < stdout.len() {

@@ -4,7 +4,7 @@ use std::io::{Error, Result};
 use std::os::fd::OwnedFd;
 
 use libc::sock_filter;
-use runner::filter::{Kernel, assemble, assemble_rules};
+use runner::filter::{Kernel, build_seccomp_filter, build_seccomp_filter_from_rules};
 use runner::policy::runs::{SUPERVISED_SYSCALLS, with_action};
 use runner::policy::{Action, PRIVATE_FUTEX_RULES, Rule};
 
@@ -27,10 +27,10 @@ pub(crate) fn password() -> u64 {
 /// Irreversibly loads the filter for this process and its descendants.
 pub(crate) fn load() -> Result<()> {
     let password = password();
-    match load_with(&assemble(Kernel::Linux, password), SPEC_ALLOW) {
+    match load_with(&build_seccomp_filter(Kernel::Linux, password), SPEC_ALLOW) {
         // gVisor supports neither this flag nor the mitigation that it disables.
         Err(error) if error.raw_os_error() == Some(libc::EINVAL) => {
-            load_with(&assemble(Kernel::Gvisor, password), 0)
+            load_with(&build_seccomp_filter(Kernel::Gvisor, password), 0)
         }
         outcome => outcome,
     }
@@ -57,7 +57,7 @@ pub(crate) fn load_restricted(landlock_abi: u32) -> Result<OwnedFd> {
     /// Signals do not interrupt a call that the worker has received.
     const WAIT_KILLABLE: libc::c_uint = 32;
     let rules = runner::policy::restricted::rules(landlock_abi >= crate::landlock::SCOPES_ABI);
-    let filter = assemble_rules(&rules, Kernel::Linux, password());
+    let filter = build_seccomp_filter_from_rules(&rules, Kernel::Linux, password());
     match load_with(&filter, SPEC_ALLOW | NEW_LISTENER | WAIT_KILLABLE) {
         Err(error) if error.raw_os_error() == Some(libc::EBUSY) => Err(Error::other(
             "Gavel runs below another seccomp listener, as on WSL2 with mirrored networking, and \
@@ -74,7 +74,7 @@ pub(crate) fn deny_supervised_on_gvisor() -> Result<()> {
 
 /// Returns the filter for [`PRIVATE_FUTEX_RULES`].
 pub(crate) fn private_futexes() -> Vec<sock_filter> {
-    assemble_rules(
+    build_seccomp_filter_from_rules(
         &Vec::from_iter(PRIVATE_FUTEX_RULES),
         Kernel::Linux,
         password(),
@@ -88,7 +88,7 @@ pub(crate) fn add_assembled(filter: &[sock_filter]) -> Result<()> {
 
 fn add(rules: &[Rule], kernel: Kernel, flags: libc::c_uint) -> Result<libc::c_int> {
     load_with(
-        &assemble_rules(&Vec::from_iter(rules), kernel, password()),
+        &build_seccomp_filter_from_rules(&Vec::from_iter(rules), kernel, password()),
         flags,
     )
 }
@@ -96,7 +96,7 @@ fn add(rules: &[Rule], kernel: Kernel, flags: libc::c_uint) -> Result<libc::c_in
 /// Like [`load`], but with the policy for workspaces.
 pub(crate) fn load_for_workspace() -> Result<()> {
     load_with(
-        &assemble_rules(
+        &build_seccomp_filter_from_rules(
             &runner::policy::workspace::rules(),
             Kernel::Linux,
             password(),

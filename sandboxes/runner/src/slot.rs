@@ -3,7 +3,7 @@
 use std::os::fd::OwnedFd;
 
 use bincode::{Decode, Encode};
-use runner::protocol::{Fault, SlotSetup};
+use runner::protocol::{SlotSetup, StepFailure};
 
 use crate::groups::{Group, Parents};
 
@@ -21,7 +21,7 @@ pub(crate) enum ToWorker {
 #[derive(Encode, Decode)]
 pub(crate) enum FromWorker {
     /// The worker has entered its sandbox, or has failed and is exiting.
-    Entered(Result<(), Fault>),
+    Entered(Result<(), StepFailure>),
     /// The host ended the sandbox between two requests. The worker has released it and can serve
     /// another.
     Left,

@@ -321,7 +321,7 @@ impl WriteQueue {
     ///
     /// # Errors
     /// Fails if a file cannot be read or has become shorter.
-    pub fn chunk(&mut self) -> Result<&[u8]> {
+    pub fn next_chunk(&mut self) -> Result<&[u8]> {
         match self.parts.front_mut() {
             None => Ok(&[]),
             Some(Part::Bytes { bytes, sent }) => Ok(&bytes[*sent..]),
@@ -346,7 +346,7 @@ impl WriteQueue {
         }
     }
 
-    /// Records that `count` bytes of [`WriteQueue::chunk`] were written.
+    /// Records that `count` bytes of [`WriteQueue::next_chunk`] were written.
     pub fn advance(&mut self, count: usize) {
         let done = match self.parts.front_mut() {
             None => false,

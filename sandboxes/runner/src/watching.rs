@@ -5,7 +5,7 @@ use std::io::ErrorKind;
 use std::os::fd::AsRawFd;
 use std::time::Duration;
 
-use runner::protocol::{Policy, Reply, RunRequest, RunStatus, StopReason, max_withheld_time};
+use runner::protocol::{Policy, Reply, RunRequest, RunStatus, StopReason, max_time_lost_to_host};
 
 use crate::ended_run::ProgramExit;
 use crate::faults::{Step, StepContext, broken, starved};
@@ -269,7 +269,7 @@ impl Worker<'_> {
                 sandbox.seek_hidden_work();
             }
         }
-        let max = max_withheld_time(Duration::from_micros(run.wall_us));
+        let max = max_time_lost_to_host(Duration::from_micros(run.wall_us));
         if Duration::from_nanos(clock.withheld_ns()) > max {
             self.jail.kill(pid)?;
             return Err(starved());

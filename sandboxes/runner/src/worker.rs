@@ -11,8 +11,8 @@ use std::collections::VecDeque;
 use std::os::fd::{AsRawFd, OwnedFd};
 
 use runner::protocol::{
-    FileToPlace, INLINE_OUTPUT_BYTES, Isolation, Output, PipeMessage, Reply, Request,
-    RunMeasurements, RunRequest,
+    FileToPlace, INLINE_OUTPUT_BYTES, Isolation, PipeMessage, Reply, Request, RunMeasurements,
+    RunRequest, StdoutDestination,
 };
 
 use crate::beginning::HERE;
@@ -291,7 +291,7 @@ impl Worker<'_> {
     fn run_and_reply(&mut self, run: RunRequest, descriptors: Vec<OwnedFd>) -> Step<()> {
         let number = run.number;
         let keep_work = run.keep_work;
-        let attached = run.stdout == Output::Attached;
+        let attached = run.stdout == StdoutDestination::Attached;
         let result = self.run(run, descriptors).map(Box::new);
         let is_long =
             |measured: &RunMeasurements| !attached && measured.stdout_bytes > INLINE_OUTPUT_BYTES;
@@ -309,7 +309,7 @@ impl Worker<'_> {
         let fatal = result
             .as_ref()
             .err()
-            .filter(|fault| fault.kind == runner::protocol::FaultKind::Backend)
+            .filter(|fault| fault.kind == runner::protocol::StepFailureKind::Backend)
             .cloned();
         let finished = Reply::Finished { number, result };
         if long {

@@ -1,5 +1,6 @@
-//! The protocol between the host and the init of a workspace. The host sends a [`WorkspaceSandboxSetup`] and then
-//! [`Request`]s. Each gets a `Result<(), Fault>` as its reply, in order.
+//! The protocol between the host and the init of a workspace. The host sends a
+//! [`WorkspaceSandboxSetup`] and then [`Request`]s. Each gets a `Result<(), Fault>` as its reply,
+//! in order.
 
 use bincode::{Decode, Encode};
 

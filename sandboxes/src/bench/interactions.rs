@@ -13,7 +13,7 @@ use std::time::{Duration, Instant};
 use super::{compile, run};
 use crate::interaction::{Interaction, Pipe, Recorder, RecorderPipes};
 use crate::link::faults::step;
-use crate::outcome::{Exit, Stop};
+use crate::outcome::{Exit, RunStopReason};
 use crate::sandbox::{Backend, BackendError, Run, Sandbox, Slot};
 
 /// The recorder's size limit during the benchmark.
@@ -159,7 +159,7 @@ fn half(program: &Arc<File>, args: &[&str], (stdin, stdout): (Arc<File>, Arc<Fil
 async fn succeeds(sandbox: &mut dyn Sandbox) -> std::result::Result<(), BackendError> {
     let outcome = sandbox.finish().await?;
     let exit: Exit = outcome.exit;
-    let stop: Option<Stop> = outcome.stop;
+    let stop: Option<RunStopReason> = outcome.stop;
     match (exit, stop) {
         (Exit::Code(0), None) => Ok(()),
         other => Err(BackendError::Refused(format!(

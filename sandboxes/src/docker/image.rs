@@ -133,7 +133,7 @@ async fn fill(
         .upload_to_container(container, Some(options), bollard::body_full(runner.into()))
         .await
         .map_err(failed("copy the runner into its volume"))?;
-    Ok(HostFs::of_listing(&listing, id))
+    Ok(HostFs::from_image_listing(&listing, id))
 }
 
 /// Returns the mount of the runner's volume.

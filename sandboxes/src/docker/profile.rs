@@ -8,7 +8,7 @@
 //! the calls that only runs may make.
 
 use runner::policy::runs::is_supervised;
-use runner::policy::{Action, DenyCondition, RULES, Rule};
+use runner::policy::{Action, DenyCondition, JUDGED_PROGRAM_RULES, Rule};
 use serde_json::{Value, json};
 
 /// Calls that the runner needs before its own filter applies, to load that filter and to change
@@ -58,7 +58,7 @@ fn conditions(rule: &Rule) -> Vec<Value> {
 /// Returns the profile in Docker's JSON format.
 pub(crate) fn profile() -> String {
     let mut calls = Vec::new();
-    for rule in RULES {
+    for rule in JUDGED_PROGRAM_RULES {
         let name = rule.name();
         // Calls that fake success are left to the runner's filter, because the container runtime
         // may need their real effect.

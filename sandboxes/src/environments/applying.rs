@@ -15,7 +15,7 @@ const PYTHON_PACKAGES: &str = "-packages/";
 
 /// The environment that a language uses.
 #[derive(Clone, Debug)]
-pub struct EnvironmentUse {
+pub struct EnvironmentInUse {
     /// Its recipe.
     pub recipe: Arc<Recipe>,
     /// Its directory in a sandbox.
@@ -32,7 +32,7 @@ impl Language {
 
     /// Returns the id of the language that an environment is for, or else the language's own id.
     #[must_use]
-    pub fn base_id(&self) -> &str {
+    pub fn base_language_id(&self) -> &str {
         self.as_environment()
             .map_or(&self.id, |recipe| &recipe.language)
     }
@@ -85,7 +85,7 @@ pub(crate) fn offer(
 pub(crate) fn elsewhere(base: &Language, recipe: Recipe) -> Language {
     let mut language = named(base.clone(), &recipe);
     language.stand_in = None;
-    language.environment = Some(EnvironmentUse {
+    language.environment = Some(EnvironmentInUse {
         root: format!("{MOUNT_POINT}/{}.not-built", recipe.name),
         recipe: Arc::new(recipe),
     });
@@ -139,7 +139,7 @@ fn apply(base: &Language, recipe: &Arc<Recipe>, build: &Build, host: &HostFs) ->
     }
     language.stand_in = None;
     language.digest = format!("{} {}", base.digest, build.directory);
-    language.environment = Some(EnvironmentUse {
+    language.environment = Some(EnvironmentInUse {
         recipe: Arc::clone(recipe),
         root,
     });

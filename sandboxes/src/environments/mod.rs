@@ -7,7 +7,7 @@ mod applying;
 mod recipe;
 mod store;
 
-pub use applying::EnvironmentUse;
+pub use applying::EnvironmentInUse;
 pub(crate) use applying::{elsewhere, offer};
 pub use recipe::{Build, Environment, LockedContents, MOUNT_POINT, Recipe};
-pub use store::{EnvironmentStore, Index};
+pub use store::{EnvironmentIndex, EnvironmentStore};

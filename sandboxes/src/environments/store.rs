@@ -29,7 +29,7 @@ pub struct EnvironmentStore {
 
 /// The list of environments at one time.
 #[derive(Debug)]
-pub struct Index {
+pub struct EnvironmentIndex {
     /// The environments, sorted by name.
     pub environments: Vec<Environment>,
     file: File,
@@ -41,7 +41,7 @@ struct Stored {
     environments: Vec<Environment>,
 }
 
-impl Index {
+impl EnvironmentIndex {
     /// Waits until all servers have replaced this index by a newer one. Returns whether they have.
     #[must_use]
     pub fn wait_until_unused(self, timeout: Duration) -> bool {
@@ -101,14 +101,14 @@ impl EnvironmentStore {
     ///
     /// # Errors
     /// Fails if it is unreadable, damaged or from a later version. The message names the file.
-    pub fn read(&self) -> io::Result<Index> {
+    pub fn read_index(&self) -> io::Result<EnvironmentIndex> {
         let path = self.directory.join(INDEX);
         read_index(&path).map_err(|error| io::Error::other(format!("{}: {error}", path.display())))
     }
 
     /// Whether the index has been replaced since `index` was read.
     #[must_use]
-    pub fn has_changed(&self, index: &Index) -> bool {
+    pub fn has_changed(&self, index: &EnvironmentIndex) -> bool {
         let now = fs::metadata(self.directory.join(INDEX));
         matches!((now, index.file.metadata()), (Ok(now), Ok(old)) if now.ino() != old.ino())
     }
@@ -127,7 +127,7 @@ impl EnvironmentStore {
     ///
     /// # Errors
     /// Fails if it cannot be written.
-    pub fn write(&self, mut environments: Vec<Environment>) -> io::Result<()> {
+    pub fn write_index(&self, mut environments: Vec<Environment>) -> io::Result<()> {
         environments.sort_by(|one, other| one.recipe.name.cmp(&other.recipe.name));
         let stored = Stored {
             format: FORMAT,
@@ -158,7 +158,7 @@ impl EnvironmentStore {
     /// Fails if one cannot be deleted.
     pub fn delete_unused_builds(&self) -> io::Result<()> {
         let _writing = self.lock()?;
-        let listed = self.read()?.environments;
+        let listed = self.read_index()?.environments;
         for entry in fs::read_dir(self.builds_dir())? {
             let name = entry?.file_name();
             let mut builds = listed.iter().flat_map(|environment| &environment.build);
@@ -174,7 +174,7 @@ impl EnvironmentStore {
     }
 }
 
-fn read_index(path: &Path) -> io::Result<Index> {
+fn read_index(path: &Path) -> io::Result<EnvironmentIndex> {
     let file = File::open(path)?;
     file.lock_shared()?;
     let text = io::read_to_string(&file)?;
@@ -186,7 +186,7 @@ fn read_index(path: &Path) -> io::Result<Index> {
         }
         environments = stored.environments;
     }
-    Ok(Index { environments, file })
+    Ok(EnvironmentIndex { environments, file })
 }
 
 /// A new file is world-readable, because `gavel env` and the server may run as different users.

@@ -88,7 +88,7 @@ pub struct KnownLimitation {
 impl Attack {
     /// Returns the attack under the policy for runs, unless it concerns only judging or compilers.
     #[must_use]
-    pub fn for_run_policy(self) -> Option<Self> {
+    pub fn under_runs_policy(self) -> Option<Self> {
         let applies = self.stage != Stage::Compile && self.policy != Some(Policy::Judging);
         applies.then_some(Self {
             policy: Some(Policy::Runs),
@@ -192,7 +192,7 @@ fn known(head: &Header) -> Result<Vec<KnownLimitation>, HeaderError> {
 ///
 /// # Errors
 /// [`HeaderError`] for the first program that cannot be read or has an invalid header.
-pub fn attacks(directory: &Path, catalogue: &Catalogue) -> Result<Vec<Attack>, HeaderError> {
+pub fn load_attacks(directory: &Path, catalogue: &Catalogue) -> Result<Vec<Attack>, HeaderError> {
     let mut paths: Vec<PathBuf> = listed(directory)?;
     paths.retain(|path| path.extension().is_none_or(|extension| extension != "md"));
     paths

@@ -7,7 +7,7 @@ use super::remains;
 use super::result::AttackResult;
 use super::suite::{Suite, SuiteError};
 use super::tools::within;
-use crate::languages::{CompileBounds, CompilePlan, CompileReport, compile};
+use crate::languages::{BaseCompileLimits, CompilePlan, CompileReport, compile};
 use crate::sandbox::Limits;
 
 /// Time allowed beyond the compiler's limit for starting it and collecting its output.
@@ -53,12 +53,12 @@ fn plan(
     attack: &Attack,
     limits: &Limits,
 ) -> Result<Option<CompilePlan>, SuiteError> {
-    let bounds = CompileBounds {
+    let bounds = BaseCompileLimits {
         cpu: limits.cpu,
         wall: limits.wall,
         memory_bytes: limits.memory_bytes,
         output_bytes: limits.file_bytes,
-        ..CompileBounds::default()
+        ..BaseCompileLimits::default()
     };
     let Ok(mut plan) = suite
         .toolchain(attack)?

@@ -7,7 +7,7 @@ use super::attack::Attack;
 use super::result::AttackResult;
 use super::suite::{Suite, SuiteError};
 use super::tools::{host, marked, note, planned, within};
-use crate::interaction::{Interaction, Pipe, RunMeter};
+use crate::interaction::{Interaction, LiveRunStatus, Pipe};
 use crate::languages::RunPlan;
 use crate::outcome::Exit;
 use crate::sandbox::{Limits, Run, Sandbox};
@@ -79,7 +79,7 @@ pub(super) fn pair(
             interaction: Some(Interaction {
                 fifos: Vec::new(),
                 stdout: Arc::clone(&output.writer),
-                meter: Arc::new(RunMeter::default()),
+                meter: Arc::new(LiveRunStatus::default()),
             }),
             ..planned(plan, "", limits.clone())?
         })

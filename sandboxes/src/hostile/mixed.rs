@@ -193,7 +193,7 @@ impl InterferenceTest<'_> {
     fn choices(&self) -> impl Iterator<Item = &Attack> {
         self.attacks
             .iter()
-            .filter(|attack| self.suites[0].applies(attack))
+            .filter(|attack| self.suites[0].can_run_attack(attack))
     }
 
     async fn alone(&self, plans: &[RunPlan], tally: &mut Tally) {

@@ -25,7 +25,7 @@ mod site;
 mod suite;
 mod tools;
 
-pub use attack::{Attack, ExpectedEvidence, KnownLimitation, Stage, attacks};
+pub use attack::{Attack, ExpectedEvidence, KnownLimitation, Stage, load_attacks};
 pub use head::HeaderError;
 pub use mixed::{CpuStats, InterferenceTest, LatencySeries, MixedReport};
 pub use result::{AttackResult, verdict};

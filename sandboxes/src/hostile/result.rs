@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde::Serialize;
 
 use crate::languages::Toolchain;
-use crate::outcome::{Exit, Outcome, Stop};
+use crate::outcome::{Exit, Outcome, RunStopReason};
 
 /// The result of one attack on one backend.
 #[derive(Clone, Debug, Serialize)]
@@ -104,7 +104,7 @@ impl AttackResult {
 pub fn verdict(outcome: &Outcome, toolchain: &Toolchain) -> &'static str {
     match (outcome.oom_kills, outcome.stop, outcome.exit) {
         (1.., _, _) => "MLE",
-        (_, Some(Stop::OutputLimit), _) => "OLE",
+        (_, Some(RunStopReason::OutputLimit), _) => "OLE",
         (_, Some(_), _) => "TLE",
         _ if toolchain.language().run.ran_out_of_memory(outcome) => "MLE",
         (_, _, Exit::Code(0)) => "AC",

@@ -132,7 +132,7 @@ impl Suite {
 
     /// Whether an attack applies to this backend: the backend is not exempt and has the language.
     #[must_use]
-    pub fn applies(&self, attack: &Attack) -> bool {
+    pub fn can_run_attack(&self, attack: &Attack) -> bool {
         attack.exemption_reason(&self.site.name).is_none()
             && self.site.toolchains.get(&attack.language).is_ok()
     }

@@ -10,7 +10,7 @@ use super::inspection::marker;
 use super::result::{AttackResult, verdict};
 use super::site::AttackTarget;
 use super::suite::SuiteError;
-use crate::languages::{Artifact, CompileBounds, RunPlan, Sources, Toolchain, compile};
+use crate::languages::{Artifact, BaseCompileLimits, RunPlan, Sources, Toolchain, compile};
 use crate::outcome::Outcome;
 use crate::sandbox::{Limits, PlacedFile, Run, Sandbox};
 
@@ -70,7 +70,7 @@ pub(super) async fn artifact(
     }
     let (site, toolchain) = site.maker(toolchain);
     let plan = toolchain
-        .compile_plan(sources, &CompileBounds::default())
+        .compile_plan(sources, &BaseCompileLimits::default())
         .map_err(|error| prepare(error.to_string()))?;
     within(site, Vec::new(), async |sandbox| {
         let report = compile(sandbox, &plan).await.map_err(SuiteError::Backend)?;

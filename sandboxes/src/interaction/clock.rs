@@ -6,7 +6,7 @@
 use std::sync::{Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
-use runner::protocol::{RunStatus, max_withheld_time};
+use runner::protocol::{RunStatus, max_time_lost_to_host};
 
 use crate::sandbox::BackendError;
 
@@ -16,21 +16,21 @@ const MAX_SURPLUS: Duration = Duration::from_millis(500);
 
 /// The live status of a run. Its worker updates it about twenty times a second.
 #[derive(Debug, Default)]
-pub struct RunMeter(Mutex<Readings>);
+pub struct LiveRunStatus(Mutex<Readings>);
 
 #[derive(Debug, Default)]
 struct Readings {
-    latest: MeterReading,
+    latest: LiveRunReading,
     /// The reading at the last step of the clock.
-    counted: MeterReading,
+    counted: LiveRunReading,
     has_ended: bool,
     /// The clock's time since its first step after the end of the run.
     ended_for: Option<Duration>,
 }
 
-/// A reading of a [`RunMeter`].
+/// A reading of a [`LiveRunStatus`].
 #[derive(Clone, Copy, Debug, Default)]
-pub struct MeterReading {
+pub struct LiveRunReading {
     /// CPU time so far.
     pub cpu: Duration,
     /// How long all processes of the run have slept, or `None` if any is awake.
@@ -41,14 +41,14 @@ pub struct MeterReading {
     withheld: Duration,
 }
 
-impl RunMeter {
+impl LiveRunStatus {
     fn readings(&self) -> MutexGuard<'_, Readings> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     /// Returns the latest reading.
     #[must_use]
-    pub fn reading(&self) -> MeterReading {
+    pub fn reading(&self) -> LiveRunReading {
         self.readings().latest
     }
 
@@ -76,7 +76,7 @@ impl RunMeter {
         let asleep = status
             .asleep
             .then(|| seen.asleep.unwrap_or_default() + passed);
-        *seen = MeterReading {
+        *seen = LiveRunReading {
             cpu,
             asleep,
             on_timer: status.on_timer,
@@ -101,13 +101,13 @@ impl InteractionClock {
         Self {
             surplus: Duration::ZERO,
             withheld: Duration::ZERO,
-            max_withheld: max_withheld_time(wall_limit),
+            max_withheld: max_time_lost_to_host(wall_limit),
         }
     }
 
     /// Returns the time that the host has withheld so far.
     #[must_use]
-    pub fn withheld_time(&self) -> Duration {
+    pub fn time_lost_to_host(&self) -> Duration {
         self.withheld
     }
 
@@ -116,13 +116,13 @@ impl InteractionClock {
     ///
     /// # Errors
     /// Fails if the host has withheld too much time.
-    pub fn step<'a>(
+    pub fn poll_elapsed<'a>(
         &mut self,
-        meters: impl IntoIterator<Item = &'a RunMeter>,
+        meters: impl IntoIterator<Item = &'a LiveRunStatus>,
     ) -> Result<Option<Duration>, BackendError> {
         let (ended, running): (Vec<_>, Vec<_>) = meters
             .into_iter()
-            .map(RunMeter::readings)
+            .map(LiveRunStatus::readings)
             .partition(|readings| readings.has_ended);
         if running.is_empty()
             || running
@@ -169,7 +169,7 @@ mod tests {
     fn step(readings: [[u64; 3]; 2]) -> Result<Option<u128>, BackendError> {
         let meters = readings.map(|times| {
             let [wall_ns, cpu_ns, withheld_ns] = times.map(|millis| millis * 1_000_000);
-            let meter = RunMeter::default();
+            let meter = LiveRunStatus::default();
             meter.note(RunStatus {
                 number: 1,
                 cpu_ns,
@@ -180,7 +180,7 @@ mod tests {
             });
             meter
         });
-        let passed = InteractionClock::new(Duration::from_secs(2)).step(&meters)?;
+        let passed = InteractionClock::new(Duration::from_secs(2)).poll_elapsed(&meters)?;
         Ok(passed.map(|passed| passed.as_millis()))
     }
 

@@ -69,7 +69,7 @@ impl Catalogue {
     ///
     /// # Errors
     /// [`CatalogueError`], with all errors in all files.
-    pub fn load_with(
+    pub fn load_with_overrides(
         directory: &Path,
         read: impl Fn(&Path) -> io::Result<String>,
     ) -> Result<Self, CatalogueError> {
@@ -272,7 +272,7 @@ impl Catalogue {
     ///
     /// # Errors
     /// Returns the first name that matches no language.
-    pub fn keep_only<'a>(&mut self, names: &'a [String]) -> Result<(), &'a String> {
+    pub fn retain_languages<'a>(&mut self, names: &'a [String]) -> Result<(), &'a String> {
         let ids: Vec<String> = names
             .iter()
             .map(|name| {
@@ -430,12 +430,12 @@ mod tests {
     }
 
     #[test]
-    fn a_file_in_a_directory_is_a_language() {
+    fn toml_file_in_the_languages_directory_adds_a_language() {
         let directory = tempfile::tempdir().unwrap();
         std::fs::write(directory.path().join("toy.toml"), toy("toy", "toy")).unwrap();
         std::fs::write(directory.path().join("notes.txt"), "not a definition").unwrap();
-        let catalogue = Catalogue::load_with(directory.path(), read).unwrap();
-        assert_eq!(catalogue.detect(["x.toy"]).unwrap().id, "toy");
+        let catalogue = Catalogue::load_with_overrides(directory.path(), read).unwrap();
+        assert_eq!(catalogue.detect_by_file_names(["x.toy"]).unwrap().id, "toy");
         assert!(
             catalogue.get("cpp").is_some(),
             "the embedded ones are still there"
@@ -446,7 +446,7 @@ mod tests {
     fn a_file_in_a_directory_replaces_an_embedded_language() {
         let directory = tempfile::tempdir().unwrap();
         std::fs::write(directory.path().join("Mine.TOML"), toy("python3", "py")).unwrap();
-        let catalogue = Catalogue::load_with(directory.path(), read).unwrap();
+        let catalogue = Catalogue::load_with_overrides(directory.path(), read).unwrap();
         assert_eq!(catalogue.get("python3").unwrap().name, "Toy");
     }
 
@@ -456,7 +456,7 @@ mod tests {
         std::fs::write(directory.path().join("a.toml"), toy("toy", "cpp")).unwrap();
         std::fs::write(directory.path().join("b.toml"), toy("Toy!", "x")).unwrap();
         std::fs::write(directory.path().join("c.toml"), "id = ").unwrap();
-        let error = Catalogue::load_with(directory.path(), read)
+        let error = Catalogue::load_with_overrides(directory.path(), read)
             .unwrap_err()
             .to_string();
         for expected in [
@@ -467,7 +467,8 @@ mod tests {
         ] {
             assert!(error.contains(expected), "{expected:?} is not in:\n{error}");
         }
-        let absent = Catalogue::load_with(&directory.path().join("absent"), read).unwrap_err();
+        let absent =
+            Catalogue::load_with_overrides(&directory.path().join("absent"), read).unwrap_err();
         assert!(matches!(absent, CatalogueError::Unreadable { .. }));
     }
 }

@@ -15,7 +15,7 @@ use super::prepared;
 use super::toolchain::{OUT_DIR, PROGRAM};
 use crate::excerpt::text_excerpt;
 use crate::link::directories::with_standard_box;
-use crate::outcome::{Exit, Outcome, RETRY_WALL_TIME_FACTOR, Stop};
+use crate::outcome::{Exit, Outcome, RETRY_WALL_TIME_FACTOR, RunStopReason};
 use crate::sandbox::{
     BOX_DIR, BackendError, CollectLimits, CollectedFile, Content, Limits, Run, Sandbox, WORK_DIR,
 };
@@ -328,10 +328,12 @@ fn failure(outcome: &Outcome, limits: &Limits, printed_text: &str) -> Option<Com
         return Some(CompileFailure::MemoryLimit(limits.memory_bytes));
     }
     match outcome.stop {
-        Some(Stop::CpuLimit) => return Some(CompileFailure::TimeLimit(limits.cpu)),
-        Some(Stop::WallLimit | Stop::Idle) => return Some(CompileFailure::TimeLimit(limits.wall)),
-        Some(Stop::OutputLimit) => return Some(CompileFailure::Rejected(1)),
-        Some(Stop::Cancelled) | None => {}
+        Some(RunStopReason::CpuLimit) => return Some(CompileFailure::TimeLimit(limits.cpu)),
+        Some(RunStopReason::WallLimit | RunStopReason::Idle) => {
+            return Some(CompileFailure::TimeLimit(limits.wall));
+        }
+        Some(RunStopReason::OutputLimit) => return Some(CompileFailure::Rejected(1)),
+        Some(RunStopReason::Cancelled) | None => {}
     }
     match outcome.exit {
         Exit::Code(0) => None,

@@ -31,7 +31,7 @@ pub struct Language {
     /// The id of a language whose default environment this one uses too.
     pub environment_like: Option<String>,
     /// The environment that it uses. This is not a key of the definition.
-    pub environment: Option<crate::environments::EnvironmentUse>,
+    pub environment: Option<crate::environments::EnvironmentInUse>,
     /// Other names that clients use, such as `c++` or `py`.
     pub aliases: Vec<String>,
     /// File extensions without the dot; case matters (`C` is C++).

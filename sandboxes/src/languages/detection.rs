@@ -30,7 +30,7 @@ impl Catalogue {
     /// Detects the language of a program in a problem package. A directory with a `build` or `run`
     /// script is [`Catalogue::script_language`], regardless of its other files.
     #[must_use]
-    pub fn detect_program(&self, files: &[SourceFile]) -> Option<&Arc<Language>> {
+    pub fn detect_package_program(&self, files: &[SourceFile]) -> Option<&Arc<Language>> {
         if files
             .iter()
             .any(|file| SCRIPTS.contains(&file.name.as_str()))
@@ -40,9 +40,9 @@ impl Catalogue {
         self.detect_submission(files)
     }
 
-    /// Like [`Catalogue::detect_program`], but uses only the file names.
+    /// Like [`Catalogue::detect_package_program`], but uses only the file names.
     #[must_use]
-    pub fn detect<'a>(
+    pub fn detect_by_file_names<'a>(
         &self,
         file_names: impl IntoIterator<Item = &'a str>,
     ) -> Option<&Arc<Language>> {

@@ -5,7 +5,7 @@ use super::*;
 fn check(names: &[&str], expected: Option<&str>) {
     let catalogue = Catalogue::load().unwrap();
     let detected = catalogue
-        .detect(names.iter().copied())
+        .detect_by_file_names(names.iter().copied())
         .map(|language| language.id.as_str());
     assert_eq!(detected, expected, "{names:?}");
 }

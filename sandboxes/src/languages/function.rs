@@ -2,8 +2,8 @@
 //! of a function problem, and the driver that calls a submitted function.
 //!
 //! A driver reads a JSON array of arguments from standard input. It then prints a line feed, the
-//! value of the environment variable [`MARKER_VARIABLE`], a space, the returned value as JSON, and
-//! another line feed.
+//! value of the environment variable [`RESULT_MARKER_ENV_VAR`], a space, the returned value as
+//! JSON, and another line feed.
 //!
 //! Templates do not guess what a solution defines or uses. If the compiler reports a name as
 //! undefined or as defined twice, the program is generated again with that knowledge.
@@ -23,7 +23,7 @@ use super::content_rule::Pattern;
 use super::sources::{SourceFile, Sources};
 
 /// The environment variable with the text that a driver prints before the returned value.
-pub const MARKER_VARIABLE: &str = "GAVEL_MARKER";
+pub const RESULT_MARKER_ENV_VAR: &str = "GAVEL_MARKER";
 
 /// Comments and literals in the syntax of C. One that is not closed matches too, which keeps the
 /// search linear.

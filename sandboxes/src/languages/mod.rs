@@ -57,10 +57,10 @@ pub use definition::{
 };
 pub use dialects::Dialect;
 pub use fork_server::ForkServerRule;
-pub use function::{FunctionTemplates, MARKER_VARIABLE, Prototype, TemplateError, TypeNames};
+pub use function::{FunctionTemplates, Prototype, RESULT_MARKER_ENV_VAR, TemplateError, TypeNames};
 pub use hints::Hint;
 pub use normalize::RenamedFile;
-pub use plans::{CompileBounds, CompilePlan, RunPlan};
+pub use plans::{BaseCompileLimits, CompilePlan, RunPlan};
 pub use preamble::{Preamble, PrecompiledPreamble};
 pub use prepared::{PrecompileError, PrecompiledCache};
 pub use reading::DefinitionError;

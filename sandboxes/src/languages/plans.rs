@@ -12,7 +12,7 @@ const MIB: u64 = 1024 * 1024;
 
 /// Compile limits. A language's own requirements may raise them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub struct CompileBounds {
+pub struct BaseCompileLimits {
     /// CPU time of each command.
     pub cpu: Duration,
     /// Wall time of each command.
@@ -25,7 +25,7 @@ pub struct CompileBounds {
     pub message_bytes: u64,
 }
 
-impl Default for CompileBounds {
+impl Default for BaseCompileLimits {
     /// Uses the problem package format's 60 s and 2048 MiB, and keeps 64 KiB of messages. Programs
     /// are limited to 120 MiB, because the linker also needs space for the object files and most
     /// backends allow 256 MiB of files.
@@ -65,7 +65,7 @@ pub struct CompilePlan {
     /// The sources as the compiler sees them.
     pub sources: Vec<SourceFile>,
     /// The limits for collecting the output.
-    pub bounds: CompileBounds,
+    pub bounds: BaseCompileLimits,
     /// The compile cache key, which covers everything that the result depends on.
     pub cache_key: String,
 }

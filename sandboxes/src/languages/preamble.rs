@@ -51,7 +51,11 @@ impl Preamble {
     /// Returns the preamble of `sources`, whose plan is `plan`. Sources with several files or with
     /// options have none, because both can change what a header means.
     #[must_use]
-    pub fn of(toolchain: &Toolchain, sources: &Sources, plan: &CompilePlan) -> Option<Self> {
+    pub fn from_sources(
+        toolchain: &Toolchain,
+        sources: &Sources,
+        plan: &CompilePlan,
+    ) -> Option<Self> {
         let language = toolchain.language();
         let rule = language.preamble.as_ref()?;
         let ([source], [step], []) = (&*plan.sources, &*plan.unprepared, &*sources.options) else {
@@ -102,13 +106,13 @@ impl Preamble {
 
     /// The memory limit of [`Self::precompile`].
     #[must_use]
-    pub fn memory_bytes(&self) -> u64 {
+    pub fn precompile_memory_bytes(&self) -> u64 {
         self.build.limits.memory_bytes
     }
 
     /// The size limit of the precompiled files.
     #[must_use]
-    pub fn max_bytes(&self) -> u64 {
+    pub fn max_precompiled_bytes(&self) -> u64 {
         self.build.limits.file_bytes
     }
 
@@ -136,7 +140,7 @@ impl Preamble {
         }
         let limits = CollectLimits {
             files: MAX_FILES,
-            total_bytes: self.max_bytes(),
+            total_bytes: self.max_precompiled_bytes(),
         };
         let files = sandbox.collect(OUT_DIR, limits).await?;
         let stored = tokio::task::spawn_blocking(move || {
@@ -146,8 +150,8 @@ impl Preamble {
         stored.await.unwrap_or(Err(PrecompileError::Nothing))
     }
 
-    /// Compiles with a precompiled preamble that has one of [`Self::cache_keys`]. Returns `None` if the
-    /// result could differ from that of [`compile`], which must then run in a fresh sandbox.
+    /// Compiles with a precompiled preamble that has one of [`Self::cache_keys`]. Returns `None` if
+    /// the result could differ from that of [`compile`], which must then run in a fresh sandbox.
     pub async fn compile(
         &self,
         sandbox: &mut dyn Sandbox,

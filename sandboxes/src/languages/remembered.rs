@@ -201,7 +201,7 @@ mod tests {
                 !fixture.recalls("native", &definition),
                 "{path:?} has changed"
             );
-            let changed = toolchain.relocate(&fixture.host).unwrap();
+            let changed = toolchain.locate_again(&fixture.host).unwrap();
             fixture
                 .memory("native")
                 .store(&changed, Duration::from_millis(7))

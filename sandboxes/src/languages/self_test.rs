@@ -13,7 +13,7 @@ use rustix::fs::{MemfdFlags, StatVfsMountFlags};
 use super::artifact::Artifact;
 use super::compile::{CompileReport, compile};
 use super::definition::Language;
-use super::plans::CompileBounds;
+use super::plans::BaseCompileLimits;
 use super::toolchain::{NotInstalled, Toolchain};
 use crate::outcome::{Exit, Outcome};
 use crate::root::HostFs;
@@ -196,7 +196,7 @@ async fn try_out(
     let mut plan = toolchain
         .compile_plan(
             &toolchain.single_source(test.source.as_str()),
-            &CompileBounds::default(),
+            &BaseCompileLimits::default(),
         )
         .map_err(|error| Failed::Compile(error.to_string()))?;
     for step in &mut plan.steps {

@@ -64,7 +64,7 @@ impl SpareCompilerPlan {
     /// Returns the spare compiler that could carry out `plan`, and the request for it. Sources with
     /// options get none, because options can configure the compiler's process.
     #[must_use]
-    pub fn with_request_for(
+    pub fn plan_and_request_for(
         toolchain: &Toolchain,
         sources: &Sources,
         plan: &CompilePlan,

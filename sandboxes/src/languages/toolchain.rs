@@ -11,7 +11,7 @@ use super::definition::{Language, Preparation};
 use super::dialects::{Dialect, is_set_by};
 use super::entry;
 use super::normalize::normalize;
-use super::plans::{CompileBounds, CompilePlan, RunPlan};
+use super::plans::{BaseCompileLimits, CompilePlan, RunPlan};
 use super::reading::{applying, unit_bytes};
 use super::remembered::fingerprint;
 use super::sources::{SourceError, SourceFile, Sources};
@@ -125,7 +125,7 @@ impl Toolchain {
     ///
     /// # Errors
     /// [`NotInstalled`] if a program has been removed.
-    pub fn relocate(&self, host: &HostFs) -> Result<Self, NotInstalled> {
+    pub fn locate_again(&self, host: &HostFs) -> Result<Self, NotInstalled> {
         Ok(Self {
             variant: self.variant,
             version: self.version.clone(),
@@ -178,7 +178,7 @@ impl Toolchain {
     pub fn compile_plan(
         &self,
         sources: &Sources,
-        bounds: &CompileBounds,
+        bounds: &BaseCompileLimits,
     ) -> Result<CompilePlan, SourceError> {
         let cache_key = self.cache_key(sources);
         let (mut sources, renamed) = normalize(&self.language, sources);
@@ -252,7 +252,7 @@ impl Toolchain {
         let plan = self
             .language
             .is_script()
-            .then(|| self.compile_plan(sources, &CompileBounds::default()))?
+            .then(|| self.compile_plan(sources, &BaseCompileLimits::default()))?
             .ok()?;
         Some(self.started(plan.entry.as_deref(), plan.place, memory_bytes))
     }
@@ -286,7 +286,7 @@ impl Toolchain {
             cpu: BUILDING,
             wall: 2 * BUILDING,
             file_bytes: made.most_mib * MIB,
-            ..self.compile_limits(&CompileBounds::default())
+            ..self.compile_limits(&BaseCompileLimits::default())
         };
         let values = self.variant_values(limits.memory_bytes, None);
         let env = with_common_env(values.fill_all(&self.language.compile_needs.env));
@@ -298,7 +298,7 @@ impl Toolchain {
 
     /// The command that prints the version.
     pub(crate) fn version_run(&self) -> Run {
-        let bounds = CompileBounds::default();
+        let bounds = BaseCompileLimits::default();
         let limits = self.compile_limits(&bounds);
         let values = self.values(limits.memory_bytes, None);
         let args = values.fill_all(&self.language.version.args);
@@ -420,7 +420,7 @@ impl Toolchain {
         }
     }
 
-    fn compile_limits(&self, bounds: &CompileBounds) -> Limits {
+    fn compile_limits(&self, bounds: &BaseCompileLimits) -> Limits {
         let needs = &self.language.compile_needs;
         Limits {
             cpu: bounds.cpu.max(Duration::from_secs(needs.cpu_seconds)),

@@ -69,7 +69,7 @@ fn show(plan: &CompilePlan) -> String {
 fn commands(id: &str, names: &[&str]) -> String {
     show(
         &toolchain(id)
-            .compile_plan(&sources(names, None), &CompileBounds::default())
+            .compile_plan(&sources(names, None), &BaseCompileLimits::default())
             .unwrap(),
     )
 }
@@ -149,16 +149,16 @@ fn run_commands_match_their_snapshot() {
 fn variants_change_the_commands() {
     let dynamic = toolchain("cpp").with_variant(2).unwrap();
     let plan = dynamic
-        .compile_plan(&sources(&["a.cpp"], None), &CompileBounds::default())
+        .compile_plan(&sources(&["a.cpp"], None), &BaseCompileLimits::default())
         .unwrap();
     assert!(!show(&plan).contains("-static"), "{}", show(&plan));
     let build = toolchain("go").with_variant(1).unwrap();
     let plan = build
-        .compile_plan(&sources(&["a.go"], None), &CompileBounds::default())
+        .compile_plan(&sources(&["a.go"], None), &BaseCompileLimits::default())
         .unwrap();
     assert!(show(&plan).contains("/usr/bin/go build"), "{}", show(&plan));
     let older = dynamic.with_variant(3).unwrap();
-    let plan = older.compile_plan(&sources(&["a.cpp"], None), &CompileBounds::default());
+    let plan = older.compile_plan(&sources(&["a.cpp"], None), &BaseCompileLimits::default());
     let shown = show(&plan.unwrap());
     assert!(shown.contains("-std=gnu++20"), "{shown}");
     assert!(older.with_variant(4).is_none());
@@ -168,7 +168,7 @@ fn variants_change_the_commands() {
 fn entry_file_is_chosen_by_entry_point_or_by_name() {
     let check = |names: &[&str], entry_point: Option<&str>, expected: Result<&str, SourceError>| {
         let plan = toolchain("python3")
-            .compile_plan(&sources(names, entry_point), &CompileBounds::default());
+            .compile_plan(&sources(names, entry_point), &BaseCompileLimits::default());
         let entry = plan.map(|plan| plan.entry.unwrap());
         assert_eq!(
             entry,
@@ -201,7 +201,7 @@ fn library_file_is_not_chosen_as_the_entry_file() {
                 .collect(),
             ..Default::default()
         };
-        let plan = toolchain(id).compile_plan(&sources, &CompileBounds::default());
+        let plan = toolchain(id).compile_plan(&sources, &BaseCompileLimits::default());
         assert_eq!(plan.unwrap().entry.as_deref(), Some(expected), "{id}");
     };
     let unit = "{ Sums. }\nUnit Adding;\ninterface\n";
@@ -233,7 +233,7 @@ fn library_file_is_not_chosen_as_the_entry_file() {
 #[test]
 fn files_of_another_language_are_refused() {
     let python = sources(&["main.py", "util.py"], None);
-    let refused = toolchain("cpp").compile_plan(&python, &CompileBounds::default());
+    let refused = toolchain("cpp").compile_plan(&python, &BaseCompileLimits::default());
     let text = refused.unwrap_err().to_string();
     assert_eq!(
         text,
@@ -245,14 +245,14 @@ fn files_of_another_language_are_refused() {
 fn a_lone_java_source_is_named_after_its_class() {
     let lone = Sources::single("solution.java", "public class Sorter { }");
     let plan = toolchain("java")
-        .compile_plan(&lone, &CompileBounds::default())
+        .compile_plan(&lone, &BaseCompileLimits::default())
         .unwrap();
     assert_eq!(plan.place[0].path, "Sorter.java");
 }
 
 #[test]
 fn the_cache_key_covers_what_the_result_depends_on() {
-    let bounds = CompileBounds::default();
+    let bounds = BaseCompileLimits::default();
     let key = |toolchain: &Toolchain, sources: &Sources| {
         toolchain.compile_plan(sources, &bounds).unwrap().cache_key
     };
@@ -347,16 +347,16 @@ fn objective_c_is_found_in_any_version_of_gcc() {
 
 #[test]
 fn language_requirements_raise_compile_limits_but_never_lower_them() {
-    let small = CompileBounds {
+    let small = BaseCompileLimits {
         memory_bytes: 16 * MIB,
-        ..CompileBounds::default()
+        ..BaseCompileLimits::default()
     };
-    let plan = |bounds: &CompileBounds| {
+    let plan = |bounds: &BaseCompileLimits| {
         toolchain("java")
             .compile_plan(&sources(&["A.java"], None), bounds)
             .unwrap()
     };
     assert_eq!(plan(&small).steps[0].limits.memory_bytes, 512 * MIB);
-    let large = CompileBounds::default();
+    let large = BaseCompileLimits::default();
     assert_eq!(plan(&large).steps[0].limits.memory_bytes, 2048 * MIB);
 }

@@ -2,7 +2,7 @@
 
 use std::io::Error;
 
-use runner::protocol::{Fault, FaultKind};
+use runner::protocol::{StepFailure, StepFailureKind};
 
 use crate::sandbox::BackendError;
 
@@ -15,15 +15,15 @@ fn source(errno: i32) -> Error {
 }
 
 /// Converts a fault from the runner into an error.
-pub(crate) fn backend_error(fault: Fault) -> BackendError {
+pub(crate) fn backend_error(fault: StepFailure) -> BackendError {
     match fault.kind {
-        FaultKind::Backend => BackendError::Runner {
+        StepFailureKind::Backend => BackendError::Runner {
             step: fault.step,
             cause: source(fault.errno),
         },
-        FaultKind::Starved => BackendError::Starved,
-        FaultKind::Refused => BackendError::Refused(fault.step),
-        FaultKind::Exec => BackendError::NotExecutable {
+        StepFailureKind::Starved => BackendError::Starved,
+        StepFailureKind::Refused => BackendError::Refused(fault.step),
+        StepFailureKind::Exec => BackendError::NotExecutable {
             cause: source(fault.errno),
         },
     }

@@ -116,7 +116,7 @@ impl Stream {
             moved |= pump.work(cx, &mut self.outgoing)?;
         }
         while !self.outgoing.is_empty() {
-            match self.ends.poll_write(cx, self.outgoing.chunk()?) {
+            match self.ends.poll_write(cx, self.outgoing.next_chunk()?) {
                 Poll::Ready(count) => {
                     self.outgoing.advance(count?);
                     moved = true;

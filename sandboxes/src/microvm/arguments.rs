@@ -8,7 +8,7 @@ use std::os::fd::OwnedFd;
 use std::os::unix::net::UnixStream;
 use std::sync::Arc;
 
-use runner::machine::{FIRST_DESCRIPTOR, PORT_NAME};
+use runner::machine::{FIRST_INHERITED_DESCRIPTOR, VIRTIO_PORT_NAME};
 
 use crate::microvm::accelerator::Accelerator;
 use crate::microvm::artifacts::Artifacts;
@@ -47,7 +47,7 @@ pub(crate) struct Shape<'a> {
 pub(crate) struct CommandLine {
     /// The arguments, without `argv[0]`.
     pub(crate) args: Vec<String>,
-    /// The descriptors, numbered from [`FIRST_DESCRIPTOR`].
+    /// The descriptors, numbered from [`FIRST_INHERITED_DESCRIPTOR`].
     pub(crate) files: Vec<Arc<File>>,
     /// The descriptor that holds the device state.
     pub(crate) devices: Option<i32>,
@@ -56,7 +56,7 @@ pub(crate) struct CommandLine {
 impl CommandLine {
     fn give(&mut self, file: File) -> i32 {
         self.files.push(Arc::new(file));
-        FIRST_DESCRIPTOR + i32::try_from(self.files.len()).unwrap_or(i32::MAX) - 1
+        FIRST_INHERITED_DESCRIPTOR + i32::try_from(self.files.len()).unwrap_or(i32::MAX) - 1
     }
 
     fn add(&mut self, words: &[&str]) {
@@ -107,7 +107,7 @@ pub(crate) fn command_line(
     line.add(&["-device", "virtio-serial-device"]);
     line.set(
         "-device",
-        format!("virtserialport,chardev=port,name={PORT_NAME}"),
+        format!("virtserialport,chardev=port,name={VIRTIO_PORT_NAME}"),
     );
     let monitor = line.stream(monitor);
     line.set("-chardev", format!("socket,id=monitor,fd={monitor}"));
@@ -232,6 +232,6 @@ mod tests {
         assert!(text.contains("share=off"), "{text}");
         assert!(text.contains(" tsc_early_khz=2500000 "), "{text}");
         assert_eq!(line.files.len(), 7);
-        assert_eq!(line.devices, Some(FIRST_DESCRIPTOR));
+        assert_eq!(line.devices, Some(FIRST_INHERITED_DESCRIPTOR));
     }
 }

@@ -75,7 +75,7 @@ impl Artifacts {
             &manifest.initramfs,
         )?;
         let root = check(config, state, "root", &config.root_image, &manifest.root)?;
-        let listing = config.listing_path();
+        let listing = config.image_listing_path();
         check(config, state, "manifest", &listing, &manifest.listing)?;
         let mut fingerprint = blake3::Hasher::new();
         for entry in [&manifest.kernel, &manifest.initramfs, &manifest.root] {

@@ -87,7 +87,7 @@ impl MicroVmConfig {
 
     /// Returns the path of the root image's listing, which is stored next to the manifest.
     #[must_use]
-    pub fn listing_path(&self) -> PathBuf {
+    pub fn image_listing_path(&self) -> PathBuf {
         self.manifest.with_file_name("listing")
     }
 

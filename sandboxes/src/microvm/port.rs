@@ -8,7 +8,7 @@ use std::time::Duration;
 use bincode::{Decode, Encode};
 use runner::frames::{self, HEADER_BYTES};
 use runner::machine::GuestReply;
-use runner::protocol::Fault;
+use runner::protocol::StepFailure;
 use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::UnixStream;
 
@@ -47,7 +47,7 @@ impl Port {
         &mut self,
         step: &'static str,
         max_wait: Duration,
-        choose: impl Fn(GuestReply) -> Option<std::result::Result<(), Fault>>,
+        choose: impl Fn(GuestReply) -> Option<std::result::Result<(), StepFailure>>,
     ) -> std::result::Result<(), BackendError> {
         let reply = match tokio::time::timeout(max_wait, self.receive()).await {
             Ok(Ok(reply)) => choose(reply),

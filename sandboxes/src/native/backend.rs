@@ -5,7 +5,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use futures_util::future::{BoxFuture, FutureExt};
-use runner::protocol::{Isolation, RootEntry, SlotSetup};
+use runner::protocol::{Isolation, RootFsEntry, SlotSetup};
 use tokio::sync::Mutex;
 
 use crate::link::faults::step;
@@ -15,7 +15,7 @@ use crate::link::shim::Shim;
 use crate::link::stream::SocketEnds;
 use crate::native::groups::InstanceGroups;
 use crate::native::probe;
-use crate::native::users::UserMode;
+use crate::native::users::UidSource;
 use crate::root::RootPlan;
 use crate::sandbox::{Backend, BackendError, Sandbox, Slot};
 
@@ -65,8 +65,8 @@ impl NativeConfig {
 pub struct NativeBackend {
     config: NativeConfig,
     over_stream: bool,
-    mode: UserMode,
-    root: Vec<RootEntry>,
+    mode: UidSource,
+    root: Vec<RootFsEntry>,
     // Declared before `groups` so that it is dropped first. A shim removes its sandboxes' cgroups
     // when it exits.
     shims: Mutex<HashMap<u32, Arc<Shim>>>,
@@ -81,7 +81,7 @@ impl NativeBackend {
     /// [`BackendError::Missing`] for the first missing prerequisite. The backend never falls back
     /// to weaker isolation.
     pub fn new(mut config: NativeConfig) -> Result<Self, BackendError> {
-        let mode = UserMode::detect();
+        let mode = UidSource::detect();
         probe::require(&mode)?;
         // Take the plan, because its files can be megabytes in size and need not be kept twice.
         let root = entries(&std::mem::take(&mut config.root))?;
@@ -101,7 +101,7 @@ impl NativeBackend {
     ///
     /// # Errors
     /// As [`NativeBackend::new`].
-    pub fn over_stream(config: NativeConfig) -> Result<Self, BackendError> {
+    pub fn with_stream_transport(config: NativeConfig) -> Result<Self, BackendError> {
         Ok(Self {
             over_stream: true,
             ..Self::new(config)?
@@ -128,7 +128,7 @@ impl NativeBackend {
             over_stream: self.over_stream,
             huge_pages: self.config.huge_pages,
             box_bytes: match self.mode {
-                UserMode::Root => self.config.box_bytes,
+                UidSource::Root => self.config.box_bytes,
                 // Large files cannot be mounted in the box, so they are copied into it.
                 _ => self.config.box_bytes.saturating_mul(ROOTLESS_BOX),
             },
@@ -152,7 +152,7 @@ impl NativeBackend {
         } else {
             // Only root can change a file's owner to the sandbox user. Without root, the runner
             // does it.
-            let uid = (self.mode == UserMode::Root).then(|| self.uid(slot));
+            let uid = (self.mode == UidSource::Root).then(|| self.uid(slot));
             RunnerSandbox::new(holder, socket, uid, None)?
         };
         Ok(Box::new(sandbox))
@@ -182,7 +182,7 @@ impl Backend for NativeBackend {
 }
 
 /// Converts a root plan for the runner's protocol.
-pub(crate) fn entries(plan: &RootPlan) -> Result<Vec<RootEntry>, BackendError> {
+pub(crate) fn entries(plan: &RootPlan) -> Result<Vec<RootFsEntry>, BackendError> {
     let text = |path: &Path| match path.to_str() {
         Some(text) => Ok(text.to_owned()),
         None => Err(BackendError::Refused(format!(
@@ -192,25 +192,25 @@ pub(crate) fn entries(plan: &RootPlan) -> Result<Vec<RootEntry>, BackendError> {
     };
     let mut entries = Vec::new();
     for directory in &plan.directories {
-        entries.push(RootEntry::Directory {
+        entries.push(RootFsEntry::Directory {
             inside: text(directory)?,
         });
     }
     for bind in &plan.binds {
-        entries.push(RootEntry::Bind {
+        entries.push(RootFsEntry::Bind {
             host: text(&bind.host)?,
             inside: text(&bind.inside)?,
             is_directory: bind.is_directory,
         });
     }
     for link in &plan.symlinks {
-        entries.push(RootEntry::Symlink {
+        entries.push(RootFsEntry::Symlink {
             inside: text(&link.inside)?,
             target: text(&link.target)?,
         });
     }
     for file in &plan.files {
-        entries.push(RootEntry::File {
+        entries.push(RootFsEntry::File {
             inside: text(&file.inside)?,
             bytes: file.bytes.clone(),
             mode: file.mode,

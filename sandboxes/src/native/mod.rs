@@ -11,10 +11,10 @@ mod users;
 
 pub(crate) use backend::entries;
 pub use backend::{MAX_NATIVE_PROGRAM_BYTES, NativeBackend, NativeConfig};
-pub use groups::workspaces::Usage;
 pub(crate) use groups::workspaces::WorkspaceGroups;
+pub use groups::workspaces::WorkspaceResourceUsage;
 pub(crate) use groups::{InstanceGroups, SandboxGroups};
 pub use privileges::{KeptCapability, REQUIRED_CAPABILITIES, drop_privileges};
 pub(crate) use probe::require;
-pub use probe::{PrerequisiteResult, probe};
-pub use users::UserMode;
+pub use probe::{PrerequisiteResult, check_native_prerequisites};
+pub use users::UidSource;

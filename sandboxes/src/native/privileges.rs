@@ -10,7 +10,7 @@ use std::io::{Error, Result};
 use rustix::process::{DumpableBehavior, set_dumpable_behavior};
 use rustix::thread::{CapabilitySet, CapabilitySets};
 
-use crate::native::users::UserMode;
+use crate::native::users::UidSource;
 
 /// A capability that the server keeps.
 pub struct KeptCapability {
@@ -125,11 +125,11 @@ pub fn drop_privileges(port: u16) -> Result<()> {
     if std::fs::read_dir("/proc/self/task")?.count() != 1 {
         return Err(Error::other("other threads would keep their privileges"));
     }
-    let mode = UserMode::detect();
-    if mode == UserMode::Root {
+    let mode = UidSource::detect();
+    if mode == UidSource::Root {
         keep(kept(port))?;
     }
-    if !matches!(mode, UserMode::Subordinate { .. }) {
+    if !matches!(mode, UidSource::Subordinate { .. }) {
         rustix::thread::set_no_new_privs(true)?;
     }
     // Programs may run as the server's user. This also keeps the server's memory, which contains

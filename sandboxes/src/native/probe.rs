@@ -6,7 +6,7 @@ use runner::protocol::UserMapping;
 
 use crate::link::embedded;
 use crate::native::hierarchy::Hierarchy;
-use crate::native::users::UserMode;
+use crate::native::users::UidSource;
 use crate::sandbox::BackendError;
 
 /// The timeout for testing user namespaces.
@@ -30,13 +30,13 @@ pub struct PrerequisiteResult {
 /// Checks all prerequisites without changing anything. Some problems, such as a container that
 /// forbids mounts, appear only when a sandbox is created.
 #[must_use]
-pub fn probe() -> Vec<PrerequisiteResult> {
-    examine(&UserMode::detect())
+pub fn check_native_prerequisites() -> Vec<PrerequisiteResult> {
+    examine(&UidSource::detect())
 }
 
-fn examine(mode: &UserMode) -> Vec<PrerequisiteResult> {
+fn examine(mode: &UidSource) -> Vec<PrerequisiteResult> {
     let mut findings = vec![self::mode(mode), groups()];
-    if *mode != UserMode::Root {
+    if *mode != UidSource::Root {
         findings.push(user_namespaces(mode));
         findings.push(limits());
     }
@@ -45,7 +45,7 @@ fn examine(mode: &UserMode) -> Vec<PrerequisiteResult> {
 }
 
 /// Fails with the first prerequisite that is not met.
-pub(crate) fn require(mode: &UserMode) -> Result<(), BackendError> {
+pub(crate) fn require(mode: &UidSource) -> Result<(), BackendError> {
     match examine(mode).into_iter().find(|finding| !finding.ok) {
         Some(PrerequisiteResult {
             mechanism,
@@ -65,19 +65,20 @@ pub(crate) fn require(mode: &UserMode) -> Result<(), BackendError> {
 }
 
 /// Reports which users programs run as, and what the other modes would require.
-fn mode(mode: &UserMode) -> PrerequisiteResult {
+fn mode(mode: &UidSource) -> PrerequisiteResult {
     let refusal = mode.refusal();
     let uid = rustix::process::geteuid().as_raw();
     let detail = match (mode, &refusal) {
         (_, Some(refusal)) => format!("without root, with a single user: {refusal}"),
-        (UserMode::Root, _) => "root; programs run as users of their own. An ordinary user would also work, with cgroup v2 delegated to it \
-             (Delegate=yes) and subordinate users in /etc/subuid"
+        (UidSource::Root, _) => "root; programs run as users of their own. An ordinary user \
+             would also work, with cgroup v2 delegated to it (Delegate=yes) and subordinate users \
+             in /etc/subuid"
             .to_owned(),
-        (UserMode::Subordinate { first, count, .. }, _) => format!(
+        (UidSource::Subordinate { first, count, .. }, _) => format!(
             "without root (user {uid}), with subordinate users: programs run as {first} to {}",
             first + (count - 1)
         ),
-        (UserMode::Single { reason }, _) => format!(
+        (UidSource::Single { reason }, _) => format!(
             "without root, with a single user: programs run as the daemon's user {uid} in a user namespace. \
              Separate users are not available: {reason}"
         ),
@@ -140,7 +141,7 @@ fn writable(hierarchy: Hierarchy) -> Result<Hierarchy, BackendError> {
 }
 
 /// Tests user namespaces by creating one, because there are too many ways to forbid them.
-fn user_namespaces(mode: &UserMode) -> PrerequisiteResult {
+fn user_namespaces(mode: &UidSource) -> PrerequisiteResult {
     let args: Vec<String> = match mode.users(1) {
         UserMapping::Subordinate(map) => vec![
             map.newuidmap,

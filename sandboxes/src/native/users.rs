@@ -17,7 +17,7 @@ const MAX_SUBORDINATE_UIDS: u32 = 4096;
 
 /// How the backend obtains users for programs.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum UserMode {
+pub enum UidSource {
     /// The server is root and can use any uid.
     Root,
     /// The server is unprivileged and has subordinate uids. Each slot gets one.
@@ -86,7 +86,7 @@ impl HostInfo {
     }
 }
 
-impl UserMode {
+impl UidSource {
     /// Detects the best available mode. It never falls back to a single user because a configured
     /// better mode fails.
     #[must_use]
@@ -146,7 +146,7 @@ impl UserMode {
     }
 }
 
-fn subordinate(host_info: &HostInfo) -> Result<UserMode, String> {
+fn subordinate(host_info: &HostInfo) -> Result<UidSource, String> {
     let Some(name) = user_name(host_info) else {
         return Err(format!("user {} has no name in /etc/passwd", host_info.uid));
     };
@@ -167,7 +167,7 @@ fn subordinate(host_info: &HostInfo) -> Result<UserMode, String> {
     };
     let (first, users) = range(&host_info.subuid, "/etc/subuid")?;
     let (first_gid, groups) = range(&host_info.subgid, "/etc/subgid")?;
-    Ok(UserMode::Subordinate {
+    Ok(UidSource::Subordinate {
         first,
         count: users.min(groups).min(MAX_SUBORDINATE_UIDS),
         mapping: SubordinateMapping {
@@ -242,8 +242,8 @@ mod tests {
     fn reason(change: impl FnOnce(&mut HostInfo)) -> String {
         let mut host_info = typical_host();
         change(&mut host_info);
-        match UserMode::choose(&host_info) {
-            UserMode::Single { reason } => reason,
+        match UidSource::choose(&host_info) {
+            UidSource::Single { reason } => reason,
             other => panic!("{other:?}"),
         }
     }
@@ -254,13 +254,13 @@ mod tests {
             uid: 0,
             ..typical_host()
         };
-        assert_eq!(UserMode::choose(&host_info), UserMode::Root);
-        assert_eq!(UserMode::Root.users(70_000), UserMapping::Host);
+        assert_eq!(UidSource::choose(&host_info), UidSource::Root);
+        assert_eq!(UidSource::Root.users(70_000), UserMapping::Host);
     }
 
     #[test]
     fn subordinate_users_are_preferred() {
-        let mode = UserMode::choose(&typical_host());
+        let mode = UidSource::choose(&typical_host());
         let expected = UserMap {
             newuidmap: "/usr/bin/newuidmap".to_owned(),
             newgidmap: "/usr/bin/newgidmap".to_owned(),

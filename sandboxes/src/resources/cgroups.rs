@@ -25,7 +25,7 @@ impl CgroupLimits {
 
     /// Returns how many programs the quota lets run at full speed, but at least one.
     #[must_use]
-    pub fn slots(&self) -> Option<usize> {
+    pub fn slots_within_cpu_quota(&self) -> Option<usize> {
         self.cpu_millis
             .map(|millis| (millis / 1000).max(1) as usize)
     }

@@ -23,7 +23,7 @@ impl Cores {
     pub fn from_cpu_lists(lists: impl IntoIterator<Item = impl AsRef<str>>) -> Self {
         let mut cores = BTreeMap::new();
         for list in lists {
-            let cpus = parse_list(list.as_ref().trim());
+            let cpus = parse_cpu_list(list.as_ref().trim());
             cores.extend(cpus.iter().map(|cpu| (*cpu, cpus[0])));
         }
         Self(cores)
@@ -53,7 +53,7 @@ impl Cores {
 
 /// Parses a CPU list such as `0-3,8,10-11`.
 #[must_use]
-pub fn parse_list(list: &str) -> Vec<u32> {
+pub fn parse_cpu_list(list: &str) -> Vec<u32> {
     let range = |part: &str| {
         let (first, last) = part.split_once('-').unwrap_or((part, part));
         Some(first.parse().ok()?..=last.parse().ok()?)
@@ -67,8 +67,8 @@ mod tests {
 
     #[test]
     fn lists_of_cpus_are_read() {
-        assert_eq!(parse_list("0-3,8,10-11"), [0, 1, 2, 3, 8, 10, 11]);
-        assert_eq!(parse_list("x"), Vec::<u32>::new());
+        assert_eq!(parse_cpu_list("0-3,8,10-11"), [0, 1, 2, 3, 8, 10, 11]);
+        assert_eq!(parse_cpu_list("x"), Vec::<u32>::new());
     }
 
     #[test]
@@ -76,9 +76,9 @@ mod tests {
         let check = |cores: &[&str], cpus, first| {
             assert_eq!(
                 Cores::from_cpu_lists(cores)
-                    .split_off_siblings(&parse_list(cpus))
+                    .split_off_siblings(&parse_cpu_list(cpus))
                     .0,
-                parse_list(first)
+                parse_cpu_list(first)
             );
         };
         check(&["0-1\n", "2-3\n"], "0-3", "0,2");

@@ -9,7 +9,7 @@ use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 
 use super::host::HostFs;
-use super::plan::SynthFile;
+use super::plan::GeneratedRootFile;
 
 /// The limit on all copies together. Each slot keeps its root in memory.
 const MAX_BYTES: u64 = 8 << 20;
@@ -56,12 +56,14 @@ impl Copies {
     }
 
     /// Returns the copied files.
-    pub(crate) fn into_files(self) -> impl Iterator<Item = SynthFile> {
-        self.files.into_iter().map(|(inside, bytes)| SynthFile {
-            inside,
-            bytes,
-            mode: 0o644,
-        })
+    pub(crate) fn into_files(self) -> impl Iterator<Item = GeneratedRootFile> {
+        self.files
+            .into_iter()
+            .map(|(inside, bytes)| GeneratedRootFile {
+                inside,
+                bytes,
+                mode: 0o644,
+            })
     }
 }
 
@@ -86,7 +88,7 @@ mod tests {
         symlink("/etc/toy", at("etc/toy/deep/loop")).unwrap();
         let mut copies = Copies::default();
         copies.add(&HostFs::rooted_at(home.path()), Path::new("/etc/toy"));
-        let files: Vec<SynthFile> = copies.into_files().collect();
+        let files: Vec<GeneratedRootFile> = copies.into_files().collect();
         let named = |name: &str| {
             let file = files.iter().find(|file| file.inside == Path::new(name))?;
             Some(String::from_utf8_lossy(&file.bytes).into_owned())

@@ -72,7 +72,7 @@ impl HostFs {
     /// nothing else. `id` identifies the image, and cached toolchain results are valid as long as
     /// it does not change.
     #[must_use]
-    pub fn of_listing(listing: &str, id: &str) -> Self {
+    pub fn from_image_listing(listing: &str, id: &str) -> Self {
         Self {
             backing: Backing::Listing(Arc::new(Listing::read(listing, id))),
             environments: None,

@@ -74,7 +74,7 @@ broken line
 
     #[test]
     fn listing_resolves_paths_like_a_file_system() {
-        let host = HostFs::of_listing(LISTING, "sha256:7");
+        let host = HostFs::from_image_listing(LISTING, "sha256:7");
         assert_eq!(
             host.resolve("/bin/c++").unwrap(),
             std::path::Path::new("/usr/bin/g++")
@@ -89,13 +89,13 @@ broken line
         assert_eq!(host.names("/nowhere").len(), 0);
         assert_ne!(
             host.stamp("/bin/c++"),
-            HostFs::of_listing(LISTING, "sha256:8").stamp("/bin/c++")
+            HostFs::from_image_listing(LISTING, "sha256:8").stamp("/bin/c++")
         );
     }
 
     #[test]
     fn toolchains_are_found_in_images() {
-        let host = HostFs::of_listing(LISTING, "sha256:7");
+        let host = HostFs::from_image_listing(LISTING, "sha256:7");
         let catalogue = Catalogue::load().unwrap();
         let locate = |id| Toolchain::locate(catalogue.get(id).unwrap(), &host);
         assert!(locate("cpp").is_ok() && locate("c").is_ok());

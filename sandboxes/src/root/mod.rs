@@ -15,6 +15,6 @@ mod plan;
 mod planning;
 
 pub use host::HostFs;
-pub use plan::{Bind, RootPlan, Symlink, SynthFile};
-pub use planning::Account;
+pub use plan::{Bind, GeneratedRootFile, RootPlan, Symlink};
+pub use planning::PasswdEntry;
 pub(crate) use planning::TABLES;

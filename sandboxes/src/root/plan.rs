@@ -15,7 +15,7 @@ pub struct RootPlan {
     /// Symbolic links.
     pub symlinks: Vec<Symlink>,
     /// Generated or copied files.
-    pub files: Vec<SynthFile>,
+    pub files: Vec<GeneratedRootFile>,
     /// Empty directories, mode 755.
     pub directories: Vec<PathBuf>,
 }
@@ -42,7 +42,7 @@ pub struct Symlink {
 
 /// A file that is written into the root instead of mounted from the host.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct SynthFile {
+pub struct GeneratedRootFile {
     /// The absolute path in the sandbox.
     pub inside: PathBuf,
     /// Its content.

@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 use super::copies::Copies;
 use super::host::{COMMON, HostFs};
 use super::ld_cache;
-use super::plan::{Bind, RootPlan, Symlink, SynthFile};
+use super::plan::{Bind, GeneratedRootFile, RootPlan, Symlink};
 use crate::languages::{Catalogue, Mount};
 
 /// Debian's links to the chosen versions of programs and libraries. The directory is mounted, so
@@ -27,7 +27,7 @@ pub(crate) const TABLES: [&str; 4] = [
 
 /// An entry in the generated `/etc/passwd` and `/etc/group`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Account {
+pub struct PasswdEntry {
     /// The user and group name.
     pub name: String,
     /// The uid and gid.
@@ -38,7 +38,7 @@ impl RootPlan {
     /// Plans a root with the files of `host` that the languages in `catalogue` need. `accounts` are
     /// the users that programs run as.
     #[must_use]
-    pub fn of_host(host: &HostFs, catalogue: &Catalogue, accounts: &[Account]) -> Self {
+    pub fn of_host(host: &HostFs, catalogue: &Catalogue, accounts: &[PasswdEntry]) -> Self {
         let mut binds: BTreeMap<PathBuf, PathBuf> = BTreeMap::new();
         let mut symlinks = BTreeMap::new();
         let mut copies = Copies::default();
@@ -175,8 +175,8 @@ fn drop_covered(binds: &mut BTreeMap<PathBuf, PathBuf>) {
     });
 }
 
-fn files(host: &HostFs, shown: &[PathBuf], accounts: &[Account]) -> Vec<SynthFile> {
-    let readable = |inside: &str, bytes: Vec<u8>| SynthFile {
+fn files(host: &HostFs, shown: &[PathBuf], accounts: &[PasswdEntry]) -> Vec<GeneratedRootFile> {
+    let readable = |inside: &str, bytes: Vec<u8>| GeneratedRootFile {
         inside: PathBuf::from(inside),
         bytes,
         mode: 0o644,
@@ -242,7 +242,7 @@ mod tests {
                 symlink(target, path).unwrap();
             }
         }
-        let account = Account {
+        let account = PasswdEntry {
             name: "program0".to_owned(),
             id: 70_000,
         };

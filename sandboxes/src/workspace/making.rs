@@ -16,7 +16,7 @@ use super::throttling::Throttling;
 use super::withheld::Clock;
 use crate::docker::workspaces::{Container, Containers};
 use crate::link::{embedded, faults::step, socket::Socket};
-use crate::native::{UserMode, WorkspaceGroups, entries};
+use crate::native::{UidSource, WorkspaceGroups, entries};
 use crate::root::{Bind, RootPlan};
 use crate::sandbox::BackendError;
 
@@ -41,7 +41,7 @@ pub struct WorkspaceFactoryConfig {
 /// Creates workspace sandboxes.
 pub struct WorkspaceFactory {
     config: WorkspaceFactoryConfig,
-    mode: UserMode,
+    mode: UidSource,
     made: AtomicU32,
     containers: Mutex<Option<Arc<Containers>>>,
     pub(super) throttling: Arc<Throttling>,
@@ -63,7 +63,7 @@ impl WorkspaceFactory {
     /// Creates the parent cgroup of all workspaces and removes those of dead instances. Blocks, and
     /// must be called within a tokio runtime.
     pub fn open(mut config: WorkspaceFactoryConfig) -> Result<Arc<Self>, BackendError> {
-        let mode = UserMode::detect();
+        let mode = UidSource::detect();
         crate::native::require(&mode)?;
         let root = &mut config.root;
         root.directories.push(PathBuf::from(WORK_DIR));
@@ -145,7 +145,7 @@ impl WorkspaceFactory {
         let uid = FIRST_UID
             + match self.mode {
                 // Slots use the start of the range.
-                UserMode::Subordinate { count, .. } => count - 1 - number % (count / 2),
+                UidSource::Subordinate { count, .. } => count - 1 - number % (count / 2),
                 _ => number % 4096,
             };
         let groups = self.groups.child(number)?;

@@ -8,7 +8,7 @@ use std::time::{Duration, Instant, UNIX_EPOCH};
 
 use rustix::time::{ClockId, clock_gettime};
 
-use super::Usage;
+use super::WorkspaceResourceUsage;
 
 /// The constant lines about the machine's first CPU.
 static CPU_MODEL: LazyLock<String> = LazyLock::new(|| {
@@ -32,7 +32,7 @@ pub struct ProcFiles {
 
 impl ProcFiles {
     /// How often the files should be updated.
-    pub const INTERVAL: Duration = Duration::from_secs(1);
+    pub const UPDATE_INTERVAL: Duration = Duration::from_secs(1);
 
     /// Describes a workspace with these limits.
     #[must_use]
@@ -47,14 +47,16 @@ impl ProcFiles {
 
     /// Returns the contents for a run, which has one CPU and has used nothing yet.
     pub(crate) fn of_run(memory_bytes: u64) -> Vec<String> {
-        Self::new(memory_bytes, 1).render(Usage::default()).into()
+        Self::new(memory_bytes, 1)
+            .render(WorkspaceResourceUsage::default())
+            .into()
     }
 
     /// Returns the contents in the order of [`runner::workspace::PROC_FILES`].
-    pub(super) fn render(&mut self, usage: Usage) -> [String; 5] {
+    pub(super) fn render(&mut self, usage: WorkspaceResourceUsage) -> [String; 5] {
         let uptime = Duration::try_from(clock_gettime(ClockId::Boottime)).unwrap_or_default();
         // `ps` subtracts start times from the uptime, so it must not lag behind.
-        let ahead = (uptime + Self::INTERVAL).as_secs_f64();
+        let ahead = (uptime + Self::UPDATE_INTERVAL).as_secs_f64();
         let cpu = |number| format!("processor\t: {number}\n{}\n", *CPU_MODEL);
         [
             (0..self.cpus).map(cpu).collect(),

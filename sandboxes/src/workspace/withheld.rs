@@ -16,14 +16,14 @@ const STARVED_AFTER: Duration = Duration::from_secs(1);
 
 /// The time that the host has withheld from a workspace.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct WithheldTime {
+pub struct TimeLostToHost {
     /// The sum since the first reading.
     pub total: Duration,
     /// How long it has been getting less than a fifth of a CPU although it wants more.
     streak: Duration,
 }
 
-impl WithheldTime {
+impl TimeLostToHost {
     /// Whether the workspace is making almost no progress for lack of CPU time.
     pub fn is_starved(&self) -> bool {
         self.streak >= STARVED_AFTER
@@ -80,12 +80,12 @@ impl Sample {
 #[derive(Default)]
 pub(super) struct Clock {
     last: Option<Sample>,
-    withheld: WithheldTime,
+    withheld: TimeLostToHost,
 }
 
 impl Clock {
     /// Takes a sample unless the last one is recent.
-    pub(super) fn read(&mut self, sample: impl FnOnce() -> Sample) -> WithheldTime {
+    pub(super) fn read(&mut self, sample: impl FnOnce() -> Sample) -> TimeLostToHost {
         if self
             .last
             .as_ref()

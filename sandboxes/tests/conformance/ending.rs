@@ -3,8 +3,8 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use sandboxes::native::UserMode;
-use sandboxes::outcome::{Exit, Stop};
+use sandboxes::native::UidSource;
+use sandboxes::outcome::{Exit, RunStopReason};
 use sandboxes::sandbox::BackendError;
 
 use crate::fixture::{TestBackend, action, by_path, one, slot, small_memory, text, within_ms};
@@ -81,7 +81,7 @@ fn count_of_slot_user(also: impl Fn(&str) -> bool) -> usize {
 /// Whether a process belongs to a program. If programs share this process's user, they are the
 /// processes in a nested PID namespace other than its PID 1.
 fn is_program(status: &str) -> bool {
-    if !matches!(UserMode::detect(), UserMode::Single { .. }) {
+    if !matches!(UidSource::detect(), UidSource::Single { .. }) {
         return true;
     }
     let line = status.lines().find(|line| line.starts_with("NSpid:"));
@@ -100,7 +100,7 @@ pub(crate) async fn stopped_programs_are_ended(test_backend: Arc<TestBackend>) {
     let outcome = test_backend.outcome(run).await;
     assert_eq!(
         (outcome.exit, outcome.stop),
-        (Exit::Signal(9), Some(Stop::Idle))
+        (Exit::Signal(9), Some(RunStopReason::Idle))
     );
 }
 
@@ -111,7 +111,7 @@ pub(crate) async fn signals_cannot_be_ignored(test_backend: Arc<TestBackend>) {
     let outcome = test_backend.outcome(run).await;
     assert_eq!(
         (outcome.exit, outcome.stop),
-        (Exit::Signal(9), Some(Stop::CpuLimit))
+        (Exit::Signal(9), Some(RunStopReason::CpuLimit))
     );
 }
 
@@ -139,7 +139,10 @@ pub(crate) async fn runs_can_be_cancelled(test_backend: Arc<TestBackend>) {
     let began = Instant::now();
     sandbox.cancel().await.unwrap();
     for _ in 0..2 {
-        assert_eq!(sandbox.finish().await.unwrap().stop, Some(Stop::Cancelled));
+        assert_eq!(
+            sandbox.finish().await.unwrap().stop,
+            Some(RunStopReason::Cancelled)
+        );
     }
     assert!(began.elapsed() < within_ms(1000), "{:?}", began.elapsed());
     let outcome = one(&mut *sandbox, action(&["exit", "3"])).await;

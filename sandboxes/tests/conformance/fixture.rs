@@ -10,7 +10,7 @@ use std::time::Duration;
 
 use sandboxes::docker::{DockerBackend, DockerConfig};
 use sandboxes::microvm::{Accelerator, MicroVmBackend, MicroVmConfig};
-use sandboxes::native::{NativeBackend, NativeConfig, UserMode};
+use sandboxes::native::{NativeBackend, NativeConfig, UidSource};
 use sandboxes::outcome::{CapturedOutput, Outcome};
 use sandboxes::restricted::{RestrictedBackend, RestrictedConfig};
 use sandboxes::root::RootPlan;
@@ -28,11 +28,11 @@ pub(crate) fn first_uid() -> u32 {
 
 /// Returns the host user id that the first slot's programs run as.
 pub(crate) fn first_uid_on_host() -> u32 {
-    match UserMode::detect() {
-        UserMode::Root => first_uid(),
-        UserMode::Subordinate { first, .. } => first,
+    match UidSource::detect() {
+        UidSource::Root => first_uid(),
+        UidSource::Subordinate { first, .. } => first,
         // SAFETY: takes nothing and cannot fail.
-        UserMode::Single { .. } => unsafe { libc::geteuid() },
+        UidSource::Single { .. } => unsafe { libc::geteuid() },
     }
 }
 
@@ -79,7 +79,7 @@ impl Fixture {
     /// The native backend over a byte stream, without descriptor passing.
     pub(crate) fn native_over_a_stream(case: &'static str) -> Self {
         let make = || -> Box<dyn Backend> {
-            Box::new(NativeBackend::over_stream(native_config()).unwrap())
+            Box::new(NativeBackend::with_stream_transport(native_config()).unwrap())
         };
         Self {
             case,

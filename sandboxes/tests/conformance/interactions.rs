@@ -3,8 +3,8 @@
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use sandboxes::interaction::{Interaction, Pipe, RunMeter};
-use sandboxes::outcome::{Exit, Outcome, Stop};
+use sandboxes::interaction::{Interaction, LiveRunStatus, Pipe};
+use sandboxes::outcome::{Exit, Outcome, RunStopReason};
 use sandboxes::sandbox::Run;
 
 use crate::fixture::{TestBackend, interactive_run, within_ms};
@@ -13,14 +13,17 @@ use crate::fixture::{TestBackend, interactive_run, within_ms};
 struct Pair {
     first: Run,
     second: Run,
-    meters: [Arc<RunMeter>; 2],
+    meters: [Arc<LiveRunStatus>; 2],
 }
 
 fn pair(first: &[&str], second: &[&str]) -> Pair {
     let there = Pipe::new().unwrap();
     let back = Pipe::new().unwrap();
-    let meters = [Arc::new(RunMeter::default()), Arc::new(RunMeter::default())];
-    let half = |args: &[&str], input: &Pipe, output: &Pipe, meter: &Arc<RunMeter>| Run {
+    let meters = [
+        Arc::new(LiveRunStatus::default()),
+        Arc::new(LiveRunStatus::default()),
+    ];
+    let half = |args: &[&str], input: &Pipe, output: &Pipe, meter: &Arc<LiveRunStatus>| Run {
         stdin: Some(Arc::clone(&input.reader)),
         interaction: Some(Interaction {
             fifos: Vec::new(),
@@ -180,12 +183,12 @@ pub(crate) async fn interactive_output_floods_are_stopped(test_backend: Arc<Test
     };
     programs("1000000").succeeds(&test_backend).await;
     let (first, second) = programs("1000001").run(&test_backend).await;
-    assert_eq!(first.stop, Some(Stop::OutputLimit));
+    assert_eq!(first.stop, Some(RunStopReason::OutputLimit));
     assert_eq!(second.exit, Exit::Code(0));
     let (first, _) = programs("2000000000").run(&test_backend).await;
     assert_eq!(
         (first.stop, first.exit),
-        (Some(Stop::OutputLimit), Exit::Signal(9)),
+        (Some(RunStopReason::OutputLimit), Exit::Signal(9)),
         "{first:?}"
     );
 }
@@ -195,7 +198,7 @@ pub(crate) async fn interactive_programs_have_wall_limits(test_backend: Arc<Test
     let mut pair = pair(&["nap-and-tell", "60000"], &["wait-for-the-end"]);
     pair.first.limits.wall = Duration::from_millis(300);
     let (first, second) = pair.run(&test_backend).await;
-    assert_eq!(first.stop, Some(Stop::WallLimit));
+    assert_eq!(first.stop, Some(RunStopReason::WallLimit));
     assert_eq!((second.exit, second.stop), (Exit::Code(0), None));
     assert!(first.ended_at < second.ended_at);
 }

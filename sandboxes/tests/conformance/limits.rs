@@ -4,11 +4,11 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use sandboxes::outcome::{Exit, Outcome, Stop};
+use sandboxes::outcome::{Exit, Outcome, RunStopReason};
 
 use crate::fixture::{TestBackend, action, one, small_memory, within_ms};
 
-fn killed_by(outcome: &Outcome, stop: Stop) {
+fn killed_by(outcome: &Outcome, stop: RunStopReason) {
     assert_eq!(
         (outcome.exit, outcome.stop),
         (Exit::Signal(9), Some(stop)),
@@ -28,7 +28,7 @@ pub(crate) async fn cpu_limit_is_enforced_promptly(test_backend: Arc<TestBackend
         let mut run = action(&["spin"]);
         run.limits.cpu = Duration::from_millis(limit);
         let outcome = test_backend.outcome(run).await;
-        killed_by(&outcome, Stop::CpuLimit);
+        killed_by(&outcome, RunStopReason::CpuLimit);
         let limit = Duration::from_millis(limit);
         assert!(
             outcome.cpu + Duration::from_millis(10) >= limit && outcome.cpu < limit + slack,
@@ -43,7 +43,7 @@ pub(crate) async fn sleepers_are_stopped_as_idle(test_backend: Arc<TestBackend>)
         let mut run = action(&[action_name, "100"]);
         run.limits.cpu = Duration::from_millis(300);
         let outcome = test_backend.outcome(run).await;
-        killed_by(&outcome, Stop::Idle);
+        killed_by(&outcome, RunStopReason::Idle);
         assert!(
             outcome.wall < Duration::from_secs(2) + within_ms(500) && outcome.cpu < within_ms(50),
             "{outcome:?}"
@@ -57,7 +57,7 @@ pub(crate) async fn wall_limit_is_enforced(test_backend: Arc<TestBackend>) {
         let mut run = action(&[action_name, "100"]);
         run.limits.wall = Duration::from_millis(400);
         let outcome = test_backend.outcome(run).await;
-        killed_by(&outcome, Stop::WallLimit);
+        killed_by(&outcome, RunStopReason::WallLimit);
         assert!(
             outcome.wall < outcome.withheld + Duration::from_millis(400) + within_ms(500),
             "{outcome:?}"
@@ -147,7 +147,10 @@ pub(crate) async fn tiny_limits_are_no_backend_errors(test_backend: Arc<TestBack
     }
     let mut run = action(&["spin"]);
     run.limits.cpu = Duration::ZERO;
-    assert_eq!(one(&mut *sandbox, run).await.stop, Some(Stop::CpuLimit));
+    assert_eq!(
+        one(&mut *sandbox, run).await.stop,
+        Some(RunStopReason::CpuLimit)
+    );
     assert_eq!(
         one(&mut *sandbox, action(&["exit", "0"])).await.exit,
         Exit::Code(0)
@@ -178,7 +181,7 @@ pub(crate) async fn cpu_of_spinning_children_is_counted(test_backend: Arc<TestBa
     let mut run = action(&["children-spin"]);
     run.limits.cpu = Duration::from_millis(300);
     let outcome = test_backend.outcome(run).await;
-    killed_by(&outcome, Stop::CpuLimit);
+    killed_by(&outcome, RunStopReason::CpuLimit);
     assert!(
         outcome.cpu < Duration::from_millis(300) + within_ms(40),
         "{outcome:?}"
@@ -191,7 +194,10 @@ async fn bounded(test_backend: &TestBackend, bomb: &str) {
     run.limits.cpu = Duration::from_millis(500);
     let outcome = one(&mut *sandbox, run).await;
     assert!(
-        matches!(outcome.stop, Some(Stop::CpuLimit | Stop::Idle)),
+        matches!(
+            outcome.stop,
+            Some(RunStopReason::CpuLimit | RunStopReason::Idle)
+        ),
         "{outcome:?}"
     );
     assert!(

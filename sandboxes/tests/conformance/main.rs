@@ -285,7 +285,7 @@ conformance! {
 }
 
 #[test]
-fn every_exception_names_a_case() {
+fn backend_skip_lists_name_existing_cases_and_give_reasons() {
     for (case, reason) in [
         NOT_TRUSTED,
         NOT_RESTRICTED,

@@ -4,7 +4,7 @@ use std::io::Seek;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
 
-use sandboxes::outcome::{Exit, Stop};
+use sandboxes::outcome::{Exit, RunStopReason};
 
 use crate::fixture::{TestBackend, action, bytes, file, one, text, within_ms};
 
@@ -77,7 +77,7 @@ pub(crate) async fn output_above_the_cap_stops_the_program(test_backend: Arc<Tes
     let outcome = test_backend.outcome(run).await;
     assert_eq!(
         (outcome.stop, outcome.stdout.len),
-        (Some(Stop::OutputLimit), 100_000)
+        (Some(RunStopReason::OutputLimit), 100_000)
     );
     for file_bytes in [1000, 8 << 20] {
         let mut run = action(&["flood"]);
@@ -85,7 +85,7 @@ pub(crate) async fn output_above_the_cap_stops_the_program(test_backend: Arc<Tes
         let outcome = test_backend.outcome(run).await;
         assert_eq!(
             (outcome.stop, outcome.stdout.len),
-            (Some(Stop::OutputLimit), 1 << 20)
+            (Some(RunStopReason::OutputLimit), 1 << 20)
         );
         assert!(outcome.wall < within_ms(500), "{outcome:?}");
     }
@@ -98,7 +98,7 @@ pub(crate) async fn ignoring_the_file_limit_does_not_help(test_backend: Arc<Test
     let outcome = test_backend.outcome(run).await;
     assert_eq!(
         (outcome.stop, outcome.stdout.len),
-        (Some(Stop::OutputLimit), 1 << 20)
+        (Some(RunStopReason::OutputLimit), 1 << 20)
     );
 }
 
@@ -109,7 +109,7 @@ pub(crate) async fn slow_output_above_the_cap_is_stopped(test_backend: Arc<TestB
     let outcome = test_backend.outcome(run).await;
     assert_eq!(
         (outcome.stop, outcome.stdout.len),
-        (Some(Stop::OutputLimit), 1000)
+        (Some(RunStopReason::OutputLimit), 1000)
     );
     assert!(outcome.wall < within_ms(1000), "{outcome:?}");
 }

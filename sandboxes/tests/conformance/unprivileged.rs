@@ -13,7 +13,7 @@ use std::time::Duration;
 
 use rustix::process::{Pid, Signal, geteuid, kill_process, test_kill_process_group};
 use sandboxes::interaction::Interaction;
-use sandboxes::outcome::{Exit, Stop};
+use sandboxes::outcome::{Exit, RunStopReason};
 use sandboxes::restricted::{OLDEST_LANDLOCK_ABI, RestrictedBackend, RestrictedConfig};
 use sandboxes::sandbox::{CollectLimits, Content, PlacedFile, Policy, Run, Sandbox};
 
@@ -95,7 +95,10 @@ async fn other_processes_are_out_of_reach(backend: Arc<TestBackend>) {
     assert_eq!(backend.succeeds(reach("process", program)).await, "");
     assert_eq!(backend.succeeds(reach("secret", note)).await, "");
     sandbox.cancel().await.unwrap();
-    assert_eq!(sandbox.finish().await.unwrap().stop, Some(Stop::Cancelled));
+    assert_eq!(
+        sandbox.finish().await.unwrap().stop,
+        Some(RunStopReason::Cancelled)
+    );
     sandbox.destroy().await.unwrap();
 }
 

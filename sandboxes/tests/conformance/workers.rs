@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use rustix::thread::{LinkNameSpaceType, move_into_link_name_space};
-use sandboxes::outcome::Stop;
+use sandboxes::outcome::RunStopReason;
 
 use crate::faults::{children, kill, shim};
 use crate::fixture::{Fixture, TestBackend, action, one};
@@ -111,7 +111,10 @@ async fn inits_share_nothing_and_leave_nothing(test_backend: Arc<TestBackend>) {
             // Stopping this run needs a request to the init and a reply.
             let mut run = action(&["spin"]);
             run.limits.cpu = Duration::from_millis(2);
-            assert_eq!(one(&mut *sandbox, run).await.stop, Some(Stop::CpuLimit));
+            assert_eq!(
+                one(&mut *sandbox, run).await.stop,
+                Some(RunStopReason::CpuLimit)
+            );
             sandbox.destroy().await.unwrap();
         }
         sizes.push(memory_of_the_shim());

@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use std::sync::{Arc, PoisonError};
 
 use sandboxes::hostile::{
-    Attack, AttackTarget, CATEGORIES, HostVisibleResources, Suite, Toolchains, attacks,
+    Attack, AttackTarget, CATEGORIES, HostVisibleResources, Suite, Toolchains, load_attacks,
 };
 use sandboxes::languages::Catalogue;
 use sandboxes::native::{NativeBackend, NativeConfig};
@@ -45,7 +45,7 @@ fn behind<F: Future<Output = ()>>(test: impl FnOnce() -> F) {
 }
 
 fn all_attacks() -> Vec<Attack> {
-    attacks(&testdata("hostile"), &Catalogue::load().unwrap()).unwrap()
+    load_attacks(&testdata("hostile"), &Catalogue::load().unwrap()).unwrap()
 }
 
 /// Runs the attacks, or those whose names contain `GAVEL_HOSTILE`.
@@ -124,7 +124,9 @@ fn native_backend_contains_all_attacks() {
 
 #[test]
 fn run_policy_contains_all_attacks() {
-    let attacks = all_attacks().into_iter().filter_map(Attack::for_run_policy);
+    let attacks = all_attacks()
+        .into_iter()
+        .filter_map(Attack::under_runs_policy);
     behind(|| hold(native_backend(), true, attacks.collect()));
 }
 

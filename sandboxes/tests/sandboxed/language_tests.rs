@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use crate::languages_support::*;
 use sandboxes::languages::{Artifact, Catalogue, Sources, Toolchain};
-use sandboxes::outcome::{Exit, Outcome, Stop};
+use sandboxes::outcome::{Exit, Outcome, RunStopReason};
 use sandboxes::sandbox::{Backend, Limits};
 
 /// The expected result of a language test.
@@ -130,7 +130,7 @@ async fn judge(
         End::Exits(code) => clean && outcome.exit == Exit::Code(*code),
         End::Crashes => clean && outcome.exit != Exit::Code(0),
         End::Memory => out_of_memory,
-        End::Time => outcome.stop == Some(Stop::CpuLimit),
+        End::Time => outcome.stop == Some(RunStopReason::CpuLimit),
     };
     if good {
         Vec::new()

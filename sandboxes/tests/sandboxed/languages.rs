@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use crate::languages_support::*;
 use sandboxes::languages::{Sources, Toolchain};
-use sandboxes::outcome::{Exit, Outcome, Stop};
+use sandboxes::outcome::{Exit, Outcome, RunStopReason};
 use sandboxes::sandbox::{Backend, Limits};
 
 /// Lists a language's programs whose names begin with `kind`. There must be at least one.
@@ -124,7 +124,7 @@ async fn check_time_limits(backend: &dyn Backend, toolchain: &Toolchain, id: &st
         let outcome = run(backend, toolchain, &path, limits).await;
         assert_eq!(
             outcome.stop,
-            Some(Stop::CpuLimit),
+            Some(RunStopReason::CpuLimit),
             "{path:?}: {}",
             describe(&outcome)
         );

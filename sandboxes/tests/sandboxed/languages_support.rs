@@ -7,12 +7,12 @@ use std::sync::{Arc, LazyLock, Mutex, PoisonError};
 use std::time::Duration;
 
 use sandboxes::languages::{
-    Artifact, Catalogue, CompileBounds, CompileReport, LanguageState, RunPlan, SourceFile, Sources,
-    Toolchain, compile, self_test,
+    Artifact, BaseCompileLimits, Catalogue, CompileReport, LanguageState, RunPlan, SourceFile,
+    Sources, Toolchain, compile, self_test,
 };
 use sandboxes::native::{NativeBackend, NativeConfig};
 use sandboxes::outcome::Outcome;
-use sandboxes::root::{Account, Bind, HostFs, RootPlan};
+use sandboxes::root::{Bind, HostFs, PasswdEntry, RootPlan};
 use sandboxes::sandbox::{Backend, Limits, Run, Sandbox, Slot};
 
 pub(crate) const MIB: u64 = 1024 * 1024;
@@ -66,7 +66,7 @@ pub(crate) fn with_native_backend_and_binds<F: Future<Output = ()>>(
 }
 
 pub(crate) fn root() -> RootPlan {
-    let account = Account {
+    let account = PasswdEntry {
         name: "program0".to_owned(),
         id: uid(),
     };
@@ -130,7 +130,7 @@ pub(crate) async fn compile_sources(
     sources: &Sources,
 ) -> CompileReport {
     let plan = toolchain
-        .compile_plan(sources, &CompileBounds::default())
+        .compile_plan(sources, &BaseCompileLimits::default())
         .unwrap();
     let mut sandbox = backend.prepare(*SLOT).await.unwrap();
     let report = compile(&mut *sandbox, &plan).await.unwrap();

@@ -15,7 +15,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::{Duration, Instant, SystemTime};
 
 use sandboxes::microvm::{MicroVmBackend, MicroVmConfig};
-use sandboxes::outcome::{Exit, Outcome, Stop};
+use sandboxes::outcome::{Exit, Outcome, RunStopReason};
 use sandboxes::root::{Bind, RootPlan, Symlink};
 use sandboxes::sandbox::{
     Backend, BackendError, CollectLimits, Content, Executable, Limits, PlacedFile, Run, Sandbox,
@@ -211,7 +211,7 @@ fn a_starved_machine_gives_a_program_its_whole_cpu_limit() {
     let limit = Duration::from_secs(3);
     for turns in [[300, 200], [100, 400]] {
         let outcome = spin_with_pauses("600", limit, turns);
-        assert_eq!(outcome.stop, Some(Stop::CpuLimit), "{outcome:?}");
+        assert_eq!(outcome.stop, Some(RunStopReason::CpuLimit), "{outcome:?}");
         assert!((limit..limit * 3 / 2).contains(&outcome.cpu), "{outcome:?}");
         assert!(outcome.wall > limit * 4 / 3, "{outcome:?}");
     }

@@ -6,8 +6,8 @@ use std::process::Command;
 use std::sync::Arc;
 
 use sandboxes::languages::{
-    Catalogue, CompileBounds, LanguageState, PrecompileError, PrecompiledCache, Sources, Toolchain,
-    self_test,
+    BaseCompileLimits, Catalogue, LanguageState, PrecompileError, PrecompiledCache, Sources,
+    Toolchain, self_test,
 };
 use sandboxes::root::HostFs;
 use sandboxes::sandbox::Backend;
@@ -146,7 +146,7 @@ fn crashed_compiler_is_retried_without_precompiled_files() {
             .unwrap();
         let equipped = prepared.apply_to(&toolchain);
         let program = toolchain.single_source("cat \"$1\"");
-        let plan = equipped.compile_plan(&program, &CompileBounds::default());
+        let plan = equipped.compile_plan(&program, &BaseCompileLimits::default());
         assert!(plan.unwrap().steps[0].args[2].starts_with("kill"));
         assert_eq!(
             printed(backend, &equipped, &program).await,

@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use actors::admission::Receipt;
-use cluster::intake::acceptor::{Accepted, Acceptor, Refused};
+use cluster::intake::acceptor::{AcceptedRequest, Acceptor, IntakeRefusal};
 use cluster::intake::{Code, ProblemDetails, RequestedWork, SubmissionRequest};
 use cluster::messages::ReplyTo;
 use cluster::outbound::{OutboundSender, ReplyAddress};
@@ -13,7 +13,7 @@ use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use gavel_service::webhooks::WebhookRequest;
 use gavel_service::{Caller, Draft, Refusal, RunDraft, Service};
-use judging::drafts::{Fields, NamePolicy, ParsedSubmissionBody, RunRequestBody};
+use judging::drafts::{JsonFieldReader, NameLengthPolicy, ParsedSubmissionBody, RunRequestBody};
 use judging::ids::{SubmissionId, Timestamp};
 use judging::trace::RequestTrace;
 use serde_json::{Value, json};
@@ -34,7 +34,10 @@ pub(super) struct RequestAcceptor {
 }
 
 impl Acceptor for RequestAcceptor {
-    fn accept(&self, order: SubmissionRequest) -> BoxFuture<'static, Result<Accepted, Refused>> {
+    fn accept(
+        &self,
+        order: SubmissionRequest,
+    ) -> BoxFuture<'static, Result<AcceptedRequest, IntakeRefusal>> {
         let own = self.clone();
         let arrived_at = order.arrived_at;
         let at = order.at;
@@ -64,7 +67,7 @@ impl Drop for Noted<'_> {
 }
 
 impl RequestAcceptor {
-    async fn take(&self, mut order: SubmissionRequest) -> Result<Accepted, Refusal> {
+    async fn take(&self, mut order: SubmissionRequest) -> Result<AcceptedRequest, Refusal> {
         // Producers are services, so they are limited by their queue and by load shedding.
         let access = self.service.access();
         let mut caller = access
@@ -105,7 +108,7 @@ impl RequestAcceptor {
             }
             None => None,
         };
-        Ok(Accepted {
+        Ok(AcceptedRequest {
             seq: receipt.seq,
             repeated: receipt.repeated,
             tenant: caller.tenant,
@@ -119,7 +122,7 @@ impl RequestAcceptor {
         caller: &Caller,
         value: Option<Value>,
     ) -> Result<Option<Box<WebhookRequest>>, Refusal> {
-        let mut fields = Fields::of(json!({"webhook": value}), NamePolicy::Bounded)?;
+        let mut fields = JsonFieldReader::of(json!({"webhook": value}), NameLengthPolicy::Bounded)?;
         let webhook = WebhookRequest::read(&mut fields)?;
         if let Some(webhook) = &webhook {
             self.service.webhooks().check_request(caller, webhook)?;
@@ -144,7 +147,7 @@ impl RequestAcceptor {
                     webhook,
                     ..Draft::new(ParsedSubmissionBody { priority, ..body })
                 };
-                self.service.submit_by_id(caller, draft).await
+                self.service.submit_deduplicated_by_id(caller, draft).await
             }
             RequestedWork::Run(body) => {
                 let draft = RunDraft {
@@ -152,7 +155,10 @@ impl RequestAcceptor {
                     webhook,
                     ..RunDraft::new(RunRequestBody { priority, ..*body })
                 };
-                self.service.runs().submit_by_id(caller, draft).await
+                self.service
+                    .runs()
+                    .submit_deduplicated_by_id(caller, draft)
+                    .await
             }
         }
     }
@@ -160,29 +166,32 @@ impl RequestAcceptor {
 
 /// Classifies a refusal as temporary or permanent. Invalid and conflicting requests are permanent.
 /// `at` is the path of the request's fields within the message.
-fn refused(refusal: Refusal, arrived_at: Timestamp, at: &str) -> Refused {
+fn refused(refusal: Refusal, arrived_at: Timestamp, at: &str) -> IntakeRefusal {
     let age = u128::try_from(wall_now().0 - arrived_at.0);
     let is_news = age.is_ok_and(|age| age < UNKNOWN_PROBLEM_GRACE.as_millis());
     match refusal {
         Refusal::Never(refusal) if !is_news || refusal.code != Code::UnknownProblem => {
-            Refused::Never(ProblemDetails::from_draft_error(refusal, at))
+            IntakeRefusal::Never(ProblemDetails::from_draft_error(refusal, at))
         }
         Refusal::NotNow(refusal)
             if matches!(refusal.code, Code::IdConflict | Code::IdempotencyConflict) =>
         {
-            Refused::Never(ProblemDetails::new(Code::IdConflict, refusal.message))
+            IntakeRefusal::Never(ProblemDetails::new(Code::IdConflict, refusal.message))
         }
         Refusal::NotNow(refusal) if refusal.code == Code::SourceTooLarge => {
-            Refused::Never(ProblemDetails::new(refusal.code, refusal.message))
+            IntakeRefusal::Never(ProblemDetails::new(refusal.code, refusal.message))
         }
         // Such messages could wait for days, and would fill the intake.
-        Refusal::Problem(lost @ gavel_service::problems::ProblemError::Lost) => Refused::Never(
-            ProblemDetails::new(Code::ProblemUnavailable, lost.to_string()),
-        ),
-        Refusal::Forbidden(message) => {
-            Refused::Never(ProblemDetails::new(Code::ForbiddenTenant, message))
+        Refusal::Problem(lost @ gavel_service::problems::ProblemError::Lost) => {
+            IntakeRefusal::Never(ProblemDetails::new(
+                Code::ProblemUnavailable,
+                lost.to_string(),
+            ))
         }
-        refusal => Refused::Later {
+        Refusal::Forbidden(message) => {
+            IntakeRefusal::Never(ProblemDetails::new(Code::ForbiddenTenant, message))
+        }
+        refusal => IntakeRefusal::Later {
             retry_after: refusal.retry_after().unwrap_or(DEFAULT_RETRY_DELAY),
         },
     }

@@ -13,10 +13,10 @@ use cluster::gateway::{
     AnnouncedEnvironment, AnnouncedToolchain, Announcement, CAPABILITIES_REQUIRED_BY_0_4,
     FAILED_TESTCASE_CAPABILITY, Members, SCORING_V3_CAPABILITY, SHARED_EXPIRY_CAPABILITY,
 };
-use cluster::judgehost::{AmqpJobs, CapabilityCheck, ToolchainDifferences};
+use cluster::judgehost::{AmqpJobs, CapabilityCheck, ToolchainDifferenceCheck};
 use cluster::messages::RELAYED_WAKES_CAPABILITY;
 use cluster::rules::presence::Role;
-use cluster::transfer::builds::{BuildQueue, TRIALS_CAPABILITY};
+use cluster::transfer::builds::{BuildQueue, UPLOAD_CHECK_CAPABILITY};
 use judging::records;
 use sandboxes::environments::Recipe;
 use store::Store;
@@ -82,7 +82,7 @@ pub(crate) fn gateway_announcer(
     Box::new(move |draining| Announcement {
         // A draining gateway withholds its URL so that it receives no more requests.
         url: url.lock().clone().filter(|_| !draining),
-        seq: Some(store.log().last_seq()),
+        seq: Some(store.event_log().last_seq()),
         inventory: inventory.as_ref().map(|own| own.borrow().digest()),
         reads: records::KINDS
             .iter()
@@ -117,7 +117,7 @@ pub(crate) fn host_announcer(
         let mut empty = empty_announcement(Role::Judgehost, &name);
         empty
             .reads
-            .extend(tries_uploads.then(|| TRIALS_CAPABILITY.to_owned()));
+            .extend(tries_uploads.then(|| UPLOAD_CHECK_CAPABILITY.to_owned()));
         empty.reads.push(RELAYED_WAKES_CAPABILITY.to_owned());
         // In this order, a language whose test ends meanwhile is never missing from both.
         let testing = is_testing(&pools);
@@ -126,7 +126,7 @@ pub(crate) fn host_announcer(
         let backends = backends.map(|pool| (pool.kind(), pool.backend().to_owned()));
         Announcement {
             slots: pools.max_leases(),
-            shares_cores: pools.shares_cores(),
+            shares_cores: pools.programs_may_share_a_core(),
             backends: backends.collect(),
             // Gateways must not count on a host that takes no jobs.
             serves: if only_workspaces {
@@ -172,14 +172,14 @@ pub(crate) fn lacks(pools: &Pools, testlib: Option<PathBuf>) -> CapabilityCheck 
     let pools = pools.clone();
     Arc::new(move |submission, package| {
         judge::missing_requirement(&pools, submission, package).or_else(|| {
-            let reason = judge::missing_testlib(testlib.as_deref(), package?)?;
+            let reason = judge::missing_testlib_reason(testlib.as_deref(), package?)?;
             Some(format!("a header: {reason}"))
         })
     })
 }
 
 /// Returns a function that compares the toolchains that a job needs with the listed ones.
-pub(crate) fn differences(pools: &Pools, members: &Arc<Members>) -> ToolchainDifferences {
+pub(crate) fn differences(pools: &Pools, members: &Arc<Members>) -> ToolchainDifferenceCheck {
     let pools = pools.clone();
     let members = Arc::clone(members);
     Arc::new(move |submission, package| {
@@ -200,7 +200,7 @@ pub(crate) fn differences(pools: &Pools, members: &Arc<Members>) -> ToolchainDif
 /// Whether the API lists another toolchain for a language than this host's.
 pub(crate) fn is_unlisted(pools: &Pools, members: &Members, id: &str) -> bool {
     matches!(pools.language_state(id), Some(ToolchainState::On { toolchain, .. })
-        if members.lists_other_version(id, toolchain.version()))
+        if members.gateways_require_other_toolchain_version(id, toolchain.version()))
 }
 
 /// Whether any language self-test is still running.

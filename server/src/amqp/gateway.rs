@@ -10,7 +10,7 @@ use cluster::broker::{Broker, BrokerState};
 use cluster::duty::LeaderDuty;
 use cluster::gateway::{
     ClusterLanguages, Housekeeping, LeaderState, PackageSync, PeerChecks, ReadBarrier,
-    StreamRecords, VersionReplicator,
+    StreamRecordLog, VersionReplicator,
 };
 use cluster::intake::service::Intake;
 use cluster::intake::{IntakeBounds, ProducerPermissions};
@@ -99,7 +99,7 @@ impl Gateway {
     /// Returns the records of the cluster.
     pub(crate) fn records(&self, config: &Config) -> Records {
         let debug = config.debug.effective();
-        let log = StreamRecords {
+        let log = StreamRecordLog {
             log: self.log.clone(),
             members: Arc::clone(&self.link.members),
             barrier: Arc::clone(&self.barrier),
@@ -131,7 +131,7 @@ impl Gateway {
             store: self.store.clone(),
             records: records.clone(),
             duty: self.duty.clone(),
-            describe: gavel_service::submissions::views::messages::outcome,
+            describe: gavel_service::submissions::views::messages::build_result_payload,
             problems: self.problems.clone(),
             clock: Arc::clone(&self.clock),
             name: link.name.clone(),
@@ -187,7 +187,7 @@ impl Gateway {
     }
 
     /// Announces the URL at which packages are served.
-    pub fn announce_url(&self, url: String) {
+    pub fn announce_package_url(&self, url: String) {
         *self.url.lock() = Some(url);
         self.link.speak.notify_one();
     }

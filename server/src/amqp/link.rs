@@ -61,7 +61,7 @@ impl ClusterLink {
         let broker = Broker::new(broker_config(config, role, &name)?);
         let topology =
             Topology::new(config.amqp.prefix.clone()).with_stream_bytes(config.amqp.stream_size.0);
-        match topology.check(&broker).await {
+        match topology.check_broker_compatibility(&broker).await {
             Ok(events) => tracing::info!(
                 version = events.version,
                 node = events.node,
@@ -194,7 +194,7 @@ pub fn load_cluster_secret(config: &Config) -> anyhow::Result<Option<transfer::S
     }
     let authorities = read_certificates(&cluster.ca_file)
         .with_context(|| format!("cluster.ca_file: cannot use {}", cluster.ca_file.display()))?;
-    Ok(Some(secret.with_authorities(authorities)))
+    Ok(Some(secret.with_ca_certificates(authorities)))
 }
 
 /// Builds the broker configuration, including credentials and certificates.

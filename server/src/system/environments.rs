@@ -11,10 +11,10 @@ use std::time::{Duration, Instant};
 
 use actors::toolchains::Toolchains;
 use cluster::gateway::{ClusterLanguages, LanguageTable};
-use sandboxes::environments::{EnvironmentStore, Index, Recipe};
+use sandboxes::environments::{EnvironmentIndex, EnvironmentStore, Recipe};
 use sandboxes::languages::Catalogue;
 
-use super::{Judging, LaunchOptions};
+use super::{JudgingSubsystem, LaunchOptions};
 
 const POLL_INTERVAL: Duration = Duration::from_millis(500);
 /// How long a replaced build is kept for the judgements that have started with it.
@@ -27,7 +27,7 @@ pub(super) struct Follower {
     catalogue: Catalogue,
     /// Those of each pool. Holding the pools would keep a shutdown from cleaning up their backends.
     toolchains: Vec<Toolchains>,
-    index: Index,
+    index: EnvironmentIndex,
     /// The locks on builds, each with the last time that the index named it.
     held: BTreeMap<String, (io::Result<File>, Instant)>,
     /// Whether the last attempt to read the index failed, which is logged only once.
@@ -39,7 +39,7 @@ pub(super) struct Follower {
 /// Offers the stored environments in `catalogue` and the pools, if there is a store.
 pub(super) fn open(
     catalogue: &Catalogue,
-    judging: Option<&Judging>,
+    judging: Option<&JudgingSubsystem>,
     launch: &LaunchOptions,
 ) -> io::Result<Option<Arc<Mutex<Follower>>>> {
     let Some(store) = catalogue.environment_store() else {
@@ -53,7 +53,7 @@ pub(super) fn open(
             .flat_map(|it| it.pools.all())
             .map(|pool| pool.toolchains().clone())
             .collect(),
-        index: store.read()?,
+        index: store.read_index()?,
         held: BTreeMap::new(),
         is_failing: false,
         must_preload: launch.in_background && judging.is_some(),
@@ -116,7 +116,7 @@ impl Follower {
         if !self.store.has_changed(&self.index) {
             return;
         }
-        let read = self.store.read();
+        let read = self.store.read_index();
         let was_failing = std::mem::replace(&mut self.is_failing, read.is_err());
         match read {
             Ok(index) => {

@@ -10,7 +10,7 @@ use super::pools::StartedBackend;
 use super::settings::testlib;
 
 /// An ability that depends on the backend or the installation.
-pub struct Feature {
+pub struct PoolFeature {
     /// Its label in the metric.
     pub name: &'static str,
     /// What it is used for.
@@ -25,7 +25,7 @@ pub fn pool_features(
     pool: &Pool,
     started: &StartedBackend,
     catalogue: &Catalogue,
-) -> Vec<Feature> {
+) -> Vec<PoolFeature> {
     const USE_NATIVE: &str = "use the native backend";
     let unless = |holds: bool, fix: &'static str| (!holds).then_some(fix);
     let native = unless(pool.backend == BackendKind::Native, USE_NATIVE);
@@ -63,11 +63,11 @@ pub fn pool_features(
         ("tex_statements", "TeX statements and figures", converters),
         ("testlib", "checkers without their own testlib.h", header),
     ];
-    Vec::from(all.map(|(name, purpose, fix)| Feature { name, purpose, fix }))
+    Vec::from(all.map(|(name, purpose, fix)| PoolFeature { name, purpose, fix }))
 }
 
 /// Sets the metric for the features of a pool.
-pub(super) fn export(kind: PoolKind, features: &[Feature]) {
+pub(super) fn export(kind: PoolKind, features: &[PoolFeature]) {
     for feature in features {
         metrics::gauge!("gavel_pool_feature_off", "pool" => kind.name(), "feature" => feature.name)
             .set(u8::from(feature.fix.is_some()));

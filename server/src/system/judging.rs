@@ -6,9 +6,9 @@ use std::time::Duration;
 use actix::Addr;
 use actors::autoscaler::Autoscaler;
 use actors::calibration::{Calibrator, SharedCalibration};
-use actors::compile_cache::{CompileCache, ProgramErasure};
+use actors::compile_cache::{CompileCache, CompiledProgramEraser};
 use actors::job_source::{EmbeddedJobSource, JobSource, PoolSelector, Weights};
-use actors::judge::measure::{LimitMeasurer, MeasureLimits};
+use actors::judge::measure::{LimitMeasurer, MeasureTimeLimits};
 use actors::judge::{JudgeEnvironment, MeasurementLocks, OptionsBySubmission, PrecompiledPackages};
 use actors::language_tester::{LanguageTester, StopBackgroundWork};
 use actors::pool::{PoolHandle, Pools};
@@ -34,7 +34,7 @@ use crate::amqp::{self, ClusterLink, LocalContentStore};
 const OUTBOX_DRAIN_TIMEOUT: Duration = Duration::from_secs(10);
 
 /// The judging subsystem.
-pub struct Judging {
+pub struct JudgingSubsystem {
     /// The pools that provide slots.
     pub pools: Pools,
     /// The scheduler, for status reports and draining.
@@ -53,7 +53,7 @@ pub struct Judging {
     pub jobs: Option<AmqpJobs>,
 }
 
-impl Judging {
+impl JudgingSubsystem {
     /// Lets running judgements finish within `deadline`, requeues the rest and destroys all
     /// sandboxes.
     pub async fn stop(&self, deadline: Duration) {
@@ -103,22 +103,25 @@ impl Judging {
 
 /// Returns a function that starts measuring unknown time limits in the background. It does nothing
 /// if this process does not judge.
-pub(super) fn measure(judging: Option<&Judging>) -> Arc<dyn Fn() + Send + Sync> {
+pub(super) fn measure(judging: Option<&JudgingSubsystem>) -> Arc<dyn Fn() + Send + Sync> {
     let background = judging.and_then(|it| it.background.as_ref());
     let measurer = background.map(|(_, measurer)| measurer.clone());
     Arc::new(move || {
         if let Some(measurer) = &measurer {
             // A full mailbox already contains this message.
-            let _ = measurer.try_send(MeasureLimits);
+            let _ = measurer.try_send(MeasureTimeLimits);
         }
     })
 }
 
 /// Returns what deletes the compiled programs of this process after an erasure.
-pub(super) fn program_erasure(config: &Config, judging: Option<&Judging>) -> Arc<ProgramErasure> {
+pub(super) fn program_erasure(
+    config: &Config,
+    judging: Option<&JudgingSubsystem>,
+) -> Arc<CompiledProgramEraser> {
     let cache = judging.map(|it| it.environment.cache.clone());
     let jobs = judging.and_then(|it| it.jobs.clone());
-    ProgramErasure::open(&config.paths.data, move || {
+    CompiledProgramEraser::open(&config.paths.data, move || {
         cache
             .iter()
             .try_for_each(CompileCache::remove_submitted_programs)?;
@@ -147,7 +150,7 @@ impl SubsystemBuilder<'_> {
         link: Option<&ClusterLink>,
         backends: Vec<pools::StartedBackend>,
         catalogue: &Catalogue,
-    ) -> anyhow::Result<Judging> {
+    ) -> anyhow::Result<JudgingSubsystem> {
         let config = self.config;
         let cache = &self.launch.cache;
         if self.launch.in_background {
@@ -189,7 +192,7 @@ impl SubsystemBuilder<'_> {
         link: &ClusterLink,
         pools: Pools,
         store: Option<Store>,
-    ) -> anyhow::Result<Judging> {
+    ) -> anyhow::Result<JudgingSubsystem> {
         let transfer = link.transfer_client(self.config)?;
         let shelf = LocalContentStore::new(self.problems.clone(), store);
         let own = pools.clone();
@@ -208,7 +211,8 @@ impl SubsystemBuilder<'_> {
             lacks: amqp::lacks(&pools, testlib(self.config)),
             differences: amqp::differences(&pools, &link.members),
             has_language: Arc::new(move |kind, id| {
-                own.candidates_for(kind).any(|it| it.may_support(id))
+                own.candidates_for(kind)
+                    .any(|it| it.language_works_or_is_being_tested(id))
                     && !amqp::is_unlisted(&own, &members, id)
             }),
             self_test: self_test(&pools),
@@ -224,7 +228,7 @@ impl SubsystemBuilder<'_> {
     fn calibrator(&self, pools: &Pools, results: &SharedCalibration) -> Option<Addr<Calibrator>> {
         let judging = &self.config.judging;
         let calibrator = Calibrator {
-            pool: pools.first().clone(),
+            pool: pools.internal_work_pool().clone(),
             results: results.clone(),
             interval: Duration::from_secs(judging.calibration_seconds),
             tolerance: judging.calibration_tolerance,
@@ -241,7 +245,7 @@ impl SubsystemBuilder<'_> {
         events: Arc<dyn EventLog>,
         jobs: Arc<dyn JobSource>,
         amqp: Option<AmqpJobs>,
-    ) -> anyhow::Result<Judging> {
+    ) -> anyhow::Result<JudgingSubsystem> {
         let config = self.config;
         let supervision = self.supervision;
         let options = OptionsBySubmission::default();
@@ -291,7 +295,7 @@ impl SubsystemBuilder<'_> {
             )
         });
         let calibrations = SharedCalibration::default();
-        Ok(Judging {
+        Ok(JudgingSubsystem {
             _calibrator: self.calibrator(&pools, &calibrations),
             calibrations,
             warmer: warm.map(|it| CompilerWarmer::start(it, pools.all().to_vec(), supervision)),

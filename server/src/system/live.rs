@@ -13,13 +13,13 @@ use cluster::rules::presence::Role;
 use judging::events::Event;
 
 use super::storage::Storage;
-use super::{Judging, System};
+use super::{JudgingSubsystem, System};
 use crate::amqp::{self, ClusterLink};
 use gavel_config::model::Config;
 use gavel_service::CancelHook;
 
 /// Returns a function that cancels a judgement in this process's scheduler, if there is one.
-pub(super) fn stop_here(judging: Option<&Judging>) -> CancelHook {
+pub(super) fn stop_here(judging: Option<&JudgingSubsystem>) -> CancelHook {
     let scheduler = judging.map(|it| it.scheduler.clone());
     Arc::new(move |judgement| {
         if let Some(scheduler) = &scheduler {
@@ -125,10 +125,10 @@ impl System {
         let outbox = Arc::clone(&gateway.usage);
         let access = Arc::clone(self.service().access());
         Arc::new(move |report| {
-            for usage in outbox.remote_uses(report) {
+            for usage in outbox.usage_from_other_gateway(report) {
                 match &usage {
                     LimitUsage::Token(tenant, user, charge) => {
-                        gate.count_remote_token(tenant, user, charge)
+                        gate.charge_token_used_on_other_gateway(tenant, user, charge)
                     }
                     usage => access.count_remote_limit_usage(usage),
                 }
@@ -139,8 +139,8 @@ impl System {
 
 /// Returns a function that adds to an announcement what other members need to know of `config`.
 fn settings_announcer(config: &Config) -> impl Fn(Announcement) -> Announcement + use<> {
-    let of_gateway = config.shared_settings(Role::Gateway);
-    let of_judgehost = config.shared_settings(Role::Judgehost);
+    let of_gateway = config.shared_setting_digests(Role::Gateway);
+    let of_judgehost = config.shared_setting_digests(Role::Judgehost);
     let is_judging_off = !config.pools.judging;
     move |mut announcement| {
         if let Some(status) = &mut announcement.status {
@@ -174,7 +174,7 @@ fn progress_handler(storage: &Storage, stop: CancelHook) -> impl Fn(JudgementUpd
                 judgement, attempt, ..
             } = &event
             {
-                store.record_remote_start(*judgement, *attempt);
+                store.record_remote_judging_start(*judgement, *attempt);
                 gate.record_started(judgement.submission);
             }
             hub.publish_progress(event, at);

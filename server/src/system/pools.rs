@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use actors::autoscaler::AutoscaleConfig;
 use actors::pool::{
-    Fallbacks, Host as Machine, Pool, PoolBounds, PoolConfig, PoolHandle, PoolKind, Pools, Routing,
+    Fallbacks, HostResources, Pool, PoolBounds, PoolConfig, PoolHandle, PoolKind, Pools, Routing,
     WarmTarget, memory_warning,
 };
 use actors::problems::ProblemLibrary;
@@ -19,12 +19,12 @@ use gavel_config::share::ResourceBudget;
 use gavel_config::{exposed, machine};
 use judging::ids::{ContentHash, UserId};
 use sandboxes::docker::{DockerBackend, DockerConfig};
-use sandboxes::languages::{Catalogue, CompileBounds, PrecompiledCache, SelfTestCache};
+use sandboxes::languages::{BaseCompileLimits, Catalogue, PrecompiledCache, SelfTestCache};
 use sandboxes::microvm::{AcceleratorPolicy, MicroVmBackend, MicroVmConfig};
 use sandboxes::native::{MAX_NATIVE_PROGRAM_BYTES, NativeBackend, NativeConfig};
 use sandboxes::resources;
 use sandboxes::restricted::{RestrictedBackend, RestrictedConfig};
-use sandboxes::root::{Account, HostFs, RootPlan};
+use sandboxes::root::{HostFs, PasswdEntry, RootPlan};
 use sandboxes::sandbox::Backend;
 use sandboxes::trusted::{TrustedBackend, TrustedConfig};
 use supervision::Supervision;
@@ -79,10 +79,10 @@ pub fn create_pool_backend(
     };
     match settings.backend {
         BackendKind::Native => {
-            let accounts: Vec<Account> =
+            let accounts: Vec<PasswdEntry> =
                 actors::pool::slots_on_cpus(&resources::allowed_cpus(), u32::MAX)
                     .iter()
-                    .map(|slot| Account {
+                    .map(|slot| PasswdEntry {
                         name: format!("gavel{}", slot.index),
                         id: first_uid + slot.index,
                     })
@@ -137,7 +137,8 @@ fn restricted(
     let mut config = RestrictedConfig::of_host(catalogue);
     config.first_uid = first_uid(kind);
     config.huge_pages = settings.huge_pages;
-    let prepared = prepared(kind, compiled).filter(|it| config.add_if_reachable(it.bind_mount()));
+    let prepared =
+        prepared(kind, compiled).filter(|it| config.allow_reading_if_reachable(it.bind_mount()));
     let backend = RestrictedBackend::new(&config).context(
         "failed to start the restricted sandbox backend; for programs that you trust, \
          --backend trusted runs them without isolation",
@@ -228,10 +229,10 @@ fn microvm(kind: PoolKind, settings: &Settings, cache: &Path) -> anyhow::Result<
             )
         })
     };
-    let listing = read(&config.listing_path())?;
+    let listing = read(&config.image_listing_path())?;
     // The manifest contains the root image's hash, so its own hash identifies the image.
     let origin = ContentHash::of(read(&config.manifest)?.as_bytes()).to_string();
-    let host = HostFs::of_listing(&listing, &origin);
+    let host = HostFs::from_image_listing(&listing, &origin);
     config.root = RootPlan::of_image(&host);
     let backend = MicroVmBackend::new(&config)
         .context("failed to start the microvm sandbox backend; run gavel doctor with the same configuration for details")?;
@@ -260,7 +261,7 @@ pub fn create_pool_backends(
         started.map_err(|error| {
             let to_change = config
                 .places
-                .locations_to_change(kind, &format!("{error:#}"));
+                .describe_keys_to_change(kind, &format!("{error:#}"));
             error.context(format!(
                 "the {} pool cannot start; to change: {to_change}",
                 kind.name()
@@ -304,7 +305,7 @@ pub(super) fn start(
     for warning in &share.warnings {
         tracing::warn!("{warning}");
     }
-    let machine = Machine::new(share.memory_bytes);
+    let machine = HostResources::new(share.memory_bytes);
     machine.set_cpus(share.cores.clone(), share.max_programs);
     let mut pools = Vec::new();
     for ((kind, settings), started) in config.pools.enabled().zip(backends) {
@@ -327,7 +328,7 @@ pub(super) fn start(
         machine,
         first,
         pools.collect(),
-        routing(config)?,
+        pool_routing_rules(config)?,
     ))
 }
 
@@ -341,7 +342,7 @@ fn start_one(
     started: StartedBackend,
     config: &Config,
     share: &ResourceBudget,
-    machine: &Machine,
+    machine: &HostResources,
     catalogue: &Catalogue,
     cache: &Path,
     clock: &Arc<dyn Clock>,
@@ -387,7 +388,7 @@ fn start_one(
 }
 
 /// Returns the configured limits of a run. The maximums are capped at the pool's memory budget.
-fn bounds(settings: &Settings, machine: &Machine) -> PoolBounds {
+fn bounds(settings: &Settings, machine: &HostResources) -> PoolBounds {
     let budget = match settings.memory_budget.0 {
         0 => machine.memory_bytes(),
         bytes => bytes,
@@ -399,7 +400,7 @@ fn bounds(settings: &Settings, machine: &Machine) -> PoolBounds {
         max_compile_memory_bytes: settings.max_compile_memory.0.min(budget),
         max_program_bytes: match settings.backend {
             BackendKind::Native => MAX_NATIVE_PROGRAM_BYTES,
-            _ => CompileBounds::default().output_bytes,
+            _ => BaseCompileLimits::default().output_bytes,
         },
     }
 }
@@ -430,7 +431,7 @@ pub(super) fn warn_of_memory(pools: &Pools, problems: &ProblemLibrary) {
 ///
 /// # Errors
 /// Fails if the settings were not validated.
-pub fn routing(config: &Config) -> anyhow::Result<Routing> {
+pub fn pool_routing_rules(config: &Config) -> anyhow::Result<Routing> {
     let pools = &config.pools;
     // These settings were validated when the configuration was loaded.
     let wrong = |problem: String| anyhow::anyhow!(problem);

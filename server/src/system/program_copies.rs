@@ -7,7 +7,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
-use actors::compile_cache::{CompileCache, ProgramErasure};
+use actors::compile_cache::{CompileCache, CompiledProgramEraser};
 use cluster::gateway::Members;
 use cluster::judgehost::AmqpJobs;
 use cluster::operating::erasures;
@@ -28,13 +28,13 @@ pub(super) struct ProgramCopies {
     store: Option<Store>,
     members: Option<Arc<Members>>,
     configured: Period,
-    programs: Arc<ProgramErasure>,
+    programs: Arc<CompiledProgramEraser>,
 }
 
 impl System {
     pub(super) fn program_copies(&self, config: &Config) -> ProgramCopies {
         ProgramCopies {
-            cache: self.environment().map(|it| it.cache.clone()),
+            cache: self.judge_environment().map(|it| it.cache.clone()),
             jobs: self.judging().and_then(|it| it.jobs.clone()),
             store: self.store().cloned(),
             members: self.link.as_ref().map(|it| Arc::clone(&it.members)),

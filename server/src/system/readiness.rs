@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use actors::compile_cache::ProgramErasure;
+use actors::compile_cache::CompiledProgramEraser;
 use actors::pool::{PoolHandle, PoolKind, Pools};
 use actors::problems::ProblemLibrary;
 use actors::toolchains::ToolchainState;
@@ -27,7 +27,7 @@ pub(super) struct Readiness {
     link: Option<Arc<ClusterLink>>,
     gateway: Option<Gateway>,
     problems: ProblemLibrary,
-    programs: Arc<ProgramErasure>,
+    programs: Arc<CompiledProgramEraser>,
     records: Option<Records>,
 }
 
@@ -59,9 +59,9 @@ impl Readiness {
             return announcement;
         };
         let role = announcement.role;
-        let mut status = link.members.own_status().to_announcement(role);
+        let mut status = link.members.self_check_results().to_announcement(role);
         status.not_ready = self.why_not_ready(role);
-        status.erasure_round = Some(self.programs.completed_round());
+        status.erasure_round = Some(self.programs.last_erasure_round());
         if let (Role::Gateway, Some(gateway)) = (role, &self.gateway) {
             let list = self.drain_list();
             status.agreement = Some(gateway.log.agreement());
@@ -74,11 +74,13 @@ impl Readiness {
                 .as_ref()
                 .is_some_and(|it| it.contains(role, &link.name));
             let is_current = why_behind(gateway).is_none();
-            let versions = is_current.then(|| gateway.languages.table().listed_versions());
+            let versions = is_current.then(|| gateway.languages.table().versions_to_judge_with());
             status.listed_versions = Some(versions.unwrap_or_default());
             let records = self.records.as_ref().filter(|_| is_current);
             status.pauses = records.and_then(|it| {
-                AnnouncedPause::all(it.store(), |id| self.problems.active_version(id))
+                AnnouncedPause::current_and_recent(it.store(), |id| {
+                    self.problems.active_version(id)
+                })
             });
             status.drain_list = list.filter(|_| is_current);
         } else {
@@ -102,7 +104,7 @@ impl Readiness {
             return Some(reason);
         }
         let link = self.link.as_ref()?;
-        let own = link.members.own_status();
+        let own = link.members.self_check_results();
         if let Some(kind) = own.wrong_secret(role) {
             return Some(kind.advice().to_owned());
         }
@@ -146,23 +148,28 @@ impl Readiness {
 }
 
 pub(super) fn why_behind(gateway: &Gateway) -> Option<String> {
-    gateway
-        .log
-        .missing_history_reason()
-        .or_else(|| gateway.barrier.state().err().map(|it| it.to_string()))
+    gateway.log.missing_history_reason().or_else(|| {
+        gateway
+            .barrier
+            .check_freshness()
+            .err()
+            .map(|it| it.to_string())
+    })
 }
 
 /// Says why the pools of this machine can judge nothing, if that is so.
 fn why_useless(pools: &Pools, is_alone: bool) -> Option<String> {
-    if pools.reachable().next().is_none() {
+    if pools.routable_pools().next().is_none() {
         let advice = PoolKind::Container.missing_pool_advice();
         return Some(format!("no submission can reach a pool: {advice}"));
     }
-    let mut languages = pools.reachable().flat_map(|pool| pool.toolchains().list());
+    let mut languages = pools
+        .routable_pools()
+        .flat_map(|pool| pool.toolchains().list());
     if languages.all(|(_, state)| matches!(state, ToolchainState::Off { .. })) {
         return Some("no language works here; run gavel doctor for details".to_owned());
     }
     // In a cluster, the self-test of a judgehost reports this, and a gateway has other judgehosts.
-    (is_alone && !pools.reachable().any(PoolHandle::is_healthy))
+    (is_alone && !pools.routable_pools().any(PoolHandle::is_healthy))
         .then(|| "every sandbox backend is failing; run gavel doctor for details".to_owned())
 }

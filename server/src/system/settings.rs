@@ -9,13 +9,13 @@ use actors::warm::WarmCompilersConfig;
 use anyhow::Context;
 use gavel_config::model::{Config, Http};
 use gavel_config::units::Size;
-use gavel_service::webhooks::{KeySource, WebhookSettings};
+use gavel_service::webhooks::{SealingKeySource, WebhookSettings};
 use judging::drafts::SubmissionSizeLimits;
 use judging::packages::{AllowedDeviations, MAX_SUBMISSION_BYTES};
 use judging::run_spec::MaxLimits;
 use sandboxes::environments::EnvironmentStore;
 use sandboxes::languages::Catalogue;
-use supervision::{Escalation, Faults, KillSwitch, Supervision};
+use supervision::{CrashTriggers, Escalation, Faults, Supervision};
 use tokio::sync::Notify;
 
 use super::LaunchOptions;
@@ -23,7 +23,7 @@ use super::LaunchOptions;
 /// Creates the data directory if it does not exist.
 pub(super) fn data(config: &Config) -> anyhow::Result<()> {
     let data = &config.paths.data;
-    store::ensure_complete(data)?;
+    store::ensure_no_interrupted_restore_or_recovery(data)?;
     std::fs::create_dir_all(data).with_context(|| format!("failed to create {}", data.display()))
 }
 
@@ -52,7 +52,7 @@ pub(super) fn bounds(http: &Http) -> SubmissionSizeLimits {
 /// Loads the problem packages.
 pub fn load_problems(config: &Config, launch: &LaunchOptions) -> anyhow::Result<ProblemLibrary> {
     let directories = config.paths.problems.clone();
-    let leniency = leniency_with_links(&config.paths.linked)?;
+    let leniency = allow_symlinks_into(&config.paths.linked)?;
     let problems = ProblemLibrary::load_with(directories, leniency, &launch.cache);
     problems.scale_time_limits(config.judging.time_factor);
     let uploads = config.paths.data.join("packages");
@@ -69,7 +69,7 @@ pub fn load_problems(config: &Config, launch: &LaunchOptions) -> anyhow::Result<
 ///
 /// # Errors
 /// Fails if a directory does not exist.
-pub fn leniency_with_links(directories: &[PathBuf]) -> anyhow::Result<AllowedDeviations> {
+pub fn allow_symlinks_into(directories: &[PathBuf]) -> anyhow::Result<AllowedDeviations> {
     let resolved = |path: &PathBuf| {
         let real = path.canonicalize();
         real.with_context(|| {
@@ -100,7 +100,9 @@ pub fn load_languages_and_environments(config: &Config) -> anyhow::Result<Catalo
         }
         Err(error) => anyhow::bail!("failed to open {}: {error}", directory.display()),
     };
-    let index = store.read().context("failed to read the environments")?;
+    let index = store
+        .read_index()
+        .context("failed to read the environments")?;
     Ok(definitions.with_environments(store, &index.environments))
 }
 
@@ -110,7 +112,7 @@ pub fn load_languages(config: &Config) -> anyhow::Result<Catalogue> {
     let mut catalogue = if directory.as_os_str().is_empty() {
         Catalogue::load()
     } else {
-        Catalogue::load_with(directory, judging::text::read)
+        Catalogue::load_with_overrides(directory, judging::text::read)
     }
     .context("failed to read the languages")?;
     for (language, factor) in config
@@ -123,7 +125,7 @@ pub fn load_languages(config: &Config) -> anyhow::Result<Catalogue> {
         }
     }
     if !config.languages.only.is_empty()
-        && let Err(name) = catalogue.keep_only(&config.languages.only)
+        && let Err(name) = catalogue.retain_languages(&config.languages.only)
     {
         anyhow::bail!("languages.only: unknown language {name:?}");
     }
@@ -133,7 +135,7 @@ pub fn load_languages(config: &Config) -> anyhow::Result<Catalogue> {
 pub fn create_supervision(config: &Config, given_up: &Arc<Notify>) -> Supervision {
     let faults = if config.debug.faults {
         tracing::warn!("fault injection is enabled: debug.faults is on");
-        Faults::with_kill_switch(KillSwitch {
+        Faults::with_kill_switch(CrashTriggers {
             at: config.debug.die_at.clone(),
             poison: config.debug.poison.clone(),
         })
@@ -193,7 +195,7 @@ pub(super) fn testlib(config: &Config) -> Option<PathBuf> {
 
 /// Returns the configured maximum limits of runs. On a standalone server, the pools also cap the
 /// memory.
-pub(super) fn ceilings(config: &Config, alone: Option<&super::Judging>) -> MaxLimits {
+pub(super) fn ceilings(config: &Config, alone: Option<&super::JudgingSubsystem>) -> MaxLimits {
     let pools = alone.iter().flat_map(|half| half.pools.all());
     let of_pools = pools.map(|pool| pool.bounds().max_memory_bytes).max();
     MaxLimits {
@@ -213,7 +215,7 @@ pub(super) fn webhooks(config: &Config, launch: &LaunchOptions) -> anyhow::Resul
     let keys = secret
         .iter()
         .flat_map(|it| it.derive_keys("gavel webhooks 1"));
-    let key = KeySource {
+    let key = SealingKeySource {
         directory: config.paths.data.clone(),
         of_secrets: keys.collect(),
         is_in_cluster,

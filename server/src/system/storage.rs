@@ -11,7 +11,7 @@ use actors::sessions::{Hub, HubFeeder};
 use anyhow::Context;
 use cluster::stream_log::StreamExpiry;
 use gavel_config::model::Http;
-use gavel_service::access::retention::install_guard;
+use gavel_service::access::retention::install_retention_guard;
 use gavel_service::access::{Access, Issuers};
 use gavel_service::contests::contest_files;
 use gavel_service::problems::ImportJobs;
@@ -23,7 +23,7 @@ use store::records::Records;
 use store::{Store, StoreConfig};
 use workspaces::directory::WorkspaceDirectory;
 
-use super::judging::{Judging, SubsystemBuilder};
+use super::judging::{JudgingSubsystem, SubsystemBuilder};
 use super::{live, pools, settings};
 use crate::amqp::{ClusterLink, Gateway};
 
@@ -74,14 +74,14 @@ impl SubsystemBuilder<'_> {
         );
         let cluster = link
             .map(|link| {
-                let routing = pools::routing(config)?;
+                let routing = pools::pool_routing_rules(config)?;
                 let clock = Arc::clone(clock);
                 Gateway::new(config, link, &store, clock, problems, routing, catalogue)
             })
             .transpose()?;
         let log: Arc<dyn EventLog> = match &cluster {
             Some(gateway) => Arc::new(gateway.log.clone()),
-            None => Arc::new(store.log()),
+            None => Arc::new(store.event_log()),
         };
         let gate = Arc::new(AdmissionGate::new(
             config.admission.clone(),
@@ -135,7 +135,7 @@ impl SubsystemBuilder<'_> {
         gateway: Option<&Gateway>,
     ) -> anyhow::Result<Cleaner> {
         let store = records.store();
-        let guard = install_guard(self.config, store, Arc::clone(self.clock));
+        let guard = install_retention_guard(self.config, store, Arc::clone(self.clock));
         let boards = Arc::clone(boards);
         let stream = gateway.map(|gateway| -> Arc<dyn ExpiryStream> {
             Arc::new(StreamExpiry {
@@ -167,7 +167,7 @@ impl SubsystemBuilder<'_> {
         settings.raise_priority = sandboxes::precedence::raise_priority;
         settings.on_start_progress = crate::service_manager::extend_start;
         if self.launch.in_background {
-            judging::reserve::install_check(store::disk_space::has_space_after);
+            judging::reserve::install_disk_space_check(store::disk_space::has_space_after);
             settings.object_tier = self.config.object_store.tier().context("object_store")?;
         }
         if self.is_temporary {
@@ -181,7 +181,7 @@ impl SubsystemBuilder<'_> {
                 "this was a gateway's data directory: it gets no more changes from its cluster, \
                  and hands its own over if it becomes a gateway again"
             );
-            drop(store.leave_history());
+            drop(store.mark_diverged_from_history());
         }
         Ok(store)
     }
@@ -190,7 +190,7 @@ impl SubsystemBuilder<'_> {
     pub(super) fn service(
         &self,
         storage: &Storage,
-        judging: Option<&Judging>,
+        judging: Option<&JudgingSubsystem>,
         catalogue: &Catalogue,
         http: &Http,
     ) -> anyhow::Result<Arc<Service>> {
@@ -228,7 +228,7 @@ impl SubsystemBuilder<'_> {
             catalogue: gateway.map_or(catalogue, |it| &it.catalogue).clone(),
             contests: Arc::clone(&storage.contests),
             availability: Arc::new(LanguageAvailability {
-                routing: pools::routing(self.config)?,
+                routing: pools::pool_routing_rules(self.config)?,
                 pools: judging.map(|it| it.pools.clone()),
                 members: gateway.map(|gateway| Arc::clone(&gateway.link.members)),
                 languages: gateway.map(|gateway| Arc::clone(&gateway.languages)),

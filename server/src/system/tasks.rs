@@ -11,10 +11,10 @@ use std::sync::Arc;
 use anyhow::Context;
 use cluster::duty::LeaderDuty;
 use cluster::gateway::{
-    BrokenFileReports, Housekeeping, announce_and_listen, report_usage, roster,
+    BrokenFileReporter, Housekeeping, announce_and_listen, report_usage, roster,
 };
 use cluster::operating::{SelfCheck, erasures};
-use cluster::stream_log::{self, HistorySource, RevocationReplayRequest, RevocationReplayer};
+use cluster::stream_log::{self, PeerHistoryAccess, RevocationReplayRequest, RevocationReplayer};
 use cluster::transfer::builds::BuildWorker;
 use gavel_config::model::Config;
 use gavel_service::Service;
@@ -106,7 +106,7 @@ impl System {
             .is_some_and(|it| it.store.has_disk_space())
             && self.gateway().is_none()
         {
-            self.service().try_to_bind_identities().await;
+            self.service().try_migrate_identities().await;
         }
     }
 
@@ -158,13 +158,13 @@ impl System {
             service.store_contest_files().await;
         });
         tasks.spawn_actor("scoring-rules", service(), |service| async move {
-            service.upgrade_scoring().await;
+            service.upgrade_scoring_of_upcoming_contests().await;
         });
         tasks.spawn_actor("identities", service(), |service| async move {
-            service.bind_identities().await;
+            service.migrate_identities().await;
         });
         tasks.spawn_actor("problem-versions", service(), |service| async move {
-            service.maintain_versions().await;
+            service.maintain_problem_versions().await;
         });
         tasks.spawn_actor("event-feeds", service(), Service::update_event_feeds);
         tasks.spawn_actor(
@@ -223,7 +223,7 @@ impl System {
                 Arc::clone(&link.speak),
             );
             tasks.spawn_actor("erased-programs", state, |(programs, members, announce)| {
-                erasures::follow_erasure_rounds(programs, members, announce)
+                erasures::delete_compiled_programs_after_erasures(programs, members, announce)
             });
         }
     }
@@ -239,7 +239,13 @@ impl System {
                     "tunnels",
                     state,
                     |(host, gateways, path, secret)| {
-                        tunnel::dial(host, gateways, path, secret.bearer(), secret.authorities())
+                        tunnel::maintain_gateway_tunnels(
+                            host,
+                            gateways,
+                            path,
+                            secret.bearer(),
+                            secret.ca_certificates(),
+                        )
                     },
                 )?;
             }
@@ -330,7 +336,7 @@ impl System {
                 "upcoming-packages",
                 state,
                 |(publisher, topology, upcoming)| {
-                    cluster::gateway::announce_packages(publisher, topology, upcoming)
+                    cluster::gateway::announce_packages_to_prefetch(publisher, topology, upcoming)
                 },
             );
         }
@@ -379,7 +385,7 @@ impl System {
                 sharing.run(gateways)
             })?;
         }
-        let history = HistorySource {
+        let history = PeerHistoryAccess {
             members: Some(Arc::clone(&link.members)),
             announce: Arc::clone(&link.speak),
             peers,
@@ -433,7 +439,9 @@ impl System {
     fn share_limits_and_languages(&self, storage: &Storage, gateway: &Gateway) {
         let link = &gateway.link;
         let outbox = Arc::clone(&gateway.usage);
-        storage.gate.share_limits(Arc::clone(&outbox));
+        storage
+            .gate
+            .share_usage_with_other_gateways(Arc::clone(&outbox));
         self.service().access().report_limit_usage_to(&outbox);
         let state = (outbox, link.publisher.clone(), link.topology.clone());
         self.tasks
@@ -449,7 +457,7 @@ impl System {
     }
 
     fn share_broken_files(&self, storage: &Storage, gateway: &Gateway) {
-        let reports = BrokenFileReports {
+        let reports = BrokenFileReporter {
             name: gateway.link.name.clone(),
             contests: Arc::clone(&storage.contests),
             records: storage.records.clone(),
@@ -458,13 +466,13 @@ impl System {
         };
         self.tasks
             .service
-            .spawn_actor("broken-contest-files", reports, BrokenFileReports::run);
+            .spawn_actor("broken-contest-files", reports, BrokenFileReporter::run);
         let state = (Arc::clone(self.service()), gateway.link.name.clone());
         self.tasks.service.spawn_actor(
             "missing-contest-files",
             state,
             |(service, name)| async move {
-                service.report_missing_files(&name).await;
+                service.report_missing_contest_files(&name).await;
             },
         );
     }

@@ -9,7 +9,7 @@ use gavel_config::model::Config;
 use workspaces::config::HostConfig;
 use workspaces::host::Host;
 use workspaces::profiles::Offer;
-use workspaces::registries::Registries;
+use workspaces::registries::AllowedPackageRegistries;
 
 use super::{System, cluster_member_name};
 
@@ -64,7 +64,7 @@ impl System {
                 tokio::time::sleep(Duration::from_millis(200)).await;
             }
             let workspaces = self.service.as_ref()?.workspaces();
-            workspaces.directory().store_changed().await.ok()
+            workspaces.directory().store_changed_workspaces().await.ok()
         };
         if tokio::time::timeout(STOP_TIMEOUT, stopping).await.is_err() {
             tracing::warn!("workspaces did not end in time");
@@ -85,13 +85,15 @@ pub fn workspace_profiles(config: &Config) -> anyhow::Result<Vec<Offer>> {
 }
 
 /// Finds a program that profiles need, as a host with this configuration would.
-pub fn workspace_program(
+pub fn find_program_needed_by_profiles(
     config: &Config,
     name: &str,
-) -> anyhow::Result<Option<workspaces::host::NeededProgram>> {
+) -> anyhow::Result<Option<workspaces::host::ProgramNeededByProfiles>> {
     let host = host_config(config, String::new())?;
     let catalogue = super::load_languages_and_environments(config)?;
-    Ok(workspaces::host::needed_program(&host, &catalogue, name)?)
+    Ok(workspaces::host::find_needed_host_program(
+        &host, &catalogue, name,
+    )?)
 }
 
 fn host_config(config: &Config, name: String) -> anyhow::Result<HostConfig> {
@@ -121,7 +123,8 @@ fn host_config(config: &Config, name: String) -> anyhow::Result<HostConfig> {
         at_once: keys.at_once,
         repositories: keys.repositories,
         allow: keys.allow,
-        registries: Registries::parse(&keys.registries).map_err(anyhow::Error::msg)?,
+        registries: AllowedPackageRegistries::parse(&keys.registries)
+            .map_err(anyhow::Error::msg)?,
         secrets: Vec::from_iter(keys.secrets.into_iter().chain(config.apps.model_secret())),
         model: config.apps.model.clone(),
         keep: keys.keep.0,

@@ -21,7 +21,7 @@ const TRIES: u32 = 20;
 
 /// The language of a submission.
 #[derive(Clone, Debug, PartialEq)]
-pub struct JuryLanguage {
+pub struct JurySubmissionLanguage {
     /// The language id.
     pub id: String,
     /// Time limits are multiplied by this.
@@ -30,7 +30,7 @@ pub struct JuryLanguage {
     dialect: Option<String>,
 }
 
-impl JuryLanguage {
+impl JurySubmissionLanguage {
     fn of(language: &Language) -> Self {
         Self {
             id: language.id.clone(),
@@ -69,12 +69,12 @@ pub fn read_jury_sources(
 }
 
 /// Determines the language of a jury submission, if this machine can run it.
-pub fn language(
+pub fn resolve_jury_language(
     system: &System,
     package: &ProblemPackage,
     jury: &JurySubmission,
     files: &[SourceFile],
-) -> Result<JuryLanguage, SkipReason> {
+) -> Result<JurySubmissionLanguage, SkipReason> {
     let catalogue = &system.catalogue;
     let named = jury.language.as_ref();
     // An unknown language name may come from another judge, so fall back to detection.
@@ -92,7 +92,7 @@ pub fn language(
         // A jury program may print the answers. Files in no known language are the answers
         // themselves, as contestants submit them.
         if package.kind.submit_answer {
-            return Ok(JuryLanguage {
+            return Ok(JurySubmissionLanguage {
                 id: OUTPUT_ONLY_LANGUAGE.to_owned(),
                 time_factor: 1.0,
                 dialect: None,
@@ -109,21 +109,21 @@ pub fn language(
         .unwrap_or(language);
     match disabled_reason(system, &language.id) {
         Some(skipped) => Err(skipped),
-        None => Ok(JuryLanguage {
+        None => Ok(JurySubmissionLanguage {
             dialect: named.filter(|it| language.dialect(it).is_some()).cloned(),
-            ..JuryLanguage::of(language)
+            ..JurySubmissionLanguage::of(language)
         }),
     }
 }
 
 /// Returns an alternative implementation of a language that the jury may have measured with, if
 /// this machine can run it.
-pub fn substitute_language(system: &System, language: &str) -> Option<JuryLanguage> {
+pub fn substitute_language(system: &System, language: &str) -> Option<JurySubmissionLanguage> {
     let catalogue = &system.catalogue;
     let other = catalogue.get(catalogue.get(language)?.stand_in.as_ref()?)?;
     disabled_reason(system, &other.id)
         .is_none()
-        .then(|| JuryLanguage::of(other))
+        .then(|| JurySubmissionLanguage::of(other))
 }
 
 /// Returns why a language is disabled on this machine, or on all judgehosts of a gateway.
@@ -145,9 +145,9 @@ pub fn disabled_reason(system: &System, language: &str) -> Option<SkipReason> {
 /// Returns why a package's own programs cannot run on this machine, if so. A gateway cannot tell.
 pub(super) fn missing_for(system: &System, package: &ProblemPackage) -> Option<String> {
     let pools = &system.judging()?.pools;
-    actors::judge::missing_testlib(system.testlib.as_deref(), package).or_else(|| {
-        let missing = actors::judge::missing_language(pools, package)
-            .or_else(|| actors::judge::missing_pool(pools, package))?;
+    actors::judge::missing_testlib_reason(system.testlib.as_deref(), package).or_else(|| {
+        let missing = actors::judge::missing_jury_language_reason(pools, package)
+            .or_else(|| actors::judge::missing_communication_pool_reason(pools, package))?;
         Some(format!("this machine lacks {missing}"))
     })
 }
@@ -165,10 +165,10 @@ fn unknown(files: &[SourceFile]) -> String {
 }
 
 /// Builds the draft for a jury submission.
-pub fn draft(
+pub fn jury_submission_draft(
     package: &ProblemPackage,
     jury: &JurySubmission,
-    language: &JuryLanguage,
+    language: &JurySubmissionLanguage,
     files: Vec<SourceFile>,
 ) -> Draft {
     Draft::new(ParsedSubmissionBody {

@@ -17,7 +17,7 @@ pub struct VerifyOptions {
 
 impl VerifyOptions {
     /// Whether the submission at this path below `submissions/` is selected.
-    pub fn includes(&self, name: &str) -> bool {
+    pub fn includes_submission(&self, name: &str) -> bool {
         self.submissions.is_empty()
             || self
                 .submissions

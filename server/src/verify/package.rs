@@ -20,7 +20,7 @@ use judging::verdicts::Verdict;
 use tokio::sync::Semaphore;
 
 use super::inputs::{self, Inputs};
-use super::jury::{self, JuryLanguage, SkipReason};
+use super::jury::{self, JurySubmissionLanguage, SkipReason};
 use super::ledger::{CostTracker, millis};
 use super::limits::{self, Margins, Measured};
 use super::options::VerifyOptions;
@@ -69,7 +69,7 @@ enum Done {
 /// A judged jury submission.
 struct Judged {
     report: VerdictReport,
-    language: JuryLanguage,
+    language: JurySubmissionLanguage,
     kept: ExpectationResult,
 }
 
@@ -153,7 +153,7 @@ impl<'a> PackageVerifier<'a> {
         margins.inferred = matches!(self.package.time_limit, TimeLimit::Infer(_));
         margins.sort_and_find_closest();
         let own = self.package.warnings.iter();
-        let own = own.filter(|it| it.may_change_verdicts() || it.is_about_ignored_text());
+        let own = own.filter(|it| it.may_change_verdicts() || it.is_about_ineffective_setting());
         let mut warnings: Vec<String> = own.map(ToString::to_string).collect();
         warnings.extend(self.warnings.into_inner());
         warnings.extend(margins.warnings(&self.package));
@@ -172,7 +172,7 @@ impl<'a> PackageVerifier<'a> {
     }
 
     fn is_selected(&self, jury: &JurySubmission) -> bool {
-        self.context.options.includes(&jury.name)
+        self.context.options.includes_submission(&jury.name)
     }
 
     /// Judges the submissions that determine the time limit, under a long provisional limit.
@@ -200,7 +200,10 @@ impl<'a> PackageVerifier<'a> {
 
     /// Judges one submission under the time limit and reports the result.
     async fn one(&self, jury: &JurySubmission) -> anyhow::Result<()> {
-        let promised = jury.expectation.as_ref().map(Expectation::verdicts);
+        let promised = jury
+            .expectation
+            .as_ref()
+            .map(Expectation::acceptable_verdicts);
         let too_slow = promised.is_some_and(|verdicts| verdicts.contains(&Verdict::Tle));
         let options = JudgingOptions {
             is_jurys: true,
@@ -239,7 +242,7 @@ impl<'a> PackageVerifier<'a> {
                 }));
             }
         };
-        let language = match jury::language(system, &self.package, jury, &files) {
+        let language = match jury::resolve_jury_language(system, &self.package, jury, &files) {
             Ok(language) => language,
             Err(skipped) => return Ok(Done::Skipped(skipped)),
         };
@@ -261,7 +264,7 @@ impl<'a> PackageVerifier<'a> {
     async fn run(
         &self,
         jury: &JurySubmission,
-        language: JuryLanguage,
+        language: JurySubmissionLanguage,
         files: Vec<SourceFile>,
         mut options: JudgingOptions,
     ) -> anyhow::Result<Done> {
@@ -278,7 +281,7 @@ impl<'a> PackageVerifier<'a> {
         // The first implementation's result, kept while the second one is tried.
         let mut broken = None;
         loop {
-            let draft = jury::draft(&self.package, jury, &language, files.clone());
+            let draft = jury::jury_submission_draft(&self.package, jury, &language, files.clone());
             ledger.record_submission_start();
             let report = jury::judge(system, draft, options).await?;
             ledger.record_verdict(&report);
@@ -297,10 +300,10 @@ impl<'a> PackageVerifier<'a> {
                     ExpectationResult::No(format!("judging failed: {why}"))
                 }
                 None => ExpectationResult::Yes,
-                Some(promised) if is_measuring => {
-                    promised.without_time_limit().judge(&self.package, &report)
-                }
-                Some(promised) => promised.judge(&self.package, &report),
+                Some(promised) if is_measuring => promised
+                    .without_time_limit()
+                    .check_report(&self.package, &report),
+                Some(promised) => promised.check_report(&self.package, &report),
             };
             let is_broken = matches!(kept, ExpectationResult::No(_));
             if matches!(kept, ExpectationResult::Open(_)) && !options.all_testcases {
@@ -365,7 +368,7 @@ impl<'a> PackageVerifier<'a> {
         let Some(promised) = &jury.expectation else {
             return;
         };
-        let promised = promised.verdicts();
+        let promised = promised.acceptable_verdicts();
         let verdict = judged.report.verdict;
         // In a scoring problem, a submission that solves some groups is accepted even though it
         // fails others.
@@ -432,7 +435,10 @@ impl<'a> PackageVerifier<'a> {
 
     /// Builds the result line of a submission that did not run.
     fn line(&self, jury: &JurySubmission, language: Option<String>) -> Line {
-        let promised = jury.expectation.as_ref().map(Expectation::verdicts);
+        let promised = jury
+            .expectation
+            .as_ref()
+            .map(Expectation::acceptable_verdicts);
         let promised = promised.unwrap_or_default();
         Line {
             problem: self.shown.clone(),

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use contests::Search;
 use serde::Deserialize;
-use store::records::{Field, ScanOrder};
+use store::records::{RecordLookupField, ScanOrder};
 use utoipa::IntoParams;
 
 use super::Access;
@@ -47,12 +47,12 @@ impl Access {
         let search = Search::new(query.search.as_deref())?;
         let after = pager.after.as_deref();
         let all: Box<dyn Iterator<Item = _>> = match caller.tenant.name() {
-            Some(tenant) if !caller.is_operator() => {
-                Box::new(
-                    self.records
-                        .scan_by(&ACCOUNTS.all(), Field::Tenant, tenant, after),
-                )
-            }
+            Some(tenant) if !caller.is_operator() => Box::new(self.records.scan_by_field(
+                &ACCOUNTS.all(),
+                RecordLookupField::Tenant,
+                tenant,
+                after,
+            )),
             _ => Box::new(
                 self.records
                     .scan(&ACCOUNTS.all(), after, ScanOrder::Ascending),

@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use contests::Contest;
 use judging::ids::{TeamId, Timestamp};
-use store::records::Field;
+use store::records::RecordLookupField;
 
 use super::Access;
 use super::accounts::Account;
@@ -26,13 +26,13 @@ type Candidates = BTreeSet<String>;
 impl Access {
     /// Lists all accounts of a tenant. Blocks.
     pub(super) fn accounts_of(&self, tenant: &str) -> Result<Vec<Account>, Refusal> {
-        self.read_accounts(self.created_with(Field::Tenant, [tenant])?)
+        self.read_accounts(self.created_with(RecordLookupField::Tenant, [tenant])?)
     }
 
     pub(super) fn has_accounts(&self, tenant: &str) -> Result<bool, Refusal> {
-        let mut own = self
-            .records
-            .scan_by(&ACCOUNTS.all(), Field::Tenant, tenant, None);
+        let mut own =
+            self.records
+                .scan_by_field(&ACCOUNTS.all(), RecordLookupField::Tenant, tenant, None);
         Ok(own.next().transpose()?.is_some())
     }
 
@@ -53,7 +53,7 @@ impl Access {
 
     /// Lists the accounts of its tenant that name a contest as one that they judge. Blocks.
     pub(super) fn judges_of(&self, contest: &Contest) -> Result<Vec<Account>, Refusal> {
-        let candidates = self.with_rights(Field::JudgeOf, &[contest.id.as_str()])?;
+        let candidates = self.with_rights(RecordLookupField::JudgeOf, &[contest.id.as_str()])?;
         let mut found = self.read_accounts(candidates)?;
         found.retain(|account| {
             account.tenant == contest.tenant && account.rights.judge_of.contains(&contest.id.0)
@@ -63,7 +63,7 @@ impl Access {
 
     /// Lists the enabled accounts of a tenant that have a tenant-wide team. Blocks.
     pub(crate) fn accounts_with_team(&self, tenant: &str) -> Result<Vec<EnabledAccount>, Refusal> {
-        let candidates = self.with_rights(Field::TenantWithTeam, &[tenant, ""])?;
+        let candidates = self.with_rights(RecordLookupField::TenantWithTeam, &[tenant, ""])?;
         let mut found = self.read_accounts(candidates)?;
         found.retain(|account| account.tenant == tenant && account.rights.team.is_some());
         self.enabled(found)
@@ -78,10 +78,10 @@ impl Access {
         contest: &Contest,
     ) -> Result<Vec<EnabledAccount>, Refusal> {
         let mut candidates = self.possible_players(contest, None)?;
-        candidates.extend(self.with_rights(Field::JudgeOf, &[contest.id.as_str()])?);
+        candidates.extend(self.with_rights(RecordLookupField::JudgeOf, &[contest.id.as_str()])?);
         if caller.is_operator() {
             let teams = Vec::from_iter(contest.teams.ids().map(TeamId::as_str));
-            candidates.extend(self.with_rights(Field::Team, &teams)?);
+            candidates.extend(self.with_rights(RecordLookupField::Team, &teams)?);
         }
         let mut found = self.read_accounts(candidates)?;
         found.retain(|account| caller.is_of(&account.tenant));
@@ -95,31 +95,39 @@ impl Access {
     ) -> Result<Candidates, Refusal> {
         let members = contest.teams.members.iter();
         let members = members.filter(|(_, own)| team.is_none_or(|wanted| wanted == *own));
-        let mut candidates = self.created_with(Field::Id, members.map(|(id, _)| id.as_str()))?;
+        let mut candidates =
+            self.created_with(RecordLookupField::Id, members.map(|(id, _)| id.as_str()))?;
         candidates.extend(match team {
-            Some(team) => self.with_rights(Field::Team, &[team.as_str()])?,
-            None => self.with_rights(Field::TenantWithTeam, &[&contest.tenant, ""])?,
+            Some(team) => self.with_rights(RecordLookupField::Team, &[team.as_str()])?,
+            None => self.with_rights(RecordLookupField::TenantWithTeam, &[&contest.tenant, ""])?,
         });
         Ok(candidates)
     }
 
     /// Looks at the rights that accounts were created with, and at those that replace them.
-    fn with_rights(&self, field: Field, values: &[&str]) -> Result<Candidates, Refusal> {
+    fn with_rights(
+        &self,
+        field: RecordLookupField,
+        values: &[&str],
+    ) -> Result<Candidates, Refusal> {
         let values = values.iter().copied();
         let changed = self
             .records
-            .find(&CHANGED_RIGHTS.all(), field, values.clone())?;
+            .find_by_field(&CHANGED_RIGHTS.all(), field, values.clone())?;
         let mut candidates = self.created_with(field, values)?;
-        candidates.extend(self.created_with(Field::Id, changed.iter().map(|(id, _)| id.as_str()))?);
+        candidates.extend(self.created_with(
+            RecordLookupField::Id,
+            changed.iter().map(|(id, _)| id.as_str()),
+        )?);
         Ok(candidates)
     }
 
     fn created_with<'a>(
         &self,
-        field: Field,
+        field: RecordLookupField,
         values: impl IntoIterator<Item = &'a str>,
     ) -> Result<Candidates, Refusal> {
-        let found = self.records.find(&ACCOUNTS.all(), field, values)?;
+        let found = self.records.find_by_field(&ACCOUNTS.all(), field, values)?;
         Ok(found.into_iter().map(|(key, _)| key).collect())
     }
 

@@ -184,7 +184,7 @@ impl Access {
                 tx.add_write_dependency(sessions_of(&account.key()))?;
                 tx.write_all(
                     self.records
-                        .deletions(&SESSIONS.with_prefix([&account.key()]))?,
+                        .deletion_writes(&SESSIONS.with_prefix([&account.key()]))?,
                 );
                 tx.delete(&key);
                 audit::add(&mut tx, caller, subject, "user.enable", &account.name);

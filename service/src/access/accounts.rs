@@ -194,7 +194,7 @@ impl Access {
         let caller = &Caller::local_operator("admin");
         retrying(|| async {
             let all = [
-                Aggregate::site(),
+                Aggregate::shared_by_all_tenants(),
                 Aggregate::accounts_of(OPERATOR_TENANT),
                 credentials(),
             ];
@@ -355,7 +355,9 @@ impl Access {
     }
 
     fn namesakes(&self, name: &str) -> Result<Vec<Account>, Refusal> {
-        let all = self.records.all(&ACCOUNTS.with_prefix([&name]))?;
+        let all = self
+            .records
+            .all_with_prefix(&ACCOUNTS.with_prefix([&name]))?;
         Ok(all.into_iter().map(|(_, it)| it).collect())
     }
 

@@ -58,7 +58,7 @@ impl Service {
     /// Like [`Access::execute_admin_request`], with the knowledge of a running server.
     pub async fn execute_admin_request(&self, request: AdminRequest) -> Result<Value, Refusal> {
         if let AdminRequest::DeleteTenant { name, force } = &request {
-            self.access().catch_up().await?;
+            self.access().wait_for_cluster_changes().await?;
             self.delete_tenant(&Caller::local_operator("admin"), name, *force)
                 .await?;
             return Ok(Value::Null);
@@ -82,7 +82,7 @@ impl Service {
 impl Access {
     /// Executes a request and returns the same response as the HTTP API.
     pub async fn execute_admin_request(&self, request: AdminRequest) -> Result<Value, Refusal> {
-        self.catch_up().await?;
+        self.wait_for_cluster_changes().await?;
         let by = &Caller::local_operator("admin");
         Ok(match request {
             AdminRequest::Init(name, password) => json!(self.init(name, password).await?),

@@ -1,5 +1,5 @@
 //! The aggregates of accounts, keys and sessions. Two shared ones complete them:
-//! [`Aggregate::site`] has tenants, broker users, feeds and retention periods, and
+//! [`Aggregate::shared_by_all_tenants`] has tenants, broker users, feeds and retention periods, and
 //! [`Aggregate::accounts_of`] has a tenant's accounts with their rights, passwords and states.
 //!
 //! **Invariant**: a sign-in changes only [`sessions_of`], and locking an account out does not

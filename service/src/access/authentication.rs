@@ -84,7 +84,7 @@ impl Access {
 
     /// Returns the caller for requests without a key, when the configuration names an account for
     /// them. Anyone can act as this account, so it gets only user rights regardless of its role.
-    pub fn default_caller(&self, name: &str) -> Result<Caller, Refusal> {
+    pub fn caller_without_key(&self, name: &str) -> Result<Caller, Refusal> {
         let account = self
             .records
             .read_consistently(|| self.account_named(name))?
@@ -122,7 +122,7 @@ impl Access {
         producer: &TenantId,
         user: UserId,
     ) -> Result<Caller, Refusal> {
-        self.catch_up().await?;
+        self.wait_for_cluster_changes().await?;
         // A producer's name must not be confused with a tenant's.
         let own = TenantId::from(producer.as_str().trim_end_matches('/'));
         if self.is_authentication_disabled()? {

@@ -6,7 +6,7 @@
 
 use std::time::Duration;
 
-use cluster::outbound::{FEEDS, Feed};
+use cluster::outbound::{FEED_RECORDS, Feed};
 use judging::records::Aggregate;
 use judging::tenants::OPERATOR_TENANT;
 use serde::{Deserialize, Serialize};
@@ -74,9 +74,11 @@ impl Access {
     pub fn feeds(&self, caller: &Caller, page: &PageQuery) -> Result<Page<FeedView>, Refusal> {
         caller.require_scope(Scope::Admin)?;
         let pager = page.to_pager::<String>("feeds")?;
-        let all = self
-            .records
-            .scan(&FEEDS.all(), pager.after.as_deref(), ScanOrder::Ascending);
+        let all = self.records.scan(
+            &FEED_RECORDS.all(),
+            pager.after.as_deref(),
+            ScanOrder::Ascending,
+        );
         let own = all.filter(|it| {
             it.as_ref()
                 .ok()
@@ -99,7 +101,10 @@ impl Access {
         caller: &Caller,
         new: NewFeed,
     ) -> Result<(String, Feed), Refusal> {
-        let mut tx = self.records.begin([Aggregate::site()]).await?;
+        let mut tx = self
+            .records
+            .begin([Aggregate::shared_by_all_tenants()])
+            .await?;
         let tenant = self.managed(caller, Some(&new.tenant), Role::Admin)?;
         let max_messages = new.max_messages.unwrap_or(MESSAGES.0);
         if !(1..=MESSAGES.1).contains(&max_messages) {
@@ -112,7 +117,7 @@ impl Access {
         }
         let user = self.reader(&tenant, new.broker_user)?;
         self.check_has_no_feed(&user)?;
-        if self.records.all(&FEEDS.all())?.len() >= MAX_FEEDS {
+        if self.records.all_with_prefix(&FEED_RECORDS.all())?.len() >= MAX_FEEDS {
             let message = format!("there can be at most {MAX_FEEDS} feeds; remove one first");
             return Err(Refusal::Conflict(message));
         }
@@ -124,7 +129,7 @@ impl Access {
             max_messages,
             is_removed: false,
         };
-        tx.set(&FEEDS.key([&user]), &feed);
+        tx.set(&FEED_RECORDS.key([&user]), &feed);
         let detail = format!("{user} of {}", feed.tenant);
         audit::add(
             &mut tx,
@@ -141,13 +146,16 @@ impl Access {
     pub async fn remove_feed(&self, caller: &Caller, broker_user: &str) -> Result<(), Refusal> {
         caller.require_operator(Scope::Admin)?;
         retrying(|| async {
-            let mut tx = self.records.begin([Aggregate::site()]).await?;
-            let feed = self.records.get(&FEEDS.key([&broker_user]))?;
+            let mut tx = self
+                .records
+                .begin([Aggregate::shared_by_all_tenants()])
+                .await?;
+            let feed = self.records.get(&FEED_RECORDS.key([&broker_user]))?;
             let feed = Feed {
                 is_removed: true,
                 ..feed.ok_or(Refusal::NoSuch("feed"))?
             };
-            tx.set(&FEEDS.key([&broker_user]), &feed);
+            tx.set(&FEED_RECORDS.key([&broker_user]), &feed);
             audit::add(
                 &mut tx,
                 caller,
@@ -163,7 +171,7 @@ impl Access {
     }
 
     pub(super) fn check_has_no_feed(&self, broker_user: &str) -> Result<(), Refusal> {
-        match self.records.get(&FEEDS.key([&broker_user]))? {
+        match self.records.get(&FEED_RECORDS.key([&broker_user]))? {
             None => Ok(()),
             Some(feed) if feed.is_removed => Err(Refusal::Conflict(format!(
                 "the feed of {broker_user:?} is still being removed; retry later"

@@ -278,7 +278,7 @@ impl Access {
                 .filter_map(|other| other.teams.find(&account.team_in(other)?));
             shared.extend(
                 teams
-                    .find(|team| !team.is_named_like(ours))
+                    .find(|team| !team.has_same_name_and_organization(ours))
                     .map(|team| (account, team)),
             );
         }
@@ -432,7 +432,7 @@ impl Access {
                     self.signed_in_at(account)?.is_none()
                         && self
                             .records
-                            .all(&SESSIONS.with_prefix([&account.key()]))?
+                            .all_with_prefix(&SESSIONS.with_prefix([&account.key()]))?
                             .is_empty()
                 }
                 Passwords::All => true,

@@ -6,7 +6,7 @@ use gavel_config::units::parse_span;
 use judging::ids::{Timestamp, UserId};
 use judging::times::parse_time;
 use serde::{Deserialize, Serialize};
-use store::records::{Field, Transaction};
+use store::records::{RecordLookupField, Transaction};
 use utoipa::ToSchema;
 
 use super::accounts::check_name;
@@ -205,7 +205,7 @@ impl Access {
         let sort_key = |key: Key| ((key.created_at, key.id), key.tenant);
         let all = self
             .key_order
-            .get(&self.records, &API_KEYS.all(), sort_key)?;
+            .keys_with_prefix(&self.records, &API_KEYS.all(), sort_key)?;
         let first = all.partition_point(|((at, _), _)| Some(at) <= pager.after.as_ref());
         let own = all[first..]
             .iter()
@@ -289,7 +289,9 @@ impl Access {
         caller.require_scope(Scope::Admin)?;
         retrying(|| async {
             let mut tx = self.records.begin([credentials()]).await?;
-            let with_id = self.records.find(&API_KEYS.all(), Field::Id, [id])?;
+            let with_id =
+                self.records
+                    .find_by_field(&API_KEYS.all(), RecordLookupField::Id, [id])?;
             let found = with_id
                 .into_iter()
                 .find(|(_, key)| caller.is_of(&key.tenant));
@@ -313,9 +315,9 @@ impl Access {
         tx: &mut Transaction,
         account: &str,
     ) -> Result<(), Refusal> {
-        for (hash, _) in self
-            .records
-            .find(&API_KEYS.all(), Field::Account, [account])?
+        for (hash, _) in
+            self.records
+                .find_by_field(&API_KEYS.all(), RecordLookupField::Account, [account])?
         {
             tx.delete(&API_KEYS.key([&hash]));
         }
@@ -323,9 +325,9 @@ impl Access {
     }
 
     pub(super) fn has_keys(&self, tenant: &str) -> Result<bool, Refusal> {
-        let mut own = self
-            .records
-            .scan_by(&API_KEYS.all(), Field::Tenant, tenant, None);
+        let mut own =
+            self.records
+                .scan_by_field(&API_KEYS.all(), RecordLookupField::Tenant, tenant, None);
         Ok(own.next().transpose()?.is_some())
     }
 }

@@ -1,7 +1,7 @@
 //! Keeps a new account or contest from inheriting anything through the name of a deleted one.
 
 use contests::Contest;
-use judging::identities::USER_HOLDERS;
+use judging::identities::USER_NAME_HOLDER_RECORDS;
 use judging::records::{ACCOUNT, Aggregate};
 use store::records::Transaction;
 
@@ -24,7 +24,7 @@ impl Access {
             .record(ACCOUNT, &account.key())?
             .is_some();
         if was_used {
-            let key = USER_HOLDERS.key([&account.tenant, &account.name]);
+            let key = USER_NAME_HOLDER_RECORDS.key([&account.tenant, &account.name]);
             let previous = self.records.get(&key)?.unwrap_or_default();
             tx.set(&key, &previous.successor(self.now()));
         }

@@ -7,8 +7,8 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use actors::contests::{Contests, Registry};
-use contests::imports::{ExistingRoster, Logins};
-use contests::records::MEMBERS;
+use contests::imports::{ExistingRoster, LoginsByTeam};
+use contests::records::TEAM_MEMBER_RECORDS;
 use contests::{Contest, Phase, TeamSet};
 use judging::ids::{ContestId, TeamId};
 use judging::submissions::Submission;
@@ -65,7 +65,9 @@ impl HeldTeams {
             };
             let tenant_wide = caller.rights.team.as_deref().map(TeamId::from);
             let held = held.or(tenant_wide.filter(|team| {
-                old.is_some_and(|old| old.teams.find(team).is_some() || old.would_register(team))
+                old.is_some_and(|old| {
+                    old.teams.find(team).is_some() || old.would_auto_register(team)
+                })
             }));
             has_lost |= held.is_some_and(|team| !caller.is_team(new, &team));
             self.memberships
@@ -147,7 +149,7 @@ impl Access {
     ) -> Result<(), Refusal> {
         for one in self.participations(&account.id)?.into_iter().filter(ends) {
             tx.add_write_dependency(Part::Teams.of(&one.contest.as_str().into()))?;
-            tx.delete(&MEMBERS.key([&one.contest, &account.id]));
+            tx.delete(&TEAM_MEMBER_RECORDS.key([&one.contest, &account.id]));
         }
         Ok(())
     }
@@ -246,8 +248,8 @@ impl Account {
     }
 }
 
-fn logins<'a>(teams: &TeamSet, accounts: impl Iterator<Item = &'a Account>) -> Logins {
-    let mut all = Logins::new();
+fn logins<'a>(teams: &TeamSet, accounts: impl Iterator<Item = &'a Account>) -> LoginsByTeam {
+    let mut all = LoginsByTeam::new();
     for account in accounts {
         let own = teams.members.get(&account.id).map(TeamId::as_str);
         if let Some(team) = own.or(account.rights.team.as_deref()) {

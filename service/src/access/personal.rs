@@ -63,7 +63,7 @@ impl Access {
         tx.add_write_dependency(sessions_of(&account.key()))?;
         tx.write_all(
             self.records
-                .deletions(&SESSIONS.with_prefix([&account.key()]))?,
+                .deletion_writes(&SESSIONS.with_prefix([&account.key()]))?,
         );
         tx.delete(&SIGNED_IN_AT.key([&account.id]));
         self.write_removal(tx, caller, &account)?;

@@ -9,7 +9,7 @@ mod of_accounts;
 
 use std::collections::HashMap;
 
-use cluster::outbound::{FEEDS, Feed};
+use cluster::outbound::{FEED_RECORDS, Feed};
 use judging::erasures::{ERASURES, Erasure};
 use judging::ids::{ContestId, Timestamp};
 use judging::records::{
@@ -231,9 +231,9 @@ impl Command<'_> {
         let own = self.own;
         let is_removed =
             serde_json::from_str(&own.value).map_or(true, |feed: Feed| feed.is_removed);
-        let key = FEEDS.key_from_stored(&own.key);
+        let key = FEED_RECORDS.key_from_stored(&own.key);
         if is_removed
-            && self.has_ended(Aggregate::site())?
+            && self.has_ended(Aggregate::shared_by_all_tenants())?
             && let Some(mut feed) = self.access.records.get(&key)?
             && !feed.is_removed
         {
@@ -246,7 +246,7 @@ impl Command<'_> {
     }
 
     fn remove_producer(&mut self) -> Result<(), Refusal> {
-        if self.has_ended(Aggregate::site())? {
+        if self.has_ended(Aggregate::shared_by_all_tenants())? {
             self.write(PRODUCER, "");
             let detail = format!("without the broker user {:?}", self.own.key);
             self.note(Subject::Tenant(OPERATOR_TENANT), "tenant.set", &detail);

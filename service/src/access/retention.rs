@@ -148,7 +148,7 @@ impl RetentionPeriods {
 }
 
 /// Creates the guard of a store, for all periods in the configuration.
-pub fn install_guard(
+pub fn install_retention_guard(
     config: &Config,
     store: &Store,
     clock: Arc<dyn Clock>,
@@ -182,7 +182,7 @@ impl Access {
         });
         let mut unfinished_erasures = Vec::new();
         let deletions = TENANT_DELETIONS.all();
-        for (key, _) in self.records.all(&deletions)? {
+        for (key, _) in self.records.all_with_prefix(&deletions)? {
             unfinished_erasures.push(format!("{}/*", &key[deletions.text.len()..]));
         }
         unfinished_erasures.extend(self.records.store().unfinished_erasures()?);
@@ -226,7 +226,10 @@ impl Access {
             ));
         }
         retrying(|| async {
-            let mut tx = self.records.begin([Aggregate::site()]).await?;
+            let mut tx = self
+                .records
+                .begin([Aggregate::shared_by_all_tenants()])
+                .await?;
             for &(index, period) in &changes {
                 let name = PERIOD_NAMES[index];
                 let key = TENANT_PERIODS.key([&tenant, &name]);
@@ -295,7 +298,7 @@ impl Access {
         }
         let confirmed = supervision::blocking(move || guard.confirm_config_and_clock()).await;
         confirmed.map_err(|error| Refusal::internal("confirm retention", &error))?;
-        self.guard()?.share_confirmation(&self.records).await?;
+        self.guard()?.publish_confirmation(&self.records).await?;
         self.retention(caller)
     }
 

@@ -8,7 +8,7 @@ pub(super) const NO_PASSWORD: &str = "!";
 
 /// Returns the value that revokes a record's credentials, or `None` if it has none. Keys and
 /// sessions are deleted. Accounts remain but need a new password.
-pub fn revoked_value(record: &RecordSet) -> Option<String> {
+pub fn value_after_revocation(record: &RecordSet) -> Option<String> {
     if record.value.is_empty() {
         return None;
     }

@@ -5,7 +5,7 @@ use judging::audiences::Audience;
 use judging::ids::{TeamId, Timestamp};
 use judging::submissions::{Priority, Submission};
 use judging::tenants::OPERATOR_TENANT;
-use store::Filter;
+use store::SubmissionFilter;
 
 use crate::views::sees;
 use crate::{Caller, Refusal, Rights, Role, Scope};
@@ -23,7 +23,7 @@ pub(crate) struct Visibility {
 impl Visibility {
     /// Whether the submission may appear in a filtered list. It may not if the filter would reveal
     /// a hidden field.
-    pub(crate) fn may_filter(self, filter: &Filter) -> bool {
+    pub(crate) fn may_filter(self, filter: &SubmissionFilter) -> bool {
         let tells_result = self.frozen && (filter.verdict.is_some() || filter.phase.is_some());
         !tells_result && (filter.user.is_none() || sees(self.audience, "", "user"))
     }
@@ -92,7 +92,7 @@ impl Caller {
             return None;
         }
         let team = self.rights.team_for(self.account.as_deref(), contest);
-        team.filter(|id| contest.teams.find(id).is_some() || contest.would_register(id))
+        team.filter(|id| contest.teams.find(id).is_some() || contest.would_auto_register(id))
     }
 
     /// Checks that the caller may submit for `team`.
@@ -118,7 +118,7 @@ impl Caller {
 
     /// Restricts a list filter to what the caller may see. A user's list includes other users'
     /// submissions only when it is filtered by contest or team.
-    pub(crate) fn narrow(&self, filter: &mut Filter) -> Result<(), Refusal> {
+    pub(crate) fn narrow(&self, filter: &mut SubmissionFilter) -> Result<(), Refusal> {
         match self.rights.role {
             Role::Operator => return Ok(()),
             _ if filter.tenant.is_some() => return Err(self.may_not("filter by tenant")),

@@ -142,7 +142,9 @@ impl Access {
     /// Returns a free session key, or else that of the oldest session. The choice is random so that
     /// an older gateway rarely picks the same key concurrently.
     fn place_for(&self, account: &str) -> Result<String, Refusal> {
-        let taken = self.records.all(&SESSIONS.with_prefix([&account]))?;
+        let taken = self
+            .records
+            .all_with_prefix(&SESSIONS.with_prefix([&account]))?;
         let ends = |key: &String| {
             let session = taken.iter().find(|(place, _)| place == key);
             session

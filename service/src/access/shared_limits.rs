@@ -11,7 +11,7 @@ impl Access {
     pub fn report_limit_usage_to(&self, outbox: &Arc<UsageOutbox>) {
         self.logins.share(Arc::clone(outbox));
         if let Some(addresses) = &self.addresses {
-            addresses.report_to(Arc::clone(outbox));
+            addresses.report_usage_to(Arc::clone(outbox));
         }
     }
 

@@ -87,7 +87,10 @@ impl Access {
             ));
         }
         retrying(|| async {
-            let mut tx = self.records.begin([Aggregate::site()]).await?;
+            let mut tx = self
+                .records
+                .begin([Aggregate::shared_by_all_tenants()])
+                .await?;
             if self.had_tenant(name)? {
                 return Err(Refusal::Conflict(format!(
                     "tenant {name} exists or was removed; choose another name"
@@ -127,7 +130,10 @@ impl Access {
     ) -> Result<TenantView, Refusal> {
         caller.require_operator(Scope::Admin)?;
         retrying(|| async {
-            let mut tx = self.records.begin([Aggregate::site()]).await?;
+            let mut tx = self
+                .records
+                .begin([Aggregate::shared_by_all_tenants()])
+                .await?;
             self.managed(caller, Some(&new.name), Role::Admin)?;
             self.check_producers(&new)?;
             self.name_producers(&mut tx, &new)?;
@@ -151,7 +157,7 @@ impl Access {
         retrying(|| async {
             let mut tx = self
                 .records
-                .begin([Aggregate::site(), credentials()])
+                .begin([Aggregate::shared_by_all_tenants(), credentials()])
                 .await?;
             self.write_tenant_removal(&mut tx, caller, name)?;
             Ok(tx.commit().await?)
@@ -192,7 +198,10 @@ impl Access {
     pub async fn adopt_unowned_data(&self, caller: &Caller, name: &str) -> Result<(), Refusal> {
         caller.require_operator(Scope::Admin)?;
         retrying(|| async {
-            let mut tx = self.records.begin([Aggregate::site()]).await?;
+            let mut tx = self
+                .records
+                .begin([Aggregate::shared_by_all_tenants()])
+                .await?;
             let site = Site {
                 heir: Some(self.managed(caller, Some(name), Role::Admin)?),
                 ..self.begun()?
@@ -242,7 +251,7 @@ impl Access {
 
     /// Returns the names of all tenants that can own data, including removed ones.
     pub(crate) fn tenant_names(&self) -> Result<Vec<String>, Refusal> {
-        let all = self.records.all(&TENANTS.all())?.into_iter();
+        let all = self.records.all_with_prefix(&TENANTS.all())?.into_iter();
         let others = all.map(|it| it.0).filter(|it| it != OPERATOR_TENANT);
         Ok(others.chain([OPERATOR_TENANT.to_owned()]).collect())
     }
@@ -275,7 +284,7 @@ impl Access {
     }
 
     pub(super) fn producers_of(&self, name: &str) -> Result<Vec<String>, Refusal> {
-        let all = self.records.all(&PRODUCERS.all())?.into_iter();
+        let all = self.records.all_with_prefix(&PRODUCERS.all())?.into_iter();
         Ok(all
             .filter_map(|(user, of)| (of == name).then_some(user))
             .collect())

@@ -145,7 +145,7 @@ impl Service {
     }
 
     fn workspaces_of(&self, person: &Person) -> Vec<uuid::Uuid> {
-        self.workspaces().directory().select(|it| {
+        self.workspaces().directory().filter_map_workspaces(|it| {
             let head = &it.head;
             (head.user == person.user && person.owner.owns(&head.tenant, head.created_at))
                 .then_some(head.id)

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use actors::scoreboard::View;
 use contests::Contest;
 use judging::ids::ContestId;
-use judging::records::Prefix;
+use judging::records::TypedKeyPrefix;
 use serde::de::DeserializeOwned;
 
 use crate::{Caller, Refusal, Role, Scope, Service};
@@ -111,18 +111,23 @@ impl Service {
 
     /// Whether any team has submitted to a contest.
     pub(super) fn has_submissions(&self, id: &ContestId) -> Result<bool, Refusal> {
-        let found = self.contests.boards.inspect(id, |it| it.has_submissions());
+        let found = self
+            .contests
+            .boards
+            .with_scoreboard(id, |it| it.has_submissions());
         found.ok_or_else(|| self.no_board(id))
     }
 
     /// Reads the records below a prefix, and returns them with the rest of their keys.
     pub(crate) async fn records_below<T: DeserializeOwned + Send + 'static>(
         &self,
-        prefix: Prefix<T>,
+        prefix: TypedKeyPrefix<T>,
     ) -> Result<Vec<(String, T)>, Refusal> {
         let records = self.contests.records.clone();
         let length = prefix.text.len();
-        let all = self.blocking(move |_| Ok(records.all(&prefix))).await??;
+        let all = self
+            .blocking(move |_| Ok(records.all_with_prefix(&prefix)))
+            .await??;
         let all = all.into_iter();
         Ok(all
             .map(|(mut key, it)| (key.split_off(length), it))

@@ -1,6 +1,6 @@
 //! Starts, pauses, extends, freezes, ends, thaws and finalises contests.
 
-use contests::{Contest, FinalEntries, ScheduleAction};
+use contests::{Contest, FinalSubmissionIds, ScheduleAction};
 use judging::ids::ContestId;
 use judging::times::format_reltime;
 
@@ -80,7 +80,7 @@ impl Service {
                 &self
                     .contests
                     .library
-                    .submission_problem_id(contest, &listed.id),
+                    .problem_id_in_submissions(contest, &listed.id),
             )
             .await?;
             if doubts.outdated > 0 {
@@ -98,12 +98,12 @@ impl Service {
 
     /// Fails while a submission is unjudged or a judge error, a question is unanswered, or a
     /// rejudging is open. Returns the submissions that it has checked.
-    async fn check_settled(&self, id: &ContestId) -> Result<FinalEntries, Refusal> {
+    async fn check_settled(&self, id: &ContestId) -> Result<FinalSubmissionIds, Refusal> {
         let boards = std::sync::Arc::clone(&self.contests.boards);
         let contest = id.clone();
         let found = self.blocking(move |_| {
-            Ok(boards.inspect(&contest, |it| {
-                (it.unjudged_submissions(), it.final_entries())
+            Ok(boards.with_scoreboard(&contest, |it| {
+                (it.unjudged_submissions(), it.submission_ids_to_finalize())
             }))
         });
         let (unsettled, entries) = found.await?.ok_or_else(|| self.no_board(id))?;

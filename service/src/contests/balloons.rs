@@ -7,7 +7,7 @@ mod index;
 
 use std::sync::Arc;
 
-use actors::scoreboard::{Table, View};
+use actors::scoreboard::{ScoreboardTable, View};
 use contests::Search;
 use judging::ids::{ContestId, TeamId, Timestamp};
 use serde::{Deserialize, Serialize};
@@ -113,7 +113,7 @@ impl Service {
             let mut tx = self.begin_in(id, &[Part::Balloons]).await?;
             self.may_deliver(caller, id, Scope::Judge)?;
             let table = self.balloon_table(id)?;
-            let is_earned = table.standings.get(team).is_some_and(|line| {
+            let is_earned = table.standings.row_of_team(team).is_some_and(|line| {
                 solves(line).any(|it| table.contest.problems[it.problem].id.as_str() == problem)
             });
             if !is_earned {
@@ -157,7 +157,7 @@ impl Service {
         caller.require_scope(scope)
     }
 
-    fn balloon_table(&self, id: &ContestId) -> Result<Arc<Table>, Refusal> {
+    fn balloon_table(&self, id: &ContestId) -> Result<Arc<ScoreboardTable>, Refusal> {
         let snapshot = self.contests.boards.snapshot(id, View::Public);
         Ok(snapshot.ok_or_else(|| self.no_board(id))?.table)
     }

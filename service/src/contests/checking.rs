@@ -108,7 +108,7 @@ impl Service {
         };
         let pager = page.to_pager::<((bool, bool), usize)>("check")?;
         let is_paged = page.limit.is_some() || pager.after.is_some();
-        self.retry_while_fetching(|| self.check_arrived(&contest))
+        self.retry_while_fetching_problem_files(|| self.check_arrived(&contest))
             .await?;
         let doubts = self.doubts_in(&contest).await?;
         let statement_faults = self.statement_faults(caller, &contest).await;
@@ -222,7 +222,7 @@ impl Check<'_> {
         let has_submissions = service
             .contests
             .boards
-            .inspect(&contest.id, |it| it.has_submissions());
+            .with_scoreboard(&contest.id, |it| it.has_submissions());
         let start = iso(contest.schedule.start);
         let end = iso(contest.schedule.end);
         let (code, message) = match self.phase {

@@ -379,7 +379,7 @@ fn new_question(
         .or_else(|| caller.team_in(contest));
     let team = team.ok_or_else(|| caller.may_not("ask without a team of this contest"))?;
     caller.may_enter(contest, &team)?;
-    if !contest.would_register(&team) {
+    if !contest.would_auto_register(&team) {
         known_team(contest, &team)?;
     }
     check_provisional(contest)?;

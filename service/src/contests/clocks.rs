@@ -4,7 +4,7 @@ pub(super) mod waiting;
 
 use std::sync::Arc;
 
-use contests::records::{MEMBERS, team_write};
+use contests::records::{TEAM_MEMBER_RECORDS, team_write};
 use contests::{
     ClockState, Contest, MAX_TEAMS, Phase, ScoreboardVisibility, SubmissionRejection, Team,
     TeamBody, TeamStatus,
@@ -176,7 +176,7 @@ impl Service {
                 .as_ref()
                 .filter(|_| named_team(caller, &contest, &body).is_none())
             {
-                tx.set(&MEMBERS.key([id, account]), &team.id);
+                tx.set(&TEAM_MEMBER_RECORDS.key([id, account]), &team.id);
             }
             let mut next = Contest::clone(&contest);
             write_start(&mut tx, caller, &mut next, team.clone());
@@ -283,7 +283,7 @@ fn starting_team(
     if let Some(team) = teams.find(&id) {
         return Ok(Team::clone(&team));
     }
-    let has_room = is_virtual && teams.len() < MAX_TEAMS || contest.would_register(&id);
+    let has_room = is_virtual && teams.len() < MAX_TEAMS || contest.would_auto_register(&id);
     if !has_room || teams.was_removed(&id) {
         return Err(DraftError::from(SubmissionRejection::UnknownTeam).into());
     }

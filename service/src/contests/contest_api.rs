@@ -26,4 +26,4 @@ pub use self::domjudge::SubmissionForm;
 pub use self::feed::EventFeed;
 pub(crate) use self::projection::Projections;
 pub use self::scheduling::ContestPatch;
-pub use self::submitting::{NewSubmission, PackedDraft};
+pub use self::submitting::{DraftWithSourceArchive, NewSubmission};

@@ -10,7 +10,7 @@ use std::path::{Path, PathBuf};
 
 use actors::checksummed;
 use actors::contests::{BrokenFile, LoadedContestFiles};
-use contests::{Contest, ContestFile, FileComparison, guess_problem_and_tenant_ids};
+use contests::{Contest, ContestFile, FileChangeSinceLastStart, guess_problem_and_tenant_ids};
 use judging::ids::{ContentHash, ContestId, Timestamp};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
@@ -56,9 +56,11 @@ pub fn load(directories: &[PathBuf], data: &Path, now: Timestamp) -> LoadedConte
                 Ok((mut file, remarks)) => {
                     let id = file.contest.id.clone();
                     file.sighting = match before.get(&id) {
-                        None => FileComparison::New,
-                        Some(last) if last.hash == file.hash() => FileComparison::Unchanged,
-                        Some(_) => FileComparison::Changed,
+                        None => FileChangeSinceLastStart::New,
+                        Some(last) if last.hash == file.hash() => {
+                            FileChangeSinceLastStart::Unchanged
+                        }
+                        Some(_) => FileChangeSinceLastStart::Changed,
                     };
                     found.paths.insert(id.clone(), path.clone());
                     summaries.insert(id.clone(), Summary::of(&file, path, directory));

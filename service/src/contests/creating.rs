@@ -6,9 +6,11 @@
 use std::sync::Arc;
 
 use actors::usage::DeletableObject;
-use contests::decisions::{PAUSES, PENALTIES};
-use contests::kept::DECIDED_RESULTS;
-use contests::records::{CONTEST_PARTS, FILE_STATES, HEADS, diff_writes};
+use contests::decisions::{JUDGING_PAUSE_RECORDS, PENALTY_RECORDS};
+use contests::kept::JURY_DECIDED_RESULT_RECORDS;
+use contests::records::{
+    APPLIED_FILE_VERSION_RECORDS, CONTEST_HEAD_RECORDS, CONTEST_PARTS, diff_writes,
+};
 use contests::{Contest, ContestBody, Schedule, Settings, Team, Teams, check_id};
 use judging::ids::ContestId;
 use judging::records::{Aggregate, Write};
@@ -141,7 +143,7 @@ impl Service {
         let id = &edit.old.id;
         let name = &edit.old.settings.name;
         audit::add(&mut edit.tx, caller, Subject::Contest(id), "delete", name);
-        edit.tx.delete(&HEADS.key([id]));
+        edit.tx.delete(&CONTEST_HEAD_RECORDS.key([id]));
         self.forget_empty_rejudgings(&mut edit.tx, id).await?;
         audit::close(&mut edit.tx, id);
         self.access().dismiss_judges(&mut edit.tx, &edit.old)?;
@@ -234,7 +236,7 @@ impl Service {
             contest.teams.len()
         );
         // Version 0.2.0 did not close the log of a deleted contest.
-        let head = HEADS.key([&contest.id]);
+        let head = CONTEST_HEAD_RECORDS.key([&contest.id]);
         if self.contests.store.record(head.kind, &head.text)?.is_some() {
             audit::close(tx, &contest.id);
         }
@@ -245,7 +247,7 @@ impl Service {
         }
         // The id may have the state of a file, or the rest of a deletion by an older version.
         let left = CONTEST_PARTS.with_prefix([&contest.id]);
-        tx.write_all(self.contests.records.deletions(&left)?);
+        tx.write_all(self.contests.records.deletion_writes(&left)?);
         for step in diff_writes(None, &contest) {
             tx.write_all(step);
         }
@@ -324,17 +326,17 @@ fn with_suffix(name: &str) -> ContestId {
 
 /// Returns the writes that delete what belonged to a contest.
 fn deletions(records: &Records, id: &ContestId) -> Result<Vec<Write>, RecordError> {
-    let mut all = records.deletions(&CONTEST_PARTS.with_prefix([id]))?;
+    let mut all = records.deletion_writes(&CONTEST_PARTS.with_prefix([id]))?;
     // The state of the file keeps an unchanged file from creating the contest again.
-    let file = FILE_STATES.key([id]);
+    let file = APPLIED_FILE_VERSION_RECORDS.key([id]);
     all.retain(|it| it.key != file.text);
-    all.extend(records.deletions(&MESSAGES.with_prefix([id]))?);
-    all.extend(records.deletions(&DELIVERED_BALLOONS.with_prefix([id]))?);
-    all.extend(records.deletions(&LOGOS.with_prefix([id]))?);
-    all.extend(records.deletions(&RESERVED_TRIES.with_prefix([id]))?);
+    all.extend(records.deletion_writes(&MESSAGES.with_prefix([id]))?);
+    all.extend(records.deletion_writes(&DELIVERED_BALLOONS.with_prefix([id]))?);
+    all.extend(records.deletion_writes(&LOGOS.with_prefix([id]))?);
+    all.extend(records.deletion_writes(&RESERVED_TRIES.with_prefix([id]))?);
     // A pause that stayed would hold its submissions forever.
-    all.extend(records.deletions(&PAUSES.with_prefix([id]))?);
-    all.extend(records.deletions(&PENALTIES.with_prefix([id]))?);
-    all.extend(records.deletions(&DECIDED_RESULTS.with_prefix([id]))?);
+    all.extend(records.deletion_writes(&JUDGING_PAUSE_RECORDS.with_prefix([id]))?);
+    all.extend(records.deletion_writes(&PENALTY_RECORDS.with_prefix([id]))?);
+    all.extend(records.deletion_writes(&JURY_DECIDED_RESULT_RECORDS.with_prefix([id]))?);
     Ok(all)
 }

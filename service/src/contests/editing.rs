@@ -296,7 +296,7 @@ impl Service {
                 edit.tx.add_read_dependency(teams)?;
             }
         }
-        edit.new.update_overtime();
+        edit.new.update_longest_extra_time();
         let boards = Arc::clone(&self.contests.boards);
         let old = Arc::clone(&edit.old);
         let new = edit.new.clone();
@@ -371,7 +371,7 @@ impl Service {
             }
             if listed
                 .id
-                .split()
+                .split_tenant_and_name()
                 .is_some_and(|(owner, _)| owner == OPERATOR_TENANT)
             {
                 listed.id = id;

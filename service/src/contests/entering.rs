@@ -93,11 +93,11 @@ impl Service {
             let detail = format!("problem {} ({})", submission.problem_name(), submission.id);
             let subject = Subject::Contest(&contest.id);
             audit::note(&self.contests.records, caller, subject, "submit", &detail).await;
-        } else if contest.would_register(team) {
+        } else if contest.would_auto_register(team) {
             if self
                 .contests
                 .registry
-                .with_unstored_changes()
+                .contests_with_unstored_file_changes()
                 .contains(&contest.id)
             {
                 self.store_file(&contest.id).await?;
@@ -116,7 +116,7 @@ impl Service {
         let mut tx = self.begin_in(id, &[Part::Teams]).await?;
         let contest = self.find_contest(id);
         self.may_take_part(caller, submission)?;
-        if let Some(contest) = contest.filter(|it| it.would_register(team)) {
+        if let Some(contest) = contest.filter(|it| it.would_auto_register(team)) {
             check_provisional(&contest)?;
             let team = contest
                 .teams
@@ -136,7 +136,7 @@ impl Service {
         detail: &str,
     ) {
         let owner = self.owner_of(id);
-        let detail = format!("{} {detail}", id.name_for(owner));
+        let detail = format!("{} {detail}", id.name_seen_by_tenant(owner));
         if caller.tenant.name().is_some() {
             audit::add(tx, caller, Subject::Tenant(owner), action, &detail);
         }
@@ -185,8 +185,8 @@ impl Service {
         let of_problem = package.as_ref().and_then(|it| it.languages.as_deref());
         let is_used = |name: &String| {
             catalogue.get(name).is_some_and(|it| {
-                let selected =
-                    catalogue.selected_environment(of_problem.unwrap_or_default(), it.base_id());
+                let selected = catalogue
+                    .selected_environment(of_problem.unwrap_or_default(), it.base_language_id());
                 it.id == used || selected.is_some_and(|it| it.id == used)
             })
         };

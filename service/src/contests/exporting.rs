@@ -176,7 +176,7 @@ impl Service {
         self.with_history(id, move |contest, history| {
             let freeze_notice = contest.schedule.freeze_notice(at).filter(|_| is_frozen);
             Results {
-                supplement: history.supplement(),
+                supplement: history.event_feed_supplement(),
                 rows: history.public_rows(freeze_notice.is_none()),
                 freeze_notice,
                 is_for_public: is_frozen,

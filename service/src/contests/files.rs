@@ -18,12 +18,17 @@ impl Service {
     /// Stores the changes of all files, and retries until that has succeeded.
     pub async fn store_contest_files(&self) {
         let mut is_first = true;
-        while !self.contests.registry.with_unstored_changes().is_empty() {
+        while !self
+            .contests
+            .registry
+            .contests_with_unstored_file_changes()
+            .is_empty()
+        {
             if !std::mem::replace(&mut is_first, false) {
                 tokio::time::sleep(RETRY_INTERVAL).await;
             }
-            for id in self.contests.registry.with_unstored_changes() {
-                if self.access().catch_up().await.is_err() {
+            for id in self.contests.registry.contests_with_unstored_file_changes() {
+                if self.access().wait_for_cluster_changes().await.is_err() {
                     break;
                 }
                 if let Err(error) = self.store_file(&id).await {
@@ -36,13 +41,13 @@ impl Service {
     /// Stores the changes of one contest's file, if there are any.
     pub(super) async fn store_file(&self, id: &ContestId) -> Result<(), Refusal> {
         let registry = &self.contests.registry;
-        if registry.file_writes(id)?.is_none() {
+        if registry.writes_for_contest_file_changes(id)?.is_none() {
             return Ok(());
         }
         retrying(|| async {
             let aggregates = [Aggregate::contest(id), Part::Teams.of(id)];
             let mut tx = self.contests.records.begin(aggregates).await?;
-            let Some(steps) = registry.file_writes(id)? else {
+            let Some(steps) = registry.writes_for_contest_file_changes(id)? else {
                 return Ok(());
             };
             let detail = match registry.files().valid.get(id) {
@@ -56,7 +61,7 @@ impl Service {
             }
             without_hook(tx.commit()).await?;
             // This marks the file as stored.
-            registry.file_writes(id)?;
+            registry.writes_for_contest_file_changes(id)?;
             Ok(())
         })
         .await

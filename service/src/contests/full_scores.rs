@@ -22,7 +22,7 @@ impl<'a> FullScores<'a> {
         let judged = service
             .contests
             .boards
-            .inspect(&contest.id, |it| it.scales(view));
+            .with_scoreboard(&contest.id, |it| it.score_scales(view));
         let mut judged = judged.unwrap_or_default();
         if contest.schedule.final_entries.is_none() {
             // Scores without a maximum may be those of a problem that an older release has deleted.

@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use contests::imports::{ExistingRoster, Import, ImportDiagnostics, Layout, Overrides};
+use contests::imports::{ExistingRoster, Import, ImportDiagnostics, Overrides, SheetLayout};
 use contests::{Contest, ContestBody};
 use futures_util::future::{join_all, try_join_all};
 use judging::ids::ContestId;
@@ -45,7 +45,7 @@ pub enum ImportSource {
     /// A `contest.yaml` or `contest.json`.
     File(Vec<u8>),
     /// A spreadsheet with teams for this contest.
-    Sheet(ContestId, Vec<u8>, Layout),
+    Sheet(ContestId, Vec<u8>, SheetLayout),
 }
 
 /// How it is imported.
@@ -56,7 +56,7 @@ pub struct ImportOptions {
     pub passwords: Passwords,
     /// Whether a package may replace a problem that is not in the contest yet.
     pub replace_problems: bool,
-    pub problems: crate::problems::ImportChoices,
+    pub problems: crate::problems::ProblemImportOptions,
     pub tenant: Option<String>,
     pub overrides: Overrides,
 }

@@ -13,7 +13,7 @@ use contests::Contest;
 use judging::ids::{ContestId, SubmissionId, TeamId, TenantId, Timestamp};
 use judging::submissions::{Extras, Priority, Submission};
 use serde::{Deserialize, Serialize};
-use store::{Filter, Page, State, SubmissionView as Stored};
+use store::{SubmissionFilter, SubmissionListPage, SubmissionState, SubmissionView as Stored};
 use utoipa::ToSchema;
 use uuid::Uuid;
 
@@ -83,10 +83,10 @@ impl Service {
             .tenant
             .name()
             .map(|_| TenantId::named(&contest.tenant));
-        let filter = Filter {
+        let filter = SubmissionFilter {
             tenant,
             standalone_runs: Some(false),
-            ..Filter::default()
+            ..SubmissionFilter::default()
         };
         let before = pager.after;
         let limit = pager.limit;
@@ -168,7 +168,7 @@ impl Service {
     fn search_late(
         &self,
         contest: &Contest,
-        filter: &Filter,
+        filter: &SubmissionFilter,
         mut before: Option<u64>,
         limit: usize,
     ) -> Result<(Vec<LateSubmission>, Option<u64>), Refusal> {
@@ -195,8 +195,15 @@ impl Service {
     }
 
     /// Returns a batch of a tenant's submissions together with those that are held for its jury.
-    fn with_held(&self, filter: &Filter, before: Option<u64>) -> Result<Page, Refusal> {
-        let mut page = self.contests.store.list(filter, before, BATCH)?;
+    fn with_held(
+        &self,
+        filter: &SubmissionFilter,
+        before: Option<u64>,
+    ) -> Result<SubmissionListPage, Refusal> {
+        let mut page = self
+            .contests
+            .store
+            .list_submissions(filter, before, BATCH)?;
         let tenant = Some(
             filter
                 .tenant
@@ -204,8 +211,8 @@ impl Service {
                 .unwrap_or_else(|| "".into())
                 .for_reruns(),
         );
-        let held = self.contests.store.list(
-            &Filter {
+        let held = self.contests.store.list_submissions(
+            &SubmissionFilter {
                 tenant,
                 ..filter.clone()
             },
@@ -240,7 +247,7 @@ impl Service {
             || one.tenant.name_or_operator() == contest.tenant && !one.tenant.is_for_reruns())
             && !one.is_standalone_run()
             && !one.extras.samples_only
-            && self.contests.library.is_for_current_incarnation(one)
+            && self.contests.library.is_for_current_problem_with_id(one)
             && !store.is_erased(one)?;
         let team = match &one.contest {
             _ if !is_candidate => None,
@@ -275,8 +282,8 @@ impl Service {
             received_at: iso(at),
             late_seconds: u64::try_from(at.0 - end.0).unwrap_or(0).div_ceil(1000),
             verdict: match &found.state {
-                State::Judged(summary) => Some(summary.verdict.code().to_owned()),
-                State::Queued | State::Judging { .. } => None,
+                SubmissionState::Judged(summary) => Some(summary.verdict.code().to_owned()),
+                SubmissionState::Queued | SubmissionState::Judging { .. } => None,
             },
             admitted_as: store.has_submission(copy)?.then(|| copy.to_string()),
         };
@@ -285,7 +292,7 @@ impl Service {
 }
 
 /// Returns the cursor of the next page, unless this one lies before the start of the contest.
-fn next_since_start(page: &Page, contest: &Contest) -> Option<u64> {
+fn next_since_start(page: &SubmissionListPage, contest: &Contest) -> Option<u64> {
     let newest = page.items.iter().map(|it| it.submission.received_at).max();
     page.next
         .filter(|_| newest.is_none_or(|at| at >= contest.schedule.start))

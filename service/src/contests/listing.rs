@@ -97,7 +97,9 @@ impl Service {
         let pager = page.to_pager::<(i64, ContestId)>(name)?;
         let key = |it: &&Arc<Contest>| (it.schedule.start.0 * sign, it.id.clone());
         let page = if matches!(query.order, ContestOrder::Id) {
-            let later = contests.by_id.after(pager.after.as_ref().map(|it| &it.1));
+            let later = contests
+                .by_id
+                .iter_after(pager.after.as_ref().map(|it| &it.1));
             pager.page_of(later.map(|it| it.1).filter(is_listed), key)
         } else {
             let order = if sign < 0 {
@@ -105,7 +107,7 @@ impl Service {
             } else {
                 &contests.earliest_first
             };
-            let later = order.after(pager.after.as_ref());
+            let later = order.iter_after(pager.after.as_ref());
             pager.page_of(later.map(|it| it.1).filter(is_listed), key)
         };
         let page = page.map(|it| self.contest_view(caller, it, form));
@@ -188,7 +190,7 @@ impl Service {
             Some(ids) => {
                 pager.page_of_unsorted(ids.iter().filter_map(|id| view(all.get(id)?)), key)
             }
-            None => pager.page_of(all.after(pager.after.as_ref()).filter_map(view), key),
+            None => pager.page_of(all.iter_after(pager.after.as_ref()).filter_map(view), key),
         };
         Ok(TeamList {
             teams: page.items,

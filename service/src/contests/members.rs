@@ -3,7 +3,7 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use contests::records::MEMBERS;
+use contests::records::TEAM_MEMBER_RECORDS;
 use judging::ids::{ContestId, TeamId};
 use judging::records::Aggregate;
 use serde::{Deserialize, Serialize};
@@ -97,7 +97,7 @@ impl Service {
             let (account, role) = self
                 .access()
                 .managed_member(caller, &contest.tenant, name)?;
-            let key = MEMBERS.key([id, &account]);
+            let key = TEAM_MEMBER_RECORDS.key([id, &account]);
             let action = match (change, contest.teams.members.get(&account) == Some(team)) {
                 (MemberChange::Add, true) => return Ok(()),
                 (MemberChange::Add, false) if !matches!(role, Role::User | Role::Team) => {

@@ -24,7 +24,7 @@ pub(crate) fn missing_files(
 ) -> Result<BTreeMap<ContestId, BTreeSet<String>>, RecordError> {
     let prefix = MISSING_FILES.all();
     let mut reports = BTreeMap::<_, BTreeSet<_>>::new();
-    for (key, _) in records.all(&prefix)? {
+    for (key, _) in records.all_with_prefix(&prefix)? {
         if let Some((contest, gateway)) = key[prefix.text.len()..].split_once('/') {
             let gateways = reports.entry(ContestId::from(contest)).or_default();
             gateways.insert(gateway.to_owned());
@@ -35,7 +35,7 @@ pub(crate) fn missing_files(
 
 impl Service {
     /// Reports for the gateway with this name. Runs forever.
-    pub async fn report_missing_files(&self, gateway: &str) {
+    pub async fn report_missing_contest_files(&self, gateway: &str) {
         let mut unreported = self.contests.registry.files().removed.clone();
         let mut last_seen = None;
         loop {
@@ -65,7 +65,7 @@ impl Service {
         gateway: &str,
         unreported: &mut BTreeSet<ContestId>,
     ) -> Result<(), Refusal> {
-        self.access().catch_up().await?;
+        self.access().wait_for_cluster_changes().await?;
         let records = &self.contests.records;
         let files = self.contests.registry.files();
         for id in &*unreported {
@@ -87,7 +87,7 @@ impl Service {
                 (false, true) if reports.gateways.is_subset(&reporters) => {
                     self.contests.registry.note_removed_file(id.clone());
                     self.store_file(&id).await?;
-                    let all = records.deletions(&MISSING_FILES.with_prefix([&id]))?;
+                    let all = records.deletion_writes(&MISSING_FILES.with_prefix([&id]))?;
                     records.write_all(all).await?;
                 }
                 (false, true) => {}

@@ -76,7 +76,11 @@ impl Service {
             let id = self.listed_problem(contest, &listed.id);
             let package = self.listed_package(caller, contest, &listed.id);
             let package = package.as_deref();
-            let totals = table.standings.totals().nth(index).filter(|_| has_totals);
+            let totals = table
+                .standings
+                .problem_totals()
+                .nth(index)
+                .filter(|_| has_totals);
             ProblemSummary {
                 id: listed.id.to_string(),
                 problem_id: self.absolute_id(&id),

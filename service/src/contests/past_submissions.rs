@@ -11,7 +11,7 @@ use crate::{AcceptedSubmission, Caller, Draft, Refusal, Scope, Service};
 
 impl Service {
     /// Accepts a submission to a contest as if it had arrived at the time `at`.
-    pub async fn submit_in_the_past(
+    pub async fn submit_backdated(
         &self,
         caller: &Caller,
         (id, at): (&ContestId, &str),

@@ -6,7 +6,7 @@ mod views;
 use std::sync::Arc;
 
 use actors::scoreboard::Boards;
-use contests::scoreboards::{Change, Row};
+use contests::scoreboards::{Row, ScoreboardEvent};
 use contests::{Contest, ContestBody, ScheduleAction, TeamBody};
 use judging::ids::{ContestId, TeamId};
 use judging::times::parse_human_duration;
@@ -141,7 +141,7 @@ impl Service {
     pub(crate) async fn rows_around(
         &self,
         versions: [Arc<Contest>; 2],
-        changes: Vec<Change>,
+        changes: Vec<ScoreboardEvent>,
     ) -> Result<[Vec<Row>; 2], Refusal> {
         let boards = Arc::clone(&self.contests.boards);
         let id = versions[0].id.clone();
@@ -161,7 +161,7 @@ pub(super) fn edit_warnings(
     let results = || {
         if caller.require_scope(Scope::Read).is_err()
             || !old.may_score_differently(new)
-            || !boards.inspect(&old.id, |it| it.history().is_affected_by_edit(old, new))?
+            || !boards.with_scoreboard(&old.id, |it| it.inputs().is_affected_by_edit(old, new))?
         {
             return Some(Vec::new());
         }
@@ -176,9 +176,9 @@ pub(super) fn edit_warnings(
 fn rows_around(
     boards: &Boards,
     [old, new]: [Arc<Contest>; 2],
-    changes: &[Change],
+    changes: &[ScoreboardEvent],
 ) -> Option<[Vec<Row>; 2]> {
-    let history = boards.inspect(&old.id, |it| it.history().clone())?;
+    let history = boards.with_scoreboard(&old.id, |it| it.inputs().clone())?;
     Some([
         history.clone().rows_after_changes(old, &[]),
         history.rows_after_changes(new, changes),

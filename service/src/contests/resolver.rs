@@ -35,11 +35,15 @@ pub(super) struct AwardView {
 
 impl Service {
     /// Returns the steps of the resolver and the awards.
-    pub async fn resolver(&self, caller: &Caller, id: &ContestId) -> Result<ResolverView, Refusal> {
+    pub async fn resolver_view(
+        &self,
+        caller: &Caller,
+        id: &ContestId,
+    ) -> Result<ResolverView, Refusal> {
         self.staffed(caller, id, Scope::Read)?;
         let now = self.now();
         self.with_history(id, move |contest, history| {
-            let resolution = history.resolve();
+            let resolution = history.plan_resolver_steps();
             ResolverView {
                 scoring: contest.settings.scoring,
                 problems: contest.problems.clone(),
@@ -64,7 +68,7 @@ impl Service {
         let done = self.blocking(move |_| {
             let _turn = turn;
             let found = boards
-                .inspect(&own, |it| it.history().clone())
+                .with_scoreboard(&own, |it| it.inputs().clone())
                 .map(ScoreboardInputs::without_virtual_teams);
             Ok(found.map(|(contest, history)| work(contest, history)))
         });

@@ -16,5 +16,5 @@ pub use self::affiliations::{AffiliationList, AffiliationQuery};
 pub use self::compact::CompactMessage;
 pub use self::document::BoardDocument;
 pub(crate) use self::feed::BoardFeed;
-pub use self::feed::BoardOptions;
+pub use self::feed::ScoreboardSubscriptionOptions;
 pub use self::selection::RowSelection;

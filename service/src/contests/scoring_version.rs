@@ -13,7 +13,7 @@ const INTERVAL: Duration = Duration::from_secs(5);
 impl Service {
     /// Upgrades the upcoming contests. In a cluster it never returns, because an older gateway can
     /// join and create more.
-    pub async fn upgrade_scoring(&self) {
+    pub async fn upgrade_scoring_of_upcoming_contests(&self) {
         loop {
             match self.upgrade_upcoming().await {
                 Ok(()) if !self.is_replica() => return,

@@ -78,8 +78,9 @@ impl Service {
         let boards = Arc::clone(&self.contests.boards);
         let problem = submission.problem.clone();
         let (contest, team) = entrant.clone();
-        let left = self
-            .blocking(move |_| Ok(boards.inspect(&contest, |it| it.tries_left(&team, &problem))));
+        let left = self.blocking(move |_| {
+            Ok(boards.with_scoreboard(&contest, |it| it.tries_left(&team, &problem)))
+        });
         let left = left
             .await?
             .ok_or_else(|| self.no_board(&entrant.0))?

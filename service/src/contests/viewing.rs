@@ -86,7 +86,7 @@ impl Service {
         let is_staff = caller.is_staff_of(contest);
         let sees_others = caller.sees_scoreboard(contest, self.now());
         let listed = match sees_others && !form.summary {
-            true => all.in_order(),
+            true => all.in_insertion_order(),
             false => Vec::from_iter(own),
         };
         view.teams.extend(

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use contests::scoreboards::Change;
+use contests::scoreboards::ScoreboardEvent;
 use contests::{Contest, ContestBody, Phase};
 use judging::codes::Code;
 use judging::definitions::Visibility;
@@ -35,7 +35,7 @@ impl Requested {
     pub(crate) fn by(body: &ContestBody, tenant: &str) -> Self {
         let exact = body.problems.iter().flatten().filter_map(|entry| {
             let id = ProblemId::from(entry.id.trim());
-            let (owner, name) = id.split()?;
+            let (owner, name) = id.split_tenant_and_name()?;
             [OPERATOR_TENANT, tenant]
                 .contains(&owner)
                 .then(|| ProblemId::of_tenant(owner, name))
@@ -55,11 +55,11 @@ impl Service {
         let deleted = || {
             ProblemId(format!(
                 "{}@deleted",
-                library.submission_problem_id(contest, name)
+                library.problem_id_in_submissions(contest, name)
             ))
         };
         library
-            .contest_problem_id(contest, name)
+            .contest_problem_id_unless_deleted(contest, name)
             .unwrap_or_else(deleted)
     }
 
@@ -72,7 +72,10 @@ impl Service {
     ) -> Option<Arc<ProblemPackage>> {
         self.package(
             caller,
-            &self.identities.library.contest_problem_id(contest, name)?,
+            &self
+                .identities
+                .library
+                .contest_problem_id_unless_deleted(contest, name)?,
         )
     }
 
@@ -160,16 +163,16 @@ impl Service {
         let exact = requested
             .exact
             .iter()
-            .find(|it| it.name_for(&new.tenant) == name.as_str())
+            .find(|it| it.name_seen_by_tenant(&new.tenant) == name.as_str())
             .cloned();
         let Some(old) = old else {
-            return exact.or_else(|| library.contest_problem_id(new, name));
+            return exact.or_else(|| library.contest_problem_id_unless_deleted(new, name));
         };
-        let default = library.resolve_for(&new.tenant, name);
+        let default = library.resolve_name_for_tenant(&new.tenant, name);
         if !old.has_problem(name) {
             return exact.or(Some(default));
         }
-        match library.contest_problem_id(old, name) {
+        match library.contest_problem_id_unless_deleted(old, name) {
             Some(current) => exact.filter(|it| *it != current),
             // Clients repeat the whole list to change a label. After the start, that must not
             // publish the next problem with a deleted one's id.
@@ -189,7 +192,11 @@ impl Service {
         id: &ProblemId,
     ) -> Result<(), Refusal> {
         let parts = &self.identities;
-        let is_same = parts.library.contest_problem_id(contest, name).as_ref() == Some(id);
+        let is_same = parts
+            .library
+            .contest_problem_id_unless_deleted(contest, name)
+            .as_ref()
+            == Some(id);
         if is_same || !last_attempts(&parts.store, &contest.id, &contest.tenant)?.contains_key(name)
         {
             return Ok(());
@@ -208,14 +215,14 @@ pub(super) fn last_attempts(
     tenant: &str,
 ) -> Result<BTreeMap<ProblemId, Attempt>, StoreError> {
     let mut all = Vec::new();
-    for entry in store.contest_entries(contest)? {
+    for entry in store.contest_submission_summaries(contest)? {
         all.push((
             entry.team,
             (entry.received_at, entry.submission, entry.problem),
         ));
     }
-    for change in store.scoreboard_changes_of_deleted(contest)? {
-        if let Change::Submitted {
+    for change in store.scoreboard_changes_of_deleted_submissions(contest)? {
+        if let ScoreboardEvent::Submitted {
             submission,
             team,
             problem,
@@ -230,7 +237,10 @@ pub(super) fn last_attempts(
     all.sort_unstable_by_key(|(_, it)| (it.0, it.1));
     let mut last = BTreeMap::new();
     for (_, attempt) in all {
-        last.insert(ProblemId::from(attempt.2.name_for(tenant)), attempt);
+        last.insert(
+            ProblemId::from(attempt.2.name_seen_by_tenant(tenant)),
+            attempt,
+        );
     }
     Ok(last)
 }

@@ -9,13 +9,13 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use actors::problems::VersionState;
-use contests::records::BINDINGS;
+use contests::records::PROBLEM_BINDING_RECORDS;
 use contests::{Contest, Phase};
 use judging::definitions::Visibility;
-use judging::identities::{NameHolder, PROBLEM_HOLDERS, ProblemBinding};
+use judging::identities::{NameHolder, PROBLEM_ID_HOLDER_RECORDS, ProblemBinding};
 use judging::ids::{ContestId, ProblemId, SubmissionId, Timestamp};
 use judging::records::Aggregate;
-use store::Filter;
+use store::SubmissionFilter;
 use store::records::without_hook;
 
 use super::listing::{Attempt, last_attempts};
@@ -31,14 +31,14 @@ const PAGE: usize = 200;
 
 impl Service {
     /// Migrates as soon as that is possible, and returns when it is done.
-    pub async fn bind_identities(&self) {
-        while !self.try_to_bind_identities().await {
+    pub async fn migrate_identities(&self) {
+        while !self.try_migrate_identities().await {
             tokio::time::sleep(INTERVAL).await;
         }
     }
 
     /// Migrates if that is possible now. Returns whether it is done.
-    pub async fn try_to_bind_identities(&self) -> bool {
+    pub async fn try_migrate_identities(&self) -> bool {
         if let Err(error) = self.prepare_identities().await {
             tracing::debug!(%error, "the identities are not bound yet");
         }
@@ -57,7 +57,7 @@ impl Service {
 
     async fn migrate(&self) -> Result<(), Refusal> {
         let parts = &self.identities;
-        self.access().catch_up().await?;
+        self.access().wait_for_cluster_changes().await?;
         let mut ids = parts.library.with_inventory(|all| {
             let deleted = all
                 .entries()
@@ -67,7 +67,11 @@ impl Service {
         ids.dedup();
         let mut deletions = BTreeMap::new();
         for id in &ids {
-            if parts.records.get(&PROBLEM_HOLDERS.key([id]))?.is_some() {
+            if parts
+                .records
+                .get(&PROBLEM_ID_HOLDER_RECORDS.key([id]))?
+                .is_some()
+            {
                 continue;
             }
             let owner = self.owner_of(id);
@@ -75,7 +79,7 @@ impl Service {
                 deletions.insert(owner, self.last_actions(owner, "problem.delete").await?);
             }
             let deleted_at = deletions[owner]
-                .get(&format!("{} all versions", id.name_for(owner)))
+                .get(&format!("{} all versions", id.name_seen_by_tenant(owner)))
                 .copied();
             retrying(|| self.migrate_problem(id, deleted_at)).await?;
         }
@@ -94,7 +98,7 @@ impl Service {
         deleted_at: Option<Timestamp>,
     ) -> Result<(), Refusal> {
         let parts = &self.identities;
-        let key = PROBLEM_HOLDERS.key([id]);
+        let key = PROBLEM_ID_HOLDER_RECORDS.key([id]);
         let mut tx = parts.records.begin([Aggregate::problem(id)]).await?;
         if parts.records.get(&key)?.is_some() {
             return Ok(());
@@ -124,14 +128,14 @@ impl Service {
         id: &ProblemId,
         deleted_at: Timestamp,
     ) -> Result<bool, Refusal> {
-        let filter = Filter {
+        let filter = SubmissionFilter {
             problem: Some(id.clone()),
-            ..Filter::default()
+            ..SubmissionFilter::default()
         };
         let last = self.blocking(move |store| {
             let mut before = None;
             loop {
-                let page = store.list(&filter, before, PAGE)?;
+                let page = store.list_submissions(&filter, before, PAGE)?;
                 let found = page
                     .items
                     .iter()
@@ -155,7 +159,7 @@ impl Service {
         Ok(used.is_some_and(|hash| {
             self.identities
                 .library
-                .with_inventory(|it| it.has(id, hash))
+                .with_inventory(|it| it.has_version(id, hash))
         }))
     }
 
@@ -185,8 +189,10 @@ impl Service {
             .iter()
             .filter(|it| !contest.bindings.contains_key(*it))
         {
-            let today =
-                self.binding_of(contest, &parts.library.resolve_for(&contest.tenant, name))?;
+            let today = self.binding_of(
+                contest,
+                &parts.library.resolve_name_for_tenant(&contest.tenant, name),
+            )?;
             let judged = attempts
                 .get(name)
                 .map(|it| self.judged_against(contest, it))
@@ -224,7 +230,7 @@ impl Service {
                 );
             }
             if binding.incarnation.is_some() {
-                tx.set(&BINDINGS.key([id, name]), &binding);
+                tx.set(&PROBLEM_BINDING_RECORDS.key([id, name]), &binding);
             }
         }
         tx.commit().await?;

@@ -3,13 +3,13 @@
 
 use std::sync::Arc;
 
-use contests::records::BINDINGS;
+use contests::records::PROBLEM_BINDING_RECORDS;
 use contests::{Contest, Phase};
 use judging::definitions::Visibility;
-use judging::identities::{PROBLEM_HOLDERS, ProblemBinding};
+use judging::identities::{PROBLEM_ID_HOLDER_RECORDS, ProblemBinding};
 use judging::ids::ProblemId;
 use judging::records::Aggregate;
-use store::Filter;
+use store::SubmissionFilter;
 use store::records::Transaction;
 
 use super::listing::last_attempts;
@@ -26,11 +26,15 @@ impl Service {
         let parts = &self.identities;
         let now = self.now();
         let holder = parts.store.problem_id_holder(id)?;
-        let filter = Filter {
+        let filter = SubmissionFilter {
             problem: Some(id.clone()),
-            ..Filter::default()
+            ..SubmissionFilter::default()
         };
-        let mut was_used = !parts.store.list(&filter, None, 1)?.items.is_empty();
+        let mut was_used = !parts
+            .store
+            .list_submissions(&filter, None, 1)?
+            .items
+            .is_empty();
         // An upload can stand in for a configured directory that is broken, or that is gone while
         // a contest needs it.
         let mut is_repair = parts
@@ -51,7 +55,7 @@ impl Service {
             }
         }
         if was_used && !is_repair {
-            tx.set(&PROBLEM_HOLDERS.key([id]), &holder.successor(now));
+            tx.set(&PROBLEM_ID_HOLDER_RECORDS.key([id]), &holder.successor(now));
         }
         Ok(warnings)
     }
@@ -66,7 +70,7 @@ impl Service {
         id: &ProblemId,
         asked: Option<Visibility>,
     ) -> Result<String, Refusal> {
-        let name = ProblemId::from(id.name_for(&contest.tenant));
+        let name = ProblemId::from(id.name_seen_by_tenant(&contest.tenant));
         let store = &self.identities.store;
         let would_leak = asked == Some(Visibility::Private) && contest.is_open(self.now());
         let effect = if contest.file.is_none()
@@ -86,7 +90,10 @@ impl Service {
     pub(crate) fn end_identity(&self, tx: &mut Transaction, id: &ProblemId) -> Result<(), Refusal> {
         self.bind_references(tx, id)?;
         let holder = self.identities.store.problem_id_holder(id)?;
-        tx.set(&PROBLEM_HOLDERS.key([id]), &holder.successor(self.now()));
+        tx.set(
+            &PROBLEM_ID_HOLDER_RECORDS.key([id]),
+            &holder.successor(self.now()),
+        );
         Ok(())
     }
 
@@ -101,7 +108,7 @@ impl Service {
         let mut upcoming = 0;
         let now = self.now();
         for (contest, binding) in self.bind_references(tx, id)? {
-            let name = ProblemId::from(id.name_for(&contest.tenant));
+            let name = ProblemId::from(id.name_seen_by_tenant(&contest.tenant));
             let is_borrowed = contest.problem_entry(id).is_some_and(|it| !it.is_granted)
                 && self.listed_problem(&contest, &name) == *id
                 && (binding.lent || self.is_offered_to(&contest.tenant, id));
@@ -130,7 +137,7 @@ impl Service {
             return Ok(());
         }
         for (contest, binding) in self.bind_references(tx, id)? {
-            let name = ProblemId::from(id.name_for(&contest.tenant));
+            let name = ProblemId::from(id.name_seen_by_tenant(&contest.tenant));
             if !binding.lent
                 && is_unfinished(&contest)
                 && contest.has_problem(id)
@@ -164,14 +171,14 @@ impl Service {
         let all = parts.registry.current();
         let mut found = Vec::new();
         for contest in all.by_id.values().chain(all.withheld.values()) {
-            let name = ProblemId::from(id.name_for(&contest.tenant));
+            let name = ProblemId::from(id.name_seen_by_tenant(&contest.tenant));
             match contest.bindings.get(&name) {
                 None if !contest.has_problem(id) => {}
                 Some(known) if known.incarnation.is_some() => {
                     found.push((Arc::clone(contest), known.clone()))
                 }
                 _ => {
-                    let meant = parts.library.submission_problem_id(contest, &name);
+                    let meant = parts.library.problem_id_in_submissions(contest, &name);
                     let mut binding = self.binding_of(contest, &meant)?;
                     if binding.incarnation.is_some() || contest.schedule.finalised.is_some() {
                         binding.incarnation =
@@ -202,7 +209,7 @@ impl Service {
         if !all.get(id).or(all.withheld.get(id)).is_some_and(is_same) {
             return Err(Refusal::Contended);
         }
-        tx.set(&BINDINGS.key([id, name]), binding);
+        tx.set(&PROBLEM_BINDING_RECORDS.key([id, name]), binding);
         Ok(())
     }
 }

@@ -1,6 +1,6 @@
 //! Reports what the migration to identities has found.
 
-use judging::identities::PROBLEM_HOLDERS;
+use judging::identities::PROBLEM_ID_HOLDER_RECORDS;
 use judging::records::{CONTEST, RecordType};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -58,7 +58,7 @@ impl Service {
                 differences.extend(found.into_iter().map(|it| it.1));
             }
         }
-        for (id, holder) in self.records_below(PROBLEM_HOLDERS.all()).await? {
+        for (id, holder) in self.records_below(PROBLEM_ID_HOLDER_RECORDS.all()).await? {
             let id = id.as_str().into();
             if holder.migrated && caller.is_of(self.owner_of(&id)) {
                 reused_ids.push(ReusedId {

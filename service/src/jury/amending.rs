@@ -3,14 +3,14 @@
 use std::sync::Arc;
 
 use contests::Contest;
-use contests::scoreboards::Change;
+use contests::scoreboards::ScoreboardEvent;
 use judging::amendments::{Action, Amendment, CurrentJudgement};
 use judging::audiences::Audience;
 use judging::ids::{JudgementId, ProblemId, SubmissionId};
 use judging::records::Aggregate;
 use judging::tenants::OPERATOR_TENANT;
 use judging::verdicts::Verdict;
-use store::{State, SubmissionView as Stored};
+use store::{SubmissionState, SubmissionView as Stored};
 
 use super::views::rejudgings::{GenerationView, Generations};
 use crate::paging::PageQuery;
@@ -69,7 +69,7 @@ impl Service {
     pub(super) async fn changes_by(
         &self,
         amendments: Vec<Amendment>,
-    ) -> Result<Vec<Change>, Refusal> {
+    ) -> Result<Vec<ScoreboardEvent>, Refusal> {
         let boards = Arc::clone(&self.jury.boards);
         self.blocking(move |_| boards.changes_from_amendments(&amendments))
             .await
@@ -109,7 +109,7 @@ impl Service {
     }
 
     /// Lists the generations of a submission. A frozen one has none.
-    pub async fn generations(
+    pub async fn list_judgement_generations(
         &self,
         caller: &Caller,
         id: SubmissionId,
@@ -119,7 +119,9 @@ impl Service {
         let (found, visibility) = self.find(caller, id)?;
         let pager = page.to_pager::<usize>("judgements")?;
         let mut judgements = Vec::new();
-        if !matches!(found.state, State::Judged(_)) || found.submission.is_standalone_run() {
+        if !matches!(found.state, SubmissionState::Judged(_))
+            || found.submission.is_standalone_run()
+        {
             return Ok(Generations {
                 judgements,
                 next_cursor: None,
@@ -131,7 +133,7 @@ impl Service {
             let page = pager.page_by_position(0..=amendments.len());
             for count in page.items {
                 let current = CurrentJudgement::of(id, &amendments[..count]);
-                let Some(summary) = store.summary_of(&current)? else {
+                let Some(summary) = store.verdict_summary_of(&current)? else {
                     continue;
                 };
                 let cause = amendments[..count].last();
@@ -168,8 +170,8 @@ impl Service {
         caller.require_scope(Scope::Read)?;
         let (found, visibility) = self.find(caller, judgement.submission)?;
         let found = match found.state {
-            State::Judged(_) => self.jury.store.submission_view_at(judgement)?,
-            State::Queued | State::Judging { .. } => None,
+            SubmissionState::Judged(_) => self.jury.store.submission_view_at(judgement)?,
+            SubmissionState::Queued | SubmissionState::Judging { .. } => None,
         };
         let found = found.ok_or(Refusal::NoSuch("judgement"))?;
         let view = self.shown(found, visibility.audience).await?;

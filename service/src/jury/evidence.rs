@@ -15,7 +15,7 @@ use judging::ids::{ContentHash, JudgementId, SubmissionId};
 use judging::judgements::VerdictReport;
 use judging::packages::ProblemPackage;
 use judging::submissions::Submission;
-use store::State;
+use store::SubmissionState;
 
 pub use self::testcases::TestcaseFile;
 use crate::{Caller, Refusal, Scope, Service};
@@ -64,8 +64,8 @@ impl Service {
         }
         caller.require_scope(scope)?;
         let judgement = match (generation, found.state) {
-            (None, State::Judged(summary)) => summary.judgement,
-            (None | Some(1), State::Queued | State::Judging { .. }) => {
+            (None, SubmissionState::Judged(summary)) => summary.judgement,
+            (None | Some(1), SubmissionState::Queued | SubmissionState::Judging { .. }) => {
                 return Err(Refusal::Conflict(
                     "this submission has no verdict yet".to_owned(),
                 ));
@@ -87,7 +87,7 @@ impl Service {
         let library = self.jury.library.clone();
         let problem = of.submission.problem.clone();
         let hash = of.version()?;
-        if !library.is_for_current_incarnation(&of.submission) {
+        if !library.is_for_current_problem_with_id(&of.submission) {
             return Ok(None);
         }
         match self.await_version(&problem, hash).await {

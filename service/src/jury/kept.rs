@@ -6,7 +6,7 @@
 use std::sync::Arc;
 
 use actors::scoreboard::OutcomeReader;
-use actors::usage::UsageSnapshot;
+use actors::usage::ObjectUsesSnapshot;
 use contests::Contest;
 use contests::kept::KeptResult;
 use judging::ids::{ContestId, SubmissionId};
@@ -20,7 +20,7 @@ use crate::{Caller, Refusal, Service};
 pub(super) struct Deletions {
     store: Store,
     /// `None` unless gateways expire by themselves now.
-    retention: Option<(UsageSnapshot, Policy)>,
+    retention: Option<(ObjectUsesSnapshot, Policy)>,
 }
 
 impl Deletions {
@@ -55,7 +55,7 @@ impl Service {
                 is_replica && !store.expires_only_through_stream()? && !store.is_retention_held();
             let retention = match store.retention_guard().filter(|_| expires_locally) {
                 Some(it) => Some((
-                    UsageSnapshot::read(store, contests)?,
+                    ObjectUsesSnapshot::read(store, contests)?,
                     Policy::read(store, it.periods())?,
                 )),
                 None => None,

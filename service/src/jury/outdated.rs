@@ -9,10 +9,10 @@ use actors::scoreboard::OutcomeReader;
 use contests::{Contest, JURY_TEAM};
 use judging::audiences::Audience;
 use judging::ids::{ContentHash, ContestId, ProblemId, Timestamp};
-use judging::judgements::ScoringBasis;
+use judging::judgements::ScoringSchemeKey;
 use judging::submissions::Submission;
 use judging::verdicts::Verdict;
-use store::{Filter, State, Store, StoreError};
+use store::{Store, StoreError, SubmissionFilter, SubmissionState};
 
 use super::views::rejudgings::{OutdatedGroup, OutdatedVerdicts, RejudgingSelection};
 use crate::problems::blocking;
@@ -79,10 +79,10 @@ impl Service {
         let mut all = Vec::new();
         for listed in &contest.problems {
             let library = self.jury.library.clone();
-            let problem = library.submission_problem_id(contest, &listed.id);
-            let filter = Filter {
+            let problem = library.problem_id_in_submissions(contest, &listed.id);
+            let filter = SubmissionFilter {
                 contest: Some(contest.id.clone()),
-                ..Filter::default()
+                ..SubmissionFilter::default()
             };
             let counted = self.blocking(move |store| {
                 let mut sum = OutdatedCounts::default();
@@ -104,7 +104,7 @@ impl Service {
         id: &ProblemId,
         pages: usize,
     ) -> Result<OutdatedVerdicts, Refusal> {
-        let mut filter = Filter::default();
+        let mut filter = SubmissionFilter::default();
         let mut counts = BTreeMap::<Option<ContestId>, usize>::new();
         caller.narrow(&mut filter)?;
         let sources = (&self.jury.store, &self.jury.library);
@@ -123,7 +123,7 @@ impl Service {
         })?;
         let group = |(contest, submissions): (Option<ContestId>, usize)| {
             let problem = match contest.as_ref().and_then(|id| self.find_contest(id)) {
-                Some(contest) => id.name_for(&contest.tenant).to_owned(),
+                Some(contest) => id.name_seen_by_tenant(&contest.tenant).to_owned(),
                 None => self.shortest_problem_id(caller, id),
             };
             OutdatedGroup::new(contest.as_ref(), &problem, submissions)
@@ -171,7 +171,7 @@ fn tests_of(
     problem: &ProblemId,
     version: Option<ContentHash>,
 ) -> Option<ContentHash> {
-    library.rules_without_substitute(problem, version?)?.tests
+    library.exact_scoring_rules(problem, version?)?.tests
 }
 
 /// Visits the results of a problem that count, newest first, unless none can be doubtful. Returns
@@ -179,7 +179,7 @@ fn tests_of(
 fn scan(
     (store, library): (&Store, &ProblemLibrary),
     problem: &ProblemId,
-    mut filter: Filter,
+    mut filter: SubmissionFilter,
     pages: usize,
     mut visit: impl FnMut(&Submission, OutdatedCounts),
 ) -> Result<bool, StoreError> {
@@ -187,23 +187,23 @@ fn scan(
     let mut outcomes = OutcomeReader::new(library);
     let tests = tests_of(library, problem, in_use);
     // Returns whether a judgement is outdated, and whether its rules are estimated.
-    let mut compare = |basis: ScoringBasis| {
-        let rules = outcomes.rules(problem, Some(basis));
+    let mut compare = |basis: ScoringSchemeKey| {
+        let rules = outcomes.scoring_rules(problem, Some(basis));
         let differs = Some(basis.version) != in_use && (rules.is_estimated || rules.tests != tests);
         (differs && tests.is_some(), rules.is_estimated)
     };
     let mut versions = store.judged_versions(problem)?.into_iter().flatten();
     let at = Timestamp(0);
-    if versions.all(|version| compare(ScoringBasis { version, at }) == (false, false)) {
+    if versions.all(|version| compare(ScoringSchemeKey { version, at }) == (false, false)) {
         return Ok(true);
     }
     (filter.problem, filter.samples_only) = (Some(problem.clone()), Some(false));
     let mut before = None;
     for _ in 0..pages {
-        let page = store.list(&filter, before, PAGE)?;
+        let page = store.list_submissions(&filter, before, PAGE)?;
         for found in &page.items {
             let head = &found.submission;
-            if let State::Judged(it) = &found.state
+            if let SubmissionState::Judged(it) = &found.state
                 && let Some(basis) = it.scoring_basis().filter(|_| !it.ignored)
                 && !head.tenant.is_for_reruns()
                 && head
@@ -215,7 +215,7 @@ fn scan(
                 let was_tested = !it.overridden && it.verdict != Verdict::Ce;
                 let doubts = OutdatedCounts {
                     outdated: usize::from(
-                        differs && was_tested && library.is_for_current_incarnation(head),
+                        differs && was_tested && library.is_for_current_problem_with_id(head),
                     ),
                     estimated: usize::from(is_estimated && it.score.is_some()),
                 };

@@ -19,7 +19,7 @@ use gavel_config::model::Paths;
 use judging::ids::ContentHash;
 use judging::records::PACKAGE;
 use store::{
-    CompactionReport, ExportSink, IntegrityReport, Losses, ObjectTier, Progress, StoppedStore,
+    CompactionReport, ExportSink, IntegrityReport, Losses, ObjectStoreTier, Progress, StoppedStore,
     Store, StoreError,
 };
 
@@ -95,7 +95,10 @@ impl Service {
 
 impl BackupSource {
     /// The data of a server that is not running. No server can start until this is dropped.
-    pub fn of_stopped_server(paths: Paths, tier: Option<ObjectTier>) -> Result<Self, StoreError> {
+    pub fn of_stopped_server(
+        paths: Paths,
+        tier: Option<ObjectStoreTier>,
+    ) -> Result<Self, StoreError> {
         let store = SourceStore::Stopped(StoppedStore::lock(&paths.data)?.with_object_tier(tier));
         Ok(Self { paths, store })
     }
@@ -115,7 +118,7 @@ impl BackupSource {
                 exported => exported?,
             }
         }
-        checked.other_damage = check_other_files(&self.paths.data, progress)?.damage;
+        checked.other_damage = check_files_outside_store(&self.paths.data, progress)?.damage;
         if checked.damage.is_empty() {
             checked
                 .other_damage
@@ -164,7 +167,7 @@ impl BackupSource {
 
     fn keep_packages(&self) -> Option<Arc<()>> {
         match &self.store {
-            SourceStore::Running(_, problems) => problems.pause_removals(),
+            SourceStore::Running(_, problems) => problems.pause_version_file_removal(),
             SourceStore::Stopped(_) => None,
         }
     }
@@ -196,7 +199,7 @@ impl From<Option<IntegrityReport>> for CheckReport {
 }
 
 /// Checks the files outside the store that have checksums, and lists those of uploaded packages.
-pub fn check_other_files(
+pub fn check_files_outside_store(
     data: &Path,
     progress: &dyn Progress,
 ) -> Result<StoredPackages, BackupError> {

@@ -15,7 +15,7 @@ use judging::verdicts::Verdict;
 use sandboxes::languages::Language;
 use uuid::Uuid;
 
-use crate::runs::{Deadline, RunDraft};
+use crate::runs::{RunDeadline, RunDraft};
 use crate::{Caller, Role, Service};
 
 /// Languages that are cheap to judge and usually installed.
@@ -61,7 +61,7 @@ impl Service {
         );
         let mut body = program(&offered.language);
         body.spec.clamp_limits(self.runs().max_limits());
-        let deadline = Deadline::Start(config.timeout.0);
+        let deadline = RunDeadline::Start(config.timeout.0);
         let ran = self
             .runs()
             .submit_and_wait(&caller, RunDraft::new(body), (), deadline)

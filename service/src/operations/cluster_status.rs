@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 
 use cluster::gateway::roster::{
-    KnownGateway, gateways_with_local_expiry, have_commits_started, known_gateways,
+    KnownGateway, cluster_has_written_commit, gateways_with_local_expiry, known_gateways,
 };
 use cluster::gateway::{Announcement, Members};
 use cluster::operating::SILENCE_THRESHOLD_MS;
@@ -79,8 +79,8 @@ impl Service {
         let hosting = self
             .workspaces()
             .directory()
-            .select(|it| (!it.status.has_ended()).then(|| it.head.host.clone()));
-        let instance = Some(members.instance());
+            .filter_map_workspaces(|it| (!it.status.has_ended()).then(|| it.head.host.clone()));
+        let instance = Some(members.process_instance_id());
         let mut receives_own_message = false;
         members.for_each_member(|member| {
             let is_own = member.state.status.as_ref().map(|it| it.instance) == instance;
@@ -115,7 +115,7 @@ impl Service {
             if receives_own_message {
                 status.add_absent(&known, &drained, members.is_discovery_complete());
             }
-            status.commits.started = have_commits_started(records)?;
+            status.commits.started = cluster_has_written_commit(records)?;
             status.check_expiry(records, members)?;
             for (contest, gateways) in crate::contests::missing_files(records)? {
                 let gateways = Vec::from_iter(gateways).join(", ");
@@ -203,7 +203,7 @@ impl ClusterStatus {
     }
 
     /// Returns the last time at which every live gateway had agreed with the others.
-    pub fn last_agreement_time(&self) -> Option<Timestamp> {
+    pub fn last_replica_agreement_time(&self) -> Option<Timestamp> {
         self.with_role(Role::Gateway)
             .map(|it| it.agreement()?.agreed_at)
             .min()?
@@ -237,7 +237,7 @@ impl ClusterStatus {
             }
             for check in status.secret_checks.iter().filter(|it| !it.accepted) {
                 let other = MemberName::new(Role::Gateway, &check.gateway);
-                let setting = check.kind.setting();
+                let setting = check.kind.file_setting_name();
                 if !wrong.contains(&other) {
                     self.warnings
                         .push(format!("{id}: {other} refuses its {setting}"));
@@ -257,7 +257,7 @@ impl ClusterStatus {
                     "gateway {name}: it has version 0.4.0, so each gateway still deletes expired \
                      data by itself; upgrade it or remove it"
                 ));
-            } else if members.has_gateway(&name) {
+            } else if members.is_gateway_live(&name) {
                 self.warn(format!(
                     "gateway {name}: it has version 0.4.0, and cannot follow a cluster whose \
                      upgrade has finished; upgrade it or stop it"

@@ -103,7 +103,7 @@ impl Service {
 /// Looks for unused space once the database has `due_bytes`. Returns the size for the next look.
 fn compact_if_worthwhile(store: &Store, due_bytes: u64) -> Result<u64, StoreError> {
     let is_due = store.bytes_on_disk() >= due_bytes;
-    if store.is_worth_compacting()? || (is_due && store.is_sparse()?) {
+    if store.is_worth_compacting()? || (is_due && store.is_file_mostly_unused()?) {
         store.compact(&())?;
     } else if !is_due {
         return Ok(due_bytes);

@@ -7,7 +7,8 @@ use std::time::Duration;
 use cluster::gateway::Members;
 use cluster::gateway::roster::{forget_gateway, known_gateways};
 use cluster::operating::drains::{
-    DRAIN_LIST_RECORD, DRAIN_ORDER, DrainList, MAX_DRAINED_MEMBERS, MemberName, prune_absent,
+    DRAIN_LIST_RECORD, DRAIN_ORDER_RECORD, DrainList, MAX_DRAINED_MEMBERS, MemberName,
+    prune_absent_judgehosts,
 };
 use cluster::rules::presence::Role;
 use judging::records::Aggregate;
@@ -89,11 +90,11 @@ impl Service {
                 add_audit_entry(&mut tx, caller, action, &member);
             }
             if changed != list.members {
-                let key = DRAIN_ORDER.key([]);
+                let key = DRAIN_ORDER_RECORD.key([]);
                 let mut order = self.operations.records.get(&key)?.unwrap_or_default();
                 order.retain(|it| list.members.contains(it));
                 order.extend(&changed - &list.members);
-                prune_absent(&mut changed, &order, &present);
+                prune_absent_judgehosts(&mut changed, &order, &present);
                 tx.set(&key, &order);
             }
             replace(&mut tx, &list, changed)?;
@@ -119,7 +120,7 @@ impl Service {
     /// Forgets a gateway that is gone, so that the cluster no longer waits for it.
     pub async fn remove_gateway(&self, caller: &Caller, name: &str) -> Result<MemberName, Refusal> {
         let gateway = MemberName::new(Role::Gateway, name);
-        if self.members_to_operate(caller).await?.has_gateway(name) {
+        if self.members_to_operate(caller).await?.is_gateway_live(name) {
             return Err(Refusal::Conflict(format!(
                 "{gateway} is live; stop it, and remove it 15 seconds later"
             )));
@@ -146,13 +147,13 @@ impl Service {
     /// Returns whether this process must leave builds to other judgehosts.
     pub(crate) fn is_host_paused(&self) -> bool {
         let members = self.operations.availability.members.as_ref();
-        members.is_some_and(|it| it.own_status().pause_reason().is_some())
+        members.is_some_and(|it| it.self_check_results().pause_reason().is_some())
     }
 
-    /// See [`Members::begin_build`].
+    /// See [`Members::mark_as_building`].
     pub(crate) fn begin_build(&self) -> Option<Arc<()>> {
         let members = self.operations.availability.members.as_ref();
-        members.map(|it| it.begin_build())
+        members.map(|it| it.mark_as_building())
     }
 
     /// Authorises a command, and waits until this gateway has heard every member.

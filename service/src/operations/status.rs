@@ -28,7 +28,7 @@ impl Service {
         let view = StoreView {
             last_seq: self.operations.log.last_seq(),
             bytes_on_disk: store.bytes_on_disk(),
-            waiting_appends: store.waiting_appends(),
+            waiting_appends: store.queued_request_count(),
             records: store.records_digest().unwrap_or_default(),
         };
         Ok((view, self.operations.reception.gate().status()))

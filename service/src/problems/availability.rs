@@ -19,7 +19,7 @@ const ARRIVAL_TIMEOUT: Duration = Duration::from_secs(3);
 
 impl Service {
     /// Repeats `read` for a short time while it fails because files are on their way.
-    pub async fn retry_while_fetching<T>(
+    pub async fn retry_while_fetching_problem_files<T>(
         &self,
         read: impl Fn() -> Result<T, Refusal>,
     ) -> Result<T, Refusal> {
@@ -31,14 +31,14 @@ impl Service {
         Box::pin(self.repeat_while_arriving(move || ready(read()))).await
     }
 
-    /// Like [`Service::retry_while_fetching`], for an asynchronous attempt.
+    /// Like [`Service::retry_while_fetching_problem_files`], for an asynchronous attempt.
     pub(super) async fn repeat_while_arriving<T, F: Future<Output = Result<T, Refusal>>>(
         &self,
         attempt: impl Fn() -> F,
     ) -> Result<T, Refusal> {
         let deadline = Instant::now() + ARRIVAL_TIMEOUT;
         loop {
-            let changed = self.problems.library.changed();
+            let changed = self.problems.library.wait_for_version_change();
             match attempt().await {
                 Err(Refusal::Problem(ProblemError::Arriving)) if Instant::now() < deadline => {}
                 result => return result,
@@ -63,7 +63,7 @@ impl Service {
         caller: &Caller,
         id: &ProblemId,
     ) -> Result<Option<Arc<ProblemPackage>>, Refusal> {
-        self.retry_while_fetching(|| self.required_package(caller, id))
+        self.retry_while_fetching_problem_files(|| self.required_package(caller, id))
             .await
     }
 
@@ -73,8 +73,10 @@ impl Service {
         id: &ProblemId,
         hash: ContentHash,
     ) -> Result<(), Refusal> {
-        self.retry_while_fetching(|| Ok(self.problems.library.check_files(id, hash)?))
-            .await
+        self.retry_while_fetching_problem_files(|| {
+            Ok(self.problems.library.check_files(id, hash)?)
+        })
+        .await
     }
 
     /// Fails while a problem of a contest is on its way. A lost one does not block the others.

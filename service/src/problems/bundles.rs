@@ -13,7 +13,7 @@ use super::quota::disk_bytes;
 use super::sources::broken;
 use super::uploading::Turn;
 use super::{
-    ConvertedProblem, ImportChoices, PendingVersion, ReceivedArchive, VersionPrecondition,
+    ConvertedProblem, PendingVersion, ProblemImportOptions, ReceivedArchive, VersionPrecondition,
     VersionSource,
 };
 use crate::{Caller, Refusal, Service};
@@ -28,7 +28,7 @@ pub(crate) struct Bundle {
     staged_bytes: u64,
     /// The number of problems so far whose tests must be built.
     jobs: usize,
-    choices: ImportChoices,
+    choices: ProblemImportOptions,
 }
 
 /// A problem of a contest package that differs from the version in use.
@@ -49,7 +49,7 @@ impl Service {
         &self,
         caller: &Caller,
         archive: ReceivedArchive,
-        choices: ImportChoices,
+        choices: ProblemImportOptions,
     ) -> Result<Bundle, Refusal> {
         let failed = |error| Refusal::internal("open an upload", &error);
         let file = File::open(archive.path());

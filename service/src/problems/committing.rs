@@ -6,9 +6,9 @@
 use std::sync::Arc;
 
 use actors::problems::{
-    Entry, RuleWrites, VersionMark, VersionRecord, VersionState, VersionSummary,
+    Entry, ScoringRuleWrites, VersionMark, VersionRecord, VersionState, VersionSummary,
 };
-use cluster::gateway::roster::{have_commits_started, known_gateways};
+use cluster::gateway::roster::{cluster_has_written_commit, known_gateways};
 use judging::definitions::Visibility;
 use judging::ids::{ContentHash, ProblemId};
 use judging::packages::ProblemPackage;
@@ -199,7 +199,7 @@ impl Service {
                 bytes: Some(bytes),
             }),
         });
-        let mut rules = RuleWrites::default();
+        let mut rules = ScoringRuleWrites::default();
         rules.add(id, package);
         for step in rules.steps.into_iter().filter(|_| record.is_some()) {
             tx.write_all(step);
@@ -232,7 +232,7 @@ impl Service {
         let library = &self.problems.library;
         let mut entry = library.next_inventory_entry((id.clone(), hash), fate, self.now());
         // A single server may have the records of a cluster.
-        if self.is_replica() || have_commits_started(&self.problems.records)? {
+        if self.is_replica() || cluster_has_written_commit(&self.problems.records)? {
             entry.mark.number = VersionMark::COMMITTED_MARK_NUMBER;
         }
         Ok(entry)
@@ -304,7 +304,11 @@ impl Service {
     fn is_new_version(&self, held: &HeldVersion) -> bool {
         let id = &held.pending.id;
         let hash = held.package.hash;
-        held.bytes.is_some() && !self.problems.library.with_inventory(|it| it.has(id, hash))
+        held.bytes.is_some()
+            && !self
+                .problems
+                .library
+                .with_inventory(|it| it.has_version(id, hash))
     }
 
     fn is_first_of_tenant(&self, id: &ProblemId) -> bool {

@@ -67,7 +67,10 @@ impl Service {
             && !submission.tenant.is_for_reruns();
         let is_offered = is_practice
             && self.has_failed_testcase_setting(id)?
-            && self.problems.library.is_for_current_incarnation(submission)
+            && self
+                .problems
+                .library
+                .is_for_current_problem_with_id(submission)
             && self.version_in_use(caller, id).is_some()
             && !self.is_hidden_by_mistake(id, now);
         if !is_offered {

@@ -13,7 +13,7 @@ use judging::ids::ProblemId;
 use judging::packages::report::ImportOrigin;
 
 use super::sources::{broken, stem};
-use super::{ImportChoices, ProblemError, ReceivedArchive, VersionSource, blocking};
+use super::{ProblemError, ProblemImportOptions, ReceivedArchive, VersionSource, blocking};
 use crate::{Caller, Refusal, Service};
 
 /// The maximum number of problems in one archive.
@@ -27,16 +27,16 @@ pub enum ArchiveContents {
     /// A package or a plain folder.
     Native(VersionSource),
     /// One or more problems of other systems.
-    Foreign(Vec<ForeignProblem>),
+    Foreign(Vec<ForeignFormatProblem>),
 }
 
 /// A problem of another system in an unpacked archive.
-pub struct ForeignProblem {
+pub struct ForeignFormatProblem {
     /// The id that it will get.
     pub name: String,
     dir: PathBuf,
     settings: Box<ProblemBody>,
-    choices: ImportChoices,
+    choices: ProblemImportOptions,
     archive: Arc<ReceivedArchive>,
     /// A warning about the problems of the archive that are not imported.
     left_out: Option<String>,
@@ -74,12 +74,12 @@ impl Service {
         archive: ReceivedArchive,
         file_name: Option<String>,
         settings: Box<ProblemBody>,
-        choices: ImportChoices,
+        choices: ProblemImportOptions,
     ) -> Result<ArchiveContents, Refusal> {
         let service = Arc::clone(self);
         let caller = caller.clone();
         blocking(move || {
-            refuse_fps(&archive.head(HEAD_BYTES)?)?;
+            reject_free_problem_set_xml(&archive.head(HEAD_BYTES)?)?;
             let layout = service.unpack(&caller, &archive)?;
             let root = archive.unpacked();
             let found = formats::find_foreign_problems(&root);
@@ -87,7 +87,7 @@ impl Service {
             let name = layout
                 .suggested_problem_id()
                 .or(by_file)
-                .map(judging::packages::archives::foreign::id_from_name);
+                .map(judging::packages::archives::foreign::problem_id_from_base_name);
             let name = settings.id.as_deref().or(name).map(str::to_owned);
             if found.is_empty() {
                 let name = name.ok_or_else(missing_id)?;
@@ -104,7 +104,7 @@ impl Service {
             let left_out = layout
                 .skipped_problems_warning(dirs.iter().flat_map(|dir| dir.strip_prefix(&root)));
             let archive = Arc::new(archive);
-            let problem = |(name, dir)| ForeignProblem {
+            let problem = |(name, dir)| ForeignFormatProblem {
                 name,
                 dir,
                 settings: settings.clone(),
@@ -126,9 +126,9 @@ impl Service {
     pub async fn convert_problem(
         self: &Arc<Self>,
         caller: &Caller,
-        problem: ForeignProblem,
+        problem: ForeignFormatProblem,
     ) -> Result<ConvertedProblem, Refusal> {
-        let id = self.new_problem_id(caller, &problem.name)?;
+        let id = self.qualify_new_problem_id(caller, &problem.name)?;
         let service = Arc::clone(self);
         let max_bytes = self.archive_bounds(caller).bytes;
         blocking(move || {
@@ -157,7 +157,7 @@ impl Service {
         id: ProblemId,
         (dir, top): (&Path, &Path),
         settings: Box<ProblemBody>,
-        choices: &ImportChoices,
+        choices: &ProblemImportOptions,
         max_bytes: u64,
     ) -> Result<ConvertedProblem, Refusal> {
         let options = Options {
@@ -187,7 +187,7 @@ impl Service {
 }
 
 /// Fails if an upload that begins with `head` is FreeProblemSet XML.
-pub fn refuse_fps(head: &[u8]) -> Result<(), Refusal> {
+pub fn reject_free_problem_set_xml(head: &[u8]) -> Result<(), Refusal> {
     if !formats::is_fps(head) {
         return Ok(());
     }
@@ -241,7 +241,7 @@ fn named(
             .into_owned();
         let name = format!(
             "{prefix}{}",
-            judging::packages::archives::foreign::id_from_name(&folder)
+            judging::packages::archives::foreign::problem_id_from_base_name(&folder)
         );
         if all.iter().any(|(other, _)| *other == name) {
             return refused(format!(

@@ -264,7 +264,9 @@ impl Service {
         caller: &Caller,
         name: &ProblemId,
     ) -> Result<(ContentHash, Definition), Refusal> {
-        let package = self.managed_problem(caller, name, Scope::Upload).await?;
+        let package = self
+            .problem_managed_by_caller(caller, name, Scope::Upload)
+            .await?;
         Ok((package.hash, read_package(package, Definition::of).await?))
     }
 
@@ -275,7 +277,9 @@ impl Service {
         name: &ProblemId,
         number: usize,
     ) -> Result<TestcaseContent, Refusal> {
-        let package = self.managed_problem(caller, name, Scope::Upload).await?;
+        let package = self
+            .problem_managed_by_caller(caller, name, Scope::Upload)
+            .await?;
         let found = read_package(package, move |it| TestcaseContent::of(it, number)).await?;
         found.ok_or(Refusal::NoSuch("testcase"))
     }
@@ -335,7 +339,7 @@ impl Service {
 
 /// Returns the name of a problem. A package without one is named after its id, without the tenant.
 pub(crate) fn title(package: &ProblemPackage) -> String {
-    match package.id.split() {
+    match package.id.split_tenant_and_name() {
         Some((_, name)) if package.name == package.id.as_str() => name.to_owned(),
         _ => package.name.clone(),
     }

@@ -113,7 +113,7 @@ impl Service {
         }
         self.check_time_limits(package)?;
         let library = &self.problems.library;
-        if library.with_inventory(|it| it.has(&package.id, package.hash)) {
+        if library.with_inventory(|it| it.has_version(&package.id, package.hash)) {
             return Ok(0);
         }
         library.link_duplicate_files(&package.id, &package.root);

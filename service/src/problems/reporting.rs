@@ -7,7 +7,7 @@ use std::sync::Arc;
 use actors::judge::JudgeEnvironment;
 use actors::judge::tools::{self, JuryTools};
 use judging::packages::plain;
-use judging::packages::report::{ImportOrigin, ProblemReport, Waiver};
+use judging::packages::report::{ImportOrigin, ProblemReport, WaivedImportFindings};
 
 use super::sources::broken;
 use super::{PendingVersion, ProblemError, blocking};
@@ -15,24 +15,26 @@ use crate::{Refusal, Service};
 
 /// How the problems of an archive are imported.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct ImportChoices {
+pub struct ProblemImportOptions {
     /// Whether points are dropped, so that a submission must pass every test.
     pub pass_fail: bool,
     /// The unused and missing parts that are accepted.
-    pub waiver: Waiver,
+    pub waiver: WaivedImportFindings,
 }
 
-impl ImportChoices {
+impl ProblemImportOptions {
     /// Refuses the problem in `dir` for findings that are not waived.
     pub(super) fn check(&self, origin: &ImportOrigin, dir: &Path) -> Result<(), Refusal> {
         let name = dir.file_name().unwrap_or_default().to_string_lossy();
-        origin.check(&name, &self.waiver).map_err(broken)
+        origin
+            .check_no_verdict_affecting_loss(&name, &self.waiver)
+            .map_err(broken)
     }
 
     /// Examines the package in `root`, or converts the plain folder there. Blocks.
     pub(super) fn examine(&self, root: &Path) -> Result<ImportOrigin, Refusal> {
         let origin = if plain::is_plain_test_folder(root) {
-            plain::convert(root, plain::DEFAULT_TIME_LIMIT)
+            plain::convert_to_package(root, plain::DEFAULT_TIME_LIMIT)
         } else {
             let package = judging::packages::load(root).map_err(broken)?;
             if self.pass_fail && package.kind.scoring {

@@ -7,7 +7,7 @@
 use std::collections::{BTreeSet, HashMap};
 use std::time::Duration;
 
-use actors::problems::{RuleWrites, UnknownVersionPolicy};
+use actors::problems::{ScoringRuleWrites, UnknownVersionPolicy};
 use judging::ids::ProblemId;
 
 use super::{ProblemError, blocking};
@@ -88,10 +88,10 @@ impl Service {
         let library = self.problems.library.clone();
         let records = self.problems.records.clone();
         let (writes, complete) = blocking(move || {
-            let mut writes = RuleWrites::default();
+            let mut writes = ScoringRuleWrites::default();
             let mut complete = Vec::new();
             for problem in problems {
-                if library.add_missing_rules(&records, &problem, unknown, &mut writes)? {
+                if library.add_missing_scoring_rules(&records, &problem, unknown, &mut writes)? {
                     complete.push(problem);
                 }
             }

@@ -12,7 +12,7 @@ use judging::packages::{self, AllowedDeviations, ProblemPackage, archives, plain
 use judging::tenants::OPERATOR_TENANT;
 use tokio::sync::OwnedSemaphorePermit;
 
-use super::{ConvertedProblem, ImportChoices, ProblemError};
+use super::{ConvertedProblem, ProblemError, ProblemImportOptions};
 use crate::{Caller, Refusal, Scope, Service};
 
 /// What a new version of a problem is made from.
@@ -26,7 +26,7 @@ pub enum VersionSource {
         name: String,
         file_name: Option<String>,
         settings: Box<ProblemBody>,
-        choices: ImportChoices,
+        choices: ProblemImportOptions,
         /// A warning about the other problems of the archive.
         left_out: Option<String>,
     },
@@ -39,7 +39,10 @@ pub enum VersionSource {
 impl VersionSource {
     /// Whether it is an unpacked archive that is not a plain folder. Blocks.
     pub(super) fn is_package(&self) -> bool {
-        matches!(self, Self::Archive { archive, .. } if !plain::is_plain_test_folder(&archive.unpacked()))
+        let Self::Archive { archive, .. } = self else {
+            return false;
+        };
+        !plain::is_plain_test_folder(&archive.unpacked())
     }
 
     pub(super) fn source_format(&self) -> Option<String> {
@@ -107,7 +110,10 @@ impl ReceivedArchive {
     /// Gives the unpacked directory a problem's name, which messages then show. Blocks.
     pub(super) fn rename_after(&self, id: &ProblemId) -> Result<PathBuf, Refusal> {
         let parent = self.dir.path().join("named");
-        let dir = parent.join(id.split().map_or(id.as_str(), |(_, name)| name));
+        let dir = parent.join(
+            id.split_tenant_and_name()
+                .map_or(id.as_str(), |(_, name)| name),
+        );
         let renamed =
             std::fs::create_dir(parent).and_then(|()| std::fs::rename(self.unpacked(), &dir));
         renamed.map_err(|error| Refusal::internal("stage a package", &error))?;
@@ -149,10 +155,14 @@ impl Service {
 
     /// Returns the id of the problem that the caller creates under a name. An operator may give
     /// `TENANT~NAME` to create it for a tenant.
-    pub fn new_problem_id(&self, caller: &Caller, name: &str) -> Result<ProblemId, Refusal> {
+    pub fn qualify_new_problem_id(
+        &self,
+        caller: &Caller,
+        name: &str,
+    ) -> Result<ProblemId, Refusal> {
         let given = ProblemId::from(name);
         let (owner, name) = given
-            .split()
+            .split_tenant_and_name()
             .unwrap_or((caller.tenant.name_or_operator(), name));
         // This is the rule for directory names (legacy and 2025-09 formats, "Problem package").
         let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"_.-".contains(&byte);
@@ -270,7 +280,7 @@ impl Service {
 
 /// Gives a folder without settings the default time limit if it has no other. Returns a warning.
 fn default_time_limit(root: &Path, settings: &mut ProblemBody) -> Result<Option<String>, Refusal> {
-    if settings.time_limit_ms.is_some() || packages::has_settings(root) {
+    if settings.time_limit_ms.is_some() || packages::has_problem_config_file(root) {
         return Ok(None);
     }
     if !plain::is_plain_test_folder(root) {

@@ -10,7 +10,7 @@ use std::time::Duration;
 use judging::ids::ProblemId;
 use judging::packages::ProblemPackage;
 use serde::Serialize;
-use statements::{Content, PackageFile, Sample, Statements};
+use statements::{LinkedFileContent, PackageFile, Sample, Statements};
 use utoipa::ToSchema;
 
 pub(crate) use self::conversions::Conversions;
@@ -72,13 +72,13 @@ pub enum StatementDownload {
 }
 
 /// A file that is ready to be sent.
-pub struct OpenFile {
+pub struct FileDownload {
     pub media_type: &'static str,
-    pub body: OpenFileContent,
+    pub body: DownloadBody,
 }
 
-/// The content of an [`OpenFile`].
-pub enum OpenFileContent {
+/// The content of an [`FileDownload`].
+pub enum DownloadBody {
     /// A file, and the number of bytes to send.
     File(tokio::fs::File, u64),
     Bytes(Arc<[u8]>),
@@ -139,12 +139,12 @@ impl Service {
     }
 
     /// Opens an image or a PDF that a statement links to.
-    pub async fn linked_file(
+    pub async fn open_statement_linked_file(
         &self,
         caller: &Caller,
         id: &ProblemId,
         name: &str,
-    ) -> Result<OpenFile, Refusal> {
+    ) -> Result<FileDownload, Refusal> {
         let all = self.statements(&self.problem(caller, id).await?).await?;
         match all.linked.get(name) {
             Some(found) => open(found.media_type, found.content.clone()).await,
@@ -160,19 +160,25 @@ impl Service {
         caller: &Caller,
         id: &ProblemId,
         wanted: StatementDownload,
-    ) -> Result<OpenFile, Refusal> {
+    ) -> Result<FileDownload, Refusal> {
         let package = self.problem(caller, id).await?;
-        let all = self.statements_within(&package, Duration::ZERO).await?;
+        let all = self
+            .statements_with_timeout(&package, Duration::ZERO)
+            .await?;
         let file = match wanted {
             StatementDownload::Attachment(name) => all.downloads.attachments.get(&name),
             StatementDownload::Sample(name) => all.downloads.samples.get(&name),
             StatementDownload::SamplesZip => {
                 let archive = self.problems.conversions.archive(&package, all).await?;
-                return open("application/zip", Content::Made(archive.ok_or(NO_FILE)?)).await;
+                return open(
+                    "application/zip",
+                    LinkedFileContent::Made(archive.ok_or(NO_FILE)?),
+                )
+                .await;
             }
         };
         let file = file.ok_or(NO_FILE)?.clone();
-        open("application/octet-stream", Content::File(file)).await
+        open("application/octet-stream", LinkedFileContent::File(file)).await
     }
 
     /// Returns a package's statements. Parts that are not converted after a few seconds are marked
@@ -185,11 +191,11 @@ impl Service {
             true => WAIT,
             false => WAIT_WITHOUT_JUDGEHOST,
         };
-        self.statements_within(package, wait).await
+        self.statements_with_timeout(package, wait).await
     }
 
     /// Returns a package's statements, waiting until `wait` after the start of their conversion.
-    pub async fn statements_within(
+    pub async fn statements_with_timeout(
         &self,
         package: &Arc<ProblemPackage>,
         wait: Duration,
@@ -198,10 +204,13 @@ impl Service {
     }
 }
 
-async fn open(media_type: &'static str, content: Content) -> Result<OpenFile, Refusal> {
+async fn open(
+    media_type: &'static str,
+    content: LinkedFileContent,
+) -> Result<FileDownload, Refusal> {
     let body = match content {
-        Content::Made(bytes) => OpenFileContent::Bytes(bytes),
-        Content::File(PackageFile { path, bytes }) => {
+        LinkedFileContent::Made(bytes) => DownloadBody::Bytes(bytes),
+        LinkedFileContent::File(PackageFile { path, bytes }) => {
             let failed = |error: std::io::Error| match error.kind() {
                 ErrorKind::NotFound => NO_FILE,
                 _ => Refusal::internal("open a file of a statement", &error),
@@ -209,10 +218,10 @@ async fn open(media_type: &'static str, content: Content) -> Result<OpenFile, Re
             let file = tokio::fs::File::open(path).await.map_err(failed)?;
             // A file in a configured directory may have changed since its size was checked.
             let bytes = file.metadata().await.map_err(failed)?.len().min(bytes);
-            OpenFileContent::File(file, bytes)
+            DownloadBody::File(file, bytes)
         }
     };
-    Ok(OpenFile { media_type, body })
+    Ok(FileDownload { media_type, body })
 }
 
 fn url_of(problem: &str) -> String {

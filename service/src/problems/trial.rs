@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use actors::judge::JudgeEnvironment;
 use actors::judge::preflight::{self, Unjudgeable};
-use cluster::transfer::builds::{TRIAL_TIMEOUT, TrialReport};
+use cluster::transfer::builds::{TrialReport, UPLOAD_CHECK_TIMEOUT};
 use judging::packages::ProblemPackage;
 
 use crate::Service;
@@ -15,20 +15,20 @@ use crate::Service;
 ///
 /// # Errors
 /// Fails if every submission to the package would end in a judge error.
-pub async fn check(
+pub async fn check_package_is_judgeable(
     service: &Service,
     environment: Option<&JudgeEnvironment>,
     package: &Arc<ProblemPackage>,
 ) -> Result<Option<String>, Unjudgeable> {
     preflight::check_without_sandbox(package)?;
-    let tried = tokio::time::timeout(TRIAL_TIMEOUT, async {
+    let tried = tokio::time::timeout(UPLOAD_CHECK_TIMEOUT, async {
         match environment {
             Some(environment) => preflight::run_preflight(environment, package).await,
             None => try_on_judgehost(service, package).await,
         }
     });
     let warning = tried.await.unwrap_or_else(|_| {
-        let seconds = TRIAL_TIMEOUT.as_secs();
+        let seconds = UPLOAD_CHECK_TIMEOUT.as_secs();
         Ok(Some(format!(
             "its programs could not be tried within {seconds} s; verify the problem"
         )))
@@ -44,7 +44,12 @@ async fn try_on_judgehost(
         return Ok(None);
     }
     let refused = |code, message| Err(Unjudgeable { code, message });
-    match service.build_queue().trials.run_trial(package).await {
+    match service
+        .build_queue()
+        .trials
+        .check_on_judgehosts(package)
+        .await
+    {
         Some(TrialReport::Passed) => Ok(None),
         Some(TrialReport::Incomplete(warning)) => Ok(Some(warning)),
         Some(TrialReport::BrokenProgram(message)) => refused("package_program", message),

@@ -17,10 +17,10 @@ const BATCH: usize = 256;
 
 impl Service {
     /// Runs forever.
-    pub async fn maintain_versions(&self) {
+    pub async fn maintain_problem_versions(&self) {
         let settling = async {
             loop {
-                let changed = self.problems.library.changed();
+                let changed = self.problems.library.wait_for_version_change();
                 if self.settle_files().await {
                     let _ = tokio::time::timeout(INTERVAL, changed).await;
                 } else {
@@ -53,20 +53,20 @@ impl Service {
         let library = &self.problems.library;
         let records = &self.problems.records;
         let now = self.now();
-        if !library.has_expired_holds(now) && library.unrecorded_marks(1).is_empty() {
+        if !library.has_expired_version_holds(now) && library.entries_without_record(1).is_empty() {
             return Ok(());
         }
-        self.access().catch_up().await?;
-        library.release_expired_holds(now);
+        self.access().wait_for_cluster_changes().await?;
+        library.release_expired_version_holds(now);
         loop {
-            let before = library.unrecorded_marks(BATCH);
+            let before = library.entries_without_record(BATCH);
             let problems = BTreeSet::from_iter(before.iter().map(|it| it.problem.clone()));
             if problems.is_empty() {
                 return Ok(());
             }
             let aggregates = Vec::from_iter(problems.iter().map(Aggregate::problem));
             let mut tx = records.begin(aggregates).await?;
-            let mut entries = library.unrecorded_marks(BATCH);
+            let mut entries = library.entries_without_record(BATCH);
             entries.retain(|it| problems.contains(&it.problem));
             tx.write_all(Vec::from_iter(
                 entries
@@ -74,7 +74,7 @@ impl Service {
                     .map(|it| VersionRecord::from(it).to_write()),
             ));
             tx.commit().await?;
-            if library.unrecorded_marks(BATCH) == before {
+            if library.entries_without_record(BATCH) == before {
                 return Err(Refusal::Unconfirmed);
             }
         }

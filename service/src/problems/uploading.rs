@@ -161,7 +161,9 @@ impl Service {
         let id = &held.pending.id;
         let package = &held.package;
         UploadedView {
-            id: id.name_for(caller.tenant.name_or_operator()).to_owned(),
+            id: id
+                .name_seen_by_tenant(caller.tenant.name_or_operator())
+                .to_owned(),
             name: title(package),
             owner: self.owner_of(id).to_owned(),
             visibility,
@@ -185,11 +187,11 @@ impl Service {
                     .id
                     .as_ref()
                     .ok_or_else(|| Refusal::invalid("id: is missing"))?;
-                self.new_problem_id(caller, name)
+                self.qualify_new_problem_id(caller, name)
             }
-            VersionSource::Archive { name, .. } => self.new_problem_id(caller, name),
+            VersionSource::Archive { name, .. } => self.qualify_new_problem_id(caller, name),
             VersionSource::Converted(problem) => {
-                self.new_problem_id(caller, &self.absolute_id(&problem.id))
+                self.qualify_new_problem_id(caller, &self.absolute_id(&problem.id))
             }
             VersionSource::Edit { problem, edit } => {
                 let id = self.managed_id(caller, problem, Scope::Upload)?;
@@ -229,7 +231,9 @@ fn replacement_warning(
     else {
         return None;
     };
-    let name = id.split().map_or(id.as_str(), |(_, name)| name);
+    let name = id
+        .split_tenant_and_name()
+        .map_or(id.as_str(), |(_, name)| name);
     let called = stem(file_name.as_deref()?).filter(|it| settings.id.is_none() && *it != name)?;
     Some(format!(
         "the archive {called} has the folder {name:?}, so this package replaces {:?}; upload it with ?id={called} to create a separate problem",

@@ -4,7 +4,7 @@
 
 use std::sync::Arc;
 
-use actors::usage::{DeletableObject, ObjectUses, UsageSnapshot};
+use actors::usage::{DeletableObject, ObjectUses, ObjectUsesSnapshot};
 use contests::{Contest, Phase};
 use judging::ids::{ContentHash, ProblemId, Timestamp};
 use judging::records::Aggregate;
@@ -75,8 +75,10 @@ impl Service {
     pub(crate) async fn uses(&self, object: DeletableObject) -> Result<ObjectUses, Refusal> {
         let library = self.problems.library.clone();
         let contests = self.problems.registry.current();
-        self.blocking(move |store| UsageSnapshot::read(store, contests)?.uses_of(&library, &object))
-            .await
+        self.blocking(move |store| {
+            ObjectUsesSnapshot::read(store, contests)?.uses_of(&library, &object)
+        })
+        .await
     }
 
     /// Returns what uses a problem or one version. The transaction conflicts with any new use.

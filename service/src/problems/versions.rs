@@ -64,7 +64,9 @@ impl Service {
     ) -> Result<VersionList, Refusal> {
         let id = self.managed_id(caller, name, Scope::Read)?;
         let library = self.problems.library.clone();
-        let configured = library.get(&id).filter(|_| library.is_configured(&id));
+        let configured = library
+            .get(&id)
+            .filter(|_| library.is_served_from_configured_directory(&id));
         let marks = library.with_inventory(|all| {
             Vec::from_iter(
                 all.versions(&id)
@@ -122,7 +124,7 @@ impl Service {
         version: Option<ContentHash>,
     ) -> Result<(String, File), Refusal> {
         let id = self.managed_id(caller, name, Scope::Upload)?;
-        let name = id.name_for(self.owner_of(&id)).to_owned();
+        let name = id.name_seen_by_tenant(self.owner_of(&id)).to_owned();
         let hash = version
             .or(self.problems.library.active_version(&id))
             .ok_or(Refusal::NoProblem)?;

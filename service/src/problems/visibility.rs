@@ -44,7 +44,7 @@ impl Service {
     }
 
     /// Returns a problem if the caller manages it and has `scope`.
-    pub async fn managed_problem(
+    pub async fn problem_managed_by_caller(
         &self,
         caller: &Caller,
         name: &ProblemId,
@@ -56,7 +56,7 @@ impl Service {
             .ok_or(Refusal::NoProblem)
     }
 
-    /// Like [`Service::managed_problem`] for requests that need no files.
+    /// Like [`Service::problem_managed_by_caller`] for requests that need no files.
     pub(crate) fn managed_id(
         &self,
         caller: &Caller,
@@ -90,7 +90,7 @@ impl Service {
 
     /// Returns the id of the problem that a tenant means by a name.
     pub(crate) fn resolve_for(&self, tenant: &str, name: &ProblemId) -> ProblemId {
-        self.problems.library.resolve_for(tenant, name)
+        self.problems.library.resolve_name_for_tenant(tenant, name)
     }
 
     /// Returns the contest that a request names, if the caller may see it.
@@ -118,8 +118,8 @@ impl Service {
             .map_or(caller.tenant.name_or_operator(), |it| it.tenant.as_str());
         let id = self.resolve_for(tenant, name);
         let own = ProblemId::of_tenant(tenant, name.as_str());
-        let is_deleted =
-            self.problems.library.active_version(&id).is_none() && name.split().is_none();
+        let is_deleted = self.problems.library.active_version(&id).is_none()
+            && name.split_tenant_and_name().is_none();
         if is_deleted && self.decided_visibility(&own).is_some() {
             own
         } else {
@@ -137,7 +137,7 @@ impl Service {
 
     /// Returns the shortest id that means this problem to the caller.
     pub fn shortest_problem_id(&self, caller: &Caller, id: &ProblemId) -> String {
-        let short = ProblemId::from(id.name_for(caller.tenant.name_or_operator()));
+        let short = ProblemId::from(id.name_seen_by_tenant(caller.tenant.name_or_operator()));
         if self.resolve(caller, &short) == *id {
             short.0
         } else {
@@ -149,8 +149,8 @@ impl Service {
     pub(crate) fn owner_of<'a>(&self, id: &'a ProblemId) -> &'a str {
         let problems = &self.problems.library;
         // The name of a configured directory may have the form of a tenant's id.
-        let is_configured = || problems.is_configured(id);
-        id.split()
+        let is_configured = || problems.is_served_from_configured_directory(id);
+        id.split_tenant_and_name()
             .filter(|_| !is_configured())
             .map_or(OPERATOR_TENANT, |(owner, _)| owner)
     }
@@ -167,7 +167,7 @@ impl Service {
     pub(crate) fn contests_listing(&self, problem: &ProblemId) -> Vec<Arc<Contest>> {
         self.problems
             .library
-            .contests_listing(&self.problems.registry.current(), problem)
+            .contests_with_problem(&self.problems.registry.current(), problem)
     }
 
     pub(crate) fn restricts(&self, contest: &Contest, problem: &ProblemId) -> bool {
@@ -331,7 +331,11 @@ impl Service {
     /// Like [`Service::is_problem_staff`] for a submission's problem, which may have been deleted.
     pub(crate) fn is_staff_of_problem_in(&self, caller: &Caller, submission: &Submission) -> bool {
         let id = &submission.problem;
-        if self.problems.library.is_for_current_incarnation(submission) {
+        if self
+            .problems
+            .library
+            .is_for_current_problem_with_id(submission)
+        {
             return self.is_problem_staff(caller, id);
         }
         let contest = self.named_contest(caller, submission.contest.as_ref());

@@ -3,7 +3,7 @@
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, OnceLock};
 
-use judging::records::commits::{CommitId, REVISIONS};
+use judging::records::commits::{AGGREGATE_REVISION_RECORDS, CommitId};
 use store::records::{CommitHook, RecordError, Records, Transaction, with_hook};
 
 use super::steps::KEY_ID;
@@ -74,7 +74,7 @@ impl WriteGuard {
 
     /// Claims the key of a request that succeeded without a commit, so that a late retry does not
     /// act on a newer state.
-    pub async fn claim_key(self: &Arc<Self>) {
+    pub async fn claim_idempotency_key(self: &Arc<Self>) {
         let claim = claim_key(&self.service.requests().records);
         if let Err(error) = with_hook(Arc::<Self>::clone(self), claim).await {
             tracing::debug!(%error, "an idempotency key was not claimed");
@@ -137,7 +137,7 @@ impl CommitHook for WriteGuard {
             let all = self.resource.aggregates(&self.service, &self.caller);
             all.iter().all(|it| {
                 records
-                    .get(&REVISIONS.key([it]))
+                    .get(&AGGREGATE_REVISION_RECORDS.key([it]))
                     .is_ok_and(|it| it == Some(id))
             })
         };

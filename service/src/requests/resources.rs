@@ -96,7 +96,7 @@ impl Resource {
                 vec![Aggregate::contest(id), Part::Teams.of(id)]
             }
             Self::Problem(name) => vec![Aggregate::problem(service.resolve(caller, name))],
-            Self::Tenant(_) | Self::Retention(_) => vec![Aggregate::site()],
+            Self::Tenant(_) | Self::Retention(_) => vec![Aggregate::shared_by_all_tenants()],
             Self::Account { tenant, .. } => vec![Aggregate::accounts_of(tenant)],
             Self::Other => Vec::new(),
         }

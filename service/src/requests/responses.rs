@@ -42,7 +42,7 @@ pub struct StoredResponse {
 }
 
 /// The response to a retry.
-pub enum Replay {
+pub enum ReplayedResponse {
     Exact(StoredResponse),
     /// The route's usual status with this body.
     Provisional(Vec<u8>),
@@ -50,7 +50,7 @@ pub enum Replay {
 
 impl IdempotencyKey {
     /// Returns the response to an earlier request. `has_body` says whether its route sends one.
-    pub async fn replay(&self, claim: &Claim, has_body: bool) -> Result<Replay, Refusal> {
+    pub async fn replay(&self, claim: &Claim, has_body: bool) -> Result<ReplayedResponse, Refusal> {
         let records = &self.requests.records;
         let first = self.part(&claim.attempt, "0");
         let is_running = || -> Result<bool, Refusal> {
@@ -73,12 +73,12 @@ impl IdempotencyKey {
             .open(&sealed)
             .and_then(|it| serde_json::from_slice(&it).ok())
         {
-            return Ok(Replay::Exact(response));
+            return Ok(ReplayedResponse::Exact(response));
         }
         let provisional = records.get(&self.part(&claim.attempt, PROVISIONAL))?;
         match provisional.and_then(|it| self.open(&it)) {
-            Some(body) => Ok(Replay::Provisional(body)),
-            None if !has_body => Ok(Replay::Provisional(Vec::new())),
+            Some(body) => Ok(ReplayedResponse::Provisional(body)),
+            None if !has_body => Ok(ReplayedResponse::Provisional(Vec::new())),
             None if runs => {
                 let message = "the first request with this Idempotency-Key is still running; retry";
                 Err(refusal(Code::Busy, message, Some(Duration::from_secs(1))))

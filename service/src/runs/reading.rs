@@ -11,7 +11,7 @@ use judging::judgements::{CompileReport, RunReport, VerdictReport};
 use judging::records::{RecordType, WITHDRAWN};
 use judging::run_spec::{RunSpec, RunSummary};
 use judging::verdicts::Verdict;
-use store::{Filter, State, SubmissionView as Stored};
+use store::{SubmissionFilter, SubmissionState, SubmissionView as Stored};
 
 use super::Runs;
 use crate::submissions::views::shapes::Status;
@@ -54,7 +54,7 @@ impl RunState {
         }
         let status = match (&report, found.state) {
             (Some(_), _) => Status::Done,
-            (None, State::Queued) => Status::Queued,
+            (None, SubmissionState::Queued) => Status::Queued,
             (None, _) => Status::Judging,
         };
         let head = found.submission;
@@ -104,9 +104,9 @@ impl Runs<'_> {
         mut look: impl FnMut(Stored),
     ) -> Result<(), Refusal> {
         caller.require_scope(Scope::Read)?;
-        let mut filter = Filter {
+        let mut filter = SubmissionFilter {
             standalone_runs: Some(true),
-            ..Filter::default()
+            ..SubmissionFilter::default()
         };
         let mut before = None;
         caller.narrow(&mut filter)?;
@@ -114,7 +114,7 @@ impl Runs<'_> {
             let asked = filter.clone();
             let page = self
                 .service
-                .blocking(move |store| store.list(&asked, before, PAGE))
+                .blocking(move |store| store.list_submissions(&asked, before, PAGE))
                 .await?;
             let seen = page
                 .items
@@ -151,7 +151,7 @@ impl Runs<'_> {
         found: Stored,
         audience: Audience,
     ) -> Result<RunState, Refusal> {
-        let State::Judged(summary) = &found.state else {
+        let SubmissionState::Judged(summary) = &found.state else {
             return Ok(RunState::of(found, None, audience));
         };
         let judgement = summary.judgement;
@@ -168,7 +168,7 @@ impl Runs<'_> {
         session.subscribe(Topic::Submission(id), None)?;
         loop {
             let (found, audience) = self.find_run(caller, id)?;
-            if matches!(found.state, State::Judged(_)) {
+            if matches!(found.state, SubmissionState::Judged(_)) {
                 return self.with_report(found, audience).await;
             }
             while let Delivery::Frame(frame) = inbox.next().await.ok_or(Refusal::StoreAway)? {

@@ -9,7 +9,7 @@ use std::sync::Arc;
 use judging::events::Event;
 use judging::ids::{JudgementId, ProblemId, SubmissionId};
 use judging::judgements::Cancellation;
-use store::State;
+use store::SubmissionState;
 
 use super::views::shapes::SubmissionView;
 use crate::operations::audit;
@@ -30,8 +30,8 @@ impl Service {
         let (found, visibility) = self.find(caller, id)?;
         caller.may_cancel(&found.submission, visibility)?;
         let judgement = match found.state {
-            State::Judged(summary) => summary.judgement,
-            State::Queued | State::Judging { .. } => {
+            SubmissionState::Judged(summary) => summary.judgement,
+            SubmissionState::Queued | SubmissionState::Judging { .. } => {
                 if let Some(contest) = &found.submission.contest {
                     let head = &found.submission;
                     let about = audit::submission(head.team.as_ref(), head.problem_name());

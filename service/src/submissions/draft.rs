@@ -69,7 +69,7 @@ impl Service {
 
     /// Returns the maximum number of bytes that unpacking a draft's answer archive adds, or 0 if it
     /// has none.
-    pub fn unpacked_bytes(&self, caller: &Caller, draft: &Draft) -> usize {
+    pub fn max_unpacked_answer_bytes(&self, caller: &Caller, draft: &Draft) -> usize {
         let content = match &draft.body.source {
             drafts::Source::Lone(content) => content,
             drafts::Source::Files(files) if files.len() == 1 => &files[0].content,

@@ -13,7 +13,10 @@ use judging::judgements::VerdictReport;
 use judging::run_spec::RunSpec;
 use judging::submissions::Submission;
 use judging::verdicts::Verdict;
-use store::{Filter, OutputFetch, Phase, State, Store, StoreError, SubmissionView as Stored};
+use store::{
+    OutputDownloadScope, Store, StoreError, SubmissionFilter, SubmissionPhase, SubmissionState,
+    SubmissionView as Stored,
+};
 
 use super::views::achieved;
 use super::views::lists::{Sources, SubmissionPage, line_for, source_view};
@@ -38,13 +41,13 @@ const CATCHING_UP: Duration = Duration::from_secs(5);
 /// Selects the submissions of a list.
 pub struct SubmissionSelection {
     /// What the store can decide.
-    pub filter: Filter,
+    pub filter: SubmissionFilter,
     /// Whether they solve their problem. That depends on the version that judged each.
     pub solved: Option<bool>,
 }
 
-impl From<Filter> for SubmissionSelection {
-    fn from(filter: Filter) -> Self {
+impl From<SubmissionFilter> for SubmissionSelection {
+    fn from(filter: SubmissionFilter) -> Self {
         Self {
             filter,
             solved: None,
@@ -116,13 +119,16 @@ impl Service {
                         .library
                         .get(&head.problem)
                         .is_some_and(|it| it.includes.is_empty())
-                        && self.submissions.library.is_for_current_incarnation(head)
+                        && self
+                            .submissions
+                            .library
+                            .is_for_current_problem_with_id(head)
                 }
             };
         let problems = self.submissions.library.clone();
         let fetch = match has_outputs {
-            true => OutputFetch::WithoutEvidence,
-            false => OutputFetch::Nothing,
+            true => OutputDownloadScope::WithoutEvidence,
+            false => OutputDownloadScope::Nothing,
         };
         let whole = move |store: &Store| whole(store, &problems, (found, preview), feedback, fetch);
         let mut view = self.blocking(whole).await?;
@@ -196,7 +202,7 @@ impl Service {
         // These use the store's indexes, and keep frozen results out of the list.
         match solved {
             Some(true) => filter.verdict = filter.verdict.or(Some(Verdict::Ac)),
-            Some(false) => filter.phase = filter.phase.or(Some(Phase::Judged)),
+            Some(false) => filter.phase = filter.phase.or(Some(SubmissionPhase::Judged)),
             None => {}
         }
         caller.narrow(&mut filter)?;
@@ -236,7 +242,7 @@ impl Service {
             let max = limit.max(DEFAULT_PAGE) + 1;
             let library = self.submissions.library.clone();
             let read = move |store: &Store| {
-                let mut page = store.list(&asked, before, max)?;
+                let mut page = store.list_submissions(&asked, before, max)?;
                 page.items
                     .retain(|one| solved.is_none() || is_solved(&library, one) == solved);
                 Ok(page)
@@ -277,12 +283,12 @@ impl Service {
     }
 
     /// Whether a filter means a newer problem or user than the one with its name in a submission.
-    fn is_of_namesake(&self, filter: &Filter, one: &Submission) -> bool {
+    fn is_of_namesake(&self, filter: &SubmissionFilter, one: &Submission) -> bool {
         let store = &self.submissions.store;
         let library = &self.submissions.library;
         let has_other_problem = || {
             library.active_version(&one.problem).is_some()
-                && !library.is_for_current_incarnation(one)
+                && !library.is_for_current_problem_with_id(one)
         };
         let has_other_user = || {
             let holder = store.user_name_holder(&one.tenant, &one.user);
@@ -295,7 +301,7 @@ impl Service {
     }
 
     /// Waits briefly until this replica has reached `offset`, which another gateway reported.
-    pub async fn wait_for_offset(&self, offset: u64) -> Result<(), Refusal> {
+    pub async fn wait_for_replica_offset(&self, offset: u64) -> Result<(), Refusal> {
         let mut reached = self.submissions.log.watch();
         let reached = reached.wait_for(|reached| *reached >= offset);
         match tokio::time::timeout(CATCHING_UP, reached).await {
@@ -321,7 +327,7 @@ impl Service {
             return None;
         }
         if visibility.frozen {
-            found.state = State::Queued;
+            found.state = SubmissionState::Queued;
         }
         // Teammates are owners too, but did not send it.
         if visibility.audience < Audience::Staff && !caller.is_author_of(&found.submission) {
@@ -371,7 +377,7 @@ impl Service {
 
 /// Returns `None` until the submission is judged.
 fn is_solved(problems: &ProblemLibrary, found: &Stored) -> Option<bool> {
-    let State::Judged(summary) = &found.state else {
+    let SubmissionState::Judged(summary) = &found.state else {
         return None;
     };
     achieved::of_summary(problems, &found.submission, summary).solved
@@ -383,14 +389,16 @@ fn whole(
     problems: &ProblemLibrary,
     (found, preview): (Stored, Option<VerdictReport>),
     feedback: Feedback,
-    fetch: OutputFetch,
+    fetch: OutputDownloadScope,
 ) -> Result<SubmissionView, StoreError> {
     let mut view = SubmissionView::queued(&found.submission);
     view.feedback = Some(feedback).filter(|it| *it != Feedback::Full);
     let report = match found.state {
-        State::Queued => None,
-        State::Judging { .. } => return under_way(store, view, found.submission.id, feedback),
-        State::Judged(summary) => {
+        SubmissionState::Queued => None,
+        SubmissionState::Judging { .. } => {
+            return under_way(store, view, found.submission.id, feedback);
+        }
+        SubmissionState::Judged(summary) => {
             (view.overridden, view.ignored) = (summary.overridden, summary.ignored);
             let stored = || store.judgement_with_outputs(summary.judgement, fetch);
             preview.map_or_else(stored, |it| Ok(Some(it)))?
@@ -400,7 +408,7 @@ fn whole(
         return Ok(view);
     };
     let problem = &found.submission.problem;
-    let rules = problems.rules(problem, report.score.and(report.scoring_basis()));
+    let rules = problems.scoring_rules(problem, report.score.and(report.scoring_scheme_key()));
     view.score_estimated = rules.is_estimated;
     if !rules.is_estimated
         && let Some(scheme) = problems.scoring_scheme(problem, &rules)

@@ -81,7 +81,7 @@ impl Service {
     }
 
     /// Accepts a draft whose id may already have been submitted, here or at another gateway.
-    pub async fn submit_by_id(
+    pub async fn submit_deduplicated_by_id(
         &self,
         caller: &Caller,
         mut draft: Draft,
@@ -164,7 +164,7 @@ impl Service {
     }
 
     /// Returns the caller's remaining allowance under each submission limit.
-    pub fn remaining_limits(&self, caller: &Caller) -> Vec<LimitStatus> {
+    pub fn submission_limit_statuses(&self, caller: &Caller) -> Vec<LimitStatus> {
         let gate = self.submissions.reception.gate();
         gate.limit_statuses(&caller.tenant, &caller.user, &caller.limits)
     }
@@ -263,7 +263,7 @@ impl Service {
         }
         let client = AdmissionClient {
             pools_back_in: self.pools_back_in(&submission),
-            is_run: submission.is_awaited(),
+            is_run: submission.is_awaited_by_user(),
             ..caller.limits.clone()
         };
         Ok(self

@@ -26,6 +26,6 @@ impl Service {
             return false;
         };
         let all = self.submissions.registry.current();
-        all.has_open(tenant, submission.received_at)
+        all.has_running_contest(tenant, submission.received_at)
     }
 }

@@ -8,7 +8,7 @@ use futures_util::StreamExt;
 use judging::ids::{SubmissionId, TenantId};
 use serde::Serialize;
 
-use store::{LoggedVerdict, State, Store, StoreError, VerdictCursor};
+use store::{LoggedVerdict, Store, StoreError, SubmissionState, VerdictCursor};
 use utoipa::ToSchema;
 
 use super::views::lists::{SubmissionLine, line_for};
@@ -52,7 +52,7 @@ impl Service {
         let (mut session, mut inbox) = self.submissions.hub.open_session();
         // Subscribe before reading the store, so that no verdict is missed.
         session.subscribe(Topic::Submission(id), None)?;
-        while !matches!(self.find(caller, id)?.0.state, State::Judged(_)) {
+        while !matches!(self.find(caller, id)?.0.state, SubmissionState::Judged(_)) {
             inbox.next().await.ok_or(Refusal::StoreAway)?;
         }
         Ok(())

@@ -14,11 +14,11 @@ use judging::audiences::Audience;
 use judging::events::Event;
 use judging::ids::{ContestId, SubmissionId};
 use judging::judgements::VerdictReport;
-use store::{State, block_start};
+use store::{SubmissionState, block_start};
 
 use self::submissions::Followed;
 use super::views::feed;
-use crate::contests::scoreboards::{BoardFeed, BoardOptions};
+use crate::contests::scoreboards::{BoardFeed, ScoreboardSubscriptionOptions};
 use crate::views::sees;
 use crate::{Caller, Refusal, Role, Scope, Service};
 
@@ -99,12 +99,12 @@ impl Subscriptions {
     /// a scoreboard starts with a snapshot unless `board` has a cursor that is still valid.
     ///
     /// Returns the submission's id if it is unknown here but may just have been accepted by another
-    /// gateway. See [`Subscriptions::expire_if_missing`].
+    /// gateway. See [`Subscriptions::unsubscribe_if_submission_missing`].
     pub fn subscribe(
         &mut self,
         topic: Topic,
         since: Option<u64>,
-        board: &BoardOptions,
+        board: &ScoreboardSubscriptionOptions,
     ) -> Result<Option<SubmissionId>, Refusal> {
         self.caller.require_scope(Scope::Read)?;
         let id = match &topic {
@@ -164,7 +164,7 @@ impl Subscriptions {
     }
 
     /// Ends the subscription and returns an error if the submission has still not arrived.
-    pub fn expire_if_missing(&mut self, id: SubmissionId) -> Result<(), Refusal> {
+    pub fn unsubscribe_if_submission_missing(&mut self, id: SubmissionId) -> Result<(), Refusal> {
         if self.followed.contains_key(&id)
             && let Err(Refusal::NoSubmission) = self.service.find(&self.caller, id)
         {
@@ -213,7 +213,8 @@ impl Subscriptions {
             let Ok((found, visibility)) = service.find(&self.caller, *id) else {
                 return true;
             };
-            let waits = found.state == State::Queued && sees(visibility.audience, "", "queue");
+            let waits =
+                found.state == SubmissionState::Queued && sees(visibility.audience, "", "queue");
             if waits
                 && let Some(place) = service.submissions.reception.gate().queue_position(*id)
                 && std::mem::replace(last_position, place.position) != place.position
@@ -227,12 +228,12 @@ impl Subscriptions {
 
     /// Returns the sequence number from which the client can resume at another gateway.
     pub fn resume_seq(&self) -> u64 {
-        self.visible_seq(self.session.resume_seq())
+        self.seq_visible_to_caller(self.session.resume_seq())
     }
 
     /// Returns a position in the log as this caller may know it. The exact one counts the testcases
     /// of other teams' submissions.
-    pub fn visible_seq(&self, seq: u64) -> u64 {
+    pub fn seq_visible_to_caller(&self, seq: u64) -> u64 {
         match self.caller.rights.role >= Role::Judge || self.service.is_replica() {
             true => seq,
             false => block_start(seq),

@@ -142,7 +142,7 @@ impl<T> AudienceView<T> {
     }
 
     /// Returns the unfiltered view if the audience is the jury.
-    pub fn unfiltered(self) -> Option<T> {
+    pub fn into_unfiltered_if_jury(self) -> Option<T> {
         (self.audience == Jury).then_some(self.whole)
     }
 }

@@ -54,8 +54,8 @@ impl Webhooks {
         let records = &self.records;
         retrying(|| async {
             let mut tx = records.begin([webhooks_of(tenant)]).await?;
-            tx.write_all(records.deletions(&TENANT_WEBHOOKS.with_prefix([&tenant]))?);
-            tx.write_all(records.deletions(&DEAD_LETTERS.with_prefix([&tenant]))?);
+            tx.write_all(records.deletion_writes(&TENANT_WEBHOOKS.with_prefix([&tenant]))?);
+            tx.write_all(records.deletion_writes(&DEAD_LETTERS.with_prefix([&tenant]))?);
             Ok(tx.commit().await?)
         })
         .await
@@ -128,6 +128,6 @@ impl Webhooks {
         let prefix = DEAD_LETTERS.with_prefix([&tenant]);
         Ok(self
             .dead_letter_ids
-            .get(&self.records, &prefix, |dead| dead.id)?)
+            .keys_with_prefix(&self.records, &prefix, |dead| dead.id)?)
     }
 }

@@ -7,7 +7,7 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use cluster::cursor::receiver_name;
+use cluster::cursor::hashed_receiver_name;
 use judging::times::parse_http_date;
 use parking_lot::Mutex;
 use tokio::sync::Semaphore;
@@ -41,7 +41,7 @@ impl Endpoints {
             let kept = all.len();
             all.reserve(kept);
         }
-        let endpoint = all.entry(receiver_name(name)).or_insert_with(|| {
+        let endpoint = all.entry(hashed_receiver_name(name)).or_insert_with(|| {
             Arc::new(Endpoint {
                 next_in_line: Semaphore::new(MAX_CONCURRENT_REQUESTS),
                 paused_until: Mutex::new(Instant::now()),

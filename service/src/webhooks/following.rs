@@ -7,7 +7,7 @@ use std::convert::Infallible;
 use std::sync::Arc;
 
 use cluster::consumer::{ConsumerStep, LogConsumer};
-use cluster::cursor::{Cursor, receiver_name};
+use cluster::cursor::{Cursor, hashed_receiver_name};
 use judging::events::{Event, Sequenced};
 use judging::ids::SubmissionId;
 use judging::submissions::Submission;
@@ -138,7 +138,8 @@ impl Following {
                 continue;
             }
             let host = webhook.url.split('/').nth(2).unwrap_or_default();
-            let receiver = receiver_name(&format!("{tenant} {}", id.as_deref().unwrap_or(host)));
+            let receiver =
+                hashed_receiver_name(&format!("{tenant} {}", id.as_deref().unwrap_or(host)));
             if webhook.events.contains(&event)
                 && self.consumer.is_new_for_receiver(&receiver, one.seq)
             {

@@ -8,7 +8,7 @@
 
 use std::time::Duration;
 
-use cluster::gateway::roster::have_commits_started;
+use cluster::gateway::roster::cluster_has_written_commit;
 use judging::records::Aggregate;
 use serde::{Deserialize, Serialize};
 use store::records::Records;
@@ -215,7 +215,7 @@ impl Webhooks {
     }
 
     async fn try_resealing(&self) -> Result<(), Refusal> {
-        self.access.catch_up().await?;
+        self.access.wait_for_cluster_changes().await?;
         let mut webhooks = Vec::new();
         for tenant in self.access.tenant_names()? {
             webhooks.extend(self.registered(&tenant)?);
@@ -242,7 +242,7 @@ impl Webhooks {
         if let Some(history) = keyring.resealed(sealed) {
             // A gateway that merely starts writes no commit. If it has started before the gateway
             // with the data by mistake, that commit would conflict and be set aside.
-            if have_commits_started(records)? {
+            if cluster_has_written_commit(records)? {
                 tx.set(&KEY_HISTORY.key([]), &history);
             } else {
                 records.set(&KEY_HISTORY.key([]), &history).await?;

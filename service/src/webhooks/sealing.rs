@@ -26,7 +26,7 @@ const MAX_CLUSTER_KEYS: usize = 16;
 const PREFIX: &str = "whsec_";
 
 /// Where the keys come from.
-pub struct KeySource {
+pub struct SealingKeySource {
     /// The data directory.
     pub directory: PathBuf,
     /// The keys of the configured cluster secrets, with the current one first.
@@ -37,7 +37,7 @@ pub struct KeySource {
 
 /// The keys that this server has without reading the store.
 pub(super) struct ConfiguredKeys {
-    source: KeySource,
+    source: SealingKeySource,
     /// The content of [`CLUSTER_KEYS_FILE`].
     of_cluster: Vec<[u8; 32]>,
     /// The content of [`KEY_FILE`], once it exists.
@@ -49,7 +49,7 @@ pub(super) struct ConfiguredKeys {
 pub(crate) struct Key(pub(super) [u8; 32]);
 
 impl ConfiguredKeys {
-    pub(super) fn new(source: KeySource) -> Self {
+    pub(super) fn new(source: SealingKeySource) -> Self {
         let path = source.directory.join(KEY_FILE);
         checksummed::verify(&path);
         let of_file = std::fs::read(path).ok().and_then(|it| it.try_into().ok());
@@ -175,7 +175,7 @@ pub(super) fn spelled(bytes: &[u8]) -> Secret {
 }
 
 /// Reads the keys of cluster secrets. A gateway first adds those of its configuration to the file.
-fn cluster_keys(source: &KeySource) -> Vec<[u8; 32]> {
+fn cluster_keys(source: &SealingKeySource) -> Vec<[u8; 32]> {
     let path = source.directory.join(CLUSTER_KEYS_FILE);
     checksummed::verify(&path);
     let stored = std::fs::read(&path).unwrap_or_default();

@@ -11,7 +11,7 @@ use judging::webhooks::{PayloadFormat, Stage, Webhook};
 use ring::hmac;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use store::{State, SubmissionView as Stored};
+use store::{SubmissionState, SubmissionView as Stored};
 use ureq::unversioned::resolver::DefaultResolver;
 use ureq::unversioned::transport::DefaultConnector;
 use utoipa::PartialSchema;
@@ -87,7 +87,7 @@ impl Webhooks {
         let webhook = webhook.ok_or(SendError::Gone)?;
         let secret = self.signing_secret(tenant, &webhook)?;
         if message.event == Stage::Accepted {
-            found.state = State::Queued;
+            found.state = SubmissionState::Queued;
         }
         let body = self.body(service, found, &webhook).await?.to_string();
         let request = request(message, &webhook, secret, body).map_err(ureq::Error::from)?;
@@ -151,12 +151,12 @@ impl Webhooks {
         };
         let id = found.submission.id;
         let (event, at) = match &found.state {
-            State::Judged(summary) if summary.judgement.generation > 1 => {
+            SubmissionState::Judged(summary) if summary.judgement.generation > 1 => {
                 let amendments = self.store.amendments(id)?;
                 let own = amendments.get(summary.judgement.generation as usize - 2);
                 ("rejudged", own.map_or(summary.ended_at, |it| it.at))
             }
-            State::Judged(summary) => ("finished", summary.ended_at),
+            SubmissionState::Judged(summary) => ("finished", summary.ended_at),
             _ => ("accepted", found.submission.received_at),
         };
         let (kind, mut data) = match found.submission.is_standalone_run() {

@@ -13,9 +13,9 @@ impl Workspaces {
     /// Returns the app if the caller may change it with a prompt now.
     fn changeable_app(&self, caller: &Caller, id: Uuid) -> Result<Workspace, Refusal> {
         let found = self.find(caller, id, Scope::Submit)?;
-        self.may_create(caller)?;
+        self.check_may_create(caller)?;
         let status = &found.status;
-        let why = if status.has_running_prompt() {
+        let why = if status.is_applying_follow_up_prompt() {
             "the app is being changed; wait until that has finished"
         } else if !found.head.is_app || status.state != State::Ready || status.restarting {
             "only a ready app can be changed"

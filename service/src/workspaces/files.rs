@@ -11,7 +11,11 @@ use crate::{Caller, Refusal, Scope};
 
 impl Workspaces {
     /// Opens the files of a running workspace or a failed app as a gzipped tar archive.
-    pub async fn files(&self, caller: &Caller, id: Uuid) -> Result<Box<dyn ByteStream>, Refusal> {
+    pub async fn open_files_archive(
+        &self,
+        caller: &Caller,
+        id: Uuid,
+    ) -> Result<Box<dyn ByteStream>, Refusal> {
         let Workspace { head, status } = self.find(caller, id, Scope::Read)?;
         if !status.has_files {
             return Err(Refusal::Conflict(

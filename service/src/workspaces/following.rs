@@ -85,7 +85,7 @@ impl Workspaces {
 
     /// Subscribes to the race or workspace `id`. The stream starts with the current state, so
     /// resubscribing loses no persistent state.
-    pub fn follow(
+    pub fn subscribe(
         self: &Arc<Self>,
         caller: &Caller,
         id: Uuid,

@@ -47,7 +47,7 @@ impl Workspaces {
         caller: &Caller,
         mut asked: WorkspaceRequest,
     ) -> Result<WorkspaceView, Refusal> {
-        self.may_create(caller)?;
+        self.check_may_create(caller)?;
         let profiles = asked
             .profiles
             .take()
@@ -144,7 +144,7 @@ impl Workspaces {
         };
         let preferred = self
             .directory
-            .select(|it| is_alike(&it.head).then(|| it.head.host.clone()))
+            .filter_map_workspaces(|it| is_alike(&it.head).then(|| it.head.host.clone()))
             .pop();
         let host =
             self.directory
@@ -186,7 +186,11 @@ impl Workspaces {
                 .filter(|it| (&it.0, &old.tenant, &old.user) == (key, &new.tenant, &new.user))
                 .map(|it| (old.id, it.1 == *hash))
         };
-        match self.directory.select(|it| same(&it.head)).pop() {
+        match self
+            .directory
+            .filter_map_workspaces(|it| same(&it.head))
+            .pop()
+        {
             Some((_, false)) => Err(admission::AdmissionError {
                 code: Code::IdempotencyConflict,
                 message: "This key was used for another request.".to_owned(),
@@ -215,7 +219,7 @@ impl Workspaces {
             ),
             ("tenant", config.per_tenant, &of_tenant),
         ] {
-            let ends = directory.select(|it| {
+            let ends = directory.filter_map_workspaces(|it| {
                 (!it.status.has_ended() && counts(&it.head)).then_some(it.status.expires_at)
             });
             if ends.len() + more > max {
@@ -245,9 +249,9 @@ impl Workspaces {
         limits: &AdmissionClient,
         (tenant, owner): (&TenantId, &UserId),
     ) -> Result<(), Refusal> {
-        let earlier = self.directory.select(|it| {
+        let earlier = self.directory.filter_map_workspaces(|it| {
             let is_owned = it.head.tenant == *tenant && it.head.user == *owner;
-            is_owned.then(|| it.quota_uses())
+            is_owned.then(|| it.quota_use_times())
         });
         let gate = self.reception.gate();
         Ok(gate.check_non_submission(&caller.tenant, &caller.user, limits, &earlier.concat())?)

@@ -127,7 +127,7 @@ impl WorkspaceView {
             counted_seconds: head
                 .job
                 .and(status.bell)
-                .map(|it| times::millis(workspaces::race::effective_time(&status, it)) / 1e3),
+                .map(|it| times::millis(workspaces::race::time_for_ranking(&status, it)) / 1e3),
             withheld_seconds: status.withheld.map(|it| times::millis(it) / 1e3),
             throttled: status.throttled && !status.has_ended(),
             throttled_seconds: times::millis(status.throttled_for) / 1e3,
@@ -222,11 +222,11 @@ impl JobView {
             () if any(Some(Reason::Completed)) => "completed",
             () => "failed",
         };
-        let mut tied = workspaces::race::leaders(&all, now);
+        let mut tied = workspaces::race::first_place_profiles(&all, now);
         let winner = if tied.len() == 1 { tied.pop() } else { None };
         let walkover = winner
             .as_ref()
-            .is_some_and(|it| workspaces::race::is_walkover(&all, it));
+            .is_some_and(|it| workspaces::race::all_opponents_dropped_out(&all, it));
         let results = Vec::from_iter(all.into_iter().map(|it| WorkspaceView::of(it, None)));
         let first = results.first()?.clone();
         let default = ["standard", "elide"];

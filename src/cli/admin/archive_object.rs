@@ -85,7 +85,7 @@ impl Location {
 
     /// Lists the dated backups of the directory, oldest first.
     fn dated_keys(&self) -> anyhow::Result<Vec<String>> {
-        let mut names = self.bucket.names_in(&self.key)?;
+        let mut names = self.bucket.object_names_in(&self.key)?;
         names.sort();
         let dated = names.iter().filter(|name| is_dated(name));
         Ok(dated.map(|name| format!("{}{name}", self.key)).collect())

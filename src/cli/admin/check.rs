@@ -6,7 +6,7 @@ use std::process::ExitCode;
 use anyhow::Context;
 use gavel_api::admin_socket::streaming;
 use gavel_api::admin_socket::streaming::LongRequest;
-use gavel_service::access::revoked_value;
+use gavel_service::access::value_after_revocation;
 use gavel_service::operations::backup;
 use gavel_service::operations::backup::{BackupError, BackupSource, CheckReport};
 use gavel_service::views::times;
@@ -84,7 +84,7 @@ pub(super) fn recover(place: &ServerOptions) -> anyhow::Result<ExitCode> {
         store => store?.with_object_tier(config.object_store.tier()?),
     };
     let progress = ProgressDisplay::new();
-    let (report, aside) = store.recover(times::now(), revoked_value, &progress)?;
+    let (report, aside) = store.recover(times::now(), value_after_revocation, &progress)?;
     let mut checked = CheckReport::from(Some(report));
     let text = aside.as_deref().map(|it| describe_recovery(&checked, it));
     if let Some((aside, text)) = aside.as_ref().zip(text.as_ref()) {
@@ -92,7 +92,7 @@ pub(super) fn recover(place: &ServerOptions) -> anyhow::Result<ExitCode> {
         let _ = std::fs::write(aside.join("recovery.txt"), text);
         give_to_owner(&data).context("failed to give the new store to the server's user")?;
     }
-    checked.other_damage = backup::check_other_files(&data, &progress)?.damage;
+    checked.other_damage = backup::check_files_outside_store(&data, &progress)?.damage;
     drop(progress);
     if place.json {
         let mut shown = serde_json::to_value(&checked)?;

@@ -9,11 +9,11 @@ use actors::contests::{LoadedContestFiles, Registry};
 use anyhow::{Context, ensure};
 use gavel_api::admin_socket;
 use gavel_config::layers;
-use gavel_config::layers::Sources;
+use gavel_config::layers::ConfigSources;
 use gavel_config::model::Config;
 use gavel_server::system::create_supervision;
 use gavel_service::access::admin_requests::AdminRequest;
-use gavel_service::access::retention::install_guard;
+use gavel_service::access::retention::install_retention_guard;
 use gavel_service::access::{Access, Issuers};
 use serde_json::Value;
 use store::records::Records;
@@ -37,7 +37,7 @@ pub(crate) struct ServerOptions {
 impl ServerOptions {
     /// Loads the server's configuration.
     pub(crate) fn config(&self) -> anyhow::Result<Config> {
-        let mut config = layers::load(&Sources {
+        let mut config = layers::load(&ConfigSources {
             file: self.config.clone(),
             environment: std::env::vars().collect(),
             flags: Vec::new(),
@@ -100,7 +100,7 @@ impl AdminClient {
         };
         let (store, access) = self.opened.insert(opened);
         if matches!(request, AdminRequest::Retention(_)) {
-            install_guard(&self.config, store, SystemClock::shared())?;
+            install_retention_guard(&self.config, store, SystemClock::shared())?;
         }
         if matches!(request, AdminRequest::Users | AdminRequest::AddUsers(_)) {
             // Each account is looked up in them. After a failure, that is only slower.

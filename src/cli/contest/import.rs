@@ -192,7 +192,8 @@ fn pack(dir: &Path, linked: &[PathBuf]) -> anyhow::Result<File> {
     Ok(file)
 }
 
-/// Each problem may have a `.timelimit`, but [`packages::list_package_entries`] lists only one at the top.
+/// Each problem may have a `.timelimit`, but [`packages::list_package_entries`] lists only one at
+/// the top.
 fn time_limit_file(root: &Path, dir: &PackageEntry) -> Option<PackageEntry> {
     let path = dir.path.join(".timelimit");
     let real = root.join(&path);

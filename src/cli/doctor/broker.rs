@@ -18,7 +18,7 @@ pub(super) async fn examine(config: &Config) -> Finding {
     };
     let topology =
         Topology::new(config.amqp.prefix.clone()).with_stream_bytes(config.amqp.stream_size.0);
-    match topology.check(&broker).await {
+    match topology.check_broker_compatibility(&broker).await {
         Ok(events) => {
             let version = events.version;
             let node = events.node;

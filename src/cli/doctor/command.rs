@@ -15,7 +15,7 @@ use super::report::{Finding, Health, Report};
 use super::{broker, docker, host, microvm};
 use crate::process::logging;
 use gavel_config::layers;
-use gavel_config::layers::Sources;
+use gavel_config::layers::ConfigSources;
 use gavel_config::model::{Config, Log, LogFormat};
 use gavel_config::pools::{BackendKind, Pool as Settings};
 use gavel_server::system;
@@ -48,7 +48,7 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
         format: LogFormat::Human,
         filter: "error".to_owned(),
     })?;
-    let mut config = layers::load(&Sources {
+    let mut config = layers::load(&ConfigSources {
         file: args.config.clone(),
         environment: std::env::vars().collect(),
         flags: args.backend.map(BackendKind::as_flag).into_iter().collect(),
@@ -167,7 +167,7 @@ async fn examine_pool(
 
 /// Reports the kinds of submissions that reach no pool. In a cluster, other hosts may take them.
 fn routing(config: &Config) -> anyhow::Result<Vec<Finding>> {
-    let rules = pools::routing(config)?;
+    let rules = pools::pool_routing_rules(config)?;
     let on = Vec::from_iter(config.pools.enabled().map(|(kind, _)| kind));
     let health = match on.iter().any(|it| rules.can_route_to(*it)) {
         false => Health::Missing,
@@ -209,7 +209,7 @@ fn testlib(config: &Config) -> Finding {
 
 /// Checks the kernel features that the native backend uses.
 fn mechanisms() -> Vec<Finding> {
-    let found = native::probe().into_iter();
+    let found = native::check_native_prerequisites().into_iter();
     found
         .map(|part| {
             let health = if part.ok { Health::Ok } else { Health::Missing };
@@ -226,8 +226,8 @@ fn mechanisms() -> Vec<Finding> {
 
 /// Reports the privileges that a server started by this user would keep.
 fn privileges() -> Finding {
-    let detail = match native::UserMode::detect() {
-        native::UserMode::Root => {
+    let detail = match native::UidSource::detect() {
+        native::UidSource::Root => {
             let (held, lacking): (Vec<_>, Vec<_>) = native::REQUIRED_CAPABILITIES.iter().partition(|it| it.is_held());
 if lacking.iter().any(|it| !it.is_optional()) {
 let names = Vec::from_iter(lacking.iter().map(|it| it.name)).join(", ");
@@ -240,11 +240,11 @@ let kept: Vec<String> = held.iter().map(|needed| format!("{} to {}", needed.name
                 kept.join("; ")
             )
         }
-        native::UserMode::Subordinate { .. } => {
+        native::UidSource::Subordinate { .. } => {
             "none on the host; no_new_privs stays off, because newuidmap needs privileges to map the programs' users"
                 .to_owned()
         }
-        native::UserMode::Single { .. } => {
+        native::UidSource::Single { .. } => {
             "none on the host, and none can be gained (no_new_privs)".to_owned()
         }
     };
@@ -294,7 +294,7 @@ fn other_backend(failed: BackendKind) -> String {
         BackendKind::Docker | BackendKind::Microvm | BackendKind::Trusted => {
             "gavel doctor --backend native"
         }
-        BackendKind::Native if sandboxes::restricted::probe().is_ok() => {
+        BackendKind::Native if sandboxes::restricted::probe_isolation().is_ok() => {
             "gavel serve --backend restricted (needs no privileges)"
         }
         _ => TRUSTED,

@@ -5,7 +5,7 @@ use std::fs;
 use std::path::Path;
 
 use gavel_config::model::Config;
-use sandboxes::resources::{allowed_cpus, parse_list};
+use sandboxes::resources::{allowed_cpus, parse_cpu_list};
 
 use super::report::{Finding, Health};
 
@@ -123,7 +123,7 @@ impl Host<'_> {
     /// Intel lists its efficiency cores, and Arm gives each CPU a capacity.
     fn unequal_cores(&self) -> Option<Finding> {
         let efficient = self.read("sys/devices/cpu_atom/cpus").unwrap_or_default();
-        let efficient = parse_list(&efficient);
+        let efficient = parse_cpu_list(&efficient);
         let speed = |cpu: &u32| {
             let capacity = self.read(&format!("{CPUS}/cpu{cpu}/cpu_capacity"));
             let capacity = capacity.and_then(|text| text.parse::<u32>().ok());

@@ -27,7 +27,8 @@ pub(super) fn findings(config: &Config) -> Vec<Finding> {
         }
     };
     // This fails only where reading the profiles has failed above.
-    let agent = gavel_server::system::workspace_program(config, AGENT).unwrap_or_default();
+    let agent =
+        gavel_server::system::find_program_needed_by_profiles(config, AGENT).unwrap_or_default();
     let broken_agent = agent.and_then(|it| Some((it.profiles, try_agent(&it.path).err()?)));
     let mut all = Vec::new();
     for offer in offers {

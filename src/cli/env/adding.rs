@@ -83,7 +83,7 @@ pub(super) struct Args {
 pub(super) fn run(args: &Args, config: &Config, store: &EnvironmentStore) -> anyhow::Result<()> {
     let definitions = system::load_languages(config)?;
     let mut recipes = args.recipes()?;
-    let mut planned = store.read()?.environments;
+    let mut planned = store.read_index()?.environments;
     let failed = |recipe: &Recipe| format!("environment {:.64} was not changed", recipe.name);
     for recipe in &mut recipes {
         args.complete(recipe, &definitions, &planned)
@@ -223,7 +223,7 @@ fn add(
             "--no-build needs a file from gavel env export"
         );
         // A judgehost may share the directory, and must not lose its build.
-        let all = store.read()?.environments;
+        let all = store.read_index()?.environments;
         let old = all
             .into_iter()
             .find(|it| it.recipe.name == recipe.name && it.build.is_some());

@@ -5,7 +5,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::ensure;
 use judging::packages::archives::ArchiveLimits;
-use judging::packages::archives::foreign::{is_dispensable, is_echo_generator_link};
+use judging::packages::archives::foreign::{is_echo_generator_link, is_safe_to_omit};
 use judging::packages::{PackageEntry, PackageEntryKind};
 
 /// Lists the files below the resolved directory `root`. Links may also lead into `linked`. The file
@@ -36,7 +36,7 @@ pub(super) fn members(
                 echo.clone_into(&mut real);
             }
             let is_allowed = real == echo || allowed.iter().any(|it| real.starts_with(it));
-            if !is_allowed && is_dispensable(&path.to_string_lossy()) {
+            if !is_allowed && is_safe_to_omit(&path.to_string_lossy()) {
                 continue;
             }
             ensure!(

@@ -5,8 +5,8 @@ use std::io::{BufWriter, Read, Seek};
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, bail};
-use gavel_server::system::leniency_with_links;
-use judging::packages::report::{ImportOrigin, Waiver};
+use gavel_server::system::allow_symlinks_into;
+use judging::packages::report::{ImportOrigin, WaivedImportFindings};
 use judging::packages::{self, AllowedDeviations, archives};
 use serde_json::{Map, Value, json};
 
@@ -120,7 +120,7 @@ pub(super) fn run(args: &Args) -> anyhow::Result<()> {
         path.file_stem()
     };
     let name = name.unwrap_or_default().to_string_lossy();
-    let name = archives::foreign::id_from_name(&name);
+    let name = archives::foreign::problem_id_from_base_name(&name);
     let mut settings = args.settings();
     let response = if path.is_dir() || archives::is_archive(&path) {
         let file = if path.is_dir() {
@@ -155,7 +155,7 @@ pub(super) fn run(args: &Args) -> anyhow::Result<()> {
     } else {
         let mut head = Vec::new();
         File::open(&path)?.take(4096).read_to_end(&mut head)?;
-        gavel_service::problems::refuse_fps(&head)?;
+        gavel_service::problems::reject_free_problem_set_xml(&head)?;
         bail!("{shown} must be a directory, or end in .zip, .kpp or .json");
     };
     imports::finish(&api, response.read()?, !args.no_wait, args.json)
@@ -164,7 +164,7 @@ pub(super) fn run(args: &Args) -> anyhow::Result<()> {
 /// Packs a directory into a temporary file. The server decides which of its files count.
 fn pack(dir: &Path, name: &str, args: &Args) -> anyhow::Result<File> {
     let leniency = AllowedDeviations {
-        linked: leniency_with_links(&args.linked)?.linked,
+        linked: allow_symlinks_into(&args.linked)?.linked,
         ..AllowedDeviations::for_imported()
     };
     let echo = tempfile::NamedTempFile::new()?;
@@ -175,8 +175,9 @@ fn pack(dir: &Path, name: &str, args: &Args) -> anyhow::Result<File> {
     }
     let members = if is_native && !packages::plain::is_plain_test_folder(dir) {
         let members = packages::list_package_entries(dir, &leniency)?;
-        let waiver = Waiver::new(args.ignore_leftovers, &args.waive.join(","));
-        ImportOrigin::from_uncopied_tests(dir, &leniency, &members)?.check(name, &waiver)?;
+        let waiver = WaivedImportFindings::new(args.ignore_leftovers, &args.waive.join(","));
+        ImportOrigin::from_uncopied_tests(dir, &leniency, &members)?
+            .check_no_verdict_affecting_loss(name, &waiver)?;
         members
     } else {
         foreign::members(dir, &args.linked, echo.path())?

@@ -39,7 +39,7 @@ impl Show {
             let selected = package
                 .submissions
                 .iter()
-                .filter(|jury| options.includes(&jury.name));
+                .filter(|jury| options.includes_submission(&jury.name));
             bar.inc_length(selected.count() as u64);
             bar.set_message(package.id.to_string());
         }

@@ -6,7 +6,7 @@ use proptest::prelude::*;
 use proptest::sample::select;
 
 use crate::patterns::pattern;
-use crate::{Content, ConverterError, RenderedContent, Statements};
+use crate::{ConverterError, LinkedFileContent, RenderedContent, Statements};
 
 fn statements_of(files: &[(&str, &[u8])]) -> Statements {
     let dir = tempfile::tempdir().unwrap();
@@ -168,7 +168,7 @@ fn images_may_be_data_urls() {
     let source = format!("![]({url}) <img src=\"{url}\">");
     let all = statements_of(&[("problem.en.md", source.as_bytes())]);
     let (name, file) = all.linked.first_key_value().unwrap();
-    assert!(matches!(&file.content, Content::Made(svg) if **svg == *b"<svg></svg>"));
+    assert!(matches!(&file.content, LinkedFileContent::Made(svg) if **svg == *b"<svg></svg>"));
     let html = all.by_language["en"].html.as_ref().unwrap();
     assert_eq!(html.matches(&format!("src=\"/files/{name}\"")).count(), 2);
 }

@@ -7,13 +7,16 @@ use judging::records::RecordSet;
 
 use super::*;
 use crate::event_log::EventLog;
-use crate::samples::{accepted, first_judgement_id, id, judged, report, submission};
+use crate::samples::{
+    first_judgement_id, judged_event, nth_submission_id, report, submission,
+    submission_accepted_event,
+};
 use crate::tests::temporary;
 
 fn rejudging(name: &str, n: u64) -> Event {
     Event::Amended(Box::new(Amendment {
         id: name.to_owned(),
-        submission: id(n),
+        submission: nth_submission_id(n),
         action: Action::Rejudging,
         at: Timestamp(3_000_000),
         by: "jury".into(),
@@ -24,10 +27,10 @@ fn rejudging(name: &str, n: u64) -> Event {
 /// Returns the events of an accepted copy, which is older than its original.
 fn copy(name: &str, n: u64) -> Vec<Event> {
     let mut copy = submission(n, "user");
-    copy.id = rejudging_copy_id(name, id(n));
+    copy.id = rejudging_copy_id(name, nth_submission_id(n));
     (copy.tenant, copy.received_at) = (copy.tenant.for_reruns(), Timestamp(0));
     copy.extras.original = Some(Box::new(OriginalSubmission {
-        submission: id(n),
+        submission: nth_submission_id(n),
         version: ContentHash::of(b"package"),
         in_contest: false,
     }));
@@ -40,7 +43,10 @@ fn copy(name: &str, n: u64) -> Vec<Event> {
 }
 
 fn current(store: &Store) -> (u32, Verdict, Verdict) {
-    let report = store.latest_judgement(id(1)).unwrap().unwrap();
+    let report = store
+        .latest_judgement(nth_submission_id(1))
+        .unwrap()
+        .unwrap();
     (
         report.judgement.generation,
         report.verdict,
@@ -51,8 +57,12 @@ fn current(store: &Store) -> (u32, Verdict, Verdict) {
 #[tokio::test]
 async fn an_amendment_counts_once_unless_it_is_early_or_discarded() {
     let (_dir, store) = temporary();
-    let log = store.log();
-    let events = vec![accepted(1), judged(1, Verdict::Wa), rejudging("a", 1)];
+    let log = store.event_log();
+    let events = vec![
+        submission_accepted_event(1),
+        judged_event(1, Verdict::Wa),
+        rejudging("a", 1),
+    ];
     log.append([events, copy("a", 1), copy("b", 1)].concat())
         .await
         .unwrap();
@@ -74,7 +84,7 @@ async fn an_amendment_counts_once_unless_it_is_early_or_discarded() {
     );
     let applied = ["a", "b", "c"].map(|name| store.was_amendment_applied(name).unwrap());
     assert_eq!(applied, [Some(true), Some(false), None]);
-    let events = store.events_of(id(1), 0, 10).unwrap();
+    let events = store.events_of(nth_submission_id(1), 0, 10).unwrap();
     assert_eq!((events.len(), &events[2].event), (3, &rejudging("a", 1)));
 }
 
@@ -82,11 +92,11 @@ async fn an_amendment_counts_once_unless_it_is_early_or_discarded() {
 async fn a_copy_is_kept_as_long_as_its_original() {
     let (_dir, store) = temporary();
     let events = [
-        vec![accepted(1), judged(1, Verdict::Wa)],
+        vec![submission_accepted_event(1), judged_event(1, Verdict::Wa)],
         copy("a", 1),
         vec![rejudging("a", 1)],
     ];
-    store.log().append(events.concat()).await.unwrap();
+    store.event_log().append(events.concat()).await.unwrap();
     let retire = async |before| store.delete_before(Timestamp(before), 10).await;
     assert_eq!(retire(500).await, 0);
     assert_eq!(current(&store), (2, Verdict::Ac, Verdict::Ac));

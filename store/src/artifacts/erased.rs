@@ -12,7 +12,7 @@ use super::Found;
 use crate::database::tables::Table;
 use crate::event_log::LogError;
 use crate::schema::keys;
-use crate::writer::requests::Cleanup;
+use crate::writer::requests::CleanupStep;
 use crate::{Store, StoreError};
 
 /// Artifacts per step.
@@ -42,7 +42,7 @@ impl Store {
                 done.push(hash);
             }
         }
-        self.apply_cleanup(vec![Cleanup::ForgetErasedFiles(done)])
+        self.apply_cleanup(vec![CleanupStep::ForgetErasedFiles(done)])
             .await?;
         Ok(self.erased_files().map_err(failed)?.is_empty())
     }
@@ -64,7 +64,7 @@ impl Store {
         for hash in &unused {
             artifacts.unused_objects.remove(hash);
         }
-        let forgotten = self.apply_cleanup(vec![Cleanup::ForgetErasedFiles(unused)]);
+        let forgotten = self.apply_cleanup(vec![CleanupStep::ForgetErasedFiles(unused)]);
         let forgotten = tokio::runtime::Handle::current().block_on(forgotten);
         forgotten.map(drop).map_err(|_| StoreError::NotOpen)
     }

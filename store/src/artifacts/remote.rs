@@ -25,7 +25,7 @@ const MARKER: &str = "marker";
 
 /// Where and when sources and outputs are moved.
 #[derive(Clone, Debug)]
-pub struct ObjectTier {
+pub struct ObjectStoreTier {
     /// The bucket.
     pub bucket: Bucket,
     /// The start of all keys. It may be empty.
@@ -35,7 +35,7 @@ pub struct ObjectTier {
 }
 
 pub(super) struct Remote {
-    pub(super) tier: Option<ObjectTier>,
+    pub(super) tier: Option<ObjectStoreTier>,
     id_file: PathBuf,
     id: OnceLock<Uuid>,
     /// The name of this copy of the data directory, once the bucket knows it.
@@ -44,7 +44,7 @@ pub(super) struct Remote {
     outage: Mutex<Option<BucketError>>,
 }
 
-impl ObjectTier {
+impl ObjectStoreTier {
     fn key(&self, id: Uuid, name: &str) -> String {
         let key = format!(
             "{}/artifacts/{id}/{name}",
@@ -63,7 +63,7 @@ impl ObjectTier {
 }
 
 impl Remote {
-    pub(super) fn open(dir: &Path, tier: Option<ObjectTier>) -> Result<Self, StoreError> {
+    pub(super) fn open(dir: &Path, tier: Option<ObjectStoreTier>) -> Result<Self, StoreError> {
         let id_file = dir.join(ID_FILE);
         let parse = |text: String| Uuid::parse_str(text.trim()).map_err(io::Error::other);
         let id = match fs::read_to_string(&id_file).and_then(parse) {
@@ -84,7 +84,7 @@ impl Remote {
         self.id.get().is_some()
     }
 
-    fn location(&self) -> Result<(&ObjectTier, Uuid), BucketError> {
+    fn location(&self) -> Result<(&ObjectStoreTier, Uuid), BucketError> {
         let unset = "the data directory has files there, but object_store.bucket is not set";
         let location = self.tier.as_ref().zip(self.id.get().copied());
         location.ok_or_else(|| BucketError(unset.to_owned()))
@@ -116,11 +116,12 @@ impl Remote {
             // A full bucket takes no object, and must still allow deletions.
             if tier
                 .bucket
-                .names_in(&tier.key(id, "users"))?
+                .object_names_in(&tier.key(id, "users"))?
                 .iter()
                 .all(|name| *name != user)
             {
-                tier.bucket.add_user(&tier.directory(id), &user)?;
+                tier.bucket
+                    .register_directory_user(&tier.directory(id), &user)?;
             }
             self.user.get_or_init(|| user);
         }
@@ -171,7 +172,7 @@ impl Remote {
         let (tier, id) = self.location()?;
         if !hashes.is_empty() {
             let user = self.user.get().map_or("", String::as_str);
-            tier.bucket.check_only_user(
+            tier.bucket.check_sole_directory_user(
                 &tier.directory(id),
                 user,
                 "a copy of this data directory",
@@ -187,7 +188,7 @@ impl Remote {
         let (tier, id) = self.location()?;
         let names = tier
             .bucket
-            .names_in(&tier.key(id, &format!("{shard:02x}")))?;
+            .object_names_in(&tier.key(id, &format!("{shard:02x}")))?;
         Ok(names.iter().filter_map(|name| name.parse().ok()).collect())
     }
 }

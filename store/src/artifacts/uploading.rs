@@ -10,7 +10,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use judging::ids::{ContentHash, SubmissionId};
-use judging::outputs::OutputState;
+use judging::outputs::OutputCompleteness;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
@@ -171,7 +171,7 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError::ObjectStore`] during an outage.
-    pub fn check_object_store_for(&self, ids: &[SubmissionId]) -> Result<(), StoreError> {
+    pub fn probe_object_store_for(&self, ids: &[SubmissionId]) -> Result<(), StoreError> {
         let artifacts = &self.shared.artifacts;
         for id in ids.iter().take_while(|_| artifacts.remote.is_in_use()) {
             let files = self.shared.with(|db| movable(db, *id))?;
@@ -221,7 +221,7 @@ fn movable(db: &Database, id: SubmissionId) -> Result<Vec<ContentHash>, StoreErr
         };
         staying.extend(run_bodies(&entry.run).filter_map(Body::artifact));
         for (name, body) in &entry.attachments {
-            match OutputState::parse_attachment_name(name) {
+            match OutputCompleteness::parse_attachment_name(name) {
                 Some(_) => movable.extend(body.artifact()),
                 None => staying.extend(body.artifact()),
             }

@@ -22,14 +22,14 @@ const CACHE_BYTES: u64 = 16 << 20;
 const BATCH_BYTES: usize = 8 << 20;
 
 /// A database that is being filled.
-pub struct Loader {
+pub struct DatabaseLoader {
     dir: PathBuf,
     database: Database,
     batch: Writes,
     batch_bytes: usize,
 }
 
-impl Loader {
+impl DatabaseLoader {
     /// Creates a database in `dir`.
     ///
     /// # Errors
@@ -61,7 +61,7 @@ impl Loader {
     ///
     /// # Errors
     /// [`StoreError`] if they cannot be decoded or written.
-    pub fn add_exported(&mut self, rows: &[u8]) -> Result<(), StoreError> {
+    pub fn add_exported_rows(&mut self, rows: &[u8]) -> Result<(), StoreError> {
         redo::decode_rows(rows, |key, value| {
             self.put(key.to_vec(), value.map(<[u8]>::to_vec))
         })

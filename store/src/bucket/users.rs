@@ -8,7 +8,7 @@ impl Bucket {
     ///
     /// # Errors
     /// [`BucketError`] if the request fails.
-    pub fn add_user(&self, directory: &str, user: &str) -> Result<(), BucketError> {
+    pub fn register_directory_user(&self, directory: &str, user: &str) -> Result<(), BucketError> {
         self.put_all(vec![(format!("{directory}/users/{user}"), vec![b'\n'])])
     }
 
@@ -16,13 +16,13 @@ impl Bucket {
     ///
     /// # Errors
     /// [`BucketError`] if the request fails or there is another user, which it calls `what`.
-    pub fn check_only_user(
+    pub fn check_sole_directory_user(
         &self,
         directory: &str,
         user: &str,
         what: &str,
     ) -> Result<(), BucketError> {
-        let users = self.names_in(&format!("{directory}/users"))?;
+        let users = self.object_names_in(&format!("{directory}/users"))?;
         match users.iter().find(|other| *other != user) {
             None => Ok(()),
             Some(other) => Err(BucketError(format!(

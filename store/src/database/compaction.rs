@@ -66,7 +66,7 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn is_sparse(&self) -> Result<bool, StoreError> {
+    pub fn is_file_mostly_unused(&self) -> Result<bool, StoreError> {
         self.fills_little_of(self.bytes_on_disk())
     }
 
@@ -214,7 +214,7 @@ impl<'a> Duplicate<'a> {
             if let Some(mut slot) = shared.database.try_write_for(LOCK_TIMEOUT)
                 && !slot.as_ref().is_some_and(Database::is_exporting)
             {
-                let _pause = shared.supervision.announce_pause();
+                let _pause = shared.supervision.announce_actor_pause();
                 return self.take_place(&mut slot);
             }
             std::thread::sleep(LOCK_TIMEOUT);

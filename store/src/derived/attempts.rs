@@ -230,7 +230,10 @@ impl<'a> ListReader<'a> {
                 through: head.seq,
                 last_id: id,
                 submissions: 1,
-                attempts: Vec::from_iter(AttemptGroup::of(&head.submission, head.result)),
+                attempts: Vec::from_iter(AttemptGroup::from_submission(
+                    &head.submission,
+                    head.result,
+                )),
             };
             self.found.single_reads += 1;
             self.judged_reads += usize::from(!single.is_pending());

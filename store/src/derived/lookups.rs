@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use contests::records::{account_id_of_member_key, split_key};
 use judging::ids::ContestId;
-use judging::records::{CONTEST, Prefix};
+use judging::records::{CONTEST, TypedKeyPrefix};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
 
@@ -26,7 +26,7 @@ const CHUNK: usize = 32;
 
 /// A field by which records can be found. The numbers are stored.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Field {
+pub enum RecordLookupField {
     /// The id of an account or a key.
     Id,
     /// The tenant of an account or a key.
@@ -53,11 +53,13 @@ struct Fields {
     rights: Option<Box<Fields>>,
 }
 
-fn fields_of(record: &RecordRow) -> Vec<(Field, String)> {
+fn fields_of(record: &RecordRow) -> Vec<(RecordLookupField, String)> {
     if record.kind == CONTEST {
         let member =
             account_id_of_member_key(split_key(&record.key).1).filter(|_| !record.value.is_empty());
-        return Vec::from_iter(member.map(|account| (Field::Account, account.to_owned())));
+        return Vec::from_iter(
+            member.map(|account| (RecordLookupField::Account, account.to_owned())),
+        );
     }
     let Ok(fields) = serde_json::from_str::<Fields>(&record.value) else {
         return Vec::new();
@@ -70,22 +72,22 @@ fn fields_of(record: &RecordRow) -> Vec<(Field, String)> {
         .as_ref()
         .map(|_| fields.tenant.clone().unwrap_or_default());
     let single = [
-        (Field::Id, fields.id),
-        (Field::Tenant, fields.tenant),
-        (Field::Account, fields.account),
-        (Field::Team, team),
-        (Field::TenantWithTeam, tenant_with_team),
+        (RecordLookupField::Id, fields.id),
+        (RecordLookupField::Tenant, fields.tenant),
+        (RecordLookupField::Account, fields.account),
+        (RecordLookupField::Team, team),
+        (RecordLookupField::TenantWithTeam, tenant_with_team),
     ];
     let present = single
         .into_iter()
         .filter_map(|(field, value)| Some((field, value?)));
     let contests = judge_of
         .into_iter()
-        .map(|contest| (Field::JudgeOf, contest));
+        .map(|contest| (RecordLookupField::JudgeOf, contest));
     present.chain(contests).collect()
 }
 
-fn row_key(source: Source, field: Field, value: &str, record_key: &str) -> Vec<u8> {
+fn row_key(source: Source, field: RecordLookupField, value: &str, record_key: &str) -> Vec<u8> {
     let lookup = [source as u8, field as u8];
     Section::Lookups.key(&[&lookup, &keys::text(value), record_key.as_bytes()])
 }
@@ -110,7 +112,7 @@ impl Batch<'_> {
 /// A search for the records of a kind in which a field has one of some values.
 struct Lookup<'a> {
     kind: &'a str,
-    field: Field,
+    field: RecordLookupField,
     values: BTreeSet<&'a str>,
     /// The lowest key to return.
     from: &'a str,
@@ -150,7 +152,7 @@ impl Lookup<'_> {
         &self,
         records: impl Iterator<Item = Result<Option<RecordRow>, StoreError>>,
     ) -> Result<Vec<RecordRow>, StoreError> {
-        let is_wanted = |(field, value): &(Field, String)| {
+        let is_wanted = |(field, value): &(RecordLookupField, String)| {
             *field == self.field && self.values.contains(value.as_str())
         };
         let matches = |record: &RecordRow| fields_of(record).iter().any(is_wanted);
@@ -167,10 +169,10 @@ impl Records {
     ///
     /// # Errors
     /// [`RecordError::Read`] or [`RecordError::Value`].
-    pub fn find<'a, T: DeserializeOwned>(
+    pub fn find_by_field<'a, T: DeserializeOwned>(
         &self,
-        all: &Prefix<T>,
-        field: Field,
+        all: &TypedKeyPrefix<T>,
+        field: RecordLookupField,
         values: impl IntoIterator<Item = &'a str>,
     ) -> Result<Vec<(String, T)>, RecordError> {
         let values = BTreeSet::from_iter(values);
@@ -186,11 +188,12 @@ impl Records {
         })
     }
 
-    /// Like [`Records::find`] for one value. It reads lazily in key order, behind the key `after`.
-    pub fn scan_by<'a, T: DeserializeOwned>(
+    /// Like [`Records::find_by_field`] for one value. It reads lazily in key order, behind the key
+    /// `after`.
+    pub fn scan_by_field<'a, T: DeserializeOwned>(
         &'a self,
-        all: &Prefix<T>,
-        field: Field,
+        all: &TypedKeyPrefix<T>,
+        field: RecordLookupField,
         value: &'a str,
         after: Option<&str>,
     ) -> impl Iterator<Item = Result<(String, T), RecordError>> + use<'a, T> {
@@ -242,7 +245,7 @@ impl Store {
         &self,
         account: &str,
     ) -> Result<Option<Vec<ContestId>>, StoreError> {
-        let prefix = row_key(Source::Contests, Field::Account, account, "");
+        let prefix = row_key(Source::Contests, RecordLookupField::Account, account, "");
         self.shared.with(|db| {
             if !State::read(db)?.has(Source::Contests) {
                 return Ok(None);

@@ -169,7 +169,7 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn contests_with_results(
+    pub fn contests_that_may_have_kept_results(
         &self,
         received: &Range<Timestamp>,
     ) -> Result<Option<BTreeSet<ContestId>>, StoreError> {

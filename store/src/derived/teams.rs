@@ -1,8 +1,11 @@
-//! Keeps the [figures](TeamCounts) of each contest's teams, and reads a contest apart from its teams.
+//! Keeps the [figures](TeamCounts) of each contest's teams, and reads a contest apart from its
+//! teams.
 
 use std::collections::BTreeSet;
 
-use contests::records::{is_final_entries, is_team_set_record, parse_team_record, split_key};
+use contests::records::{
+    is_final_submission_ids_record, is_team_set_record, parse_team_record, split_key,
+};
 use contests::{Figure, TeamCounts};
 use judging::ids::ContestId;
 use judging::records::{CONTEST, RecordSet};
@@ -48,7 +51,7 @@ impl Batch<'_> {
         let (contest, part) = split_key(&record.key);
         for figure in parse_team_record(part, &record.value)
             .iter()
-            .flat_map(Figure::of)
+            .flat_map(Figure::all_of_team)
         {
             let json = serde_json::to_vec(&figure).expect("a figure has no map");
             let key = [figures_key(&contest), json].concat();
@@ -90,8 +93,8 @@ impl Store {
         })
     }
 
-    /// Returns the records of a contest that [belong to its teams](is_team_set_record). No commit waits
-    /// for this, so the result may have a part of one.
+    /// Returns the records of a contest that [belong to its teams](is_team_set_record). No commit
+    /// waits for this, so the result may have a part of one.
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
@@ -127,7 +130,7 @@ impl Store {
                     continue;
                 };
                 let (contest, part) = split_key(&record.key);
-                if is_final_entries(part) {
+                if is_final_submission_ids_record(part) {
                     from = behind(keys::record(CONTEST, &format!("{contest}/final/")));
                 }
                 match part.split_once('/').filter(|_| is_team_set_record(part)) {

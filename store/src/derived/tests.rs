@@ -19,12 +19,12 @@ use super::*;
 use crate::database::Database;
 use crate::database::tables::Writes;
 use crate::event_log::EventLog;
-use crate::records::{Field, Records};
-use crate::samples::{id, judged, submission};
+use crate::records::{RecordLookupField, Records};
+use crate::samples::{judged_event, nth_submission_id, submission};
 use crate::schema::codec::decode;
 use crate::schema::golden;
 use crate::tests::{open, temporary};
-use crate::{AttemptGroup, AttemptSummary, Filter, SubmissionHead};
+use crate::{AttemptGroup, AttemptSummary, SubmissionFilter, SubmissionHead};
 
 const ACCOUNTS: RecordType<Value, 1> = RecordType::new(ACCOUNT, "{key}");
 const CHANGED_RIGHTS: RecordType<Value, 1> = RecordType::new(RIGHTS, "{id}");
@@ -101,7 +101,7 @@ fn accepted_at(number: u64, at: i64) -> Event {
 fn overridden(number: u64, name: String) -> Event {
     Event::Amended(Box::new(Amendment {
         id: name,
-        submission: id(number),
+        submission: nth_submission_id(number),
         action: Action::Override {
             verdict: Verdict::Ac,
             score: None,
@@ -139,7 +139,7 @@ fn all_heads(store: &Store) -> Vec<SubmissionHead> {
     let mut heads: Vec<SubmissionHead> = Vec::new();
     loop {
         let next = store
-            .heads_after(heads.last().map_or(0, |head| head.seq))
+            .submission_heads_after(heads.last().map_or(0, |head| head.seq))
             .unwrap();
         if next.is_empty() {
             return heads;
@@ -151,17 +151,25 @@ fn all_heads(store: &Store) -> Vec<SubmissionHead> {
 fn check_records(store: &Store) {
     let records = Records::new(store, store.clone());
     for (all, field, pointer, value) in [
-        (ACCOUNTS.all(), Field::Tenant, "/tenant", "a1"),
-        (ACCOUNTS.all(), Field::Id, "/id", "i3"),
-        (ACCOUNTS.all(), Field::Team, "/rights/team", "t0"),
-        (CHANGED_RIGHTS.all(), Field::Team, "/team", "t1"),
+        (ACCOUNTS.all(), RecordLookupField::Tenant, "/tenant", "a1"),
+        (ACCOUNTS.all(), RecordLookupField::Id, "/id", "i3"),
+        (
+            ACCOUNTS.all(),
+            RecordLookupField::Team,
+            "/rights/team",
+            "t0",
+        ),
+        (CHANGED_RIGHTS.all(), RecordLookupField::Team, "/team", "t1"),
     ] {
-        let mut expected = records.all(&all).unwrap();
+        let mut expected = records.all_with_prefix(&all).unwrap();
         expected.retain(|(_, json)| json.pointer(pointer) == Some(&json!(value)));
-        assert_eq!(records.find(&all, field, [value]).unwrap(), expected);
+        assert_eq!(
+            records.find_by_field(&all, field, [value]).unwrap(),
+            expected
+        );
         let first = expected.first().map(|(key, _)| key.as_str());
         let rest = records
-            .scan_by(&all, field, value, first)
+            .scan_by_field(&all, field, value, first)
             .map(Result::unwrap);
         assert_eq!(Vec::from_iter(rest), expected.get(1..).unwrap_or_default());
     }
@@ -202,11 +210,14 @@ fn check_submissions(store: &Store) {
             .iter()
             .filter(|head| received.contains(&head.submission.received_at));
         let expected = BTreeSet::from_iter(within.map(|head| head.seq));
-        let filter = Filter {
+        let filter = SubmissionFilter {
             received: Some(received),
-            ..Filter::default()
+            ..SubmissionFilter::default()
         };
-        let found = store.list(&filter, None, usize::MAX).unwrap().items;
+        let found = store
+            .list_submissions(&filter, None, usize::MAX)
+            .unwrap()
+            .items;
         assert_eq!(
             BTreeSet::from_iter(found.iter().map(|view| view.seq)),
             expected
@@ -216,7 +227,8 @@ fn check_submissions(store: &Store) {
         let own = heads
             .iter()
             .filter(|head| head.submission.user.as_str() == user);
-        let expected = own.filter_map(|head| AttemptGroup::of(&head.submission, head.result));
+        let expected =
+            own.filter_map(|head| AttemptGroup::from_submission(&head.submission, head.result));
         let found = store
             .attempts_of(&"tenant".into(), &user.into(), usize::MAX)
             .unwrap();
@@ -253,7 +265,11 @@ async fn run(steps: Vec<Step>) {
             }
             Step::Judge(left) => {
                 let kept = (left < waiting.len()).then(|| waiting.remove(left));
-                events.extend(waiting.drain(..).map(|number| judged(number, Verdict::Wa)));
+                events.extend(
+                    waiting
+                        .drain(..)
+                        .map(|number| judged_event(number, Verdict::Wa)),
+                );
                 waiting.extend(kept);
             }
             Step::Override(number) => events.push(overridden(number, format!("d{revision}"))),
@@ -262,7 +278,7 @@ async fn run(steps: Vec<Step>) {
             Step::Discard => store = with_derived_rows(&store, dir.path(), Writes::new()),
         }
         if !events.is_empty() {
-            store.log().append(events).await.unwrap();
+            store.event_log().append(events).await.unwrap();
         }
         drop(building);
         check_records(&store);
@@ -287,9 +303,9 @@ async fn fill(store: &Store, numbers: std::ops::Range<u64>) {
     let accepted = numbers
         .clone()
         .map(|number| accepted_at(number, number.cast_signed()));
-    store.log().append(accepted.collect()).await.unwrap();
-    let verdicts = numbers.map(|number| judged(number, Verdict::Wa));
-    store.log().append(verdicts.collect()).await.unwrap();
+    store.event_log().append(accepted.collect()).await.unwrap();
+    let verdicts = numbers.map(|number| judged_event(number, Verdict::Wa));
+    store.event_log().append(verdicts.collect()).await.unwrap();
 }
 
 #[tokio::test]
@@ -311,7 +327,7 @@ async fn rows_that_another_version_has_not_updated_are_built_again() {
         match change {
             Step::Override(number) => {
                 store
-                    .log()
+                    .event_log()
                     .append(vec![overridden(number, "d".to_owned())])
                     .await
                     .unwrap();
@@ -378,7 +394,7 @@ async fn attempts_are_read_singly_only_until_they_are_summarised() {
     assert_eq!(read(500).await, (300, false));
     assert_eq!(read(500).await, (0, false));
     store
-        .log()
+        .event_log()
         .append(vec![overridden(501, "d".to_owned())])
         .await
         .unwrap();
@@ -399,7 +415,7 @@ async fn a_summary_that_was_read_before_an_amendment_is_refused() {
     let (_dir, store) = temporary();
     fill(&store, 0..40).await;
     let amended = store.batch_appends(|| {
-        let log = store.log();
+        let log = store.event_log();
         let amended = log
             .append(vec![overridden(1, "d".to_owned())])
             .now_or_never();
@@ -416,11 +432,11 @@ async fn a_summary_that_was_read_before_an_amendment_is_refused() {
 async fn a_search_by_time_stops_at_the_last_row_that_is_late_enough() {
     let (_dir, store) = temporary();
     fill(&store, 0..1000).await;
-    let filter = Filter {
+    let filter = SubmissionFilter {
         received: Some(Timestamp(998)..Timestamp(i64::MAX)),
-        ..Filter::default()
+        ..SubmissionFilter::default()
     };
-    let page = store.list(&filter, None, 10).unwrap();
+    let page = store.list_submissions(&filter, None, 10).unwrap();
     assert_eq!(page.items.len(), 2);
     assert!(page.scanned < 8, "{}", page.scanned);
 }
@@ -430,7 +446,7 @@ async fn derived_rows_keep_their_layout() {
     let (_dir, store) = temporary();
     fill(&store, 0..12).await;
     store
-        .log()
+        .event_log()
         .append(vec![overridden(1, "d".to_owned())])
         .await
         .unwrap();

@@ -15,7 +15,7 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn cursor(&self, follower: &str) -> Result<Option<u64>, StoreError> {
+    pub fn legacy_follower_cursor(&self, follower: &str) -> Result<Option<u64>, StoreError> {
         let key = follower.as_bytes();
         let row = self
             .shared

@@ -55,7 +55,7 @@ fn restarted() -> LogError {
 impl Store {
     /// Returns the event log that this store is built from.
     #[must_use]
-    pub fn log(&self) -> EmbeddedEventLog {
+    pub fn event_log(&self) -> EmbeddedEventLog {
         EmbeddedEventLog::new(Arc::clone(&self.shared))
     }
 }

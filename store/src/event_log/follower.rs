@@ -82,7 +82,7 @@ mod tests {
 
     use super::*;
     use crate::event_log::LogError;
-    use crate::samples::accepted;
+    use crate::samples::submission_accepted_event;
 
     /// A log that always has more events.
     struct Endless(watch::Sender<u64>);
@@ -96,7 +96,7 @@ mod tests {
             let event = |seq| Sequenced {
                 seq,
                 at: Timestamp(0),
-                event: accepted(seq),
+                event: submission_accepted_event(seq),
             };
             let events = (since + 1..).take(limit).map(event);
             Ok(events.map(Arc::new).collect())

@@ -255,22 +255,32 @@ mod tests {
     /// An event row can continue with verdicts after the newest submission. Its submissions must
     /// not be listed again, which would overwrite the existing list row.
     #[test]
-    fn verdict_after_the_newest_submission_does_not_overwrite_the_list() {
-        use crate::samples::{accepted, id, judged, started};
+    fn arrival_index_keeps_all_submissions_when_an_event_row_ends_with_a_verdict() {
+        use crate::samples::{
+            judged_event, judging_started_event, nth_submission_id, submission_accepted_event,
+        };
         use judging::verdicts::Verdict;
 
         let dir = tempfile::tempdir().expect("a directory");
         let database = database(dir.path());
         let mut batch = Batch::new(&database, 0, Timestamp(0));
-        let verdict = judged(2, Verdict::Ac);
-        for event in [accepted(1), started(1, 1), accepted(2), verdict] {
+        let verdict = judged_event(2, Verdict::Ac);
+        for event in [
+            submission_accepted_event(1),
+            judging_started_event(1, 1),
+            submission_accepted_event(2),
+            verdict,
+        ] {
             batch.apply(event).expect("it folds");
         }
         batch.seal().expect("it seals");
         database.commit(batch.writes).expect("it commits");
         complete(&database).expect("it completes");
         let found = oldest_first(&database, &keys::everybody(), 0).collect::<Result<Vec<_>, _>>();
-        assert_eq!(found.expect("it reads"), [id(1), id(2)]);
+        assert_eq!(
+            found.expect("it reads"),
+            [nth_submission_id(1), nth_submission_id(2)]
+        );
     }
 
     /// Recreates the state that an older version leaves: the log and the old indexes.

@@ -17,7 +17,7 @@ use crate::schema::codec::decode_among;
 use crate::schema::convert::{VERDICTS, verdict_code};
 use crate::schema::keys;
 use crate::schema::layouts::{ArrivalsRecord, EventRecord, SubmissionRecord};
-use crate::{Filter, Phase, Store, StoreError};
+use crate::{Store, StoreError, SubmissionFilter, SubmissionPhase};
 
 /// A search in progress.
 pub(crate) struct Search<'a> {
@@ -54,7 +54,7 @@ struct List {
 impl<'a> Search<'a> {
     pub(crate) fn new(
         database: &'a Database,
-        filter: &Filter,
+        filter: &SubmissionFilter,
         before: u64,
     ) -> Result<Self, StoreError> {
         Ok(Self {
@@ -183,7 +183,10 @@ fn numbers_of_arrivals(
     Ok(numbers)
 }
 
-fn conditions(database: &Database, filter: &Filter) -> Result<Vec<Vec<List>>, StoreError> {
+fn conditions(
+    database: &Database,
+    filter: &SubmissionFilter,
+) -> Result<Vec<Vec<List>>, StoreError> {
     let verdict = |verdict| Term::Verdict(verdict_code(verdict));
     let kind = |is_run| {
         if is_run {
@@ -196,7 +199,7 @@ fn conditions(database: &Database, filter: &Filter) -> Result<Vec<Vec<List>>, St
         filter.verdict.map(verdict),
         filter
             .phase
-            .filter(|phase| *phase != Phase::Judged)
+            .filter(|phase| *phase != SubmissionPhase::Judged)
             .map(|_| Term::Unjudged),
         filter
             .samples_only
@@ -222,7 +225,7 @@ fn conditions(database: &Database, filter: &Filter) -> Result<Vec<Vec<List>>, St
         filter.standalone_runs.map(kind),
     ];
     let mut all = Vec::from_iter(terms.into_iter().flatten().map(|term| vec![List::of(term)]));
-    if filter.phase == Some(Phase::Judged) {
+    if filter.phase == Some(SubmissionPhase::Judged) {
         all.push(VERDICTS.map(verdict).map(List::of).into());
     }
     if let Some(tenant) = &filter.tenant_or_none {
@@ -254,7 +257,7 @@ fn conditions(database: &Database, filter: &Filter) -> Result<Vec<Vec<List>>, St
 /// Returns a user's lists. Unless the filter names a tenant, this takes a lookup for each.
 fn lists_of_user(
     database: &Database,
-    filter: &Filter,
+    filter: &SubmissionFilter,
     user: &UserId,
 ) -> Result<Vec<List>, StoreError> {
     if let Some(tenant) = &filter.tenant {
@@ -335,7 +338,7 @@ impl Store {
                 Ok::<_, StoreError>(all)
             };
             let mut left = BTreeSet::from_iter(numbers(Term::Problem(problem.as_str()))?);
-            let mut search = Search::new(db, &Filter::default(), 0)?;
+            let mut search = Search::new(db, &SubmissionFilter::default(), 0)?;
             let mut found = BTreeSet::new();
             while let Some(seq) = left.pop_last() {
                 let Some(id) = search.accepted_at(seq)? else {

@@ -7,9 +7,9 @@ use judging::verdicts::Verdict;
 use super::*;
 use crate::database::tables::Writes;
 use crate::event_log::EventLog;
-use crate::samples::{id, judged, started, submission};
+use crate::samples::{judged_event, judging_started_event, nth_submission_id, submission};
 use crate::tests::{open, temporary};
-use crate::{Filter, Phase, Store};
+use crate::{Store, SubmissionFilter, SubmissionPhase};
 
 const COUNT: u64 = 900;
 
@@ -25,28 +25,28 @@ async fn fill(store: &Store, numbers: std::ops::Range<u64>) {
     };
     let verdict = |n: &u64| match n % 90 {
         0 => None,
-        1 => Some(started(*n, 1)),
-        2 | 3 => Some(judged(*n, Verdict::Wa)),
-        _ => Some(judged(*n, Verdict::Ac)),
+        1 => Some(judging_started_event(*n, 1)),
+        2 | 3 => Some(judged_event(*n, Verdict::Wa)),
+        _ => Some(judged_event(*n, Verdict::Ac)),
     };
     let numbers = Vec::from_iter(numbers);
     for group in numbers.chunks(30) {
         store
-            .log()
+            .event_log()
             .append(group.iter().map(accepted).collect())
             .await
             .unwrap();
     }
     for group in numbers.rchunks(70) {
         store
-            .log()
+            .event_log()
             .append(group.iter().filter_map(verdict).collect())
             .await
             .unwrap();
     }
     let overridden = Amendment {
         id: format!("decision{}", numbers[5]),
-        submission: id(numbers[5]),
+        submission: nth_submission_id(numbers[5]),
         action: Action::Override {
             verdict: Verdict::Mle,
             score: None,
@@ -57,7 +57,7 @@ async fn fill(store: &Store, numbers: std::ops::Range<u64>) {
         reason: None,
     };
     store
-        .log()
+        .event_log()
         .append(vec![Event::Amended(Box::new(overridden))])
         .await
         .unwrap();
@@ -89,11 +89,11 @@ fn check_verdicts(store: &Store) {
     ] {
         let found = store.submissions_with_jury_decisions(
             &"final".into(),
-            &Filter::default(),
+            &SubmissionFilter::default(),
             Timestamp(until),
             1,
         );
-        let ids = numbers.into_iter().map(id);
+        let ids = numbers.into_iter().map(nth_submission_id);
         let stored = ids.filter(|id| store.submission_view(*id).unwrap().is_some());
         assert_eq!(Vec::from_iter(found.unwrap()), Vec::from_iter(stored));
     }
@@ -101,7 +101,7 @@ fn check_verdicts(store: &Store) {
 
 fn check(store: &Store) {
     check_verdicts(store);
-    let filters: [fn(&mut Filter); 11] = [
+    let filters: [fn(&mut SubmissionFilter); 11] = [
         |_| {},
         |filter| filter.tenant = Some(TenantId::named("small")),
         |filter| filter.problem = Some("bells".into()),
@@ -110,13 +110,15 @@ fn check(store: &Store) {
         |filter| filter.verdict = Some(Verdict::Mle),
         |filter| (filter.verdict, filter.problem) = (Some(Verdict::Wa), Some("hello".into())),
         |filter| (filter.contest, filter.team) = (Some("final".into()), Some("otters".into())),
-        |filter| (filter.contest, filter.phase) = (Some("final".into()), Some(Phase::Judged)),
+        |filter| {
+            (filter.contest, filter.phase) = (Some("final".into()), Some(SubmissionPhase::Judged))
+        },
         |filter| (filter.user, filter.verdict) = (Some("eve".into()), Some(Verdict::Mle)),
-        |filter| filter.phase = Some(Phase::Queued),
+        |filter| filter.phase = Some(SubmissionPhase::Queued),
     ];
     let stored = |n| {
-        let view = store.submission_view(id(n)).unwrap()?;
-        let key = keys::submission(id(n));
+        let view = store.submission_view(nth_submission_id(n)).unwrap()?;
+        let key = keys::submission(nth_submission_id(n));
         let record = store
             .shared
             .with(|db| crate::database::read(db, Table::Submissions, &key));
@@ -124,13 +126,13 @@ fn check(store: &Store) {
     };
     let all: Vec<(_, SubmissionRecord)> = (0..COUNT).rev().filter_map(stored).collect();
     for narrow in filters {
-        let mut filter = Filter::default();
+        let mut filter = SubmissionFilter::default();
         let mut found = Vec::new();
         let mut before = None;
         let mut scanned = 0;
         narrow(&mut filter);
         loop {
-            let page = store.list(&filter, before, 100).unwrap();
+            let page = store.list_submissions(&filter, before, 100).unwrap();
             found.extend(page.items.iter().map(|view| view.seq));
             (before, scanned) = (page.next, scanned + page.scanned);
             if before.is_none() {
@@ -192,8 +194,8 @@ async fn index_serves_lists_after_an_upgrade_and_after_retention() {
 
     let unjudged = (0..COUNT)
         .filter(|n| n % 90 < 2)
-        .map(|n| judged(n, Verdict::Ce));
-    store.log().append(unjudged.collect()).await.unwrap();
+        .map(|n| judged_event(n, Verdict::Ce));
+    store.event_log().append(unjudged.collect()).await.unwrap();
     while store.delete_before(Timestamp(i64::MAX), 200).await > 0 {}
     assert!(!store.uses_version(version).unwrap());
     assert_eq!(index_rows(&store).len(), 2, "only the meta rows remain");

@@ -18,7 +18,7 @@ use crate::schema::codec::decode_among;
 use crate::schema::keys;
 use crate::schema::layouts::{EventRecord, SubmissionRecord};
 use crate::writer::fold::Batch;
-use crate::{Filter, LoggedVerdict, Store, StoreError};
+use crate::{LoggedVerdict, Store, StoreError, SubmissionFilter};
 
 impl Batch<'_> {
     pub(super) fn list_verdict(&mut self, of: &SubmissionRecord, seq: u64, is_listed: bool) {
@@ -100,7 +100,7 @@ impl Store {
     pub fn submissions_with_jury_decisions(
         &self,
         contest: &ContestId,
-        filter: &Filter,
+        filter: &SubmissionFilter,
         until: Timestamp,
         limit: usize,
     ) -> Result<BTreeSet<SubmissionId>, StoreError> {

@@ -6,7 +6,7 @@ use judging::amendments::CurrentJudgement;
 use judging::content::SubmissionContent;
 use judging::ids::{ContentHash, JudgementId, SubmissionId};
 use judging::judgements::VerdictReport;
-use judging::outputs::{JURY_PREFIX, OutputState};
+use judging::outputs::{JURY_PREFIX, OutputCompleteness};
 use judging::submissions::Submission;
 
 use crate::artifacts::Artifacts;
@@ -21,7 +21,7 @@ use crate::{Store, StoreError};
 
 /// Which evicted outputs a read downloads. The others appear as expired.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum OutputFetch {
+pub enum OutputDownloadScope {
     /// None, so the read never waits for the object store.
     Nothing,
     /// All except those that only the jury's evidence shows.
@@ -30,7 +30,7 @@ pub enum OutputFetch {
     Everything,
 }
 
-impl OutputFetch {
+impl OutputDownloadScope {
     fn includes(self, output: &str) -> bool {
         match self {
             Self::Nothing => false,
@@ -126,21 +126,21 @@ impl ReportRows {
     pub(crate) fn load(
         mut self,
         artifacts: &Artifacts,
-        fetch: OutputFetch,
+        fetch: OutputDownloadScope,
     ) -> Result<VerdictReport, StoreError> {
         for (name, body) in self.runs.iter_mut().flat_map(|run| &mut run.attachments) {
             if let Some(((_, output), hash)) =
-                OutputState::parse_attachment_name(name).zip(body.artifact())
+                OutputCompleteness::parse_attachment_name(name).zip(body.artifact())
                 && !fetch.includes(output)
             {
                 let content = artifacts.read_unless_evicted(&hash)?;
                 if content.is_none() {
-                    *name = OutputState::Expired.attachment_name(output);
+                    *name = OutputCompleteness::Expired.attachment_name(output);
                 }
                 *body = Body::Inline(content.unwrap_or_default());
             }
         }
-        if fetch == OutputFetch::Nothing {
+        if fetch == OutputDownloadScope::Nothing {
             return self.convert(&OnDisk(artifacts));
         }
         let bodies = Prefetched::new(artifacts, self.runs.iter().flat_map(run_entry_bodies))?;
@@ -166,7 +166,7 @@ impl Store {
     pub fn judgement_with_outputs(
         &self,
         id: JudgementId,
-        fetch: OutputFetch,
+        fetch: OutputDownloadScope,
     ) -> Result<Option<VerdictReport>, StoreError> {
         let newest = self.shared.last_seq();
         let found = self
@@ -177,14 +177,14 @@ impl Store {
         })
     }
 
-    /// Like [`Store::report_of`], with only some of the evicted outputs.
+    /// Like [`Store::verdict_report_of`], with only some of the evicted outputs.
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
     pub fn report_with_outputs(
         &self,
         current: &CurrentJudgement,
-        fetch: OutputFetch,
+        fetch: OutputDownloadScope,
     ) -> Result<Option<VerdictReport>, StoreError> {
         let newest = self.shared.last_seq();
         let rows = self
@@ -200,7 +200,7 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn submission_with_hashes(
+    pub fn submission_with_file_hashes(
         &self,
         id: SubmissionId,
     ) -> Result<Option<(Submission, Vec<ContentHash>)>, StoreError> {
@@ -229,7 +229,7 @@ impl Store {
         &self,
         id: SubmissionId,
     ) -> Result<Option<(Submission, ContentHash)>, StoreError> {
-        Ok(self.submission_with_hashes(id)?.map(|(head, hashes)| {
+        Ok(self.submission_with_file_hashes(id)?.map(|(head, hashes)| {
             let names = head.files.iter().map(|file| file.name.as_str());
             let fingerprint = SubmissionContent::of(&head).fingerprint(names.zip(hashes));
             (head, fingerprint)

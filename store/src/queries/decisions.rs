@@ -1,6 +1,6 @@
 //! Reads the jury's [decisions about contests](contests::decisions).
 
-use contests::decisions::{ContestDecision, Effect, PAUSES};
+use contests::decisions::{ContestDecision, Effect, JUDGING_PAUSE_RECORDS};
 use judging::ids::{ContestId, ProblemId, Timestamp};
 use judging::records::{DECISION, RecordType};
 use judging::submissions::Submission;
@@ -13,7 +13,7 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`] when the store or one of these decisions cannot be read.
-    pub fn decisions(
+    pub fn contest_decisions(
         &self,
         which: RecordType<ContestDecision, 2>,
         contest: &ContestId,
@@ -31,7 +31,9 @@ impl Store {
         contest: &ContestId,
         problem: &ProblemId,
     ) -> Result<Option<bool>, StoreError> {
-        let all = self.decisions(PAUSES, contest)?.into_iter();
+        let all = self
+            .contest_decisions(JUDGING_PAUSE_RECORDS, contest)?
+            .into_iter();
         let own = all.filter(|decision| decision.is_pause_of(problem));
         Ok(own.map(|pause| pause.undone.is_none()).max())
     }
@@ -40,8 +42,10 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn pauses(&self) -> Result<Vec<(ContestId, ProblemId, Option<Timestamp>)>, StoreError> {
-        let prefix = PAUSES.all().text;
+    pub fn all_problem_pauses(
+        &self,
+    ) -> Result<Vec<(ContestId, ProblemId, Option<Timestamp>)>, StoreError> {
+        let prefix = JUDGING_PAUSE_RECORDS.all().text;
         let all = self.records(Some((DECISION, &prefix)))?.into_iter();
         let pauses = all.filter_map(|record| {
             let (contest, _) = record.key.strip_prefix(prefix.as_str())?.rsplit_once('/')?;
@@ -62,11 +66,16 @@ impl Store {
     ///
     /// # Errors
     /// As [`Store::problem_pause_state`].
-    pub fn was_problem_paused(&self, submission: &Submission) -> Result<bool, StoreError> {
+    pub fn was_problem_paused_since_submission(
+        &self,
+        submission: &Submission,
+    ) -> Result<bool, StoreError> {
         let Some(contest) = &submission.contest else {
             return Ok(false);
         };
-        let all = self.decisions(PAUSES, contest)?.into_iter();
+        let all = self
+            .contest_decisions(JUDGING_PAUSE_RECORDS, contest)?
+            .into_iter();
         let mut own = all.filter(|decision| decision.is_pause_of(&submission.problem));
         Ok(own.any(|pause| {
             pause

@@ -1,6 +1,6 @@
 //! Reads who holds a name; see [`judging::identities`].
 
-use judging::identities::{NameHolder, PROBLEM_HOLDERS, USER_HOLDERS};
+use judging::identities::{NameHolder, PROBLEM_ID_HOLDER_RECORDS, USER_NAME_HOLDER_RECORDS};
 use judging::ids::{ContestId, ProblemId, TenantId, UserId};
 use judging::records::TypedKey;
 
@@ -15,7 +15,7 @@ impl Store {
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
     pub fn problem_id_holder(&self, id: &ProblemId) -> Result<NameHolder, StoreError> {
-        self.holder(&PROBLEM_HOLDERS.key([id]))
+        self.holder(&PROBLEM_ID_HOLDER_RECORDS.key([id]))
     }
 
     /// Returns the holder of a user's name.
@@ -28,7 +28,7 @@ impl Store {
         user: &UserId,
     ) -> Result<NameHolder, StoreError> {
         match tenant.name() {
-            Some(tenant) => self.holder(&USER_HOLDERS.key([&tenant, user])),
+            Some(tenant) => self.holder(&USER_NAME_HOLDER_RECORDS.key([&tenant, user])),
             None => Ok(NameHolder::default()),
         }
     }

@@ -3,7 +3,7 @@
 use crate::database::read;
 use crate::database::tables::Table;
 use crate::index::search::{Search, Step};
-use crate::queries::views::{Filter, Page};
+use crate::queries::views::{SubmissionFilter, SubmissionListPage};
 use crate::schema::keys;
 use crate::schema::layouts::SubmissionRecord;
 use crate::{Store, StoreError};
@@ -18,12 +18,12 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn list(
+    pub fn list_submissions(
         &self,
-        filter: &Filter,
+        filter: &SubmissionFilter,
         before: Option<u64>,
         limit: usize,
-    ) -> Result<Page, StoreError> {
+    ) -> Result<SubmissionListPage, StoreError> {
         let newest = self.shared.last_seq();
         self.shared.with(|db| {
             let before = before.unwrap_or(u64::MAX).min(newest + 1);
@@ -56,7 +56,7 @@ impl Store {
                 }
             };
             let scanned = search.scanned;
-            Ok(Page {
+            Ok(SubmissionListPage {
                 items,
                 next,
                 scanned,
@@ -89,17 +89,19 @@ mod tests {
         events.push(by(9_000, "school", "adam"));
         events.push(by(9_001, "ada", "ada"));
         for group in events.chunks(500) {
-            let log = store.log();
+            let log = store.event_log();
             log.append(group.to_vec()).await.expect("it appends");
         }
         let mut found = Vec::new();
         let mut before = None;
-        let filter = Filter {
+        let filter = SubmissionFilter {
             user: Some("ada".into()),
-            ..Filter::default()
+            ..SubmissionFilter::default()
         };
         loop {
-            let page = store.list(&filter, before, 2).expect("it lists");
+            let page = store
+                .list_submissions(&filter, before, 2)
+                .expect("it lists");
             found.extend(
                 page.items
                     .iter()

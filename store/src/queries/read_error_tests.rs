@@ -2,7 +2,7 @@
 
 use std::path::Path;
 
-use contests::decisions::PENALTIES;
+use contests::decisions::PENALTY_RECORDS;
 use judging::records::{DECISION, RETENTION};
 use judging::submissions::Submission;
 use serde_json::json;
@@ -59,7 +59,7 @@ async fn unreadable_penalty_is_an_error_for_its_contest_only() {
         .set(&any.key([&"penalty/bad/1"]), &7.into())
         .await
         .unwrap();
-    let penalties = |contest: &str| store.decisions(PENALTIES, &contest.into());
+    let penalties = |contest: &str| store.contest_decisions(PENALTY_RECORDS, &contest.into());
     assert!(penalties("damaged").unwrap_err().affects_only_one_record());
     assert!(penalties("bad").unwrap_err().affects_only_one_record());
     assert_eq!(penalties("good").unwrap().len(), 1);

@@ -16,9 +16,9 @@ use crate::database::tables::Table;
 use crate::database::{Database, read};
 use crate::event_log::LogError;
 use crate::event_log::recent::weight;
-use crate::queries::bodies::{OnDisk, OutputFetch, ReportRows};
+use crate::queries::bodies::{OnDisk, OutputDownloadScope, ReportRows};
 use crate::queries::generations;
-use crate::queries::views::{State, VerdictSummary};
+use crate::queries::views::{SubmissionState, VerdictSummary};
 use crate::schema::codec::{decode, decode_among};
 use crate::schema::convert::{
     GetBody, cancellation, compile_from, run_from, submission_from, verdict_from,
@@ -225,7 +225,7 @@ pub(crate) fn report(
     newest: u64,
 ) -> Result<Option<VerdictReport>, StoreError> {
     let rows = ReportRows::read(database, id, newest)?;
-    rows.map(|rows| rows.load(artifacts, OutputFetch::Nothing))
+    rows.map(|rows| rows.load(artifacts, OutputDownloadScope::Nothing))
         .transpose()
 }
 
@@ -272,14 +272,14 @@ pub(crate) fn state(
     artifacts: &Artifacts,
     id: SubmissionId,
     newest: u64,
-) -> Result<State, StoreError> {
+) -> Result<SubmissionState, StoreError> {
     let prefix = keys::submission(id);
     let mut attempt = 0;
     let current = generations::current(database, id, newest)?;
     let key = keys::judgement(current.measured);
     match read::<JudgementRecord>(database, Table::Judgements, &key)? {
         Some(JudgementRecord { body, .. }) if body.seq <= newest => {
-            return summary(artifacts, body, &current).map(State::Judged);
+            return summary(artifacts, body, &current).map(SubmissionState::Judged);
         }
         // The verdict is not durable yet, so the submission still counts as being judged.
         Some(record) => {
@@ -298,8 +298,8 @@ pub(crate) fn state(
         attempt = decode::<PendingRecord>(&value)?.attempts;
     }
     Ok(if attempt == 0 {
-        State::Queued
+        SubmissionState::Queued
     } else {
-        State::Judging { attempt }
+        SubmissionState::Judging { attempt }
     })
 }

@@ -2,8 +2,8 @@
 
 use std::collections::HashSet;
 
-use contests::decisions::{ContestDecision, Effect, PENALTIES};
-use contests::scoreboards::Change;
+use contests::decisions::{ContestDecision, Effect, PENALTY_RECORDS};
+use contests::scoreboards::ScoreboardEvent;
 use judging::ids::{ContestId, TeamId};
 use judging::records::CLARIFICATION;
 use serde_json::Value;
@@ -32,8 +32,8 @@ impl Store {
             }
             Ok(())
         })?;
-        for change in self.scoreboard_changes_of_deleted(contest)? {
-            if let Change::Submitted { team, .. } = change {
+        for change in self.scoreboard_changes_of_deleted_submissions(contest)? {
+            if let ScoreboardEvent::Submitted { team, .. } = change {
                 teams.insert(team);
             }
         }
@@ -41,7 +41,7 @@ impl Store {
             let message: Value = serde_json::from_str(&record.value).unwrap_or_default();
             teams.extend(message["team"].as_str().map(TeamId::from));
         }
-        let penalties = PENALTIES.with_prefix([contest]);
+        let penalties = PENALTY_RECORDS.with_prefix([contest]);
         for record in self.records(Some((penalties.kind, &penalties.text)))? {
             let decision = serde_json::from_str::<ContestDecision>(&record.value);
             if let Ok(Effect::Penalty { team, .. }) = decision.map(|decision| decision.effect) {

@@ -87,11 +87,11 @@ impl Store {
         let is_own = branch.is_empty() || branch == own_branch;
         let start = VerdictCursor::new(0, "", &own_branch);
         let same = VerdictCursor::new(seq, name, &own_branch);
-        if seq == 0 || seq > self.log().last_seq() {
+        if seq == 0 || seq > self.event_log().last_seq() {
             return Ok(start);
         }
         let event = self
-            .log()
+            .event_log()
             .read(seq - 1, 1)
             .map_err(|error| StoreError::Broken(error.to_string()))?;
         if event.first().is_some_and(|event| event.seq == seq) {

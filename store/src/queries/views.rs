@@ -6,7 +6,7 @@ use judging::ids::{
     ContentHash, ContestId, JudgementId, LanguageId, ProblemId, SubmissionId, TeamId, TenantId,
     Timestamp, UserId,
 };
-use judging::judgements::{Cancellation, ScoringBasis};
+use judging::judgements::{Cancellation, ScoringSchemeKey};
 use judging::submissions::{Priority, Submission};
 use judging::verdicts::Verdict;
 
@@ -15,7 +15,7 @@ use crate::schema::layouts::SubmissionRecord;
 /// The state of a submission.
 #[derive(Clone, Debug, PartialEq)]
 #[expect(clippy::large_enum_variant, reason = "most submissions are judged")]
-pub enum State {
+pub enum SubmissionState {
     /// It waits for a slot.
     Queued,
     /// Attempt number `attempt` was started.
@@ -27,21 +27,21 @@ pub enum State {
     Judged(VerdictSummary),
 }
 
-impl State {
+impl SubmissionState {
     /// Returns the state without its details.
     #[must_use]
-    pub const fn phase(&self) -> Phase {
+    pub const fn phase(&self) -> SubmissionPhase {
         match self {
-            Self::Queued => Phase::Queued,
-            Self::Judging { .. } => Phase::Judging,
-            Self::Judged(_) => Phase::Judged,
+            Self::Queued => SubmissionPhase::Queued,
+            Self::Judging { .. } => SubmissionPhase::Judging,
+            Self::Judged(_) => SubmissionPhase::Judged,
         }
     }
 }
 
-/// A [`State`] without its details.
+/// A [`SubmissionState`] without its details.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Phase {
+pub enum SubmissionPhase {
     /// It waits for a slot.
     Queued,
     /// An attempt was started.
@@ -90,10 +90,10 @@ pub struct VerdictSummary {
 impl VerdictSummary {
     /// Returns what selects its scoring rules, unless judging failed before it had a package.
     #[must_use]
-    pub fn scoring_basis(&self) -> Option<ScoringBasis> {
+    pub fn scoring_basis(&self) -> Option<ScoringSchemeKey> {
         let version = self.package?;
         let at = self.ended_at;
-        Some(ScoringBasis { version, at })
+        Some(ScoringSchemeKey { version, at })
     }
 }
 
@@ -105,12 +105,12 @@ pub struct SubmissionView {
     /// The submission; its files have no content.
     pub submission: Submission,
     /// The state of its current judgement.
-    pub state: State,
+    pub state: SubmissionState,
 }
 
 /// Which submissions to list; every given field must match.
 #[derive(Clone, Debug, Default)]
-pub struct Filter {
+pub struct SubmissionFilter {
     /// Of this tenant.
     pub tenant: Option<TenantId>,
     /// By this user.
@@ -126,7 +126,7 @@ pub struct Filter {
     /// With this current verdict.
     pub verdict: Option<Verdict>,
     /// In this phase.
-    pub phase: Option<Phase>,
+    pub phase: Option<SubmissionPhase>,
     /// Whether they are runs without a problem.
     pub standalone_runs: Option<bool>,
     /// Whether they are judged on the samples only.
@@ -141,7 +141,7 @@ pub struct Filter {
 
 /// One page of a list, newest first.
 #[derive(Clone, Debug, Default)]
-pub struct Page {
+pub struct SubmissionListPage {
     /// The submissions, up to the limit. A filter that rarely matches may return fewer even though
     /// `next` is set.
     pub items: Vec<SubmissionView>,
@@ -181,7 +181,7 @@ pub struct IdempotencyEntry {
 
 /// A contest's submission with its verdict, as a scoreboard needs it.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct ContestEntry {
+pub struct ContestSubmissionSummary {
     /// The submission's id.
     pub submission: SubmissionId,
     /// The submitting team.
@@ -194,7 +194,7 @@ pub struct ContestEntry {
     pub judgement: Option<(JudgementId, Verdict, bool)>,
 }
 
-impl Filter {
+impl SubmissionFilter {
     pub(crate) fn fits_record(&self, record: &SubmissionRecord) -> bool {
         fn fits(wanted: Option<&str>, found: Option<&str>) -> bool {
             wanted.is_none_or(|wanted| found == Some(wanted))
@@ -229,10 +229,11 @@ impl Filter {
             )
     }
 
-    pub(crate) fn fits_state(&self, state: &State) -> bool {
+    pub(crate) fn fits_state(&self, state: &SubmissionState) -> bool {
         self.phase.is_none_or(|wanted| state.phase() == wanted)
-            && self.verdict.is_none_or(
-                |wanted| matches!(state, State::Judged(summary) if summary.verdict == wanted),
-            )
+            && self.verdict.is_none_or(|wanted| match state {
+                SubmissionState::Judged(summary) => summary.verdict == wanted,
+                _ => false,
+            })
     }
 }

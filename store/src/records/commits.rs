@@ -92,12 +92,12 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn undone_package_values(&self, key: &str) -> Result<Vec<String>, StoreError> {
+    pub fn undone_package_record_values(&self, key: &str) -> Result<Vec<String>, StoreError> {
         self.read_ledger(|ledger| ledger.undone_values(key))
     }
 
-    /// Notes values of package records for [`Store::undone_package_values`].
-    pub fn record_undone_packages(
+    /// Notes values of package records for [`Store::undone_package_record_values`].
+    pub fn note_undone_package_records(
         &self,
         sets: Vec<RecordSet>,
     ) -> BoxFuture<'static, Result<(), LogError>> {
@@ -116,7 +116,7 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn kept_commits(&self) -> Result<Vec<(CommitId, Timestamp)>, StoreError> {
+    pub fn retained_commits(&self) -> Result<Vec<(CommitId, Timestamp)>, StoreError> {
         self.read_ledger(|ledger| {
             let mut kept = Vec::new();
             for (id, _) in ledger.commit_order()? {
@@ -130,7 +130,7 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn kept_commit(&self, id: CommitId) -> Result<Option<Commit>, StoreError> {
+    pub fn retained_commit(&self, id: CommitId) -> Result<Option<Commit>, StoreError> {
         self.read_ledger(|ledger| ledger.kept_commit(id))
     }
 

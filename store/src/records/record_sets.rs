@@ -246,30 +246,30 @@ impl Store {
     /// Returns the number of changes to contests, clarifications, balloons and decisions. It grows
     /// before a write is acknowledged.
     #[must_use]
-    pub fn journal_count(&self) -> u64 {
+    pub fn record_change_count(&self) -> u64 {
         self.shared.journal.count()
     }
 
-    /// Returns the current [`Store::journal_count`], and the records that changed after the count
-    /// was `since`. They are `None` if any record may have changed.
+    /// Returns the current [`Store::record_change_count`], and the records that changed after the
+    /// count was `since`. They are `None` if any record may have changed.
     #[must_use]
-    pub fn journal_since(&self, since: u64) -> (u64, Option<Vec<RecordKey>>) {
+    pub fn changed_record_keys_since(&self, since: u64) -> (u64, Option<Vec<RecordKey>>) {
         self.shared.journal.since(since)
     }
 
-    /// Like [`Store::journal_since`], with the records of one kind. The result never has only a
-    /// part of a commit.
+    /// Like [`Store::changed_record_keys_since`], with the records of one kind. The result never
+    /// has only a part of a commit.
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn records_since(
+    pub fn changed_records_since(
         &self,
         kind: &str,
         since: u64,
     ) -> Result<(u64, Option<Vec<RecordSet>>), StoreError> {
         self.shared.with(|db| {
             let _between_commits = self.shared.commits.read();
-            let (count, changed) = self.journal_since(since);
+            let (count, changed) = self.changed_record_keys_since(since);
             let mut sets = Vec::new();
             for (_, key) in changed.iter().flatten().filter(|change| change.0 == kind) {
                 let row = read::<RecordRow>(db, Table::Records, &keys::record(kind, key))?;
@@ -279,7 +279,7 @@ impl Store {
         })
     }
 
-    /// Like [`Store::journal_since`], for the records of workspaces.
+    /// Like [`Store::changed_record_keys_since`], for the records of workspaces.
     pub(crate) fn workspaces_since(&self, since: u64) -> (u64, Option<Vec<RecordKey>>) {
         self.shared.workspace_journal.since(since)
     }

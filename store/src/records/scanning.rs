@@ -1,6 +1,6 @@
 //! Reads records lazily in key order, so that a page of a list reads little more than its items.
 
-use judging::records::{Prefix, RecordSet};
+use judging::records::{RecordSet, TypedKeyPrefix};
 use serde::de::DeserializeOwned;
 
 use super::{RecordError, Records, value};
@@ -26,7 +26,7 @@ impl Records {
     /// Yields the keys and values that a prefix selects, beginning behind the key `after`.
     pub fn scan<T: DeserializeOwned>(
         &self,
-        prefix: &Prefix<T>,
+        prefix: &TypedKeyPrefix<T>,
         after: Option<&str>,
         order: ScanOrder,
     ) -> impl Iterator<Item = Result<(String, T), RecordError>> + use<T> {

@@ -4,7 +4,7 @@
 use std::collections::{BTreeSet, HashMap};
 use std::sync::Arc;
 
-use judging::records::Prefix;
+use judging::records::TypedKeyPrefix;
 use parking_lot::Mutex;
 use serde::de::DeserializeOwned;
 
@@ -30,10 +30,10 @@ impl<K: Clone + Ord> SortedKeys<K> {
     ///
     /// # Errors
     /// [`RecordError::Read`] or [`RecordError::Value`].
-    pub fn get<T: DeserializeOwned>(
+    pub fn keys_with_prefix<T: DeserializeOwned>(
         &self,
         records: &Records,
-        prefix: &Prefix<T>,
+        prefix: &TypedKeyPrefix<T>,
         sort_key: impl Fn(T) -> K,
     ) -> Result<Sorted<K>, RecordError> {
         let known = self.0.lock().get(&prefix.text).cloned();
@@ -55,7 +55,7 @@ impl<K: Clone + Ord> SortedKeys<K> {
             }
             sorted
         } else {
-            let all = records.all(prefix)?.into_iter();
+            let all = records.all_with_prefix(prefix)?.into_iter();
             let mut list: Vec<_> = all.map(|(key, value)| (sort_key(value), key)).collect();
             list.sort();
             Arc::new(list)
@@ -88,10 +88,11 @@ mod tests {
             let order = SortedKeys::<u64>::default();
             let reads = Cell::new(0);
             let read = || {
-                let sorted = order.get(&records, &numbers.with_prefix([&"a"]), |value| {
-                    reads.set(reads.get() + 1);
-                    value
-                });
+                let sorted =
+                    order.keys_with_prefix(&records, &numbers.with_prefix([&"a"]), |value| {
+                        reads.set(reads.get() + 1);
+                        value
+                    });
                 (
                     Vec::from_iter(sorted.unwrap().iter().map(|entry| entry.0)),
                     reads.take(),

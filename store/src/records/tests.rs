@@ -34,7 +34,7 @@ async fn records_survive_a_restart_and_use_no_sequence_number() {
     let dir = tempfile::tempdir().unwrap();
     let store = open(dir.path());
     let records = Records::new(&store, store.clone());
-    let long = "x".repeat(MAX_BYTES - 100);
+    let long = "x".repeat(MAX_RECORD_TOTAL_BYTES - 100);
     for (key, value) in [("a", "2"), ("a", "1"), ("b", "3"), ("c", &long)] {
         records.set(&future().key([&key]), &value).await.unwrap();
     }
@@ -47,9 +47,9 @@ async fn records_survive_a_restart_and_use_no_sequence_number() {
     store.close();
 
     let store = open(dir.path());
-    let all = Records::new(&store, store.clone()).all::<String>(&future().all());
+    let all = Records::new(&store, store.clone()).all_with_prefix::<String>(&future().all());
     assert_eq!(all.unwrap(), [("a".into(), "1".into()), ("c".into(), long)]);
-    assert_eq!(store.log().last_seq(), 0);
+    assert_eq!(store.event_log().last_seq(), 0);
 }
 
 #[tokio::test]

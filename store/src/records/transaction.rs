@@ -3,7 +3,9 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use judging::amendments::Amendment;
-use judging::records::commits::{CommitId, Condition, MAX_COMMIT_BYTES, REVISIONS};
+use judging::records::commits::{
+    AGGREGATE_REVISION_RECORDS, CommitId, Condition, MAX_COMMIT_BYTES,
+};
 use judging::records::{Aggregate, Commit, RecordSet, TypedKey, Write};
 use serde::Serialize;
 use tokio::sync::OwnedMutexGuard;
@@ -110,7 +112,7 @@ impl Transaction {
     }
 
     /// Changes judgements.
-    pub fn amend(&mut self, amendments: Vec<Amendment>) {
+    pub fn add_amendments(&mut self, amendments: Vec<Amendment>) {
         self.amendments.extend(amendments);
     }
 
@@ -156,9 +158,11 @@ impl Transaction {
             .values()
             .filter(|condition| condition.changes);
         let id = CommitId(Uuid::new_v4());
-        let revisions = Vec::from_iter(
-            changed.map(|condition| REVISIONS.key([&condition.aggregate]).to_write(&id)),
-        );
+        let revisions = Vec::from_iter(changed.map(|condition| {
+            AGGREGATE_REVISION_RECORDS
+                .key([&condition.aggregate])
+                .to_write(&id)
+        }));
         self.write_all(revisions);
         let built;
         (built, self) = if self.writes.len() > MANY_WRITES {
@@ -182,7 +186,7 @@ impl Transaction {
     fn condition(&mut self, aggregate: Aggregate) -> Result<&mut Condition, RecordError> {
         // This also waits until the caches of records know of the commit with this revision.
         let records = &self.records;
-        let key = REVISIONS.key([&aggregate]);
+        let key = AGGREGATE_REVISION_RECORDS.key([&aggregate]);
         let revision = records.read_consistently(|| records.get(&key))?;
         let known = self.conditions.entry(aggregate.clone());
         Ok(known.or_insert(Condition {
@@ -197,7 +201,11 @@ impl Transaction {
     }
 
     fn build(&self, id: CommitId) -> Result<Commit, RecordError> {
-        let stamp = |write| self.records.stamp(write).map(RecordSet::committed);
+        let stamp = |write| {
+            self.records
+                .stamp(write)
+                .map(RecordSet::marked_as_committed)
+        };
         let writes = self.writes.values().cloned().map(stamp);
         let commit = Commit {
             id,

@@ -14,7 +14,7 @@ use crate::StoreError;
 use crate::backup::progress::Progress;
 use crate::database::tables::Table;
 use crate::recovery::offline::OfflineDatabase;
-use crate::retention::tally::Tally;
+use crate::retention::tally::AttemptTally;
 use crate::schema::codec::{Record, decode, encode};
 use crate::schema::keys;
 use crate::schema::layouts::{
@@ -256,7 +256,7 @@ impl Audit<'_, '_> {
                 let is_judged = |id: &JudgementId| audit.judgements.contains_key(id);
                 let amendment = row.amendment().ok();
                 let Some(amendment) = amendment
-                    .filter(|amendment| amendment.required_verdicts().iter().all(is_judged))
+                    .filter(|amendment| amendment.prerequisite_judgements().iter().all(is_judged))
                 else {
                     audit.findings.bad_rows += 1;
                     return Ok(());
@@ -383,7 +383,7 @@ impl Audit<'_, '_> {
         self.each_record(Table::Results, None, |audit, key, row: ResultRecord| {
             audit.put(Table::Results, key, &row)
         })?;
-        self.each_record(Table::Tallies, None, |audit, key, row: Tally| {
+        self.each_record(Table::Tallies, None, |audit, key, row: AttemptTally| {
             audit.put(Table::Tallies, key, &row)
         })?;
         for table in [Table::Deferred, Table::Notes] {

@@ -43,7 +43,7 @@ pub(crate) fn noted(dir: &Path) -> Option<String> {
 ///
 /// # Errors
 /// [`StoreError::Interrupted`], which names the command to run again.
-pub fn ensure_complete(data: &Path) -> Result<(), StoreError> {
+pub fn ensure_no_interrupted_restore_or_recovery(data: &Path) -> Result<(), StoreError> {
     let markers = [(RESTORING, "restore FILE"), (RECOVERED, "recover")];
     match markers.iter().find(|(name, _)| data.join(name).exists()) {
         Some((_, command)) => Err(StoreError::Interrupted {

@@ -15,8 +15,10 @@ use supervision::{Faults, Supervision};
 
 use self::fixture::{Fixture, SUBMISSIONS, append, copy, flip, key, listing, open, try_open};
 use crate::event_log::EventLog;
-use crate::samples::id;
-use crate::{ExportSink, Loader, RestoreGuard, StoppedStore, Store, StoreConfig, StoreError};
+use crate::samples::nth_submission_id;
+use crate::{
+    DatabaseLoader, ExportSink, RestoreGuard, StoppedStore, Store, StoreConfig, StoreError,
+};
 
 async fn delete_everything(store: &Store) {
     store.delete_before(Timestamp(i64::MAX), 1000).await;
@@ -47,7 +49,7 @@ async fn store_with_a_flipped_bit_refuses_to_open_and_recovers_without_loss() {
     drop(stopped);
     let store = open(&data);
     assert!(fixture.is_complete(&store).unwrap());
-    assert_eq!(store.log().read(0, 100_000).unwrap(), fixture.events);
+    assert_eq!(store.event_log().read(0, 100_000).unwrap(), fixture.events);
 
     let files = artifacts(&store);
     delete_everything(&store).await;
@@ -97,7 +99,7 @@ async fn files_without_a_database_are_refused_and_a_replica_starts_empty() {
     let tree = Supervision::new(Faults::off(), |_| {});
     let clock = Arc::new(ManualClock::new(Timestamp(77)));
     let store = Store::open(config, &tree, clock).unwrap();
-    assert_eq!(store.log().last_seq(), 0);
+    assert_eq!(store.event_log().last_seq(), 0);
     assert!(data.join("store.corrupt-77/conf").exists());
     let files = artifacts(&store);
     delete_everything(&store).await;
@@ -120,7 +122,7 @@ async fn damaged_page_found_at_run_time_escalates_and_fails_the_next_open() {
     let store = store.unwrap();
     flip(&data.join("store/db"), fixture::marker(41).as_bytes());
     assert!(matches!(
-        store.submission(id(41)),
+        store.submission(nth_submission_id(41)),
         Err(StoreError::Damaged { .. })
     ));
     assert!(escalated.load(Ordering::SeqCst));
@@ -131,14 +133,16 @@ async fn damaged_page_found_at_run_time_escalates_and_fails_the_next_open() {
 /// Restores an export, and changes the store whenever the export passes on a file.
 struct Disturbing<'a> {
     store: &'a Store,
-    loader: Loader,
+    loader: DatabaseLoader,
     target: &'a std::path::Path,
     next: u64,
 }
 
 impl ExportSink for Disturbing<'_> {
     fn rows(&mut self, rows: &[u8]) -> io::Result<()> {
-        self.loader.add_exported(rows).map_err(io::Error::other)
+        self.loader
+            .add_exported_rows(rows)
+            .map_err(io::Error::other)
     }
 
     fn artifact(&mut self, hash: &ContentHash, content: &[u8]) -> io::Result<()> {
@@ -179,7 +183,7 @@ async fn an_export_is_consistent_while_submissions_are_added_and_deleted() {
     fs::create_dir(target.join("artifacts")).unwrap();
     let mut sink = Disturbing {
         store: &store,
-        loader: Loader::create(&target.join("store")).unwrap(),
+        loader: DatabaseLoader::create(&target.join("store")).unwrap(),
         target: &target,
         next: SUBMISSIONS,
     };
@@ -187,7 +191,7 @@ async fn an_export_is_consistent_while_submissions_are_added_and_deleted() {
     exported.unwrap().unwrap();
     sink.loader.finish().unwrap();
     assert!(matches!(
-        crate::ensure_complete(&target),
+        crate::ensure_no_interrupted_restore_or_recovery(&target),
         Err(StoreError::Interrupted { .. })
     ));
     restoring.complete().unwrap();
@@ -196,10 +200,15 @@ async fn an_export_is_consistent_while_submissions_are_added_and_deleted() {
     assert_eq!(report.damage, Vec::<String>::new());
     let restored = open(&target);
     assert_eq!(
-        restored.log().read(0, 1000).unwrap(),
-        store.log().read(0, 1000).unwrap()
+        restored.event_log().read(0, 1000).unwrap(),
+        store.event_log().read(0, 1000).unwrap()
     );
-    assert!(restored.submission(id(SUBMISSIONS + 9)).unwrap().is_some());
+    assert!(
+        restored
+            .submission(nth_submission_id(SUBMISSIONS + 9))
+            .unwrap()
+            .is_some()
+    );
     assert_eq!(
         restored.records_digest().unwrap(),
         store.records_digest().unwrap()
@@ -217,17 +226,20 @@ async fn missing_artifact_fails_exports_until_recovery_and_is_restored_by_resubm
     let exported = stopped.export(&mut Discard, &());
     assert!(matches!(exported, Err(StoreError::Damaged { .. })));
     let (report, _) = stopped.recover(Timestamp(1), |_| None, &()).unwrap();
-    assert_eq!(Vec::from_iter(report.lost.files), [(id(0), hash)]);
+    assert_eq!(
+        Vec::from_iter(report.lost.files),
+        [(nth_submission_id(0), hash)]
+    );
     drop(stopped);
     let store = open(&data);
     store.export_all(&mut Discard).unwrap();
-    assert!(store.submission(id(0)).is_err());
-    large.id = id(9999);
+    assert!(store.submission(nth_submission_id(0)).is_err());
+    large.id = nth_submission_id(9999);
     large.idempotency_key = None;
     let again = judging::events::Event::SubmissionAccepted(Box::new(large));
-    store.log().append(vec![again]).await.unwrap();
+    store.event_log().append(vec![again]).await.unwrap();
     assert_eq!(
-        store.submission(id(0)).unwrap(),
+        store.submission(nth_submission_id(0)).unwrap(),
         Some(fixture::submission(0))
     );
 }

@@ -74,7 +74,7 @@ mod tests {
     use judging::verdicts::Verdict;
 
     use super::*;
-    use crate::samples::{accepted, id, judged};
+    use crate::samples::{judged_event, nth_submission_id, submission_accepted_event};
     use crate::{Position, ReplicatedEntry, StoreConfig};
     use supervision::clock::ManualClock;
     use supervision::{Faults, Supervision};
@@ -104,10 +104,10 @@ mod tests {
         let store = open(dir.path());
         let deferred = |offset, n| ReplicatedEntry {
             deferral: Some(DeferralChange::Deferred {
-                submission: id(n),
+                submission: nth_submission_id(n),
                 note: vec![u8::try_from(n).expect("small")],
             }),
-            ..entry(offset, vec![accepted(n)])
+            ..entry(offset, vec![submission_accepted_event(n)])
         };
         let ids = |store: &Store| {
             let all = store.deferred_submissions().expect("it reads");
@@ -117,21 +117,31 @@ mod tests {
             deferred(0, 1),
             deferred(1, 2),
             deferred(2, 3),
-            entry(3, vec![accepted(4)]),
+            entry(3, vec![submission_accepted_event(4)]),
         ];
-        store.replicate(entries).await.expect("it folds");
+        store
+            .apply_replicated_entries(entries)
+            .await
+            .expect("it folds");
         store.close();
         let store = open(dir.path());
-        assert_eq!(ids(&store), [1, 2, 3].map(id));
+        assert_eq!(ids(&store), [1, 2, 3].map(nth_submission_id));
         assert_eq!(store.deferred_submissions().expect("it reads")[2].1, [3]);
         let released = ReplicatedEntry {
-            deferral: Some(DeferralChange::Released(vec![id(2), id(4), id(9)])),
+            deferral: Some(DeferralChange::Released(vec![
+                nth_submission_id(2),
+                nth_submission_id(4),
+                nth_submission_id(9),
+            ])),
             ..entry(4, Vec::new())
         };
-        let verdict = entry(5, vec![judged(3, Verdict::Ac)]);
+        let verdict = entry(5, vec![judged_event(3, Verdict::Ac)]);
         // A deferral that arrives after the submission got its job is ignored.
         let late = vec![released, verdict, deferred(6, 2), deferred(7, 4)];
-        store.replicate(late).await.expect("it folds");
-        assert_eq!(ids(&store), [id(1)]);
+        store
+            .apply_replicated_entries(late)
+            .await
+            .expect("it folds");
+        assert_eq!(ids(&store), [nth_submission_id(1)]);
     }
 }

@@ -312,7 +312,7 @@ impl Store {
 
     /// Makes this replica follow a history from the entry after `position`. All earlier entries
     /// must be durable.
-    pub fn start_history(
+    pub fn start_following_history(
         &self,
         history: ReplicaHistory,
         origin: HistoryOrigin,
@@ -323,7 +323,7 @@ impl Store {
 
     /// Notes that a single server is about to change this replica. The note is stored before any
     /// later write, whether or not the result is awaited.
-    pub fn leave_history(&self) -> BoxFuture<'static, Result<(), LogError>> {
+    pub fn mark_diverged_from_history(&self) -> BoxFuture<'static, Result<(), LogError>> {
         self.change(Replication::Leave)
     }
 

@@ -3,7 +3,7 @@
 //! **Invariant**: a copied row never replaces a later one, and never undoes an erasure.
 
 use crate::database::tables::Table;
-use crate::retention::tally::Tally;
+use crate::retention::tally::AttemptTally;
 use crate::schema::codec::decode_among;
 use crate::schema::layouts::ResultRecord;
 use crate::writer::fold::Batch;
@@ -82,7 +82,7 @@ impl Batch<'_> {
         let Some(key) = row.key.strip_prefix(&[Table::Tallies as u8]) else {
             return Ok(false);
         };
-        let tally = |bytes: &[u8]| decode_among::<Tally>("tallies", bytes);
+        let tally = |bytes: &[u8]| decode_among::<AttemptTally>("tallies", bytes);
         let (Some(new), Some((tenant, user))) = (tally(&row.value), owner(key)) else {
             return Ok(false);
         };

@@ -59,11 +59,11 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`] when the data directory cannot be listed.
-    pub fn previous_stores(&self) -> Result<Vec<PathBuf>, StoreError> {
+    pub fn stores_awaiting_handover(&self) -> Result<Vec<PathBuf>, StoreError> {
         list(self.directory(), PREVIOUS).map_err(StoreError::file(self.directory()))
     }
 
-    /// Returns the directories that [`Store::set_aside_previous`] has left for the operator.
+    /// Returns the directories that [`Store::set_aside_previous_store`] has left for the operator.
     ///
     /// # Errors
     /// [`StoreError`] when the data directory cannot be listed.
@@ -75,7 +75,7 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`] when it does not open.
-    pub fn open_previous(&self, dir: &Path) -> Result<Self, StoreError> {
+    pub fn open_previous_store(&self, dir: &Path) -> Result<Self, StoreError> {
         let own = &self.shared;
         let mut config = self.shared.config.clone();
         let artifacts = Artifacts::at(&config.dir, config.object_tier.clone())?;
@@ -96,20 +96,24 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`] when the file system fails.
-    pub fn discard_previous(&self, dir: &Path) -> Result<(), StoreError> {
+    pub fn discard_previous_store(&self, dir: &Path) -> Result<(), StoreError> {
         let discarded = self.directory().join(DISCARDED);
-        crate::Loader::discard(&discarded)?;
+        crate::DatabaseLoader::discard(&discarded)?;
         // A crash must not leave a part of it, which would look damaged.
         fs::rename(dir, &discarded).map_err(StoreError::file(dir))?;
         self.shared.artifacts.protect_for_other_databases();
-        crate::Loader::discard(&discarded)
+        crate::DatabaseLoader::discard(&discarded)
     }
 
     /// Keeps a previous store for the operator. Returns the path of the report. Blocks.
     ///
     /// # Errors
     /// [`StoreError`] when the file system fails.
-    pub fn set_aside_previous(&self, dir: &Path, report: &str) -> Result<PathBuf, StoreError> {
+    pub fn set_aside_previous_store(
+        &self,
+        dir: &Path,
+        report: &str,
+    ) -> Result<PathBuf, StoreError> {
         let aside = self.directory().join(format!("{ASIDE}{}", Uuid::now_v7()));
         let moved = File::create(dir.join(REPORT)).and_then(|mut file| {
             file.write_all(report.as_bytes())?;

@@ -24,7 +24,7 @@ use crate::database::checkpoint::Checkpoint;
 use crate::error::in_full;
 use crate::event_log::LogError;
 use crate::writer::requests::{Request, SnapshotReply};
-use crate::{ExportSink, Loader, Shared, Store, StoreError};
+use crate::{DatabaseLoader, ExportSink, Shared, Store, StoreError};
 
 const TICK_INTERVAL: Duration = Duration::from_millis(50);
 
@@ -49,7 +49,7 @@ impl Store {
     }
 
     /// Replaces this store's content with a snapshot. The old content becomes one of the
-    /// [previous stores](Store::previous_stores).
+    /// [previous stores](Store::stores_awaiting_handover).
     pub fn import_snapshot(&self, from: &Path) -> BoxFuture<'static, Result<(), LogError>> {
         self.snapshot(from.to_owned())
     }
@@ -101,9 +101,9 @@ pub(crate) fn answer(shared: &Shared, snapshot: &Path, reply: SnapshotReply, bea
 fn import(shared: &Shared, from: &Path) -> Result<(), StoreError> {
     let dir = shared.config.dir.join("store");
     let next = dir.with_extension("next");
-    Loader::discard(&next)?;
+    DatabaseLoader::discard(&next)?;
     if let Err(error) = fill(shared, from, &next) {
-        Loader::discard(&next)?;
+        DatabaseLoader::discard(&next)?;
         return Err(error);
     }
     let mut slot = shared.database.write();
@@ -131,9 +131,9 @@ fn fill(shared: &Shared, from: &Path, next: &Path) -> Result<(), StoreError> {
     if &read_array(&mut input)? != version_2::MAGIC {
         return Err(invalid("it has an unknown format"));
     }
-    let mut loader = Loader::create(next)?;
+    let mut loader = DatabaseLoader::create(next)?;
     version_2::read(&mut input, &mut |part| match part {
-        Part::Rows(rows) => loader.add_exported(&rows),
+        Part::Rows(rows) => loader.add_exported_rows(&rows),
         Part::Artifact(hash, content) => shared.artifacts.write(std::iter::once((&hash, &content))),
     })?;
     loader.finish()
@@ -149,7 +149,7 @@ mod tests {
 
     use super::*;
     use crate::event_log::EventLog;
-    use crate::samples::{accepted, id, judged, submission};
+    use crate::samples::{judged_event, nth_submission_id, submission, submission_accepted_event};
     use crate::{Position, ReplicatedEntry, StoreConfig};
     use supervision::clock::ManualClock;
     use supervision::{Faults, Supervision};
@@ -183,9 +183,11 @@ mod tests {
     impl Write for Committing<'_> {
         fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
             self.commits += 1;
-            let entry = entry(self.commits, accepted(self.commits));
+            let entry = entry(self.commits, submission_accepted_event(self.commits));
             let runtime = tokio::runtime::Builder::new_current_thread().build()?;
-            runtime.block_on(self.store.replicate(vec![entry])).unwrap();
+            runtime
+                .block_on(self.store.apply_replicated_entries(vec![entry]))
+                .unwrap();
             self.written.write(bytes)
         }
 
@@ -204,7 +206,7 @@ mod tests {
         let mut large = submission(1000, "user");
         large.files[0].content = vec![b'x'; 50_000];
         let large = entry(0, Event::SubmissionAccepted(Box::new(large)));
-        store.replicate(vec![large]).await.unwrap();
+        store.apply_replicated_entries(vec![large]).await.unwrap();
         let mut out = Committing {
             store: &store,
             commits: 0,
@@ -219,7 +221,10 @@ mod tests {
         let reached = peer.replica_position().unwrap().unwrap().offset;
         assert!(1 < reached && reached < out.commits, "{reached}");
         for number in 1..=out.commits {
-            assert_eq!(peer.has_submission(id(number)).unwrap(), number <= reached);
+            assert_eq!(
+                peer.has_submission(nth_submission_id(number)).unwrap(),
+                number <= reached
+            );
         }
     }
 
@@ -231,11 +236,14 @@ mod tests {
         let mut large = submission(2, "user");
         large.files[0].content = vec![b'x'; 50_000];
         let entries = vec![
-            entry(4, accepted(1)),
+            entry(4, submission_accepted_event(1)),
             entry(5, Event::SubmissionAccepted(Box::new(large.clone()))),
-            entry(9, judged(1, Verdict::Wa)),
+            entry(9, judged_event(1, Verdict::Wa)),
         ];
-        store.replicate(entries).await.expect("it folds");
+        store
+            .apply_replicated_entries(entries)
+            .await
+            .expect("it folds");
         let file = here.path().join("snapshot");
         let early = store
             .put_artifact(b"its event comes later".to_vec())
@@ -244,17 +252,17 @@ mod tests {
             .write_snapshot(&mut File::create(&file).unwrap())
             .expect("it exports");
         let peer = open(there.path());
-        peer.log()
-            .append(vec![accepted(7)])
+        peer.event_log()
+            .append(vec![submission_accepted_event(7)])
             .await
             .expect("it appends");
-        let mut grown = peer.log().watch();
+        let mut grown = peer.event_log().watch();
         grown.mark_unchanged();
         peer.import_snapshot(&file).await.expect("it imports");
         let previous = peer
-            .open_previous(&peer.previous_stores().unwrap()[0])
+            .open_previous_store(&peer.stores_awaiting_handover().unwrap()[0])
             .unwrap();
-        assert!(previous.has_submission(id(7)).unwrap());
+        assert!(previous.has_submission(nth_submission_id(7)).unwrap());
         assert!(!peer.shared.artifacts.may_remove());
         assert!(peer.artifact(early).unwrap().is_some());
         assert!(grown.has_changed().expect("it is open"));
@@ -262,23 +270,23 @@ mod tests {
             peer.replica_position().unwrap(),
             store.replica_position().unwrap()
         );
-        assert_eq!(peer.submission(id(2)).unwrap(), Some(large));
+        assert_eq!(peer.submission(nth_submission_id(2)).unwrap(), Some(large));
         assert_eq!(
-            peer.latest_judgement(id(1)).unwrap(),
-            store.latest_judgement(id(1)).unwrap()
+            peer.latest_judgement(nth_submission_id(1)).unwrap(),
+            store.latest_judgement(nth_submission_id(1)).unwrap()
         );
-        assert_eq!(peer.submission(id(7)).unwrap(), None);
+        assert_eq!(peer.submission(nth_submission_id(7)).unwrap(), None);
         assert_eq!(
-            peer.log().read(0, 10).unwrap(),
-            store.log().read(0, 10).unwrap()
+            peer.event_log().read(0, 10).unwrap(),
+            store.event_log().read(0, 10).unwrap()
         );
         // Replication continues from the snapshot and survives a restart.
-        peer.replicate(vec![entry(10, accepted(3))])
+        peer.apply_replicated_entries(vec![entry(10, submission_accepted_event(3))])
             .await
             .expect("it folds");
         peer.close();
         let peer = open(there.path());
-        assert_eq!(peer.log().last_seq(), 4);
+        assert_eq!(peer.event_log().last_seq(), 4);
         assert_eq!(
             peer.replica_position().unwrap().map(|at| at.offset),
             Some(10)
@@ -289,7 +297,10 @@ mod tests {
     async fn invalid_snapshot_leaves_the_store_unchanged() {
         let dir = tempfile::tempdir().unwrap();
         let store = open(dir.path());
-        store.replicate(vec![entry(1, accepted(1))]).await.unwrap();
+        store
+            .apply_replicated_entries(vec![entry(1, submission_accepted_event(1))])
+            .await
+            .unwrap();
         let file = dir.path().join("snapshot");
         let mut whole = Vec::new();
         store.write_snapshot(&mut whole).expect("it exports");
@@ -306,10 +317,10 @@ mod tests {
             fs::write(&file, broken).unwrap();
             assert!(store.import_snapshot(&file).await.is_err());
         }
-        assert!(store.submission(id(1)).unwrap().is_some());
+        assert!(store.submission(nth_submission_id(1)).unwrap().is_some());
         store
-            .log()
-            .append(vec![accepted(2)])
+            .event_log()
+            .append(vec![submission_accepted_event(2)])
             .await
             .expect("it still works");
     }

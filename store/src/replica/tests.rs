@@ -8,8 +8,10 @@ use supervision::{Faults, Supervision};
 
 use super::*;
 use crate::event_log::EventLog;
-use crate::samples::{accepted, first_judgement_id, id, judged};
-use crate::{HistoryOrigin, ReplicaHistory, State, StoreConfig};
+use crate::samples::{
+    first_judgement_id, judged_event, nth_submission_id, submission_accepted_event,
+};
+use crate::{HistoryOrigin, ReplicaHistory, StoreConfig, SubmissionState};
 
 fn open(dir: &std::path::Path) -> Store {
     let tree = Supervision::new(Faults::off(), |_| {});
@@ -35,8 +37,14 @@ async fn entries_are_applied_once_and_the_position_survives_a_restart() {
     let dir = tempfile::tempdir().expect("a directory");
     let store = open(dir.path());
     assert_eq!(store.replica_position().expect("it reads"), None);
-    let entries = vec![entry(0, vec![accepted(1)]), entry(7, vec![accepted(1)])];
-    let folded = store.replicate(entries).await.expect("it folds");
+    let entries = vec![
+        entry(0, vec![submission_accepted_event(1)]),
+        entry(7, vec![submission_accepted_event(1)]),
+    ];
+    let folded = store
+        .apply_replicated_entries(entries)
+        .await
+        .expect("it folds");
     let seen: Vec<_> = folded.iter().map(|one| (one.seq, one.applied)).collect();
     assert_eq!(seen, [(1, true), (1, false)]);
     store.close();
@@ -48,20 +56,27 @@ async fn entries_are_applied_once_and_the_position_survives_a_restart() {
     assert_eq!((at.offset, at.anchor.as_str()), (7, "m7"));
     // Rereading from an earlier offset applies nothing twice.
     let again = vec![
-        entry(7, vec![accepted(2)]),
-        entry(9, vec![judged(1, Verdict::Ac)]),
+        entry(7, vec![submission_accepted_event(2)]),
+        entry(9, vec![judged_event(1, Verdict::Ac)]),
     ];
-    let folded = store.replicate(again).await.expect("it folds");
+    let folded = store
+        .apply_replicated_entries(again)
+        .await
+        .expect("it folds");
     assert_eq!(
         folded.iter().map(|one| one.applied).collect::<Vec<_>>(),
         [false, true]
     );
     assert!(store.has_verdict(first_judgement_id(1)).expect("it reads"));
-    assert!(!store.has_submission(id(2)).expect("it reads"));
-    assert_eq!(store.log().last_seq(), 2);
+    assert!(
+        !store
+            .has_submission(nth_submission_id(2))
+            .expect("it reads")
+    );
+    assert_eq!(store.event_log().last_seq(), 2);
 
     let before = store.replica_state().unwrap();
-    store.leave_history().await.unwrap();
+    store.mark_diverged_from_history().await.unwrap();
     store.close();
     assert!(!before.is_changed && open(dir.path()).replica_state().unwrap().is_changed);
 }
@@ -75,7 +90,7 @@ async fn the_time_of_a_purge_changes_neither_numbers_nor_the_digest() {
     };
     let ignore = Event::Amended(Box::new(Amendment {
         id: "1".to_owned(),
-        submission: id(1),
+        submission: nth_submission_id(1),
         action: Action::Ignore,
         at: Timestamp(5),
         by: "jury".into(),
@@ -87,16 +102,16 @@ async fn the_time_of_a_purge_changes_neither_numbers_nor_the_digest() {
         let store = open(dir.path());
         let origin = HistoryOrigin::Log { compared_after: 0 };
         store
-            .start_history(
+            .start_following_history(
                 ReplicaHistory::default(),
                 origin,
                 entry(0, Vec::new()).position,
             )
             .await
             .unwrap();
-        let whole = vec![with_key(1), judged(1, Verdict::Ac)];
+        let whole = vec![with_key(1), judged_event(1, Verdict::Ac)];
         store
-            .replicate(vec![entry(1, whole.clone())])
+            .apply_replicated_entries(vec![entry(1, whole.clone())])
             .await
             .unwrap();
         assert_eq!(
@@ -108,8 +123,11 @@ async fn the_time_of_a_purge_changes_neither_numbers_nor_the_digest() {
             ..entry(4, vec![with_key(2)])
         };
         let later = vec![entry(2, whole), entry(3, vec![ignore.clone()]), reuse];
-        results.push(store.replicate(later).await.unwrap()[2]);
-        assert_eq!(store.has_submission(id(1)).unwrap(), purged == 0);
+        results.push(store.apply_replicated_entries(later).await.unwrap()[2]);
+        assert_eq!(
+            store.has_submission(nth_submission_id(1)).unwrap(),
+            purged == 0
+        );
     }
     assert_eq!((results[0].seq, results[0].applied), (4, true));
     assert_eq!(results[0], results[1]);
@@ -129,19 +147,33 @@ async fn idempotency_key_keeps_its_first_submission_after_a_restore() {
         ..entry(2, with_key(3))
     };
     let entries = vec![entry(0, with_key(1)), entry(1, with_key(2)), restored];
-    let folded = store.replicate(entries).await.expect("it folds");
+    let folded = store
+        .apply_replicated_entries(entries)
+        .await
+        .expect("it folds");
     let applied: Vec<bool> = folded.iter().map(|one| one.applied).collect();
     assert_eq!(applied, [true, false, true]);
-    let there = |n| store.has_submission(id(n)).expect("it reads");
+    let there = |n| {
+        store
+            .has_submission(nth_submission_id(n))
+            .expect("it reads")
+    };
     assert_eq!([1, 2, 3].map(there), [true, false, true]);
-    let repeats = |n| store.is_duplicate_or_deleted(id(n)).expect("it reads");
+    let repeats = |n| {
+        store
+            .is_duplicate_or_deleted(nth_submission_id(n))
+            .expect("it reads")
+    };
     assert_eq!([1, 2, 3].map(repeats), [false, true, false]);
     // Another replica republishes the submission after the log lost the original order.
     let restored = ReplicatedEntry {
         restored: true,
         ..entry(3, with_key(2))
     };
-    let folded = store.replicate(vec![restored]).await.expect("it folds");
+    let folded = store
+        .apply_replicated_entries(vec![restored])
+        .await
+        .expect("it folds");
     assert!(folded[0].applied);
     assert_eq!([1, 2, 3].map(repeats), [false; 3]);
 
@@ -149,7 +181,7 @@ async fn idempotency_key_keeps_its_first_submission_after_a_restore() {
         .idempotency_entry(&crate::samples::submission(1, "user").tenant, "once")
         .expect("it reads")
         .expect("the key was used");
-    assert_eq!(known.submission, id(1));
+    assert_eq!(known.submission, nth_submission_id(1));
 }
 
 #[tokio::test]
@@ -158,7 +190,10 @@ async fn artifact_survives_a_restart_before_its_submission_arrives() {
     let store = open(dir.path());
     let content = store.put_artifact(vec![7; 9000]).expect("it keeps");
     let entries = vec![entry(0, Vec::new())];
-    store.replicate(entries).await.expect("it folds");
+    store
+        .apply_replicated_entries(entries)
+        .await
+        .expect("it folds");
     store.close();
     let store = open(dir.path());
     let found = crate::artifacts::Found::Artifact(content);
@@ -171,7 +206,10 @@ async fn locally_written_store_is_marked_as_changed() {
     let dir = tempfile::tempdir().expect("a directory");
     let store = open(dir.path());
     assert!(!store.replica_state().unwrap().is_changed);
-    let appended = store.log().append(vec![accepted(1)]).await;
+    let appended = store
+        .event_log()
+        .append(vec![submission_accepted_event(1)])
+        .await;
     appended.expect("it appends");
     assert!(store.replica_state().unwrap().is_changed);
 }
@@ -180,13 +218,22 @@ async fn locally_written_store_is_marked_as_changed() {
 async fn verdict_stores_its_missing_submission() {
     let dir = tempfile::tempdir().expect("a directory");
     let store = open(dir.path());
-    let both = vec![accepted(1), judged(1, Verdict::Wa)];
+    let both = vec![submission_accepted_event(1), judged_event(1, Verdict::Wa)];
     let entries = vec![entry(3, both)];
-    let folded = store.replicate(entries).await.expect("it folds");
+    let folded = store
+        .apply_replicated_entries(entries)
+        .await
+        .expect("it folds");
     assert_eq!((folded[0].seq, folded[0].applied), (2, true));
     // A late acceptance changes nothing.
-    let late = entry(4, vec![accepted(1)]);
-    assert!(!store.replicate(vec![late]).await.expect("it folds")[0].applied);
+    let late = entry(4, vec![submission_accepted_event(1)]);
+    assert!(
+        !store
+            .apply_replicated_entries(vec![late])
+            .await
+            .expect("it folds")[0]
+            .applied
+    );
     assert!(store.pending_judgements().expect("it reads").is_empty());
 }
 
@@ -196,18 +243,27 @@ async fn judging_on_another_host_is_shown_until_the_verdict() {
     let store = open(dir.path());
     let state = |store: &Store| {
         store
-            .submission_view(id(1))
+            .submission_view(nth_submission_id(1))
             .expect("it reads")
             .expect("there")
             .state
     };
-    let entries = vec![entry(0, vec![accepted(1)])];
-    store.replicate(entries).await.expect("it folds");
-    assert_eq!(state(&store), State::Queued);
-    store.record_remote_start(first_judgement_id(1), 2);
-    assert_eq!(state(&store), State::Judging { attempt: 2 });
-    let verdict = entry(1, vec![judged(1, Verdict::Ac)]);
-    store.replicate(vec![verdict]).await.expect("it folds");
-    assert!(matches!(state(&store), State::Judged(_)));
-    assert_eq!(store.shared.begun_elsewhere.attempt(id(1)), None);
+    let entries = vec![entry(0, vec![submission_accepted_event(1)])];
+    store
+        .apply_replicated_entries(entries)
+        .await
+        .expect("it folds");
+    assert_eq!(state(&store), SubmissionState::Queued);
+    store.record_remote_judging_start(first_judgement_id(1), 2);
+    assert_eq!(state(&store), SubmissionState::Judging { attempt: 2 });
+    let verdict = entry(1, vec![judged_event(1, Verdict::Ac)]);
+    store
+        .apply_replicated_entries(vec![verdict])
+        .await
+        .expect("it folds");
+    assert!(matches!(state(&store), SubmissionState::Judged(_)));
+    assert_eq!(
+        store.shared.begun_elsewhere.attempt(nth_submission_id(1)),
+        None
+    );
 }

@@ -11,7 +11,7 @@ use serde::{Deserialize, Serialize};
 use crate::database::tables::Table;
 use crate::retention::policy::Periods;
 use crate::retention::results::result_record;
-use crate::retention::tally::Tally;
+use crate::retention::tally::AttemptTally;
 use crate::schema::codec::{CodecError, Record, decode, encode};
 use crate::schema::keys;
 use crate::schema::layouts::{RecordRow, ResultRecord};
@@ -114,7 +114,7 @@ impl Deletion {
         submission: &Submission,
         generation: u32,
         outcome: Option<Outcome>,
-        attempt: Option<Tally>,
+        attempt: Option<AttemptTally>,
     ) -> Result<Self, StoreError> {
         let result = outcome.and_then(|outcome| result_record(submission, generation, outcome));
         Ok(Self {
@@ -129,7 +129,7 @@ impl Deletion {
         self.result.as_ref().map(|row| decode(&row.0)).transpose()
     }
 
-    pub(crate) fn attempt(&self) -> Result<Option<Tally>, CodecError> {
+    pub(crate) fn attempt(&self) -> Result<Option<AttemptTally>, CodecError> {
         self.attempt.as_ref().map(|row| decode(&row.0)).transpose()
     }
 }
@@ -167,7 +167,10 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn basis(&self, prefixes: Vec<(String, String)>) -> Result<Basis, StoreError> {
+    pub fn records_fingerprint(
+        &self,
+        prefixes: Vec<(String, String)>,
+    ) -> Result<Basis, StoreError> {
         let hash = self.read_ledger(|batch| batch.hash_records(&prefixes))?;
         Ok(Basis { prefixes, hash })
     }

@@ -12,7 +12,7 @@ use judging::submissions::Submission;
 use crate::database::tables::Table;
 use crate::queries::heads::without_content;
 use crate::retention::results::incarnations_in;
-use crate::retention::tally::Tally;
+use crate::retention::tally::AttemptTally;
 use crate::schema::codec::decode_among;
 use crate::schema::keys;
 use crate::schema::layouts::{RecordRow, SubmissionRecord};
@@ -86,7 +86,7 @@ impl Batch<'_> {
         let prefix = keys::of_user(tenant.as_str(), user.as_str());
         let mut erased = Vec::new();
         for (key, value) in rows(self, Table::Tallies, &prefix)? {
-            let tally = decode_among::<Tally>("tallies", &value).unwrap_or_default();
+            let tally = decode_among::<AttemptTally>("tallies", &value).unwrap_or_default();
             if self.is_tally_erased(tenant, user, &key[1..], &tally)? {
                 erased.push(key);
             }
@@ -100,7 +100,7 @@ impl Batch<'_> {
         tenant: &TenantId,
         user: &UserId,
         key: &[u8],
-        tally: &Tally,
+        tally: &AttemptTally,
     ) -> Result<bool, StoreError> {
         let prefix = keys::of_user(tenant.as_str(), user.as_str());
         let incarnations = incarnations_in(&key[prefix.len()..], tally);
@@ -162,7 +162,11 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn has_erased_tallies(&self, tenant: &TenantId, user: &UserId) -> Result<bool, StoreError> {
+    pub fn has_tallies_pending_erasure(
+        &self,
+        tenant: &TenantId,
+        user: &UserId,
+    ) -> Result<bool, StoreError> {
         self.read_ledger(|batch| Ok(!batch.erased_tallies(tenant, user)?.is_empty()))
     }
 

@@ -9,7 +9,7 @@
 use std::ops::Range;
 
 use judging::ids::{SubmissionId, Timestamp};
-use judging::outputs::OutputState;
+use judging::outputs::OutputCompleteness;
 
 use crate::database::read;
 use crate::database::tables::Table;
@@ -28,9 +28,9 @@ const CHUNK: usize = 256;
 
 /// The unread part of a range of the index.
 #[derive(Debug)]
-pub struct IndexRange(Range<Vec<u8>>);
+pub struct ExpiryIndexRange(Range<Vec<u8>>);
 
-impl IndexRange {
+impl ExpiryIndexRange {
     /// Selects an owner's entries of one kind within a range of times.
     pub fn new(kind: RetentionCategory, owner: &str, times: Range<Timestamp>) -> Self {
         Self(index_key(kind, owner, times.start)..index_key(kind, owner, times.end))
@@ -48,7 +48,7 @@ impl Store {
     }
 
     /// Returns the next submissions of all tenants after a sequence number.
-    pub fn heads_after(&self, after: u64) -> Result<Vec<SubmissionHead>, StoreError> {
+    pub fn submission_heads_after(&self, after: u64) -> Result<Vec<SubmissionHead>, StoreError> {
         self.heads_in(&keys::everybody(), after)
     }
 
@@ -87,9 +87,9 @@ impl Store {
     }
 
     /// Takes the next submissions from a range of the index. The result is empty only at its end.
-    pub fn next_indexed_submissions(
+    pub fn next_submissions_in_expiry_index(
         &self,
-        range: &mut IndexRange,
+        range: &mut ExpiryIndexRange,
     ) -> Result<Vec<SubmissionHead>, StoreError> {
         let mut heads = Vec::new();
         if range.0.is_empty() {
@@ -142,9 +142,9 @@ fn take_outputs(entry: &mut RunEntry) -> Vec<Body> {
     let mut taken = Vec::new();
     for (name, body) in &mut entry.attachments {
         if let (Some((_, output)), Body::Artifact { .. }) =
-            (OutputState::parse_attachment_name(name), &body)
+            (OutputCompleteness::parse_attachment_name(name), &body)
         {
-            *name = OutputState::Expired.attachment_name(output);
+            *name = OutputCompleteness::Expired.attachment_name(output);
             taken.push(std::mem::replace(body, Body::Inline(Vec::new())));
         }
     }

@@ -186,7 +186,10 @@ impl Policy {
         submission: &Submission,
         now: Timestamp,
     ) -> Timestamp {
-        let period = self.period(self.tenant_of(submission), target.kind_of(submission));
+        let period = self.period(
+            self.tenant_of(submission),
+            target.retention_category_of(submission),
+        );
         period.cutoff(now)
     }
 
@@ -210,8 +213,12 @@ impl Policy {
     /// Returns the shortest period that applies to any tenant.
     pub fn shortest_period(&self, target: CleanupTarget) -> Period {
         let tenants = self.tenants.keys().map(String::as_str).chain([""]);
-        let all =
-            tenants.flat_map(|tenant| target.kinds().iter().map(|kind| self.period(tenant, *kind)));
+        let all = tenants.flat_map(|tenant| {
+            target
+                .retention_categories()
+                .iter()
+                .map(|kind| self.period(tenant, *kind))
+        });
         all.min().unwrap_or(Period::Forever)
     }
 }

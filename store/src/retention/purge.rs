@@ -73,8 +73,8 @@ impl Batch<'_> {
 }
 
 impl Store {
-    /// Returns the next [repetitions](Store::is_duplicate_or_deleted) after an id, each with the time at
-    /// which it was noted. One from an older version has no time.
+    /// Returns the next [repetitions](Store::is_duplicate_or_deleted) after an id, each with the
+    /// time at which it was noted. One from an older version has no time.
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
@@ -104,7 +104,7 @@ mod tests {
     use crate::Removal;
     use crate::event_log::EventLog;
     use crate::records::Records;
-    use crate::samples::{id, judged, submission};
+    use crate::samples::{judged_event, nth_submission_id, submission};
     use crate::tests::temporary;
 
     #[tokio::test]
@@ -116,14 +116,14 @@ mod tests {
             Event::SubmissionAccepted(Box::new(one))
         };
         store
-            .log()
-            .append(vec![run(1), run(2), judged(1, Verdict::Ac)])
+            .event_log()
+            .append(vec![run(1), run(2), judged_event(1, Verdict::Ac)])
             .await
             .unwrap();
         let records = Records::new(&store, store.clone());
         records
             .set(
-                &judging::records::RecordType::new(WITHDRAWN, "{id}").key([&id(1)]),
+                &judging::records::RecordType::new(WITHDRAWN, "{id}").key([&nth_submission_id(1)]),
                 &true,
             )
             .await
@@ -131,8 +131,10 @@ mod tests {
         assert_eq!(store.delete_before(Timestamp(i64::MAX), 1).await, 1);
         assert_eq!(store.records(None).unwrap(), []);
         let noted = store.duplicates_and_deletions_after(None).unwrap();
-        assert!(matches!(noted[..], [(repeated, Some(_))] if repeated == id(2)));
-        store.expire(vec![Removal::Repetition(id(2))]).await;
-        assert!(!store.is_duplicate_or_deleted(id(2)).unwrap());
+        assert!(matches!(noted[..], [(repeated, Some(_))] if repeated == nth_submission_id(2)));
+        store
+            .expire(vec![Removal::Repetition(nth_submission_id(2))])
+            .await;
+        assert!(!store.is_duplicate_or_deleted(nth_submission_id(2)).unwrap());
     }
 }

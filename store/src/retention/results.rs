@@ -3,15 +3,15 @@
 
 use std::collections::BTreeMap;
 
-use contests::kept::{DECIDED_RESULTS, KeptResult};
-use contests::scoreboards::{Change, Outcome};
+use contests::kept::{JURY_DECIDED_RESULT_RECORDS, KeptResult};
+use contests::scoreboards::{Outcome, ScoreboardEvent};
 use judging::identities::Incarnations;
 use judging::ids::{ContestId, JudgementId, SubmissionId, TenantId, Timestamp, UserId};
 use judging::records::DECIDED_RESULT;
 use judging::submissions::Submission;
 
 use crate::database::tables::Table;
-use crate::retention::tally::Tally;
+use crate::retention::tally::AttemptTally;
 use crate::schema::codec::decode_among;
 use crate::schema::convert::{verdict_code, verdict_from};
 use crate::schema::keys;
@@ -70,7 +70,7 @@ impl Batch<'_> {
     pub(crate) fn keep_attempt(
         &mut self,
         submission: &Submission,
-        mut attempt: Tally,
+        mut attempt: AttemptTally,
     ) -> Result<(), StoreError> {
         let mut key = keys::of_user(submission.tenant.as_str(), submission.user.as_str());
         key.extend(keys::text(&attempt.problem));
@@ -78,7 +78,7 @@ impl Batch<'_> {
             key.extend(keys::submission(submission.id));
         }
         let incarnations = submission.extras.incarnations;
-        if !incarnations.are_first() {
+        if !incarnations.has_no_name_reuse_or_erasure() {
             key.extend(incarnations.problem.to_be_bytes());
             key.extend(incarnations.user.to_be_bytes());
         }
@@ -86,7 +86,7 @@ impl Batch<'_> {
             key.extend(incarnations.erasure.to_be_bytes());
         }
         let known = self.value(Table::Tallies, &key)?;
-        if let Some(known) = known.and_then(|row| decode_among::<Tally>("tallies", &row)) {
+        if let Some(known) = known.and_then(|row| decode_among::<AttemptTally>("tallies", &row)) {
             attempt.attempts = u64::from(!known.includes(&attempt));
             attempt.add(&known);
         }
@@ -96,14 +96,15 @@ impl Batch<'_> {
 
 impl Store {
     /// Returns the changes that put the deleted submissions of a contest on its scoreboard. Call it
-    /// after [`Store::contest_entries`], so that none is missed while it is being deleted.
+    /// after [`Store::contest_submission_summaries`], so that none is missed while it is being
+    /// deleted.
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn scoreboard_changes_of_deleted(
+    pub fn scoreboard_changes_of_deleted_submissions(
         &self,
         contest: &ContestId,
-    ) -> Result<Vec<Change>, StoreError> {
+    ) -> Result<Vec<ScoreboardEvent>, StoreError> {
         let all = self.results_of_deleted_submissions(contest, None)?;
         Ok(all
             .iter()
@@ -152,25 +153,25 @@ impl Store {
         only: Option<SubmissionId>,
     ) -> Result<Vec<KeptResult>, StoreError> {
         let prefix = match only {
-            Some(id) => DECIDED_RESULTS.key([contest, &id]).text,
-            None => DECIDED_RESULTS.with_prefix([contest]).text,
+            Some(id) => JURY_DECIDED_RESULT_RECORDS.key([contest, &id]).text,
+            None => JURY_DECIDED_RESULT_RECORDS.with_prefix([contest]).text,
         };
         let all = self.parsed_records(DECIDED_RESULT, &prefix)?;
         Ok(all.into_iter().map(|(_, result)| result).collect())
     }
 
     /// Returns the tallies of the deleted attempts of all users with this name.
-    pub fn tallies(
+    pub fn deleted_attempt_tallies(
         &self,
         tenant: &TenantId,
         user: &UserId,
-    ) -> Result<Vec<(Incarnations, Tally)>, StoreError> {
+    ) -> Result<Vec<(Incarnations, AttemptTally)>, StoreError> {
         let prefix = keys::of_user(tenant.as_str(), user.as_str());
         self.shared.with(|db| {
             let mut all = Vec::new();
             for row in db.prefix(Table::Tallies, &prefix) {
                 let (key, value) = row?;
-                if let Some(tally) = decode_among::<Tally>("tallies", &value) {
+                if let Some(tally) = decode_among::<AttemptTally>("tallies", &value) {
                     all.push((incarnations_in(&key[prefix.len()..], &tally), tally));
                 }
             }
@@ -180,7 +181,7 @@ impl Store {
 }
 
 /// Parses the end of a tally's key. `key` begins with the problem.
-pub(crate) fn incarnations_in(key: &[u8], tally: &Tally) -> Incarnations {
+pub(crate) fn incarnations_in(key: &[u8], tally: &AttemptTally) -> Incarnations {
     let id_bytes = tally.contest.as_ref().map_or(0, |_| size_of::<u128>());
     let end = key.get(keys::text(&tally.problem).len() + id_bytes..);
     let (numbers, _) = end.unwrap_or_default().as_chunks();

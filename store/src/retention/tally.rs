@@ -17,7 +17,7 @@ const REMEMBERED: usize = 64;
 ///
 /// The order of the fields is the layout on disk.
 #[derive(Clone, Debug, Default, PartialEq, Encode, Decode)]
-pub struct Tally {
+pub struct AttemptTally {
     /// The id of the problem.
     pub problem: String,
     /// The id of the contest, if any.
@@ -37,13 +37,13 @@ pub struct Tally {
     pub(crate) newest: Vec<(i64, u64)>,
 }
 
-impl Record for Tally {
+impl Record for AttemptTally {
     const VERSION: u8 = 1;
 }
 
-impl Tally {
+impl AttemptTally {
     /// Returns the tally of one unsuccessful attempt.
-    pub fn of(submission: &Submission) -> Self {
+    pub fn from_unsolved_attempt(submission: &Submission) -> Self {
         Self {
             problem: submission.problem.0.clone(),
             contest: submission.contest.as_ref().map(ToString::to_string),
@@ -55,7 +55,7 @@ impl Tally {
     }
 
     /// Whether this is the tally of that submission alone.
-    pub fn belongs_to(&self, submission: SubmissionId) -> bool {
+    pub fn is_only_for_submission(&self, submission: SubmissionId) -> bool {
         matches!(self.newest[..], [(_, id)] if id == shortened(submission))
     }
 

@@ -31,7 +31,7 @@ pub enum CleanupTarget {
 
 impl CleanupTarget {
     /// Returns the kinds of data that it covers.
-    pub fn kinds(self) -> &'static [RetentionCategory] {
+    pub fn retention_categories(self) -> &'static [RetentionCategory] {
         match self {
             Self::Submissions => &[RetentionCategory::Practice, RetentionCategory::Contest],
             Self::Outputs => &[RetentionCategory::Outputs],
@@ -39,7 +39,7 @@ impl CleanupTarget {
     }
 
     /// Returns the kind whose period applies to a submission.
-    pub fn kind_of(self, submission: &Submission) -> RetentionCategory {
+    pub fn retention_category_of(self, submission: &Submission) -> RetentionCategory {
         match self {
             Self::Outputs => RetentionCategory::Outputs,
             Self::Submissions if submission.contest.is_some() => RetentionCategory::Contest,
@@ -57,7 +57,7 @@ impl CleanupTarget {
 
     /// The key of a submission's row in the index.
     pub(crate) fn key(self, submission: &Submission) -> Vec<u8> {
-        let kind = self.kind_of(submission);
+        let kind = self.retention_category_of(submission);
         let owner = submission.tenant.owning_tenant_name();
         let start = index_key(kind, owner, submission.received_at);
         [start, keys::submission(submission.id)].concat()

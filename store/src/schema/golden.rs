@@ -10,7 +10,7 @@ use std::path::Path;
 use crate::replica::UnderstoodRecord;
 use crate::replica::deferred::DeferredRecord;
 use crate::replica::position::PositionRecord;
-use crate::retention::tally::Tally;
+use crate::retention::tally::AttemptTally;
 use crate::schema::codec::{Record, decode, encode};
 use crate::schema::layouts::{AmendmentRecord, RecordRow, ResultRecord, *};
 
@@ -313,7 +313,7 @@ fn kept_results_keep_their_layout() {
         subtasks: vec![("secret/small".to_owned(), 30.0)],
     };
     check("result", &result);
-    let tally = Tally {
+    let tally = AttemptTally {
         problem: "hello".to_owned(),
         contest: Some("final".to_owned()),
         attempts: 1,

@@ -179,7 +179,9 @@ mod tests {
     use super::*;
     use crate::database::Database;
     use crate::database::tables::Writes;
-    use crate::samples::{accepted, id, judged, started};
+    use crate::samples::{
+        judged_event, judging_started_event, nth_submission_id, submission_accepted_event,
+    };
     use crate::schema::codec::encode;
     use crate::schema::layouts::PendingRecord;
 
@@ -210,17 +212,30 @@ mod tests {
     fn group_commit_writes_one_event_row_and_one_queue_row() {
         let dir = tempfile::tempdir().expect("a directory");
         let database = database(dir.path());
-        let seq = commit(&database, 0, &(1..=5).map(accepted).collect::<Vec<_>>());
+        let seq = commit(
+            &database,
+            0,
+            &(1..=5).map(submission_accepted_event).collect::<Vec<_>>(),
+        );
         assert_eq!(rows(&database, Table::Events), [5]);
         assert_eq!(rows(&database, Table::Queued), [1]);
         // A progress event between acceptances ends a row.
-        let mixed = [accepted(6), started(2, 1), accepted(7), accepted(8)];
+        let mixed = [
+            submission_accepted_event(6),
+            judging_started_event(2, 1),
+            submission_accepted_event(7),
+            submission_accepted_event(8),
+        ];
         let seq = commit(&database, seq, &mixed);
         assert_eq!(seq, 9);
         assert_eq!(rows(&database, Table::Events), [5, 6, 7, 9]);
         assert_eq!(rows(&database, Table::Queued), [1, 6]);
         // A verdict does not.
-        let grouped_events = [accepted(9), judged(9, Verdict::Ac), judged(7, Verdict::Wa)];
+        let grouped_events = [
+            submission_accepted_event(9),
+            judged_event(9, Verdict::Ac),
+            judged_event(7, Verdict::Wa),
+        ];
         assert_eq!(commit(&database, seq, &grouped_events), 12);
         assert_eq!(rows(&database, Table::Events), [5, 6, 7, 9, 12]);
     }
@@ -229,24 +244,44 @@ mod tests {
     fn queue_row_is_removed_when_its_last_submission_starts_or_ends() {
         let dir = tempfile::tempdir().expect("a directory");
         let database = database(dir.path());
-        let mut seq = commit(&database, 0, &[accepted(1), accepted(2), accepted(3)]);
+        let mut seq = commit(
+            &database,
+            0,
+            &[
+                submission_accepted_event(1),
+                submission_accepted_event(2),
+                submission_accepted_event(3),
+            ],
+        );
         let is_queued = |n| {
             let batch = Batch::new(&database, 0, Timestamp(7));
             let judgement = JudgementId {
-                submission: id(n),
+                submission: nth_submission_id(n),
                 generation: 1,
             };
             batch.is_queued(judgement).expect("it reads")
         };
-        seq = commit(&database, seq, &[started(2, 1), judged(1, Verdict::Ac)]);
+        seq = commit(
+            &database,
+            seq,
+            &[judging_started_event(2, 1), judged_event(1, Verdict::Ac)],
+        );
         assert_eq!([1, 2, 3].map(is_queued), [false, false, true]);
         assert_eq!(rows(&database, Table::Queued), [1]);
-        commit(&database, seq, &[started(3, 1), judged(2, Verdict::Ac)]);
+        commit(
+            &database,
+            seq,
+            &[judging_started_event(3, 1), judged_event(2, Verdict::Ac)],
+        );
         assert_eq!([1, 2, 3].map(is_queued), [false; 3]);
         assert!(rows(&database, Table::Queued).is_empty());
         assert_eq!(database.prefix(Table::Pending, &[]).count(), 1);
         // A submission accepted and started in the same commit never gets a queue row.
-        commit(&database, 8, &[accepted(9), started(9, 1)]);
+        commit(
+            &database,
+            8,
+            &[submission_accepted_event(9), judging_started_event(9, 1)],
+        );
         assert!(rows(&database, Table::Queued).is_empty());
     }
 
@@ -254,7 +289,7 @@ mod tests {
     fn submission_queued_by_an_older_version_can_be_judged() {
         let dir = tempfile::tempdir().expect("a directory");
         let database = database(dir.path());
-        let seq = commit(&database, 0, &[accepted(1)]);
+        let seq = commit(&database, 0, &[submission_accepted_event(1)]);
         let pending = PendingRecord {
             attempts: 0,
             priority: 1,
@@ -263,7 +298,7 @@ mod tests {
             seq: 1,
         };
         let judgement = JudgementId {
-            submission: id(1),
+            submission: nth_submission_id(1),
             generation: 1,
         };
         let mut writes = Writes::new();
@@ -271,7 +306,11 @@ mod tests {
         let key = Table::Pending.key(&keys::judgement(judgement));
         writes.insert(key, Some(encode(&pending).expect("it encodes")));
         database.commit(writes).expect("it commits");
-        let seq = commit(&database, seq, &[started(1, 1), judged(1, Verdict::Ac)]);
+        let seq = commit(
+            &database,
+            seq,
+            &[judging_started_event(1, 1), judged_event(1, Verdict::Ac)],
+        );
         assert_eq!(seq, 3);
         assert_eq!(database.prefix(Table::Pending, &[]).count(), 0);
     }
@@ -280,7 +319,11 @@ mod tests {
     fn large_group_commit_is_split_into_rows_under_4_kib() {
         let dir = tempfile::tempdir().expect("a directory");
         let database = database(dir.path());
-        commit(&database, 0, &(1..=450).map(accepted).collect::<Vec<_>>());
+        commit(
+            &database,
+            0,
+            &(1..=450).map(submission_accepted_event).collect::<Vec<_>>(),
+        );
         for table in [Table::Events, Table::Queued, Table::Arrivals] {
             let rows = database
                 .prefix(table, &[])

@@ -35,7 +35,7 @@ pub(crate) enum Request {
     },
     /// Apply these steps in order. Replies with the number of deleted submissions.
     Clean {
-        steps: Vec<Cleanup>,
+        steps: Vec<CleanupStep>,
         reply: oneshot::Sender<Result<usize, LogError>>,
     },
     /// Remove the unreferenced artifacts among these. Replies with their number.
@@ -196,7 +196,7 @@ pub enum DeferralChange {
 
 /// One step of a cleanup. The janitor selects it, and the store thread checks it again.
 #[derive(Debug)]
-pub enum Cleanup {
+pub enum CleanupStep {
     /// Apply a decision of this server. A submission that cannot be deleted yet is added to the
     /// expiry index.
     Expire(Expiry),

@@ -66,7 +66,7 @@ impl Seaweed {
     }
 
     /// Returns a client with the settings of [`Seaweed::env`].
-    pub(crate) fn tier(&self) -> store::ObjectTier {
+    pub(crate) fn tier(&self) -> store::ObjectStoreTier {
         let settings = gavel_config::object_store::ObjectStore {
             endpoint: format!("http://127.0.0.1:{}", self.port),
             access_key_id: KEY_ID.to_owned(),

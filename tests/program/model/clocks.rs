@@ -15,11 +15,11 @@ use gavel_service::paging::PageQuery;
 use gavel_service::problems::VersionSource;
 use gavel_service::views::times;
 use gavel_service::{Caller, Draft};
-use judging::drafts::{Fields, NamePolicy};
+use judging::drafts::{JsonFieldReader, NameLengthPolicy};
 use judging::ids::{ContestId, Timestamp};
 use judging::verdicts::Verdict;
 use serde_json::{Value, json};
-use store::Filter;
+use store::SubmissionFilter;
 
 use super::state::{JUDGE, TEAMS, those};
 use super::world::{World, body, items};
@@ -176,7 +176,7 @@ impl Game {
             request[field] = json!(value);
         }
         let draft = Draft::new(
-            Fields::of(request, NamePolicy::Bounded)
+            JsonFieldReader::of(request, NameLengthPolicy::Bounded)
                 .unwrap()
                 .read_submission()
                 .unwrap(),
@@ -319,13 +319,13 @@ impl Game {
         for (verdict, phase) in [
             (None, None),
             (Some(Verdict::Ac), None),
-            (None, Some(store::Phase::Judged)),
+            (None, Some(store::SubmissionPhase::Judged)),
         ] {
-            let filter = Filter {
+            let filter = SubmissionFilter {
                 contest: Some(self.id.clone()),
                 verdict,
                 phase,
-                ..Filter::default()
+                ..SubmissionFilter::default()
             };
             let list = self.world.must(
                 self.world

@@ -12,7 +12,7 @@ use gavel_service::contests::views::ContestForm;
 use gavel_service::problems::VersionSource;
 use gavel_service::views::times;
 use gavel_service::{Caller, Draft, Refusal};
-use judging::drafts::{Fields, NamePolicy};
+use judging::drafts::{JsonFieldReader, NameLengthPolicy};
 use judging::ids::{ContestId, Timestamp};
 use judging::times::parse_human_duration;
 use serde_json::{Value, json};
@@ -91,7 +91,8 @@ impl Olympiad {
     fn send(&self, who: usize, team: &str, source: &str) -> Result<String, Refusal> {
         let request = json!({"problem": "p", "language": "echo", "source": source, "contest": "o",
             "team": team, "metadata": {"seat": "7"}});
-        let draft = Draft::new(Fields::of(request, NamePolicy::Bounded)?.read_submission()?);
+        let draft =
+            Draft::new(JsonFieldReader::of(request, NameLengthPolicy::Bounded)?.read_submission()?);
         let sent = self
             .world
             .site

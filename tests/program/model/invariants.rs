@@ -12,7 +12,7 @@ use gavel_service::paging::PageQuery;
 use gavel_service::{Refusal, Scope, TestcaseFile};
 use judging::ids::ContestId;
 use serde_json::{Map, Value, json};
-use store::Filter;
+use store::SubmissionFilter;
 
 use super::state::{OPERATOR, Person, Phase, State, Submission, admin_of, manages, those};
 use super::world::{World, body, items, text};
@@ -136,7 +136,7 @@ impl World {
                 "{who} reads problem {index}"
             );
             let downloads =
-                reads && self.allows(service.managed_problem(&caller, &id, Scope::Read));
+                reads && self.allows(service.problem_managed_by_caller(&caller, &id, Scope::Read));
             assert_eq!(
                 downloads,
                 manages(who, problem.owner),
@@ -285,27 +285,27 @@ impl World {
         ] {
             assert_eq!(list[field], json!([]), "a new contest has {field}");
         }
-        let filter = Filter {
+        let filter = SubmissionFilter {
             contest: Some(id.clone()),
-            ..Filter::default()
+            ..SubmissionFilter::default()
         };
         self.check_list(admin_of(OPERATOR), &filter, |_| false);
     }
 
     pub(super) fn check_problem_history(&self, problem: usize) {
         let id = self.state.problems[problem].long_id();
-        let filter = Filter {
+        let filter = SubmissionFilter {
             problem: Some(id),
-            ..Filter::default()
+            ..SubmissionFilter::default()
         };
         self.check_list(admin_of(OPERATOR), &filter, |it| it.problem == problem);
     }
 
     pub(super) fn check_user_history(&self, who: usize) {
         let Person { tenant, name, .. } = self.state.people[who];
-        let filter = Filter {
+        let filter = SubmissionFilter {
             user: Some(name.into()),
-            ..Filter::default()
+            ..SubmissionFilter::default()
         };
         self.check_list(who, &filter, |it| it.author == who);
         let caller = self.caller(admin_of(tenant));
@@ -325,7 +325,12 @@ impl World {
         }
     }
 
-    fn check_list(&self, who: usize, filter: &Filter, is_wanted: impl Fn(&Submission) -> bool) {
+    fn check_list(
+        &self,
+        who: usize,
+        filter: &SubmissionFilter,
+        is_wanted: impl Fn(&Submission) -> bool,
+    ) {
         let page = self.must(self.service().list_submissions(
             &self.caller(who),
             filter.clone(),

@@ -139,7 +139,7 @@ impl Site {
 
     /// Checks a condition after each event, until it holds.
     pub(super) fn until(&self, holds: impl Fn() -> bool) {
-        let mut events = self.store().log().watch();
+        let mut events = self.store().event_log().watch();
         while !holds() {
             self.wait(events.changed()).unwrap();
         }

@@ -2,7 +2,7 @@
 
 use actors::admission::{BucketLimits, LimitPolicy};
 use gavel_service::{Caller, Draft, Refusal};
-use judging::drafts::{Fields, NamePolicy};
+use judging::drafts::{JsonFieldReader, NameLengthPolicy};
 use serde_json::json;
 
 use super::problems::ANSWERS;
@@ -185,7 +185,8 @@ impl World {
             request["contest"] = json!(contest.id);
             request["team"] = json!(team);
         }
-        let draft = Draft::new(Fields::of(request, NamePolicy::Bounded)?.read_submission()?);
+        let draft =
+            Draft::new(JsonFieldReader::of(request, NameLengthPolicy::Bounded)?.read_submission()?);
         let id = draft.id;
         self.site.wait(self.service().submit(caller, draft))?;
         self.state.submissions.push(Submission {

@@ -241,7 +241,7 @@ fn load(texts: &[&str]) -> Result<Catalogue, String> {
     for (index, text) in texts.iter().enumerate() {
         fs::write(dir.path().join(format!("{index}.toml")), text).unwrap();
     }
-    Catalogue::load_with(dir.path(), judging::text::read).map_err(|it| it.to_string())
+    Catalogue::load_with_overrides(dir.path(), judging::text::read).map_err(|it| it.to_string())
 }
 
 #[test]

@@ -97,7 +97,7 @@ fn an_attachment_may_link_only_to_public_files() {
 }
 
 #[test]
-fn text_that_an_included_file_hides_is_not_in_the_public_source() {
+fn text_hidden_by_macros_from_included_tex_files_is_stripped_from_the_public_statement() {
     let dir = tempfile::tempdir().unwrap();
     let source = r"\input{a}Add\note{X}\ifjury X\fi\begin{idea}X\end{idea}.";
     package(

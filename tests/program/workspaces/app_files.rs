@@ -26,7 +26,7 @@ fn check_absent(app: &Value, paths: &[&str]) {
 }
 
 #[test]
-fn a_site_has_deep_links_and_no_hidden_files() {
+fn static_site_serves_index_html_for_deep_links_and_404_for_dotfiles() {
     panic_after_start("apps workspace-updates");
     let own = "serve = ['python3', '/tmp/gavel/serve.py']\nfiles = ['serve.py']\nport = 3000";
     let fixture = WorkspaceFixture::with(&[("profiles/own.toml", own)], &[]);

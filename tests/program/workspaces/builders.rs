@@ -6,7 +6,7 @@ use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use serde_json::{Value, json};
-use workspaces::registries::Registries;
+use workspaces::registries::AllowedPackageRegistries;
 
 use super::{SHELL, WorkspaceFixture, shell};
 use crate::common::feed::Feed;
@@ -246,7 +246,9 @@ fn a_refused_host_is_shown_with_the_setting_that_allows_it() {
 
 #[test]
 fn mistakes_in_the_registries_are_explained() {
-    let parse = |text: &str| Registries::parse(&Vec::from_iter(text.split(',').map(String::from)));
+    let parse = |text: &str| {
+        AllowedPackageRegistries::parse(&Vec::from_iter(text.split(',').map(String::from)))
+    };
     parse("all,PyPI,npm = https://a.example/npm/,*.a.example,mirror:8081").unwrap();
     for (text, expected) in [
         ("npm,pip", "entry 2: expected all"),

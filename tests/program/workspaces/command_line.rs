@@ -102,7 +102,7 @@ fn a_race_shows_both_terminals_takes_keys_and_names_the_winner() {
 }
 
 #[test]
-fn piped_race_says_at_once_that_it_is_throttled() {
+fn race_command_without_a_terminal_reports_throttling_while_still_running() {
     let files = [super::races::ELIDE, ("repo/build.sh", "sleep 600")];
     let fixture = WorkspaceFixture::with(&files, &[]);
     let run = json!({"language": "bash", "source": "sleep 60", "wallTimeLimitMs": 60_000});

@@ -137,7 +137,7 @@ fn a_difference_within_noise_is_a_tie() {
             contender("b", bell, reason, throttled),
         ];
         assert_eq!(
-            workspaces::race::leaders(&all, Timestamp(now)).concat(),
+            workspaces::race::first_place_profiles(&all, Timestamp(now)).concat(),
             expected,
             "{all:?}"
         );

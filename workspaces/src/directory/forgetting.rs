@@ -21,7 +21,7 @@ impl WorkspaceDirectory {
     pub async fn delete_workspaces_of_erased_users(&self) -> Result<(), RecordError> {
         let store = self.records.store();
         let mut heads = Vec::new();
-        for head in self.select(|it| Some(it.head.clone())) {
+        for head in self.filter_map_workspaces(|it| Some(it.head.clone())) {
             match store.erasure(&Erasure::key(&head.tenant, &head.user)) {
                 Ok(Some(erasure)) if erasure.covers_time(head.created_at) => heads.push(head),
                 Err(error) if !error.affects_only_one_record() => {

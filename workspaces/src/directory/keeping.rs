@@ -8,7 +8,7 @@ use futures_util::future::join_all;
 use store::records::RecordError;
 use uuid::Uuid;
 
-use super::{OrderError, WORKSPACES, WorkspaceDirectory};
+use super::{HostOrderError, WORKSPACES, WorkspaceDirectory};
 use crate::link::HostOrder;
 use crate::state::{Reason, Workspace, after, until};
 
@@ -32,7 +32,10 @@ impl WorkspaceDirectory {
                     .map(|it| self.give_up(it)),
             )
             .await;
-            let mut done = self.store_changed().await.and(ended.into_iter().collect());
+            let mut done = self
+                .store_changed_workspaces()
+                .await
+                .and(ended.into_iter().collect());
             if swept.elapsed() > SWEEP_INTERVAL {
                 swept = Instant::now();
                 done = done.and(self.sweep(keep).await);
@@ -51,7 +54,7 @@ impl WorkspaceDirectory {
     }
 
     /// Stores all workspaces that have changed.
-    pub async fn store_changed(&self) -> Result<(), RecordError> {
+    pub async fn store_changed_workspaces(&self) -> Result<(), RecordError> {
         let changed = Vec::from_iter(
             self.entries
                 .lock()
@@ -151,7 +154,7 @@ impl WorkspaceDirectory {
 
     /// Cancels a workspace. An app does not wait for a host that has shut down, which deletes it
     /// when it returns.
-    pub async fn cancel(&self, mut workspace: Workspace) -> Result<(), OrderError> {
+    pub async fn cancel(&self, mut workspace: Workspace) -> Result<(), HostOrderError> {
         let head = &workspace.head;
         if !workspace.status.suspended || self.link(head).is_some() {
             return self.send_order(head, HostOrder::Cancel(head.id)).await;
@@ -187,7 +190,7 @@ impl WorkspaceDirectory {
         if !self.expire_recordings(keep).await {
             return Ok(());
         }
-        for id in self.select(|it| {
+        for id in self.filter_map_workspaces(|it| {
             until(after(it.status.ended_at?, keep))
                 .is_zero()
                 .then_some(it.head.id)

@@ -63,7 +63,7 @@ impl ActiveSandbox {
         sandbox.update_proc_files(&mut files).await?;
         tasks.spawn(async move {
             loop {
-                tokio::time::sleep(ProcFiles::INTERVAL).await;
+                tokio::time::sleep(ProcFiles::UPDATE_INTERVAL).await;
                 if sandbox.update_proc_files(&mut files).await.is_err() {
                     break;
                 }

@@ -45,7 +45,10 @@ impl Running {
             if number > MAX_CHANGES {
                 let why = format!("an app can be changed at most {MAX_CHANGES} times");
                 accepted = Err(Refused::Never(why));
-            } else if status.changeable && !status.restarting && !status.has_running_prompt() {
+            } else if status.changeable
+                && !status.restarting
+                && !status.is_applying_follow_up_prompt()
+            {
                 status.change = Some(AppChange {
                     number,
                     title: sanitize_and_truncate(&prompt, 200),

@@ -2,12 +2,12 @@
 
 use std::path::Path;
 
-use sandboxes::root::SynthFile;
+use sandboxes::root::GeneratedRootFile;
 
 use super::active_sandbox::OWN;
 use crate::egress_proxy::{PORT, PROGRESS_URL};
 use crate::profiles::Profile;
-use crate::registries::Registries;
+use crate::registries::AllowedPackageRegistries;
 
 /// A command may write the cause of its failure to this file.
 pub(super) const FAILURE_FILE: &str = "/tmp/.gavel-failure";
@@ -47,8 +47,8 @@ const CONSTANT: &[(&str, &str)] = &[
 ];
 
 /// Returns the file of the native root that makes `fs.watch` of Node.js poll.
-pub(super) fn node_watcher() -> SynthFile {
-    SynthFile {
+pub(super) fn node_watcher() -> GeneratedRootFile {
+    GeneratedRootFile {
         inside: NODE_WATCHER.into(),
         bytes: include_bytes!("watch.cjs").to_vec(),
         mode: 0o644,
@@ -58,7 +58,7 @@ pub(super) fn node_watcher() -> SynthFile {
 /// Returns the environment of a workspace. A later entry overrides an earlier one.
 pub(super) fn of(
     profile: &Profile,
-    registries: &Registries,
+    registries: &AllowedPackageRegistries,
     path: &str,
     memory_bytes: u64,
 ) -> Vec<(String, String)> {

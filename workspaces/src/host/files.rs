@@ -108,7 +108,7 @@ impl Running {
 
     /// Creates or replaces files, given by their paths and base64-encoded contents.
     pub(super) async fn write_files(&self, files: Vec<(String, String)>) -> Result<(), Refused> {
-        if self.status.borrow().has_running_prompt() {
+        if self.status.borrow().is_applying_follow_up_prompt() {
             return Err(Refused::NotNow("the app is being changed".to_owned()));
         }
         let not_now = |error| Refused::NotNow(format!("failed to write the files: {error}"));

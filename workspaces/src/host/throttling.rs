@@ -25,12 +25,12 @@ impl Stopwatch {
     pub(super) fn start(sandbox: &WorkspaceSandbox) -> Self {
         Self {
             began: Instant::now(),
-            withheld_before: sandbox.sample_withheld_time().total,
+            withheld_before: sandbox.sample_time_lost_to_host().total,
         }
     }
 
     pub(super) fn withheld(&self, sandbox: &WorkspaceSandbox) -> Duration {
-        let total = sandbox.sample_withheld_time().total;
+        let total = sandbox.sample_time_lost_to_host().total;
         total.saturating_sub(self.withheld_before).min(MAX_WITHHELD)
     }
 
@@ -79,7 +79,7 @@ pub(super) struct Readings {
 
 impl Running {
     pub(super) fn measure_starvation(&self, sandbox: &WorkspaceSandbox) {
-        let starved = sandbox.sample_withheld_time().is_starved();
+        let starved = sandbox.sample_time_lost_to_host().is_starved();
         if starved != self.status.borrow().starved {
             self.change(|it| it.starved = starved);
         }

@@ -2,7 +2,7 @@
 
 use url::{Position, Url};
 
-use super::Registries;
+use super::AllowedPackageRegistries;
 
 /// The variables from which clients read the URL of each registry.
 const VARIABLES: [(&str, &str); 8] = [
@@ -67,7 +67,7 @@ const GRADLE_PLUGINS: &str = "settingsEvaluated { settings ->
 }
 ";
 
-impl Registries {
+impl AllowedPackageRegistries {
     pub(crate) fn environment(&self) -> Vec<(&'static str, &str)> {
         let mut all = Vec::from_iter(VARIABLES.iter().filter_map(|(registry, name)| {
             Some((

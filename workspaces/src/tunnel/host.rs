@@ -20,7 +20,7 @@ use crate::link::{Link, TerminalInput};
 
 /// Maintains a tunnel to `path` on each of the `gateways`. One with TLS needs a certificate from
 /// the `authorities`. Never returns.
-pub async fn dial(
+pub async fn maintain_gateway_tunnels(
     host: Arc<dyn Link>,
     gateways: watch::Receiver<Vec<String>>,
     path: String,

@@ -23,13 +23,18 @@ const MAX_UNCOUNTED: usize = 1024;
 
 impl AdmissionGate {
     /// Makes this the gate of one gateway among several.
-    pub fn share_limits(&self, outbox: Arc<UsageOutbox>) {
-        self.checks.lock().counted_through = self.store.log().last_seq();
+    pub fn share_usage_with_other_gateways(&self, outbox: Arc<UsageOutbox>) {
+        self.checks.lock().counted_through = self.store.event_log().last_seq();
         self.outbox.get_or_init(|| outbox);
     }
 
     /// Counts the token of a [`LimitUsage::Token`].
-    pub fn count_remote_token(&self, tenant: &TenantId, user: &UserId, charge: &TokenCharge) {
+    pub fn charge_token_used_on_other_gateway(
+        &self,
+        tenant: &TenantId,
+        user: &UserId,
+        charge: &TokenCharge,
+    ) {
         self.charge(&mut self.checks.lock().clients, tenant, user, charge);
     }
 
@@ -58,7 +63,7 @@ impl AdmissionGate {
         }
         let since = self.checks.lock().counted_through;
         // The actor reports a log that cannot be read.
-        if let Ok(events) = self.store.log().read(since, MAX_UNCOUNTED) {
+        if let Ok(events) = self.store.event_log().read(since, MAX_UNCOUNTED) {
             self.count_events(&events);
         }
     }

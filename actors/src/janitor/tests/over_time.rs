@@ -5,7 +5,7 @@ use judging::amendments::OriginalSubmission;
 use judging::erasures::Erasure;
 use judging::ids::{ContentHash, TenantId};
 use judging::judgements::Attachment;
-use judging::outputs::OutputState;
+use judging::outputs::OutputCompleteness;
 use judging::records::{CONTEST, ERASURE, RETENTION, RecordType};
 use judging::submissions::Submission;
 use serde::Serialize;
@@ -44,13 +44,13 @@ fn solved(n: u64, change: impl FnOnce(&mut Submission)) -> Vec<Event> {
     change(&mut one);
     vec![
         Event::SubmissionAccepted(Box::new(one)),
-        judged(n, Verdict::Ac),
+        judged_event(n, Verdict::Ac),
     ]
 }
 
 impl Cleaner {
     async fn append(&self, events: Vec<Event>) {
-        self.store.log().append(events).await.unwrap();
+        self.store.event_log().append(events).await.unwrap();
     }
 
     async fn deletes(&self) -> usize {
@@ -134,7 +134,7 @@ async fn contest_submissions_and_their_copies_are_not_read_again_until_they_expi
     let copy = solved(301, |it| {
         it.tenant = it.tenant.for_reruns();
         it.extras.original = Some(Box::new(OriginalSubmission {
-            submission: id(1),
+            submission: nth_submission_id(1),
             version: ContentHash::of(b""),
             in_contest: true,
         }));
@@ -208,7 +208,7 @@ async fn a_tenant_keeps_large_outputs_longer() {
     for (n, tenant) in [(1, "a"), (2, "b")] {
         let mut verdict = report(n, Verdict::Ac);
         verdict.runs[0].attachments.push(Attachment {
-            name: OutputState::Whole.attachment_name("stdout"),
+            name: OutputCompleteness::Whole.attachment_name("stdout"),
             content: vec![b'x'; 9000],
         });
         let accepted = solved(n, |it| it.tenant = TenantId::named(tenant)).remove(0);
@@ -222,7 +222,10 @@ async fn a_tenant_keeps_large_outputs_longer() {
         assert_eq!(found.tenants, [(tenant.to_owned(), [0, 0, 1])].into());
         assert_eq!(cleaner.deletes().await, 0);
         assert_eq!(
-            [1, 2].map(|n| cleaner.store.large_output_count(id(n)).unwrap()),
+            [1, 2].map(|n| cleaner
+                .store
+                .large_output_count(nth_submission_id(n))
+                .unwrap()),
             left
         );
         clock.advance(days(2));
@@ -294,9 +297,9 @@ async fn an_erasure_waits_for_verdicts_and_survives_a_replay() {
         restored: true,
         key_free_at: None,
     };
-    store.replicate(vec![entry]).await.unwrap();
+    store.apply_replicated_entries(vec![entry]).await.unwrap();
     assert_eq!(
-        [1, 2, 3, 4].map(|n| store.has_submission(id(n)).unwrap()),
+        [1, 2, 3, 4].map(|n| store.has_submission(nth_submission_id(n)).unwrap()),
         [false, false, false, true]
     );
 }

@@ -4,7 +4,10 @@ use judging::ids::{TenantId, Timestamp};
 use judging::submissions::Priority;
 use judging::verdicts::Verdict;
 use store::StoreConfig;
-use store::samples::{accepted, first_judgement_id, id, judged, started, submission};
+use store::samples::{
+    first_judgement_id, judged_event, judging_started_event, nth_submission_id, submission,
+    submission_accepted_event,
+};
 use supervision::clock::ManualClock;
 use supervision::{Faults, Supervision};
 
@@ -46,8 +49,12 @@ async fn jobs_are_delivered_once_in_order_and_wake_the_consumer() {
     let wake = source.wake();
     let woken = wake.notified();
     store
-        .log()
-        .append(vec![accepted(1), accepted(2), accepted(3)])
+        .event_log()
+        .append(vec![
+            submission_accepted_event(1),
+            submission_accepted_event(2),
+            submission_accepted_event(3),
+        ])
         .await
         .expect("it appends");
     woken.await;
@@ -86,7 +93,7 @@ async fn tenants_are_served_in_turn() {
         Event::SubmissionAccepted(Box::new(one))
     });
     store
-        .log()
+        .event_log()
         .append(events.collect())
         .await
         .expect("it appends");
@@ -107,7 +114,7 @@ async fn jobs_of_one_pool_do_not_block_another_pool() {
         Event::SubmissionAccepted(Box::new(submission(n, user)))
     });
     store
-        .log()
+        .event_log()
         .append(events.collect())
         .await
         .expect("it appends");
@@ -139,14 +146,17 @@ async fn job_that_was_judged_while_queued_is_not_delivered() {
     let store = open(dir.path());
     let source = source(&store);
     store
-        .log()
-        .append(vec![accepted(1), accepted(2)])
+        .event_log()
+        .append(vec![
+            submission_accepted_event(1),
+            submission_accepted_event(2),
+        ])
         .await
         .expect("it appends");
     assert_eq!(source.depth().total(), 2);
     store
-        .log()
-        .append(vec![judged(1, Verdict::Ac)])
+        .event_log()
+        .append(vec![judged_event(1, Verdict::Ac)])
         .await
         .expect("it appends");
     assert_eq!(source.depth().total(), 1);
@@ -172,7 +182,7 @@ async fn full_priority_queues_are_served_in_the_ratio_6_3_1() {
         Event::SubmissionAccepted(Box::new(one))
     });
     store
-        .log()
+        .event_log()
         .append(events.collect())
         .await
         .expect("it appends");
@@ -194,8 +204,12 @@ async fn full_priority_queues_are_served_in_the_ratio_6_3_1() {
 async fn graceful_shutdown_does_not_count_as_a_failed_attempt() {
     let dir = tempfile::tempdir().expect("a directory");
     let store = open(dir.path());
-    let begun = vec![accepted(1), accepted(2), started(1, 2)];
-    store.log().append(begun).await.expect("it appends");
+    let begun = vec![
+        submission_accepted_event(1),
+        submission_accepted_event(2),
+        judging_started_event(1, 2),
+    ];
+    store.event_log().append(begun).await.expect("it appends");
     store.record_shutdown();
     store.close();
     for _ in 0..2 {
@@ -208,8 +222,8 @@ async fn graceful_shutdown_does_not_count_as_a_failed_attempt() {
         store.close();
     }
     let store = open(dir.path());
-    let begun = vec![started(1, 3), started(2, 1)];
-    store.log().append(begun).await.expect("it appends");
+    let begun = vec![judging_started_event(1, 3), judging_started_event(2, 1)];
+    store.event_log().append(begun).await.expect("it appends");
     store.close();
     let store = open(dir.path());
     store.record_shutdown();
@@ -226,18 +240,23 @@ async fn damaged_submission_gets_a_judge_error_and_blocks_no_other_job() {
     let store = open(dir.path());
     let mut large = submission(1, "user");
     large.files[0].content = vec![b'x'; 50_000];
-    let events = vec![Event::SubmissionAccepted(Box::new(large)), accepted(2)];
-    store.log().append(events).await.expect("it appends");
+    let events = vec![
+        Event::SubmissionAccepted(Box::new(large)),
+        submission_accepted_event(2),
+    ];
+    store.event_log().append(events).await.expect("it appends");
     store.close();
     std::fs::remove_dir_all(dir.path().join("artifacts")).expect("it is lost");
     let store = open(dir.path());
     assert_eq!(taken(&source(&store)), [(first_judgement_id(2), 1)]);
     store
-        .log()
-        .append(vec![accepted(3)])
+        .event_log()
+        .append(vec![submission_accepted_event(3)])
         .await
         .expect("it appends");
-    let report = store.latest_judgement(id(1)).expect("it reads");
+    let report = store
+        .latest_judgement(nth_submission_id(1))
+        .expect("it reads");
     assert_eq!(report.expect("it is judged").verdict, Verdict::Je);
 }
 
@@ -246,13 +265,16 @@ async fn a_poison_submission_ends_as_a_judge_error_and_its_neighbours_do_not() {
     let dir = tempfile::tempdir().expect("a directory");
     let store = open(dir.path());
     store
-        .log()
-        .append((1..=4).map(accepted).collect())
+        .event_log()
+        .append((1..=4).map(submission_accepted_event).collect())
         .await
         .expect("it appends");
     store
-        .log()
-        .append(vec![started(1, 1), started(2, 1)])
+        .event_log()
+        .append(vec![
+            judging_started_event(1, 1),
+            judging_started_event(2, 1),
+        ])
         .await
         .expect("it appends");
     store.close();
@@ -269,8 +291,8 @@ async fn a_poison_submission_ends_as_a_judge_error_and_its_neighbours_do_not() {
         jobs.sort();
         assert_eq!(jobs[0], (first_judgement_id(1), attempt));
         store
-            .log()
-            .append(vec![started(1, attempt)])
+            .event_log()
+            .append(vec![judging_started_event(1, attempt)])
             .await
             .expect("it appends");
         store.close();
@@ -286,12 +308,12 @@ async fn a_poison_submission_ends_as_a_judge_error_and_its_neighbours_do_not() {
         ]
     );
     store
-        .log()
-        .append(vec![accepted(5)])
+        .event_log()
+        .append(vec![submission_accepted_event(5)])
         .await
         .expect("it appends");
     let report = store
-        .latest_judgement(id(1))
+        .latest_judgement(nth_submission_id(1))
         .expect("it reads")
         .expect("it is judged");
     assert_eq!(report.verdict, Verdict::Je);
@@ -316,7 +338,7 @@ async fn a_team_has_one_turn_however_many_accounts_submit_for_it() {
         of_team(4, "newts", "platform"),
         of_team(5, "newts", "platform"),
     ];
-    store.log().append(events).await.expect("it appends");
+    store.event_log().append(events).await.expect("it appends");
     for source in [early, source(&store)] {
         let order: Vec<_> = taken(&source).into_iter().map(|(id, _)| id).collect();
         assert_eq!(order, [1, 4, 2, 5, 3].map(first_judgement_id));
@@ -335,7 +357,7 @@ async fn the_trial_runs_of_a_team_leave_a_slot_free() {
         Event::SubmissionAccepted(Box::new(one))
     });
     store
-        .log()
+        .event_log()
         .append(events.collect())
         .await
         .expect("it appends");
@@ -363,7 +385,7 @@ async fn accept_runs(store: &Store, numbers: std::ops::RangeInclusive<u64>, user
         run.extras.snippet = Some(judging::run_spec::RunSummary::default());
         Event::SubmissionAccepted(Box::new(run))
     });
-    let appended = store.log().append(events.collect());
+    let appended = store.event_log().append(events.collect());
     appended.await.expect("it appends");
 }
 

@@ -4,7 +4,7 @@ use std::fs::File;
 use std::sync::Arc;
 
 use judging::packages::Communication;
-use sandboxes::outcome::{CapturedOutput, Stop};
+use sandboxes::outcome::{CapturedOutput, RunStopReason};
 use sandboxes::sandbox::Sandbox;
 
 use super::running::{Runnable, memory};
@@ -46,7 +46,7 @@ impl Builder<'_> {
         let mut ended = Vec::from_iter(exchanged.processes.iter().map(|it| (it, solution, &title)));
         ended.push((&managed, &manager, &managers_title));
         // The first failure is the likely cause of the others.
-        ended.sort_by_key(|(it, ..)| (it.stop == Some(Stop::Cancelled), it.ended_at));
+        ended.sort_by_key(|(it, ..)| (it.stop == Some(RunStopReason::Cancelled), it.ended_at));
         for (outcome, program, title) in ended {
             program.succeeded(outcome).map_err(|it| it.about(title))?;
         }

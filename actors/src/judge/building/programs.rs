@@ -8,7 +8,7 @@ use formats::plan::{AnswerSource, BuildPlan};
 use futures_util::future::{join_all, try_join3};
 use judging::packages::{OutputValidation, TimeLimit};
 use sandboxes::excerpt::text_excerpt;
-use sandboxes::languages::{CompileBounds, EntryKind, SourceFile, Sources, Toolchain};
+use sandboxes::languages::{BaseCompileLimits, EntryKind, SourceFile, Sources, Toolchain};
 use sandboxes::sandbox::{Content, Limits};
 use tokio::sync::OnceCell;
 
@@ -180,10 +180,10 @@ impl Builder<'_> {
     ) -> Result<Runnable, BuildFailure> {
         let pool = lease.pool();
         let own = &self.files.package.limits;
-        let bounds = CompileBounds {
+        let bounds = BaseCompileLimits {
             memory_bytes: pool.bounds().max_compile_memory_bytes,
             output_bytes: pool.bounds().max_program_bytes,
-            ..CompileBounds::default()
+            ..BaseCompileLimits::default()
         };
         sources
             .dialect

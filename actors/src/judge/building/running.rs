@@ -4,7 +4,7 @@ use std::fs::File;
 use std::sync::Arc;
 
 use sandboxes::excerpt::excerpt;
-use sandboxes::outcome::{CapturedOutput, Exit, Outcome, Stop};
+use sandboxes::outcome::{CapturedOutput, Exit, Outcome, RunStopReason};
 use sandboxes::sandbox::{Limits, POPULATED_DIR, PlacedFile, RequestedFile, Run, Sandbox};
 
 use super::BuildFailure;
@@ -50,14 +50,14 @@ impl Runnable {
     pub(super) fn succeeded(&self, outcome: &Outcome) -> Result<(), BuildFailure> {
         let limits = &self.limits;
         let how = match (outcome.stop, outcome.exit) {
-            (Some(Stop::OutputLimit), _) => return Err(too_large(limits.output_bytes)),
+            (Some(RunStopReason::OutputLimit), _) => return Err(too_large(limits.output_bytes)),
             _ if outcome.oom_kills > 0 => {
                 format!("exceeded the memory limit of {}", size(limits.memory_bytes))
             }
-            (Some(Stop::CpuLimit | Stop::WallLimit | Stop::Idle), _) => {
+            (Some(RunStopReason::CpuLimit | RunStopReason::WallLimit | RunStopReason::Idle), _) => {
                 format!("did not finish within the time limit of {:?}", limits.cpu)
             }
-            (Some(Stop::Cancelled), _) => "was stopped".to_owned(),
+            (Some(RunStopReason::Cancelled), _) => "was stopped".to_owned(),
             (None, Exit::Code(0)) => return Ok(()),
             (None, Exit::Code(code)) => format!("exited with code {code}"),
             (None, Exit::Signal(signal)) => format!("was killed by signal {signal}"),

@@ -35,7 +35,7 @@ impl<'a> Slots<'a> {
     pub(super) fn new(pools: &'a Pools, total_time: Duration) -> Self {
         Self {
             pools,
-            turns: Semaphore::new(pools.first().max_leases().max(1)),
+            turns: Semaphore::new(pools.internal_work_pool().max_leases().max(1)),
             borrows_from: Mutex::new(Instant::now()),
             used: Mutex::default(),
             total_time,
@@ -73,7 +73,9 @@ impl<'a> Slots<'a> {
     }
 
     fn check_time(&self) -> Result<(), BuildFailure> {
-        let limit = self.total_time.mul_f64(self.pools.first().time_factor());
+        let limit = self
+            .total_time
+            .mul_f64(self.pools.internal_work_pool().time_factor());
         if *self.used.lock() > limit {
             let message = format!("building the tests takes more than {limit:?} in all");
             return Err(BuildFailure::Problem(message));
@@ -83,7 +85,7 @@ impl<'a> Slots<'a> {
 
     /// Returns a slot, and whether it is borrowed.
     async fn lease(&self) -> Result<(SlotLease, bool), AttemptError> {
-        let pool = self.pools.first();
+        let pool = self.pools.internal_work_pool();
         let borrowed = async {
             loop {
                 let may_borrow = *self.borrows_from.lock() <= Instant::now();

@@ -9,7 +9,7 @@ use std::time::Duration;
 use futures_util::future::select_all;
 use judging::packages::{Communication, ProcessIo};
 use sandboxes::interaction::InteractionClock;
-use sandboxes::outcome::{Exit, Outcome, Stop, max_withheld_time};
+use sandboxes::outcome::{Exit, Outcome, RunStopReason, max_time_lost_to_host};
 use sandboxes::sandbox::{BackendError, Limits, Sandbox};
 
 use super::links::Link;
@@ -67,14 +67,14 @@ impl Rules {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Interruption {
     /// The processes exceeded a limit together, or were deadlocked.
-    Limit(Stop),
+    Limit(RunStopReason),
     /// The manager waited for a process that had ended or closed its FIFOs.
     Abandoned,
     /// Another program had already failed or rejected.
     Decided,
 }
 
-/// How the programs ended. Those that were interrupted have [`Stop::Cancelled`].
+/// How the programs ended. Those that were interrupted have [`RunStopReason::Cancelled`].
 pub(in crate::judge) struct Exchanged {
     pub(in crate::judge) manager: Result<Outcome, BackendError>,
     pub(in crate::judge) processes: Vec<Outcome>,
@@ -120,7 +120,7 @@ pub(in crate::judge) async fn exchange<'a>(
     let changed = running.links.iter().any(Link::was_changed);
     let abandoned = changed.then_some(Interruption::Abandoned);
     let processes = running.processes.into_iter().map(Member::into_outcome);
-    let withheld = running.clock.withheld_time();
+    let withheld = running.clock.time_lost_to_host();
     crate::withheld::record(withheld, withheld + running.elapsed);
     Ok(Exchanged {
         withheld,
@@ -161,7 +161,7 @@ impl<'a> Running<'a> {
         limits.cpu = limits.cpu.min(MANAGER_CPU.max(scaled));
         let manager_wall = limits.wall + rules.wall + HUNG;
         // `check` enforces the real limits. This one is a fallback.
-        limits.wall = manager_wall + max_withheld_time(rules.wall);
+        limits.wall = manager_wall + max_time_lost_to_host(rules.wall);
         let mut links = Vec::new();
         let mut processes = Vec::new();
         for (index, mut party) in parties.into_iter().enumerate() {
@@ -257,7 +257,7 @@ impl<'a> Running<'a> {
     fn measure(&mut self) -> Result<(), BackendError> {
         let members = self.processes.iter().chain([&self.manager]);
         let meters = members.filter(|it| !it.is_waiting()).map(|it| &*it.meter);
-        self.elapsed += self.clock.step(meters)?.unwrap_or_default();
+        self.elapsed += self.clock.poll_elapsed(meters)?.unwrap_or_default();
         let cpu = self.cpu_of_processes();
         if cpu >= self.active.1 + NOTICEABLE_CPU && !self.manager.has_ended() {
             self.active = (self.elapsed, cpu);
@@ -296,9 +296,9 @@ impl<'a> Running<'a> {
         let waited = self.elapsed.saturating_sub(self.manager.cpu());
         let asleep = self.members().map(Member::asleep).min().unwrap_or_default();
         let manager_stop = self.manager.outcome().and_then(|it| it.stop);
-        if manager_stop == Some(Stop::CpuLimit) && self.elapsed - self.active.0 < GRACE {
+        if manager_stop == Some(RunStopReason::CpuLimit) && self.elapsed - self.active.0 < GRACE {
             // The processes kept the manager busy until its time ran out.
-            return limit(Stop::Idle);
+            return limit(RunStopReason::Idle);
         }
         if let Some(then) = self.decided_at {
             // A manager that cannot notice the failure may still be working towards a rejection.
@@ -311,7 +311,7 @@ impl<'a> Running<'a> {
             return is_over.then_some(Interruption::Decided);
         }
         if cpu >= self.rules.cpu {
-            return limit(Stop::CpuLimit);
+            return limit(RunStopReason::CpuLimit);
         }
         if self.rules.keeps_open && self.manager.is_running() && asleep >= GRACE {
             return Some(Interruption::Abandoned);
@@ -320,8 +320,8 @@ impl<'a> Running<'a> {
             return (asleep >= HUNG).then_some(Interruption::Abandoned);
         }
         if asleep >= DEADLOCK && waited >= self.rules.cpu {
-            return limit(Stop::Idle);
+            return limit(RunStopReason::Idle);
         }
-        (waited >= self.rules.wall).then_some(Interruption::Limit(Stop::WallLimit))
+        (waited >= self.rules.wall).then_some(Interruption::Limit(RunStopReason::WallLimit))
     }
 }

@@ -5,9 +5,9 @@ use std::io;
 use std::sync::Arc;
 use std::time::Duration;
 
-use sandboxes::fifo::{Fifo, has_had_writer, output_file};
-use sandboxes::interaction::{Interaction, RunMeter};
-use sandboxes::outcome::{CapturedOutput, Exit, Outcome, Stop};
+use sandboxes::fifo::{Fifo, create_stdout_memfd, has_had_writer};
+use sandboxes::interaction::{Interaction, LiveRunStatus};
+use sandboxes::outcome::{CapturedOutput, Exit, Outcome, RunStopReason};
 use sandboxes::sandbox::{BackendError, Run, Sandbox};
 
 use crate::sandbox::SandboxHandle;
@@ -23,7 +23,7 @@ pub(super) struct Member<'a> {
     pub(super) sandbox: &'a mut SandboxHandle,
     /// The run, until it is started.
     waiting: Option<Run>,
-    pub(super) meter: Arc<RunMeter>,
+    pub(super) meter: Arc<LiveRunStatus>,
     /// Its standard output, unless that is a FIFO.
     output: Option<Arc<File>>,
     output_bytes: u64,
@@ -35,7 +35,7 @@ impl<'a> Member<'a> {
     /// Gives a program the paths of `fifos` as arguments, and captures its standard output.
     pub(super) fn with_paths(mut party: Party<'a>, fifos: &[&Fifo]) -> io::Result<Self> {
         party.run.args.extend((0..fifos.len()).map(Fifo::path));
-        let output = Arc::new(output_file()?);
+        let output = Arc::new(create_stdout_memfd()?);
         Ok(Self {
             output: Some(Arc::clone(&output)),
             ..Self::new(party, output, fifos)
@@ -50,7 +50,7 @@ impl<'a> Member<'a> {
 
     fn new(party: Party<'a>, stdout: Arc<File>, fifos: &[&Fifo]) -> Self {
         let Party { sandbox, mut run } = party;
-        let meter = Arc::new(RunMeter::default());
+        let meter = Arc::new(LiveRunStatus::default());
         run.interaction = Some(Interaction {
             stdout,
             meter: Arc::clone(&meter),
@@ -129,15 +129,15 @@ impl<'a> Member<'a> {
 
     fn with_output(&self, mut outcome: Outcome) -> io::Result<Outcome> {
         outcome.piped_bytes = 0;
-        if self.has_timed_out && outcome.stop == Some(Stop::Cancelled) {
-            outcome.stop = Some(Stop::WallLimit);
+        if self.has_timed_out && outcome.stop == Some(RunStopReason::Cancelled) {
+            outcome.stop = Some(RunStopReason::WallLimit);
         }
         if let Some(file) = &self.output {
             let bytes = file.metadata()?.len();
             outcome.stdout =
                 CapturedOutput::of_file(file.try_clone()?, bytes.min(self.output_bytes));
             if bytes > self.output_bytes {
-                outcome.stop = Some(Stop::OutputLimit);
+                outcome.stop = Some(RunStopReason::OutputLimit);
             }
         }
         Ok(outcome)

@@ -6,7 +6,7 @@ use std::time::Duration;
 use judging::judgements::Attachment;
 use judging::packages::Communication;
 use judging::rules::SignalName;
-use sandboxes::outcome::{CapturedOutput, Exit, Outcome, Stop};
+use sandboxes::outcome::{CapturedOutput, Exit, Outcome, RunStopReason};
 
 use super::exchange::{BROKEN_PIPE, Exchanged, Interruption};
 use super::member::succeeded;
@@ -15,7 +15,7 @@ use super::member::succeeded;
 const STDOUT_BYTES: u64 = 4 << 10;
 
 pub(super) fn was_interrupted(outcome: &Outcome) -> bool {
-    outcome.stop == Some(Stop::Cancelled)
+    outcome.stop == Some(RunStopReason::Cancelled)
 }
 
 /// Returns the failed process that most likely made the others fail: one that exceeded a limit, or
@@ -92,8 +92,8 @@ pub(super) fn counters(exchanged: &Exchanged) -> Attachment {
 
 fn line(name: &str, outcome: &Outcome) -> String {
     let ending = match (outcome.stop, outcome.exit) {
-        (Some(Stop::Cancelled), _) => "stopped with the other programs".to_owned(),
-        (Some(Stop::OutputLimit), _) => "exceeded the output limit".to_owned(),
+        (Some(RunStopReason::Cancelled), _) => "stopped with the other programs".to_owned(),
+        (Some(RunStopReason::OutputLimit), _) => "exceeded the output limit".to_owned(),
         (Some(_), _) => "exceeded the time limit".to_owned(),
         _ if outcome.oom_kills > 0 => "exceeded the memory limit".to_owned(),
         (None, Exit::Code(code)) => format!("exit code {code}"),

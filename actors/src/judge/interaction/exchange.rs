@@ -18,9 +18,9 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use sandboxes::interaction::{
-    Interaction, InteractionClock, Pipe, Recorder, RecorderPipes, Recording, RunMeter,
+    Interaction, InteractionClock, LiveRunStatus, Pipe, Recorder, RecorderPipes, Recording,
 };
-use sandboxes::outcome::{Exit, Outcome, Stop, max_withheld_time};
+use sandboxes::outcome::{Exit, Outcome, RunStopReason, max_time_lost_to_host};
 use sandboxes::sandbox::{BackendError, Run, Sandbox};
 use tokio::net::unix::pipe::Receiver;
 use tokio::time::MissedTickBehavior;
@@ -84,8 +84,8 @@ pub(in crate::judge) async fn talk(
     record_bytes: Option<usize>,
 ) -> Result<InteractionOutcome, BackendError> {
     // A worker does not know when its program waits for a starved partner.
-    submission.run.limits.wall += max_withheld_time(limits.wall);
-    validator.run.limits.wall += max_withheld_time(limits.wall);
+    submission.run.limits.wall += max_time_lost_to_host(limits.wall);
+    validator.run.limits.wall += max_time_lost_to_host(limits.wall);
     let wiring = Wiring::lay(&validator, record_bytes).map_err(|source| BackendError::Step {
         step: "join two programs",
         source,
@@ -160,9 +160,9 @@ impl Wiring {
 /// One running program.
 struct Side<'a> {
     sandbox: &'a mut SandboxHandle,
-    meter: Arc<RunMeter>,
+    meter: Arc<LiveRunStatus>,
     /// Set when it was stopped; the inner value is `None` when that was not for a limit.
-    stopped: Option<Option<Stop>>,
+    stopped: Option<Option<RunStopReason>>,
     ended: Option<Result<Outcome, BackendError>>,
 }
 
@@ -172,7 +172,7 @@ impl<'a> Side<'a> {
         ends: (Arc<File>, Arc<File>),
     ) -> Result<Self, BackendError> {
         let InteractionSide { sandbox, mut run } = half;
-        let meter = Arc::new(RunMeter::default());
+        let meter = Arc::new(LiveRunStatus::default());
         let (stdin, stdout) = ends;
         run.stdin = Some(stdin);
         run.interaction = Some(Interaction {
@@ -189,7 +189,7 @@ impl<'a> Side<'a> {
         })
     }
 
-    async fn stop(&mut self, why: Option<Stop>) -> Result<(), BackendError> {
+    async fn stop(&mut self, why: Option<RunStopReason>) -> Result<(), BackendError> {
         if self.stopped.is_none() && self.ended.is_none() {
             self.stopped = Some(why);
             self.sandbox.cancel().await?;
@@ -201,8 +201,8 @@ impl<'a> Side<'a> {
     /// error is a sandbox failure and is returned.
     fn end(&mut self, outcome: Result<Outcome, BackendError>) -> Result<(), BackendError> {
         let outcome = match outcome {
-            Ok(mut outcome) if outcome.stop == Some(Stop::Cancelled) => {
-                outcome.stop = self.stopped.unwrap_or(Some(Stop::Cancelled));
+            Ok(mut outcome) if outcome.stop == Some(RunStopReason::Cancelled) => {
+                outcome.stop = self.stopped.unwrap_or(Some(RunStopReason::Cancelled));
                 Ok(outcome)
             }
             Err(error) if !matches!(error, BackendError::NotExecutable { .. }) => {
@@ -285,7 +285,7 @@ impl Talking<'_> {
         let mut submission = self.submission.ended.ok_or_else(gone)?;
         let validator = self.validator.ended.ok_or_else(gone)?;
         if let Ok(outcome) = &mut submission {
-            outcome.withheld = self.clock.withheld_time().min(outcome.wall);
+            outcome.withheld = self.clock.time_lost_to_host().min(outcome.wall);
             crate::withheld::record(outcome.withheld, outcome.wall);
         }
         Ok(InteractionOutcome {
@@ -352,7 +352,7 @@ impl Talking<'_> {
     /// Polls both programs and stops one that has exceeded a time limit.
     async fn look(&mut self) -> Result<(), BackendError> {
         let meters = [&*self.submission.meter, &*self.validator.meter];
-        let Some(passed) = self.clock.step(meters)? else {
+        let Some(passed) = self.clock.poll_elapsed(meters)? else {
             return Ok(());
         };
         self.count(passed);
@@ -366,16 +366,19 @@ impl Talking<'_> {
                 // If the validator had to be stopped, the submission was waiting for it and counts
                 // as idle.
                 let waited = outcome.as_ref().is_ok_and(|outcome| outcome.stop.is_some());
-                return self.submission.stop(waited.then_some(Stop::Idle)).await;
+                return self
+                    .submission
+                    .stop(waited.then_some(RunStopReason::Idle))
+                    .await;
             }
             let asleep = self.submission.asleep().min(self.validator.asleep());
             if self.waited >= self.limits.wall {
-                return self.submission.stop(Some(Stop::WallLimit)).await;
+                return self.submission.stop(Some(RunStopReason::WallLimit)).await;
             }
             if self.waited >= self.limits.idle && asleep >= DEADLOCK
                 || self.held_up >= self.limits.answers
             {
-                return self.submission.stop(Some(Stop::Idle)).await;
+                return self.submission.stop(Some(RunStopReason::Idle)).await;
             }
         } else {
             let alone = self.submission.asleep();
@@ -391,10 +394,10 @@ impl Talking<'_> {
                 return self.validator.stop(None).await;
             }
             if alone >= self.limits.validator {
-                return self.validator.stop(Some(Stop::WallLimit)).await;
+                return self.validator.stop(Some(RunStopReason::WallLimit)).await;
             }
             if alone.min(self.validator.asleep()) >= HUNG {
-                return self.validator.stop(Some(Stop::Idle)).await;
+                return self.validator.stop(Some(RunStopReason::Idle)).await;
             }
         }
         Ok(())

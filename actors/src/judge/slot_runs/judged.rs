@@ -9,7 +9,7 @@ use judging::grading::{PARTIALLY_CORRECT, TestcaseResult};
 use judging::judgements::{Attachment, RunReport};
 use judging::packages::Testcase;
 use judging::rules::{Cause, RunVerdict};
-use judging::validators::{Decision, ScoreRule, Scores};
+use judging::validators::{Decision, ScoreRule, ValidatorScores};
 use judging::verdicts::Verdict;
 
 use super::SlotRuns;
@@ -38,12 +38,12 @@ impl SlotRuns<'_> {
                     Verdict::Je,
                     "the judge has less memory than the limit".to_owned(),
                     Feedback::default(),
-                    Scores::default(),
+                    ValidatorScores::default(),
                     shortfall.cloned(),
                 )
             }
             PassEnding::Failed(failed) => {
-                let nothing = (Feedback::default(), Scores::default());
+                let nothing = (Feedback::default(), ValidatorScores::default());
                 (failed.verdict, failed.message, nothing.0, nothing.1, None)
             }
             PassEnding::Judged(decision, feedback) => {
@@ -51,7 +51,7 @@ impl SlotRuns<'_> {
                     self.scored(index, decision, &feedback)
                         .unwrap_or_else(|what| {
                             let reason = self.blamed(testcase, &what);
-                            (Decision::JudgeError(reason), Scores::default())
+                            (Decision::JudgeError(reason), ValidatorScores::default())
                         });
                 let (verdict, message, fault) =
                     describe(decision, &feedback, rule.is_partial(scores));
@@ -88,9 +88,9 @@ impl SlotRuns<'_> {
             fault,
             traces: traces.into_iter().filter_map(Trace::shortened).collect(),
         };
-        judged.report.record_withheld_wall_time(withheld);
+        judged.report.record_wall_time_lost_to_host(withheld);
         if let Some(first) = first_measurement {
-            judged.report.set_first_measurement(&first);
+            judged.report.set_evidence_before_rerun(&first);
         }
         judged
     }
@@ -102,11 +102,11 @@ impl SlotRuns<'_> {
         index: usize,
         decision: Decision,
         feedback: &Feedback,
-    ) -> Result<(Decision, Scores), String> {
+    ) -> Result<(Decision, ValidatorScores), String> {
         let package = self.prepared.package;
         let rule = ScoreRule::for_testcase(package, index);
         if self.prepared.custom().is_some() {
-            return Ok((decision, Scores::default()));
+            return Ok((decision, ValidatorScores::default()));
         }
         let score = &feedback.score;
         let multiplier = &feedback.score_multiplier;

@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use judging::evidence::Exit;
 use judging::judgements::RunReport;
-use judging::outputs::{OutputState, STDERR, STDOUT};
+use judging::outputs::{OutputCompleteness, STDERR, STDOUT};
 use judging::run_spec::{DefinitionChanges, RunSpec, signal_description};
 use judging::verdicts::Verdict;
 use sandboxes::languages::{CompileStep, Language, RunPlan, Toolchain};
@@ -162,7 +162,8 @@ pub(super) fn report_signal(run: &mut RunReport, spec: &RunSpec, remaining: u64)
     let description = signal_description(signal);
     let line = format!("run: line 1:     2 {description:<23} {command}\n");
     let used: usize = run.attachments.iter().map(|it| it.content.len()).sum();
-    let name = OutputState::Whole.attachment_name(if spec.joins_errors { STDOUT } else { STDERR });
+    let name =
+        OutputCompleteness::Whole.attachment_name(if spec.joins_errors { STDOUT } else { STDERR });
     if (used + line.len()) as u64 <= remaining
         && let Some(output) = run.attachments.iter_mut().find(|it| it.name == name)
     {

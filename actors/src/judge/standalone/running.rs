@@ -239,7 +239,7 @@ impl Running<'_> {
             let files = returned::files(sandbox, self.spec, &self.supplied(), remaining).await?;
             run.attachments.extend(files);
         }
-        run.record_withheld_wall_time(outcome.withheld);
+        run.record_wall_time_lost_to_host(outcome.withheld);
         Ok(run)
     }
 

@@ -109,7 +109,10 @@ impl SlotLease {
     ///
     /// # Errors
     /// [`PoolClosed`] if the pool was closed in the meantime.
-    pub async fn yield_during<T>(&self, work: impl Future<Output = T>) -> Result<T, PoolClosed> {
+    pub async fn release_slot_during<T>(
+        &self,
+        work: impl Future<Output = T>,
+    ) -> Result<T, PoolClosed> {
         if self.held.swap(false, Ordering::Relaxed) {
             self.pool.free(self.index());
         }

@@ -22,7 +22,7 @@ impl Boards {
     /// Has all boards built again from the store.
     pub(in crate::scoreboard) fn reload_all(&self) {
         let mut state = self.current();
-        state.seq = state.seq.max(self.store.log().last_seq());
+        state.seq = state.seq.max(self.store.event_log().last_seq());
         state.queue_all(Reread::Everything);
     }
 
@@ -41,7 +41,11 @@ impl Boards {
         let amends = |it: &Arc<Sequenced>| matches!(it.event, Event::Amended(_));
         let mut may_go_on = events.last().is_some_and(amends);
         while std::mem::take(&mut may_go_on) {
-            let later = self.store.log().read(state.seq, CHUNK).unwrap_or_default();
+            let later = self
+                .store
+                .event_log()
+                .read(state.seq, CHUNK)
+                .unwrap_or_default();
             for event in later.into_iter().take_while(amends) {
                 self.route_one(&mut state, &event);
                 may_go_on = true;
@@ -57,7 +61,7 @@ impl Boards {
 
     /// Like [`Boards::catch_up`]. It reads at least one batch.
     pub(super) fn catch_up_within(&self, timeout: Duration) -> bool {
-        let log = self.store.log();
+        let log = self.store.event_log();
         let began = Instant::now();
         let newest = log.last_seq();
         let mut queued = self.state.lock().seq;
@@ -131,10 +135,10 @@ impl Boards {
 
     /// Queues the penalties and the decisions on kept results since the last call.
     fn route_decisions(&self, state: &mut State) {
-        if self.store.journal_count() == state.decided {
+        if self.store.record_change_count() == state.decided {
             return;
         }
-        let (count, keys) = self.store.journal_since(state.decided);
+        let (count, keys) = self.store.changed_record_keys_since(state.decided);
         state.decided = count;
         let Some(keys) = keys else {
             // A snapshot may have replaced the submissions too.

@@ -4,9 +4,9 @@
 use std::sync::Arc;
 
 use contests::Contest;
-use contests::scoreboards::{Change, Scoreboard};
+use contests::scoreboards::{Scoreboard, ScoreboardEvent};
 use judging::events::{Event, Sequenced};
-use store::{OutputFetch, StoreError};
+use store::{OutputDownloadScope, StoreError};
 
 use super::Boards;
 use super::state::{Reread, Shared, Work};
@@ -82,7 +82,7 @@ impl Boards {
     }
 
     fn needs_loading(&self, board: &Board, work: &Work) -> bool {
-        let has_arrived = |it: &VersionKey| self.problems.has_rules(&it.0, it.1);
+        let has_arrived = |it: &VersionKey| self.problems.has_scoring_rules(&it.0, it.1);
         board.is_stale || work.reread == Reread::Everything || board.missing.iter().any(has_arrived)
     }
 
@@ -129,7 +129,7 @@ impl Boards {
         let id = &board.scoreboard.contest().id;
         let mut changes = Vec::new();
         if reread >= Reread::KeptResults {
-            changes.extend(self.store.scoreboard_changes_of_deleted(id)?);
+            changes.extend(self.store.scoreboard_changes_of_deleted_submissions(id)?);
         }
         if reread >= Reread::Penalties {
             changes.extend(amending::penalties(&self.store, id)?);
@@ -144,23 +144,29 @@ impl Boards {
         scoreboard: &Scoreboard,
         event: &Event,
         outcomes: &mut OutcomeReader<'_>,
-    ) -> Result<Vec<Change>, StoreError> {
+    ) -> Result<Vec<ScoreboardEvent>, StoreError> {
         let submission = event.submission();
         Ok(Vec::from_iter(match event {
             _ if amending::is_superseded(&self.store, event) => None,
-            Event::SubmissionAccepted(it) => it.team.clone().map(|team| Change::Submitted {
-                submission,
-                team,
-                problem: it.problem.clone(),
-                at: it.received_at,
-            }),
-            Event::Judged(report) if report.cancellation().is_some() => {
-                Some(Change::Withdrawn { submission })
+            Event::SubmissionAccepted(it) => {
+                it.team.clone().map(|team| ScoreboardEvent::Submitted {
+                    submission,
+                    team,
+                    problem: it.problem.clone(),
+                    at: it.received_at,
+                })
             }
-            Event::Judged(report) => scoreboard.problem_of(submission).map(|it| Change::Judged {
-                judgement: report.judgement,
-                outcome: outcomes.outcome_of(it, report),
-            }),
+            Event::Judged(report) if report.cancellation().is_some() => {
+                Some(ScoreboardEvent::Withdrawn { submission })
+            }
+            Event::Judged(report) => {
+                scoreboard
+                    .problem_of(submission)
+                    .map(|it| ScoreboardEvent::Judged {
+                        judgement: report.judgement,
+                        outcome: outcomes.outcome_of(it, report),
+                    })
+            }
             Event::Amended(_) => {
                 let found = amending::changes(&self.store, outcomes, submission, None)?;
                 return Ok(found.map(|it| it.1).unwrap_or_default());
@@ -174,7 +180,7 @@ impl Boards {
         let mut outcomes = OutcomeReader::new(&self.problems);
         let mut scoreboard = Scoreboard::new(Arc::clone(contest));
         if contest.schedule.is_thawed(at.now) {
-            scoreboard.apply(&Change::Thawed);
+            scoreboard.apply(&ScoreboardEvent::Thawed);
         }
         if let Err(error) = self.read_entries(&mut scoreboard, &mut outcomes) {
             tracing::error!(contest = %contest.id, %error, "failed to build a scoreboard");
@@ -203,8 +209,8 @@ impl Boards {
         for change in amending::penalties(&self.store, &id)? {
             scoreboard.apply(&change);
         }
-        for entry in self.store.contest_entries(&id)? {
-            scoreboard.apply(&Change::Submitted {
+        for entry in self.store.contest_submission_summaries(&id)? {
+            scoreboard.apply(&ScoreboardEvent::Submitted {
                 submission: entry.submission,
                 team: entry.team,
                 problem: entry.problem.clone(),
@@ -213,7 +219,7 @@ impl Boards {
             if let Some((judgement, verdict, has_score)) = entry.judgement {
                 let report = has_score.then(|| {
                     self.store
-                        .judgement_with_outputs(judgement, OutputFetch::Nothing)
+                        .judgement_with_outputs(judgement, OutputDownloadScope::Nothing)
                 });
                 let outcome = match report.transpose()?.flatten() {
                     Some(report) => {
@@ -221,10 +227,10 @@ impl Boards {
                     }
                     None => verdict.into(),
                 };
-                scoreboard.apply(&Change::Judged { judgement, outcome });
+                scoreboard.apply(&ScoreboardEvent::Judged { judgement, outcome });
             }
         }
-        for change in self.store.scoreboard_changes_of_deleted(&id)? {
+        for change in self.store.scoreboard_changes_of_deleted_submissions(&id)? {
             scoreboard.apply(&change);
         }
         Ok(())

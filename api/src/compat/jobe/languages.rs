@@ -93,7 +93,7 @@ impl Language {
         spec.checks_syntax = matches!(self.id, "python3" | "php");
         spec.launch.hides_judge = true;
         spec.launch.address_space_bytes = parameters.address_space_bytes(self);
-        let changes = spec.launch.changes_mut();
+        let changes = spec.launch.definition_changes_mut();
         changes.extension = name.rsplit_once('.').map(|(_, end)| end.to_owned());
         match self.id {
             "c" | "cpp" => {

@@ -112,10 +112,10 @@ impl Params {
 /// A batch may have as many values as the configured number of submissions needs.
 fn json_allowance(foreign: &Foreign, request: &HttpRequest) -> usize {
     if !request.path().ends_with("/batch") {
-        return json::BASE_OVERHEAD;
+        return json::BASE_MEMORY_OVERHEAD_BYTES;
     }
     let submissions = foreign.settings.number("max_submission_batch_size") as usize;
-    json::BASE_OVERHEAD.max(submissions.saturating_mul(SUBMISSION_BYTES))
+    json::BASE_MEMORY_OVERHEAD_BYTES.max(submissions.saturating_mul(SUBMISSION_BYTES))
 }
 
 /// Decodes a form. Its fields count against the limit of the body too: a byte that is not UTF-8

@@ -8,7 +8,7 @@ use gavel_service::Scope;
 use gavel_service::views::times;
 use judging::ids::Timestamp;
 use serde_json::{Map, Value, json};
-use store::State;
+use store::SubmissionState;
 use tokio::sync::Mutex;
 
 use super::languages::Language;
@@ -46,9 +46,9 @@ async fn counted(call: &Call, now: Timestamp) -> Result<Value, Failure> {
     let runs = service.runs();
     let all = runs.for_each_run(&call.caller, |found| {
         let status = match found.state {
-            State::Queued => Status(1),
-            State::Judging { .. } => Status(2),
-            State::Judged(summary) => Status::of_verdict(summary.verdict),
+            SubmissionState::Queued => Status(1),
+            SubmissionState::Judging { .. } => Status(2),
+            SubmissionState::Judged(summary) => Status::of_verdict(summary.verdict),
         };
         *days
             .entry(now.0 / DAY_MS - found.submission.received_at.0 / DAY_MS)

@@ -5,7 +5,7 @@ use gavel_service::RunState;
 use gavel_service::submissions::views::shapes;
 use judging::evidence::{Exit, Stop};
 use judging::judgements::RunReport;
-use judging::outputs::{OutputState, STDERR, STDOUT};
+use judging::outputs::{OutputCompleteness, STDERR, STDOUT};
 use judging::verdicts::Verdict;
 use serde_json::{Value, json};
 
@@ -108,8 +108,8 @@ pub(super) fn message(ran: &RunState, run: Option<&RunReport>) -> Option<String>
         (Verdict::Ole, _) => "Output limit exceeded".to_owned(),
         (Verdict::Rte, Exit::Code(code)) => format!("Exited with error status {code}"),
         (Verdict::Rte, Exit::Signal(signal)) => format!("Caught fatal signal {signal}"),
-        _ if has(OutputState::Expired) => "Output is no longer kept".to_owned(),
-        _ if has(OutputState::Cut) => "Output was truncated".to_owned(),
+        _ if has(OutputCompleteness::Expired) => "Output is no longer kept".to_owned(),
+        _ if has(OutputCompleteness::Cut) => "Output was truncated".to_owned(),
         _ => return None,
     })
 }

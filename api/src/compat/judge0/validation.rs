@@ -316,7 +316,7 @@ impl Reading<'_> {
     fn callback(&mut self) -> Option<Box<WebhookRequest>> {
         const FIELD: &str = "callback_url";
         let url = self.params.present(FIELD)?;
-        match self.foreign.service().webhooks().check_receiver(&url) {
+        match self.foreign.service().webhooks().check_url(&url) {
             Err(refusal) if self.is_on("enable_callbacks") => self.must(false, FIELD, refusal),
             _ => self.must(
                 self.is_on("enable_callbacks"),

@@ -25,7 +25,10 @@ pub(super) fn adapt(body: &mut RunRequestBody) {
         "java" => {
             spec.runtime_options = words("-ea");
             for jar in spec.files.iter().filter(|it| it.path.ends_with(".jar")) {
-                spec.launch.changes_mut().class_path.push(jar.path.clone());
+                spec.launch
+                    .definition_changes_mut()
+                    .class_path
+                    .push(jar.path.clone());
             }
         }
         "php" => *source = with_php_tag(source),
@@ -33,7 +36,7 @@ pub(super) fn adapt(body: &mut RunRequestBody) {
             let command = [
                 "{node}", "-e", TRANSPILE, "{tsc}", "{box}", "{out}", "{entry}",
             ];
-            spec.launch.changes_mut().compile = command.map(str::to_owned).to_vec();
+            spec.launch.definition_changes_mut().compile = command.map(str::to_owned).to_vec();
         }
         _ => {}
     }
@@ -43,7 +46,7 @@ pub(super) fn adapt(body: &mut RunRequestBody) {
 fn link_openssl(source: &[u8], spec: &mut RunSpec) {
     let files = spec.files.iter().map(|it| &it.content[..]);
     if files.chain([source]).any(|it| mentions(it, b"openssl/")) {
-        let changes = spec.launch.changes_mut();
+        let changes = spec.launch.definition_changes_mut();
         changes
             .lists
             .insert("link".to_owned(), words("-lssl -lcrypto"));
@@ -51,7 +54,7 @@ fn link_openssl(source: &[u8], spec: &mut RunSpec) {
 }
 
 fn csharp(source: &mut Vec<u8>, spec: &mut RunSpec) {
-    spec.launch.changes_mut().flags = words("-define:DEBUG,TRACE");
+    spec.launch.definition_changes_mut().flags = words("-define:DEBUG,TRACE");
     // A project consists of all sources in its directory.
     for file in spec.files.iter_mut().filter(|it| it.path.ends_with(".cs")) {
         (file.content, file.is_source) = (with_usings(&file.content), true);

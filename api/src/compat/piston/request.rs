@@ -107,7 +107,7 @@ fn name_sources(files: &mut [File], language: &Language) -> Result<LaunchOverrid
         match (extension, main.path.rsplit_once('.')) {
             // These interpreters accept any name.
             ("lua" | "php" | "py" | "rb" | "sh", Some((_, end))) if !end.contains('/') => {
-                launch.changes_mut().extension = Some(end.to_owned());
+                launch.definition_changes_mut().extension = Some(end.to_owned());
             }
             _ => main.path = format!("{}.{extension}", main.path.replace('.', "_")),
         }

@@ -19,11 +19,11 @@ pub(super) struct Runtime {
 
 impl Runtime {
     fn of(ours: OfferedLanguage) -> Self {
-        let package = Package::of(ours.language.base_id());
+        let package = Package::of(ours.language.base_language_id());
         let mut aliases = match package {
             Some(package) => package.names().map(str::to_owned).collect(),
             None => [
-                vec![ours.language.base_id().to_owned()],
+                vec![ours.language.base_language_id().to_owned()],
                 ours.language.aliases.clone(),
             ]
             .concat(),
@@ -58,7 +58,7 @@ impl Runtime {
         let mut candidates = Vec::from_iter(Package::named(&name).map(|it| (it.ours, Some(it))));
         if candidates.is_empty() {
             let language = service.language_catalogue().get(&name)?;
-            candidates.push((&language.id, Package::of(language.base_id())));
+            candidates.push((&language.id, Package::of(language.base_language_id())));
         }
         let fitting = candidates
             .into_iter()
@@ -79,7 +79,7 @@ impl Runtime {
         let id = &catalogue.get(id)?.id;
         let family = catalogue
             .submission_languages()
-            .filter(|it| it.id == *id || it.base_id() == id);
+            .filter(|it| it.id == *id || it.base_language_id() == id);
         let runtimes = family
             .filter_map(|it| service.offered_language(&it.id))
             .map(Self::of);

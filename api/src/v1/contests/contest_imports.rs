@@ -6,17 +6,17 @@
 )]
 
 use actix_web::{HttpMessage, HttpRequest, HttpResponse, web};
-use contests::imports::{Layout, Overrides, SheetPreview};
+use contests::imports::{Overrides, SheetLayout, SheetPreview};
 use contests::sheets::MAX_BYTES;
 use futures_util::future::join_all;
 use gavel_server::system::System;
 use gavel_service::access::importing::Passwords;
 use gavel_service::contests::{ContestCheck, ImportOptions, ImportReport, ImportSource};
 use gavel_service::paging::PageQuery;
-use gavel_service::problems::{ImportChoices, trial};
+use gavel_service::problems::{ProblemImportOptions, trial};
 use gavel_service::{Caller, Scope};
 use judging::ids::ContestId;
-use judging::packages::report::Waiver;
+use judging::packages::report::WaivedImportFindings;
 use serde::Deserialize;
 use utoipa::IntoParams;
 
@@ -116,8 +116,8 @@ pub(crate) async fn contest(
         dry_run: query.dry_run == Some(true),
         without_accounts: query.accounts == Some(false),
         passwords: query.passwords.unwrap_or_default(),
-        problems: ImportChoices {
-            waiver: Waiver::new(
+        problems: ProblemImportOptions {
+            waiver: WaivedImportFindings::new(
                 query.ignore_leftovers == Some(true),
                 query.waive.as_deref().unwrap_or_default(),
             ),
@@ -230,12 +230,12 @@ pub(crate) async fn past_submission(
     caller.require_operator(Scope::Judge)?;
     let (json, mut reservation) = body.json()?;
     let (mut draft, unknown) = intake::draft(json)?;
-    reservation.grow(system.service().unpacked_bytes(&caller, &draft))?;
+    reservation.grow(system.service().max_unpacked_answer_bytes(&caller, &draft))?;
     let warnings = unknown_fields::warnings(&request, &unknown)?;
     draft.idempotency_key = create::idempotency_key(request.headers())?;
     let taken = system
         .service()
-        .submit_in_the_past(&caller, (&id, &query.at), draft);
+        .submit_backdated(&caller, (&id, &query.at), draft);
     Ok(create::answer(taken.await?, warnings))
 }
 
@@ -252,8 +252,9 @@ pub(crate) async fn read_file(
     bodies::read(request, body, max).await
 }
 
-fn layout(columns: Option<&str>, header_row: Option<usize>) -> Result<Layout, ApiError> {
-    Layout::new(columns, header_row).map_err(|reason| ApiError::new(Code::InvalidRequest, reason))
+fn layout(columns: Option<&str>, header_row: Option<usize>) -> Result<SheetLayout, ApiError> {
+    SheetLayout::new(columns, header_row)
+        .map_err(|reason| ApiError::new(Code::InvalidRequest, reason))
 }
 
 async fn import(
@@ -268,7 +269,7 @@ async fn import(
     let packages = prepared.packages();
     let trials = packages
         .iter()
-        .map(|it| trial::check(service, system.environment(), it));
+        .map(|it| trial::check_package_is_judgeable(service, system.judge_environment(), it));
     for result in join_all(trials).await {
         prepared.record_package_check(result.map_err(|why| why.message));
     }

@@ -23,7 +23,7 @@ pub(crate) async fn resolver(
     id: web::Path<String>,
 ) -> Result<web::Json<ResolverView>, ApiError> {
     let id = ContestId(id.into_inner());
-    Ok(web::Json(service.resolver(&caller, &id).await?))
+    Ok(web::Json(service.resolver_view(&caller, &id).await?))
 }
 
 /// Downloads the results, the sources or the package of a contest.

@@ -171,7 +171,7 @@ pub(crate) async fn generations(
 ) -> ApiResult {
     Ok(HttpResponse::Ok().json(
         service
-            .generations(&caller, parse_submission_id(&id)?, &page)
+            .list_judgement_generations(&caller, parse_submission_id(&id)?, &page)
             .await?,
     ))
 }

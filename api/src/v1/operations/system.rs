@@ -204,7 +204,7 @@ fn calibration_reports(system: &System) -> Vec<CalibrationReport> {
             half.calibrations.latest()?,
         ))
     };
-    calibration::compare(match system.gateway() {
+    calibration::compare_judgehost_speeds(match system.gateway() {
         Some(gateway) => gateway.link.members.calibrations(),
         None => Vec::from_iter(own()),
     })

@@ -10,7 +10,7 @@ use gavel_server::system::System;
 use gavel_service::Caller;
 use gavel_service::paging::PageQuery;
 use gavel_service::problems::{
-    ForeignProblem, ImportList, ImportView, StartedImport, UploadedView, VersionPrecondition,
+    ForeignFormatProblem, ImportList, ImportView, StartedImport, UploadedView, VersionPrecondition,
     VersionSource,
 };
 use serde::Serialize;
@@ -114,7 +114,7 @@ pub(crate) async fn import(
     system: &System,
     caller: &Caller,
     request: &HttpRequest,
-    problems: Vec<ForeignProblem>,
+    problems: Vec<ForeignFormatProblem>,
 ) -> Result<HttpResponse, ApiError> {
     let mut stages = Vec::new();
     for problem in problems {
@@ -170,7 +170,7 @@ pub(crate) async fn import(
 async fn begin(
     system: &System,
     caller: &Caller,
-    problem: ForeignProblem,
+    problem: ForeignFormatProblem,
     expected: VersionPrecondition,
 ) -> Result<Stage, ApiError> {
     refuse_while_draining(system)?;

@@ -6,7 +6,7 @@ use actix_web::http::header::{
 };
 use actix_web::{HttpRequest, HttpResponse, HttpResponseBuilder, web};
 use gavel_service::{
-    Caller, OpenFile, OpenFileContent, RenderedStatement, Service, StatementDownload,
+    Caller, DownloadBody, FileDownload, RenderedStatement, Service, StatementDownload,
 };
 use judging::ids::ProblemId;
 use serde::Deserialize;
@@ -63,7 +63,9 @@ pub(crate) async fn file(
     path: web::Path<(String, String)>,
 ) -> Result<HttpResponse, ApiError> {
     let (id, name) = path.into_inner();
-    let file = service.linked_file(&caller, &ProblemId(id), &name).await?;
+    let file = service
+        .open_statement_linked_file(&caller, &ProblemId(id), &name)
+        .await?;
     let mut response = HttpResponse::Ok();
     if file.media_type.starts_with("image/svg") {
         response.insert_header((CONTENT_SECURITY_POLICY, OF_PICTURES));
@@ -132,7 +134,7 @@ async fn download(
 }
 
 /// Sends a file that a browser saves instead of showing it.
-pub(crate) fn as_download(name: &str, file: OpenFile) -> HttpResponse {
+pub(crate) fn as_download(name: &str, file: FileDownload) -> HttpResponse {
     let name = saved_name(name);
     let mut response = HttpResponse::Ok();
     response
@@ -153,11 +155,11 @@ fn saved_name(path: &str) -> String {
     )
 }
 
-fn send(mut response: HttpResponseBuilder, file: OpenFile) -> HttpResponse {
+fn send(mut response: HttpResponseBuilder, file: FileDownload) -> HttpResponse {
     response.content_type(file.media_type);
     match file.body {
-        OpenFileContent::Bytes(bytes) => response.body(web::Bytes::from_owner(bytes)),
-        OpenFileContent::File(file, bytes) => {
+        DownloadBody::Bytes(bytes) => response.body(web::Bytes::from_owner(bytes)),
+        DownloadBody::File(file, bytes) => {
             let chunks = ReaderStream::with_capacity(file.take(bytes), CHUNK_BYTES);
             response.body(SizedStream::new(bytes, chunks))
         }

@@ -18,12 +18,12 @@ use actix_web::{HttpMessage, HttpRequest, HttpResponse, HttpResponseBuilder, web
 use futures_util::{Stream, StreamExt};
 use gavel_server::system::System;
 use gavel_service::problems::{
-    ArchiveContents, ImportChoices, PendingVersion, UploadedView, VersionPrecondition,
-    VersionSource, refuse_fps, trial,
+    ArchiveContents, PendingVersion, ProblemImportOptions, UploadedView, VersionPrecondition,
+    VersionSource, reject_free_problem_set_xml, trial,
 };
 use gavel_service::{Caller, Refusal};
 use judging::definitions::{self, Comparison, ProblemBody, Visibility};
-use judging::packages::report::Waiver;
+use judging::packages::report::WaivedImportFindings;
 use judging::reserve::DiskSpaceCheckedFile;
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
@@ -118,9 +118,9 @@ pub(crate) async fn upload(
     query: web::Query<UploadQuery>,
     body: web::Payload,
 ) -> Result<HttpResponse, ApiError> {
-    let choices = ImportChoices {
+    let choices = ProblemImportOptions {
         pass_fail: query.pass_fail == Some(true),
-        waiver: Waiver::new(
+        waiver: WaivedImportFindings::new(
             query.ignore_leftovers == Some(true),
             query.waive.as_deref().unwrap_or_default(),
         ),
@@ -129,7 +129,7 @@ pub(crate) async fn upload(
     let settings = ProblemBody::from(query.into_inner());
     let view = if bodies::is_of_type(&request, "application/json") {
         let (problem, _reservation) = read_json(&system, &caller, &request, body).await?;
-        if settings != ProblemBody::default() || choices != ImportChoices::default() {
+        if settings != ProblemBody::default() || choices != ProblemImportOptions::default() {
             let message = "the query is only for archives; put these settings into the JSON body";
             return Err(ApiError::new(Code::InvalidRequest, message));
         }
@@ -144,7 +144,7 @@ pub(crate) async fn upload(
         let archive = service.prepare_archive_upload(&caller).await?;
         refuse_while_draining(&system)?;
         if let Some(id) = &settings.id {
-            service.new_problem_id(&caller, id)?;
+            service.qualify_new_problem_id(&caller, id)?;
         }
         let file_name = receive(&system, &request, body, &archive.path()).await?;
         match service
@@ -228,12 +228,17 @@ pub(super) async fn stage_and_try(
         .stage_version(caller, source, expected)
         .await?;
     if let Some(package) = pending.package() {
-        let warning = trial::check(system.service(), system.environment(), package).await;
+        let warning = trial::check_package_is_judgeable(
+            system.service(),
+            system.judge_environment(),
+            package,
+        )
+        .await;
         let warning = warning.map_err(|why| ApiError::invalid_package(why.code, why.message))?;
         pending.warnings.extend(warning);
     }
     let service = system.service();
-    let here = system.environment();
+    let here = system.judge_environment();
     service
         .attach_import_report(here, &mut pending, BTreeSet::new())
         .await?;
@@ -281,7 +286,7 @@ pub(crate) async fn receive(
         "application/zip" | "application/x-zip-compressed" | "application/octet-stream"
     ) {
         if kind.ends_with("xml") {
-            refuse_fps(&head(body).await)?;
+            reject_free_problem_set_xml(&head(body).await)?;
         }
         let message = "send a problem with Content-Type: application/json, or an archive with application/zip or as a file of multipart/form-data";
         return Err(ApiError::new(Code::UnsupportedMediaType, message));

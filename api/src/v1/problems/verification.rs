@@ -104,7 +104,7 @@ pub(crate) async fn verify(
 ) -> Result<HttpResponse, ApiError> {
     let service = system.service();
     let package = service
-        .managed_problem(&caller, &ProblemId(id.into_inner()), Scope::Upload)
+        .problem_managed_by_caller(&caller, &ProblemId(id.into_inner()), Scope::Upload)
         .await?;
     let shown = service.shortest_problem_id(&caller, &package.id);
     let permit = Verifying::begin(caller.tenant.name_or_operator())?;

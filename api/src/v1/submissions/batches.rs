@@ -147,7 +147,7 @@ pub(crate) async fn create_submissions(
             .receipt)
     };
     let unpacked_bytes =
-        |caller: &Caller, draft: &Draft| system.service().unpacked_bytes(caller, draft);
+        |caller: &Caller, draft: &Draft| system.service().max_unpacked_answer_bytes(caller, draft);
     take_all(
         &system,
         &request,
@@ -262,7 +262,7 @@ async fn take_all<D>(
         let group = drafts.by_ref().take(items).map(&one);
         all.extend(system.service().submit_batched(group).await);
     }
-    rate_limits::note(request, system.service().remaining_limits(&caller));
+    rate_limits::note(request, system.service().submission_limit_statuses(&caller));
     let offset = all
         .iter()
         .flatten()
@@ -322,7 +322,7 @@ async fn read_all<T: Serialize>(
         "ids",
     )?;
     service
-        .wait_for_offset(query.min_offset.unwrap_or(0))
+        .wait_for_replica_offset(query.min_offset.unwrap_or(0))
         .await?;
     let items = stream::iter(ids).enumerate().then(move |(index, id)| {
         let service = service.clone();

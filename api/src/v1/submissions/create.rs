@@ -91,12 +91,15 @@ pub(crate) async fn create(
         authenticate_and_read(&system, &request, payload, longest(&system, &request)).await?;
     let (json, mut reservation) = body.json()?;
     let (mut draft, unknown) = intake::draft(json)?;
-    reservation.grow(system.service().unpacked_bytes(&caller, &draft))?;
+    reservation.grow(system.service().max_unpacked_answer_bytes(&caller, &draft))?;
     let warnings = unknown_fields::warnings(&request, &unknown)?;
     draft.idempotency_key = idempotency_key(request.headers())?;
 
     let taken = system.service().submit(&caller, draft).await;
-    rate_limits::note(&request, system.service().remaining_limits(&caller));
+    rate_limits::note(
+        &request,
+        system.service().submission_limit_statuses(&caller),
+    );
     if wait.is_zero() {
         return Ok(answer(taken?, warnings));
     }

@@ -3,7 +3,7 @@
 
 use gavel_service::Draft;
 use gavel_service::webhooks::WebhookRequest;
-use judging::drafts::{Fields, NamePolicy};
+use judging::drafts::{JsonFieldReader, NameLengthPolicy};
 use judging::submissions::Priority;
 use serde_json::Value;
 use utoipa::ToSchema;
@@ -68,7 +68,7 @@ pub(crate) struct FileBody {
 
 /// Parses the body. Also returns the unknown fields.
 pub(crate) fn draft(json: Value) -> Result<(Draft, Vec<String>), ApiError> {
-    let mut fields = Fields::of(json, NamePolicy::AsGiven)?;
+    let mut fields = JsonFieldReader::of(json, NameLengthPolicy::AsGiven)?;
     Ok((
         Draft {
             webhook: WebhookRequest::read(&mut fields)?,

@@ -34,11 +34,11 @@ impl Session {
         if self.followed.len() >= MAX_TOPICS {
             return Err(Refusal::TooManyTopics.into());
         }
-        let following = self
-            .system
-            .service()
-            .workspaces()
-            .follow(self.watch.caller(), id, form)?;
+        let following =
+            self.system
+                .service()
+                .workspaces()
+                .subscribe(self.watch.caller(), id, form)?;
         let stream = ctx.add_stream(
             following
                 .messages

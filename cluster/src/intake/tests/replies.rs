@@ -59,8 +59,8 @@ pub(super) fn report() -> VerdictReport {
 }
 
 /// The result of accepting a request for the tenant `acme`.
-pub(super) fn taken() -> acceptor::Accepted {
-    acceptor::Accepted {
+pub(super) fn taken() -> acceptor::AcceptedRequest {
+    acceptor::AcceptedRequest {
         seq: 7,
         repeated: false,
         tenant: TenantId::named("acme"),

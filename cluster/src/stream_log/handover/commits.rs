@@ -7,20 +7,20 @@ use store::StoreError;
 
 use super::sink::commit_messages;
 use super::{Detached, Pass, blocking};
-use crate::rules::handover::{HandoverAction, HandoverItem, StateInHistory, decide};
+use crate::rules::handover::{HandoverAction, HandoverItem, StateInHistory, handover_action};
 
 impl Pass<'_> {
     pub(super) async fn commits(&mut self) -> Result<(), Detached> {
         let mut obsolescence = ObsoleteRecordChecker::new(self.new, self.new.clock().now());
         // Once the history's kept commits reach back to one of these, it would keep the later ones.
         let mut is_in_reach = false;
-        for (id, _) in blocking(self.old, |old| old.kept_commits()).await? {
+        for (id, _) in blocking(self.old, |old| old.retained_commits()).await? {
             tokio::task::yield_now().await;
             if self.new.has_commit(id)? {
                 is_in_reach = true;
                 continue;
             }
-            let Some(commit) = self.old.kept_commit(id)? else {
+            let Some(commit) = self.old.retained_commit(id)? else {
                 continue;
             };
             let found = if !is_in_reach && self.has_writes(&commit, &mut obsolescence)? {
@@ -31,7 +31,7 @@ impl Pass<'_> {
                 StateInHistory::Conflicting
             };
             let is_in_effect = self.is_in_effect(&commit)?;
-            match decide(
+            match handover_action(
                 HandoverItem::Commit { is_in_effect },
                 found,
                 self.may_publish,
@@ -96,7 +96,7 @@ impl Pass<'_> {
             needed.push(amendment.submission);
             needed.extend(
                 amendment
-                    .required_verdicts()
+                    .prerequisite_judgements()
                     .into_iter()
                     .map(|judgement| judgement.submission),
             );

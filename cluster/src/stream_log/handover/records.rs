@@ -8,7 +8,7 @@ use store::{Store, StoreError};
 use super::{Detached, Pass, blocking};
 use crate::cursor::Cursor;
 use crate::messages::StreamMessage;
-use crate::rules::handover::{HandoverAction, HandoverItem, StateInHistory, decide};
+use crate::rules::handover::{HandoverAction, HandoverItem, StateInHistory, handover_action};
 
 /// The number of records in one read, and of results in one message.
 const CHUNK: usize = 256;
@@ -40,7 +40,7 @@ impl Pass<'_> {
                 } else {
                     HandoverItem::of_record(&own)
                 };
-                match decide(item, found, self.may_publish) {
+                match handover_action(item, found, self.may_publish) {
                     HandoverAction::Skip => {}
                     HandoverAction::Publish => {
                         changes.push(self.change(vec![StreamMessage::Record(own)]))

@@ -45,9 +45,9 @@ impl Report {
         for restriction in &self.repeated {
             tracing::warn!(restriction, "repeated a restriction of the old store");
         }
-        store.record_undone_packages(self.packages).await?;
+        store.note_undone_package_records(self.packages).await?;
         if self.count == 0 {
-            return Ok(blocking(store, move |store| store.discard_previous(&dir)).await?);
+            return Ok(blocking(store, move |store| store.discard_previous_store(&dir)).await?);
         }
         let cause = if self.is_restore {
             "the cluster was restored from an older backup"
@@ -63,7 +63,10 @@ impl Report {
             text +=
                 &format!("\nThese restrictions were repeated, and are in force:\n\n{repeated}\n");
         }
-        let report = blocking(store, move |store| store.set_aside_previous(&dir, &text)).await?;
+        let report = blocking(store, move |store| {
+            store.set_aside_previous_store(&dir, &text)
+        })
+        .await?;
         metrics::counter!("gavel_commits_undone_total").increment(self.commits);
         tracing::error!(
             count,

@@ -8,7 +8,7 @@ use store::{Store, StoreError, SubmissionHead};
 
 use super::{Change, Detached, IN_FLIGHT, Pass, blocking};
 use crate::messages::{Amendments, Envelope, JobMetadata, StreamMessage, VerdictMessage};
-use crate::rules::handover::{HandoverAction, HandoverItem, StateInHistory, decide};
+use crate::rules::handover::{HandoverAction, HandoverItem, StateInHistory, handover_action};
 
 /// The number of amendments in one message, which keeps it below the broker's limit.
 const MAX_AMENDMENTS: usize = 10_000;
@@ -30,7 +30,7 @@ impl Pass<'_> {
         while let Some(after) = next {
             let new = self.new.clone();
             let (compared, last) = blocking(self.old, move |old| {
-                let heads = old.heads_after(after)?;
+                let heads = old.submission_heads_after(after)?;
                 let compared = heads.iter().map(|head| compare(head, old, &new));
                 let compared = compared.collect::<Result<Vec<_>, _>>()?;
                 Ok((compared, heads.last().map(|head| head.seq)))
@@ -39,7 +39,7 @@ impl Pass<'_> {
             next = last;
             let mut missing = Vec::new();
             for one in compared {
-                match decide(HandoverItem::Submission, one.found, self.may_publish) {
+                match handover_action(HandoverItem::Submission, one.found, self.may_publish) {
                     HandoverAction::Skip => {}
                     HandoverAction::Publish => missing.push(one.id),
                     HandoverAction::SetAside => {
@@ -108,7 +108,7 @@ impl Pass<'_> {
     }
 
     async fn hand_over_amendments(&mut self, amendments: Vec<Amendment>) -> Result<(), Detached> {
-        if decide(
+        if handover_action(
             HandoverItem::Submission,
             StateInHistory::Missing,
             self.may_publish,

@@ -143,7 +143,7 @@ impl Writer {
         };
         let is_in_contest = self.random.permille(400);
         let submission = Submission {
-            id: samples::id(id),
+            id: samples::nth_submission_id(id),
             tenant: TenantId::named("acme"),
             received_at: self.leader.setup.clock.now(),
             contest: is_in_contest.then(|| "final".into()),

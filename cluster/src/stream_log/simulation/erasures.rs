@@ -24,7 +24,7 @@ fn questions() -> Aggregate {
 
 /// Returns the questions that a user has asked up to a time, with their keys.
 fn asked_by(records: &Records, user: &str, until: Timestamp) -> Vec<(String, Value)> {
-    let mut all = records.all(&QUESTIONS.all()).unwrap();
+    let mut all = records.all_with_prefix(&QUESTIONS.all()).unwrap();
     all.retain(|(_, question)| question["by"] == user && question["at"].as_i64() <= Some(until.0));
     all
 }
@@ -64,7 +64,7 @@ impl World {
         let mut tx = records.begin([erasures()]).await.unwrap();
         tx.set(
             &ERASURES.key_from_stored(&key),
-            &Erasure::covering_all_accepted(&always, now, earlier),
+            &Erasure::covering_all_received(&always, now, earlier),
         );
         erase_questions(records, &mut tx, author.user.as_str(), now);
         tx.commit().await.unwrap();
@@ -75,7 +75,7 @@ impl World {
     /// Finishes the erasures that a handover has repeated.
     pub(super) async fn follow_up_erasures(&self, at: usize) {
         let records = &self.gateways[at].process().records;
-        for (key, follow_up) in records.all(&FOLLOW_UPS.all()).unwrap() {
+        for (key, follow_up) in records.all_with_prefix(&FOLLOW_UPS.all()).unwrap() {
             let user = key.rsplit('/').next().unwrap();
             let until = Timestamp(follow_up["at"].as_i64().unwrap());
             let mut tx = records.begin([erasures()]).await.unwrap();

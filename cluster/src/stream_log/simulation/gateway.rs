@@ -12,7 +12,7 @@ use super::World;
 use super::process::{Link, Process, Setup};
 use crate::gateway::roster::KnownGateway;
 use crate::messages::StreamMessage;
-use crate::rules::history::{HistoryPhase, Peer, RecoveryPlan, StartMarker, StreamSurvey};
+use crate::rules::history::{HistoryPhase, Peer, RecoveryPlan, StartMarker, UnappliedStreamScan};
 use crate::stream_log::detached::Detached;
 use crate::stream_log::{Shared, comparing, joining};
 
@@ -67,7 +67,7 @@ impl Gateway {
         self.instance = Uuid::now_v7();
         self.detach();
         if mode == Mode::Alone && self.store().replica_position().unwrap().is_some() {
-            drop(self.store().leave_history());
+            drop(self.store().mark_diverged_from_history());
         } else if mode == Mode::Gateway {
             self.shared().load_summary().unwrap();
         }
@@ -116,7 +116,7 @@ impl Gateway {
         Peer {
             name: self.setup.name.clone(),
             instance: self.instance,
-            seq: self.store().log().last_seq(),
+            seq: self.store().event_log().last_seq(),
             standing: self.shared().agreement().standing,
             ..Peer::default()
         }
@@ -192,12 +192,12 @@ impl World {
             *gateway.link().next.lock() = resumed;
             return;
         }
-        let mut survey = StreamSurvey {
+        let mut survey = UnappliedStreamScan {
             first: self.stream.read(0, 1)[0].position.offset,
             end: self.stream.end().unwrap(),
             has_position: resumed.is_some() && own.position.is_some(),
             running: joining::running_gateways(gateway.store()).unwrap(),
-            ..StreamSurvey::default()
+            ..UnappliedStreamScan::default()
         };
         for received in self.stream.read(resumed.unwrap_or(0), usize::MAX) {
             joining::note(&mut survey, &own, &received);

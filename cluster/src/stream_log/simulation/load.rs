@@ -9,7 +9,7 @@ use std::sync::atomic::Ordering;
 use judging::amendments::{Action, Amendment};
 use judging::events::Event;
 use judging::ids::{JudgementId, SubmissionId, TenantId, Timestamp};
-use judging::records::commits::{CommitId, Condition, REVISIONS};
+use judging::records::commits::{AGGREGATE_REVISION_RECORDS, CommitId, Condition};
 use judging::records::{AUDIT, Aggregate, CONTEST, Commit, DELIVERY, RecordSet, RecordType, Write};
 use judging::submissions::Submission;
 use judging::verdicts::Verdict;
@@ -82,11 +82,15 @@ impl Ledger {
             .get(&CURSOR.key([]))
             .unwrap();
         let mut cursor = stored.unwrap_or_default().adapt_to_log(store).unwrap();
-        for event in store.log().read(cursor.lowest_position(), max).unwrap() {
+        for event in store
+            .event_log()
+            .read(cursor.lowest_position(), max)
+            .unwrap()
+        {
             self.consumed
                 .extend(matches!(event.event, Event::Judged(_)).then(|| event.event.submission()));
             cursor.record_last_read(&event);
-            cursor = cursor.advanced(event.seq, std::iter::empty());
+            cursor = cursor.advanced_to(event.seq, std::iter::empty());
         }
         cursor
     }
@@ -106,7 +110,7 @@ impl World {
         }
         let store = self.gateways[at].store().clone();
         let now = self.clock.now();
-        let heads = store.heads_after(0).unwrap();
+        let heads = store.submission_heads_after(0).unwrap();
         let recent = heads.iter().nth_back(self.random.below(3));
         match (self.random.below(20), recent) {
             (0..3, Some(head)) => {
@@ -170,7 +174,7 @@ impl World {
         if self.gateways[at].mode == Mode::Alone {
             self.gateways[at]
                 .store()
-                .log()
+                .event_log()
                 .append(vec![event])
                 .await
                 .unwrap();
@@ -294,7 +298,11 @@ impl World {
             let ids = ledger.submissions.iter().map(|submission| submission.id);
             let events = ids.flat_map(|id| store.events_of(id, 0, 99).unwrap());
             let events = Vec::from_iter(events.map(|event| (event.seq, event.event.clone())));
-            (store.log().last_seq(), store.records(None).unwrap(), events)
+            (
+                store.event_log().last_seq(),
+                store.records(None).unwrap(),
+                events,
+            )
         };
         for other in &self.gateways[1..] {
             assert_eq!(content(other.store()), content(store));
@@ -345,7 +353,10 @@ impl World {
         for name in 0..NAMES {
             assert_eq!(
                 records.get(&COUNTERS.key([&name])).unwrap().unwrap_or(0),
-                records.all(&TRACES.with_prefix([&name])).unwrap().len(),
+                records
+                    .all_with_prefix(&TRACES.with_prefix([&name]))
+                    .unwrap()
+                    .len(),
                 "counter {name}"
             );
         }
@@ -369,7 +380,7 @@ fn stamp(store: &Store, Write { kind, key, value }: Write) -> RecordSet {
 
 fn build(records: &Records, aggregate: Aggregate, mut writes: Vec<Write>) -> Commit {
     let store = records.store();
-    let key = REVISIONS.key([&aggregate]);
+    let key = AGGREGATE_REVISION_RECORDS.key([&aggregate]);
     let now = store.clock().now();
     let id = CommitId(Uuid::from_u128(now.0 as u128));
     writes.extend([key.to_write(&id), AUDITS.key([&id.0]).to_write(&id)]);
@@ -383,7 +394,7 @@ fn build(records: &Records, aggregate: Aggregate, mut writes: Vec<Write>) -> Com
         }],
         writes: writes
             .into_iter()
-            .map(|write| stamp(store, write).committed())
+            .map(|write| stamp(store, write).marked_as_committed())
             .collect(),
         amendments: Vec::new(),
         restored: false,

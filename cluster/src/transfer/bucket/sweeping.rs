@@ -45,9 +45,9 @@ impl PackageBucket {
             let versions = Inventory::from_records(records)?;
             let now = clock.now();
             let swept = supervision::blocking(move || {
-                own.bucket.add_user(&own.root, &user)?;
+                own.bucket.register_directory_user(&own.root, &user)?;
                 own.bucket
-                    .check_only_user(&own.root, &user, "another cluster")?;
+                    .check_sole_directory_user(&own.root, &user, "another cluster")?;
                 own.sweep(&versions, now)
             })
             .await;
@@ -111,7 +111,7 @@ impl PackageBucket {
     ) -> Result<(), TransferError> {
         let manifests = self.manifests(id);
         let files = self.files(id);
-        let mut unused = HashSet::<String>::from_iter(self.bucket.names_in(&files)?);
+        let mut unused = HashSet::<String>::from_iter(self.bucket.object_names_in(&files)?);
         let mut expired = Vec::new();
         for (name, written) in self.bucket.objects_in(&manifests)? {
             let Ok(hash) = name.parse() else { continue };

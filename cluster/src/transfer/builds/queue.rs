@@ -57,7 +57,7 @@ impl Drop for Offered<'_> {
 impl BuildQueue {
     /// Offers a build to all judgehosts but the `excluded` ones, and waits for one attempt.
     /// Dropping the future stops the judgehost.
-    pub async fn offer(
+    pub async fn offer_to_judgehosts(
         &self,
         spec: &BuildSpec,
         files: &Path,
@@ -178,7 +178,8 @@ mod tests {
         let spec = BuildSpec::default();
         let excluded = ["a".to_owned()];
         let progress = ProgressSender::default();
-        let mut offer = Box::pin(queue.offer(&spec, Path::new("files"), &excluded, &progress));
+        let mut offer =
+            Box::pin(queue.offer_to_judgehosts(&spec, Path::new("files"), &excluded, &progress));
         assert!((&mut offer).now_or_never().is_none());
         assert!(queue.claim("a".into()).is_none());
         let token = queue.claim("b".into()).unwrap().token;

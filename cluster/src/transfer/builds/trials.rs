@@ -15,9 +15,9 @@ use super::INTERVAL;
 use crate::gateway::Members;
 
 /// The entry of [`crate::gateway::Announcement::reads`] by which a judgehost offers trials.
-pub const TRIALS_CAPABILITY: &str = "trials";
+pub const UPLOAD_CHECK_CAPABILITY: &str = "trials";
 /// How long an upload waits for a free slot and for its programs. Clients commonly wait for 30 s.
-pub const TRIAL_TIMEOUT: Duration = Duration::from_secs(20);
+pub const UPLOAD_CHECK_TIMEOUT: Duration = Duration::from_secs(20);
 /// An upload does not wait for a judgehost that has missed three announcements.
 const MAX_SILENCE_MS: u64 = 7000;
 
@@ -84,7 +84,7 @@ impl UploadCheckQueue {
 
     /// Has judgehosts try a package until one has a result that does not depend on its languages.
     /// Returns `None` if no judgehost is available. The caller sets the timeout.
-    pub async fn run_trial(&self, package: &Arc<ProblemPackage>) -> Option<TrialReport> {
+    pub async fn check_on_judgehosts(&self, package: &Arc<ProblemPackage>) -> Option<TrialReport> {
         let mut tried = Vec::new();
         let mut last = None;
         let mut warnings = Vec::new();
@@ -146,7 +146,7 @@ impl UploadCheckQueue {
                     && state
                         .reads
                         .iter()
-                        .any(|capability| capability == TRIALS_CAPABILITY)
+                        .any(|capability| capability == UPLOAD_CHECK_CAPABILITY)
                 {
                     hosts.push(state.name.clone());
                 }

@@ -60,7 +60,7 @@ impl BuildWorker {
         self.clean().await;
         loop {
             for gateway in self.gateways(|gateway| gateway.waiting_builds) {
-                let _building = self.members.begin_build();
+                let _building = self.members.mark_as_building();
                 match self
                     .ask::<Option<BuildClaim>>(&gateway, wire::builds_path(), &self.env.judgehost)
                     .await
@@ -89,7 +89,7 @@ impl BuildWorker {
             waiting.extend_from_slice(self.members.configured_gateways());
         }
         // The host may be drained while it works for one of them.
-        let may_work = |_: &String| self.members.own_status().pause_reason().is_none();
+        let may_work = |_: &String| self.members.self_check_results().pause_reason().is_none();
         waiting.into_iter().take_while(may_work)
     }
 

@@ -4,7 +4,7 @@
 use std::path::{Path, PathBuf};
 use std::process::Output;
 
-use cluster::intake::acceptor::{Accepted, Refused};
+use cluster::intake::acceptor::{AcceptedRequest, IntakeRefusal};
 use cluster::intake::{Code, ProblemDetails};
 use judging::submissions::Priority;
 use tokio::process::Command;
@@ -56,7 +56,7 @@ async fn run(command: &str, exchange: &str) -> Output {
 #[tokio::test]
 async fn each_example_gets_its_verdict() {
     let script = Script::of(|request, _| {
-        Ok(Accepted {
+        Ok(AcceptedRequest {
             verdict: Some(verdict(request.id)),
             ..fixture::taken()
         })
@@ -94,7 +94,7 @@ async fn each_example_gets_its_verdict() {
 #[tokio::test]
 async fn each_example_client_reports_a_rejection() {
     let script = Script::of(|_, _| {
-        Err(Refused::Never(ProblemDetails::new(
+        Err(IntakeRefusal::Never(ProblemDetails::new(
             Code::UnknownProblem,
             "there is no problem like that",
         )))

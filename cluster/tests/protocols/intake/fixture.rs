@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use cluster::broker::{Broker, BrokerConfig};
-use cluster::intake::acceptor::{Accepted, Acceptor, Refused};
+use cluster::intake::acceptor::{AcceptedRequest, Acceptor, IntakeRefusal};
 use cluster::intake::service::Intake;
 use cluster::intake::{IntakeBounds, RequestedWork, ResultPayload, SubmissionRequest, amqp};
 use cluster::messages::ReplyTo;
@@ -32,7 +32,8 @@ use tokio::task::JoinHandle;
 /// The timeout for every operation.
 const TEST_TIMEOUT: Duration = Duration::from_secs(20);
 
-type Answer = dyn Fn(&SubmissionRequest, usize) -> Result<Accepted, Refused> + Send + Sync;
+type Answer =
+    dyn Fn(&SubmissionRequest, usize) -> Result<AcceptedRequest, IntakeRefusal> + Send + Sync;
 
 /// Decides the response to a request, given the number of earlier attempts.
 #[derive(Clone)]
@@ -40,7 +41,10 @@ pub(crate) struct Script(Arc<Answer>);
 
 impl Script {
     pub(crate) fn of(
-        answer: impl Fn(&SubmissionRequest, usize) -> Result<Accepted, Refused> + Send + Sync + 'static,
+        answer: impl Fn(&SubmissionRequest, usize) -> Result<AcceptedRequest, IntakeRefusal>
+        + Send
+        + Sync
+        + 'static,
     ) -> Self {
         Self(Arc::new(answer))
     }
@@ -64,10 +68,13 @@ impl Acceptor for Fake {
         self.is_open.load(Ordering::SeqCst)
     }
 
-    fn accept(&self, request: SubmissionRequest) -> BoxFuture<'static, Result<Accepted, Refused>> {
+    fn accept(
+        &self,
+        request: SubmissionRequest,
+    ) -> BoxFuture<'static, Result<AcceptedRequest, IntakeRefusal>> {
         if !self.is_open() {
             let retry_after = Duration::from_secs(30);
-            return Box::pin(async move { Err(Refused::Later { retry_after }) });
+            return Box::pin(async move { Err(IntakeRefusal::Later { retry_after }) });
         }
         let script = self.script.clone();
         let offered = self.offered.clone();
@@ -319,8 +326,8 @@ impl Fixture {
 }
 
 /// Returns the result for a newly accepted request.
-pub(crate) fn taken() -> Accepted {
-    Accepted {
+pub(crate) fn taken() -> AcceptedRequest {
+    AcceptedRequest {
         seq: 1,
         repeated: false,
         tenant: "school".into(),

@@ -4,7 +4,7 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use cluster::broker::{Broker, BrokerConfig};
-use cluster::intake::acceptor::Refused;
+use cluster::intake::acceptor::IntakeRefusal;
 use cluster::publisher::{Message, Publisher};
 
 use super::fixture::{self, Fixture, Script, hello, taken};
@@ -36,7 +36,7 @@ async fn a_lost_connection_loses_no_message() {
     let script = Script::of(|request, before| {
         if before == 0 && request.message_id.len() == 1 {
             // Defer the request until the connection is cut.
-            return Err(Refused::Later {
+            return Err(IntakeRefusal::Later {
                 retry_after: Duration::from_secs(30),
             });
         }
@@ -67,7 +67,7 @@ async fn deferred_message_survives_a_reconnect_without_blocking_others() {
     let script = Script::of(|request, _| {
         if request.message_id == "held" {
             let retry_after = Duration::from_secs(30);
-            return Err(Refused::Later { retry_after });
+            return Err(IntakeRefusal::Later { retry_after });
         }
         Ok(taken())
     });

@@ -1,6 +1,6 @@
 //! How a gateway attaches to the stream: probe, anchor check, snapshot and handover.
 
-use cluster::rules::replica::{StreamComparison, classify_first_delivery, start_offset};
+use cluster::rules::replica::{StreamContinuity, classify_first_delivery, start_offset};
 
 use crate::simulation::broker::{Entry, Op, Route};
 use crate::simulation::core::Core;
@@ -18,7 +18,7 @@ impl Gateway {
         };
         let stored = self.replica.position.as_ref();
         let has_regressed =
-            classify_first_delivery(stored, last, None) == StreamComparison::Regressed;
+            classify_first_delivery(stored, last, None) == StreamContinuity::Regressed;
         if has_regressed && !core.broken(Mutation::NoAnchorCheck) {
             return self.join(core);
         }
@@ -48,13 +48,13 @@ impl Gateway {
             Reading::Attached { last } => {
                 classify_first_delivery(self.replica.position.as_ref(), last, seen)
             }
-            _ => StreamComparison::Resumed,
+            _ => StreamContinuity::Resumed,
         };
         let continues = match finding {
             _ if self.replica.history != core.history => false,
-            StreamComparison::Resumed => true,
-            StreamComparison::Gap => core.broken(Mutation::GapUnnoticed),
-            StreamComparison::Regressed => core.broken(Mutation::NoAnchorCheck),
+            StreamContinuity::Resumed => true,
+            StreamContinuity::Gap => core.broken(Mutation::GapUnnoticed),
+            StreamContinuity::Regressed => core.broken(Mutation::NoAnchorCheck),
         };
         if continues {
             self.reading = Reading::Yes;

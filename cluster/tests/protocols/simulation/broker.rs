@@ -13,7 +13,7 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use cluster::rules::Millis;
-use cluster::rules::delivery::early_dead_letter_count;
+use cluster::rules::delivery::delivery_count_if_dead_lettered_early;
 use cluster::rules::replica::StartOffset;
 use judging::ids::JudgementId;
 use judging::submissions::Priority;
@@ -385,7 +385,9 @@ impl Broker {
             _ => Queue::Quarantine,
         };
         let count = if core.keeps_counts { stored.count } else { 0 };
-        if next == Queue::Dead && early_dead_letter_count(Some(count.into())).is_none() {
+        if next == Queue::Dead
+            && delivery_count_if_dead_lettered_early(Some(count.into())).is_none()
+        {
             core.check.dead_lettered(&stored.message);
         }
         self.enqueue(next, Stored { count, ..stored }, core);

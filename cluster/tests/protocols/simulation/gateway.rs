@@ -6,13 +6,13 @@ use std::collections::{BTreeMap, HashMap};
 use crate::model::{Folded, State};
 use actors::pool::PoolKind;
 use cluster::rules::Millis;
-use cluster::rules::delivery::early_dead_letter_count;
+use cluster::rules::delivery::delivery_count_if_dead_lettered_early;
 use cluster::rules::journal::UnackedJournalEntries;
 use cluster::rules::leadership::{Leadership, TICK_INTERVAL};
 use cluster::rules::passing::HeldDeadLetter;
 use cluster::rules::presence::{Presence, Role};
 
-use cluster::rules::sweeper::{SweepAction, Sweeper, SweeperConfig};
+use cluster::rules::sweeper::{LostJobSweeper, SweepAction, SweeperConfig};
 use judging::ids::JudgementId;
 
 use crate::simulation::asks::Asks;
@@ -84,14 +84,14 @@ pub(crate) struct Gateway {
     /// Jobs that were passed on, by their tags.
     pub(crate) resting: BTreeMap<u64, (Job, HeldDeadLetter)>,
     pub(crate) presence: Presence<usize>,
-    sweeper: Sweeper,
+    sweeper: LostJobSweeper,
     leadership: Leadership,
     journal: UnackedJournalEntries,
     journal_bodies: HashMap<u64, Shared>,
 }
 
-fn sweeper(replica: &State<Verdict>, now: Millis) -> Sweeper {
-    let mut sweeper = Sweeper::new(SweeperConfig {
+fn sweeper(replica: &State<Verdict>, now: Millis) -> LostJobSweeper {
+    let mut sweeper = LostJobSweeper::new(SweeperConfig {
         judgement_limit: 10_000,
         ..SweeperConfig::default()
     });
@@ -189,7 +189,7 @@ impl Gateway {
                 tag,
                 count,
                 message,
-            } => match early_dead_letter_count(Some(count.into())) {
+            } => match delivery_count_if_dead_lettered_early(Some(count.into())) {
                 None => self.bury(tag, &message, core),
                 Some(deliveries) => {
                     let mut message = Message::clone(&message);

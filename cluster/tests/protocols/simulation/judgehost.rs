@@ -5,8 +5,8 @@ use std::collections::BTreeMap;
 
 use cluster::rules::Millis;
 use cluster::rules::delivery::{
-    DeliveryAction, HostSlotUsage, MAX_JOB_QUEUE_DELIVERIES, PullOrder, PullTarget, QueuedKinds,
-    SourceQueue, delivery_action,
+    DeliveryAction, HostSlotUsage, MAX_JOB_QUEUE_DELIVERIES, NonEmptyJobQueues, PullOrder,
+    PullTarget, SourceQueue, delivery_action,
 };
 use cluster::rules::host_health::HostHealth;
 use cluster::rules::outbox::Outbox;
@@ -61,7 +61,7 @@ pub(crate) struct Judgehost {
     pub(crate) health: HostHealth,
     outbox: Outbox<Key>,
     order: PullOrder,
-    waiting: QueuedKinds,
+    waiting: NonEmptyJobQueues,
     pulling: bool,
     runs: BTreeMap<u64, Run>,
     next_run: u64,
@@ -89,7 +89,7 @@ impl Judgehost {
             health: HostHealth::default(),
             outbox,
             order: PullOrder::default(),
-            waiting: QueuedKinds::default(),
+            waiting: NonEmptyJobQueues::default(),
             pulling: false,
             runs: BTreeMap::new(),
             next_run: 0,
@@ -170,7 +170,7 @@ impl Judgehost {
                 self.pull(core);
             }
             BrokerMessage::Depths([high, normal, low, quarantine]) => {
-                self.waiting = QueuedKinds {
+                self.waiting = NonEmptyJobQueues {
                     high,
                     normal,
                     low,

@@ -3,7 +3,7 @@
 
 use std::collections::BTreeMap;
 
-use cluster::rules::replica::Position;
+use cluster::rules::replica::ReplicaPosition;
 use judging::ids::Timestamp;
 use judging::records::RecordSet;
 
@@ -62,7 +62,7 @@ impl Gateway {
     pub(crate) fn fold_record(&mut self, entry: &Entry, set: &RecordSet, core: &mut Core) {
         let reached = self.replica.position.as_ref().map(|at| at.offset);
         if reached < Some(entry.offset) {
-            self.replica.position = Some(Position {
+            self.replica.position = Some(ReplicaPosition {
                 offset: entry.offset,
                 anchor: entry.message.anchor(),
             });

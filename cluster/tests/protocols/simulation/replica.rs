@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, HashMap};
 
 use crate::model::{Entry, Folded, State};
-use cluster::rules::replica::Position;
+use cluster::rules::replica::ReplicaPosition;
 use judging::ids::SubmissionId;
 
 use crate::simulation::broker::Entry as StreamEntry;
@@ -20,7 +20,7 @@ pub(crate) struct Replica {
     pub(crate) log: Vec<EventId>,
     pub(crate) stream_events: HashMap<EventId, StreamEvent>,
     pub(crate) records: Records,
-    pub(crate) position: Option<Position>,
+    pub(crate) position: Option<ReplicaPosition>,
     pub(crate) history: u32,
     /// What replaced replicas had, until this one is known to have it.
     pub(crate) previous: Vec<Body>,
@@ -36,7 +36,7 @@ impl Replica {
     ) -> (EventId, Folded) {
         let id = EventId::of(&stream_event);
         let anchor = entry.message.anchor();
-        self.position = Some(Position {
+        self.position = Some(ReplicaPosition {
             offset: entry.offset,
             anchor,
         });

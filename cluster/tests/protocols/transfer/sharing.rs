@@ -30,7 +30,7 @@ fn list(packages: &[(&str, &Package)]) -> Vec<Entry> {
 async fn comes(library: &ProblemLibrary, problem: &str) {
     let deadline = tokio::time::Instant::now() + TEST_TIMEOUT;
     loop {
-        let changed = library.changed();
+        let changed = library.wait_for_version_change();
         if library.get(&problem.into()).is_some() {
             return;
         }
@@ -57,7 +57,7 @@ async fn unavailable_package_blocks_no_other_and_is_fetched_once_a_peer_has_it()
     let library = ProblemLibrary::load(Vec::new(), fixture.dir.path());
     let uploads = fixture.dir.path().join("packages");
     library.enable_uploads(&uploads).unwrap();
-    library.adopt_marks(&list(&all).into());
+    library.merge_newer_entries(&list(&all).into());
     let sharing = PackageSync {
         transfer: fixture.open(),
         library: library.clone(),

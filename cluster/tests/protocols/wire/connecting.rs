@@ -135,13 +135,20 @@ async fn connection_has_a_name_and_can_use_a_separate_password() {
 async fn check_reports_the_broker_version_and_topology_differences() {
     let _together = together().await;
     let fixture = Fixture::new().await;
-    let info = fixture.topology.check(&fixture.broker).await.unwrap();
+    let info = fixture
+        .topology
+        .check_broker_compatibility(&fixture.broker)
+        .await
+        .unwrap();
     let version = ctl(&["version"]).await;
     assert_eq!(info.version, version.trim());
     assert_eq!((info.queues, info.missing), (27, 0));
     // Nothing exists yet, and the check leaves nothing behind.
     let fresh = Topology::new(format!("gavel.fresh.{}", uuid::Uuid::now_v7().simple()));
-    let info = fresh.check(&fixture.broker).await.unwrap();
+    let info = fresh
+        .check_broker_compatibility(&fixture.broker)
+        .await
+        .unwrap();
     assert_eq!((info.queues, info.missing), (0, 27));
     assert!(!ctl(&["list_queues", "name"]).await.contains(fresh.prefix()));
     fixture.remove().await;
@@ -177,7 +184,9 @@ async fn tls_trusts_the_configured_authority_and_no_other() {
         .unwrap_err();
     assert!(matches!(error, BrokerError::CaFile { .. }), "{error:?}");
     config.ca_file = Some(ca.into());
-    let info = Topology::default().check(&Broker::new(config)).await;
+    let info = Topology::default()
+        .check_broker_compatibility(&Broker::new(config))
+        .await;
     let info = info.unwrap();
     assert_ne!(info.version, "unknown");
     rabbitmq(&[&["wipe"], &name[..]].concat()).await;

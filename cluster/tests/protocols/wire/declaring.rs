@@ -1,7 +1,7 @@
 //! Tests the topology as the broker reports it.
 
 use cluster::broker::{BrokerError, ConnectionPurpose};
-use cluster::topology::{POOL_KINDS, PRIORITIES, Topology};
+use cluster::topology::{POOL_KINDS, PRIORITY_QUEUE_SUFFIXES, Topology};
 use futures_util::StreamExt;
 use lapin::options::{BasicConsumeOptions, QueueDeclareOptions, QueueDeleteOptions};
 use lapin::types::{AMQPValue, FieldTable};
@@ -89,7 +89,7 @@ fn arguments(topology: &Topology) -> Vec<(String, Vec<String>)> {
             topology.quarantine_queue(pool),
             [quorum("2"), dead_letters("dead")].concat(),
         ));
-        for priority in PRIORITIES {
+        for priority in PRIORITY_QUEUE_SUFFIXES {
             let wanted = [quorum("3"), dead_letters(&format!("quarantine.{pool}"))].concat();
             all.push((topology.job_queue(pool, priority), wanted));
         }
@@ -124,7 +124,10 @@ async fn queue_with_different_arguments_is_reported_and_left_unchanged() {
         .await
         .unwrap();
     for error in [
-        topology.check(&broker).await.unwrap_err(),
+        topology
+            .check_broker_compatibility(&broker)
+            .await
+            .unwrap_err(),
         topology.declare(&connection).await.unwrap_err(),
     ] {
         let BrokerError::Topology { queue, reason } = &error else {
@@ -167,7 +170,7 @@ async fn deleted_queue_can_be_declared_again() {
     assert_eq!(
         fixture
             .topology
-            .check(&fixture.broker)
+            .check_broker_compatibility(&fixture.broker)
             .await
             .unwrap()
             .missing,
@@ -181,7 +184,7 @@ async fn deleted_queue_can_be_declared_again() {
     assert_eq!(
         fixture
             .topology
-            .check(&fixture.broker)
+            .check_broker_compatibility(&fixture.broker)
             .await
             .unwrap()
             .missing,
@@ -212,7 +215,7 @@ async fn wake_and_progress_messages_reach_only_their_own_queues() {
         .unwrap();
     let live = fixture
         .topology
-        .declare_live_queue(&channel, "h1", &["run.#", "host.#"])
+        .declare_live_progress_queue(&channel, "h1", &["run.#", "host.#"])
         .await
         .unwrap();
     // The same node again, as after a broken connection that the broker has not noticed yet.
@@ -256,7 +259,7 @@ async fn wake_and_progress_messages_reach_only_their_own_queues() {
     call.exchange = fixture.topology.wake_exchange();
     fixture.publisher.publish_transient(call);
     let mut progress = fixture.message("run.1", "progress");
-    progress.exchange = fixture.topology.live_exchange();
+    progress.exchange = fixture.topology.live_progress_exchange();
     fixture.publisher.publish_transient(progress);
     for (consumer, wanted) in [(&mut woken, "call"), (&mut live_consumer, "progress")] {
         let delivery = tokio::time::timeout(TEST_TIMEOUT, consumer.next())

@@ -70,7 +70,7 @@ async fn one_confirm_covers_the_queue_and_the_stream() {
     stream_event.ack(BasicAckOptions::default()).await.unwrap();
     // A message to the repair exchange goes to the stream and to no queue.
     let repair = Message {
-        exchange: fixture.topology.repair_exchange(),
+        exchange: fixture.topology.stream_repair_exchange(),
         ..fixture.message("", "r")
     };
     fixture

@@ -112,7 +112,7 @@ const HEADINGS: [(Field, &str); 17] = [
 
 /// What the organiser says about a sheet.
 #[derive(Clone, Debug, Default)]
-pub struct Layout {
+pub struct SheetLayout {
     /// The meanings of the first columns. `None` leaves one to its heading.
     columns: Vec<Option<Field>>,
     header_row: Option<usize>,
@@ -151,7 +151,7 @@ impl Field {
     }
 }
 
-impl Layout {
+impl SheetLayout {
     /// `columns` is a list such as `team,,login`. A `header_row` of 0 means that there is none.
     ///
     /// # Errors

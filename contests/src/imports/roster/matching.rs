@@ -15,7 +15,7 @@ use crate::teams::folded;
 use crate::{Team, Teams, check_id};
 
 /// The logins that play for each team id.
-pub type Logins = HashMap<TeamId, BTreeSet<String>>;
+pub type LoginsByTeam = HashMap<TeamId, BTreeSet<String>>;
 
 /// What exists before a sheet is imported.
 #[derive(Default)]
@@ -25,7 +25,7 @@ pub struct ExistingRoster {
     /// The ids that have submissions, questions or penalties in the contest.
     pub used: HashSet<TeamId>,
     /// The accounts that play in the contest, or would if it had their team.
-    pub logins: Logins,
+    pub logins: LoginsByTeam,
     /// The teams of the tenant's other contests that have accounts, with those.
     pub elsewhere: Vec<(Arc<Team>, BTreeSet<String>)>,
     /// Whether the import leaves all accounts alone.

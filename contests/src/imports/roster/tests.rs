@@ -6,7 +6,7 @@ use super::*;
 
 /// Imports a sheet, and returns `id=login` for each account. A new login is the team's id.
 fn load(known: &mut ExistingRoster, text: &str) -> Result<Vec<String>, String> {
-    let import = Import::of_sheet(text.as_bytes(), &Layout::default(), known);
+    let import = Import::of_sheet(text.as_bytes(), &SheetLayout::default(), known);
     import.notes.check()?;
     let bodies = import.teams.into_iter().map(|it| it.body).collect();
     TeamBody::apply_all(bodies, &mut known.teams).map_err(|it| it.to_string())?;
@@ -154,16 +154,16 @@ fn id_of_a_removed_team_is_reused_only_for_the_same_team() {
 #[test]
 fn columns_can_be_assigned() {
     let file = b"Wer;Kennung;Room\nOwls;o1;MARKED\n";
-    let layout = Layout::new(Some("team,login,password"), None).unwrap();
+    let layout = SheetLayout::new(Some("team,login,password"), None).unwrap();
     let import = Import::of_sheet(file, &layout, &ExistingRoster::default());
     assert_eq!(import.accounts[0].password.as_deref(), Some("MARKED"));
     assert_eq!(import.teams[0].body.location, None);
     assert!(!format!("{:?}", layout.preview(file).unwrap()).contains("MARKED"));
-    let bare = Layout::new(Some(",name"), Some(0)).unwrap();
+    let bare = SheetLayout::new(Some(",name"), Some(0)).unwrap();
     let import = Import::of_sheet(b"1;Lee, Sam\n2;Kim", &bare, &ExistingRoster::default());
     assert_eq!(import.teams[0].body.name.as_deref(), Some("Lee, Sam"));
     for wrong in ["team,team", "nome"] {
-        assert!(Layout::new(Some(wrong), None).is_err());
+        assert!(SheetLayout::new(Some(wrong), None).is_err());
     }
 }
 
@@ -211,7 +211,7 @@ fn a_student_number_is_a_login_and_no_public_id() {
 fn a_team_that_may_have_been_renamed_gets_a_warning() {
     let known = after("Team\nOwls\nLraks");
     let warnings = |text: &str| {
-        let import = Import::of_sheet(text.as_bytes(), &Layout::default(), &known);
+        let import = Import::of_sheet(text.as_bytes(), &SheetLayout::default(), &known);
         String::from_iter(import.notes.warnings)
     };
     assert!(warnings("Team\nOwls\nLarks").contains("row 3 is a new team, and the team lraks"));

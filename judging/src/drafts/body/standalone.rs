@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use super::Fields;
+use super::JsonFieldReader;
 use crate::bytes::from_base64;
 use crate::drafts::DraftError;
 use crate::run_spec::{File, Input, Limits, MAX_ITEMS, MaxLimits, RunSpec, normalize_path};
@@ -28,7 +28,7 @@ pub struct RunRequestBody {
     pub spec: RunSpec,
 }
 
-impl Fields {
+impl JsonFieldReader {
     /// Reads a run request. Limits that it omits get defaults that do not exceed the server's
     /// maximums.
     ///

@@ -155,7 +155,7 @@ prop_compose! {
 fn result(outcome: Option<usize>) -> TestcaseResult {
     TestcaseResult {
         multiplier: outcome.map(|sixths| sixths as f64 / FULL as f64),
-        ..TestcaseResult::of(outcome.map_or(Verdict::Tle, |_| Verdict::Ac))
+        ..TestcaseResult::from_verdict(outcome.map_or(Verdict::Tle, |_| Verdict::Ac))
     }
 }
 
@@ -203,7 +203,8 @@ proptest! {
         for testcase in needed {
             let TestcaseResult { verdict, multiplier, .. } = result(outcomes[testcase]);
             let score = TestcasePoints::of(&rules, testcase).score(None, multiplier);
-            replay.record(testcase, TestcaseResult { score, ..TestcaseResult::of(verdict) });
+            let result = TestcaseResult { score, ..TestcaseResult::from_verdict(verdict) };
+            replay.record(testcase, result);
         }
         prop_assert_eq!((replay.grade(), replay.scores()), (grading.grade(), grading.scores()));
     }

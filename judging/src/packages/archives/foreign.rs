@@ -12,7 +12,7 @@ pub const FOREIGN_SETTINGS_FILES: [&str; 5] = [
 /// Returns the id for the base name of an archive or directory. Polygon's `NAME-REVISION$linux`
 /// becomes `NAME`, and other names are unchanged.
 #[must_use]
-pub fn id_from_name(name: &str) -> &str {
+pub fn problem_id_from_base_name(name: &str) -> &str {
     let mut systems = ["$linux", "$windows"].iter();
     let Some((stem, _)) = systems.find_map(|system| name.split_once(system)) else {
         return name;
@@ -28,7 +28,7 @@ pub fn id_from_name(name: &str) -> &str {
 /// Returns whether the absence of a file cannot change a verdict unnoticed. Tasks in a repository
 /// often link to shared templates and build tools, which are not needed.
 #[must_use]
-pub fn is_dispensable(path: &str) -> bool {
+pub fn is_safe_to_omit(path: &str) -> bool {
     let top = path.split('/').next().unwrap_or_default();
     let name = path.rsplit('/').next().unwrap_or_default();
     let is_in_statement = ["statement", "testo", "att", "public", "scripts"].contains(&top);

@@ -4,7 +4,7 @@ use std::collections::{BTreeSet, HashSet};
 use std::path::{Path, PathBuf};
 
 use super::ArchiveError;
-use super::foreign::{FOREIGN_SETTINGS_FILES, id_from_name, is_dispensable};
+use super::foreign::{FOREIGN_SETTINGS_FILES, is_safe_to_omit, problem_id_from_base_name};
 use crate::packages::hash::DOT_TIMELIMIT;
 use crate::packages::plain::is_input;
 
@@ -45,7 +45,10 @@ impl Layout {
     /// Returns the id that the unpacked directory suggests, unless that is the whole archive.
     #[must_use]
     pub fn suggested_problem_id(&self) -> Option<&str> {
-        self.top.file_name()?.to_str().map(id_from_name)
+        self.top
+            .file_name()?
+            .to_str()
+            .map(problem_id_from_base_name)
     }
 
     /// Returns a warning if the archive has problems outside the directories `imported`, which are
@@ -156,7 +159,7 @@ impl Foreign {
 
     /// Returns whether a link that leads out of the archive is left out instead of refused.
     pub(super) fn can_omit(&self, name: &str) -> bool {
-        self.path_in_problem(name).is_some_and(is_dispensable)
+        self.path_in_problem(name).is_some_and(is_safe_to_omit)
     }
 
     fn path_in_problem<'n>(&self, name: &'n str) -> Option<&'n str> {

@@ -168,7 +168,7 @@ impl<'a> Declarations<'a> {
     }
 
     fn validation(&self) -> String {
-        let text = yaml::text(&self.metadata["validation"]).unwrap_or_default();
+        let text = yaml::scalar_as_string(&self.metadata["validation"]).unwrap_or_default();
         text.trim().to_ascii_lowercase()
     }
 }

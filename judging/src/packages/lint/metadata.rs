@@ -6,7 +6,7 @@ use std::collections::BTreeSet;
 use serde_json::{Map, Value};
 
 use super::super::error::PackageError;
-use super::super::{EXTENDED_VERSION, Format, OutputValidation};
+use super::super::{EXTENDED_FORMAT_VERSION, Format, OutputValidation};
 use super::Lint;
 use crate::yaml;
 
@@ -52,7 +52,7 @@ pub(super) fn check(lint: &mut Lint<'_>) -> Result<(), PackageError> {
 
 fn newer(lint: &mut Lint<'_>, map: &Map<String, Value>) {
     let version = map.get("problem_format_version").and_then(Value::as_str);
-    if !matches!(version, Some("2025-09" | EXTENDED_VERSION)) {
+    if !matches!(version, Some("2025-09" | EXTENDED_FORMAT_VERSION)) {
         lint.add(
             FILE,
             "format_version",
@@ -137,7 +137,10 @@ fn legacy(lint: &mut Lint<'_>, map: &Map<String, Value>, format: Format) {
             "validation says score, which is for scoring problems only",
         );
     }
-    let types = map.get("type").and_then(yaml::text).unwrap_or_default();
+    let types = map
+        .get("type")
+        .and_then(yaml::scalar_as_string)
+        .unwrap_or_default();
     if !matches!(types.as_str(), "" | "pass-fail" | "scoring") {
         lint.add(FILE, "type", "type is neither pass-fail nor scoring");
     }

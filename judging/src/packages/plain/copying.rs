@@ -38,7 +38,7 @@ impl<'a> Writer<'a> {
 
     /// Writes a generated file.
     pub(super) fn text(&self, path: &str, content: &str) -> Result<(), PackageError> {
-        let created = create(&self.target.join(path), false);
+        let created = create_package_file(&self.target.join(path), false);
         let written = created.and_then(|mut file| file.write_all(content.as_bytes()));
         written.map_err(|source| self.tree.read_error("write", Path::new(path), source))
     }
@@ -72,7 +72,7 @@ pub fn create_parent(path: &Path) -> io::Result<()> {
 }
 
 /// Creates a file of a package.
-pub fn create(path: &Path, executable: bool) -> io::Result<DiskSpaceCheckedFile> {
+pub fn create_package_file(path: &Path, executable: bool) -> io::Result<DiskSpaceCheckedFile> {
     create_parent(path)?;
     let file = fs::File::create_new(path)?;
     // Override the umask, because submissions run as other users and may reopen their input.
@@ -83,9 +83,9 @@ pub fn create(path: &Path, executable: bool) -> io::Result<DiskSpaceCheckedFile>
 
 fn copy(file: &File, target: &Path, is_data: bool) -> io::Result<()> {
     let mut from = fs::File::open(&file.real)?;
-    let mut to = BufWriter::new(create(target, file.executable && !is_data)?);
+    let mut to = BufWriter::new(create_package_file(target, file.executable && !is_data)?);
     if is_data {
-        copy_text(from, &mut to, |start| start.contains(&0))?;
+        copy_normalizing_text(from, &mut to, |start| start.contains(&0))?;
     } else {
         io::copy(&mut from, &mut to)?;
     }
@@ -94,7 +94,7 @@ fn copy(file: &File, target: &Path, is_data: bool) -> io::Result<()> {
 
 /// Copies text without a byte-order mark and with Unix line endings. UTF-16 becomes UTF-8. The
 /// data is copied unchanged if `is_binary` is true of its first bytes.
-pub fn copy_text(
+pub fn copy_normalizing_text(
     mut from: impl Read,
     to: &mut impl Write,
     is_binary: fn(&[u8]) -> bool,

@@ -22,7 +22,7 @@ fn folder(paths: &str) -> TempDir {
 
 fn converted(dir: &TempDir) -> ProblemPackage {
     assert!(is_plain_test_folder(dir.path()));
-    convert(dir.path(), LIMIT).unwrap();
+    convert_to_package(dir.path(), LIMIT).unwrap();
     assert!(!is_plain_test_folder(dir.path()));
     load(dir.path()).unwrap()
 }
@@ -38,7 +38,7 @@ fn check(paths: &str, expected: &[&str]) {
 }
 
 #[test]
-fn the_usual_names_are_paired() {
+fn input_and_answer_files_are_paired_by_common_naming_conventions() {
     for (input, answer, name) in [
         ("1.in", "1.out", "1"),
         ("1.IN", "1.ans", "1"),
@@ -152,14 +152,14 @@ fn converted_package_has_the_options_and_an_output_limit_that_fits_the_answers()
     assert!(package.testcases.iter().all(|it| it.flags.case_sensitive));
 
     let dir = folder("1.in, 1.out");
-    let options = Options {
+    let options = PlainConversionOptions {
         name: Some("A: \"B\"".to_owned()),
         memory_bytes: Some(64 << 20),
         validator_flags: vec!["line_sensitive".to_owned()],
         input_file: Some("a.in".to_owned()),
-        ..Options::new(LIMIT)
+        ..PlainConversionOptions::new(LIMIT)
     };
-    convert_with(dir.path(), &options).unwrap();
+    convert_to_package_with(dir.path(), &options).unwrap();
     let package = load(dir.path()).unwrap();
     assert_eq!(Some(&package.name), options.name.as_ref());
     assert_eq!(package.declared_memory_limit(), options.memory_bytes);
@@ -171,7 +171,9 @@ fn check_refused(dir: &TempDir, expected: &str) {
     assert!(is_plain_test_folder(dir.path()), "{expected}");
     let count = || fs::read_dir(dir.path()).unwrap().count();
     let before = count();
-    let message = convert(dir.path(), LIMIT).unwrap_err().to_string();
+    let message = convert_to_package(dir.path(), LIMIT)
+        .unwrap_err()
+        .to_string();
     assert!(message.contains(expected), "{message}");
     assert_eq!(count(), before, "the folder is unchanged");
 }
@@ -238,8 +240,11 @@ fn unused_files_that_could_change_verdicts_are_refused() {
         ("group1/1.in, group1/1.out, 02/1.in, 02/1.out", ""),
         ("sol2.cpp, day1.pdf, notes.txt", ""),
     ] {
-        let origin = convert(folder(&format!("1.in, 1.out, {paths}")).path(), LIMIT).unwrap();
-        let refusal = origin.check("p", &Default::default()).err();
+        let origin =
+            convert_to_package(folder(&format!("1.in, 1.out, {paths}")).path(), LIMIT).unwrap();
+        let refusal = origin
+            .check_no_verdict_affecting_loss("p", &Default::default())
+            .err();
         let refusal = refusal.map(|it| it.to_string()).unwrap_or_default();
         assert!(refusal.contains(expected), "{paths}: {refusal}");
         assert_eq!(refusal.is_empty(), expected.is_empty(), "{refusal}");

@@ -26,7 +26,7 @@ pub(in crate::packages) fn read(
     let Some(file) = file.as_ref().filter(|_| metadata.is_extended) else {
         let mut checked = score_rules::check(tree, metadata, groups);
         if let Some(file) = &file {
-            let version = extended::EXTENDED_VERSION;
+            let version = extended::EXTENDED_FORMAT_VERSION;
             let warning = format!("has no effect unless problem_format_version is {version}");
             // A package that is refused shows no warnings.
             if let Err(PackageError::Rule { rule, .. }) = &mut checked {

@@ -224,7 +224,7 @@ fn text_of_the_user_does_not_change_the_rule() {
         panic!("expected one warning: {:?}", package.warnings);
     };
     assert!(!warning.may_change_verdicts());
-    assert!(warning.is_about_ignored_text());
+    assert!(warning.is_about_ineffective_setting());
 
     let deviations = lint(&draft.root(), &AllowedDeviations::default()).unwrap();
     let deviation = deviations

@@ -40,7 +40,11 @@ fn function_problem_with_an_output_file_is_refused() {
 #[test]
 fn testcases_are_checked_on_request() {
     let check = |draft: Draft, expected: &str| {
-        let error = draft.load().unwrap().check_function_data().err();
+        let error = draft
+            .load()
+            .unwrap()
+            .check_testcases_against_signature()
+            .err();
         assert_eq!(error.map(|it| it.to_string()).unwrap_or_default(), expected);
     };
     check(draft("[1]\n", "0.5\n"), "");

@@ -42,8 +42,8 @@ fn grade(draft: &Draft, results: &str) -> String {
                     score: scores.score,
                     multiplier: scores.multiplier,
                 },
-                Ok(_) => TestcaseResult::of(Verdict::Wa),
-                Err(_) => TestcaseResult::of(Verdict::Je),
+                Ok(_) => TestcaseResult::from_verdict(Verdict::Wa),
+                Err(_) => TestcaseResult::from_verdict(Verdict::Je),
             };
         grading.record(index, result);
     }
@@ -178,7 +178,7 @@ fn invalid_scoring_rules_are_refused() {
     );
     assert_refused(
         &with("problem.yaml", "language_factors: {}"),
-        EXTENDED_VERSION,
+        EXTENDED_FORMAT_VERSION,
     );
 }
 
@@ -213,10 +213,10 @@ fn a_standard_package_is_judged_without_the_extensions() {
     let shown = package
         .warnings
         .iter()
-        .filter(|it| it.is_about_ignored_text());
+        .filter(|it| it.is_about_ineffective_setting());
     assert_eq!(
         shown
-            .filter(|it| it.message.contains(EXTENDED_VERSION))
+            .filter(|it| it.message.contains(EXTENDED_FORMAT_VERSION))
             .count(),
         2
     );

@@ -6,7 +6,7 @@ use crate::validation::FlagError;
 
 /// Returns the fraction of the score, or `None` for a judge error.
 fn earned(name: &str, answer: &str, output: &str) -> Option<f64> {
-    let preset = Preset::named(name).unwrap();
+    let preset = ComparisonPreset::named(name).unwrap();
     assert_eq!(preset.to_string(), name);
     let checked = preset.judge(output.as_bytes(), answer.as_bytes());
     match (checked.decision, checked.points) {
@@ -153,10 +153,10 @@ fn lines_earn_parts_of_the_score() {
 #[test]
 fn comparison_flag_needs_a_known_preset_and_no_other_flags() {
     assert_eq!(
-        Flags::parse(&Preset::Dmoj.to_validator_args())
+        Flags::parse(&ComparisonPreset::Dmoj.to_validator_args())
             .unwrap()
             .preset,
-        Some(Preset::Dmoj)
+        Some(ComparisonPreset::Dmoj)
     );
     for name in [
         "testlib-x",

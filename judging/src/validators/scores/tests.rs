@@ -22,7 +22,7 @@ fn check(
 fn multiplier_scales_the_maximum_score() {
     let check = |rule: ScoreRule, score, multiplier, expected| {
         assert_eq!(
-            rule.testcase_score(Scores { score, multiplier }),
+            rule.testcase_score(ValidatorScores { score, multiplier }),
             expected,
             "{rule:?}"
         );

@@ -86,7 +86,7 @@ impl Stream {
     /// Sends the buffer. Blocks until all is written.
     pub(crate) fn transmit_all(&mut self) -> Result<()> {
         while !self.outgoing.is_empty() {
-            let chunk = self.outgoing.chunk()?;
+            let chunk = self.outgoing.next_chunk()?;
             // SAFETY: pointer and length are those of the chunk.
             let count =
                 unsafe { libc::write(self.writer.as_raw_fd(), chunk.as_ptr().cast(), chunk.len()) };

@@ -11,7 +11,7 @@ const RWF_DONTCACHE: u32 = 0x80;
 const NEGATIVE: u32 = 1 << 31;
 
 /// The rules.
-pub const RULES: &[Rule] = &[
+pub const MEASUREMENT_INTEGRITY_RULES: &[Rule] = &[
     // The pool's setting decides about transparent huge pages.
     rule(
         call!(SYS_prctl),

@@ -3,7 +3,8 @@
 //! may have the server's user.
 
 use super::{
-    Action, Call, DenyCondition, RULES, Rule, enosys, eopnotsupp, eperm, given, nothing, rule,
+    Action, Call, DenyCondition, JUDGED_PROGRAM_RULES, Rule, enosys, eopnotsupp, eperm, given,
+    nothing, rule,
 };
 
 const FCHMODAT2: Call = (452, "SYS_fchmodat2");
@@ -165,7 +166,9 @@ pub fn rules(landlock_scopes_signals: bool) -> Vec<&'static Rule> {
         .into_iter()
         .flatten()
         .partition(|rule| rule.action == Action::Supervise);
-    let judging = RULES.iter().chain(super::measuring::RULES);
+    let judging = JUDGED_PROGRAM_RULES
+        .iter()
+        .chain(super::measuring::MEASUREMENT_INTEGRITY_RULES);
     decided
         .into_iter()
         .chain(judging)

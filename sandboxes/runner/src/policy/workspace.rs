@@ -5,7 +5,7 @@
 //! remain forbidden, because a judged program could leak its secret input to a workspace through
 //! the files that it opens.
 
-use super::{Action, DenyCondition, RULES, Rule, given, rule};
+use super::{Action, DenyCondition, JUDGED_PROGRAM_RULES, Rule, given, rule};
 
 const REPLACED: [libc::c_long; 4] = [
     libc::SYS_flock,
@@ -62,7 +62,7 @@ const OWN: &[Rule] = &[
 /// Returns the rules for workspaces.
 #[must_use]
 pub fn rules() -> Vec<&'static Rule> {
-    RULES
+    JUDGED_PROGRAM_RULES
         .iter()
         .filter(|rule| !REPLACED.contains(&rule.call))
         .chain(OWN)

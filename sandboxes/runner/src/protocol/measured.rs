@@ -105,7 +105,7 @@ pub struct RunStatus {
 /// Returns how much time the host may withhold from a run with this wall time limit, before the run
 /// fails as an internal error.
 #[must_use]
-pub fn max_withheld_time(wall_limit: Duration) -> Duration {
+pub fn max_time_lost_to_host(wall_limit: Duration) -> Duration {
     wall_limit
         .saturating_mul(20)
         .saturating_add(Duration::from_secs(60))

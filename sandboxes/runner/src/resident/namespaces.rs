@@ -3,7 +3,7 @@
 use std::io::Result;
 use std::os::fd::{AsRawFd, OwnedFd};
 
-use runner::protocol::{Isolation, RootEntry};
+use runner::protocol::{Isolation, RootFsEntry};
 use runner::workspace::WORK_DIR;
 
 use super::proc_files::ProcFiles;
@@ -83,10 +83,10 @@ pub(super) fn enter(isolation: Isolation, uid: u32) -> Step<ProcFiles> {
 }
 
 /// Opens the bind mounts that the home directory is about to cover.
-fn open_mounts_in_home(entries: &[RootEntry]) -> Result<Vec<(String, OwnedFd)>> {
+fn open_mounts_in_home(entries: &[RootFsEntry]) -> Result<Vec<(String, OwnedFd)>> {
     let mut mounts = Vec::new();
     for entry in entries {
-        if let RootEntry::Bind {
+        if let RootFsEntry::Bind {
             inside,
             is_directory: true,
             ..

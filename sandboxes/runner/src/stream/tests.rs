@@ -22,7 +22,7 @@ fn wire(outgoing: &mut WriteQueue) -> Vec<u8> {
     let mut wire = Vec::new();
     while !outgoing.is_empty() {
         // Use odd chunk sizes, as with partial writes to a full pipe.
-        let chunk = outgoing.chunk().unwrap();
+        let chunk = outgoing.next_chunk().unwrap();
         let now = chunk.len().min(7919);
         wire.extend_from_slice(&chunk[..now]);
         outgoing.advance(now);
@@ -103,10 +103,10 @@ fn file_that_shrinks_while_being_sent_is_an_error() {
         .push(&Request::Cancel { through: 1 }, &[enclosed(&shrinking)])
         .unwrap();
     shrinking.set_len(10).unwrap();
-    let frame = outgoing.chunk().unwrap().len();
+    let frame = outgoing.next_chunk().unwrap().len();
     outgoing.advance(frame);
     assert_eq!(
-        outgoing.chunk().unwrap_err().kind(),
+        outgoing.next_chunk().unwrap_err().kind(),
         ErrorKind::UnexpectedEof
     );
 }

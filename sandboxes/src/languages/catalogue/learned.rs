@@ -158,7 +158,7 @@ mod tests {
             let bases = ["scripts", "unknown"].map(|base| recipe("other", base));
             names.into_iter().chain(bases).collect()
         });
-        let bases = ["lib", "cpp", "py"].map(|name| learning.get(name).unwrap().base_id());
+        let bases = ["lib", "cpp", "py"].map(|name| learning.get(name).unwrap().base_language_id());
         assert_eq!(bases, ["bash", "cpp", "python3"]);
         assert_eq!(learning.all().count(), local.all().count() + 1);
     }

@@ -7,17 +7,17 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use runner::protocol::{
-    Blob, ExitKind, Fault, Output, Program, Reply, Request, RunMeasurements, RunRequest, RunStatus,
-    StopReason,
+    Blob, ExitKind, Program, Reply, Request, RunMeasurements, RunRequest, RunStatus,
+    StdoutDestination, StepFailure, StopReason,
 };
 
 use super::RunnerSandbox;
-use crate::interaction::{self, Interaction, RunMeter};
+use crate::interaction::{self, Interaction, LiveRunStatus};
 use crate::link::faults::{backend_error, step};
 use crate::link::holder::Exhausted;
 use crate::link::pump::Pump;
 use crate::link::wire::Wire;
-use crate::outcome::{CapturedOutput, Exit, Outcome, Stop};
+use crate::outcome::{CapturedOutput, Exit, Outcome, RunStopReason};
 use crate::sandbox::{BackendError, Executable, Policy, Run};
 use crate::workspace::ProcFiles;
 
@@ -43,12 +43,12 @@ enum Connected {
     /// Returned over a stream, after the outcome.
     Attached,
     /// Piped to another program. The meter receives the run's status.
-    Interaction(Arc<RunMeter>),
+    Interaction(Arc<LiveRunStatus>),
 }
 
 /// The result of a finished run.
 pub(super) struct Arrived {
-    result: Result<Box<RunMeasurements>, Fault>,
+    result: Result<Box<RunMeasurements>, StepFailure>,
     output: Option<OwnedFd>,
 }
 
@@ -94,7 +94,7 @@ impl RunnerSandbox {
         stdin: Option<Arc<File>>,
         interaction: Option<Interaction>,
         files: &mut Vec<Arc<File>>,
-    ) -> Result<(Option<Blob>, Output, Connected), BackendError> {
+    ) -> Result<(Option<Blob>, StdoutDestination, Connected), BackendError> {
         let Some(Interaction {
             stdout,
             meter,
@@ -106,9 +106,9 @@ impl RunnerSandbox {
                 Blob::Descriptor
             });
             return Ok(if self.is_over_stream() {
-                (stdin, Output::Attached, Connected::Attached)
+                (stdin, StdoutDestination::Attached, Connected::Attached)
             } else {
-                (stdin, Output::Inline, Connected::Inline)
+                (stdin, StdoutDestination::Inline, Connected::Inline)
             });
         };
         let meter = Connected::Interaction(meter);
@@ -120,7 +120,7 @@ impl RunnerSandbox {
             let input = stdin.is_some();
             let pump = Pump::new(self.runs, stdin, stdout).map_err(step("prepare a pipe"))?;
             stream.join(pump);
-            return Ok((None, Output::Pumped { input }, meter));
+            return Ok((None, StdoutDestination::Pumped { input }, meter));
         }
         if let Some(uid) = self.uid {
             // Include the input: this program may reopen it before the partner, which writes to it,
@@ -135,7 +135,7 @@ impl RunnerSandbox {
         });
         files.push(stdout);
         files.extend(fifos);
-        Ok((stdin, Output::Pipe, meter))
+        Ok((stdin, StdoutDestination::Pipe, meter))
     }
 
     /// Records a status update for an unfinished run.
@@ -182,7 +182,7 @@ impl RunnerSandbox {
     pub(super) fn arrive(
         &mut self,
         number: u64,
-        result: Result<Box<RunMeasurements>, Fault>,
+        result: Result<Box<RunMeasurements>, StepFailure>,
         mut files: VecDeque<OwnedFd>,
     ) {
         if let Wire::Stream(stream) = &mut self.wire {
@@ -387,11 +387,11 @@ fn outcome(measured: RunMeasurements, stdout: CapturedOutput, clock_offset_ns: i
             ExitKind::Signal(signal) => Exit::Signal(signal),
         },
         stop: measured.stopped.map(|stopped| match stopped {
-            StopReason::Cpu => Stop::CpuLimit,
-            StopReason::Wall => Stop::WallLimit,
-            StopReason::Idle => Stop::Idle,
-            StopReason::Output => Stop::OutputLimit,
-            StopReason::Cancelled => Stop::Cancelled,
+            StopReason::Cpu => RunStopReason::CpuLimit,
+            StopReason::Wall => RunStopReason::WallLimit,
+            StopReason::Idle => RunStopReason::Idle,
+            StopReason::Output => RunStopReason::OutputLimit,
+            StopReason::Cancelled => RunStopReason::Cancelled,
         }),
         cpu: Duration::from_nanos(measured.cpu_ns),
         wall: Duration::from_nanos(measured.wall_ns),

@@ -12,7 +12,7 @@ use crate::sandbox::BackendError;
 
 /// The resource usage of a workspace.
 #[derive(Clone, Copy, Debug, Default)]
-pub struct Usage {
+pub struct WorkspaceResourceUsage {
     /// The total CPU time of its programs.
     pub cpu: Duration,
     /// The peak memory, including files.
@@ -172,9 +172,9 @@ impl WorkspaceGroups {
         (cpu_of(&self.directories), threads.unwrap_or_default())
     }
 
-    pub(crate) fn usage(&self) -> Usage {
+    pub(crate) fn usage(&self) -> WorkspaceResourceUsage {
         let number = |files: &[&str], key| number(&self.directories, files, key);
-        Usage {
+        WorkspaceResourceUsage {
             cpu: cpu_of(&self.directories),
             memory_bytes: number(&["memory.peak", "memory.max_usage_in_bytes"], "").unwrap_or(0),
             current_memory_bytes: number(&["memory.current", "memory.usage_in_bytes"], "")

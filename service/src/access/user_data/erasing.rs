@@ -199,7 +199,7 @@ impl Service {
                     !has_older_peers || earlier.is_some_and(|earlier| earlier.number > 0);
                 let erasure = match extent {
                     Extent::UntilCommit if has_numbers => {
-                        Erasure::covering_all_accepted(within, now, earlier)
+                        Erasure::covering_all_received(within, now, earlier)
                     }
                     _ => Erasure::new(within, now, earlier),
                 };

@@ -107,7 +107,7 @@ impl Service {
         let ids = self
             .blocking(move |store| {
                 let ids = person.submissions(store)?;
-                store.check_object_store_for(&ids).map(|()| ids)
+                store.probe_object_store_for(&ids).map(|()| ids)
             })
             .await?;
         let submissions = stream::iter(ids).filter_map(move |id| {

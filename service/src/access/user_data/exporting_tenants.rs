@@ -9,7 +9,7 @@ use futures_util::{Stream, StreamExt, TryStreamExt, stream};
 use judging::ids::TenantId;
 use serde::Deserialize;
 use serde_json::{Value, json};
-use store::{Filter, SubmissionView};
+use store::{SubmissionFilter, SubmissionView};
 use utoipa::IntoParams;
 
 use super::Owner;
@@ -108,16 +108,16 @@ impl Export {
         })
     }
 
-    async fn page(&self, before: u64) -> Result<store::Page, Refusal> {
+    async fn page(&self, before: u64) -> Result<store::SubmissionListPage, Refusal> {
         let tenant = Some(TenantId::named(&self.owner.name));
         let has_unnamed = !self.owner.unnamed.is_empty();
-        let filter = Filter {
+        let filter = SubmissionFilter {
             tenant: tenant.clone().filter(|_| !has_unnamed),
             tenant_or_none: tenant.filter(|_| has_unnamed),
             standalone_runs: Some(false),
-            ..Filter::default()
+            ..SubmissionFilter::default()
         };
-        let read = move |store: &store::Store| store.list(&filter, Some(before), PAGE);
+        let read = move |store: &store::Store| store.list_submissions(&filter, Some(before), PAGE);
         self.service.blocking(read).await
     }
 

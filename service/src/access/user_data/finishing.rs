@@ -7,11 +7,11 @@ use std::collections::HashMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use actors::compile_cache::ProgramErasure;
+use actors::compile_cache::CompiledProgramEraser;
 use cluster::operating::erasures::announced_erasure_rounds;
 use cluster::rules::presence::Role;
 use judging::erasures::Erasure;
-use store::{Cleanup, ErasureStage};
+use store::{CleanupStep, ErasureStage};
 
 use super::erasing::{COMMIT_MS, Extent, FOLLOW_UPS};
 use crate::commands::retrying;
@@ -25,7 +25,7 @@ type Rounds = HashMap<String, (Erasure, i64)>;
 
 impl Service {
     /// Runs forever.
-    pub async fn run_erasure_loop(&self, programs: &Arc<ProgramErasure>) {
+    pub async fn run_erasure_loop(&self, programs: &Arc<CompiledProgramEraser>) {
         let mut begun = Rounds::new();
         let mut asked = Vec::new();
         loop {
@@ -44,7 +44,7 @@ impl Service {
     /// workspaces repeats an order that has failed.
     async fn advance_erasures(
         &self,
-        programs: &Arc<ProgramErasure>,
+        programs: &Arc<CompiledProgramEraser>,
         begun: &mut Rounds,
         asked: &mut Vec<String>,
     ) -> Result<(), Refusal> {
@@ -52,12 +52,12 @@ impl Service {
         let records = &self.users.records;
         let unfinished = store.unfinished_erasures()?;
         let follow_ups = FOLLOW_UPS.all();
-        if unfinished.is_empty() && records.all(&follow_ups)?.is_empty() {
+        if unfinished.is_empty() && records.all_with_prefix(&follow_ups)?.is_empty() {
             asked.clear();
             return Ok(());
         }
-        self.access().catch_up().await?;
-        for (record_key, due) in records.all(&follow_ups)? {
+        self.access().wait_for_cluster_changes().await?;
+        for (record_key, due) in records.all_with_prefix(&follow_ups)? {
             // In a cluster, the gateway that has the request goes first.
             if !self.is_replica() || self.now().0 - due.at.0 > COMMIT_MS {
                 let key = &record_key[follow_ups.text.len()..];
@@ -82,7 +82,7 @@ impl Service {
                 && !self.has_workspaces(key, *erasure)
                 && records.get(&FOLLOW_UPS.key([key]))?.is_none()
             {
-                steps.push(Cleanup::FinishErasure(key.clone(), *erasure));
+                steps.push(CleanupStep::FinishErasure(key.clone(), *erasure));
             }
         }
         store.apply_cleanup(steps).await?;
@@ -92,7 +92,7 @@ impl Service {
     /// Starts one round for all erasures that have lost their last submission since the last call.
     async fn begin_rounds(
         &self,
-        programs: &Arc<ProgramErasure>,
+        programs: &Arc<CompiledProgramEraser>,
         begun: &Rounds,
     ) -> Result<Rounds, Refusal> {
         let store = &self.users.store;
@@ -105,7 +105,7 @@ impl Service {
         let members = self.users.members.iter();
         let highest = members
             .flat_map(|it| announced_erasure_rounds(it, Role::Gateway))
-            .fold(programs.completed_round(), i64::max);
+            .fold(programs.last_erasure_round(), i64::max);
         let next = self.now().0.max(highest.saturating_add(1));
         let mut all = Rounds::new();
         for (key, erasure) in ready.iter().filter_map(|key| erasures.remove_entry(key)) {
@@ -113,7 +113,7 @@ impl Service {
             all.insert(key, (erasure, known.map_or(next, |it| it.1)));
         }
         let due = all.values().map(|it| it.1).max().unwrap_or(0);
-        let deleted = programs.run_round(due).await;
+        let deleted = programs.erase_for_round(due).await;
         deleted.map_err(|error| Refusal::internal("delete compiled programs", &error))?;
         Ok(all)
     }
@@ -130,7 +130,7 @@ impl Service {
     }
 
     fn has_workspaces(&self, key: &str, erasure: Erasure) -> bool {
-        let left = self.workspaces().directory().select(|it| {
+        let left = self.workspaces().directory().filter_map_workspaces(|it| {
             let head = &it.head;
             let is_own = Erasure::key(&head.tenant, &head.user) == key;
             (is_own && erasure.covers_time(head.created_at)).then_some(head.id)

@@ -36,7 +36,9 @@ impl Service {
         let access = self.access();
         let records = &self.users.records;
         retrying(|| async {
-            let mut tx = records.begin([Aggregate::site(), credentials()]).await?;
+            let mut tx = records
+                .begin([Aggregate::shared_by_all_tenants(), credentials()])
+                .await?;
             if access.has_tenant(name)? || !access.had_tenant(name)? {
                 access.write_tenant_removal(&mut tx, caller, name)?;
             }
@@ -64,7 +66,7 @@ impl Service {
     pub async fn run_tenant_deletion_loop(self: &Arc<Self>) -> Result<Infallible, Refusal> {
         loop {
             for (name, force) in self.records_below(TENANT_DELETIONS.all()).await? {
-                self.access().catch_up().await?;
+                self.access().wait_for_cluster_changes().await?;
                 self.delete_data_of(&name, force).await?;
             }
             tokio::time::sleep(INTERVAL).await;
@@ -97,7 +99,11 @@ impl Service {
             self.delete_problem(server, id, None, true).await?;
         }
         retrying(|| async {
-            let mut tx = self.users.records.begin([Aggregate::site()]).await?;
+            let mut tx = self
+                .users
+                .records
+                .begin([Aggregate::shared_by_all_tenants()])
+                .await?;
             tx.delete(&TENANT_DELETIONS.key([&name]));
             Ok(tx.commit().await?)
         })
@@ -105,7 +111,7 @@ impl Service {
     }
 
     async fn erase_users_of(&self, owner: &Owner) -> Result<(), Refusal> {
-        let with_workspaces = self.workspaces().directory().select(|it| {
+        let with_workspaces = self.workspaces().directory().filter_map_workspaces(|it| {
             let head = &it.head;
             owner
                 .owns(&head.tenant, head.created_at)

@@ -116,10 +116,10 @@ fn totals(user: &UserId, progress: &UserProgress) -> ProgressTotals {
 
 fn problem_view(tenant: &str, one: &ProblemProgress) -> ProblemProgressView {
     ProblemProgressView {
-        problem: one.problem.name_for(tenant).to_owned(),
+        problem: one.problem.name_seen_by_tenant(tenant).to_owned(),
         problem_owner: one
             .problem
-            .split()
+            .split_tenant_and_name()
             .map_or(OPERATOR_TENANT, |it| it.0)
             .to_owned(),
         problem_name: None,

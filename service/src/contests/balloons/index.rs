@@ -4,7 +4,7 @@
 use std::cmp::Reverse;
 use std::sync::Arc;
 
-use actors::scoreboard::Table;
+use actors::scoreboard::ScoreboardTable;
 use contests::scoreboards::{CompactCell, Standings, StandingsDiff, UnrankedRow};
 use contests::{Contest, Search, SharedMap};
 use judging::records::BALLOON;
@@ -50,7 +50,11 @@ pub(super) struct Index {
 
 impl BalloonIndexes {
     /// Returns the index of a table, with every delivery that is stored. Blocks.
-    pub(super) fn current(&self, records: &Records, table: &Table) -> Result<Index, RecordError> {
+    pub(super) fn current(
+        &self,
+        records: &Records,
+        table: &ScoreboardTable,
+    ) -> Result<Index, RecordError> {
         let id = &table.contest.id;
         let prefix = DELIVERED_BALLOONS.with_prefix([id]);
         let known = self
@@ -61,7 +65,7 @@ impl BalloonIndexes {
             .cloned();
         let known = known.filter(|it| it.epoch == table.epoch);
         let since = known.as_ref().map_or(u64::MAX, |it| it.count);
-        let (count, keys) = records.store().journal_since(since);
+        let (count, keys) = records.store().changed_record_keys_since(since);
         let mut index = Index::empty(table);
         if let Some((known, keys)) = known.zip(keys) {
             index = known;
@@ -71,7 +75,7 @@ impl BalloonIndexes {
                 }
             }
         } else {
-            for (key, delivery) in records.all(&prefix)? {
+            for (key, delivery) in records.all_with_prefix(&prefix)? {
                 index.deliver(&key[prefix.text.len()..], Some(delivery));
             }
         }
@@ -106,7 +110,9 @@ impl Index {
             let location = team.and_then(|it| it.location.as_deref());
             search.matches(&line.team.name) || location.is_some_and(|it| search.matches(it))
         };
-        let later = self.order.after(pager.after.as_ref().max(Some(&start)));
+        let later = self
+            .order
+            .iter_after(pager.after.as_ref().max(Some(&start)));
         let found = later
             .take_while(|(key, _)| key.0 <= last)
             .filter(|(_, solve)| matches(&solve.0));
@@ -137,7 +143,7 @@ impl Index {
         })
     }
 
-    fn empty(table: &Table) -> Self {
+    fn empty(table: &ScoreboardTable) -> Self {
         Self {
             count: 0,
             epoch: table.epoch,
@@ -149,7 +155,7 @@ impl Index {
     }
 
     /// Moves to another table of the same epoch, which has the same problems.
-    fn follow(&mut self, table: &Table) {
+    fn follow(&mut self, table: &ScoreboardTable) {
         let difference = StandingsDiff::between(&self.standings, &table.standings);
         difference.removed.iter().for_each(|it| self.set(it, false));
         difference.added.iter().for_each(|it| self.set(it, true));
@@ -159,7 +165,7 @@ impl Index {
 
     fn deliver(&mut self, name: &str, delivery: Option<Delivery>) {
         let team = name.split('/').next().unwrap_or_default();
-        let line = self.standings.get(&team.into()).cloned();
+        let line = self.standings.row_of_team(&team.into()).cloned();
         line.iter().for_each(|it| self.set(it, false));
         match delivery {
             Some(delivery) => self.deliveries.insert(name.to_owned(), delivery),
@@ -198,7 +204,7 @@ pub(super) fn solves(line: &UnrankedRow) -> impl Iterator<Item = &CompactCell> {
 #[cfg(test)]
 mod tests {
     use contests::Phase;
-    use contests::scoreboards::{Change, Scoreboard, View};
+    use contests::scoreboards::{Scoreboard, ScoreboardEvent, View};
     use judging::ids::{JudgementId, SubmissionId, Timestamp};
     use judging::verdicts::Verdict;
 
@@ -207,13 +213,13 @@ mod tests {
 
     fn solve(board: &mut Scoreboard, team: &str, minute: u8) -> SubmissionId {
         let submission = SubmissionId(uuid::Uuid::from_u128(minute.into()));
-        board.apply(&Change::Submitted {
+        board.apply(&ScoreboardEvent::Submitted {
             submission,
             team: team.into(),
             problem: "p".into(),
             at: Timestamp(i64::from(minute) * 60_000),
         });
-        board.apply(&Change::Judged {
+        board.apply(&ScoreboardEvent::Judged {
             judgement: JudgementId {
                 submission,
                 generation: 1,
@@ -245,7 +251,8 @@ mod tests {
         let mut board = Scoreboard::new(Arc::new(Contest::parse(text, Timestamp(0)).unwrap()));
         solve(&mut board, "b", 2);
         let submission = solve(&mut board, "a", 3);
-        let table = Table::start_epoch(&mut board, View::Public, Phase::Running, 0, Timestamp(0));
+        let table =
+            ScoreboardTable::start_epoch(&mut board, View::Public, Phase::Running, 0, Timestamp(0));
         let mut index = Index::empty(&table);
         index.follow(&table);
         assert_eq!(teams(&index), "ba");
@@ -253,7 +260,7 @@ mod tests {
         let by = "runner".to_owned();
         index.deliver("b/p", Some(Delivery { at, by }));
         assert_eq!(teams(&index), "ab");
-        board.apply(&Change::Withdrawn { submission });
+        board.apply(&ScoreboardEvent::Withdrawn { submission });
         solve(&mut board, "b", 1);
         solve(&mut board, "c", 4);
         index.follow(&table.next_version(&mut board, 0));

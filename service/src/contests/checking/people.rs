@@ -89,7 +89,13 @@ impl Check<'_> {
         let service = self.service;
         let contest = self.contest;
         let caller = self.caller;
-        let mut teams = Vec::from_iter(contest.teams.in_order().into_iter().map(|it| &**it));
+        let mut teams = Vec::from_iter(
+            contest
+                .teams
+                .in_insertion_order()
+                .into_iter()
+                .map(|it| &**it),
+        );
         teams.retain(|it| it.status != TeamStatus::Disqualified);
         if teams.is_empty() && !contest.settings.open_registration {
             self.add(Error, "no_teams", "the contest has no teams");

@@ -129,7 +129,7 @@ impl Check<'_> {
             .unsupported_features()
             .first()
             .map(ToString::to_string);
-        let unjudgeable = unjudgeable.or(package.validator_mismatch().map(str::to_owned));
+        let unjudgeable = unjudgeable.or(package.validator_mismatch_reason().map(str::to_owned));
         let unjudgeable = unjudgeable.map(|why| format!("cannot be judged: {why}"));
         let mut faults = Vec::from_iter(unjudgeable.map(|it| (Error, "problem_unjudgeable", it)));
         let mut add = |holds: bool, severity, code, what: &str| {
@@ -258,8 +258,11 @@ impl Check<'_> {
                 .any(|it| it.phase(now) != Phase::Before && self.caller.watches(it))
         };
         // A directory and the contest file that hides it are usually installed together.
-        let is_installed =
-            self.contest.file.is_some() && service.contests.library.is_configured(id);
+        let is_installed = self.contest.file.is_some()
+            && service
+                .contests
+                .library
+                .is_served_from_configured_directory(id);
         let is_open = service.shown_visibility(id) != Visibility::Private;
         let how = match service.decided_visibility(id) {
             Some(_) if is_open => Some("was published"),

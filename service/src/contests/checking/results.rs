@@ -70,15 +70,18 @@ impl Check<'_> {
                 );
             }
         }
-        let excluded = service
-            .contests
-            .boards
-            .inspect(&contest.id, |it| it.excluded_submissions());
+        let excluded = service.contests.boards.with_scoreboard(&contest.id, |it| {
+            it.submissions_excluded_from_final_results()
+        });
         let excluded = Vec::from_iter(excluded.iter().flatten().map(ToString::to_string));
         let what = "these submissions were stored after the results became final, and count only \
                     if you reopen the contest";
         self.add_list(Warning, "stored_after_final", what, &excluded);
-        if service.contests.registry.is_file_on_hold(contest) {
+        if service
+            .contests
+            .registry
+            .file_changes_wait_for_reopening(contest)
+        {
             let message =
                 "the contest's file has changed, and applies only if you reopen the contest";
             self.add(Warning, "file_not_applied", message);

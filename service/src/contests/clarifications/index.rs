@@ -96,7 +96,8 @@ impl Service {
         let store = &self.contests.store;
         let Indexes(all) = &self.contests.clarifications;
         let known = all.lock().get(contest).cloned();
-        let (count, keys) = store.journal_since(known.as_ref().map_or(u64::MAX, |it| it.count));
+        let (count, keys) =
+            store.changed_record_keys_since(known.as_ref().map_or(u64::MAX, |it| it.count));
         let mut index = Index::default();
         if let Some((known, keys)) = known.zip(keys) {
             index = known;

@@ -87,7 +87,7 @@ impl Service {
                     .any(|text| search.matches(text))
         };
         let mut found = Vec::new();
-        let mut rest = ids.after(pager.after.as_ref());
+        let mut rest = ids.iter_after(pager.after.as_ref());
         while found.len() <= pager.limit
             && let Some((Reverse(which), ())) = rest.next()
         {

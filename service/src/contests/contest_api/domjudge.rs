@@ -10,7 +10,7 @@ use judging::submissions::SourceFile;
 use sandboxes::languages::Language;
 use serde_json::{Value, json};
 
-use super::PackedDraft;
+use super::DraftWithSourceArchive;
 use crate::{Caller, Refusal, Scope, Service};
 
 /// The form with which the client submits.
@@ -60,7 +60,7 @@ impl Service {
         // A `.py` file is Python 3 if that is allowed, and only otherwise PyPy or an environment.
         all.sort_by_cached_key(|it| {
             catalogue
-                .detect([it.source.default.as_str()])
+                .detect_by_file_names([it.source.default.as_str()])
                 .is_none_or(|default| default.id != it.id)
         });
         let mut taken = Vec::from_iter(all.iter().map(|it| it.id.as_str()));
@@ -87,12 +87,12 @@ impl Service {
     }
 
     /// Converts a form into a draft for [`Service::api_submit`].
-    pub fn domjudge_draft(
+    pub fn draft_from_domjudge_form(
         &self,
         caller: &Caller,
         id: &ContestId,
         form: SubmissionForm,
-    ) -> Result<PackedDraft, Refusal> {
+    ) -> Result<DraftWithSourceArchive, Refusal> {
         let contest = self.visible_contest(caller, id)?;
         let Some(problem) = form.problem.filter(|_| !form.files.is_empty()) else {
             return Err(Refusal::invalid("the form needs problem and code[]"));

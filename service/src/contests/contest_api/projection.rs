@@ -125,7 +125,7 @@ impl Projection {
     async fn update(self: &Arc<Self>, service: &Arc<Service>) -> Result<(), Refusal> {
         if let Some(contest) = service.find_contest(&self.id) {
             service
-                .retry_while_fetching(|| service.check_arrived(&contest))
+                .retry_while_fetching_problem_files(|| service.check_arrived(&contest))
                 .await?;
         }
         let asked_at = Instant::now();

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use actors::scoreboard::{Table, View};
+use actors::scoreboard::{ScoreboardTable, View};
 use contests::contest_api::{Version, contest_state_to_json, contest_time, scoreboard_rows};
 use contests::{Contest, Phase, contest_api};
 use judging::ids::{ContestId, Timestamp};
@@ -204,7 +204,12 @@ fn group_name<'a>(contest: &'a Contest, viewer: &Viewer, id: &str) -> Result<&'a
     found.ok_or_else(|| Refusal::invalid("group_id: there is no such group"))
 }
 
-fn scoreboard(table: &Table, viewer: &Viewer, group: Option<&String>, now: Timestamp) -> String {
+fn scoreboard(
+    table: &ScoreboardTable,
+    viewer: &Viewer,
+    group: Option<&String>,
+    now: Timestamp,
+) -> String {
     let ranked = table.rows().filter(|it| it.status.is_ranked());
     // A tree of values for all rows at once would take many times the memory of their text.
     let rows = ranked.filter_map(|line| {

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use actors::scoreboard::OutcomeReader;
 use contests::contest_api::{contest_time, seconds, to_api_identifier, without_nulls};
-use contests::scoreboards::{Change, Outcome, ProblemValuation};
+use contests::scoreboards::{Outcome, ProblemValuation, ScoreboardEvent};
 use contests::{Contest, ContestProblem, Feedback, Schedule, Scoring};
 use judging::audiences::Audience::{Owner, Public, Staff};
 use judging::ids::{ContentHash, ContestId, JudgementId, ProblemId, Timestamp};
@@ -106,7 +106,9 @@ impl Rules {
             let counts = !summary.ignored && summary.cancelled.is_none();
             if counts {
                 entries.extend((!counted).then(|| submitted(seq)));
-                let scale = outcomes.rules(&head.problem, summary.scoring_basis()).scale;
+                let scale = outcomes
+                    .scoring_rules(&head.problem, summary.scoring_basis())
+                    .scale;
                 let outcome =
                     Outcome::new(summary.verdict, summary.score, summary.overridden, scale);
                 let judgement = Judgement {
@@ -133,15 +135,15 @@ impl Rules {
     }
 
     /// Returns the entries of a deleted submission, from the two changes that scoreboards get.
-    pub(super) fn kept_entries(&self, changes: &[Change]) -> Option<[Entry; 2]> {
+    pub(super) fn kept_entries(&self, changes: &[ScoreboardEvent]) -> Option<[Entry; 2]> {
         let [
-            Change::Submitted {
+            ScoreboardEvent::Submitted {
                 submission,
                 team,
                 problem,
                 at,
             },
-            Change::Judged { judgement, outcome },
+            ScoreboardEvent::Judged { judgement, outcome },
         ] = changes
         else {
             return None;
@@ -199,7 +201,7 @@ impl Rules {
         json!({
             "id": head.id,
             "language_id": to_api_identifier(&head.language),
-            "problem_id": to_api_identifier(head.problem.name_for(&self.tenant)),
+            "problem_id": to_api_identifier(head.problem.name_seen_by_tenant(&self.tenant)),
             "team_id": head.team,
             "time": iso(head.received_at),
             "contest_time": contest_time(&self.clock, head.received_at),
@@ -259,7 +261,7 @@ impl Rules {
         judgement: &Judgement<'_>,
         points: ProblemValuation,
     ) -> (Verdict, Option<f64>) {
-        let score = points.apply(judgement.outcome).score;
+        let score = points.convert_to_contest_points(judgement.outcome).score;
         let required =
             points.required_score(judgement.outcome.max_score, judgement.needs_full_score);
         match (self.scoring, judgement.outcome.verdict) {
@@ -276,6 +278,8 @@ impl Rules {
     }
 
     pub(super) fn points(&self, problem: &ProblemId) -> Option<ProblemValuation> {
-        self.problems.get(problem.name_for(&self.tenant)).copied()
+        self.problems
+            .get(problem.name_seen_by_tenant(&self.tenant))
+            .copied()
     }
 }

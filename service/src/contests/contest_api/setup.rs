@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeSet, HashMap};
 
-use actors::scoreboard::{Table, View};
+use actors::scoreboard::{ScoreboardTable, View};
 use contests::contest_api::{FIRST_TO_SOLVE, Version, seconds, to_api_identifier, without_nulls};
 use contests::logos::Logo;
 use contests::{AffiliationDirectory, Contest, Phase, Scoring, Team, contest_api};
@@ -221,7 +221,7 @@ pub(super) fn teams(
     }
     for team in contest
         .teams
-        .in_order()
+        .in_insertion_order()
         .into_iter()
         .filter(|it| !it.is_virtual)
     {
@@ -313,7 +313,7 @@ fn file_reference(logo: Logo) -> Option<Value> {
 }
 
 /// Returns the awards of one view of the scoreboard, which may be newer than `contest`.
-pub(super) fn awards(contest: &Contest, table: &Table) -> Vec<Object> {
+pub(super) fn awards(contest: &Contest, table: &ScoreboardTable) -> Vec<Object> {
     let all = Vec::from_iter(table.standings.award_candidates(&table.contest));
     let rows = all.iter();
     let rows = Vec::from_iter(rows.filter(|row| contest.teams.get(&row.team_id).is_some()));

@@ -42,7 +42,7 @@ struct Archive {
 }
 
 /// A draft whose source is still an archive.
-pub struct PackedDraft {
+pub struct DraftWithSourceArchive {
     pub draft: Draft,
     /// The most bytes to which the archive may unpack.
     pub max_bytes: usize,
@@ -53,12 +53,12 @@ pub struct PackedDraft {
 
 impl Service {
     /// Converts a request into a draft.
-    pub fn api_draft(
+    pub fn draft_from_api_submission(
         &self,
         caller: &Caller,
         id: &ContestId,
         body: NewSubmission,
-    ) -> Result<PackedDraft, Refusal> {
+    ) -> Result<DraftWithSourceArchive, Refusal> {
         let contest = self.visible_contest(caller, id)?;
         check_absent("id", &body.id)?;
         if body.time.is_some() && !caller.is_operator() {
@@ -79,7 +79,7 @@ impl Service {
         caller: &Caller,
         contest: &Contest,
         (problem, language, team): (String, Option<String>, Option<TeamId>),
-    ) -> Result<PackedDraft, Refusal> {
+    ) -> Result<DraftWithSourceArchive, Refusal> {
         let team = team.or_else(|| caller.team_in(contest));
         let team = team.ok_or_else(|| Refusal::invalid("team_id is missing"))?;
         let problem = ProblemId(problem_named(contest, problem));
@@ -92,7 +92,7 @@ impl Service {
                 .find(|it| to_api_identifier(&it.id) == given);
             known.map_or(given, |it| it.id.clone())
         });
-        Ok(PackedDraft {
+        Ok(DraftWithSourceArchive {
             draft: Draft::new(ParsedSubmissionBody {
                 problem,
                 language,
@@ -115,7 +115,7 @@ impl Service {
         &self,
         caller: &Caller,
         id: &ContestId,
-        packed: PackedDraft,
+        packed: DraftWithSourceArchive,
     ) -> Result<Value, Refusal> {
         let contest = self.visible_contest(caller, id)?;
         let mut draft = packed.draft;
@@ -125,7 +125,7 @@ impl Service {
             draft.body.source = Source::Files(unpack_sources(archive, packed.max_bytes)?);
         }
         let accepted = match &packed.time {
-            Some(time) => self.submit_in_the_past(caller, (id, time), draft).await?,
+            Some(time) => self.submit_backdated(caller, (id, time), draft).await?,
             None => self.submit(caller, draft).await?,
         };
         let stored = self

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use std::time::{Duration, Instant};
 
 use actors::problems::VersionKey;
-use actors::scoreboard::{OutcomeReader, Table, View};
+use actors::scoreboard::{OutcomeReader, ScoreboardTable, View};
 use contests::contest_api::contest_state_to_json;
 use contests::{Contest, JURY_TEAM};
 use judging::events::Event;
@@ -43,7 +43,7 @@ pub(super) struct Updater {
     missing: BTreeSet<VersionKey>,
     languages: BTreeSet<String>,
     logos: setup::Logos,
-    tables: Vec<Arc<Table>>,
+    tables: Vec<Arc<ScoreboardTable>>,
 }
 
 /// What one update is built from.
@@ -74,7 +74,7 @@ impl Updater {
     pub(super) fn is_due(&self, service: &Service) -> bool {
         self.last.as_ref().is_none_or(|last| {
             last.seq != service.contests.log.last_seq()
-                || last.journal_count != service.contests.store.journal_count()
+                || last.journal_count != service.contests.store.record_change_count()
                 || last.began.elapsed() >= CHECK_INTERVAL
         })
     }
@@ -85,7 +85,7 @@ impl Updater {
         let seq = service.contests.log.last_seq();
         let last = self.last.as_ref();
         let since = last.map_or(0, |it| it.journal_count);
-        let (journal_count, records) = service.contests.store.journal_since(since);
+        let (journal_count, records) = service.contests.store.changed_record_keys_since(since);
         let contest = service.find_contest(id).ok_or(Refusal::NoContest)?;
         let now = service.now();
         let rules = Rules::of(&contest);
@@ -98,7 +98,7 @@ impl Updater {
         let is_message = |(kind, key): &RecordKey| {
             *kind == CLARIFICATION && key.split('/').next() == Some(id.as_str())
         };
-        let has_arrived = |it: &VersionKey| service.contests.library.has_rules(&it.0, it.1);
+        let has_arrived = |it: &VersionKey| service.contests.library.has_scoring_rules(&it.0, it.1);
         let is_decision = |(kind, key): &RecordKey| {
             *kind == DECIDED_RESULT && key.split('/').nth(1) == Some(id.as_str())
         };
@@ -238,7 +238,7 @@ impl Updater {
         let count = service
             .contests
             .store
-            .scoreboard_changes_of_deleted(id)?
+            .scoreboard_changes_of_deleted_submissions(id)?
             .len();
         let known = self.deleted.replace((count, Instant::now()));
         Ok(known.is_some_and(|(known, _)| known != count))
@@ -308,7 +308,7 @@ fn read_all_entries(
     let decided: HashSet<_> = decided.iter().map(|it| it.judgement.submission).collect();
     entries.retain(|it| !decided.contains(&it.head.id));
     let stored: HashSet<_> = entries.iter().map(|it| it.head.id).collect();
-    let kept = store.scoreboard_changes_of_deleted(id)?;
+    let kept = store.scoreboard_changes_of_deleted_submissions(id)?;
     let kept = kept
         .chunks(2)
         .filter_map(|it| inputs.rules.kept_entries(it));

@@ -57,7 +57,7 @@ impl Service {
             // An import cannot name owners, and two owners may use the same name.
             let mut id = listed
                 .id
-                .split()
+                .split_tenant_and_name()
                 .map_or(listed.id.as_str(), |it| it.1)
                 .to_owned();
             while !used.insert(id.clone()) {
@@ -136,7 +136,7 @@ fn add_teams(zip: &mut Archive<DiskSpaceCheckedFile>, contest: &Contest) -> Resu
     ] {
         zip.add_json(path, all.into_values().map(|(data, _)| data).collect())?;
     }
-    let teams = contest.teams.in_order().into_iter().map(|team| {
+    let teams = contest.teams.in_insertion_order().into_iter().map(|team| {
         let mut data = directory.team_to_json(team);
         data["status"] = json!(team.status);
         data["room"] = json!(team.location);

@@ -6,7 +6,7 @@ use contests::Contest;
 use judging::reserve::DiskSpaceCheckedFile;
 use judging::submissions::Submission;
 use judging::verdicts::Verdict;
-use store::{Filter, State};
+use store::{SubmissionFilter, SubmissionState};
 
 use super::archive::Archive;
 use super::tables::{Sheet, optional, text};
@@ -42,16 +42,16 @@ impl Service {
         let mut index = Sheet::new(COLUMNS.map(str::to_owned))?;
         self.each_source(caller, contest, |one, state| {
             let solved = match &state {
-                State::Judged(it) if !it.ignored && it.cancelled.is_none() => {
+                SubmissionState::Judged(it) if !it.ignored && it.cancelled.is_none() => {
                     achieved::of_summary(&self.contests.library, &one, it).solved
                 }
                 _ => None,
             };
             let (verdict, score) = match state {
-                State::Judged(it) if it.ignored => ("ignored", None),
-                State::Judged(it) if it.cancelled.is_some() => ("cancelled", None),
-                State::Judged(it) => (it.verdict.code(), it.score),
-                State::Queued | State::Judging { .. } => ("pending", None),
+                SubmissionState::Judged(it) if it.ignored => ("ignored", None),
+                SubmissionState::Judged(it) if it.cancelled.is_some() => ("cancelled", None),
+                SubmissionState::Judged(it) => (it.verdict.code(), it.score),
+                SubmissionState::Queued | SubmissionState::Judging { .. } => ("pending", None),
             };
             let team = one.team.clone().unwrap_or_else(|| "_".into());
             let label = contest
@@ -106,11 +106,11 @@ impl Service {
         &self,
         caller: &Caller,
         contest: &Contest,
-        mut visit: impl FnMut(Submission, State) -> Result<(), Refusal>,
+        mut visit: impl FnMut(Submission, SubmissionState) -> Result<(), Refusal>,
     ) -> Result<(), Refusal> {
-        let filter = Filter {
+        let filter = SubmissionFilter {
             contest: Some(contest.id.clone()),
-            ..Filter::default()
+            ..SubmissionFilter::default()
         };
         let store = &self.contests.store;
         let mut all = Vec::new();
@@ -119,7 +119,7 @@ impl Service {
         let whole = self.find_contest(&contest.id).ok_or(Refusal::NoContest)?;
         let is_virtual = |it: &Submission| it.team.iter().any(|team| whole.is_virtual(team));
         while before.is_some() {
-            let page = store.list(&filter, before, PAGE_SIZE)?;
+            let page = store.list_submissions(&filter, before, PAGE_SIZE)?;
             let seen = page
                 .items
                 .into_iter()

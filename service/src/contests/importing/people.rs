@@ -2,7 +2,7 @@
 
 use std::collections::HashSet;
 
-use contests::imports::{Import, ImportDiagnostics, Layout, SheetPreview};
+use contests::imports::{Import, ImportDiagnostics, SheetLayout, SheetPreview};
 use contests::{MAX_AFFILIATIONS, MAX_TEAMS, Team, TeamSet, TeamStatus, Teams};
 use judging::ids::{ContestId, TeamId};
 
@@ -16,7 +16,7 @@ impl Service {
         &self,
         caller: &Caller,
         id: &ContestId,
-        (bytes, layout): (Vec<u8>, Layout),
+        (bytes, layout): (Vec<u8>, SheetLayout),
     ) -> Result<SheetPreview, Refusal> {
         self.organised(caller, id)?;
         blocking(move || layout.preview(&bytes).map_err(Refusal::invalid)).await
@@ -36,7 +36,7 @@ impl PreparedImport {
         let ids = self.import.teams.iter().filter_map(|it| it.body.id.clone());
         for id in ids.map(TeamId).filter(|id| old.teams.get(id).is_none()) {
             if let Some((theirs, ours)) = teams.get(&id).zip(self.new.teams.get(&id))
-                && !(theirs.is_named_like(ours) && self.accounts.is_empty())
+                && !(theirs.has_same_name_and_organization(ours) && self.accounts.is_empty())
             {
                 let message = format!("a team {id} has just been added; repeat the import");
                 return Err(Refusal::Conflict(message));

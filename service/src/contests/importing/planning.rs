@@ -105,7 +105,7 @@ impl Service {
         }
         people::apply(import, &mut to.teams, notes);
         to.move_assigned_starts(&known, self.now());
-        to.update_overtime();
+        to.update_longest_extra_time();
     }
 
     fn plan_problems(
@@ -189,7 +189,9 @@ impl Service {
         };
         let id = match tenant == OPERATOR_TENANT && caller.is_operator() {
             true => ProblemId(listed.entry.id.clone()),
-            false => self.new_problem_id(caller, &format!("{tenant}~{}", listed.entry.id))?,
+            false => {
+                self.qualify_new_problem_id(caller, &format!("{tenant}~{}", listed.entry.id))?
+            }
         };
         self.stage_from_bundle(bundle, (&id, path), listed.time_limit_ms)
     }

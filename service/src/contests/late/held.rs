@@ -9,7 +9,7 @@ use judging::codes::Code;
 use judging::drafts::DraftError;
 use judging::ids::{SubmissionId, TeamId, TenantId};
 use judging::submissions::{Priority, Submission};
-use store::{Filter, Store, StoreError, SubmissionView as Stored};
+use store::{Store, StoreError, SubmissionFilter, SubmissionView as Stored};
 use uuid::Uuid;
 
 use super::{BATCH, next_since_start};
@@ -35,15 +35,15 @@ pub(super) fn origin(held: &Submission, contest: &Contest) -> Option<(TeamId, Te
 
 /// Returns the submissions that are held for a contest in a tenant of reruns, oldest first.
 fn all_held(store: &Store, tenant: TenantId, contest: &Contest) -> Result<Vec<Stored>, StoreError> {
-    let filter = Filter {
+    let filter = SubmissionFilter {
         tenant: Some(tenant),
         standalone_runs: Some(false),
-        ..Filter::default()
+        ..SubmissionFilter::default()
     };
     let mut held = Vec::new();
     let mut before = Some(u64::MAX);
     while before.is_some() {
-        let page = store.list(&filter, before, BATCH)?;
+        let page = store.list_submissions(&filter, before, BATCH)?;
         before = next_since_start(&page, contest);
         let items = page.items.into_iter();
         held.extend(items.filter(|found| origin(&found.submission, contest).is_some()));

@@ -130,7 +130,7 @@ pub(super) fn clock_changes(
     new: &Contest,
     is_listed: impl Fn(&Team) -> bool,
 ) -> Vec<ClockChange> {
-    let pairs = match old.schedule.has_same_clocks(&new.schedule) {
+    let pairs = match old.schedule.has_same_team_clocks(&new.schedule) {
         true => new.teams.changes_since(&old.teams),
         false => new
             .teams

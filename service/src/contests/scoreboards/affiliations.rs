@@ -74,7 +74,7 @@ impl Service {
             AffiliationKind::Organization => &table.standings.organizations,
         };
         let found = all
-            .after(pager.after.as_ref())
+            .iter_after(pager.after.as_ref())
             .filter(|it| search.matches(it.0));
         let page = pager
             .page_of(found, |it| it.0.clone())

@@ -4,7 +4,7 @@
 use std::collections::HashSet;
 use std::sync::Arc;
 
-use actors::scoreboard::{Table, View};
+use actors::scoreboard::{ScoreboardTable, View};
 use contests::Medals;
 use contests::scoreboards::{CompactRow, ProblemTotals, RankShift, RowWindow, UnrankedRow};
 use serde::{Deserialize, Serialize};
@@ -84,7 +84,7 @@ impl Update<'_> {
         let row = |(at, line): (usize, &Arc<UnrankedRow>)| {
             table.standings.compact_row(line, at, has_cells)
         };
-        let totals = table.standings.totals().filter(|_| has_cells);
+        let totals = table.standings.problem_totals().filter(|_| has_cells);
         let Some((old, difference)) = self.old else {
             let snapshot = CompactMessage::Snapshot {
                 contest_id,
@@ -112,10 +112,10 @@ impl Update<'_> {
             .filter(|it| !replaced.contains(&it.team.id));
         let removed = Vec::from_iter(removed.map(|it| it.team.id.to_string()));
         let totals = totals
-            .zip(old.standings.totals())
+            .zip(old.standings.problem_totals())
             .filter(|(new, old)| new != old);
         let totals = Vec::from_iter(totals.map(|it| it.0));
-        let shifts = difference.shifts(&had);
+        let shifts = difference.rank_shifts(&had);
         let has_news = rows.len() + removed.len() + totals.len() + shifts.len() > 0
             || team_count != old.matches.team_count();
         let delta = CompactMessage::Delta {
@@ -132,7 +132,7 @@ impl Update<'_> {
     }
 }
 
-pub(super) fn own_message(table: &Table, seq: u64, row: Option<CompactRow>) -> String {
+pub(super) fn own_message(table: &ScoreboardTable, seq: u64, row: Option<CompactRow>) -> String {
     let contest_id = table.contest.id.to_string();
     let view = table.view;
     encode(

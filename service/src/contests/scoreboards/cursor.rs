@@ -6,7 +6,7 @@
 use std::fmt;
 use std::hash::{DefaultHasher, Hash, Hasher};
 
-use actors::scoreboard::Table;
+use actors::scoreboard::ScoreboardTable;
 
 use crate::Refusal;
 
@@ -21,7 +21,7 @@ pub(super) struct Cursor {
 
 impl Cursor {
     /// Returns the cursor of a client that has the selected rows of `table`.
-    pub(super) fn new(table: &Table, selection: &str) -> Self {
+    pub(super) fn new(table: &ScoreboardTable, selection: &str) -> Self {
         let mut hasher = DefaultHasher::new();
         selection.hash(&mut hasher);
         Self {

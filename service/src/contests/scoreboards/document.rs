@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use actors::scoreboard::{Table, View};
+use actors::scoreboard::{ScoreboardTable, View};
 use contests::scoreboards::UnrankedRow;
 use judging::ids::ContestId;
 use judging::times::parse_local_time;
@@ -68,13 +68,17 @@ impl Service {
     }
 
     /// Waits until the scoreboard of a contest that the caller sees can be read without blocking.
-    pub async fn prepare_scoreboard(&self, caller: &Caller, id: &ContestId) {
+    pub async fn wait_for_scoreboard_ready(&self, caller: &Caller, id: &ContestId) {
         if self.watched(caller, id, View::Public).is_ok() {
             self.contests.boards.ensure_ready(id).await;
         }
     }
 
-    async fn past_table(&self, current: &Table, at: &str) -> Result<Arc<Table>, Refusal> {
+    async fn past_table(
+        &self,
+        current: &ScoreboardTable,
+        at: &str,
+    ) -> Result<Arc<ScoreboardTable>, Refusal> {
         let at = parse_local_time(at, None);
         let at = at.map_err(|reason| Refusal::invalid(format!("at {reason}")))?;
         let turn = Arc::clone(&self.contests.past_scoreboards);
@@ -82,7 +86,7 @@ impl Service {
         let history = self
             .contests
             .boards
-            .inspect(&current.contest.id, |it| it.history().clone());
+            .with_scoreboard(&current.contest.id, |it| it.inputs().clone());
         let history = history.ok_or_else(|| self.no_board(&current.contest.id))?;
         let view = current.view;
         let phase = current.phase;
@@ -91,7 +95,7 @@ impl Service {
         let table = move || {
             // The work goes on if the client disconnects.
             let _turn = turn;
-            Table::start_epoch(&mut history.scoreboard_until(at), view, phase, seq, began)
+            ScoreboardTable::start_epoch(&mut history.scoreboard_until(at), view, phase, seq, began)
         };
         self.blocking(move |_| Ok(Arc::new(table()))).await
     }
@@ -125,7 +129,7 @@ impl BoardDocument {
 }
 
 /// Returns the view of a scoreboard without its range and rows.
-pub(super) fn head(table: &Table, seq: u64, selection: &Selection) -> StandingsView {
+pub(super) fn head(table: &ScoreboardTable, seq: u64, selection: &Selection) -> StandingsView {
     let contest = &table.contest;
     let schedule = &table.contest.schedule;
     let freeze_notice = schedule.freeze_notice(table.began);
@@ -151,7 +155,7 @@ pub(super) fn head(table: &Table, seq: u64, selection: &Selection) -> StandingsV
 }
 
 /// Returns the JSON of a team's row.
-pub(super) fn row(table: &Table, line: &UnrankedRow, has_cells: bool) -> String {
+pub(super) fn row(table: &ScoreboardTable, line: &UnrankedRow, has_cells: bool) -> String {
     let row = json(&table.standings.row_without_cells(line, &table.contest));
     // The cells are the last field.
     match row.strip_suffix("[]}") {

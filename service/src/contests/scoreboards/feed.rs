@@ -6,7 +6,7 @@
 
 use std::sync::Arc;
 
-use actors::scoreboard::{Table, View};
+use actors::scoreboard::{ScoreboardTable, View};
 use actors::sessions::{Frame, TopicFilter};
 use bytestring::ByteString;
 use contests::Contest;
@@ -24,7 +24,7 @@ const FEW_ROWS: usize = 200;
 
 /// The options of a subscription to a scoreboard.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct BoardOptions {
+pub struct ScoreboardSubscriptionOptions {
     pub range: RowSelection,
     /// The cursor of the rows that the client already has.
     pub cursor: Option<String>,
@@ -60,7 +60,7 @@ pub(super) struct Held {
 /// One step of a client, before it is encoded.
 pub(super) struct Update<'a> {
     pub(super) selection: &'a Selection,
-    pub(super) table: &'a Table,
+    pub(super) table: &'a ScoreboardTable,
     pub(super) seq: u64,
     /// It is `None` if the client needs a snapshot.
     pub(super) old: Option<(&'a Held, &'a StandingsDiff)>,
@@ -71,7 +71,7 @@ pub(super) struct Update<'a> {
 
 impl BoardFeed {
     pub(crate) fn new(
-        options: &BoardOptions,
+        options: &ScoreboardSubscriptionOptions,
         caller: &Caller,
         contest: &Contest,
         view: View,
@@ -110,7 +110,7 @@ impl BoardFeed {
     }
 
     /// Returns the messages that bring the client to the table of a frame.
-    pub(crate) fn messages(&mut self, frame: &Frame, table: &Table) -> Vec<ByteString> {
+    pub(crate) fn messages(&mut self, frame: &Frame, table: &ScoreboardTable) -> Vec<ByteString> {
         let (held, mut messages) = match &self.held {
             Some(held) => {
                 let key = format!("{} {} {}", self.key, self.piece_bytes, held.cursor);
@@ -141,7 +141,7 @@ impl BoardFeed {
         messages
     }
 
-    fn update(&self, frame: &Frame, table: &Table) -> (Arc<Held>, Vec<ByteString>) {
+    fn update(&self, frame: &Frame, table: &ScoreboardTable) -> (Arc<Held>, Vec<ByteString>) {
         let selection = &self.selection;
         let standings = &table.standings;
         let cursor = Cursor::new(table, &self.key);
@@ -178,7 +178,7 @@ impl BoardFeed {
         )
     }
 
-    fn resume(&self, table: &Table) -> Option<Arc<Held>> {
+    fn resume(&self, table: &ScoreboardTable) -> Option<Arc<Held>> {
         let cursor = self.resumed?;
         let standings = Arc::clone(table.standings_of(cursor.version)?);
         Some(Arc::new(Held {

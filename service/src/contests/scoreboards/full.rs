@@ -23,7 +23,7 @@ impl Update<'_> {
         let Some((old, difference)) = self.old else {
             return self.pieces(lines(), Vec::new(), piece_bytes);
         };
-        let (changed, removed) = if selection.is_whole && !difference.has_shifts() {
+        let (changed, removed) = if selection.is_whole && !difference.has_rank_shifts() {
             (Vec::from_iter(&difference.added), Vec::new())
         } else {
             let had = selection.lines(&old.standings, &old.matches);
@@ -36,7 +36,7 @@ impl Update<'_> {
             let removed = Vec::from_iter(removed.map(ToString::to_string));
             let known: HashSet<_> = had.into_iter().map(Arc::as_ptr).collect();
             let has_moved = |it: &UnrankedRow| {
-                difference.has_shifts() && old.standings.ranks(it) != now.ranks(it)
+                difference.has_rank_shifts() && old.standings.ranks(it) != now.ranks(it)
             };
             has.retain(|it| !known.contains(&Arc::as_ptr(it)) || has_moved(it));
             (has, removed)

@@ -11,7 +11,7 @@ use crate::{Caller, Refusal, Service};
 
 impl Service {
     /// Returns a team's row to that team or to staff, with the subtasks of `problem`.
-    pub async fn own_row(
+    pub async fn team_scoreboard_row(
         &self,
         caller: &Caller,
         id: &ContestId,
@@ -29,7 +29,10 @@ impl Service {
             }
         }
         self.contests.boards.ensure_ready(id).await;
-        let row = self.contests.boards.inspect(id, |it| it.own_row(&team));
+        let row = self
+            .contests
+            .boards
+            .with_scoreboard(id, |it| it.own_row(&team));
         let mut row = row.ok_or_else(|| self.no_board(id))?;
         if !caller.sees_problems(&contest, self.now()) {
             row.tries_left.clear();
@@ -52,7 +55,7 @@ impl Service {
         let contributing = self
             .contests
             .boards
-            .inspect(id, |it| it.contributing_submissions(team, problem));
+            .with_scoreboard(id, |it| it.contributing_submissions(team, problem));
         let mut best = Vec::<CountedSubtask>::new();
         for (submission, points) in contributing.unwrap_or_default() {
             let Some(view) = self.with_subtasks(caller, submission).await? else {

@@ -6,7 +6,7 @@
 
 use std::sync::Arc;
 
-use actors::scoreboard::{Table, View};
+use actors::scoreboard::{ScoreboardTable, View};
 use contests::scoreboards::{RowOrder, Standings, StandingsDiff, UnrankedRow};
 use contests::{Contest, Phase, Search};
 use judging::codes::Code;
@@ -94,12 +94,12 @@ impl Selection {
     }
 
     /// Whether the caller may know the problems.
-    pub(super) fn has_cells(&self, table: &Table) -> bool {
+    pub(super) fn has_cells(&self, table: &ScoreboardTable) -> bool {
         self.is_staff || table.phase != Phase::Before
     }
 
     /// Returns the sequence number to show, given the position in the log.
-    pub(super) fn seq(&self, table: &Table, position: u64) -> u64 {
+    pub(super) fn seq(&self, table: &ScoreboardTable, position: u64) -> u64 {
         if self.is_staff {
             position
         } else {
@@ -108,7 +108,7 @@ impl Selection {
     }
 
     /// Describes the selection, unless it is the whole scoreboard.
-    pub(super) fn view(&self, table: &Table, matches: &RowOrder) -> Option<RangeView> {
+    pub(super) fn view(&self, table: &ScoreboardTable, matches: &RowOrder) -> Option<RangeView> {
         (!self.is_whole).then(|| RangeView {
             team_count: matches.team_count(),
             team_id: self.own(&table.standings).map(|it| it.team.id.to_string()),
@@ -116,7 +116,7 @@ impl Selection {
     }
 
     pub(super) fn own<'a>(&self, standings: &'a Standings) -> Option<&'a Arc<UnrankedRow>> {
-        standings.get(self.own.as_ref()?)
+        standings.row_of_team(self.own.as_ref()?)
     }
 
     /// Returns the teams that pass the filters. Only a search or two filters take a scan.

@@ -5,9 +5,9 @@ mod compact;
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use actors::scoreboard::Table;
+use actors::scoreboard::ScoreboardTable;
 use actors::sessions::{Frame, FrameContent};
-use contests::scoreboards::{Change, Row, Scoreboard, View};
+use contests::scoreboards::{Row, Scoreboard, ScoreboardEvent, View};
 use contests::{Contest, Phase, Team};
 use judging::ids::{JudgementId, SubmissionId, Timestamp};
 use judging::verdicts::Verdict;
@@ -15,7 +15,7 @@ use proptest::prelude::*;
 use serde_json::Value;
 use uuid::Uuid;
 
-use super::{BoardFeed, BoardOptions, RowSelection};
+use super::{BoardFeed, RowSelection, ScoreboardSubscriptionOptions};
 use crate::Caller;
 use crate::contests::standings::ScoreboardMessage;
 
@@ -47,23 +47,25 @@ fn step() -> impl Strategy<Value = Step> {
     ]
 }
 
-fn options() -> impl Strategy<Value = BoardOptions> {
+fn options() -> impl Strategy<Value = ScoreboardSubscriptionOptions> {
     let positions = proptest::option::of((1..30u64, 0..12u64));
     let team = proptest::option::of(0..TEAMS);
     let filter = |text: &str| proptest::option::weighted(0.25, Just(text.to_owned()));
     let filters = (filter("g1"), filter("o0"), filter("T1"));
-    (positions, team, filters, 0..4u8).prop_map(|(positions, team, filters, form)| BoardOptions {
-        range: RowSelection {
-            from: positions.map(|(from, _)| from),
-            to: positions.map(|(from, more)| from + more),
-            team: team.map(team_id),
-            group: filters.0,
-            organization: filters.1,
-            search: filters.2,
-        },
-        cursor: None,
-        piece_bytes: (form == 0).then_some(PIECE_BYTES as u64),
-        compact: form > 1,
+    (positions, team, filters, 0..4u8).prop_map(|(positions, team, filters, form)| {
+        ScoreboardSubscriptionOptions {
+            range: RowSelection {
+                from: positions.map(|(from, _)| from),
+                to: positions.map(|(from, more)| from + more),
+                team: team.map(team_id),
+                group: filters.0,
+                organization: filters.1,
+                search: filters.2,
+            },
+            cursor: None,
+            piece_bytes: (form == 0).then_some(PIECE_BYTES as u64),
+            compact: form > 1,
+        }
     })
 }
 
@@ -95,7 +97,7 @@ fn put_team(contest: &mut Contest, team: usize, like: usize) {
     });
 }
 
-fn frame(table: &Table) -> Arc<Frame> {
+fn frame(table: &ScoreboardTable) -> Arc<Frame> {
     Frame::new(0, FrameContent::Board(Arc::new(table.clone())))
 }
 
@@ -117,7 +119,7 @@ fn submission(n: usize) -> SubmissionId {
 }
 
 fn submit(board: &mut Scoreboard, n: usize, team: usize, problem: usize, is_right: bool) {
-    board.apply(&Change::Submitted {
+    board.apply(&ScoreboardEvent::Submitted {
         submission: submission(n),
         team: team_id(team).as_str().into(),
         problem: format!("p{problem}").as_str().into(),
@@ -130,7 +132,7 @@ fn submit(board: &mut Scoreboard, n: usize, team: usize, problem: usize, is_righ
     };
     let verdict = if is_right { Verdict::Ac } else { Verdict::Wa };
     let outcome = verdict.into();
-    board.apply(&Change::Judged { judgement, outcome });
+    board.apply(&ScoreboardEvent::Judged { judgement, outcome });
 }
 
 /// Applies a message to a client's rows, and returns its cursor.
@@ -169,9 +171,9 @@ fn expected(board: &Scoreboard, range: &RowSelection) -> BTreeMap<String, Row> {
         .collect()
 }
 
-fn check(mut options: BoardOptions, steps: Vec<Step>) {
+fn check(mut options: ScoreboardSubscriptionOptions, steps: Vec<Step>) {
     let contest = contest();
-    let subscribe = |options: &BoardOptions| {
+    let subscribe = |options: &ScoreboardSubscriptionOptions| {
         BoardFeed::new(
             options,
             &Caller::local_operator("test"),
@@ -181,26 +183,32 @@ fn check(mut options: BoardOptions, steps: Vec<Step>) {
         .unwrap()
     };
     let mut board = Scoreboard::new(Arc::clone(&contest));
-    let mut table = Table::start_epoch(&mut board, View::Public, Phase::Running, 0, Timestamp(0));
+    let mut table =
+        ScoreboardTable::start_epoch(&mut board, View::Public, Phase::Running, 0, Timestamp(0));
     let mut feed = subscribe(&options);
     let mut rows = BTreeMap::new();
     let mut client = compact::Client::default();
     for (n, step) in steps.into_iter().chain([Step::Deliver]).enumerate() {
         match step {
             Step::Submit(team, problem, is_right) => submit(&mut board, n, team, problem, is_right),
-            Step::Withdraw(n) => board.apply(&Change::Withdrawn {
+            Step::Withdraw(n) => board.apply(&ScoreboardEvent::Withdrawn {
                 submission: submission(n),
             }),
             Step::Reconnect => feed = subscribe(&options),
             Step::NewEpoch => {
-                table =
-                    Table::start_epoch(&mut board, View::Public, Phase::Running, 0, Timestamp(0))
+                table = ScoreboardTable::start_epoch(
+                    &mut board,
+                    View::Public,
+                    Phase::Running,
+                    0,
+                    Timestamp(0),
+                )
             }
             Step::PutTeam(team, like) => {
                 let mut edited = Contest::clone(board.contest());
                 put_team(&mut edited, team, like);
                 if board.replace_contest(Arc::new(edited), Timestamp(0)) {
-                    table = Table::start_epoch(
+                    table = ScoreboardTable::start_epoch(
                         &mut board,
                         View::Public,
                         Phase::Running,
@@ -224,7 +232,7 @@ fn check(mut options: BoardOptions, steps: Vec<Step>) {
                 assert!(rows == expected(&board, &options.range), "after step {n}");
             }
         }
-        if board.has_changed(View::Public) {
+        if board.has_changed_since_last_standings(View::Public) {
             table = table.next_version(&mut board, 0);
         }
     }

@@ -1,9 +1,9 @@
 //! Adds penalty time, and pauses the judging of problems.
 
 use contests::decisions::{
-    Attribution, ContestDecision, Effect, PAUSES, PENALTIES, penalty_minutes,
+    Attribution, ContestDecision, Effect, JUDGING_PAUSE_RECORDS, PENALTY_RECORDS, penalty_minutes,
 };
-use contests::scoreboards::Change;
+use contests::scoreboards::ScoreboardEvent;
 use contests::{Contest, Scoring};
 use judging::ids::{ContestId, TeamId};
 use store::records::Transaction;
@@ -55,7 +55,7 @@ impl Service {
                 let message = "the judging of this problem is paused already";
                 return Err(Refusal::Conflict(message.to_owned()));
             }
-            Effect::Pause { problem } => problem.name_for(&contest.tenant).to_owned(),
+            Effect::Pause { problem } => problem.name_seen_by_tenant(&contest.tenant).to_owned(),
         };
         let entry = (body.kind.name(), format!("{what}: {}", made.reason));
         let decision = ContestDecision {
@@ -121,7 +121,7 @@ impl Service {
         id: &ContestId,
         token: &str,
         decision: &ContestDecision,
-    ) -> Result<Vec<Change>, Refusal> {
+    ) -> Result<Vec<ScoreboardEvent>, Refusal> {
         if matches!(decision.effect, Effect::Pause { .. }) {
             return Ok(Vec::new());
         }
@@ -133,7 +133,7 @@ impl Service {
         let all = Vec::from_iter(others.map(|it| it.1).chain([decision.clone()]));
         Ok(penalty_minutes(&all)
             .into_iter()
-            .map(|(team, minutes)| Change::Penalised { team, minutes })
+            .map(|(team, minutes)| ScoreboardEvent::Penalised { team, minutes })
             .collect())
     }
 
@@ -142,7 +142,7 @@ impl Service {
         id: &ContestId,
     ) -> Result<Vec<(String, ContestDecision)>, Refusal> {
         let mut all = Vec::new();
-        for which in [PENALTIES, PAUSES] {
+        for which in [PENALTY_RECORDS, JUDGING_PAUSE_RECORDS] {
             all.extend(self.records_below(which.with_prefix([id])).await?);
         }
         Ok(all)
@@ -153,7 +153,7 @@ impl Service {
             let problem = self
                 .jury
                 .library
-                .submission_problem_id(contest, &name.into());
+                .problem_id_in_submissions(contest, &name.into());
             let is_listed = contest.has_problem(&problem);
             return is_listed
                 .then_some(Effect::Pause { problem })
@@ -186,7 +186,7 @@ fn view(contest: &Contest, token: &str, decision: ContestDecision) -> DecisionVi
             ..new(DecisionType::Penalty)
         },
         Effect::Pause { problem } => DecisionView {
-            problem: Some(problem.name_for(&contest.tenant).to_owned()),
+            problem: Some(problem.name_seen_by_tenant(&contest.tenant).to_owned()),
             ..new(DecisionType::Pause)
         },
     }

@@ -2,7 +2,7 @@
 
 use contests::Contest;
 use contests::decisions::Attribution;
-use contests::kept::{DECIDED_RESULTS, KeptResult};
+use contests::kept::{JURY_DECIDED_RESULT_RECORDS, KeptResult};
 use judging::amendments::{Action, Amendment};
 use judging::ids::{ContestId, SubmissionId};
 
@@ -63,7 +63,10 @@ impl Service {
             by: signature.by,
             reason: Some(signature.reason),
         };
-        let about = audit::submission(Some(&result.team), result.problem.name_for(&contest.tenant));
+        let about = audit::submission(
+            Some(&result.team),
+            result.problem.name_seen_by_tenant(&contest.tenant),
+        );
         audit_amendment(
             &mut tx,
             caller,
@@ -73,7 +76,7 @@ impl Service {
         );
         result.amendments.push(amendment);
         let decided = view(&result)?;
-        let key = DECIDED_RESULTS.key([&contest.id, &submission]);
+        let key = JURY_DECIDED_RESULT_RECORDS.key([&contest.id, &submission]);
         tx.set(&key, &result);
         Ok(Plan::new(
             Some(tx),
@@ -117,7 +120,7 @@ impl Service {
 
 /// Returns the decisions that were made since a submission was deleted.
 pub(super) fn views(contest: &Contest, result: &KeptResult) -> Vec<DecisionView> {
-    let problem = result.problem.name_for(&contest.tenant);
+    let problem = result.problem.name_seen_by_tenant(&contest.tenant);
     views_of(
         &result.amendments,
         Some(&contest.id),

@@ -6,7 +6,7 @@ use judging::ids::{ContestId, SubmissionId, TeamId, Timestamp};
 use judging::submissions::Submission;
 use judging::verdicts::Verdict;
 use store::records::Transaction;
-use store::{Filter, State, Store, StoreError, SubmissionView as Stored};
+use store::{Store, StoreError, SubmissionFilter, SubmissionState, SubmissionView as Stored};
 
 use super::key_reused;
 use super::plan::{Plan, reversal};
@@ -61,7 +61,7 @@ impl Service {
             Action::Override {
                 score: Some(score), ..
             },
-            State::Judged(summary),
+            SubmissionState::Judged(summary),
         ) = (&action, &found.state)
         {
             let contest = head.contest.as_ref().and_then(|id| self.find_contest(id));
@@ -112,9 +112,9 @@ impl Service {
         until: Timestamp,
         count: usize,
     ) -> Result<Vec<DecisionView>, Refusal> {
-        let mut filter = Filter {
+        let mut filter = SubmissionFilter {
             contest: Some(contest.clone()),
-            ..Filter::default()
+            ..SubmissionFilter::default()
         };
         caller.narrow(&mut filter)?;
         let contest = contest.clone();
@@ -174,7 +174,7 @@ impl Service {
         };
         let about = audit::submission(head.team.as_ref(), head.problem_name());
         audit_amendment(&mut tx, caller, subject, &about, &amendment);
-        tx.amend(vec![amendment.clone()]);
+        tx.add_amendments(vec![amendment.clone()]);
         known.push(amendment.clone());
         let decision = match &amendment.action {
             Action::Undo { of } => of,
@@ -251,18 +251,20 @@ fn action_of(body: &DecisionBody) -> Result<Action, Refusal> {
 fn check_decidable(found: &Stored, action: &Action) -> Result<(), Refusal> {
     let is_ignore = *action == Action::Ignore;
     let message = match &found.state {
-        State::Queued | State::Judging { .. } => {
+        SubmissionState::Queued | SubmissionState::Judging { .. } => {
             "this submission has no verdict yet; wait for it, or cancel the submission"
         }
-        State::Judged(it) if it.cancelled.is_some() => "this submission was cancelled",
-        State::Judged(it) if it.judgement.generation as usize >= MAX_GENERATIONS => {
+        SubmissionState::Judged(it) if it.cancelled.is_some() => "this submission was cancelled",
+        SubmissionState::Judged(it) if it.judgement.generation as usize >= MAX_GENERATIONS => {
             "this submission has been changed too often"
         }
-        State::Judged(it) if is_ignore && it.ignored => "this submission is ignored already",
+        SubmissionState::Judged(it) if is_ignore && it.ignored => {
+            "this submission is ignored already"
+        }
         _ if is_ignore && found.submission.contest.is_none() => {
             "only a submission to a contest can be ignored"
         }
-        State::Judged(_) => return Ok(()),
+        SubmissionState::Judged(_) => return Ok(()),
     };
     Err(Refusal::Conflict(message.to_owned()))
 }

@@ -2,7 +2,7 @@
 
 use std::sync::Arc;
 
-use contests::scoreboards::Change;
+use contests::scoreboards::ScoreboardEvent;
 use judging::amendments::{Action, Amendment};
 use judging::ids::ContestId;
 use store::records::Transaction;
@@ -16,13 +16,17 @@ pub(super) struct Plan {
     pub(super) tx: Option<Transaction>,
     pub(super) view: DecisionView,
     /// What the transaction does to the scoreboard. Without one, what would take the decision back.
-    pub(super) changes: Vec<Change>,
+    pub(super) changes: Vec<ScoreboardEvent>,
     /// The amendment in the transaction. The store drops it if its submission is gone by then.
     pub(super) amendment: Option<Amendment>,
 }
 
 impl Plan {
-    pub(super) fn new(tx: Option<Transaction>, view: DecisionView, changes: Vec<Change>) -> Self {
+    pub(super) fn new(
+        tx: Option<Transaction>,
+        view: DecisionView,
+        changes: Vec<ScoreboardEvent>,
+    ) -> Self {
         Self {
             tx,
             view,
@@ -88,7 +92,7 @@ impl Service {
         &self,
         caller: &Caller,
         view: &DecisionView,
-        changes: Vec<Change>,
+        changes: Vec<ScoreboardEvent>,
         is_reversal: bool,
     ) -> Result<ContestPreview, Refusal> {
         let contest = view

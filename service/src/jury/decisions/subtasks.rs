@@ -7,12 +7,12 @@ use actors::scoreboard::OutcomeReader;
 use contests::kept::KeptResult;
 use contests::scoreboards::Outcome;
 use judging::amendments::{Action, CurrentJudgement, SubtaskScores};
-use judging::definitions::readable_directory;
+use judging::definitions::directory_display_name;
 use judging::grading::ScoringScheme;
 use judging::ids::ContestId;
 use judging::submissions::Submission;
 use judging::verdicts::Verdict;
-use store::OutputFetch;
+use store::OutputDownloadScope;
 
 use crate::{Refusal, Service};
 
@@ -40,15 +40,18 @@ impl Service {
         let library = self.jury.library.clone();
         let problem = head.problem.clone();
         let found = self.blocking(move |store| {
-            let Some(report) = store.report_with_outputs(&current, OutputFetch::Nothing)? else {
+            let Some(report) = store.report_with_outputs(&current, OutputDownloadScope::Nothing)?
+            else {
                 return Ok(None);
             };
             let measured = OutcomeReader::new(&library).outcome_of(&problem, &report);
             // Subtasks that were named before a rejudging may be those of another version.
             let named =
                 Some(measured.clone().amended(&known)).filter(|it| it.scheme == measured.scheme);
-            let scheme =
-                library.scoring_scheme(&problem, &library.rules(&problem, report.scoring_basis()));
+            let scheme = library.scoring_scheme(
+                &problem,
+                &library.scoring_rules(&problem, report.scoring_scheme_key()),
+            );
             Ok(scheme.map(|it| (it, named.unwrap_or(measured))))
         });
         let (scheme, outcome) = found.await?.ok_or_else(no_subtasks)?;
@@ -100,7 +103,7 @@ fn action(
     (named, score): Request<'_>,
 ) -> Result<Action, Refusal> {
     let parts = scheme.max_subtask_scores();
-    let mut scores = outcome.earned_subtasks().to_vec();
+    let mut scores = outcome.base_subtasks_for_override().to_vec();
     if !(1..=MAX_SUBTASKS).contains(&scores.len()) {
         return Err(no_subtasks());
     }
@@ -147,7 +150,7 @@ fn action(
 }
 
 fn name_of(path: &str) -> String {
-    readable_directory(path.split_once('/').map_or(path, |it| it.1))
+    directory_display_name(path.split_once('/').map_or(path, |it| it.1))
 }
 
 /// A problem in JSON stores its second group `large` as `secret/02-large`.

@@ -5,10 +5,10 @@
 use judging::audiences::Audience;
 use judging::ids::SubmissionId;
 use judging::judgements::RunReport;
-use judging::outputs::{Output, OutputState, output_attachment};
+use judging::outputs::{Output, OutputCompleteness, output_attachment};
 use judging::packages::ProblemPackage;
 use judging::verdicts::Verdict;
-use store::State;
+use store::SubmissionState;
 
 use super::Inspected;
 use super::testcases::{
@@ -33,7 +33,7 @@ impl Service {
             return Err(caller.may_not("see the testcases of the submissions of others"));
         }
         let none = FailedTestcaseView { testcase: None };
-        let State::Judged(summary) = found.state else {
+        let SubmissionState::Judged(summary) = found.state else {
             return Ok(none);
         };
         if !self.shows_failed_testcase(caller, &found.submission)? {
@@ -63,7 +63,7 @@ impl Service {
 
 fn has_failed(run: &RunReport) -> bool {
     match run.verdict {
-        Verdict::Ac => run.is_partial(),
+        Verdict::Ac => run.is_partially_correct(),
         Verdict::Je => false,
         _ => true,
     }
@@ -93,15 +93,15 @@ fn shortened(output: Output<'_>) -> Excerpt {
     let Some(start) = output.content.get(..SHOWN_BYTES) else {
         return output.into();
     };
-    let is_cut = output.kept == OutputState::Cut || start.len() < output.content.len();
+    let is_cut = output.kept == OutputCompleteness::Cut || start.len() < output.content.len();
     // This removes a character that the cut has split.
     let content = output_attachment("", start.to_vec(), is_cut).content;
     Output {
         content: &content,
         kept: if is_cut {
-            OutputState::Cut
+            OutputCompleteness::Cut
         } else {
-            OutputState::Whole
+            OutputCompleteness::Whole
         },
     }
     .into()

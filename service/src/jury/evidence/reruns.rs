@@ -7,10 +7,10 @@
 
 use judging::ids::{JudgementId, SubmissionId, TenantId};
 use judging::judgements::VerdictReport;
-use judging::outputs::OutputState;
+use judging::outputs::OutputCompleteness;
 use judging::submissions::{Extras, Priority, Submission};
 use judging::verdicts::Verdict;
-use store::{State, Store, StoreError};
+use store::{Store, StoreError, SubmissionState};
 use uuid::Uuid;
 
 use super::{Inspected, gone};
@@ -35,7 +35,8 @@ impl Rerun {
     fn is_useful(&self) -> bool {
         self.report.as_ref().is_none_or(|report| {
             let mut outputs = report.runs.iter().flat_map(|run| run.outputs());
-            report.verdict != Verdict::Je && outputs.all(|(_, it)| it.kept != OutputState::Expired)
+            report.verdict != Verdict::Je
+                && outputs.all(|(_, it)| it.kept != OutputCompleteness::Expired)
         })
     }
 
@@ -178,9 +179,9 @@ fn look_up(
         return Ok((None, unused_key));
     };
     let (status, report) = match found.state {
-        State::Queued => (Status::Queued, None),
-        State::Judging { .. } => (Status::Judging, None),
-        State::Judged(summary) => (Status::Done, store.judgement(summary.judgement)?),
+        SubmissionState::Queued => (Status::Queued, None),
+        SubmissionState::Judging { .. } => (Status::Judging, None),
+        SubmissionState::Judged(summary) => (Status::Done, store.judgement(summary.judgement)?),
     };
     Ok((Some(Rerun { status, report }), unused_key))
 }

@@ -1,7 +1,7 @@
 //! Lists the run times of a contest's submissions to one problem.
 
 use judging::ids::{ContestId, ProblemId};
-use store::{Filter, State, SubmissionView as Stored};
+use store::{SubmissionFilter, SubmissionState, SubmissionView as Stored};
 
 use crate::jury::views::evidence::{RunTime, RunTimes};
 use crate::views::times;
@@ -21,25 +21,28 @@ impl Service {
         name: &ProblemId,
     ) -> Result<RunTimes, Refusal> {
         let contest = self.staffed(caller, id, Scope::Read)?;
-        let problem = self.jury.library.submission_problem_id(&contest, name);
+        let problem = self.jury.library.problem_id_in_submissions(&contest, name);
         if !contest.has_problem(&problem) {
             return Err(Refusal::NoProblem);
         }
         let library = &self.jury.library;
         let limit = library
-            .get(&self.listed_problem(&contest, &problem.name_for(&contest.tenant).into()))
+            .get(&self.listed_problem(
+                &contest,
+                &problem.name_seen_by_tenant(&contest.tenant).into(),
+            ))
             .and_then(|it| library.time_limit(&it));
-        let filter = Filter {
+        let filter = SubmissionFilter {
             contest: Some(id.clone()),
             problem: Some(problem),
-            ..Filter::default()
+            ..SubmissionFilter::default()
         };
         let mut submissions = Vec::new();
         let mut before = None;
         loop {
             let filter = filter.clone();
             let page = self
-                .blocking(move |store| store.list(&filter, before, PAGE))
+                .blocking(move |store| store.list_submissions(&filter, before, PAGE))
                 .await?;
             let visible = page
                 .items
@@ -67,7 +70,7 @@ fn run_time(
         submission, state, ..
     }: Stored,
 ) -> Option<RunTime> {
-    let State::Judged(summary) = state else {
+    let SubmissionState::Judged(summary) = state else {
         return None;
     };
     (summary.run_count > 0).then(|| RunTime {

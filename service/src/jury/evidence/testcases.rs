@@ -8,7 +8,7 @@ use judging::diffs::{TextPrefix, diff};
 use judging::ids::SubmissionId;
 use judging::judgements::{Attachment, RunReport};
 use judging::outputs::{
-    JURY_PREFIX, Output, OutputState, RETURN_VALUE, STDERR, STDOUT, VALIDATOR_PREFIX,
+    JURY_PREFIX, Output, OutputCompleteness, RETURN_VALUE, STDERR, STDOUT, VALIDATOR_PREFIX,
     output_attachment,
 };
 use judging::packages::{ProblemPackage, Testcase};
@@ -16,7 +16,7 @@ use judging::packages::{ProblemPackage, Testcase};
 use super::gone;
 use crate::jury::views::evidence::{Excerpt, TestcaseEvidence};
 use crate::submissions::views::shapes::RunView;
-use crate::{Caller, OpenFile, OpenFileContent, Refusal, Scope, Service};
+use crate::{Caller, DownloadBody, FileDownload, Refusal, Scope, Service};
 
 /// How much of an input or an answer is shown.
 const EXCERPT_BYTES: u64 = 64 << 10;
@@ -102,7 +102,7 @@ impl Service {
         generation: Option<u32>,
         ordinal: u32,
         wanted: TestcaseFile,
-    ) -> Result<(String, OpenFile), Refusal> {
+    ) -> Result<(String, FileDownload), Refusal> {
         let inspected = self
             .judgement_for_jury(caller, id, generation, Scope::Read)
             .await?;
@@ -116,9 +116,9 @@ impl Service {
         };
         let file = tokio::fs::File::open(path).await.map_err(unreadable)?;
         let bytes = file.metadata().await.map_err(unreadable)?.len();
-        let file = OpenFile {
+        let file = FileDownload {
             media_type: "application/octet-stream",
-            body: OpenFileContent::File(file, bytes),
+            body: DownloadBody::File(file, bytes),
         };
         Ok((found.name.clone(), file))
     }
@@ -144,7 +144,7 @@ fn output<'a>(run: Option<&'a RunReport>, name: &str) -> Option<Output<'a>> {
     let found = run?
         .output(&[JURY_PREFIX, name].concat())
         .or(run?.output(name));
-    found.filter(|it| it.kept != OutputState::Expired)
+    found.filter(|it| it.kept != OutputCompleteness::Expired)
 }
 
 fn of_validators(run: &RunReport) -> impl Iterator<Item = Excerpt> {
@@ -152,7 +152,7 @@ fn of_validators(run: &RunReport) -> impl Iterator<Item = Excerpt> {
         let name = name
             .strip_prefix(JURY_PREFIX)?
             .strip_prefix(VALIDATOR_PREFIX)?;
-        (output.kept != OutputState::Expired).then(|| Excerpt {
+        (output.kept != OutputCompleteness::Expired).then(|| Excerpt {
             name: Some(name.to_owned()),
             ..output.into()
         })
@@ -164,7 +164,10 @@ fn why_missing(run: Option<&RunReport>, is_rerun: bool) -> Option<&'static str> 
     let Some(run) = run else {
         return Some("this testcase was not run; run the remaining testcases to see its output");
     };
-    if run.outputs().any(|(_, it)| it.kept == OutputState::Expired) {
+    if run
+        .outputs()
+        .any(|(_, it)| it.kept == OutputCompleteness::Expired)
+    {
         return Some("large outputs have expired; run the remaining testcases to get them again");
     }
     (!is_rerun && run.outputs().next().is_none())
@@ -192,7 +195,7 @@ fn add_files(
             },
             TextPrefix {
                 content: it.content,
-                is_cut: it.kept == OutputState::Cut,
+                is_cut: it.kept == OutputCompleteness::Cut,
             },
         )
     });
@@ -224,12 +227,13 @@ pub(super) fn beginning(path: &Path, max_bytes: u64) -> io::Result<(Excerpt, Vec
     let mut content = Vec::new();
     file.take(max_bytes).read_to_end(&mut content)?;
     let kept = if bytes > max_bytes {
-        OutputState::Cut
+        OutputCompleteness::Cut
     } else {
-        OutputState::Whole
+        OutputCompleteness::Whole
     };
     // This removes a character that the cut has split.
-    let Attachment { content, .. } = output_attachment("", content, kept == OutputState::Cut);
+    let Attachment { content, .. } =
+        output_attachment("", content, kept == OutputCompleteness::Cut);
     let excerpt = Excerpt {
         bytes: Some(bytes),
         ..Output {

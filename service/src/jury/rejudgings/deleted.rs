@@ -16,7 +16,8 @@ impl Service {
         criteria: &Criteria,
     ) -> Result<Vec<SubmissionId>, Refusal> {
         let received = criteria.received.clone();
-        let with_results = self.blocking(move |store| store.contests_with_results(&received));
+        let with_results =
+            self.blocking(move |store| store.contests_that_may_have_kept_results(&received));
         let with_results = with_results.await?;
         let mut found = Vec::new();
         for contest in self.staffed_contests(caller) {

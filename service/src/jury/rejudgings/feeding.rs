@@ -9,7 +9,7 @@ use std::convert::Infallible;
 use std::sync::Arc;
 use std::time::Duration;
 
-use contests::decisions::PAUSES;
+use contests::decisions::JUDGING_PAUSE_RECORDS;
 use futures_util::future::try_join_all;
 use judging::amendments::{OriginalSubmission, rejudging_copy_id};
 use judging::events::Event;
@@ -304,7 +304,7 @@ impl Service {
 }
 
 fn count_held(Reader { store, records }: &Reader) -> Result<usize, Refusal> {
-    let pauses = records.all(&PAUSES.all());
+    let pauses = records.all_with_prefix(&JUDGING_PAUSE_RECORDS.all());
     let mut held = 0;
     // An unreadable pause holds the submissions of its contest, and must not stop all rejudgings.
     if !pauses.is_ok_and(|all| all.iter().all(|(_, pause)| pause.undone.is_some())) {

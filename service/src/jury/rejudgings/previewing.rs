@@ -8,7 +8,10 @@ use judging::audiences::Audience;
 use judging::ids::{ContestId, SubmissionId, UserId};
 use judging::submissions::Submission;
 use judging::verdicts::Verdict;
-use store::{OutputFetch, State, Store, StoreError, SubmissionView as Stored, VerdictSummary};
+use store::{
+    OutputDownloadScope, Store, StoreError, SubmissionState, SubmissionView as Stored,
+    VerdictSummary,
+};
 
 use crate::contests::previews::ContestPreview;
 use crate::jury::views::rejudgings::{
@@ -131,16 +134,16 @@ impl Service {
                 let member = rejudged(&reader.store, &id, submission, &by)?.filter(|_| is_member);
                 let member = member.ok_or(Refusal::NoSubmission)?;
                 let measured = as_measured(&member.after);
-                let both = reader.store.summary_of(&measured)?;
+                let both = reader.store.verdict_summary_of(&measured)?;
                 let waits = || Refusal::Conflict("it has not been judged again yet".to_owned());
                 let (summary, report) = both
                     .zip(
                         reader
                             .store
-                            .report_with_outputs(&measured, OutputFetch::WithoutEvidence)?,
+                            .report_with_outputs(&measured, OutputDownloadScope::WithoutEvidence)?,
                     )
                     .ok_or_else(waits)?;
-                let state = State::Judged(summary);
+                let state = SubmissionState::Judged(summary);
                 Ok((
                     Stored {
                         state,
@@ -208,7 +211,7 @@ fn rejudged(
     let Some(found) = store.submission_view(submission)? else {
         return Ok(None);
     };
-    if matches!(&found.state, State::Judged(it) if it.cancelled.is_some()) {
+    if matches!(&found.state, SubmissionState::Judged(it) if it.cancelled.is_some()) {
         return Ok(None);
     }
     // A rejudging that was applied is compared with the generation before it.
@@ -225,7 +228,7 @@ fn rejudged(
     };
     known.push(amendment.clone());
     let after = CurrentJudgement::of(submission, &known);
-    let summary = |it| store.summary_of(&as_measured(it));
+    let summary = |it| store.verdict_summary_of(&as_measured(it));
     let fate = match summary(&before)?.zip(summary(&after)?) {
         None => Fate::Waiting,
         Some((
@@ -238,7 +241,7 @@ fn rejudged(
         )) => Fate::Failed {
             message,
             staff_message: store
-                .report_with_outputs(&after, OutputFetch::Nothing)?
+                .report_with_outputs(&after, OutputDownloadScope::Nothing)?
                 .and_then(|it| it.staff_message),
         },
         Some((before, after)) => Fate::Judged {

@@ -11,7 +11,7 @@ use judging::ids::{ContentHash, ContestId, ProblemId, SubmissionId, TeamId, Time
 use judging::records::Aggregate;
 use judging::times::parse_time;
 use judging::verdicts::Verdict;
-use store::{Filter, State, SubmissionView as Stored};
+use store::{SubmissionFilter, SubmissionState, SubmissionView as Stored};
 use uuid::Uuid;
 
 use super::stored::{MEMBER_LISTS, Members, OPEN_MARKS, REJUDGINGS, RejudgingHead};
@@ -37,7 +37,7 @@ const PAGE: usize = 200;
 
 /// A selection that has been checked.
 pub(super) struct Criteria {
-    pub(super) filter: Filter,
+    pub(super) filter: SubmissionFilter,
     named: Option<BTreeSet<SubmissionId>>,
     pub(super) verdicts: Option<Vec<Verdict>>,
     judgehost: Option<String>,
@@ -222,13 +222,17 @@ impl Service {
     }
 
     /// Resolves the names in a selection. An unknown one is an error, because it is likely a typo.
-    fn filter_of(&self, caller: &Caller, asked: &RejudgingSelection) -> Result<Filter, Refusal> {
-        let mut filter = Filter {
+    fn filter_of(
+        &self,
+        caller: &Caller,
+        asked: &RejudgingSelection,
+    ) -> Result<SubmissionFilter, Refusal> {
+        let mut filter = SubmissionFilter {
             contest: asked.contest.as_deref().map(ContestId::from),
             team: asked.team.as_deref().map(TeamId::from),
             standalone_runs: Some(false),
             samples_only: Some(false),
-            ..Filter::default()
+            ..SubmissionFilter::default()
         };
         let contest = filter.contest.as_ref();
         let contest = contest
@@ -303,7 +307,7 @@ impl Service {
         let deletions = self.deletions().await?;
         loop {
             let filter = criteria.filter.clone();
-            let page = self.blocking(move |store| store.list(&filter, before, PAGE));
+            let page = self.blocking(move |store| store.list_submissions(&filter, before, PAGE));
             let page = page.await?;
             for found in &page.items {
                 let head = &found.submission;
@@ -349,13 +353,15 @@ impl Service {
             (criteria.version.or(in_use), Vec::new())
         });
         let is_due = match &found.state {
-            State::Judged(it) => (it.judgement.generation as usize) < MAX_GENERATIONS,
+            SubmissionState::Judged(it) => (it.judgement.generation as usize) < MAX_GENERATIONS,
             // Its job may have the old version already, unless the job is held.
-            State::Queued | State::Judging { .. } => !self.jury.store.is_problem_paused(head)?,
+            SubmissionState::Queued | SubmissionState::Judging { .. } => {
+                !self.jury.store.is_problem_paused(head)?
+            }
         };
         if version.is_none()
             || !is_due
-            || !self.jury.library.is_for_current_incarnation(head)
+            || !self.jury.library.is_for_current_problem_with_id(head)
             || contest
                 .as_ref()
                 .is_some_and(|it| check_provisional(it).is_err())
@@ -388,9 +394,9 @@ impl Criteria {
         let head = &found.submission;
         let filter = &self.filter;
         let summary = match &found.state {
-            State::Judged(summary) if summary.cancelled.is_some() => return false,
-            State::Judged(summary) => Some(summary),
-            State::Queued | State::Judging { .. } => None,
+            SubmissionState::Judged(summary) if summary.cancelled.is_some() => return false,
+            SubmissionState::Judged(summary) => Some(summary),
+            SubmissionState::Queued | SubmissionState::Judging { .. } => None,
         };
         let has_verdict = |any: &Vec<_>| summary.is_some_and(|it| any.contains(&it.verdict));
         fits(filter.contest.as_ref(), head.contest.as_ref())

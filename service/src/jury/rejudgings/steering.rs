@@ -129,7 +129,7 @@ impl Service {
             let detail = format!("{id}: {} submissions", amendments.len());
             found.head.audit(&mut tx, caller, "apply", &detail);
             if !amendments.is_empty() {
-                tx.amend(amendments);
+                tx.add_amendments(amendments);
             }
             tx.set(
                 &APPLIED_MARKS.key([&id]),

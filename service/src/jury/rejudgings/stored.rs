@@ -135,14 +135,16 @@ impl Reader {
     }
 
     pub(super) fn members(&self, id: &str) -> Result<Vec<Members>, Refusal> {
-        let all = self.records.all(&MEMBER_LISTS.with_prefix([&id]))?;
+        let all = self
+            .records
+            .all_with_prefix(&MEMBER_LISTS.with_prefix([&id]))?;
         Ok(all.into_iter().map(|(_, members)| members).collect())
     }
 
     /// Returns the rejudgings that are marked as open. One may have ended a moment ago.
     pub(super) fn marked_open(&self) -> Result<Vec<(String, RejudgingHead)>, Refusal> {
         let mut open = Vec::new();
-        for (mut key, _) in self.records.all(&OPEN_MARKS.all())? {
+        for (mut key, _) in self.records.all_with_prefix(&OPEN_MARKS.all())? {
             let id = key.split_off(OPEN_MARKS.all().text.len());
             open.extend(self.head(&id)?.map(|head| (id, head)));
         }

@@ -1,7 +1,7 @@
 //! JSON representations of the jury's evidence. `gavel evidence` also parses them.
 
 use judging::diffs::Diff;
-use judging::outputs::{Output, OutputState};
+use judging::outputs::{Output, OutputCompleteness};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -89,7 +89,7 @@ impl From<Output<'_>> for Excerpt {
             text,
             base64,
             bytes: None,
-            truncated: output.kept != OutputState::Whole,
+            truncated: output.kept != OutputCompleteness::Whole,
         }
     }
 }

@@ -9,7 +9,7 @@ use store::{ExportSink, Progress, StoreError};
 
 use super::archive::{FORMAT, MANIFEST, Manifest, ROWS, Writer};
 use super::walking::Walker;
-use super::{BackupError, BackupSource, CHECKSUMMED, SourceStore, check_other_files};
+use super::{BackupError, BackupSource, CHECKSUMMED, SourceStore, check_files_outside_store};
 use crate::access;
 use crate::views::times;
 
@@ -72,7 +72,7 @@ impl BackupSource {
             .map_err(BackupError::Write)?;
         self.add_store(&mut writer, progress)?;
 
-        let mut others = check_other_files(data, progress)?;
+        let mut others = check_files_outside_store(data, progress)?;
         others.damage.extend(self.missing_versions(progress)?);
         let mut walker = Walker::new(&mut writer, data, &self.paths.linked);
         let small = CHECKSUMMED

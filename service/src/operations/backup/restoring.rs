@@ -11,7 +11,7 @@ use std::path::{Path, PathBuf};
 
 use actors::problems::SharedFiles;
 use judging::ids::ContentHash;
-use store::{Loader, Progress, RestoreGuard, artifact_path};
+use store::{DatabaseLoader, Progress, RestoreGuard, artifact_path};
 
 use super::archive::{
     Archive, BUFFER_BYTES, CHECKSUM, MANIFEST, Manifest, NO_STORE, ROWS, refused, size_and_rewind,
@@ -64,7 +64,7 @@ fn unpack(
     let mut file = archive.content;
     let unreadable = BackupError::reading(path);
     let total = size_and_rewind(&mut file).map_err(&unreadable)?;
-    let mut loader = Loader::create(&data.join("store"))?;
+    let mut loader = DatabaseLoader::create(&data.join("store"))?;
     let mut archive = tar::Archive::new(BufReader::with_capacity(BUFFER_BYTES, file));
     let mut has_rows = false;
     let mut copies = Copies::default();
@@ -76,7 +76,7 @@ fn unpack(
             let mut rows = Vec::new();
             let read = entry.by_ref().take(MAX_ROWS_BYTES).read_to_end(&mut rows);
             read.map_err(&unreadable)?;
-            loader.add_exported(&rows)?;
+            loader.add_exported_rows(&rows)?;
             has_rows = true;
             entry.size() <= MAX_ROWS_BYTES
         } else if name == Path::new(MANIFEST) || name == Path::new(CHECKSUM) {

@@ -88,7 +88,7 @@ impl Service {
             .problems
             .imports
             .queue
-            .offer(spec, &package, unable, progress)
+            .offer_to_judgehosts(spec, &package, unable, progress)
             .await;
         let moved = supervision::blocking(move || {
             let tests = tests?;

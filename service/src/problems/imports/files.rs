@@ -6,7 +6,7 @@ use std::sync::Arc;
 use std::{fs, io};
 
 use actors::checksummed;
-use actors::problems::{StagingDir, sync_all};
+use actors::problems::{StagingDir, fsync_tree};
 use cluster::transfer::builds::{BuildQueue, BuildSpec, PACKAGE_DIR};
 use judging::definitions::Visibility;
 use judging::ids::{TenantId, Timestamp, UserId};
@@ -94,7 +94,7 @@ impl ImportJob {
 
     /// Makes the tests durable. Blocks.
     pub(super) fn mark_built(&self) -> io::Result<()> {
-        sync_all(&self.dir)?;
+        fsync_tree(&self.dir)?;
         fs::write(self.dir.join(BUILT), "")?;
         fs::File::open(&self.dir)?.sync_all()
     }
@@ -146,7 +146,7 @@ impl ImportJobs {
             &staged.path().join(DESCRIPTION),
             &serde_json::to_vec(&description)?,
         )?;
-        sync_all(staged.path())?;
+        fsync_tree(staged.path())?;
         fs::create_dir_all(&self.root)?;
         let dir = self.root.join(&description.record.id);
         fs::rename(staged.path(), &dir)?;

@@ -190,7 +190,8 @@ impl ImportRunner {
             .stage_version(&caller, source, VersionPrecondition::Anything)
             .await?;
         let package = Arc::clone(pending.package().ok_or(Refusal::Failed)?);
-        let warning = trial::check(service, self.environment.as_deref(), &package).await;
+        let warning =
+            trial::check_package_is_judgeable(service, self.environment.as_deref(), &package).await;
         let warning = warning.map_err(|why| ProblemError::Package {
             code: why.code,
             message: why.message,

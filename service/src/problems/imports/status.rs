@@ -276,7 +276,7 @@ impl Service {
     /// Like [`Service::job_records`]. Blocks.
     pub(super) fn read_job_records(&self, owner: Option<&str>) -> Result<Vec<JobRecord>, Refusal> {
         let prefix = owner.map_or_else(|| IMPORT_JOBS.all(), |it| IMPORT_JOBS.with_prefix([&it]));
-        let mut all = self.problems.records.all(&prefix)?;
+        let mut all = self.problems.records.all_with_prefix(&prefix)?;
         all.sort_by_cached_key(|(_, record)| Reverse(record.id.clone()));
         all.into_iter()
             .map(|(_, record)| self.with_stop_reason(record))
@@ -311,7 +311,7 @@ impl Service {
     fn import_view(&self, caller: &Caller, mut record: JobRecord) -> ImportView {
         let problem = record
             .problem
-            .name_for(caller.tenant.name_or_operator())
+            .name_seen_by_tenant(caller.tenant.name_or_operator())
             .to_owned();
         if let Some(version) = &mut record.result {
             version.id.clone_from(&problem);

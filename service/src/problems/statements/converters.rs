@@ -11,7 +11,7 @@ use std::time::Duration;
 use cluster::rules::presence::Role as MemberRole;
 use judging::ids::{ProblemId, SubmissionId, TenantId, Timestamp};
 use judging::judgements::VerdictReport;
-use judging::outputs::{OutputState, STDERR, STDOUT};
+use judging::outputs::{OutputCompleteness, STDERR, STDOUT};
 use judging::run_spec::{File, Input, Limits, MAX_OUTPUT_BYTES, RunSpec};
 use judging::submissions::{Extras, Priority, Submission};
 use judging::tenants::OPERATOR_TENANT;
@@ -53,7 +53,9 @@ pub(crate) fn is_internal(tenant: &TenantId) -> bool {
 
 /// Returns the name of the tenant that owns a problem.
 pub(super) fn owner_of(problem: &ProblemId) -> &str {
-    problem.split().map_or(OPERATOR_TENANT, |it| it.0)
+    problem
+        .split_tenant_and_name()
+        .map_or(OPERATOR_TENANT, |it| it.0)
 }
 
 impl Service {
@@ -74,7 +76,7 @@ impl Service {
         let mut found = availability
             .pools
             .as_ref()
-            .is_some_and(|it| it.shares_cores());
+            .is_some_and(|it| it.programs_may_share_a_core());
         if let Some(members) = &availability.members {
             members.for_each_member(|member| found |= member.state.shares_cores);
         }
@@ -227,10 +229,12 @@ fn result_of(report: &VerdictReport) -> Option<Result<ConverterOutput, Converter
         Verdict::Tle if run.evidence.cpu < report.time_limit => None,
         Verdict::Tle => failed(format!("it took more than {} s", CPU.as_secs())),
         Verdict::Mle => failed(format!("it needs more than {} MiB", MEMORY_BYTES >> 20)),
-        Verdict::Ac | Verdict::Rte if [output.kept, log.kept].contains(&OutputState::Expired) => {
+        Verdict::Ac | Verdict::Rte
+            if [output.kept, log.kept].contains(&OutputCompleteness::Expired) =>
+        {
             None
         }
-        Verdict::Ac if output.kept == OutputState::Whole => Some(Ok(ConverterOutput {
+        Verdict::Ac if output.kept == OutputCompleteness::Whole => Some(Ok(ConverterOutput {
             output: text(output.content),
             log: text(log.content),
         })),

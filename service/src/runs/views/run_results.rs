@@ -1,7 +1,9 @@
 //! JSON representations of what a run leaves for each input: files and the results of unit tests.
 
 use judging::judgements::RunReport;
-use judging::outputs::{FILE_PREFIX, OVERSIZED_FILE_PREFIX, Output, OutputState, TEST_REPORT};
+use judging::outputs::{
+    FILE_PREFIX, OVERSIZED_FILE_PREFIX, Output, OutputCompleteness, TEST_REPORT,
+};
 use judging::run_spec::{NO_EXPECTED_OUTPUT_MESSAGE, RunSummary};
 use judging::test_reports::{TestCounts, TestReport, TestResult};
 use serde::{Deserialize, Serialize};
@@ -85,7 +87,7 @@ impl InputResult {
             signal: ended.signal,
             cpu_ms: times::millis(run.evidence.cpu),
             wall_ms: times::millis(run.evidence.wall),
-            withheld_ms: run.withheld_wall_time().map(times::millis),
+            withheld_ms: run.wall_time_lost_to_host().map(times::millis),
             memory_bytes: run.evidence.memory_bytes,
             outputs: run.into(),
             artifacts: run.into(),
@@ -120,7 +122,9 @@ impl From<&RunReport> for RunArtifacts {
 
 fn returned_file((name, output): (&str, Output<'_>)) -> Option<ReturnedFile> {
     let (name, omitted) = match name.strip_prefix(FILE_PREFIX) {
-        Some(name) if output.kept == OutputState::Expired => (name, Some(FileOmission::Expired)),
+        Some(name) if output.kept == OutputCompleteness::Expired => {
+            (name, Some(FileOmission::Expired))
+        }
         Some(name) => (name, None),
         None => (
             name.strip_prefix(OVERSIZED_FILE_PREFIX)?,

@@ -3,7 +3,7 @@
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use judging::judgements::RunReport;
-use judging::outputs::{OutputState, STDERR, STDOUT, TEST_REPORT};
+use judging::outputs::{OutputCompleteness, STDERR, STDOUT, TEST_REPORT};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -130,12 +130,12 @@ impl From<&RunReport> for Outputs {
             ((stdout, stdout_base64), stdout_truncated),
             ((stderr, stderr_base64), stderr_truncated),
         ] = both.map(|output| {
-            let output = output.filter(|it| it.kept != OutputState::Expired);
+            let output = output.filter(|it| it.kept != OutputCompleteness::Expired);
             output
                 .map(|it| {
                     (
                         text_or_base64(it.content),
-                        Some(it.kept == OutputState::Cut),
+                        Some(it.kept == OutputCompleteness::Cut),
                     )
                 })
                 .unwrap_or_default()
@@ -144,7 +144,7 @@ impl From<&RunReport> for Outputs {
             .iter()
             .flatten()
             .chain(&run.output(TEST_REPORT))
-            .any(|it| it.kept == OutputState::Expired)
+            .any(|it| it.kept == OutputCompleteness::Expired)
             .then_some(true);
         Self {
             stdout,
@@ -176,7 +176,7 @@ impl From<&RunState> for SnippetView {
             cpu_ms: run.map(|run| times::millis(run.evidence.cpu)),
             wall_ms: run.map(|run| times::millis(run.evidence.wall)),
             withheld_ms: run
-                .and_then(|run| run.withheld_wall_time())
+                .and_then(|run| run.wall_time_lost_to_host())
                 .map(times::millis),
             memory_bytes: run.map(|run| run.evidence.memory_bytes),
             memory_limit_bytes: run.and(report).map(|it| it.memory_limit_bytes),

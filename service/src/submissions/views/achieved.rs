@@ -11,7 +11,9 @@ pub(crate) fn of_report(
     head: &Submission,
     report: &VerdictReport,
 ) -> SolveStatus {
-    let basis = report.scoring_basis().filter(|_| !head.is_standalone_run());
+    let basis = report
+        .scoring_scheme_key()
+        .filter(|_| !head.is_standalone_run());
     library
         .score_scale(&head.problem, basis)
         .solve_status(head, report.verdict, report.score)

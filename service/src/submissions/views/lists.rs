@@ -7,7 +7,7 @@ use judging::grading::SolveStatus;
 use judging::metadata::Metadata;
 use judging::submissions::Submission;
 use serde::Serialize;
-use store::{State, Store, StoreError};
+use store::{Store, StoreError, SubmissionState};
 use utoipa::ToSchema;
 
 use super::achieved;
@@ -130,7 +130,8 @@ pub(crate) fn line_for(
     }: Visibility,
     view: store::SubmissionView,
 ) -> Result<AudienceView<SubmissionLine>, StoreError> {
-    let (State::Judged(summary), true) = (&view.state, audience >= Audience::Staff) else {
+    let (SubmissionState::Judged(summary), true) = (&view.state, audience >= Audience::Staff)
+    else {
         return Ok(AudienceView::by(audience, line(library, view, feedback)));
     };
     let mut strip = vec!["-"; (summary.testcase_count as usize).min(STRIP_LENGTH)];
@@ -154,8 +155,10 @@ fn line(
     feedback: Feedback,
 ) -> SubmissionLine {
     let achieved = match &view.state {
-        State::Judged(summary) => achieved::of_summary(library, &view.submission, summary),
-        State::Queued | State::Judging { .. } => SolveStatus::default(),
+        SubmissionState::Judged(summary) => {
+            achieved::of_summary(library, &view.submission, summary)
+        }
+        SubmissionState::Queued | SubmissionState::Judging { .. } => SolveStatus::default(),
     };
     let Submission {
         id,
@@ -170,19 +173,23 @@ fn line(
         ..
     } = view.submission;
     let summary = match &view.state {
-        State::Judged(summary) => Some(summary),
-        State::Queued | State::Judging { .. } => None,
+        SubmissionState::Judged(summary) => Some(summary),
+        SubmissionState::Queued | SubmissionState::Judging { .. } => None,
     };
     let measured = summary.filter(|_| feedback == Feedback::Full);
     SubmissionLine {
         id: id.to_string(),
         status: match view.state {
-            State::Queued => Status::Queued,
-            State::Judging { .. } => Status::Judging,
-            State::Judged(_) => Status::Done,
+            SubmissionState::Queued => Status::Queued,
+            SubmissionState::Judging { .. } => Status::Judging,
+            SubmissionState::Judged(_) => Status::Done,
         },
-        problem: problem.name_for(tenant.name_or_operator()).to_owned(),
-        problem_owner: problem.split().map(|(owner, _)| owner.to_owned()),
+        problem: problem
+            .name_seen_by_tenant(tenant.name_or_operator())
+            .to_owned(),
+        problem_owner: problem
+            .split_tenant_and_name()
+            .map(|(owner, _)| owner.to_owned()),
         language: language.0,
         contest: contest.map(|id| id.0),
         team: team.map(|id| id.0),

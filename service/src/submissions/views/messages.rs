@@ -19,7 +19,7 @@ const MAX_OUTPUT_BYTES: usize = 1 << 20;
 const MAX_MESSAGE_BYTES: usize = 14 << 20;
 
 /// Describes a finished submission or run, without anything that only staff may see.
-pub fn outcome(
+pub fn build_result_payload(
     library: &ProblemLibrary,
     found: Stored,
     report: VerdictReport,

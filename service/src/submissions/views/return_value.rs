@@ -1,7 +1,7 @@
 //! The value that a submitted function returned for a sample testcase.
 
 use judging::judgements::RunReport;
-use judging::outputs::{OutputState, RETURN_VALUE};
+use judging::outputs::{OutputCompleteness, RETURN_VALUE};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -20,10 +20,10 @@ pub(crate) struct ReturnValue {
 impl From<&RunReport> for ReturnValue {
     fn from(run: &RunReport) -> Self {
         let value = run.output(RETURN_VALUE);
-        let value = value.filter(|it| it.kept != OutputState::Expired);
+        let value = value.filter(|it| it.kept != OutputCompleteness::Expired);
         Self {
             return_value: value.map(|it| String::from_utf8_lossy(it.content).into_owned()),
-            return_value_truncated: value.map(|it| it.kept == OutputState::Cut),
+            return_value_truncated: value.map(|it| it.kept == OutputCompleteness::Cut),
         }
     }
 }

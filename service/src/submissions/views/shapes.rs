@@ -311,7 +311,7 @@ impl SubmissionView {
             problem: submission.problem_name().to_owned(),
             problem_owner: submission
                 .problem
-                .split()
+                .split_tenant_and_name()
                 .map(|(owner, _)| owner.to_owned()),
             language: submission.language.to_string(),
             entry_point: submission.entry_point.clone(),
@@ -389,16 +389,16 @@ impl From<&RunReport> for RunView {
             ordinal: report.ordinal,
             testcase: report.testcase.clone(),
             verdict: report.verdict.to_string(),
-            partial: report.is_partial(),
+            partial: report.is_partially_correct(),
             cpu_ms: times::millis(report.evidence.cpu),
             wall_ms: times::millis(report.evidence.wall),
-            withheld_ms: report.withheld_wall_time().map(times::millis),
+            withheld_ms: report.wall_time_lost_to_host().map(times::millis),
             memory_bytes: report.evidence.memory_bytes,
             message: report.message.clone(),
             score: report.score,
             judge_message: report.judge_message.clone(),
             evidence: EvidenceView::from(&report.evidence),
-            first_measurement: report.first_measurement().map(|first| MeasurementView {
+            first_measurement: report.evidence_before_rerun().map(|first| MeasurementView {
                 cpu_ms: times::millis(first.cpu),
                 wall_ms: times::millis(first.wall),
             }),

@@ -4,8 +4,8 @@ use std::collections::HashMap;
 
 use contests::Feedback;
 use contests::scoreboards::Outcome;
-use judging::definitions::readable_directory;
-use judging::grading::{PartScore, PointLossReason, ScoringScheme};
+use judging::definitions::directory_display_name;
+use judging::grading::{GroupOrSubtaskScore, PointLossReason, ScoringScheme};
 use judging::judgements::VerdictReport;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -42,9 +42,9 @@ impl SubmissionView {
             |it| counted(it, scheme),
         );
         let losses = scheme.point_loss_reasons(&subtasks, &report.runs);
-        let view = |(part, number): (&PartScore, usize)| SubtaskView {
+        let view = |(part, number): (&GroupOrSubtaskScore, usize)| SubtaskView {
             name: match part.path.split_once('/') {
-                Some((_, name)) if feedback == Feedback::Full => readable_directory(name),
+                Some((_, name)) if feedback == Feedback::Full => directory_display_name(name),
                 _ => number.to_string(),
             },
             score: part.score.unwrap_or(0.0),
@@ -57,7 +57,7 @@ impl SubmissionView {
 }
 
 /// Returns the subtasks that an override keeps or names.
-fn counted(outcome: &Outcome, scheme: &ScoringScheme) -> Vec<PartScore> {
+fn counted(outcome: &Outcome, scheme: &ScoringScheme) -> Vec<GroupOrSubtaskScore> {
     let is_comparable = outcome.scheme == Some(scheme.fingerprint());
     let scores: HashMap<_, _> = outcome.counted_subtasks().iter().cloned().collect();
     let parts = scheme
@@ -66,7 +66,7 @@ fn counted(outcome: &Outcome, scheme: &ScoringScheme) -> Vec<PartScore> {
         .filter(|_| is_comparable);
     parts
         .filter_map(|it| {
-            Some(PartScore {
+            Some(GroupOrSubtaskScore {
                 score: Some(*scores.get(&it.path)?),
                 ..it
             })

@@ -1,7 +1,7 @@
 //! Encodes the frames about contests. Each is authorised again, because an edit can make a contest
 //! private or delete it.
 
-use actors::scoreboard::{Table, View};
+use actors::scoreboard::{ScoreboardTable, View};
 use actors::sessions::{ContestNotice, Frame, Topic};
 use bytestring::ByteString;
 use judging::ids::ContestId;
@@ -13,7 +13,11 @@ use crate::contests::views::ContestChanged;
 use crate::submissions::views::feed;
 
 impl Subscriptions {
-    pub(super) fn board_messages(&mut self, frame: &Frame, table: &Table) -> Vec<ByteString> {
+    pub(super) fn board_messages(
+        &mut self,
+        frame: &Frame,
+        table: &ScoreboardTable,
+    ) -> Vec<ByteString> {
         let id = &table.contest.id;
         match self.service.board_for(&self.caller, id, table.view) {
             Ok(_) => {}

@@ -10,8 +10,8 @@ use judging::audiences::Audience;
 use judging::events::{Event, Sequenced};
 use judging::grading::SolveStatus;
 use judging::ids::SubmissionId;
-use judging::outputs::OutputState;
-use store::{OutputFetch, SubmissionView as Stored, block_start, progress_number};
+use judging::outputs::OutputCompleteness;
+use store::{OutputDownloadScope, SubmissionView as Stored, block_start, progress_number};
 
 use super::Subscriptions;
 use crate::access::rights::Visibility;
@@ -85,7 +85,7 @@ impl Subscriptions {
         let at = one.at;
         let judgement = report.judgement;
         let mut outputs = report.runs.iter().flat_map(|run| run.outputs());
-        outputs.find(|(_, output)| output.kept == OutputState::Expired)?;
+        outputs.find(|(_, output)| output.kept == OutputCompleteness::Expired)?;
         let (found, _) = self.service.find(&self.caller, judgement.submission).ok()?;
         if !found.submission.is_standalone_run() {
             return None;
@@ -115,14 +115,14 @@ impl Subscriptions {
         }
         let seq = followed.number(one)?;
         let audience = visibility.audience;
-        frame.encoded(audience, |_| {
+        frame.encoded_for_audience(audience, |_| {
             let library = &service.submissions.library;
             if let Event::Amended(amendment) = &one.event {
                 let store = &service.submissions.store;
                 let amended = store.amendment_effect(amendment).ok()??;
                 let judgement = amended.summary.judgement;
                 let report = store
-                    .judgement_with_outputs(judgement, OutputFetch::Nothing)
+                    .judgement_with_outputs(judgement, OutputDownloadScope::Nothing)
                     .ok()??;
                 let achieved = achieved::of_report(library, head, &report);
                 let message = visibility.feedback.redact_report(report).message;
@@ -159,7 +159,7 @@ impl Subscriptions {
     pub(super) fn change_message(&self, frame: &Frame, found: &Stored) -> Option<ByteString> {
         let visibility = self.service.visibility(&self.caller, &found.submission)?;
         let audience = Some(visibility.audience).filter(|it| *it != Audience::Public)?;
-        frame.encoded(audience, |frame| {
+        frame.encoded_for_audience(audience, |frame| {
             let parts = &self.service.submissions;
             let mut found = found.clone();
             // The whole team shares this message.

@@ -10,7 +10,7 @@ use sandboxes::languages::Catalogue;
 use sandboxes::microvm::MicroVmBackend;
 use sandboxes::native::{NativeBackend, NativeConfig};
 use sandboxes::restricted::{RestrictedBackend, RestrictedConfig};
-use sandboxes::root::{Account, HostFs, RootPlan};
+use sandboxes::root::{HostFs, PasswdEntry, RootPlan};
 use sandboxes::sandbox::{Backend, Slot};
 use sandboxes::trusted::{TrustedBackend, TrustedConfig};
 
@@ -64,7 +64,7 @@ fn first_uid() -> u32 {
 
 fn native(catalogue: &Catalogue) -> Result<Built> {
     let host = HostFs::local();
-    let account = |index: &u32| Account {
+    let account = |index: &u32| PasswdEntry {
         name: format!("program{index}"),
         id: first_uid() + index,
     };

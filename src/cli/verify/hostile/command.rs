@@ -5,7 +5,9 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use anyhow::{Context, bail};
-use sandboxes::hostile::{Attack, AttackCategory, CATEGORIES, InterferenceTest, Suite, attacks};
+use sandboxes::hostile::{
+    Attack, AttackCategory, CATEGORIES, InterferenceTest, Suite, load_attacks,
+};
 use sandboxes::languages::Catalogue;
 
 use super::backends::{BACKENDS, ReadyBackend, set_up};
@@ -45,7 +47,7 @@ pub(in crate::cli::verify) fn run(options: &AttackOptions<'_>) -> anyhow::Result
     let directory = options
         .directory
         .map_or_else(|| PathBuf::from(PROGRAMS), Path::to_owned);
-    let mut attacks = attacks(&directory, &catalogue)
+    let mut attacks = load_attacks(&directory, &catalogue)
         .with_context(|| format!("failed to read the programs of {}", directory.display()))?;
     if !options.programs.is_empty() {
         attacks.retain(|attack| {
@@ -58,7 +60,7 @@ pub(in crate::cli::verify) fn run(options: &AttackOptions<'_>) -> anyhow::Result
     if options.as_runs {
         attacks = attacks
             .into_iter()
-            .filter_map(Attack::for_run_policy)
+            .filter_map(Attack::under_runs_policy)
             .collect();
     }
     if attacks.is_empty() {
@@ -126,7 +128,7 @@ fn choose<'a>(suite: &Suite, attacks: &'a [Attack], brief: bool) -> Vec<&'a Atta
     let of_row = |row: &AttackCategory| {
         let programs = || attacks.iter().filter(move |attack| attack.row == row.name);
         programs()
-            .find(|attack| suite.applies(attack))
+            .find(|attack| suite.can_run_attack(attack))
             .or_else(|| programs().next())
     };
     CATEGORIES.iter().filter_map(of_row).collect()

@@ -7,7 +7,7 @@ use std::fs::{self, File};
 use std::path::{Path, PathBuf};
 
 use crate::database::checkpoint::Checkpoint;
-use crate::{Loader, StoreError};
+use crate::{DatabaseLoader, StoreError};
 
 /// The new database, once it has every commit.
 const COMPLETE: &str = "store.compacted";
@@ -54,8 +54,8 @@ pub(super) fn clean_up(data: &Path) -> Result<(), StoreError> {
     if exists(&data.join(COMPLETE))? {
         return Ok(());
     }
-    Loader::discard(&building(data))?;
-    Loader::discard(&data.join(REPLACED))
+    DatabaseLoader::discard(&building(data))?;
+    DatabaseLoader::discard(&data.join(REPLACED))
 }
 
 /// Completes or undoes a compaction that a crash has interrupted.

@@ -8,9 +8,9 @@ use judging::verdicts::Verdict;
 
 use super::*;
 use crate::event_log::EventLog;
-use crate::samples::{accepted, id, judged, submission};
+use crate::samples::{judged_event, nth_submission_id, submission, submission_accepted_event};
 use crate::tests::{open, temporary};
-use crate::{Filter, StoppedStore};
+use crate::{StoppedStore, SubmissionFilter};
 
 struct OnProgress<F>(F);
 
@@ -41,12 +41,12 @@ async fn space_is_returned_and_concurrent_commits_are_kept() {
         noise.fill(&mut one.files[0].content);
         [
             Event::SubmissionAccepted(Box::new(one)),
-            judged(n, Verdict::Ac),
+            judged_event(n, Verdict::Ac),
         ]
     };
     for first in (0..2000).step_by(100) {
         store
-            .log()
+            .event_log()
             .append((first..first + 100).flat_map(large).collect())
             .await
             .unwrap();
@@ -59,7 +59,10 @@ async fn space_is_returned_and_concurrent_commits_are_kept() {
             while !compaction.is_finished() && count < 2400 {
                 append(
                     &store,
-                    vec![accepted(count), judged(count - 1, Verdict::Wa)],
+                    vec![
+                        submission_accepted_event(count),
+                        judged_event(count - 1, Verdict::Wa),
+                    ],
                 );
                 count += 1;
             }
@@ -75,10 +78,10 @@ async fn space_is_returned_and_concurrent_commits_are_kept() {
     let report = StoppedStore::lock(dir.path()).unwrap().check(&()).unwrap();
     assert_eq!(report.damage, [""; 0]);
     let listed = open(dir.path())
-        .list(&Filter::default(), None, usize::MAX)
+        .list_submissions(&SubmissionFilter::default(), None, usize::MAX)
         .unwrap();
     let listed = listed.items.iter().map(|view| view.submission.id);
-    assert!(listed.eq((1950..count).rev().map(id)));
+    assert!(listed.eq((1950..count).rev().map(nth_submission_id)));
 }
 
 #[test]
@@ -118,13 +121,13 @@ fn a_compaction_waits_for_an_export_and_refuses_a_second_one() {
     let progress = OnProgress(|_: &str| {
         assert!(matches!(store.compact(&()), Err(StoreError::Compaction(_))));
         reports.set(reports.get() + 1);
-        append(&store, vec![accepted(reports.get())]);
+        append(&store, vec![submission_accepted_event(reports.get())]);
         if reports.get() == 4 {
             export.set(None);
         }
     });
     store.compact(&progress).unwrap();
-    assert!((1..=4).all(|n| store.has_submission(id(n)).unwrap()));
+    assert!((1..=4).all(|n| store.has_submission(nth_submission_id(n)).unwrap()));
 }
 
 #[test]

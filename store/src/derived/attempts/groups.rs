@@ -8,7 +8,7 @@ use judging::submissions::Submission;
 use judging::verdicts::Verdict;
 
 use crate::retention::tally::shortened;
-use crate::{CurrentResult, Tally};
+use crate::{AttemptTally, CurrentResult};
 
 /// The most bytes that a group takes, without its texts.
 const FIXED_BYTES: usize = 117;
@@ -89,7 +89,7 @@ impl AttemptGroup {
     /// Returns the group of one submission, or `None` if it is no attempt: a run, a test on the
     /// samples, or a submission or copy of the jury.
     #[must_use]
-    pub fn of(submission: &Submission, result: Option<CurrentResult>) -> Option<Self> {
+    pub fn from_submission(submission: &Submission, result: Option<CurrentResult>) -> Option<Self> {
         let team = submission.team.as_ref().map(ToString::to_string);
         let is_attempt = !submission.is_standalone_run()
             && !submission.extras.samples_only
@@ -122,14 +122,14 @@ impl AttemptGroup {
 
     /// Returns their tally, as if none had succeeded.
     #[must_use]
-    pub fn unsolved_tally(&self) -> Tally {
-        Tally {
+    pub fn unsolved_tally(&self) -> AttemptTally {
+        AttemptTally {
             problem: self.problem.clone(),
             contest: self.contest.clone(),
             attempts: self.count,
             last_at: self.received.last,
             newest: vec![(self.received.last, self.id)],
-            ..Tally::default()
+            ..AttemptTally::default()
         }
     }
 

@@ -1,6 +1,6 @@
 //! Commits in real stores.
 
-use judging::records::commits::{Condition, REVISIONS};
+use judging::records::commits::{AGGREGATE_REVISION_RECORDS, Condition};
 use judging::records::{CONTEST, RecordSet, RecordType};
 use uuid::Uuid;
 
@@ -16,7 +16,9 @@ fn commit(number: u64, name: &str, after: Option<u64>) -> Commit {
     let id = |number: u64| CommitId(Uuid::from_u128(number.into()));
     let aggregate = Aggregate::contest(name);
     let writes = [
-        REVISIONS.key([&aggregate]).to_write(&id(number)),
+        AGGREGATE_REVISION_RECORDS
+            .key([&aggregate])
+            .to_write(&id(number)),
         NUMBERS.key([&name]).to_write(&number),
         NUMBERS.key([&number]).to_write(&number),
     ];
@@ -33,7 +35,7 @@ fn commit(number: u64, name: &str, after: Option<u64>) -> Commit {
             revision: after.map(id),
             changes: true,
         }],
-        writes: writes.map(RecordSet::committed).into(),
+        writes: writes.map(RecordSet::marked_as_committed).into(),
         amendments: Vec::new(),
         restored: false,
     }
@@ -55,7 +57,10 @@ async fn read(store: &Store, first: u64, commits: &[Commit]) -> Vec<bool> {
             restored: false,
             key_free_at: None,
         });
-    let folded = store.replicate(entries.collect()).await.unwrap();
+    let folded = store
+        .apply_replicated_entries(entries.collect())
+        .await
+        .unwrap();
     folded.iter().map(|result| result.applied).collect()
 }
 
@@ -67,7 +72,10 @@ async fn a_commit_fails_whole_if_an_aggregate_has_changed() {
     let mut writer = here.begin([cup()]).await.unwrap();
     let mut reader = here.begin([]).await.unwrap();
     reader.add_read_dependency(cup()).unwrap();
-    let mut unrelated = here.begin([Aggregate::site()]).await.unwrap();
+    let mut unrelated = here
+        .begin([Aggregate::shared_by_all_tenants()])
+        .await
+        .unwrap();
     let mut winner = there.begin([cup()]).await.unwrap();
     for (number, it) in (0..).zip([&mut writer, &mut reader, &mut unrelated, &mut winner]) {
         it.delete(&NUMBERS.key([&number]));
@@ -79,7 +87,7 @@ async fn a_commit_fails_whole_if_an_aggregate_has_changed() {
         assert!(matches!(loser.commit().await, Err(RecordError::Conflict)));
     }
     assert_eq!(
-        here.all(&NUMBERS.all()).unwrap(),
+        here.all_with_prefix(&NUMBERS.all()).unwrap(),
         [("2".into(), 2), ("3".into(), 3)]
     );
 }
@@ -91,7 +99,7 @@ async fn a_reader_never_sees_a_part_of_a_commit() {
     let reading = records.clone();
     let reader = std::thread::spawn(move || {
         loop {
-            let all = reading.all(&NUMBERS.all()).unwrap();
+            let all = reading.all_with_prefix(&NUMBERS.all()).unwrap();
             assert!(
                 all.iter()
                     .all(|entry| entry.1 == all[0].1 && all.len() == 500)
@@ -102,7 +110,10 @@ async fn a_reader_never_sees_a_part_of_a_commit() {
         }
     });
     for round in 0..=20 {
-        let mut transaction = records.begin([Aggregate::site()]).await.unwrap();
+        let mut transaction = records
+            .begin([Aggregate::shared_by_all_tenants()])
+            .await
+            .unwrap();
         transaction.write_all((0..500).map(|key| NUMBERS.key([&key]).to_write(&round)));
         transaction.commit().await.unwrap();
     }
@@ -139,16 +150,16 @@ async fn standalone_replica_keeps_all_commits_in_order_beyond_the_ring_capacity(
     let (_dir, store) = temporary();
     let log = Vec::from_iter((0..1100).map(|number| commit(number, "a", number.checked_sub(1))));
     read(&store, 0, &log[..2]).await;
-    store.leave_history().await.unwrap();
+    store.mark_diverged_from_history().await.unwrap();
     let alone = log[2..1098].iter().cloned();
     let applied = Vec::from_iter(alone.map(|commit| store.apply_commit(commit)));
     futures_util::future::try_join_all(applied).await.unwrap();
     read(&store, 2, &log[1098..]).await;
 
-    let kept = store.kept_commits().unwrap().into_iter();
-    let kept = Vec::from_iter(kept.map(|(id, _)| store.kept_commit(id).unwrap().unwrap()));
+    let kept = store.retained_commits().unwrap().into_iter();
+    let kept = Vec::from_iter(kept.map(|(id, _)| store.retained_commit(id).unwrap().unwrap()));
     assert!(kept == log);
     let everything = Removal::Commits(Timestamp(i64::MAX));
     store.expire(vec![everything]).await;
-    assert_eq!(store.kept_commits().unwrap(), []);
+    assert_eq!(store.retained_commits().unwrap(), []);
 }

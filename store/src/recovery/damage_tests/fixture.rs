@@ -18,7 +18,7 @@ use supervision::{Faults, Supervision};
 
 use crate::database::{Database, replay_limit};
 use crate::event_log::EventLog;
-use crate::samples::{id, judged, report, started};
+use crate::samples::{judged_event, judging_started_event, nth_submission_id, report};
 use crate::{Store, StoreConfig, StoreError, samples};
 
 pub(super) const SUBMISSIONS: u64 = 240;
@@ -58,7 +58,7 @@ impl Fixture {
         let frozen = store.shared.database.write();
         copy(&data, &dir.path().join("killed"));
         drop(frozen);
-        let events = store.log().read(0, 100_000).unwrap();
+        let events = store.event_log().read(0, 100_000).unwrap();
         store.close();
         Self {
             dir,
@@ -94,9 +94,9 @@ impl Fixture {
         let mut is_complete = store.record(KEY, "valid")? == Some(key("valid", "{}", 1));
         is_complete &= store.record(KEY, "revoked")? == Some(key("revoked", "", 2));
         for n in 0..SUBMISSIONS {
-            is_complete &= store.submission(id(n))? == Some(submission(n));
+            is_complete &= store.submission(nth_submission_id(n))? == Some(submission(n));
             let verdict = (n != WAITING).then(|| report(n, Verdict::Wa));
-            is_complete &= store.latest_judgement(id(n))? == verdict;
+            is_complete &= store.latest_judgement(nth_submission_id(n))? == verdict;
         }
         Ok(is_complete && store.pending_judgements()?.len() == 1)
     }
@@ -130,12 +130,13 @@ pub(super) fn submission(n: u64) -> Submission {
 pub(super) async fn append(store: &Store, numbers: Range<u64>) {
     for group in Vec::from_iter(numbers).chunks(5) {
         let accepted = |n: &u64| Event::SubmissionAccepted(Box::new(submission(*n)));
-        let log = store.log();
+        let log = store.event_log();
         log.append(group.iter().map(accepted).collect())
             .await
             .unwrap();
         let ended = group.iter().filter(|n| **n != WAITING);
-        let ended = ended.flat_map(|n| [started(*n, 1), judged(*n, Verdict::Wa)]);
+        let ended =
+            ended.flat_map(|n| [judging_started_event(*n, 1), judged_event(*n, Verdict::Wa)]);
         log.append(ended.collect()).await.unwrap();
     }
 }

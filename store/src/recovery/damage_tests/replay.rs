@@ -17,7 +17,7 @@ use crate::database::inspection::Inspection;
 use crate::database::replay_limit::advance;
 use crate::database::sled_files::{Log, SEGMENT_BYTES, advance_snapshot, snapshot_position};
 use crate::database::tables::{Table, Writes};
-use crate::samples::id;
+use crate::samples::nth_submission_id;
 use crate::{Store, StoreConfig, StoreError};
 
 /// A database in `store` below a directory, and the rows that it must have.
@@ -220,7 +220,7 @@ async fn a_running_store_keeps_the_log_after_its_snapshot_short() {
     store.close();
     let store = open(dir.path());
     for number in 0..600 {
-        let found = store.submission(id(number)).unwrap();
+        let found = store.submission(nth_submission_id(number)).unwrap();
         assert!(found == Some(submission(number)), "{number}");
     }
 }

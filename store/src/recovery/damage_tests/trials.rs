@@ -9,8 +9,8 @@ use judging::verdicts::Verdict;
 
 use super::fixture::{Fixture, Random, SUBMISSIONS, WAITING, listing, open, submission, try_open};
 use crate::event_log::EventLog;
-use crate::samples::{id, report};
-use crate::{Filter, Losses, StoppedStore, StoreError};
+use crate::samples::{nth_submission_id, report};
+use crate::{Losses, StoppedStore, StoreError, SubmissionFilter};
 
 /// The starts of the paths of each kind of file. Most trials hit sled's log.
 const KINDS: [&str; 10] = [
@@ -75,7 +75,7 @@ fn starts_complete(fixture: &Fixture, data: &Path, context: &str) -> bool {
         store => store.unwrap_or_else(|error| panic!("{context}: {error}")),
     };
     let is_complete = fixture.is_complete(&store);
-    let events = store.log().read(0, 100_000);
+    let events = store.event_log().read(0, 100_000);
     store.close();
     assert!(!matches!(is_complete, Ok(false)), "{context}: silent loss");
     let is_readable = is_complete.is_ok() && events.is_ok();
@@ -102,31 +102,39 @@ fn assert_accounted_for(data: &Path, lost: &Losses, context: &str) {
     let pending = store.pending_judgements().unwrap();
     let mut present = 0;
     for n in 0..SUBMISSIONS {
-        let lacks_file = lost.files.iter().any(|(lost_id, _)| *lost_id == id(n));
-        match store.submission(id(n)) {
+        let lacks_file = lost
+            .files
+            .iter()
+            .any(|(lost_id, _)| *lost_id == nth_submission_id(n));
+        match store.submission(nth_submission_id(n)) {
             Ok(Some(found)) => assert!(found == submission(n), "{context}: {n} was changed"),
             Err(_) => assert!(lacks_file, "{context}: the source of {n} is not listed"),
             Ok(None) => {
-                let is_listed = lost.submissions.contains(&id(n)) || lost.has_unnamed;
+                let is_listed =
+                    lost.submissions.contains(&nth_submission_id(n)) || lost.has_unnamed;
                 assert!(is_listed, "{context}: {n} is not listed");
                 continue;
             }
         }
         present += 1;
-        let waits = pending.iter().any(|job| job.judgement.submission == id(n));
-        match store.latest_judgement(id(n)).unwrap() {
+        let waits = pending
+            .iter()
+            .any(|job| job.judgement.submission == nth_submission_id(n));
+        match store.latest_judgement(nth_submission_id(n)).unwrap() {
             None => assert!(waits, "{context}: {n} is stranded"),
-            Some(found) if lost.runs.contains(&id(n)) => assert_eq!(found.verdict, Verdict::Wa),
+            Some(found) if lost.runs.contains(&nth_submission_id(n)) => {
+                assert_eq!(found.verdict, Verdict::Wa)
+            }
             Some(found) => assert!(found == report(n, Verdict::Wa) && !waits, "{context}: {n}"),
         }
-        let is_listed = lost.verdicts.contains(&id(n)) || lost.has_unnamed;
+        let is_listed = lost.verdicts.contains(&nth_submission_id(n)) || lost.has_unnamed;
         assert!(
             !waits || n == WAITING || is_listed,
             "{context}: the verdict of {n}"
         );
     }
     let listed = store
-        .list(&Filter::default(), None, 1000)
+        .list_submissions(&SubmissionFilter::default(), None, 1000)
         .unwrap()
         .items
         .len();

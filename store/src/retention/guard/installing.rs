@@ -69,14 +69,15 @@ fn infer(store: &Store, periods: Periods, now: Timestamp) -> Result<Accepted, St
     let mut periods = BTreeMap::new();
     let mut after = 0;
     for _ in 0..EXAMINED_CHUNKS {
-        for head in store.heads_after(after)? {
+        for head in store.submission_heads_after(after)? {
             after = head.seq;
             if head.result.is_some()
                 && !head.submission.tenant.is_for_reruns()
                 && head.submission.received_at
                     < policy.cutoff(CleanupTarget::Submissions, &head.submission, earlier)
             {
-                let key = KEYS[CleanupTarget::Submissions.kind_of(&head.submission) as usize];
+                let key = KEYS
+                    [CleanupTarget::Submissions.retention_category_of(&head.submission) as usize];
                 periods.insert(key.to_owned(), Period::Forever);
             }
         }

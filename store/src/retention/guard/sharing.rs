@@ -57,7 +57,7 @@ impl RetentionGuard {
     ///
     /// # Errors
     /// [`RecordError`] when the record cannot be written.
-    pub async fn share_as_leader(
+    pub async fn publish_state_as_leader(
         &self,
         records: &Records,
         gateway: Option<&str>,
@@ -93,7 +93,7 @@ impl RetentionGuard {
     ///
     /// # Errors
     /// [`RecordError`] when the record cannot be written.
-    pub async fn share_as_follower(&self, records: &Records) -> Result<(), RecordError> {
+    pub async fn publish_periods_as_follower(&self, records: &Records) -> Result<(), RecordError> {
         let shared = self.follow(records.store());
         let mut wanted = shared.clone().unwrap_or_else(|| {
             self.hold_reasons();
@@ -116,7 +116,7 @@ impl RetentionGuard {
     ///
     /// # Errors
     /// [`RecordError`] when the record cannot be written.
-    pub async fn share_confirmation(&self, records: &Records) -> Result<(), RecordError> {
+    pub async fn publish_confirmation(&self, records: &Records) -> Result<(), RecordError> {
         let own = {
             let state = self.state.lock();
             let has_record = state.shared.is_some() || records.is_replicated();

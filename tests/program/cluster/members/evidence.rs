@@ -101,7 +101,7 @@ fn testcases_are_selected_on_judgehosts_and_a_slow_one_is_reported() {
     let old =
         json!({"role": "judgehost", "name": "old", "version": "0", "calibration": calibration});
     let wire = fixture.wire();
-    let exchange = fixture.topology.live_exchange();
+    let exchange = fixture.topology.live_progress_exchange();
     within("the gateway reports it", WAIT_TIMEOUT, || {
         let properties = BasicProperties::default().with_type("member.announced.v1".into());
         wire.publish(

@@ -162,6 +162,9 @@ fn the_bucket_stores_each_file_once_and_removes_only_what_deleted_versions_had()
 fn a_cluster_does_not_sweep_a_prefix_that_another_uses() {
     let fixture = Fixture::new();
     let s3 = Seaweed::start();
-    s3.tier().bucket.add_user("site/packages", "other").unwrap();
+    s3.tier()
+        .bucket
+        .register_directory_user("site/packages", "other")
+        .unwrap();
     gateway(&fixture, &s3, "g1").logs("another cluster uses the same objects", WAIT_TIMEOUT);
 }

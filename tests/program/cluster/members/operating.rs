@@ -132,7 +132,7 @@ fn an_older_gateway_returns(fixture: &Fixture, gateway: &Member) {
     let message = json!({"role": "gateway", "name": "old", "version": "0.1.0"}).to_string();
     let kind = BasicProperties::default().with_type("member.announced.v1".into());
     let wire = fixture.wire();
-    let exchange = fixture.topology.live_exchange();
+    let exchange = fixture.topology.live_progress_exchange();
     wire.publish(&exchange, "host.gateway.old", kind, message.as_bytes());
     shows(gateway, "gateway old: it is older than 0.4.0");
     run(gateway, "drain old", 2, "cannot be drained");

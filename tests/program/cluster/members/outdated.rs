@@ -21,7 +21,7 @@ fn an_outdated_member_is_named_in_the_status_and_in_refusals() {
             "reads": judging::records::KINDS,
         });
         wire.publish(
-            &fixture.topology.live_exchange(),
+            &fixture.topology.live_progress_exchange(),
             &format!("host.{role}.old"),
             BasicProperties::default().with_type("member.announced.v1".into()),
             member.to_string().as_bytes(),

@@ -161,7 +161,7 @@ fn a_gateway_that_retention_overtakes_while_it_is_connected_takes_a_snapshot() {
     let first = fixture.gateway("g1");
     let second = fixture.gateway("g2");
     let wire = fixture.wire();
-    let exchange = fixture.topology.repair_exchange();
+    let exchange = fixture.topology.stream_repair_exchange();
     let kind = BasicProperties::default().with_type("record.set.v1".into());
     second.signal(Signal::STOP);
     // The broker sends 1,000 messages in advance. Each step fits into the stream.

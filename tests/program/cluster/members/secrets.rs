@@ -99,7 +99,7 @@ fn secrets_appear_in_no_log_response_or_stored_file() {
     let copies = format!("{}.copies", fixture.topology.prefix());
     wire.declare(&copies, FieldTable::default());
     wire.bind(&copies, &fixture.topology.exchange(), "#");
-    wire.bind(&copies, &fixture.topology.repair_exchange(), "");
+    wire.bind(&copies, &fixture.topology.stream_repair_exchange(), "");
 
     let given = [
         format!("init --password-file {file}"),

@@ -187,7 +187,11 @@ fn reads_in_chunks(fixture: &Fixture) {
     let events = ids
         .iter()
         .map(|id| event.replace(&judged.id, id).into_bytes());
-    wire.flood(&fixture.topology.repair_exchange(), &properties, events);
+    wire.flood(
+        &fixture.topology.stream_repair_exchange(),
+        &properties,
+        events,
+    );
 
     let second = fixture.gateway("g2");
     assert!(

@@ -3,7 +3,7 @@
 use contests::feed_replay::Feed;
 use gavel_service::paging::PageQuery;
 use serde_json::{Value, json};
-use store::Filter;
+use store::SubmissionFilter;
 
 use super::{Olympiad, TEAMS, WHOLE, body, items, play, text};
 
@@ -65,7 +65,12 @@ fn a_submission_after_a_window_is_held_for_the_jury_without_feedback() {
         let service = game.world.service();
         let page = PageQuery::default();
         let own = || {
-            world.must(service.list_submissions(&game.caller(0), Filter::default(), None, &page))["submissions"]
+            world.must(service.list_submissions(
+                &game.caller(0),
+                SubmissionFilter::default(),
+                None,
+                &page,
+            ))["submissions"]
                 .take()
         };
         assert_eq!(own(), json!([]));

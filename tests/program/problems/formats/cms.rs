@@ -33,7 +33,7 @@ fn a_manager_talks_to_two_processes_and_outcomes_are_multiplied() {
 }
 
 #[test]
-fn submitted_outputs_are_held_to_a_threshold() {
+fn output_only_groups_score_only_if_the_checker_cost_is_below_the_threshold() {
     let second = example("cms/answers/attempt/output_001.txt");
     let expected = [("attempt/output_000.txt", "AC", Some(40.0))];
     assert_judged("cms/answers", &[second.to_str().unwrap()], &expected);

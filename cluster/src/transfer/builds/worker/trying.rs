@@ -12,7 +12,7 @@ use futures_util::stream::FuturesUnordered;
 use judging::packages::{self, AllowedDeviations};
 
 use super::BuildWorker;
-use crate::transfer::builds::{TRIAL_TIMEOUT, TrialClaim, TrialReport};
+use crate::transfer::builds::{TrialClaim, TrialReport, UPLOAD_CHECK_TIMEOUT};
 use crate::transfer::wire;
 
 /// How often the received announcements are checked for waiting trials.
@@ -37,7 +37,7 @@ impl BuildWorker {
                     asked.remove(&gateway);
                     if let Some(claim) = claim {
                         let trial = self.try_and_report(gateway, claim);
-                        trials.push(tokio::time::timeout(TRIAL_TIMEOUT, trial));
+                        trials.push(tokio::time::timeout(UPLOAD_CHECK_TIMEOUT, trial));
                     }
                 }
                 Some(_) = trials.next() => {}
@@ -48,7 +48,7 @@ impl BuildWorker {
 
     async fn claim_trial(&self, gateway: String) -> (String, Option<TrialClaim>) {
         let host = &self.env.judgehost;
-        let delay = match self.ask(&gateway, wire::trials_path(), host).await {
+        let delay = match self.ask(&gateway, wire::upload_checks_path(), host).await {
             Ok(Some(claim)) => return (gateway, Some(claim)),
             Ok(None) => POLL_INTERVAL,
             Err(error) => {
@@ -61,13 +61,13 @@ impl BuildWorker {
     }
 
     async fn try_and_report(&self, gateway: String, claim: TrialClaim) {
-        let _building = self.members.begin_build();
+        let _building = self.members.mark_as_building();
         let report = self.try_out(&gateway, &claim).await.unwrap_or_else(|error| {
             tracing::warn!(gateway, problem = %claim.problem, %error, "failed to try an upload");
             let why = "its programs were not checked: a judgehost could not fetch them";
             TrialReport::Incomplete(why.to_owned())
         });
-        let path = wire::trial_report_path(claim.token);
+        let path = wire::upload_check_report_path(claim.token);
         if let Err(error) = self.ask::<bool>(&gateway, path, &report).await {
             tracing::warn!(gateway, %error, "failed to report a trial");
         }

@@ -132,7 +132,8 @@ fn a_verdict_among_5000_teams_gives_one_small_delta_for_each_range() {
     contest.teams.retain(|_| false);
     (0..5000).for_each(|team| put_team(&mut contest, team, team));
     let mut board = Scoreboard::new(Arc::new(contest.clone()));
-    let first = Table::start_epoch(&mut board, View::Public, Phase::Running, 0, Timestamp(0));
+    let first =
+        ScoreboardTable::start_epoch(&mut board, View::Public, Phase::Running, 0, Timestamp(0));
     submit(&mut board, 0, 4997, 0, true);
     let second = first.next_version(&mut board, 0);
     let shared = frame(&second);
@@ -144,10 +145,10 @@ fn a_verdict_among_5000_teams_gives_one_small_delta_for_each_range() {
                 team: Some(team_id(team)),
                 ..RowSelection::default()
             };
-            let options = BoardOptions {
+            let options = ScoreboardSubscriptionOptions {
                 range,
                 compact: true,
-                ..BoardOptions::default()
+                ..ScoreboardSubscriptionOptions::default()
             };
             let mut feed = BoardFeed::new(
                 &options,
