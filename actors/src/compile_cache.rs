@@ -35,7 +35,16 @@ pub enum CompileOutcome {
     /// The compiled program.
     Ready(Artifact, CompileReport),
     /// A compile error.
-    Failed(CompileReport),
+    Failed(FailedCompilation),
+}
+
+/// A compilation that gave no program.
+#[derive(Clone, Debug)]
+pub struct FailedCompilation {
+    /// What the submitter is told.
+    pub report: CompileReport,
+    /// The memory limit, if the compiler has exceeded it.
+    pub exceeded_memory_bytes: Option<u64>,
 }
 
 /// An internal failure during compilation. The sources never cause one.
@@ -73,7 +82,7 @@ const REFUSED: usize = 64;
 
 /// The lock that concurrent requests for one program wait on. After a compile error it holds the
 /// bounds and the report.
-type Flight = tokio::sync::Mutex<Option<(BaseCompileLimits, CompileReport)>>;
+type Flight = tokio::sync::Mutex<Option<(BaseCompileLimits, FailedCompilation)>>;
 
 /// Compilations that ended with a compile error, and their times, oldest first.
 type Refused = VecDeque<(Instant, Arc<Flight>)>;
@@ -128,9 +137,10 @@ impl CompileCache {
         let plan = match toolchain.compile_plan(sources, bounds) {
             Ok(plan) => plan,
             Err(refused) => {
-                return Ok(CompileOutcome::Failed(refused_sources(
-                    &refused.to_string(),
-                )));
+                return Ok(CompileOutcome::Failed(FailedCompilation {
+                    report: refused_sources(&refused.to_string()),
+                    exceeded_memory_bytes: None,
+                }));
             }
         };
         let key = key(&plan, lease.pool().toolchain_origin(), &sources.cache_scope);
@@ -140,8 +150,8 @@ impl CompileCache {
         self.forget_refused();
         let flight = self.flight(&key);
         let mut ended = flight.lock().await;
-        if let Some((_, report)) = ended.as_ref().filter(|(held, _)| held == bounds) {
-            return Ok(CompileOutcome::Failed(report.clone()));
+        if let Some((_, failed)) = ended.as_ref().filter(|(held, _)| held == bounds) {
+            return Ok(CompileOutcome::Failed(failed.clone()));
         }
         let disk = Arc::clone(&self.disk);
         let on_disk = key.clone();
@@ -153,8 +163,8 @@ impl CompileCache {
             None => compile_plainly(&plan, lease).await?,
         };
         let (built, is_refused) = self.conclude(finished, key).await?;
-        if let CompileOutcome::Failed(report) = &built {
-            *ended = Some((*bounds, report.clone()));
+        if let CompileOutcome::Failed(failed) = &built {
+            *ended = Some((*bounds, failed.clone()));
             drop(ended);
             if is_refused {
                 self.refused.lock().push_back((Instant::now(), flight));
@@ -239,8 +249,14 @@ impl CompileCache {
                     failure,
                     CompileFailure::Rejected(_) | CompileFailure::NoProgram(_)
                 );
-                let report = CompileReport { message, ..outcome };
-                return Ok((CompileOutcome::Failed(report), is_refused));
+                let failed = FailedCompilation {
+                    report: CompileReport { message, ..outcome },
+                    exceeded_memory_bytes: match failure {
+                        CompileFailure::MemoryLimit(bytes) => Some(bytes),
+                        _ => None,
+                    },
+                };
+                return Ok((CompileOutcome::Failed(failed), is_refused));
             }
         };
         // The collected files are in the sandbox's memory, so the sandbox must live until they are

@@ -305,16 +305,22 @@ impl ProblemDir {
 
     /// Like [`Self::warn`], for an omission that has a more specific rule.
     pub(crate) fn warn_as(&self, path: &str, rule: LintRule, message: impl Into<String>) {
+        if let Some((path, message)) = self.count_warning(path, &message.into()) {
+            self.tree.warn(path.as_ref(), rule, message);
+        }
+    }
+
+    /// Returns the path and the message of a warning in printable form, unless there are too many.
+    fn count_warning(&self, path: &str, message: &str) -> Option<(String, String)> {
         let mut known = self.warnings.borrow_mut();
-        if known.len() < MAX_WARNINGS {
-            let path = printable(path);
-            let message = printable(&message.into());
-            self.tree.warn(path.as_ref(), rule, message.as_str());
-            known.insert((path, message));
-        } else {
+        if known.len() >= MAX_WARNINGS {
             let message = "further warnings are omitted";
             self.tree.warn("".as_ref(), LintRule::Value, message);
+            return None;
         }
+        let warning = (printable(path), printable(message));
+        known.insert(warning.clone());
+        Some(warning)
     }
 
     /// Warns about those `keys` of the file `path` that are in none of `known`, which are lists of
@@ -329,7 +335,11 @@ impl ProblemDir {
             let mut words = known.iter().flat_map(|list| list.split(' '));
             if !words.any(|word| word == key) {
                 let message = format!("the unknown key \"{key:.200}\" is ignored");
-                self.warn_as(path, LintRule::UnknownKey, message);
+                if let Some((path, message)) = self.count_warning(path, &message) {
+                    let key = printable(&format!("{key:.200}"));
+                    self.tree
+                        .warn_of_name(path.as_ref(), LintRule::UnknownKey, &key, message);
+                }
             }
         }
     }

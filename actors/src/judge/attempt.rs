@@ -93,12 +93,12 @@ impl<'a> Attempt<'a> {
                 self.report_compiled(reporter, report);
                 (artifact, toolchain)
             }
-            Compiled::Failed(report) => {
+            Compiled::Failed(failed) => {
                 let wanted_bytes = package.limits.compilation_memory_bytes;
-                if let Some(ending) = compile::lacked_memory(&report, wanted_bytes, lease.pool()) {
+                if let Some(ending) = compile::lacked_memory(&failed, wanted_bytes, lease.pool()) {
                     return Ok(ending);
                 }
-                self.report_compiled(reporter, report);
+                self.report_compiled(reporter, failed.report);
                 return Ok(Ending::CompileError);
             }
         };

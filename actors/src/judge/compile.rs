@@ -19,7 +19,7 @@ use super::function::with_driver;
 use super::included::{apply, data_among, files_for};
 use super::jury;
 use super::report::Ending;
-use crate::compile_cache::CompileOutcome;
+use crate::compile_cache::{CompileOutcome, FailedCompilation};
 use crate::pool::{PoolBounds, PoolHandle, SlotLease};
 
 /// How often the driver of a function is adapted to the compiler's errors. Go stops after ten
@@ -33,7 +33,7 @@ pub(super) enum Compiled {
         toolchain: Arc<Toolchain>,
         report: CompileReport,
     },
-    Failed(CompileReport),
+    Failed(FailedCompilation),
 }
 
 /// Compiles a submission. A function is compiled again while the errors change its driver.
@@ -49,7 +49,7 @@ pub(super) async fn compile(
     let bounds = compile_bounds(package, lease.pool().bounds());
     let mut messages = Vec::new();
     let mut spent = Duration::ZERO;
-    let mut failed: Option<(Sources, CompileReport)> = None;
+    let mut previous: Option<(Sources, FailedCompilation)> = None;
     loop {
         let sources = with_driver(
             catalogue,
@@ -60,11 +60,11 @@ pub(super) async fn compile(
         )
         .await?;
         let sources = included(env, package, sources, &toolchain).await?;
-        if let Some((_, report)) = failed.filter(|(tried, _)| *tried == sources) {
-            return Ok(Compiled::Failed(report));
+        if let Some((_, failed)) = previous.filter(|(tried, _)| *tried == sources) {
+            return Ok(Compiled::Failed(failed));
         }
-        let report = match build(env, &toolchain, &sources, &bounds, lease).await? {
-            CompileOutcome::Failed(report) => report,
+        let failed = match build(env, &toolchain, &sources, &bounds, lease).await? {
+            CompileOutcome::Failed(failed) => failed,
             CompileOutcome::Ready(artifact, report) => {
                 return Ok(Compiled::Ready {
                     artifact,
@@ -73,33 +73,34 @@ pub(super) async fn compile(
                 });
             }
         };
-        spent += report.cpu;
+        spent += failed.report.cpu;
         if package.function.is_none() || messages.len() == MAX_ADAPTATIONS || spent >= bounds.cpu {
-            return Ok(Compiled::Failed(report));
+            return Ok(Compiled::Failed(failed));
         }
-        messages.push(report.message.clone());
-        failed = Some((sources, report));
+        messages.push(failed.report.message.clone());
+        previous = Some((sources, failed));
     }
 }
 
 /// Returns the ending of a compilation that ran out of memory only because the pool's budget is
 /// below `wanted_bytes`. An operator's `max_compile_memory` is a limit of its own.
 pub(super) fn lacked_memory(
-    report: &CompileReport,
+    failed: &FailedCompilation,
     wanted_bytes: u64,
     pool: &PoolHandle,
 ) -> Option<Ending> {
     let offer = pool.memory_offer();
     let given_bytes = pool.bounds().max_compile_memory_bytes;
     let is_lowered = given_bytes == offer.budget_bytes && given_bytes < wanted_bytes;
-    // A report keeps only the text of its failure.
-    let failure = CompileFailure::MemoryLimit(given_bytes).to_string();
-    (is_lowered && report.message.starts_with(&failure)).then(|| Ending::HostTooSmall {
-        runs: Vec::new(),
-        reason: format!(
-            "{failure}, which is all that this host has, because {}",
-            offer.budget_cause
-        ),
+    let failure = CompileFailure::MemoryLimit(given_bytes);
+    (is_lowered && failed.exceeded_memory_bytes == Some(given_bytes)).then(|| {
+        Ending::HostTooSmall {
+            runs: Vec::new(),
+            reason: format!(
+                "{failure}, which is all that this host has, because {}",
+                offer.budget_cause
+            ),
+        }
     })
 }
 

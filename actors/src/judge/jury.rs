@@ -24,7 +24,7 @@ use super::errors::{AttemptError, JudgingFailure};
 use super::evidence::validator_limits;
 use super::included::data_among;
 use super::program::Program;
-use crate::compile_cache::{CompileOutcome, JURY_SCOPE};
+use crate::compile_cache::{CompileOutcome, FailedCompilation, JURY_SCOPE};
 use crate::pool::{Pools, SlotLease};
 use crate::toolchains::{NoToolchain, ToolchainState};
 
@@ -101,7 +101,7 @@ pub(super) async fn program(
     }
     let artifact = match built {
         CompileOutcome::Ready(artifact, _) => artifact,
-        CompileOutcome::Failed(report) => {
+        CompileOutcome::Failed(FailedCompilation { report, .. }) => {
             return Err(hopeless(&format!("does not compile: {}", report.message)));
         }
     };

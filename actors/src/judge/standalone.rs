@@ -29,7 +29,7 @@ use super::program::Program;
 use super::progress::Progress;
 use super::report::{Ending, Reporter};
 use super::testcase_limits::out_of_memory;
-use crate::compile_cache::{CompileOutcome, refused_sources};
+use crate::compile_cache::{CompileOutcome, FailedCompilation, refused_sources};
 use crate::job_source::Job;
 use crate::pool::SlotLease;
 
@@ -72,7 +72,7 @@ pub(super) async fn judge(
         let (artifact, compile) =
             match compile(env, &toolchain, &sources, spec.limits.compile, lease).await? {
                 CompileOutcome::Ready(artifact, report) => (Some(artifact), report),
-                CompileOutcome::Failed(report) => (None, report),
+                CompileOutcome::Failed(FailedCompilation { report, .. }) => (None, report),
             };
         reporter.compiled(compile.clone());
         progress

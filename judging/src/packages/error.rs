@@ -201,11 +201,18 @@ pub struct PackageWarning {
     pub path: PathBuf,
     /// The rule that the package breaks.
     pub rule: LintRule,
+    /// The unknown name, for [`LintRule::UnknownKey`] and [`LintRule::UnknownValidator`].
+    pub name: Option<String>,
     /// The description, such as `unknown key "langs"`.
     pub message: String,
 }
 
 impl PackageWarning {
+    /// Returns the unknown name, if the warning has this rule.
+    pub(super) fn name_for(&self, rule: LintRule) -> Option<&str> {
+        self.name.as_deref().filter(|_| self.rule == rule)
+    }
+
     /// Returns whether the deviation may affect verdicts. Other warnings are only about conformance
     /// to the format.
     #[must_use]

@@ -120,10 +120,8 @@ impl<'a> Fields<'a> {
     pub(super) fn warn_unknown(&self) {
         let read = self.read.borrow();
         for key in self.map.keys().filter(|key| !read.contains(key.as_str())) {
-            self.warn(
-                LintRule::UnknownKey,
-                &format!("unknown key \"{}{key}\"", self.above),
-            );
+            let key = format!("{}{key}", self.above);
+            self.warn_of_name(LintRule::UnknownKey, &key, format!("unknown key \"{key}\""));
         }
     }
 
@@ -138,6 +136,10 @@ impl<'a> Fields<'a> {
 
     pub(super) fn warn(&self, rule: LintRule, message: &str) {
         self.tree.warn(&self.path, rule, message);
+    }
+
+    pub(super) fn warn_of_name(&self, rule: LintRule, name: &str, message: String) {
+        self.tree.warn_of_name(&self.path, rule, name, message);
     }
 
     pub(super) fn wrong(&self, key: &str, expected: &'static str) -> PackageError {

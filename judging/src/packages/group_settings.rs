@@ -214,9 +214,10 @@ impl Settings {
         if let Some(name) = &self.validator
             && !known(name)
         {
-            fields.warn(
+            fields.warn_of_name(
                 LintRule::UnknownValidator,
-                &format!("there is no output validator \"{name}\""),
+                name,
+                format!("there is no output validator \"{name}\""),
             );
         }
         Ok(())

@@ -82,9 +82,10 @@ impl Ini {
                     ini.unapplied.insert(key.to_owned(), value.to_owned());
                 }
                 key if KNOWN.contains(&key) => {}
-                key => tree.warn(
+                key => tree.warn_of_name(
                     &file.path,
                     LintRule::UnknownKey,
+                    key,
                     format!("unknown key \"{key}\""),
                 ),
             }

@@ -6,7 +6,9 @@ use std::path::{Path, PathBuf};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::{OutputValidation, PackageError, PackageWarning, ProblemPackage, Testcase, TimeLimit};
+use super::{
+    LintRule, OutputValidation, PackageError, PackageWarning, ProblemPackage, Testcase, TimeLimit,
+};
 
 /// The maximum length of a list in a report.
 const MAX_LISTED: usize = 1000;
@@ -132,11 +134,11 @@ pub struct ProblemReport {
 
 impl Unused {
     fn of_warning(warning: &PackageWarning) -> Option<Self> {
-        let (_, rest) = warning.message.split_once("unknown key \"")?;
+        let key = warning.name_for(LintRule::UnknownKey)?;
         let path: PathBuf = warning.path.components().skip(1).collect();
         Some(Self {
             path: path.to_string_lossy().into_owned(),
-            key: Some(format!("{:.200}", rest.rsplit_once('"')?.0)),
+            key: Some(format!("{key:.200}")),
             looks_like: None,
         })
     }

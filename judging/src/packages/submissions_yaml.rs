@@ -154,9 +154,10 @@ impl Entries {
             }
             // This key is misspelt or comes from a newer tool. It is not a glob of testcases.
             if !matches!(entry.any(&key), Some(Value::Object(_) | Value::Null)) {
-                entry.warn(
+                entry.warn_of_name(
                     LintRule::UnknownKey,
-                    &format!("unknown key \"{key}\" of a submission"),
+                    &key,
+                    format!("unknown key \"{key}\" of a submission"),
                 );
                 continue;
             }

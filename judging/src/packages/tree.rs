@@ -136,11 +136,25 @@ impl PackageTree {
 
     /// Records a warning about a file.
     pub fn warn(&self, path: &Path, rule: LintRule, message: impl Into<String>) {
-        let warning = PackageWarning {
+        self.add_warning(PackageWarning {
             path: self.display_path(path),
             rule,
+            name: None,
             message: message.into(),
-        };
+        });
+    }
+
+    /// Records a warning about an unknown name.
+    pub fn warn_of_name(&self, path: &Path, rule: LintRule, name: &str, message: String) {
+        self.add_warning(PackageWarning {
+            path: self.display_path(path),
+            rule,
+            name: Some(name.to_owned()),
+            message,
+        });
+    }
+
+    fn add_warning(&self, warning: PackageWarning) {
         let mut warnings = self.warnings.borrow_mut();
         if !warnings.contains(&warning) {
             warnings.push(warning);

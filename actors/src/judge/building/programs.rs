@@ -15,7 +15,7 @@ use tokio::sync::OnceCell;
 use super::files::{Files, main_solution};
 use super::running::Runnable;
 use super::{BuildFailure, Builder};
-use crate::compile_cache::CompileOutcome;
+use crate::compile_cache::{CompileOutcome, FailedCompilation};
 use crate::judge::build::build;
 use crate::judge::calling::placed;
 use crate::judge::compile::{data_files, included, jury_submission};
@@ -195,7 +195,7 @@ impl Builder<'_> {
         }
         let artifact = match built {
             CompileOutcome::Ready(artifact, _) => artifact,
-            CompileOutcome::Failed(report) => {
+            CompileOutcome::Failed(FailedCompilation { report, .. }) => {
                 let quoted = text_excerpt(&report.message, COMPILER_BYTES);
                 return Err(BuildFailure::Problem(format!("does not compile: {quoted}")));
             }

@@ -11,7 +11,7 @@ use super::UnusedFile;
 use crate::packages::ini::{INI_FILE, Ini};
 use crate::packages::report::{Absent, Resemblance, Unused};
 use crate::packages::tree::{Dir, PackageTree};
-use crate::packages::{OutputValidation, PackageError, ProblemPackage};
+use crate::packages::{LintRule, OutputValidation, PackageError, ProblemPackage};
 use crate::yaml;
 
 const SECRET: &str = "data/secret";
@@ -109,10 +109,8 @@ impl<'a> Declarations<'a> {
             return Some("problem.yaml asks for a validator".to_owned());
         }
         let mut warnings = self.package.warnings.iter();
-        let name = warnings
-            .find_map(|it| it.message.split_once("there is no output validator "))?
-            .1;
-        Some(format!("a test group names {name:.100}"))
+        let name = warnings.find_map(|warning| warning.name_for(LintRule::UnknownValidator))?;
+        Some(format!("a test group names \"{name:.100}\""))
     }
 
     fn absent_tests(&self, leftovers: &[UnusedFile]) -> Result<Option<String>, PackageError> {
