@@ -8,6 +8,7 @@ use serde_json::json;
 
 use super::agreement::compare_equal;
 use super::records::{agree, write_concurrently};
+use super::streams::{keep_little, submit_long};
 use super::uploads::{all_have, upload};
 use crate::cluster::fixture::client::Program;
 use crate::cluster::fixture::load::Load;
@@ -99,6 +100,31 @@ fn gateways_that_have_purged_differently_agree_after_the_upgrade() {
     fixture.all_agree(&all, &taken);
     compare_equal(&first, 3);
     assert_eq!(hasty.metric("gavel_stores_set_aside"), 0.0);
+}
+
+#[test]
+fn gateways_of_both_versions_take_snapshots_from_each_other() {
+    let fixture = Fixture::new();
+    let policy = keep_little(&fixture);
+    let mut first = released(&fixture, "gateway", "g1");
+    let _host = released(&fixture, "judgehost", "j1");
+    let early = upload(&fixture, &first, "early", "42");
+    let mut taken = submit_long(&fixture, "early", 40);
+    fixture.all_agree(&[&first], &taken);
+
+    let newer = fixture.gateway("g2");
+    assert!(newer.log().contains("a peer's snapshot was taken over"));
+    // It stays known to the others, so the cluster still admits its version.
+    assert!(first.terminate(WAIT_TIMEOUT).success());
+    taken.extend(submit_long(&fixture, "late", 40));
+    fixture.all_agree(&[&newer], &taken);
+
+    let older = released(&fixture, "gateway", "g3");
+    assert!(older.log().contains("a peer's snapshot was taken over"));
+    fixture.all_agree(&[&newer, &older], &taken);
+    all_have(&[&newer, &older], "early", &[&early]);
+    compare_equal(&newer, 2);
+    fixture.broker.ctl(1, &["clear_policy", &policy]);
 }
 
 /// Version 0.4.0 refuses these requests while a member does not announce what they need.
