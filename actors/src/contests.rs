@@ -20,7 +20,7 @@ use serde::{Deserialize, Serialize};
 
 pub use self::index::Contests;
 pub use self::registry::Registry;
-pub use self::teams::TeamsPin;
+pub use self::teams::KeepTeamsLoaded;
 
 /// What this server found in its contest directories when it started.
 #[derive(Clone, Debug, Default)]

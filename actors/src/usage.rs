@@ -136,8 +136,8 @@ impl ObjectUsesSnapshot {
             }
             DeletableObject::Version(id, hash) => {
                 uses.rejudgings = self.rejudgings(|it| it.versions.contains(&(id.clone(), *hash)));
-                uses.is_referenced =
-                    self.store.uses_version(*hash)? || self.unjudged(|it| it.problem == *id)? > 0;
+                uses.is_referenced = self.store.has_submission_judged_with(*hash)?
+                    || self.unjudged(|it| it.problem == *id)? > 0;
             }
             DeletableObject::Contest(id) => {
                 let running = self.contests.get(id).filter(|it| it.is_open(now));

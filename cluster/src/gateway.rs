@@ -41,7 +41,7 @@ pub use languages::{ClusterLanguages, LanguageTable};
 pub use leader::LeaderState;
 pub use listed::{ToolchainMismatch, ToolchainVersions, is_same_version};
 pub use live::{
-    AnnouncerDependencies, JudgementUpdate, announce_and_listen, announcement_message,
+    JudgementUpdate, MemberAnnouncerDependencies, announce_and_listen, announcement_message,
     cancellation_message,
 };
 pub use members::{

@@ -116,7 +116,7 @@ impl ContestFile {
 
     /// Returns whether this version has to wait until the final results of `current` are reopened.
     #[must_use]
-    pub fn must_wait_for_reopening(&self, current: &Contest) -> bool {
+    pub fn is_blocked_by_final_results(&self, current: &Contest) -> bool {
         let applied = current.file.as_ref();
         current.schedule.finalised.is_some()
             && applied.is_none_or(|it| it.hash != self.hash)

@@ -19,7 +19,7 @@ pub const BOX_DIR: &str = "/box";
 pub const WORK_DIR: &str = "/tmp";
 
 /// The directory that [`Sandbox::populate_dir`] creates, if it is writable.
-pub const POPULATED_DIR: &str = "/tmp/here";
+pub const DIR_WITH_GIVEN_FILES: &str = "/tmp/here";
 
 /// A place to run programs on one CPU of this host.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, PartialOrd, Ord)]

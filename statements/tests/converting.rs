@@ -219,7 +219,7 @@ fn unbalanced_tags_cannot_nest_without_bound() {
 }
 
 #[test]
-fn pdf_malformed_tex_other_encodings_and_interactive_samples_are_read() {
+fn unusual_statement_files_and_samples_keep_their_content() {
     assert!(convert("pdf", "%PDF").pdf.unwrap().starts_with("/files/"));
     assert_eq!(convert("tex", r"\end{a}").text.unwrap(), r"\end{a}");
     for bytes in [&b"\xe4\r\n"[..], b"\xff\xfe\xe4\0", b"\xef\xbb\xbf\xc3\xa4"] {

@@ -102,7 +102,7 @@ pub(crate) fn run(shared: &Shared, beat: &Heartbeat) {
                     .iter()
                     .any(|request| request.records() > LARGE_REQUEST)
                 {
-                    pause = Some(shared.supervision.announce_actor_pause());
+                    pause = Some(shared.supervision.pause_watchdog_until_dropped());
                 }
                 let group = requests.len();
                 let committed = commit(shared, requests, &mut rush);

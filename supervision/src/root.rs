@@ -123,7 +123,7 @@ const MAX_PAUSE: Duration = Duration::from_secs(600);
 
 impl Supervision {
     /// Tells the watchdog that actors may not respond until the result is dropped.
-    pub fn announce_actor_pause(&self) -> Arc<std::time::Instant> {
+    pub fn pause_watchdog_until_dropped(&self) -> Arc<std::time::Instant> {
         let began = Arc::new(std::time::Instant::now());
         *self.inner.beats.pause.lock() = Arc::downgrade(&began);
         began

@@ -7,7 +7,7 @@ use contests::{Contest, Phase, SharedMap};
 use judging::ids::{ContestId, ProblemId, Timestamp};
 use judging::tenants::OPERATOR_TENANT;
 
-use super::teams::{Followers, TeamsPin};
+use super::teams::{Followers, KeepTeamsLoaded};
 use super::{BrokenFile, LoadedContestFiles};
 
 /// All contests at one moment.
@@ -68,7 +68,7 @@ impl Contests {
 
     /// Keeps the teams of a contest in memory until the result is dropped.
     #[must_use]
-    pub fn pin_teams(&self, id: &ContestId) -> TeamsPin {
+    pub fn pin_teams(&self, id: &ContestId) -> KeepTeamsLoaded {
         self.followers.add(id)
     }
 
@@ -143,7 +143,7 @@ impl Contests {
             let current = self
                 .by_id
                 .get(id)
-                .filter(|it| file.must_wait_for_reopening(it))?;
+                .filter(|it| file.is_blocked_by_final_results(it))?;
             let added = file
                 .contest
                 .problems

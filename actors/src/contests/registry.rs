@@ -181,7 +181,7 @@ impl Registry {
         self.files
             .valid
             .get(&contest.id)
-            .is_some_and(|it| it.must_wait_for_reopening(contest))
+            .is_some_and(|it| it.is_blocked_by_final_results(contest))
     }
 
     fn update(&self, state: &mut State) -> Result<Arc<Contests>, StoreError> {
@@ -240,7 +240,7 @@ impl Registry {
 
     /// Reads the heads of all contests, and the teams of those that are not over.
     fn load(&self, state: &mut State) -> Result<Contests, StoreError> {
-        let heads = self.store.contests_without_teams()?;
+        let heads = self.store.read_contests_omitting_teams()?;
         let mut loaded = State::default();
         self.apply(&mut loaded, &heads.records)?;
         let now = self.store.clock().now();
@@ -355,7 +355,7 @@ impl Registry {
             return Ok(None);
         }
         if let Some(mut contest) = stored
-            .filter(|it| file.must_wait_for_reopening(it))
+            .filter(|it| file.is_blocked_by_final_results(it))
             .cloned()
         {
             // A contest whose file is back must be served, or nobody could reopen it.

@@ -24,18 +24,18 @@ const MAX_IDLE_TEAMS: usize = 50_000;
 /// Keeps the teams of a contest in memory once they are read. Whoever compares versions of a
 /// contest holds one, because teams that are read late are no earlier version.
 #[derive(Clone, Debug)]
-pub struct TeamsPin(#[expect(dead_code, reason = "only its existence counts")] Arc<()>);
+pub struct KeepTeamsLoaded(#[expect(dead_code, reason = "only its existence counts")] Arc<()>);
 
 /// The contests that are being followed.
 #[derive(Debug, Default)]
 pub(super) struct Followers(Mutex<HashMap<ContestId, Weak<()>>>);
 
 impl Followers {
-    pub(super) fn add(&self, id: &ContestId) -> TeamsPin {
+    pub(super) fn add(&self, id: &ContestId) -> KeepTeamsLoaded {
         let mut all = self.0.lock();
         let token = all.get(id).and_then(Weak::upgrade).unwrap_or_default();
         all.insert(id.clone(), Arc::downgrade(&token));
-        TeamsPin(token)
+        KeepTeamsLoaded(token)
     }
 }
 

@@ -211,10 +211,19 @@ async fn final_entries_are_in_memory_only_while_they_are_used() {
 #[tokio::test]
 async fn a_start_reads_only_the_first_record_of_the_final_entries() {
     let site = Site::new().await;
-    let before = site.store.contests_without_teams().unwrap().records.len();
+    let before = site
+        .store
+        .read_contests_omitting_teams()
+        .unwrap()
+        .records
+        .len();
     site.finalise(NOW, 2450).await;
     assert_eq!(
-        site.store.contests_without_teams().unwrap().records.len(),
+        site.store
+            .read_contests_omitting_teams()
+            .unwrap()
+            .records
+            .len(),
         before + 1
     );
 }

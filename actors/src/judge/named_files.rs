@@ -8,7 +8,7 @@ use std::sync::Arc;
 use judging::validators::Decision;
 use sandboxes::outcome::{CapturedOutput, Outcome};
 use sandboxes::sandbox::{
-    BackendError, Content, POPULATED_DIR, PlacedFile, RequestedFile, Sandbox,
+    BackendError, Content, DIR_WITH_GIVEN_FILES, PlacedFile, RequestedFile, Sandbox,
 };
 
 use super::feedback::Feedback;
@@ -49,7 +49,7 @@ impl Prepared<'_> {
             max_bytes,
             remove: false,
         }];
-        let taken = match sandbox.take(POPULATED_DIR, &wanted).await {
+        let taken = match sandbox.take(DIR_WITH_GIVEN_FILES, &wanted).await {
             Ok(mut files) => files.pop().ok_or("was not created"),
             Err(BackendError::Refused(_)) => Err("is not a readable regular file"),
             Err(error) => return Err(error),

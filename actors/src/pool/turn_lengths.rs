@@ -78,7 +78,7 @@ mod tests {
     }
 
     #[test]
-    fn timeouts_shorten_the_turn_again() {
+    fn timeouts_reset_the_time_slice_to_its_minimum() {
         check(&[(100, None)], 500);
         check(&[(100, Some(3000)), (9, None)], 500);
     }

@@ -11,7 +11,7 @@ use judging::records::{BALLOON, CLARIFICATION};
 use store::Store;
 
 use super::{ContestNotice, Frame, FrameContent, Outbox};
-use crate::contests::{Contests, TeamsPin};
+use crate::contests::{Contests, KeepTeamsLoaded};
 use crate::problems::ProblemLibrary;
 use crate::scoreboard::Boards;
 
@@ -29,7 +29,7 @@ pub(super) struct Notices {
 
 struct Subscribers {
     known: Option<Version>,
-    _following: TeamsPin,
+    _following: KeepTeamsLoaded,
     teams_paused_until: Instant,
     /// The version and time limit of each problem. One whose files have not arrived has none.
     problems: HashMap<ProblemId, Option<(ContentHash, Option<Duration>)>>,

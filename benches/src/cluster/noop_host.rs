@@ -9,7 +9,7 @@ use actors::job_source::{Job, JobSource};
 use actors::pool::PoolKind;
 use anyhow::Context;
 use cluster::broker::Broker;
-use cluster::gateway::{Announcement, AnnouncerDependencies, Members, announce_and_listen};
+use cluster::gateway::{Announcement, MemberAnnouncerDependencies, Members, announce_and_listen};
 use cluster::judgehost::{AmqpJobs, HostLog, JudgehostDependencies, NoLocalContent};
 use cluster::publisher::Publisher;
 use cluster::rules::presence::Role;
@@ -121,17 +121,18 @@ impl NoopHost {
             "slots": slots, "serves": KINDS, "languages": ["c"],
             "reads": [judging::records::REJUDGING, cluster::messages::RELAYED_WAKES_CAPABILITY],
         }))?;
-        self.works.spawn(announce_and_listen(AnnouncerDependencies {
-            broker: self.broker.clone(),
-            topology: fixture.topology.clone(),
-            publisher: self.publisher.clone(),
-            members: Members::new(SystemClock::shared(), Vec::new()),
-            announce: Arc::new(move || vec![announcement.clone()]),
-            now: Arc::default(),
-            receives_all: false,
-            news: Arc::new(|_| {}),
-            usage: Arc::new(|_| {}),
-        }));
+        self.works
+            .spawn(announce_and_listen(MemberAnnouncerDependencies {
+                broker: self.broker.clone(),
+                topology: fixture.topology.clone(),
+                publisher: self.publisher.clone(),
+                members: Members::new(SystemClock::shared(), Vec::new()),
+                announce: Arc::new(move || vec![announcement.clone()]),
+                now: Arc::default(),
+                receives_all: false,
+                news: Arc::new(|_| {}),
+                usage: Arc::new(|_| {}),
+            }));
         Ok(self)
     }
 }

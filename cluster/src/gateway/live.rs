@@ -32,7 +32,7 @@ const PAUSE: Duration = Duration::from_millis(300);
 
 /// The dependencies of [`announce_and_listen`].
 #[derive(Clone)]
-pub struct AnnouncerDependencies {
+pub struct MemberAnnouncerDependencies {
     /// The broker.
     pub broker: Broker,
     /// The names of the exchanges and queues.
@@ -76,7 +76,7 @@ pub fn cancellation_message(topology: &Topology, gateway: &str, judgement: Judge
 }
 
 /// Announces this process and listens to the others. Runs forever.
-pub async fn announce_and_listen(parts: AnnouncerDependencies) {
+pub async fn announce_and_listen(parts: MemberAnnouncerDependencies) {
     // Every process announces itself when a new one appears, so that the new one learns of the
     // others immediately.
     let now = &parts.now;
@@ -139,7 +139,7 @@ pub fn announcement_message(topology: &Topology, announcement: &Announcement) ->
 }
 
 async fn listen(
-    parts: &AnnouncerDependencies,
+    parts: &MemberAnnouncerDependencies,
     connection: &Connection,
     now: &Notify,
 ) -> Result<(), lapin::Error> {

@@ -103,7 +103,7 @@ pub struct SelfCheckResults {
 impl Members {
     /// Counts this process as building tests or trying an upload, until the result is dropped.
     #[must_use]
-    pub fn mark_as_building(&self) -> Arc<()> {
+    pub fn count_own_build_until_dropped(&self) -> Arc<()> {
         Arc::clone(&self.builds)
     }
 

@@ -23,7 +23,7 @@ use uuid::Uuid;
 
 pub use self::queue::{BuildQueue, unpack_tests};
 pub use self::trials::{
-    TrialClaim, TrialReport, UPLOAD_CHECK_CAPABILITY, UPLOAD_CHECK_TIMEOUT, UploadCheckQueue,
+    TrialClaim, UPLOAD_CHECK_CAPABILITY, UPLOAD_CHECK_TIMEOUT, UploadCheckQueue, UploadTrialReport,
 };
 pub use self::worker::BuildWorker;
 

@@ -53,7 +53,7 @@ fn a_pause_in_extra_time_moves_only_the_running_clocks() {
 }
 
 #[test]
-fn extra_time_stops_only_when_the_contest_is_ended_twice() {
+fn ending_a_contest_keeps_extra_time_running_and_a_second_end_stops_it() {
     let mut contest = edited(json!({})).unwrap();
     assert_eq!(
         ends_after(&mut contest, &[(ScheduleAction::End, 50)]),

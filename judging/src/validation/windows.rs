@@ -273,7 +273,7 @@ mod tests {
         }
 
         #[test]
-        fn windows_do_not_change_the_result(
+        fn comparing_in_chunks_gives_the_result_of_comparing_at_once(
             output in "[ab1.e \n\t-]{0,40}",
             changed in "[ab1.e \n\t-]{0,40}",
             keep in 0.0..1.0,

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use actors::admission::{LimitUsage, UsageReport};
 use actors::scheduler::CancelSubmission;
 use cluster::gateway::{
-    Announcement, AnnouncerDependencies, JudgementUpdate, cancellation_message,
+    Announcement, JudgementUpdate, MemberAnnouncerDependencies, cancellation_message,
 };
 use cluster::operating::SelfCheck;
 use cluster::rules::presence::Role;
@@ -61,7 +61,11 @@ impl System {
     }
 
     /// Returns what announcing this process's roles and listening to the other members needs.
-    pub(super) fn live_parts(&self, link: &ClusterLink, config: &Config) -> AnnouncerDependencies {
+    pub(super) fn live_parts(
+        &self,
+        link: &ClusterLink,
+        config: &Config,
+    ) -> MemberAnnouncerDependencies {
         let mut announcers = Vec::new();
         if let (Some(storage), Some(gateway)) = (&self.storage, self.gateway()) {
             announcers.push(amqp::gateway_announcer(
@@ -103,7 +107,7 @@ impl System {
             (news, Some(show)) => show(news),
             (_, None) => {}
         };
-        AnnouncerDependencies {
+        MemberAnnouncerDependencies {
             broker: link.broker.clone(),
             topology: link.topology.clone(),
             publisher: link.publisher.clone(),

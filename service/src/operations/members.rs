@@ -150,10 +150,10 @@ impl Service {
         members.is_some_and(|it| it.self_check_results().pause_reason().is_some())
     }
 
-    /// See [`Members::mark_as_building`].
+    /// See [`Members::count_own_build_until_dropped`].
     pub(crate) fn begin_build(&self) -> Option<Arc<()>> {
         let members = self.operations.availability.members.as_ref();
-        members.map(|it| it.mark_as_building())
+        members.map(|it| it.count_own_build_until_dropped())
     }
 
     /// Authorises a command, and waits until this gateway has heard every member.

@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use actors::judge::JudgeEnvironment;
 use actors::judge::preflight::{self, Unjudgeable};
-use cluster::transfer::builds::{TrialReport, UPLOAD_CHECK_TIMEOUT};
+use cluster::transfer::builds::{UPLOAD_CHECK_TIMEOUT, UploadTrialReport};
 use judging::packages::ProblemPackage;
 
 use crate::Service;
@@ -50,10 +50,10 @@ async fn try_on_judgehost(
         .check_on_judgehosts(package)
         .await
     {
-        Some(TrialReport::Passed) => Ok(None),
-        Some(TrialReport::Incomplete(warning)) => Ok(Some(warning)),
-        Some(TrialReport::BrokenProgram(message)) => refused("package_program", message),
-        Some(TrialReport::NoTimeLimit(message)) => refused("package_no_time_limit", message),
+        Some(UploadTrialReport::Passed) => Ok(None),
+        Some(UploadTrialReport::Incomplete(warning)) => Ok(Some(warning)),
+        Some(UploadTrialReport::BrokenProgram(message)) => refused("package_program", message),
+        Some(UploadTrialReport::NoTimeLimit(message)) => refused("package_no_time_limit", message),
         None => Ok(Some(
             "its programs were not checked: no judgehost can try them now; verify the problem"
                 .to_owned(),

@@ -149,5 +149,5 @@ impl CommitHook for WriteGuard {
 /// Claims the idempotency key of the current request now. Call it before an action that is no
 /// commit and must not be repeated.
 pub(crate) async fn claim_key(records: &Records) -> Result<(), Refusal> {
-    retrying(|| async { Ok(records.commit_hook_writes().await?) }).await
+    retrying(|| async { Ok(records.commit_only_writes_of_hook().await?) }).await
 }

@@ -214,7 +214,7 @@ impl<'a> Duplicate<'a> {
             if let Some(mut slot) = shared.database.try_write_for(LOCK_TIMEOUT)
                 && !slot.as_ref().is_some_and(Database::is_exporting)
             {
-                let _pause = shared.supervision.announce_actor_pause();
+                let _pause = shared.supervision.pause_watchdog_until_dropped();
                 return self.take_place(&mut slot);
             }
             std::thread::sleep(LOCK_TIMEOUT);

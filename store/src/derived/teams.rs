@@ -115,7 +115,7 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn contests_without_teams(&self) -> Result<ContestsWithoutTeams, StoreError> {
+    pub fn read_contests_omitting_teams(&self) -> Result<ContestsWithoutTeams, StoreError> {
         let mut from = keys::record(CONTEST, "");
         // No text contains this byte.
         let behind = |prefix: Vec<u8>| [prefix, vec![u8::MAX]].concat();

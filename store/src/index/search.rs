@@ -366,7 +366,7 @@ impl Store {
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn uses_version(&self, version: ContentHash) -> Result<bool, StoreError> {
+    pub fn has_submission_judged_with(&self, version: ContentHash) -> Result<bool, StoreError> {
         let term = Term::Version(version).key();
         self.shared
             .with(|db| Ok(db.prefix(Table::Index, &term).next().transpose()?.is_some()))

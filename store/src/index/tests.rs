@@ -189,7 +189,7 @@ async fn index_serves_lists_after_an_upgrade_and_after_retention() {
     while store.delete_before(Timestamp(1_000_500), 200).await > 0 {}
     check(&store);
     let version = ContentHash::of(b"package");
-    assert!(store.uses_version(version).unwrap());
+    assert!(store.has_submission_judged_with(version).unwrap());
     assert_eq!(store.was_amendment_applied("decision5").unwrap(), None);
 
     let unjudged = (0..COUNT)
@@ -197,7 +197,7 @@ async fn index_serves_lists_after_an_upgrade_and_after_retention() {
         .map(|n| judged_event(n, Verdict::Ce));
     store.event_log().append(unjudged.collect()).await.unwrap();
     while store.delete_before(Timestamp(i64::MAX), 200).await > 0 {}
-    assert!(!store.uses_version(version).unwrap());
+    assert!(!store.has_submission_judged_with(version).unwrap());
     assert_eq!(index_rows(&store).len(), 2, "only the meta rows remain");
     let counts = store.shared.with(IndexedRecord::read).unwrap();
     assert_eq!((counts.submissions, counts.peak), (0, COUNT));

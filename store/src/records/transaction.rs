@@ -65,7 +65,7 @@ impl Records {
     ///
     /// # Errors
     /// As [`Transaction::commit`].
-    pub async fn commit_hook_writes(&self) -> Result<(), RecordError> {
+    pub async fn commit_only_writes_of_hook(&self) -> Result<(), RecordError> {
         self.begin([]).await?.commit_with_hook().await
     }
 }

@@ -80,7 +80,7 @@ fn the_command_for_an_imported_judge_names_her_tenant() {
 }
 
 #[test]
-fn an_upload_takes_a_relative_directory_for_links() {
+fn upload_accepts_a_relative_path_for_the_directory_of_symlink_targets() {
     let server = Server::start(Options::default());
     let dir = tempfile::tempdir().unwrap();
     let run = |line: &str| {

@@ -78,7 +78,7 @@ fn a_running_contest_and_an_open_rejudging_keep_what_they_use() {
 }
 
 #[test]
-fn progress_follows_decisions_about_a_deleted_submission() {
+fn overriding_or_ignoring_a_deleted_submission_changes_the_solved_count() {
     let site = Site::open(&[NO_CONTESTS, "retention.every_seconds=1"]).closed();
     let url = site.url();
     let jury = Jury::new(site.who("key add --tenant a --role admin"), url);

@@ -147,7 +147,7 @@ fn package_can_raise_the_source_size_limit() {
 
 /// A program without a language is still refused.
 #[test]
-fn a_program_still_needs_its_language() {
+fn a_program_without_a_language_is_refused() {
     let dir = tempfile::tempdir().unwrap();
     sums(dir.path());
     Package::new(dir.path(), "sum", 64).testcase("secret/01", "1 2\n", "3\n");

@@ -193,7 +193,7 @@ fn submission_in_a_broken_language_is_refused() {
 }
 
 #[test]
-fn python_2_is_named_when_python_3_refuses_it() {
+fn the_compile_error_of_a_python_2_source_says_that_it_is_python_2() {
     let (_dir, server) = adder();
     let refused = verdict(
         &server,

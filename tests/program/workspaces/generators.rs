@@ -416,7 +416,7 @@ fn an_agent_that_changes_nothing_waits_and_then_fails() {
 }
 
 #[test]
-fn the_agent_shows_its_work_and_takes_input_in_a_race() {
+fn the_terminal_of_a_coding_agent_shows_its_commands_and_takes_input() {
     let (fixture, _api) = with_agent();
     for (answer, winner) in [
         ("all\n", json!("claude-code")),

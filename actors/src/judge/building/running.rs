@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use sandboxes::excerpt::excerpt;
 use sandboxes::outcome::{CapturedOutput, Exit, Outcome, RunStopReason};
-use sandboxes::sandbox::{Limits, POPULATED_DIR, PlacedFile, RequestedFile, Run, Sandbox};
+use sandboxes::sandbox::{DIR_WITH_GIVEN_FILES, Limits, PlacedFile, RequestedFile, Run, Sandbox};
 
 use super::BuildFailure;
 use crate::judge::program::Program;
@@ -84,7 +84,7 @@ impl Runnable {
                 max_bytes,
                 remove: false,
             }];
-            match sandbox.take(POPULATED_DIR, &wanted).await?.pop() {
+            match sandbox.take(DIR_WITH_GIVEN_FILES, &wanted).await?.pop() {
                 Some(taken) if taken.len > max_bytes => return Err(too_large(max_bytes)),
                 Some(taken) => return Ok(Some(CapturedOutput::of_file(taken.file, taken.len))),
                 None => {}

@@ -4,7 +4,7 @@ use judging::judgements::Attachment;
 use judging::outputs::{self, OVERSIZED_FILE_PREFIX, output_attachment};
 use judging::run_spec::{RunSpec, check_path};
 use sandboxes::sandbox::{
-    BackendError, Content, POPULATED_DIR, PlacedFile, RequestedFile, Sandbox,
+    BackendError, Content, DIR_WITH_GIVEN_FILES, PlacedFile, RequestedFile, Sandbox,
 };
 
 use crate::judge::errors::AttemptError;
@@ -23,8 +23,12 @@ pub(super) async fn files(
     let mut seen = Vec::new();
     for wanted in &spec.fetch {
         let directory = wanted.trim_end_matches(|letter| letter != '/');
-        for (name, content) in
-            read(sandbox, &format!("{POPULATED_DIR}/{wanted}"), remaining).await?
+        for (name, content) in read(
+            sandbox,
+            &format!("{DIR_WITH_GIVEN_FILES}/{wanted}"),
+            remaining,
+        )
+        .await?
         {
             let path = format!("{directory}{name}");
             let is_unchanged = supplied.iter().any(|file| {

@@ -12,7 +12,7 @@ use judging::verdicts::Verdict;
 use sandboxes::languages::{ExhaustedResource, ReportRule, RunPlan};
 use sandboxes::outcome::{Outcome, sealed_file};
 use sandboxes::sandbox::{
-    BOX_DIR, BackendError, Content, Limits, POPULATED_DIR, PlacedFile, Policy, Run, Sandbox,
+    BOX_DIR, BackendError, Content, DIR_WITH_GIVEN_FILES, Limits, PlacedFile, Policy, Run, Sandbox,
 };
 use tokio::time::{Instant, sleep};
 
@@ -55,7 +55,7 @@ pub(super) fn in_working_directory(mut plan: RunPlan) -> RunPlan {
         // directory several times.
         *text = text.replacen(
             BOX_DIR,
-            POPULATED_DIR,
+            DIR_WITH_GIVEN_FILES,
             if text.starts_with(BOX_DIR) {
                 1
             } else {

@@ -13,7 +13,7 @@ use judging::ids::{ContestId, SubmissionId, Timestamp};
 use parking_lot::Mutex;
 use tokio::sync::Notify;
 
-use crate::contests::{Contests, TeamsPin};
+use crate::contests::{Contests, KeepTeamsLoaded};
 use crate::scoreboard::board::Board;
 
 /// How long after its end a contest's board stays in memory.
@@ -52,7 +52,7 @@ pub(super) struct Slot {
     /// Whether a slow update is under way.
     pub(super) is_busy: bool,
     read_at: Timestamp,
-    _following: TeamsPin,
+    _following: KeepTeamsLoaded,
 }
 
 /// A board with its locks.

@@ -8,7 +8,7 @@ use judging::judgements::RunReport;
 use judging::outputs::{STDERR, STDOUT, output_attachment};
 use judging::run_spec::signal_description;
 use judging::verdicts::Verdict;
-use sandboxes::sandbox::POPULATED_DIR;
+use sandboxes::sandbox::DIR_WITH_GIVEN_FILES;
 use serde::Serialize;
 
 use super::languages::Language;
@@ -96,7 +96,7 @@ fn ending(run: &RunReport, language: &Language, stream_bytes: usize) -> (u8, Str
 
 /// CodeRunner removes Jobe's working directory from both outputs, but does not know this one.
 fn without_directory(output: &str) -> String {
-    output.replace(&format!("{POPULATED_DIR}/"), "")
+    output.replace(&format!("{DIR_WITH_GIVEN_FILES}/"), "")
 }
 
 /// Returns the start of an output. If it is not UTF-8, unprintable bytes become `\xNN`.

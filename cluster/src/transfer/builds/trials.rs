@@ -35,7 +35,7 @@ pub struct TrialClaim {
 /// The result of a trial, with a message for the author.
 #[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
-pub enum TrialReport {
+pub enum UploadTrialReport {
     /// The package can be used for judging.
     Passed,
     /// The judgehost could not complete the trial, or found the checker doubtful.
@@ -58,7 +58,7 @@ struct Offer {
     package: Arc<ProblemPackage>,
     excluded: Vec<String>,
     claimed_by: Option<String>,
-    result: Option<oneshot::Sender<TrialReport>>,
+    result: Option<oneshot::Sender<UploadTrialReport>>,
 }
 
 /// Withdraws an offer when it is dropped.
@@ -84,22 +84,29 @@ impl UploadCheckQueue {
 
     /// Has judgehosts try a package until one has a result that does not depend on its languages.
     /// Returns `None` if no judgehost is available. The caller sets the timeout.
-    pub async fn check_on_judgehosts(&self, package: &Arc<ProblemPackage>) -> Option<TrialReport> {
+    pub async fn check_on_judgehosts(
+        &self,
+        package: &Arc<ProblemPackage>,
+    ) -> Option<UploadTrialReport> {
         let mut tried = Vec::new();
         let mut last = None;
         let mut warnings = Vec::new();
         while let Some((host, report)) = self.offer(package, &tried).await {
             match report {
-                Some(TrialReport::Passed | TrialReport::BrokenProgram(_)) => return report,
-                Some(TrialReport::NoTimeLimit(_)) => last = report,
+                Some(UploadTrialReport::Passed | UploadTrialReport::BrokenProgram(_)) => {
+                    return report;
+                }
+                Some(UploadTrialReport::NoTimeLimit(_)) => last = report,
                 // A host that lacks a language must not hide what another says about the checker.
-                Some(TrialReport::Incomplete(it)) if !warnings.contains(&it) => warnings.push(it),
-                Some(TrialReport::Incomplete(_)) | None => {}
+                Some(UploadTrialReport::Incomplete(it)) if !warnings.contains(&it) => {
+                    warnings.push(it)
+                }
+                Some(UploadTrialReport::Incomplete(_)) | None => {}
             }
             tried.push(host);
         }
         let text = warnings.join("; on another judgehost: ");
-        last.or((!text.is_empty()).then_some(TrialReport::Incomplete(text)))
+        last.or((!text.is_empty()).then_some(UploadTrialReport::Incomplete(text)))
     }
 
     /// Waits for one attempt. Returns its judgehost, with a report unless that host went away.
@@ -107,7 +114,7 @@ impl UploadCheckQueue {
         &self,
         package: &Arc<ProblemPackage>,
         excluded: &[String],
-    ) -> Option<(String, Option<TrialReport>)> {
+    ) -> Option<(String, Option<UploadTrialReport>)> {
         let (_, announce) = self.cluster.get()?;
         let token = Uuid::new_v4();
         let (result, mut ended) = oneshot::channel();
@@ -189,7 +196,7 @@ impl UploadCheckQueue {
     }
 
     /// Ends an attempt. Returns false if it is no longer wanted.
-    pub fn report(&self, token: Uuid, report: TrialReport) -> bool {
+    pub fn report(&self, token: Uuid, report: UploadTrialReport) -> bool {
         let result = self.with(token, |offer| offer.result.take()).flatten();
         result.is_some_and(|sender| sender.send(report).is_ok())
     }

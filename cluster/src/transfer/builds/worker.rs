@@ -60,7 +60,7 @@ impl BuildWorker {
         self.clean().await;
         loop {
             for gateway in self.gateways(|gateway| gateway.waiting_builds) {
-                let _building = self.members.mark_as_building();
+                let _building = self.members.count_own_build_until_dropped();
                 match self
                     .ask::<Option<BuildClaim>>(&gateway, wire::builds_path(), &self.env.judgehost)
                     .await

@@ -164,7 +164,7 @@ mod tests {
     }
 
     #[test]
-    fn endless_changes_take_bounded_memory() {
+    fn the_catalogue_learns_a_bounded_number_of_new_environments() {
         let count = AtomicUsize::new(1);
         let learning = Catalogue::load().unwrap().with_environment_source(move || {
             let name = format!("lib{}", count.fetch_add(1, Ordering::Relaxed));

@@ -56,7 +56,7 @@ fn teams_take_turns_after_a_restart_of_their_gateway() {
 }
 
 #[test]
-fn testcases_are_selected_on_judgehosts_and_a_slow_one_is_reported() {
+fn samples_only_and_reruns_work_in_a_cluster_and_a_slow_judgehost_is_reported() {
     let fixture = Fixture::new();
     let first = fixture.gateway("g1");
     let second = fixture.gateway("g2");

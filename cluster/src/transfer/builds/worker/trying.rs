@@ -12,7 +12,7 @@ use futures_util::stream::FuturesUnordered;
 use judging::packages::{self, AllowedDeviations};
 
 use super::BuildWorker;
-use crate::transfer::builds::{TrialClaim, TrialReport, UPLOAD_CHECK_TIMEOUT};
+use crate::transfer::builds::{TrialClaim, UPLOAD_CHECK_TIMEOUT, UploadTrialReport};
 use crate::transfer::wire;
 
 /// How often the received announcements are checked for waiting trials.
@@ -61,11 +61,11 @@ impl BuildWorker {
     }
 
     async fn try_and_report(&self, gateway: String, claim: TrialClaim) {
-        let _building = self.members.mark_as_building();
+        let _building = self.members.count_own_build_until_dropped();
         let report = self.try_out(&gateway, &claim).await.unwrap_or_else(|error| {
             tracing::warn!(gateway, problem = %claim.problem, %error, "failed to try an upload");
             let why = "its programs were not checked: a judgehost could not fetch them";
-            TrialReport::Incomplete(why.to_owned())
+            UploadTrialReport::Incomplete(why.to_owned())
         });
         let path = wire::upload_check_report_path(claim.token);
         if let Err(error) = self.ask::<bool>(&gateway, path, &report).await {
@@ -73,7 +73,7 @@ impl BuildWorker {
         }
     }
 
-    async fn try_out(&self, gateway: &str, claim: &TrialClaim) -> io::Result<TrialReport> {
+    async fn try_out(&self, gateway: &str, claim: &TrialClaim) -> io::Result<UploadTrialReport> {
         let pinned = self
             .transfer
             .package_from_gateway(gateway, &claim.problem, claim.hash);
@@ -85,12 +85,12 @@ impl BuildWorker {
         let package = Arc::new(loaded.await?.map_err(io::Error::other)?);
         let cut = |text: String| String::from_iter(text.chars().take(MAX_MESSAGE_CHARS));
         Ok(match preflight::run_preflight(&self.env, &package).await {
-            Ok(None) => TrialReport::Passed,
-            Ok(Some(warning)) => TrialReport::Incomplete(cut(warning)),
+            Ok(None) => UploadTrialReport::Passed,
+            Ok(Some(warning)) => UploadTrialReport::Incomplete(cut(warning)),
             Err(why) if why.code == "package_no_time_limit" => {
-                TrialReport::NoTimeLimit(cut(why.message))
+                UploadTrialReport::NoTimeLimit(cut(why.message))
             }
-            Err(why) => TrialReport::BrokenProgram(cut(why.message)),
+            Err(why) => UploadTrialReport::BrokenProgram(cut(why.message)),
         })
     }
 }
