@@ -125,6 +125,12 @@ impl RunnerSandbox {
                 return Err(self.lose("unexpected response type".to_owned()));
             };
             let took = asked.elapsed();
+            // An ordinary container has the host's clock. On a busy host, an estimate could be
+            // wrong by more than the time between the exits of two programs.
+            if i64::try_from(now_ns).is_ok_and(|now| (asked_ns..=host_now_ns()).contains(&now)) {
+                self.clock_offset_ns = 0;
+                return Ok(());
+            }
             if took < quickest {
                 quickest = took;
                 let middle =
