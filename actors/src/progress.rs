@@ -3,7 +3,7 @@
 //!
 //! A summary holds results, and no rule is applied to them before they are read. Progress therefore
 //! follows freezes, erasures and scoring rules at once. What several submissions to a contest are
-//! worth together is decided by [`contests::scoreboards::History::subtask_total`].
+//! worth together is decided by [`contests::scoreboards::ScoreboardInputs::subtask_total`].
 
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 use std::ops::Range;

@@ -53,7 +53,7 @@ impl Default for Options {
 pub struct Converted {
     /// The format that the problem had.
     pub format: SourceFormat,
-    /// What must be run before [`crate::finish`].
+    /// What must be run before [`crate::finish_conversion`].
     pub plan: BuildPlan,
     /// What was left out or assumed.
     pub warnings: Vec<PackageWarning>,

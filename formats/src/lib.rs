@@ -1,7 +1,7 @@
 //! Converts problems from the formats of other systems into ordinary packages.
 //!
-//! An importer reads a [`source::Source`] into a [`model::Problem`]. The writer turns that into a
-//! package and a [`plan::BuildPlan`] for the missing tests. The caller runs the plan in
+//! An importer reads a [`source::ProblemDir`] into a [`model::Problem`]. The writer turns that into
+//! a package and a [`plan::BuildPlan`] for the missing tests. The caller runs the plan in
 //! sandboxes, calls [`finish_conversion`], and loads the package like any other.
 //!
 //! **Invariants**: No program is run here. The package depends only on the contents of the problem

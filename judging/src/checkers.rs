@@ -214,7 +214,7 @@ impl CallingConvention {
     }
 
     /// Reads the result of the checker or interactor `name`. `None` for the package format's
-    /// convention, which has [`validators::decide`].
+    /// convention, which has [`validators::decision_from_exit`].
     #[must_use]
     pub fn parse_result(
         self,

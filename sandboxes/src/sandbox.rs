@@ -53,7 +53,8 @@ pub struct Limits {
     pub wall: Duration,
     /// Memory of all of the run's processes together, in bytes. This is also the stack limit.
     pub memory_bytes: u64,
-    /// Standard output, in bytes. Exceeding it causes [`crate::outcome::Stop::OutputLimit`].
+    /// Standard output, in bytes. Exceeding it causes
+    /// [`crate::outcome::RunStopReason::OutputLimit`].
     pub output_bytes: u64,
     /// How much of standard error is kept; the rest is discarded.
     pub stderr_bytes: u64,
@@ -250,7 +251,7 @@ pub trait Sandbox: Send {
     fn finish(&mut self) -> BoxFuture<'_, Result<Outcome, BackendError>>;
 
     /// Stops the current run and skips the queued ones. Each unfinished run still yields an
-    /// outcome, with [`crate::outcome::Stop::Cancelled`].
+    /// outcome, with [`crate::outcome::RunStopReason::Cancelled`].
     ///
     /// # Errors
     /// [`BackendError`] when the runner is gone.
@@ -345,8 +346,8 @@ pub enum BackendError {
         /// The underlying I/O error.
         cause: std::io::Error,
     },
-    /// The host withheld more than [`crate::outcome::max_withheld`] from a run. A fresh sandbox on
-    /// the same CPU would fare no better.
+    /// The host withheld more than [`crate::outcome::max_time_lost_to_host`] from a run. A fresh
+    /// sandbox on the same CPU would fare no better.
     #[error("a program got too little CPU time: the host is overloaded or was paused")]
     Starved,
     /// The runner violated the protocol or has exited.

@@ -70,7 +70,7 @@ struct Routes {
     waiting: HashMap<u64, Arc<Outbox>>,
 }
 
-/// Opens sessions and delivers the events that the [`super::SessionHub`] actor reads from the log.
+/// Opens sessions and delivers the events that the [`super::HubFeeder`] actor reads from the log.
 pub struct Hub {
     log: Arc<dyn EventLog>,
     store: Store,

@@ -10,7 +10,7 @@ use judging::packages::tree::File;
 use super::archive::Member;
 
 /// A file of the problem, a member of an archive in it, or bytes that an importer made. It is
-/// cheap to clone. Only a [`super::Source`] can point it at a file.
+/// cheap to clone. Only a [`super::ProblemDir`] can point it at a file.
 #[derive(Clone, Debug)]
 pub struct Content(Arc<Inner>);
 

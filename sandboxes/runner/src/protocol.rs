@@ -431,7 +431,7 @@ pub struct RunRequest {
     pub proc_files: Vec<String>,
     /// Whether to disable idle detection.
     pub may_sleep: bool,
-    /// Whether [`crate::policy::PRIVATE_FUTEXES`] applies.
+    /// Whether [`crate::policy::PRIVATE_FUTEX_RULES`] applies.
     pub private_futexes: bool,
     /// Whether to redirect standard error to standard output.
     pub joins_errors: bool,

@@ -31,7 +31,7 @@ pub struct ClusterLink {
     /// Triggers an immediate announcement to the other members.
     pub speak: Arc<Notify>,
     pub name: String,
-    /// See [`cluster::outbound::Outbound::is_replying`].
+    /// See [`cluster::outbound::OutboundSender::is_replying`].
     pub(super) is_replying: Arc<AtomicBool>,
     /// The runtime for publishing and acknowledging, separate from judging and request handling.
     runtime: Mutex<Option<Runtime>>,

@@ -25,7 +25,7 @@ use crate::{Caller, Refusal, Rights, Role, Scope};
 #[serde(rename_all = "camelCase")]
 pub(super) struct Account {
     /// Distinguishes this account from an earlier one with the same name. No view may show it,
-    /// because [`super::Grant::draft_encryption_key`] is derived from it.
+    /// because [`super::VerifiedCredentials::draft_encryption_key`] is derived from it.
     pub(super) id: String,
     pub(super) tenant: String,
     pub(super) name: String,

@@ -24,7 +24,7 @@ const CHUNK_BYTES: usize = 1 << 20;
 
 /// Receives the content of a store.
 pub trait ExportSink {
-    /// Receives encoded rows for [`crate::Loader::add_exported_rows`].
+    /// Receives encoded rows for [`crate::DatabaseLoader::add_exported_rows`].
     ///
     /// # Errors
     /// An error ends the export.

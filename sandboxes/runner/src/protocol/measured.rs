@@ -22,7 +22,8 @@ pub enum StopReason {
     Cpu,
     /// The program reached the wall time limit.
     Wall,
-    /// The program used almost no CPU for too long. This never occurs with [`super::Output::Pipe`].
+    /// The program used almost no CPU for too long. This never occurs with
+    /// [`super::StdoutDestination::Pipe`].
     Idle,
     /// The program exceeded the output limit.
     Output,
@@ -50,8 +51,8 @@ pub struct RunMeasurements {
     pub stolen_ns: u64,
     /// When the first process ended, nanoseconds of the worker's monotonic clock.
     pub ended_ns: u64,
-    /// The bytes that a program with [`super::Output::Pipe`] wrote to any file, as counted by the
-    /// kernel.
+    /// The bytes that a program with [`super::StdoutDestination::Pipe`] wrote to any file, as
+    /// counted by the kernel.
     pub piped_bytes: u64,
     /// Peak memory of the group, bytes.
     pub memory_bytes: u64,
@@ -65,7 +66,7 @@ pub struct RunMeasurements {
     pub not_forked: Option<NotForkedReason>,
     /// Size of the standard output, at most the cap.
     pub stdout_bytes: u64,
-    /// The output itself, if it is short and [`super::Output::Inline`].
+    /// The output itself, if it is short and [`super::StdoutDestination::Inline`].
     pub stdout: Vec<u8>,
     /// First bytes of the standard error.
     pub stderr: Vec<u8>,
