@@ -33,8 +33,8 @@ struct Meaning {
 /// A group of messages with their interpretations.
 pub(super) struct Prepared {
     pub(super) group: Vec<Received>,
-    /// The messages that are not prepared: those from the next change of history on, or around a
-    /// deletion.
+    /// The messages that are not prepared: those from the next change of history on, around a
+    /// deletion, or from a conflict with a submission that is not stored yet.
     pub(super) rest: Vec<Received>,
     meanings: Vec<Meaning>,
     entries: Vec<ReplicatedEntry>,
@@ -94,13 +94,16 @@ impl Contents {
     ) -> Result<Prepared, Detached> {
         self.before = std::mem::take(&mut self.accepted);
         let count = shared.count_in_history(&group);
-        let rest = group.split_off(count_until_deletion(&group[..count]));
+        let mut rest = group.split_off(count_until_deletion(&group[..count]));
         let mut meanings = Vec::with_capacity(group.len());
         let reached = shared
             .store
             .replica_position()?
             .map(|position| position.offset);
         for received in &group {
+            if self.conflicts_with_unstored(received) {
+                break;
+            }
             meanings.push(self.meaning(shared, received).await?);
             // The store skips the message at its position, and may never have applied it: a history
             // can begin right after it.
@@ -108,6 +111,7 @@ impl Contents {
                 self.accepted.clear();
             }
         }
+        rest.splice(..0, group.drain(meanings.len()..));
         let mut prepared = Prepared {
             group,
             rest,
@@ -131,6 +135,22 @@ impl Contents {
         accepted.or_insert_with(|| envelope.content_hash());
     }
 
+    fn unstored(&self, id: SubmissionId) -> Option<&ContentHash> {
+        self.before.get(&id).or_else(|| self.accepted.get(&id))
+    }
+
+    /// Whether a message gives other content to the id of a submission that may not be stored yet.
+    /// It has to wait, because only the store knows whether it discards the earlier one.
+    fn conflicts_with_unstored(&self, received: &Received) -> bool {
+        let envelope: &Envelope = match &received.message {
+            Some(StreamMessage::Accepted(envelope)) => envelope,
+            Some(StreamMessage::Judged(judged)) => &judged.of,
+            _ => return false,
+        };
+        self.unstored(envelope.id())
+            .is_some_and(|hash| *hash != envelope.content_hash())
+    }
+
     /// Returns whether this content was the first accepted with its id, or `None` if the id is
     /// unknown.
     fn has(&self, shared: &Shared, envelope: &Envelope) -> Result<Option<bool>, Detached> {
@@ -140,8 +160,8 @@ impl Contents {
         if let Some(stored) = stored {
             return Ok(Some(stored.has_same_content(envelope)));
         }
-        let first = self.before.get(&id).or_else(|| self.accepted.get(&id));
-        Ok(first.map(|first| *first == envelope.content_hash()))
+        // A message with other content is not prepared yet.
+        Ok(self.unstored(id).map(|_| true))
     }
 
     /// Interprets the next message of the group. An artifact is stored immediately, for later

@@ -129,7 +129,8 @@ async fn verdict_is_matched_to_its_submission_in_the_previous_batch() {
     let mut contents = Contents::default();
     let groups = [
         vec![StreamMessage::Accepted(Box::new(envelope("first")))],
-        vec![judged("other"), judged("first")],
+        // The second verdict waits until the store has decided on the submission.
+        vec![judged("first"), judged("other")],
         // By now the store would have the submission.
         vec![judged("first")],
     ];
@@ -145,9 +146,44 @@ async fn verdict_is_matched_to_its_submission_in_the_previous_batch() {
         let again = prepared.entries(&log.shared).unwrap();
         let again = again.iter().map(|entry| entry.events.len());
         assert!(again.eq(numbers.iter().copied()));
-        events.push(numbers);
+        events.push((numbers, prepared.rest.len()));
     }
-    assert_eq!(events, [vec![1], vec![0, 1], vec![2]]);
+    assert_eq!(events, [(vec![1], 0), (vec![1], 1), (vec![2], 0)]);
+}
+
+/// The store discards the first submission with the id, because its idempotency key is taken.
+#[tokio::test]
+async fn verdict_goes_to_the_stored_submission_with_its_id_regardless_of_batch_size() {
+    let discarded = Envelope::pack(submission(2, "key")).0;
+    let mut stored = submission(2, "another");
+    stored.files[0].content = "other content".into();
+    let stored = Envelope::pack(stored).0;
+    let judgement = JudgementId::first(stored.id());
+    let accepted = |envelope: &Envelope| StreamMessage::Accepted(Box::new(envelope.clone()));
+    let judged = |of: &Envelope, ended_at| {
+        let report = VerdictReport::judge_error(judgement, String::new(), Timestamp(ended_at));
+        let of = of.clone();
+        StreamMessage::Judged(Box::new(VerdictMessage { report, of }))
+    };
+    for group_size in [1, 5] {
+        let dir = tempfile::tempdir().unwrap();
+        let shared = log(dir.path()).shared;
+        let messages = [
+            accepted(&Envelope::pack(submission(1, "key")).0),
+            accepted(&discarded),
+            accepted(&stored),
+            judged(&discarded, 7),
+            judged(&stored, 8),
+        ];
+        let messages = (0..).zip(messages);
+        let mut messages = Vec::from_iter(messages.map(|(at, message)| Received::at(at, message)));
+        while !messages.is_empty() {
+            let group = messages.drain(..group_size).collect();
+            folding::fold(&shared, group).await.unwrap();
+        }
+        let report = shared.store.judgement(judgement).unwrap().unwrap();
+        assert_eq!(report.ended_at, Timestamp(8), "{group_size}");
+    }
 }
 
 /// The broker lacks the stream plugin, or a firewall blocks its port.
