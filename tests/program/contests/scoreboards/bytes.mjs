@@ -27,13 +27,16 @@ function watch(range) {
 }
 
 const [all, first] = [watch({}), watch({ to: 50, team: `t${teams / 2}` })];
-await Promise.all([all.settle(), first.settle()]);
+const settleBoth = () => Promise.all([all.settle(), first.settle()]);
+await settleBoth();
 const random = seeded(seed);
 // Strong teams submit more often than weak ones, and easy problems get more submissions.
 const skewed = (/** @type {number} */ count) => Math.floor(random() ** 2 * count);
 for (let count = 0; count < submissions; count += 1) {
   await judged(await submit(skewed(teams), skewed(problems), random() < 0.5));
+  // The server merges verdicts that follow a large update closely. Without this wait, the count
+  // would depend on the speed of the machine.
+  await settleBoth();
 }
-for (const one of [all, first]) await one.settle();
 for (const one of [all, first]) one.feed.close();
 console.log(JSON.stringify({ all: all.bytes, first: first.bytes }));

@@ -1,5 +1,5 @@
 // What the scripts in this directory share: seeded numbers, and requests to the contest `big` of
-// the server at GAVEL_URL. tests/program/scoreboards.rs starts that server.
+// the server at GAVEL_URL. ../scoreboards.rs starts that server.
 import assert from "node:assert/strict";
 import { setTimeout as sleep } from "node:timers/promises";
 import { isDeepStrictEqual } from "node:util";
