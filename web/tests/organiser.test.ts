@@ -48,6 +48,56 @@ test("an edit that conflicts with someone else's is refused and explained", asyn
   expect(await server.ask("/api/v1/contests/cup")).toMatchObject({ phase: "running" });
 });
 
+test("an organiser's own changes cause no conflict, however late their notices are", async ({ page, server }) => {
+  page.on("dialog", (dialog) => dialog.accept());
+  await page.routeWebSocket("**/ws", (socket) =>
+    socket.connectToServer().onMessage((message) => message.includes("contest_changed") || socket.send(message)),
+  );
+  const clock = page.getByRole("button", { name: /^(Pause|Resume)$/ });
+  async function pauseOrResume(after: string) {
+    await manage(page, "Control");
+    const answered = page.waitForResponse(/\/(pause|resume)\?/);
+    await clock.click();
+    expect.soft((await answered).status(), `after ${after}`).toBe(200);
+    await expect(clock).toBeEnabled();
+  }
+  async function editOtters(change: () => Promise<unknown>) {
+    await manage(page, "Teams");
+    await button(page, "Edit Otters").click();
+    await change();
+    await page.keyboard.press("Escape");
+  }
+  await server.start();
+  await page.goto(`${server.url}/contests/cup/manage/import`);
+
+  await upload(page, "Spreadsheet", "teams.csv", "Team name\nWrens");
+  await button(page, "Preview").click();
+  await button(page, "Import").click();
+  await link(page, "Check the setup").waitFor();
+  await pauseOrResume("an import");
+
+  const logo = await page.screenshot({ clip: { x: 0, y: 0, width: 48, height: 48 } });
+  await editOtters(async () => {
+    await upload(page, "Logo file", "logo.png", logo);
+    await expect(button(page, "Remove the logo")).toBeEnabled();
+  });
+  await pauseOrResume("a new logo");
+
+  await editOtters(async () => {
+    await button(page, "Remove the logo").click();
+    await expect(button(page, "Remove the logo")).toBeHidden();
+    await expect(button(page, "Remove team")).toBeEnabled();
+  });
+  await pauseOrResume("the removal of a logo");
+
+  await editOtters(async () => {
+    await named(page, "Groups").fill("Juniors");
+    await button(page, "Save").click();
+    await page.getByRole("dialog").waitFor({ state: "hidden" });
+  });
+  await pauseOrResume("an edit of a team");
+});
+
 test("a tenant's admin imports a package, and gives a team a logo", async ({ page, server }) => {
   page.on("dialog", (dialog) => dialog.accept());
   server.problem("greet", "Greetings");

@@ -72,6 +72,8 @@ export class ContestContext {
     () => this.team ?? ((me.isOpen ? me.chosenTeam.value === JURY : this.isStaff) ? JURY : undefined),
   );
   #requests = 0;
+  /** The request whose response is shown. */
+  #applied = 0;
 
   constructor(first: Version) {
     this.id = first.view.id;
@@ -128,7 +130,8 @@ export class ContestContext {
     this.teams.changes += 1;
     try {
       const version = await readContest(this.id);
-      if (request !== this.#requests) return;
+      if (request < this.#applied) return;
+      this.#applied = request;
       if (version.etag !== this.version.etag) this.version = version;
       this.error = "";
     } catch (error) {
@@ -144,8 +147,9 @@ export class ContestContext {
     this.teams.changes += 1;
     this.warnings = version.view.warnings ?? [];
     // A request that began meanwhile may have seen an earlier or a later state.
-    if (before === this.#requests++) this.version = version;
-    else await this.refresh();
+    if (before !== this.#requests) return this.refresh();
+    this.#applied = ++this.#requests;
+    this.version = version;
   }
 
   async remove() {

@@ -40,7 +40,10 @@
         api.POST("/api/v1/contests/{id}/import-columns", { params: { path, query }, ...asBody(file) }),
       );
     const params = { path, query: { ...query, ...options } };
-    return unwrap(api.POST("/api/v1/contests/{id}/import-teams", { params, ...asBody(file) }));
+    const report = await unwrap(api.POST("/api/v1/contests/{id}/import-teams", { params, ...asBody(file) }));
+    // The organiser's next change needs the new `ETag`.
+    if (!options.dryRun) await context.refresh();
+    return report;
   }
 
   function onfile() {

@@ -111,11 +111,11 @@
     if (!file) return;
     if (file.size > MAX_LOGO_BYTES) throw new Error(`the image ${file.name} is larger than 47 KiB`);
     const route = "/api/v1/contests/{id}/teams/{team}/logo";
-    await context.change((params) => api.POST(route, { params: ofTeam(params), ...asBody(file) }), ANY);
+    await edited.change((params) => api.POST(route, { params: ofTeam(params), ...asBody(file) }), ANY);
   }
 
   const removeLogo = () =>
-    context.change((params) => api.DELETE("/api/v1/contests/{id}/teams/{team}/logo", { params: ofTeam(params) }), ANY);
+    edited.change((params) => api.DELETE("/api/v1/contests/{id}/teams/{team}/logo", { params: ofTeam(params) }), ANY);
 
   async function remove() {
     const question = `Remove ${team?.name}? Its submissions are kept, and count again if you add this team again.`;
@@ -201,10 +201,14 @@
         accept=".png,.jpg,.jpeg,.webp"
         onchange={({ currentTarget }) => action.run(() => setLogo(currentTarget))}
       />
-      {#if team.logo}<button class="small" onclick={() => action.run(removeLogo)}>Remove the logo</button>{/if}
+      {#if team.logo}
+        <button class="small" aria-disabled={action.busy} onclick={() => action.run(removeLogo)}>
+          Remove the logo
+        </button>
+      {/if}
       <small>A PNG, JPEG or WebP image of at most 47 KiB. It is saved at once.</small>
     </fieldset>
     <Failure of={edited.reading} /><Failure of={action} />
-    <p><button class="danger" onclick={() => action.run(remove)}>Remove team</button></p>
+    <p><button class="danger" aria-disabled={action.busy} onclick={() => action.run(remove)}>Remove team</button></p>
   {/if}
 </Dialog>
