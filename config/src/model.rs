@@ -449,6 +449,12 @@ pub struct Debug {
     /// Delay before a stream that no gateway can attach to is recreated. 0: the default of one
     /// minute.
     pub reseed_after: TimeSpan,
+    /// Commits are moved from the redo files into the database in batches of this size. 0: the
+    /// default of some megabytes.
+    pub redo_batch: Size,
+    /// The database's snapshot is advanced when this much log follows it. 0: the default of about a
+    /// hundred megabytes.
+    pub replay_limit: Size,
     /// Gateways publish commits without their conditions, so simultaneous edits get lost.
     pub skip_commit_conditions: bool,
     /// Gateways answer without the read barrier, so requests can miss acknowledged changes.

@@ -53,7 +53,7 @@ impl fmt::Display for TimeSpan {
 }
 
 /// A size in bytes written as a number with or without a unit.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Size(pub u64);
 
 impl Size {

@@ -36,7 +36,7 @@ use crate::database::checkpoint::Commit;
 use crate::database::disk::Disk;
 use crate::database::redo::Redo;
 use crate::database::replay_limit::ReplayLimit;
-use crate::database::rows::{Chunk, Found};
+use crate::database::rows::{Chunk, Found, catching_panics};
 use crate::database::tables::{Table, Writes};
 use crate::schema::codec::{Record, decode};
 use crate::schema::keys;
@@ -239,6 +239,12 @@ impl Database {
         self.replay_limit.lock().enforce(&self.disk, bytes);
     }
 
+    /// Makes the next start check the whole database.
+    pub(crate) fn doubt_snapshot(&self) -> Result<(), StoreError> {
+        self.disk.checkpoint.lock().checkpoint.doubts_snapshot = true;
+        self.disk.sync_checkpoint()
+    }
+
     /// Waits for what [`Database::limit_replay`] has started.
     #[cfg(test)]
     pub(crate) fn await_replay_limit(&self) {
@@ -298,7 +304,8 @@ impl Shared {
         let mut next = Some(Bound::Unbounded);
         std::iter::from_fn(move || {
             let start = next.take()?;
-            let chunk = self.with(|database| database.disk.rows.stored_chunk(start, bytes));
+            let chunk = self
+                .with(|database| catching_panics(|| database.disk.rows.stored_chunk(start, bytes)));
             Some(chunk.inspect(|chunk| next = chunk.last.clone().map(Bound::Excluded)))
         })
     }

@@ -82,6 +82,9 @@ pub enum StoreError {
     /// Reading the database failed.
     #[error("failed to read from the database")]
     Read(#[source] sled::Error),
+    /// sled has panicked on a page.
+    #[error("the database panicked: {0}")]
+    SledPanic(String),
     /// Writing the database failed.
     #[error("failed to write to the database")]
     Write(#[source] sled::Error),
@@ -140,6 +143,9 @@ impl StoreError {
             |error: &io::Error| error.raw_os_error() == Some(rustix::io::Errno::IO.raw_os_error());
         let is_damage = match self {
             Self::Read(sled::Error::Io(error)) if is_bad_block(error) => true,
+            Self::SledPanic(text) => {
+                return Some(format!("a page of the database cannot be read ({text})"));
+            }
             Self::Read(error) | Self::Write(error) => match error {
                 sled::Error::Corruption { .. } => true,
                 sled::Error::Io(error) => error.kind() == io::ErrorKind::UnexpectedEof,

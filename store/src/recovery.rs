@@ -8,6 +8,7 @@ pub(crate) mod damage;
 #[cfg(test)]
 mod damage_tests;
 pub(crate) mod offline;
+pub(crate) mod repair;
 
 use std::collections::BTreeSet;
 use std::fs::{self, File};

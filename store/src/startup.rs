@@ -13,6 +13,7 @@ use tokio::sync::watch;
 
 use crate::artifacts::Artifacts;
 use crate::database::Database;
+use crate::database::rows::catching_panics;
 use crate::database::{compaction, lock};
 use crate::error::StoreError;
 use crate::event_log::recent::Recent;
@@ -20,6 +21,7 @@ use crate::handle::{Shared, Store, StoreConfig};
 use crate::index::arrivals;
 use crate::records::recent_changes;
 use crate::recovery::damage::{self, ensure_no_interrupted_restore_or_recovery};
+use crate::recovery::repair;
 use crate::replica::unlogged;
 use crate::writer;
 use crate::writer::interruptions::InterruptedAttempts;
@@ -49,7 +51,9 @@ impl Store {
         )?;
         let artifacts = Artifacts::create(&config.dir, config.object_tier.clone())?;
         artifacts.protect_for_other_databases();
-        let shared = Shared::new(config, database, artifacts, supervision, clock)?;
+        let dir = config.dir.join("store");
+        let shared = Shared::new(config, database, artifacts, supervision, clock);
+        let shared = shared.map_err(|error| damage::classify(&dir, error))?;
         *shared.lock.lock() = Some(lock);
         let own = Arc::clone(&shared);
         let body = move |beat: &supervision::Heartbeat| writer::run(&own, beat);
@@ -118,8 +122,19 @@ fn open_database(config: &StoreConfig) -> Result<Database, StoreError> {
             opened => break opened?,
         }
     };
-    arrivals::complete(&database).map_err(|error| damage::classify(&dir, error))?;
+    let completed = catching_panics(|| arrivals::complete(&database));
+    completed.map_err(|error| damage::classify(&dir, error))?;
     Ok(database)
+}
+
+/// Opens the database, after a repair if that loses nothing.
+fn open_or_repair(config: &StoreConfig) -> Result<Database, StoreError> {
+    match open_database(config) {
+        Err(StoreError::Damaged { .. }) if repair::rebuild_from_log(&config.dir)? => {
+            open_database(config)
+        }
+        opened => opened,
+    }
 }
 
 /// Opens the database. A replica's damaged database is moved aside for an empty one.
@@ -128,7 +143,7 @@ fn open_or_replace(config: &StoreConfig, stamp: i64) -> Result<Database, StoreEr
     compaction::files::resume(&config.dir)?;
     let opened = match damage::missing_database(&config.dir) {
         Some(reason) => Err(StoreError::damaged(&config.dir.join("store"), reason)),
-        None => open_database(config),
+        None => open_or_repair(config),
     };
     match opened {
         Err(StoreError::Damaged { reason, .. }) if config.is_replica => {

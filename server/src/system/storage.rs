@@ -163,6 +163,13 @@ impl SubsystemBuilder<'_> {
     fn store(&self, is_replica: bool) -> anyhow::Result<Store> {
         let mut settings = StoreConfig::new(&self.config.paths.data);
         settings.cache_bytes = self.config.store.cache.0;
+        let debug = self.config.debug.effective();
+        if debug.redo_batch.0 > 0 {
+            settings.redo_bytes = debug.redo_batch.0;
+        }
+        if debug.replay_limit.0 > 0 {
+            settings.replay_bytes = debug.replay_limit.0;
+        }
         settings.is_replica = is_replica;
         settings.raise_priority = sandboxes::precedence::raise_priority;
         settings.on_start_progress = crate::service_manager::extend_start;

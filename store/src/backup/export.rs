@@ -14,7 +14,9 @@ use judging::ids::ContentHash;
 
 use crate::artifacts::Artifacts;
 use crate::backup::changes::Changes;
-use crate::database::redo;
+use crate::database::inspection::WRONG_SNAPSHOT;
+use crate::database::sled_files::{Log, Snapshot};
+use crate::database::{Database, redo};
 use crate::database::tables::Table;
 use crate::schema::keys;
 use crate::{Store, StoreError};
@@ -122,6 +124,7 @@ impl Store {
         let file = tempfile::tempfile_in(&shared.config.dir).map_err(StoreError::Export)?;
         let changes = Arc::new(Changes::new(file));
         let unsettled = shared.with(|database| database.copy_commits_to(&changes))?;
+        self.compare_snapshot_with_log()?;
         let is_lost = |hash: &ContentHash| {
             shared.with(|database| Ok(database.get_full(&keys::lost(hash))?.is_some()))
         };
@@ -142,5 +145,19 @@ impl Store {
         }
         changes.replay(|key, value| export.row(key, value))?;
         export.flush()
+    }
+
+    /// The rows come from sled's memory, but the next start will get them through the snapshot.
+    fn compare_snapshot_with_log(&self) -> Result<(), StoreError> {
+        let dir = self.shared.config.dir.join("store");
+        let is_wrong = || match Snapshot::newest(&dir)? {
+            Some(snapshot) => snapshot.omits_messages(&Log::open(&dir)?, 0),
+            None => Ok(true),
+        };
+        if !is_wrong().map_err(StoreError::file(&dir))? {
+            return Ok(());
+        }
+        self.shared.with(Database::doubt_snapshot)?;
+        Err(StoreError::damaged(&dir, WRONG_SNAPSHOT))
     }
 }

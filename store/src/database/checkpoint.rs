@@ -80,18 +80,31 @@ pub(crate) struct Checkpoint {
     pub(crate) snapshot: u64,
     /// The size of sled's file when it was last synced.
     pub(crate) log_bytes: u64,
+    /// Whether the snapshot may omit messages, so that the next start checks the whole database.
+    pub(crate) doubts_snapshot: bool,
 }
 
 impl Record for Checkpoint {
-    /// Version 2 has the same layout. It keeps older programs from opening a database with
-    /// compressed values, which they would take for damaged ones.
-    const VERSION: u8 = 2;
+    /// A program refuses a database whose checkpoint has a later version than it knows.
+    const VERSION: u8 = 3;
 
     fn upcast(version: u8, payload: &[u8]) -> Result<Self, CodecError> {
-        match version {
-            1 => decode_payload(payload),
-            other => Err(CodecError::Version(other)),
-        }
+        let doubts_snapshot = match version {
+            // Only sled wrote snapshots.
+            1 => false,
+            // Snapshots were advanced without being verified.
+            2 => true,
+            other => return Err(CodecError::Version(other)),
+        };
+        let (commit, seq, records, snapshot, log_bytes) = decode_payload(payload)?;
+        Ok(Self {
+            commit,
+            seq,
+            records,
+            snapshot,
+            log_bytes,
+            doubts_snapshot,
+        })
     }
 }
 
@@ -164,23 +177,37 @@ impl CheckpointFile {
 mod tests {
     use super::*;
 
-    #[test]
-    fn a_checkpoint_of_version_1_is_read() {
-        #[derive(Encode, Decode)]
-        struct Released(Checkpoint);
+    #[derive(Encode, Decode)]
+    struct Earlier<const VERSION: u8>(Commit, u64, [u8; 32], u64, u64);
 
-        impl Record for Released {
-            const VERSION: u8 = 1;
+    impl<const VERSION: u8> Record for Earlier<VERSION> {
+        const VERSION: u8 = VERSION;
+    }
+
+    impl<const VERSION: u8> From<Checkpoint> for Earlier<VERSION> {
+        fn from(new: Checkpoint) -> Self {
+            Self(new.commit, new.seq, new.records, new.snapshot, new.log_bytes)
         }
+    }
 
+    #[test]
+    fn earlier_versions_are_read_and_only_version_2_doubts_its_snapshot() {
         let checkpoint = Checkpoint {
             seq: 7,
+            snapshot: 8,
+            log_bytes: 9,
             ..Checkpoint::default()
         };
-        let released = encode(&Released(checkpoint)).unwrap();
-        assert_eq!(decode::<Checkpoint>(&released).unwrap(), checkpoint);
-        let refused = decode::<Released>(&encode(&checkpoint).unwrap());
-        assert!(matches!(refused, Err(CodecError::Version(2))));
+        let first = encode(&Earlier::<1>::from(checkpoint)).unwrap();
+        assert_eq!(decode::<Checkpoint>(&first).unwrap(), checkpoint);
+        let second = encode(&Earlier::<2>::from(checkpoint)).unwrap();
+        let doubting = Checkpoint {
+            doubts_snapshot: true,
+            ..checkpoint
+        };
+        assert_eq!(decode::<Checkpoint>(&second).unwrap(), doubting);
+        let refused = decode::<Earlier<2>>(&encode(&checkpoint).unwrap());
+        assert!(matches!(refused, Err(CodecError::Version(3))));
     }
 
     #[test]
@@ -196,6 +223,7 @@ mod tests {
             records: [255; 32],
             snapshot: u64::MAX,
             log_bytes: u64::MAX,
+            doubts_snapshot: true,
         };
         let file = CheckpointFile::open(&store, largest).unwrap();
         assert!(Checkpoint::read(&store).unwrap().is_none());

@@ -31,13 +31,10 @@ impl FreeSegments {
         })
     }
 
-    pub(crate) fn offsets(&self) -> BTreeSet<u64> {
-        self.offsets.clone()
-    }
-
     /// Brings the file up to date. The log in `data` is durable and ends at `position`.
     pub(crate) fn save(&mut self, dir: &Path, data: &File, position: u64) -> io::Result<()> {
-        let number = position / SEGMENT_BYTES;
+        // The position after a full segment is in one that sled has not written yet.
+        let number = position.saturating_sub(1) / SEGMENT_BYTES;
         let is_current = |saved_in| saved_in == number || self.offsets.is_empty();
         if self.saved_in.is_some_and(is_current) {
             return Ok(());

@@ -6,6 +6,7 @@
 //! **Invariant**: what a crash or a power cut leaves is not damage. That is an incomplete end of
 //! sled's log whose commits the redo files still have, or an incomplete last redo entry.
 
+use std::cmp::Ordering;
 use std::collections::HashSet;
 use std::path::Path;
 use std::sync::Arc;
@@ -15,10 +16,13 @@ use crate::StoreError;
 use crate::database::checkpoint::{Checkpoint, Commit};
 use crate::database::free_segments;
 use crate::database::redo::{self, RedoContents};
-use crate::database::sled_files::{Log, SEGMENT_BYTES, first_bad_blob, snapshot_position};
+use crate::database::sled_files::{Log, SEGMENT_BYTES, Snapshot, first_bad_blob};
 use crate::database::tables::Writes;
 use crate::recovery::damage;
 use crate::schema::codec::CodecError;
+
+/// The damage of a snapshot with which sled would not get the pages that the log has.
+pub(crate) const WRONG_SNAPSHOT: &str = "the file `snap.*` is missing or does not match the log";
 
 /// A log that takes seconds to replay is announced.
 const LONG_LOG_BYTES: u64 = 512 << 20;
@@ -32,7 +36,11 @@ pub(crate) struct Inspection {
     pub(crate) log: Arc<Log>,
     /// The position where sled's log ends, or `u64::MAX` if sled would end it too early.
     pub(crate) end: u64,
-    /// One sentence for each kind of damage.
+    /// sled's snapshot, or `None` if it is damaged, outdated or known to omit messages.
+    pub(crate) snapshot: Option<Snapshot>,
+    /// Why a server has found the database damaged.
+    pub(crate) noted: Option<String>,
+    /// One sentence for each kind of damage to the other files.
     pub(crate) damage: Vec<String>,
     /// Whether there is something that only reading the whole database can tell from damage.
     pub(crate) needs_full_check: bool,
@@ -51,7 +59,9 @@ impl Inspection {
             redo: redo::read(dir)?,
             log: Arc::new(Log::open(dir).map_err(&failed)?),
             end: u64::MAX,
-            damage: Vec::from_iter(damage::noted(dir)),
+            snapshot: None,
+            noted: damage::noted(dir),
+            damage: Vec::new(),
             needs_full_check: false,
         };
         inspection.examine(dir).map_err(failed)?;
@@ -66,11 +76,9 @@ impl Inspection {
             self.found("the file `conf` does not match its checksum");
         }
         let expected = self.checkpoint.map_or(0, |checkpoint| checkpoint.snapshot);
-        let snapshot = snapshot_position(dir)?.filter(|position| *position >= expected);
-        if snapshot.is_none() {
-            self.found("the file `snap.*` is missing, outdated or does not match its checksum");
-        }
-        let snapshot = snapshot.unwrap_or(expected);
+        self.snapshot = self.usable_snapshot(dir, expected)?;
+        let snapshot = self.snapshot.as_ref();
+        let snapshot = snapshot.map_or(expected, |snapshot| snapshot.position);
         let (end, continues) = self.read_log(snapshot)?;
         let is_complete = match self.checkpoint {
             // Otherwise sled has opened the log since, and the commit may be before the snapshot.
@@ -91,7 +99,30 @@ impl Inspection {
             .checkpoint
             .is_some_and(|checkpoint| self.log.bytes < checkpoint.log_bytes);
         self.needs_full_check |= has_shrunk || !free_segments::explain_blanks(dir, &self.log);
+        self.needs_full_check |= self
+            .checkpoint
+            .is_some_and(|checkpoint| checkpoint.doubts_snapshot);
         Ok(())
+    }
+
+    /// The checkpoint vouches for a snapshot up to the position `expected`. A crash can leave a
+    /// later one, whose remainder is compared with the log.
+    fn usable_snapshot(&self, dir: &Path, expected: u64) -> io::Result<Option<Snapshot>> {
+        let Some(snapshot) = Snapshot::newest(dir)? else {
+            return Ok(None);
+        };
+        let is_usable = match snapshot.position.cmp(&expected) {
+            Ordering::Less => false,
+            Ordering::Equal => true,
+            Ordering::Greater => !snapshot.omits_messages(&self.log, expected)?,
+        };
+        Ok(is_usable.then_some(snapshot))
+    }
+
+    /// Describes the first damage that was found.
+    pub(crate) fn first_damage(&self) -> Option<String> {
+        let known = self.noted.iter().chain(&self.damage).next().cloned();
+        known.or_else(|| self.snapshot.is_none().then(|| WRONG_SNAPSHOT.to_owned()))
     }
 
     fn found(&mut self, damage: &str) {

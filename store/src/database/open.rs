@@ -20,8 +20,8 @@ use crate::database::disk::Disk;
 use crate::database::free_segments::FreeSegments;
 use crate::database::inspection::Inspection;
 use crate::database::redo::Redo;
-use crate::database::rows::Rows;
-use crate::database::sled_files::snapshot_position;
+use crate::database::rows::{Rows, catching_panics};
+use crate::database::sled_files::Snapshot;
 use crate::database::tables::{Table, Writes};
 use crate::recovery::offline::OfflineDatabase;
 use crate::recovery::{audit, damage};
@@ -35,11 +35,8 @@ pub(crate) fn open(dir: &Path, cache_bytes: u64) -> Result<(Disk, Redo), StoreEr
     wait_until_released(dir);
     let inspection = inspect(dir)?;
     let (db, tree) = open_sled(dir, cache_bytes)?;
-    // sled panics on some damaged pages.
-    let replayed = catch_unwind(AssertUnwindSafe(|| replay(dir, &inspection, db, tree)));
-    replayed
-        .unwrap_or_else(|panic| Err(damage::note(dir, sled_failure(&panic_text(&*panic)))))
-        .map_err(|error| damage::classify(dir, error))
+    let replayed = catching_panics(|| replay(dir, &inspection, db, tree));
+    replayed.map_err(|error| damage::classify(dir, error))
 }
 
 fn wait_until_released(dir: &Path) {
@@ -55,14 +52,16 @@ fn wait_until_released(dir: &Path) {
 }
 
 fn inspect(dir: &Path) -> Result<Inspection, StoreError> {
-    let inspection = Inspection::of(dir)?;
+    let mut inspection = Inspection::of(dir)?;
     if inspection.has_unreadable_checkpoint {
         tracing::warn!(
             file = %Checkpoint::path(dir).display(),
             "the store's checkpoint is unreadable: checking the whole database instead"
         );
     }
-    let mut damage = inspection.damage.first().cloned();
+    let mut damage = inspection.first_damage();
+    // sled is about to read the snapshot into memory too.
+    inspection.snapshot = None;
     if damage.is_none() && (inspection.needs_full_check || inspection.has_unreadable_checkpoint) {
         tracing::info!("checking the whole database before it is opened");
         let database = OfflineDatabase::read(dir, &())?;
@@ -120,8 +119,9 @@ fn replay(
     let last = Commit::of(&writes).or(stored).unwrap_or_else(Commit::first);
     writes.insert(Commit::key(), Some(last.next().to_bytes()));
 
+    let snapshot = Snapshot::newest(dir).map_err(&failed)?;
     let mut checkpoint = Checkpoint {
-        snapshot: snapshot_position(dir).map_err(&failed)?.unwrap_or_default(),
+        snapshot: snapshot.unwrap_or_default().position,
         ..Checkpoint::default()
     };
     for key in [keys::APPLIED, keys::RECORDS].map(|key| Table::Meta.key(key)) {

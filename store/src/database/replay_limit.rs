@@ -13,7 +13,7 @@ use std::thread::JoinHandle;
 use std::time::Instant;
 
 use crate::database::disk::Disk;
-use crate::database::sled_files::{Log, advance_snapshot};
+use crate::database::sled_files::{Log, SEGMENT_BYTES, advance_snapshot};
 
 /// A snapshot takes time in proportion to the store, so the limit is at least this share of it.
 const FILE_SHARE: u64 = 64;
@@ -30,7 +30,7 @@ pub(crate) struct ReplayLimit {
 impl ReplayLimit {
     /// Starts to advance the snapshot if the log after it is longer than `bytes`.
     pub(crate) fn enforce(&mut self, disk: &Arc<Disk>, bytes: u64) {
-        let end = disk.before_last_commit.load(Ordering::Acquire);
+        let end = disk.before_last_commit.load(Ordering::Acquire) / SEGMENT_BYTES * SEGMENT_BYTES;
         let checkpoint = disk.checkpoint.lock().checkpoint;
         let unreplayed = end.saturating_sub(checkpoint.snapshot.max(self.attempted));
         let limit = bytes.max(checkpoint.log_bytes / FILE_SHARE);
@@ -70,13 +70,12 @@ impl Drop for ReplayLimit {
     }
 }
 
-/// Advances the snapshot and then the checkpoint to `end`, from [`Disk::before_last_commit`].
+/// Advances the snapshot and then the checkpoint to the last segment boundary up to `end`, which is
+/// from [`Disk::before_last_commit`].
 pub(crate) fn advance(disk: &Disk, end: u64, must_stop: &dyn Fn() -> bool) -> io::Result<()> {
-    let free = disk.free_segments.lock().offsets();
-    let log = Log::open_except(&disk.dir, &free)?;
-    advance_snapshot(&disk.dir, &log, end, must_stop)?;
+    let position = advance_snapshot(&disk.dir, &Log::open(&disk.dir)?, end, must_stop)?;
     let mut file = disk.checkpoint.lock();
-    file.checkpoint.snapshot = end.max(file.checkpoint.snapshot);
+    file.checkpoint.snapshot = position;
     file.write()
 }
 

@@ -3,10 +3,12 @@
 
 use std::cmp::Ordering;
 use std::ops::{Bound, Range};
+use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
 use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
 
 use parking_lot::RwLock;
+use supervision::panic_text;
 
 use crate::StoreError;
 use crate::database::checkpoint::Commit;
@@ -45,6 +47,14 @@ pub fn rows_read() -> u64 {
     ROWS_READ.load(Relaxed)
 }
 
+/// Runs code that reads sled's pages. sled panics on some damaged ones.
+pub(crate) fn catching_panics<T>(
+    read: impl FnOnce() -> Result<T, StoreError>,
+) -> Result<T, StoreError> {
+    catch_unwind(AssertUnwindSafe(read))
+        .unwrap_or_else(|panic| Err(StoreError::SledPanic(panic_text(&*panic))))
+}
+
 /// The rows that sled does not have yet.
 #[derive(Default)]
 struct Fresh {
@@ -75,6 +85,10 @@ impl Rows {
     }
 
     pub(crate) fn get(&self, key: &[u8]) -> Result<Option<sled::IVec>, StoreError> {
+        catching_panics(|| self.look_up(key))
+    }
+
+    fn look_up(&self, key: &[u8]) -> Result<Option<sled::IVec>, StoreError> {
         ROWS_READ.fetch_add(1, Relaxed);
         let fresh = self.fresh.read();
         if let Some(row) = fresh.newest.get(key).or_else(|| fresh.leaving.get(key)) {
@@ -368,7 +382,8 @@ impl Found<'_> {
             key.remove(0);
             (key, value)
         };
-        self.step(end).map(|row| row.map(strip)).transpose()
+        let row = catching_panics(|| self.step(end));
+        row.map(|row| row.map(strip)).transpose()
     }
 }
 

@@ -3,7 +3,9 @@
 mod fixture;
 mod reader;
 mod replay;
+mod segment_ends;
 mod trials;
+mod wrong_snapshots;
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};

@@ -1,13 +1,14 @@
 //! A read-only view of a database that no server has open, which also works if it is damaged.
 //!
 //! The rows are those that can be read from sled's log, with the commits of the redo files on top.
+//! A server would get its rows through sled's snapshot, so a snapshot that differs is damage.
 
 use std::path::Path;
 
 use crate::StoreError;
 use crate::backup::progress::Progress;
 use crate::database::checkpoint::{Checkpoint, Commit};
-use crate::database::inspection::Inspection;
+use crate::database::inspection::{Inspection, WRONG_SNAPSHOT};
 use crate::database::sled_files::{Pages, Tree};
 use crate::database::tables::{Table, Writes};
 use crate::schema::packs::{self, expanded};
@@ -26,6 +27,8 @@ pub(crate) struct OfflineDatabase<'a> {
     pub(crate) damage: Vec<String>,
     /// Whether pages or commits are missing, and not only corrected.
     pub(crate) has_unreadable_parts: bool,
+    /// Whether the log and the redo files are intact, and sled's snapshot does not match them.
+    pub(crate) has_only_wrong_snapshot: bool,
 }
 
 impl<'a> OfflineDatabase<'a> {
@@ -45,7 +48,7 @@ impl<'a> OfflineDatabase<'a> {
             ));
         }
         let lacks_messages = pages.lacks_messages();
-        let tree = Tree::new(pages).map_err(failed)?;
+        let tree = Tree::new(pages).map_err(&failed)?;
         if tree.broken_links > 0 {
             let count = tree.broken_links;
             damage.push(format!("the file `db` lacks {count} of its pages"));
@@ -55,6 +58,7 @@ impl<'a> OfflineDatabase<'a> {
             has_unreadable_parts: lacks_messages
                 || tree.broken_links > 0
                 || inspection.redo.has_gap,
+            has_only_wrong_snapshot: false,
             tree,
             newer: Writes::new(),
             checkpoint: inspection.checkpoint,
@@ -68,6 +72,19 @@ impl<'a> OfflineDatabase<'a> {
                 .redo
                 .salvage(stored.map_or(0, |commit| commit.number))
         });
+        let is_log_intact = database.damage.is_empty();
+        let is_wrong = match &inspection.snapshot {
+            None => true,
+            // A damaged log differs from a snapshot that was right.
+            Some(_) if !is_log_intact => false,
+            Some(snapshot) => snapshot
+                .differs_from(&inspection.log, inspection.end)
+                .map_err(failed)?,
+        };
+        database.has_only_wrong_snapshot = is_wrong && is_log_intact;
+        let wrong_snapshot = is_wrong.then(|| WRONG_SNAPSHOT.to_owned());
+        database.damage.extend(wrong_snapshot);
+        database.damage.extend(inspection.noted);
         Ok(database)
     }
 

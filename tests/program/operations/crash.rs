@@ -50,6 +50,9 @@ fn every_accepted_submission_survives_a_crash_with_one_verdict() {
         ..Options::default()
     };
     let options = options
+        .with("debug.faults=true")
+        .with("debug.redo_batch=16KiB")
+        .with("debug.replay_limit=1KiB")
         .with("admission.user_bucket.burst=100000")
         .with("admission.shedding.high_water=100000")
         .with("websocket.inbound_burst=1000");

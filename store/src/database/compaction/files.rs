@@ -15,12 +15,12 @@ const COMPLETE: &str = "store.compacted";
 const REPLACED: &str = "store.replaced";
 
 /// Returns the directory in which the new database is filled.
-pub(super) fn building(data: &Path) -> PathBuf {
+pub(crate) fn building(data: &Path) -> PathBuf {
     data.join("store.compacting")
 }
 
 /// Declares the new database complete. Both databases must be closed.
-pub(super) fn commit(data: &Path) -> Result<(), StoreError> {
+pub(crate) fn commit(data: &Path) -> Result<(), StoreError> {
     rename(data, &building(data), &data.join(COMPLETE))
 }
 

@@ -3,7 +3,7 @@
 //! Segments are reused, so their order in the file differs from their order in the log. A position
 //! in the log is the segment's number times [`SEGMENT_BYTES`] plus the offset in the segment.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 use std::fs::{self, File};
 use std::io;
 use std::ops::Range;
@@ -121,11 +121,6 @@ pub(crate) struct Log {
 impl Log {
     /// Reads the segment headers of the database in `dir`. A missing file is an empty log.
     pub(crate) fn open(dir: &Path) -> io::Result<Self> {
-        Self::open_except(dir, &BTreeSet::new())
-    }
-
-    /// Like [`Log::open`], but leaves out the segments at these offsets.
-    pub(crate) fn open_except(dir: &Path, skipped: &BTreeSet<u64>) -> io::Result<Self> {
         let file = match File::open(dir.join("db")) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => None,
             file => Some(file?),
@@ -140,9 +135,6 @@ impl Log {
             blank_segments: Vec::new(),
         };
         for offset in (0..log.bytes).step_by(SEGMENT) {
-            if skipped.contains(&offset) {
-                continue;
-            }
             let header = segment_header(&log.read(offset, SEGMENT_HEADER)?);
             let segment = Segment {
                 offset,
@@ -161,6 +153,17 @@ impl Log {
             }
         }
         Ok(log)
+    }
+
+    /// The segments that overlap a range of positions, with their numbers.
+    pub(super) fn segments_in(
+        &self,
+        range: &Range<u64>,
+    ) -> impl Iterator<Item = (u64, Segment)> + use<'_> {
+        let end = range.end.div_ceil(SEGMENT_BYTES);
+        let later = self.segments.range(range.start / SEGMENT_BYTES..);
+        let later = later.map(|(number, segment)| (*number, *segment));
+        later.take_while(move |(number, _)| *number < end)
     }
 
     /// Reads a segment, and continues after damaged messages.

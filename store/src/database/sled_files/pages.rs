@@ -159,6 +159,14 @@ pub(crate) fn page_changes(log: &Log) -> Vec<u64> {
     log.segments.iter().flat_map(of_segment).collect()
 }
 
+/// The log position after the last message that changes a page.
+#[cfg(test)]
+pub(crate) fn end_of_last_change(log: &Log) -> u64 {
+    let (&number, &segment) = log.segments.last_key_value().unwrap();
+    let messages = log.contents(number, segment).unwrap().messages;
+    number * SEGMENT_BYTES + messages.last().unwrap().body.end as u64
+}
+
 /// Follows the blobs that a segment names, and returns the offset of the first message whose blob
 /// fails its checksum. `missing` holds the pages whose blob does not exist and that no later node
 /// has replaced.

@@ -1,89 +1,94 @@
-//! sled's snapshot: the file `snap.POSITION`, which says where the messages of each page were when
-//! the log ended at that position. sled replays the log from there when it opens a database, and
-//! writes a snapshot at no other time. [`advance_snapshot`] writes the same file while sled runs.
-//!
-//! sled reuses a segment when all its pages have been written again. If that has happened after the
-//! snapshot's position, the snapshot has outdated entries for those pages.
-//!
-//! **Invariant**: the messages that replace those entries are durable before the snapshot counts,
-//! so every replay corrects them.
+//! The format of sled's snapshot: the file `snap.POSITION`, which says where the messages of each
+//! page were when the log ended at that position. sled trusts it when it opens a database, and
+//! replays only the log from there on.
 
-use std::collections::BTreeMap;
-use std::fs::{self, File};
-use std::io::{self, BufWriter, Write};
+use std::fs;
+use std::io;
+use std::ops::Range;
 use std::path::{Path, PathBuf};
 
-use super::log::{Kind, Log, SEGMENT_BYTES, State, push_varint, varint};
+use super::log::{Contents, Kind, SEGMENT_BYTES, Segment, push_varint, varint};
 
 /// The content is followed by its length (8 bytes) and its checksum (4 bytes).
 const TRAILER_BYTES: usize = 12;
 
+/// A snapshot that matches its checksum. The default is that of an empty log.
+#[derive(Default)]
+pub(crate) struct Snapshot {
+    pub(super) path: Option<PathBuf>,
+    /// The log position that it summarises.
+    pub(crate) position: u64,
+    /// The encoded entries, in the order of the pages' ids and without gaps.
+    pub(super) entries: Vec<u8>,
+}
+
 /// Where a message is.
-#[derive(Clone, Copy, Default)]
-struct Location {
+#[derive(Clone, Copy, Default, PartialEq, Eq)]
+pub(super) struct Location {
     /// Its position in the log.
-    position: u64,
+    pub(super) position: u64,
     /// Its offset in the file.
     offset: u64,
     /// The name of the file in `blobs/` that has its content.
     blob: Option<u64>,
-    /// Its length with the header. The entry of a free page omits it.
+    /// Its length with the header, or 0 if it frees a page.
     length: u64,
 }
 
 /// What a snapshot says about a page.
-enum Entry {
+pub(super) enum Entry {
     Free(Location),
     /// The message that replaced the page, and the links after it.
     Present(Vec<Location>),
 }
 
-/// The messages of each page since it was last replaced or freed, in the order of the log.
-type Changes = BTreeMap<u64, Vec<(Kind, Location)>>;
-
-/// The log position that the snapshot in `dir` summarises: 0 without a snapshot, and `None` if the
-/// snapshot is damaged.
-pub(crate) fn snapshot_position(dir: &Path) -> io::Result<Option<u64>> {
-    let Some(path) = newest_file(dir)? else {
-        return Ok(Some(0));
-    };
-    Ok(parse(&fs::read(path)?).map(|(position, _)| position))
+/// A message that replaces, extends or frees a page.
+pub(super) struct PageChange {
+    pub(super) page: u64,
+    pub(super) kind: Kind,
+    pub(super) location: Location,
 }
 
-/// Replaces the snapshot in `dir` with one for the position `end`, at which a durable message must
-/// begin. sled may write meanwhile.
-///
-/// # Errors
-/// Fails if the log or the snapshot is damaged, and with [`io::ErrorKind::Interrupted`] once
-/// `must_stop` returns true. The database then opens as before.
-pub(crate) fn advance_snapshot(
-    dir: &Path,
-    log: &Log,
-    end: u64,
-    must_stop: &dyn Fn() -> bool,
-) -> io::Result<()> {
-    let old_path = newest_file(dir)?;
-    let old_bytes = old_path.as_ref().map(fs::read).transpose()?;
-    let (start, entries) = match &old_bytes {
-        Some(bytes) => parse(bytes).ok_or_else(damaged_snapshot)?,
-        None => (0, &[][..]),
-    };
-    if end <= start {
-        return Ok(());
+impl Snapshot {
+    /// Reads the snapshot that sled would use in `dir`. Returns `None` if it is damaged.
+    pub(crate) fn newest(dir: &Path) -> io::Result<Option<Self>> {
+        let mut newest = newest_file(dir)?;
+        while let Some(path) = newest {
+            let read = Self::read(&path);
+            // A running store may have replaced the file meanwhile.
+            newest = newest_file(dir)?;
+            if newest.as_ref() == Some(&path) {
+                return read;
+            }
+        }
+        Ok(Some(Self::default()))
     }
-    let changes = read_changes(log, start, end, must_stop)?;
-    let name = format!("snap.{end:016X}");
-    let temporary = dir.join(format!("{name}.generating"));
-    let installed = write(&temporary, &header(log, end), entries, changes)
-        .and_then(|()| File::open(dir.join("db"))?.sync_data())
-        .and_then(|()| fs::rename(&temporary, dir.join(name)));
-    if let Err(error) = installed {
-        // The next start removes it otherwise.
-        let _ = fs::remove_file(&temporary);
-        return Err(error);
+
+    /// Reads a file. Returns `None` if it is damaged.
+    pub(super) fn read(path: &Path) -> io::Result<Option<Self>> {
+        let file = fs::read(path)?;
+        Ok(parse(&file).map(|(position, entries)| Self {
+            path: Some(path.to_owned()),
+            position,
+            entries: entries.to_vec(),
+        }))
     }
-    File::open(dir)?.sync_all()?;
-    old_path.map_or(Ok(()), fs::remove_file)
+}
+
+#[cfg(test)]
+impl Snapshot {
+    /// Returns its entries, with two in the middle exchanged.
+    pub(crate) fn entries_with_two_pages_swapped(&self) -> Vec<u8> {
+        let mut rest = &self.entries[..];
+        let mut entries = Vec::from_iter(std::iter::from_fn(|| Entry::decode(&mut rest)));
+        let middle = entries.len() / 2;
+        entries.swap(middle, middle + 1);
+        let mut encoded = Vec::new();
+        for entry in entries {
+            entry.encode(&mut encoded).unwrap();
+        }
+        encoded
+    }
 }
 
 fn newest_file(dir: &Path) -> io::Result<Option<PathBuf>> {
@@ -112,98 +117,65 @@ fn parse(file: &[u8]) -> Option<(u64, &[u8])> {
     Some((position, content))
 }
 
-/// Encodes the position and the offset of its segment. sled adds one to both, and 0 means none.
-fn header(log: &Log, end: u64) -> Vec<u8> {
-    let segment = log.segments.get(&(end / SEGMENT_BYTES));
-    let active = segment.filter(|_| !end.is_multiple_of(SEGMENT_BYTES));
-    let mut bytes = Vec::from((end + 1).to_le_bytes());
-    push_varint(&mut bytes, active.map_or(0, |segment| segment.offset + 1));
+/// Encodes what precedes the entries, for a position between two segments.
+pub(super) fn header(position: u64) -> Vec<u8> {
+    // sled adds one to optional numbers, and 0 says that no segment is partly filled.
+    let mut bytes = Vec::from((position + 1).to_le_bytes());
+    push_varint(&mut bytes, 0);
     bytes
 }
 
-fn read_changes(
-    log: &Log,
-    start: u64,
-    end: u64,
-    must_stop: &dyn Fn() -> bool,
-) -> io::Result<Changes> {
-    let mut changes = Changes::new();
-    let numbers = start / SEGMENT_BYTES..end.div_ceil(SEGMENT_BYTES);
-    for (&number, &segment) in log.segments.range(numbers) {
-        if must_stop() {
-            return Err(io::ErrorKind::Interrupted.into());
-        }
-        let contents = log.contents(number, segment)?;
-        let position = |offset: usize| number * SEGMENT_BYTES + offset as u64;
-        if contents.first_flaw.is_some_and(|at| position(at) < end) {
-            if log.is_reused(number, segment)? {
-                continue;
+/// Returns the changes in a range of the log that sled would read from a segment.
+pub(super) fn page_changes_in(
+    number: u64,
+    segment: Segment,
+    contents: &Contents,
+    range: Range<u64>,
+) -> impl Iterator<Item = PageChange> {
+    let first_flaw = contents.first_flaw.unwrap_or(usize::MAX);
+    let messages = contents.messages.iter();
+    let messages = messages.take_while(move |message| message.start < first_flaw);
+    let changes = messages.filter_map(move |message| {
+        let mut body = &contents.bytes[message.body.clone()];
+        let (is_blob, length) = match message.kind {
+            Kind::Node { is_blob } | Kind::Link { is_blob } | Kind::Meta { is_blob } => {
+                (is_blob, message.body.end - message.start)
             }
-            let offset = segment.offset;
-            return Err(io::Error::other(format!(
-                "the file `db` does not match its checksums after byte {offset}"
-            )));
-        }
-        for message in &contents.messages {
-            let is_blob = match message.kind {
-                Kind::Node { is_blob } | Kind::Link { is_blob } | Kind::Meta { is_blob } => is_blob,
-                Kind::Free => false,
-                Kind::Padding | Kind::Other => continue,
-            };
-            if message.state != State::Intact || !(start..end).contains(&position(message.start)) {
-                continue;
-            }
-            let mut body = &contents.bytes[message.body.clone()];
-            let location = Location {
-                position: position(message.start),
-                offset: segment.offset + message.start as u64,
-                blob: if is_blob { fixed(&mut body) } else { None },
-                length: (message.body.end - message.start) as u64,
-            };
-            let of_page = changes.entry(message.page).or_default();
-            if !matches!(message.kind, Kind::Link { .. }) {
-                of_page.clear();
-            }
-            of_page.push((message.kind, location));
-        }
-    }
-    Ok(changes)
+            Kind::Free => (false, 0),
+            Kind::Padding | Kind::Other => return None,
+        };
+        let location = Location {
+            position: number * SEGMENT_BYTES + message.start as u64,
+            offset: segment.offset + message.start as u64,
+            blob: if is_blob { fixed(&mut body) } else { None },
+            length: length as u64,
+        };
+        Some(PageChange {
+            page: message.page,
+            kind: message.kind,
+            location,
+        })
+    });
+    changes.filter(move |change| range.contains(&change.location.position))
 }
 
-/// Writes and syncs a snapshot. Its entries are in the order of the pages' ids, without gaps.
-fn write(path: &Path, header: &[u8], mut old: &[u8], mut changes: Changes) -> io::Result<()> {
-    let mut file = BufWriter::new(File::create(path)?);
-    let mut checksum = crc32fast::Hasher::new();
-    let mut length = 0;
-    let mut append = |bytes: &[u8]| {
-        checksum.update(bytes);
-        length += bytes.len() as u64;
-        file.write_all(bytes)
-    };
-    append(header)?;
-    let mut encoded = Vec::new();
-    let mut page = 0;
-    while !old.is_empty() || !changes.is_empty() {
-        let mut entry = match old {
-            // This remains only if the page's messages were in reused segments.
-            [] => Entry::Free(Location::default()),
-            _ => Entry::decode(&mut old).ok_or_else(damaged_snapshot)?,
-        };
-        for (kind, location) in changes.remove(&page).unwrap_or_default() {
-            entry.apply(kind, location);
-        }
-        encoded.clear();
-        entry.encode(&mut encoded)?;
-        append(&encoded)?;
-        page += 1;
+impl PageChange {
+    /// Whether it makes the earlier messages of its page obsolete.
+    pub(super) fn replaces_page(&self) -> bool {
+        !matches!(self.kind, Kind::Link { .. })
     }
-    file.write_all(&length.to_le_bytes())?;
-    file.write_all(&checksum.finalize().to_le_bytes())?;
-    file.into_inner()?.sync_all()
 }
 
 impl Entry {
-    fn apply(&mut self, kind: Kind, location: Location) {
+    /// The messages that the entry names, in the order of the log.
+    pub(super) fn locations(&self) -> &[Location] {
+        match self {
+            Self::Free(location) => std::slice::from_ref(location),
+            Self::Present(messages) => messages,
+        }
+    }
+
+    pub(super) fn apply(&mut self, kind: Kind, location: Location) {
         match (kind, self) {
             (Kind::Link { .. }, Self::Present(messages)) => messages.push(location),
             (Kind::Link { .. }, Self::Free(_)) => {}
@@ -212,7 +184,7 @@ impl Entry {
         }
     }
 
-    fn decode(rest: &mut &[u8]) -> Option<Self> {
+    pub(super) fn decode(rest: &mut &[u8]) -> Option<Self> {
         let count = *rest.split_off_first()?;
         if count == 0 {
             return Location::decode(rest).map(Self::Free);
@@ -226,7 +198,7 @@ impl Entry {
         Some(Self::Present(messages))
     }
 
-    fn encode(&self, out: &mut Vec<u8>) -> io::Result<()> {
+    pub(super) fn encode(&self, out: &mut Vec<u8>) -> io::Result<()> {
         match self {
             Self::Free(location) => {
                 out.push(0);
@@ -278,6 +250,6 @@ fn fixed(rest: &mut &[u8]) -> Option<u64> {
     Some(u64::from_le_bytes(*bytes))
 }
 
-fn damaged_snapshot() -> io::Error {
-    io::Error::other("the file `snap.*` does not match its checksum")
+pub(super) fn damaged_snapshot() -> io::Error {
+    io::Error::other("the file `snap.*` is damaged")
 }

@@ -15,7 +15,7 @@ use crate::database::Database;
 use crate::database::checkpoint::Checkpoint;
 use crate::database::inspection::Inspection;
 use crate::database::replay_limit::advance;
-use crate::database::sled_files::{Log, SEGMENT_BYTES, advance_snapshot, snapshot_position};
+use crate::database::sled_files::{Log, SEGMENT_BYTES, Snapshot, advance_snapshot};
 use crate::database::tables::{Table, Writes};
 use crate::samples::nth_submission_id;
 use crate::{Store, StoreConfig, StoreError};
@@ -51,7 +51,7 @@ impl Site {
             self.database.settle().unwrap();
         }
         let disk = self.database.disk();
-        disk.before_last_commit.load(Ordering::Acquire)
+        disk.before_last_commit.load(Ordering::Acquire) / SEGMENT_BYTES * SEGMENT_BYTES
     }
 
     /// The files as `kill -9` leaves them.
@@ -69,13 +69,25 @@ fn snapshots(store: &Path) -> Vec<(String, Vec<u8>)> {
     files.filter(|file| file.0.starts_with("snap.")).collect()
 }
 
+fn snapshot_position(store: &Path) -> u64 {
+    Snapshot::newest(store).unwrap().unwrap().position
+}
+
+/// The snapshot that sled writes when it opens a copy of the files.
+fn snapshots_after_a_start(site: &Site) -> Vec<(String, Vec<u8>)> {
+    let copy = site.killed();
+    let store = copy.path().join("store");
+    drop(sled::Config::new().path(&store).open().unwrap());
+    snapshots(&store)
+}
+
 fn lacks_segments(store: &Path, start: u64, end: u64) -> bool {
     let segments = Log::open(store).unwrap().segments;
     (start / SEGMENT_BYTES..end / SEGMENT_BYTES).any(|number| !segments.contains_key(&number))
 }
 
 #[test]
-fn the_snapshot_is_the_one_that_sled_writes() {
+fn sled_gets_the_same_pages_with_the_advanced_snapshot() {
     let mut site = Site::new(1);
     let path = site.path();
     let mut has_blob = false;
@@ -86,16 +98,15 @@ fn the_snapshot_is_the_one_that_sled_writes() {
         let batch = (0..50).map(|number| (Table::Cursors.key(&[number]), Some(vec![round])));
         site.database.commit(batch.collect()).unwrap();
         site.database.sync().unwrap();
-        let start = snapshot_position(&path).unwrap().unwrap();
+        let start = snapshot_position(&path);
         let end = site.database.disk().log_position();
         has_blob |= fs::read_dir(path.join("blobs")).unwrap().next().is_some();
         has_reused_segment |= lacks_segments(&path, start, end);
 
-        let reference = site.killed();
-        let reference = reference.path().join("store");
-        drop(sled::Config::new().path(&reference).open().unwrap());
-        advance_snapshot(&path, &Log::open(&path).unwrap(), end, &|| false).unwrap();
-        assert!(snapshots(&path) == snapshots(&reference), "round {round}");
+        let reference = snapshots_after_a_start(&site);
+        let position = advance_snapshot(&path, &Log::open(&path).unwrap(), end, &|| false);
+        assert!(position.unwrap() > start);
+        assert!(snapshots_after_a_start(&site) == reference, "round {round}");
     }
     assert!(has_blob && has_reused_segment);
 }
@@ -107,16 +118,16 @@ fn segments_may_be_reused_before_or_while_they_are_read() {
         let mut site = Site::new(seed);
         let path = site.path();
         for round in 0..2 {
-            let start = snapshot_position(&path).unwrap().unwrap();
+            let start = snapshot_position(&path);
             let end = site.churn(25, 3000);
             let outdated = Log::open(&path).unwrap();
             site.churn(70, 3000);
             assert!(lacks_segments(&path, start, end));
             match seed % 2 {
                 0 => advance(site.database.disk(), end, &|| false).unwrap(),
-                _ => advance_snapshot(&path, &outdated, end, &|| false).unwrap(),
+                _ => drop(advance_snapshot(&path, &outdated, end, &|| false).unwrap()),
             }
-            assert_eq!(snapshot_position(&path).unwrap(), Some(end));
+            assert_eq!(snapshot_position(&path), end);
             let killed = site.killed();
             let context = format!("seed {seed}, round {round}");
             assert_readable(&killed.path().join("store"), &site.expected, &context);
@@ -128,9 +139,9 @@ fn segments_may_be_reused_before_or_while_they_are_read() {
 fn a_crash_at_any_step_of_a_snapshot_loses_nothing() {
     let mut site = Site::new(2);
     let path = site.path();
-    let first = site.churn(10, 3000);
+    let first = site.churn(20, 3000);
     advance(site.database.disk(), first, &|| false).unwrap();
-    let second = site.churn(10, 3000);
+    let second = site.churn(20, 3000);
     // Only the redo files have this commit.
     churn(&site.database, &mut site.expected, &mut site.random, 3000);
     let before = site.killed();
@@ -170,14 +181,19 @@ fn a_crash_at_any_step_of_a_snapshot_loses_nothing() {
 fn a_damaged_log_or_a_stop_leaves_the_old_snapshot() {
     let mut site = Site::new(3);
     let path = site.path();
-    let first = site.churn(3, 3000);
+    let first = site.churn(20, 3000);
     advance(site.database.disk(), first, &|| false).unwrap();
     let before = snapshots(&path);
     let marker = b"a row that is damaged";
-    let mut writes = Writes::from([(Table::Cursors.key(b"row"), Some(marker.to_vec()))]);
+    // Its neighbours give it a leaf that later commits do not write again.
+    let neighbour = |number: u8| (Table::Cursors.key(&[number]), Some(vec![number; 3000]));
+    let mut writes: Writes = (0..=u8::MAX).map(neighbour).collect();
+    writes.insert(Table::Cursors.key(b"row"), Some(marker.to_vec()));
     site.database.write(&mut writes).unwrap();
     site.database.publish(writes, || ()).unwrap();
     site.database.settle().unwrap();
+    let damaged = site.database.disk().log_position();
+    while site.churn(1, 3000) < damaged {}
     let end = site.database.disk().log_position();
 
     assert!(advance(site.database.disk(), end, &|| true).is_err());
@@ -192,7 +208,7 @@ fn a_damaged_log_or_a_stop_leaves_the_old_snapshot() {
 
 #[tokio::test]
 async fn a_running_store_keeps_the_log_after_its_snapshot_short() {
-    const LIMIT: u64 = 256 << 10;
+    const LIMIT: u64 = SEGMENT_BYTES / 2;
     let dir = tempfile::tempdir().unwrap();
     let config = StoreConfig {
         redo_bytes: 64 << 10,
@@ -206,14 +222,11 @@ async fn a_running_store_keeps_the_log_after_its_snapshot_short() {
         database.await_replay_limit();
         let end = database.disk().log_position();
         assert!(end > 10 * LIMIT, "{end}");
-        Ok(end
-            - snapshot_position(&dir.path().join("store"))
-                .unwrap()
-                .unwrap())
+        Ok(end - snapshot_position(&dir.path().join("store")))
     };
     let deadline = Instant::now() + Duration::from_secs(60);
     // The commits that sled has taken last are never in the snapshot.
-    while store.shared.with(unreplayed).unwrap() > 3 * LIMIT {
+    while store.shared.with(unreplayed).unwrap() > 3 * LIMIT + SEGMENT_BYTES {
         assert!(Instant::now() < deadline, "the snapshot does not advance");
         tokio::time::sleep(Duration::from_millis(50)).await;
     }
