@@ -56,6 +56,7 @@ pub struct ServiceDependencies {
     pub ceilings: judging::run_spec::MaxLimits,
     pub records: store::records::Records,
     pub webhooks: Arc<WebhookSettings>,
+    pub pending_events: Arc<crate::webhooks::PendingEvents>,
     pub workspaces: Arc<Workspaces>,
 }
 

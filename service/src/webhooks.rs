@@ -10,6 +10,7 @@ mod endpoints;
 mod following;
 mod guard;
 mod keyring;
+mod pending;
 mod records;
 mod sealing;
 mod sending;
@@ -32,6 +33,7 @@ use utoipa::ToSchema;
 
 use self::guard::Guard;
 use self::keyring::StateAtStart;
+pub use self::pending::PendingEvents;
 use self::records::{IN_USE_SINCE, TENANT_WEBHOOKS, WEBHOOK_DISABLED_AT, webhooks_of};
 use self::sealing::ConfiguredKeys;
 pub use self::sealing::SealingKeySource;
@@ -58,6 +60,7 @@ pub struct Webhooks {
     settings: Arc<WebhookSettings>,
     dead_letter_ids: SortedKeys<u64>,
     at_start: StateAtStart,
+    pending: Arc<PendingEvents>,
 }
 
 /// The settings and clients for sending webhooks.
@@ -188,6 +191,7 @@ impl Webhooks {
             settings: Arc::clone(&parts.webhooks),
             dead_letter_ids: SortedKeys::default(),
             at_start: StateAtStart::read(&parts.records),
+            pending: Arc::clone(&parts.pending_events),
         })
     }
 

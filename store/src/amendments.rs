@@ -119,12 +119,15 @@ impl Store {
     ) -> Result<Option<VerdictSummary>, StoreError> {
         let newest = self.shared.last_seq();
         let key = keys::judgement(current.measured);
-        let record = self
-            .shared
-            .with(|db| read::<JudgementRecord>(db, Table::Judgements, &key))?;
-        let record = record.filter(|record| record.body.seq <= newest);
-        let summary = record.map(|record| summary(&self.shared.artifacts, record.body, current));
-        summary.transpose()
+        self.unless_deleted(current.judgement.submission, || {
+            let record = self
+                .shared
+                .with(|db| read::<JudgementRecord>(db, Table::Judgements, &key))?;
+            let body = record.map(|record| record.body);
+            let body = body.filter(|body| body.seq <= newest);
+            let summary = body.map(|body| summary(&self.shared.artifacts, body, current));
+            summary.transpose()
+        })
     }
 
     /// Like [`Store::verdict_summary_of`], with the runs.

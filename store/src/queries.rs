@@ -16,6 +16,7 @@ pub(crate) mod users;
 pub(crate) mod verdict_cursor;
 pub(crate) mod verdict_log;
 pub(crate) mod views;
+mod whole;
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -56,14 +57,17 @@ impl Store {
     /// [`StoreError`] when the store cannot be read.
     pub fn submission(&self, id: SubmissionId) -> Result<Option<Submission>, StoreError> {
         let shared = &self.shared;
-        let record = shared
-            .with(|db| read::<SubmissionRecord>(db, Table::Submissions, &keys::submission(id)))?;
-        let record = record.filter(|record| record.seq <= shared.last_seq());
-        let Some(record) = record else {
-            return Ok(None);
-        };
-        let bodies = Prefetched::new(&shared.artifacts, record.files.iter().map(|file| &file.1))?;
-        submission_from(id, record, Some(&bodies)).map(Some)
+        let key = keys::submission(id);
+        self.unless_deleted(id, || {
+            let record =
+                shared.with(|db| read::<SubmissionRecord>(db, Table::Submissions, &key))?;
+            let Some(record) = record.filter(|record| record.seq <= shared.last_seq()) else {
+                return Ok(None);
+            };
+            let files = record.files.iter().map(|file| &file.1);
+            let bodies = Prefetched::new(&shared.artifacts, files)?;
+            submission_from(id, record, Some(&bodies)).map(Some)
+        })
     }
 
     /// One submission as lists show it.
@@ -72,17 +76,27 @@ impl Store {
     /// [`StoreError`] when the store cannot be read.
     pub fn submission_view(&self, id: SubmissionId) -> Result<Option<SubmissionView>, StoreError> {
         let newest = self.shared.last_seq();
-        self.shared.with(|db| {
-            match read::<SubmissionRecord>(db, Table::Submissions, &keys::submission(id))? {
-                Some(record) if record.seq <= newest => {
-                    self.view_of(db, id, record, newest).map(Some)
-                }
-                _ => Ok(None),
-            }
+        self.shared
+            .with(|db| self.view_if(db, id, newest, |_| true))
+    }
+
+    /// Returns the view of a submission whose row `is_wanted`.
+    pub(crate) fn view_if(
+        &self,
+        db: &Database,
+        id: SubmissionId,
+        newest: u64,
+        is_wanted: impl Fn(&SubmissionRecord) -> bool,
+    ) -> Result<Option<SubmissionView>, StoreError> {
+        db.unless_deleted(id, || {
+            let record = read::<SubmissionRecord>(db, Table::Submissions, &keys::submission(id))?;
+            let record = record.filter(|record| record.seq <= newest && is_wanted(record));
+            let view = record.map(|record| self.view_of(db, id, record, newest));
+            view.transpose()
         })
     }
 
-    pub(crate) fn view_of(
+    fn view_of(
         &self,
         db: &Database,
         id: SubmissionId,
@@ -163,7 +177,7 @@ impl Store {
     ) -> Result<Vec<Arc<Sequenced>>, StoreError> {
         let newest = self.shared.last_seq();
         let artifacts = &self.shared.artifacts;
-        self.shared.with(|db| {
+        let read_events = |db: &Database| {
             let accepted = read::<SubmissionRecord>(db, Table::Submissions, &keys::submission(id))?;
             let accepted = accepted
                 .map(|record| record.seq)
@@ -188,8 +202,10 @@ impl Store {
             for seq in seqs.into_iter().take(limit) {
                 found.extend(event_at(db, artifacts, seq)?.map(Arc::new));
             }
-            Ok(found)
-        })
+            Ok(Some(found))
+        };
+        let found = self.unless_deleted(id, || self.shared.with(read_events))?;
+        Ok(found.unwrap_or_default())
     }
 
     /// Returns all queued and running judgements, in log order.
@@ -314,48 +330,8 @@ impl Store {
             let mut entries = Vec::new();
             for submission in oldest_first(db, &keys::of_contest(contest.as_str()), 0) {
                 let submission = submission?;
-                let record = db.get(Table::Submissions, &keys::submission(submission))?;
-                let record = record
-                    .and_then(|value| decode_among::<SubmissionRecord>("submissions", &value));
-                let Some(record) = record.filter(|record| record.seq <= newest) else {
-                    continue;
-                };
-                let Some(team) = record.team.map(TeamId) else {
-                    continue;
-                };
-                let current = generations::current(db, submission, newest)?;
-                let judged = db.get(Table::Judgements, &keys::judgement(current.measured))?;
-                let judged = judged
-                    .and_then(|value| decode_among::<JudgementRecord>("judgements", &value))
-                    .map(|record| record.body)
-                    .filter(|judged| judged.seq <= newest);
-                if current.ignored
-                    || judged
-                        .as_ref()
-                        .is_some_and(|judgement| cancellation(judgement).is_some())
-                {
-                    continue;
-                }
-                let result = match judged {
-                    Some(judged) => Some((verdict_from(judged.verdict)?, judged.score)),
-                    None => None,
-                };
-                let judgement = (current.overridden.or(result)).map(|(verdict, score)| {
-                    (
-                        current.judgement,
-                        verdict,
-                        score.is_some() || current.overridden.is_some(),
-                    )
-                });
-                let problem = record.problem.as_str().into();
-                let received_at = Timestamp(record.received_at);
-                entries.push(ContestSubmissionSummary {
-                    submission,
-                    team,
-                    problem,
-                    received_at,
-                    judgement,
-                });
+                let summary = || contest_submission_summary(db, submission, newest);
+                entries.extend(db.unless_deleted(submission, summary)?);
             }
             Ok(entries)
         })
@@ -396,6 +372,55 @@ impl Store {
             ))
         })
     }
+}
+
+/// Returns `None` unless the submission counts for a team.
+fn contest_submission_summary(
+    db: &Database,
+    submission: SubmissionId,
+    newest: u64,
+) -> Result<Option<ContestSubmissionSummary>, StoreError> {
+    let record = db.get(Table::Submissions, &keys::submission(submission))?;
+    let record = record.and_then(|value| decode_among::<SubmissionRecord>("submissions", &value));
+    let Some(record) = record.filter(|record| record.seq <= newest) else {
+        return Ok(None);
+    };
+    let Some(team) = record.team.map(TeamId) else {
+        return Ok(None);
+    };
+    let current = generations::current(db, submission, newest)?;
+    let judged = db.get(Table::Judgements, &keys::judgement(current.measured))?;
+    let judged = judged
+        .and_then(|value| decode_among::<JudgementRecord>("judgements", &value))
+        .map(|record| record.body)
+        .filter(|judged| judged.seq <= newest);
+    if current.ignored
+        || judged
+            .as_ref()
+            .is_some_and(|judgement| cancellation(judgement).is_some())
+    {
+        return Ok(None);
+    }
+    let result = match judged {
+        Some(judged) => Some((verdict_from(judged.verdict)?, judged.score)),
+        None => None,
+    };
+    let judgement = (current.overridden.or(result)).map(|(verdict, score)| {
+        (
+            current.judgement,
+            verdict,
+            score.is_some() || current.overridden.is_some(),
+        )
+    });
+    let problem = record.problem.as_str().into();
+    let received_at = Timestamp(record.received_at);
+    Ok(Some(ContestSubmissionSummary {
+        submission,
+        team,
+        problem,
+        received_at,
+        judgement,
+    }))
 }
 
 fn first_judgement(submission: [u8; 16]) -> JudgementId {

@@ -166,6 +166,39 @@ fn a_dead_letter_is_listed_and_sent_again() {
 }
 
 #[test]
+fn retention_waits_for_a_pending_event_and_for_no_other() {
+    let keys = ["retention.keep_seconds=1", "retention.every_seconds=1"];
+    let mut open = RunsFixture::without_accounts(&keys);
+    let receiver = Receiver::with(FAILS);
+    let submit = |open: &RunsFixture, more: Value| {
+        let created = open.post("/api/v1/submissions", &merged(bash(""), &more));
+        format!(
+            "/api/v1/submissions/{}",
+            created.json()["id"].as_str().unwrap()
+        )
+    };
+    let is_deleted = |open: &RunsFixture, path: &str| open.get(path)["id"].is_null();
+    let awaited = submit(
+        &open,
+        json!({"problem": "sum", "webhook": {"url": receiver.url()}}),
+    );
+    receiver.wait_for_requests(FAILS, 1);
+    for _ in 0..2 {
+        let later = submit(&open, json!({"problem": "sum"}));
+        until("a later submission is deleted", || {
+            is_deleted(&open, &later)
+        });
+        assert!(!is_deleted(&open, &awaited));
+        open.server.kill();
+        open.server.start_again();
+    }
+    receiver.answers(OK);
+    let event = receiver.wait_for_requests(OK, 1).remove(0);
+    assert_eq!(event.body["data"]["verdict"], "WA");
+    until("it is deleted", || is_deleted(&open, &awaited));
+}
+
+#[test]
 fn loopback_is_refused_unless_it_is_listed() {
     let open = RunsFixture::without_accounts(&["webhooks.allow="]);
     let receiver = Receiver::down();

@@ -7,7 +7,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
-use judging::ids::Timestamp;
+use judging::ids::{SubmissionId, Timestamp};
 use store::event_log::{EventLog, LogError};
 use store::records::Records;
 use store::retention::guard::RetentionGuard;
@@ -61,6 +61,8 @@ pub struct Cleaner {
     /// Returns the sequence number that the scoreboards have reached. They would miss an event that
     /// is deleted sooner.
     pub followed: Arc<dyn Fn() -> u64 + Send + Sync>,
+    /// Whether a webhook still needs a submission, given the number of its newest event.
+    pub awaits_webhook: Arc<dyn Fn(SubmissionId, u64) -> bool + Send + Sync>,
     /// `None` on a single server.
     pub stream: Option<Arc<dyn ExpiryStream>>,
 }

@@ -78,7 +78,11 @@ impl Cleaner {
         let policy = read_policy()?;
         let usage = ObjectUsesSnapshot::read(&self.store, self.contests.current())?;
         let has_expired = |head: &SubmissionHead| {
-            usage.has_expired(&policy, target, &head.submission, cutoff.now)
+            let newest_event = head.result.map_or(head.seq, |result| result.seq);
+            // An agreed cutoff must delete the same on every gateway.
+            let waits =
+                || !cutoff.is_agreed && (self.awaits_webhook)(head.submission.id, newest_event);
+            usage.has_expired(&policy, target, &head.submission, cutoff.now) && !waits()
         };
         let plan = self.plan(target, chunk, has_expired)?;
         Ok(Some((Plan { basis, ..plan }, scan)))

@@ -29,6 +29,7 @@ pub(super) fn cleaner(store: &Store, config: &RetentionConfig, clock: Arc<Manual
         records: store::records::Records::new(store, store.clone()),
         stream: None,
         followed: Arc::new(|| u64::MAX),
+        awaits_webhook: Arc::new(|_, _| false),
     }
 }
 

@@ -15,6 +15,7 @@ use gavel_service::access::retention::install_retention_guard;
 use gavel_service::access::{Access, Issuers};
 use gavel_service::contests::contest_files;
 use gavel_service::problems::ImportJobs;
+use gavel_service::webhooks::PendingEvents;
 use gavel_service::workspaces::Workspaces;
 use gavel_service::{LanguageAvailability, Service, ServiceDependencies};
 use sandboxes::languages::Catalogue;
@@ -40,6 +41,7 @@ pub(super) struct Storage {
     pub(super) records: Records,
     pub(super) janitor: Addr<Janitor>,
     pub(super) cleaner: Cleaner,
+    pending_events: Arc<PendingEvents>,
     boards: Arc<Boards>,
     pub(super) contests: Arc<Registry>,
     _followers: Followers,
@@ -106,11 +108,19 @@ impl SubsystemBuilder<'_> {
             Some(gateway) => gateway.records(config),
             None => Records::new(&store, store.clone()),
         };
-        let cleaner = self.cleaner(&records, &boards, &contests, cluster.as_ref())?;
+        let pending_events = PendingEvents::new(&records);
+        let cleaner = self.cleaner(
+            &records,
+            &boards,
+            &contests,
+            &pending_events,
+            cluster.as_ref(),
+        )?;
         let janitor = Janitor::new(&config.retention, cleaner.clone());
         Ok(Storage {
             records,
             cleaner,
+            pending_events,
             _followers: Followers {
                 _admission: supervision.supervise("admission", FOLLOWER_MAILBOX, |_| admission),
                 _scoreboard: supervision.supervise("scoreboard", FOLLOWER_MAILBOX, |_| scoreboard),
@@ -132,8 +142,10 @@ impl SubsystemBuilder<'_> {
         records: &Records,
         boards: &Arc<Boards>,
         contests: &Arc<Registry>,
+        pending_events: &Arc<PendingEvents>,
         gateway: Option<&Gateway>,
     ) -> anyhow::Result<Cleaner> {
+        let pending_events = Arc::clone(pending_events);
         let store = records.store();
         let guard = install_retention_guard(self.config, store, Arc::clone(self.clock));
         let boards = Arc::clone(boards);
@@ -151,6 +163,7 @@ impl SubsystemBuilder<'_> {
             problems: self.problems.clone(),
             contests: Arc::clone(contests),
             followed: Arc::new(move || boards.applied_seq()),
+            awaits_webhook: Arc::new(move |id, seq| pending_events.has(id, seq)),
             stream,
         };
         if let Some(gateway) = gateway {
@@ -249,6 +262,7 @@ impl SubsystemBuilder<'_> {
             ceilings: settings::ceilings(self.config, judging.filter(|_| gateway.is_none())),
             records: records.clone(),
             webhooks: Arc::new(settings::webhooks(self.config, self.launch)?),
+            pending_events: Arc::clone(&storage.pending_events),
             workspaces: Workspaces::new(
                 self.config.workspaces.clone(),
                 WorkspaceDirectory::open(records.clone())

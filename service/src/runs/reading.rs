@@ -159,7 +159,7 @@ impl Runs<'_> {
             .service
             .blocking(move |store| store.judgement(judgement))
             .await?;
-        Ok(RunState::of(found, report, audience))
+        Ok(RunState::of(found, Some(report.ok_or(NO_RUN)?), audience))
     }
 
     async fn ended(&self, caller: &Caller, id: SubmissionId) -> Result<RunState, Refusal> {

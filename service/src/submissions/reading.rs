@@ -131,7 +131,7 @@ impl Service {
             false => OutputDownloadScope::Nothing,
         };
         let whole = move |store: &Store| whole(store, &problems, (found, preview), feedback, fetch);
-        let mut view = self.blocking(whole).await?;
+        let mut view = self.blocking(whole).await?.ok_or(Refusal::NoSubmission)?;
         if !has_outputs {
             view.runs = view
                 .runs
@@ -148,13 +148,14 @@ impl Service {
         caller: &Caller,
         id: SubmissionId,
     ) -> Result<Option<SubmissionView>, Refusal> {
-        match self.find(caller, id) {
+        let shown = match self.find(caller, id) {
             Ok((found, seen)) if sees(seen.audience, "", "subtasks") => {
-                self.shown(found, seen.audience).await.map(Some)
+                self.shown(found, seen.audience).await
             }
-            Ok(_) | Err(Refusal::NoSubmission) => Ok(None),
+            Ok(_) => return Ok(None),
             Err(refusal) => Err(refusal),
-        }
+        };
+        if_stored(shown)
     }
 
     /// Returns the source files of a submission.
@@ -261,7 +262,7 @@ impl Service {
                 last = found.seq;
                 let library = self.submissions.library.clone();
                 let line = move |store: &Store| line_for(store, &library, visibility, found);
-                submissions.push(self.blocking(line).await?);
+                submissions.extend(self.blocking(line).await?);
             }
             before = page.next;
             // The store's cursor would reveal hidden submissions, so only operators receive it.
@@ -375,6 +376,14 @@ impl Service {
     }
 }
 
+/// Turns the refusal for a deleted submission into `None`.
+pub(crate) fn if_stored<T>(read: Result<T, Refusal>) -> Result<Option<T>, Refusal> {
+    match read {
+        Err(Refusal::NoSubmission) => Ok(None),
+        read => read.map(Some),
+    }
+}
+
 /// Returns `None` until the submission is judged.
 fn is_solved(problems: &ProblemLibrary, found: &Stored) -> Option<bool> {
     let SubmissionState::Judged(summary) = &found.state else {
@@ -383,20 +392,21 @@ fn is_solved(problems: &ProblemLibrary, found: &Stored) -> Option<bool> {
     achieved::of_summary(problems, &found.submission, summary).solved
 }
 
-/// Builds the view of a submission with all that its feedback level allows.
+/// Builds the view of a submission with all that its feedback level allows. Returns `None` if it
+/// has been deleted since it was found.
 fn whole(
     store: &Store,
     problems: &ProblemLibrary,
     (found, preview): (Stored, Option<VerdictReport>),
     feedback: Feedback,
     fetch: OutputDownloadScope,
-) -> Result<SubmissionView, StoreError> {
+) -> Result<Option<SubmissionView>, StoreError> {
     let mut view = SubmissionView::queued(&found.submission);
     view.feedback = Some(feedback).filter(|it| *it != Feedback::Full);
     let report = match found.state {
-        SubmissionState::Queued => None,
+        SubmissionState::Queued => return Ok(Some(view)),
         SubmissionState::Judging { .. } => {
-            return under_way(store, view, found.submission.id, feedback);
+            return under_way(store, view, found.submission.id, feedback).map(Some);
         }
         SubmissionState::Judged(summary) => {
             (view.overridden, view.ignored) = (summary.overridden, summary.ignored);
@@ -405,7 +415,7 @@ fn whole(
         }
     };
     let Some(report) = report else {
-        return Ok(view);
+        return Ok(None);
     };
     let problem = &found.submission.problem;
     let rules = problems.scoring_rules(problem, report.score.and(report.scoring_scheme_key()));
@@ -418,8 +428,13 @@ fn whole(
             .then(|| OutcomeReader::new(problems).outcome_of_stored(store, problem, &report));
         view.set_subtasks(&report, &scheme, decided.transpose()?.as_ref(), feedback);
     }
+    // The subtasks of an override are from a later read.
+    if view.overridden && !store.has_submission(found.submission.id)? {
+        return Ok(None);
+    }
     let achieved = achieved::of_report(problems, &found.submission, &report);
-    Ok(view.with_verdict(&feedback.redact_report(report), &achieved))
+    let report = feedback.redact_report(report);
+    Ok(Some(view.with_verdict(&report, &achieved)))
 }
 
 /// Adds the progress of the latest attempt to `view`.

@@ -145,10 +145,11 @@ impl Service {
         let Some((found, visibility)) = found.and_then(|it| self.seen(caller, it)) else {
             return Ok(None);
         };
-        Ok(Some(VerdictEntry {
+        let line = line_for(store, &self.submissions.library, visibility, found)?;
+        Ok(line.map(|submission| VerdictEntry {
             generation: one.judgement.generation,
             at: times::iso(one.at),
-            submission: line_for(store, &self.submissions.library, visibility, found)?,
+            submission,
         }))
     }
 }

@@ -17,6 +17,7 @@ use tokio::sync::{Semaphore, oneshot};
 
 use super::Webhooks;
 use super::delivering::{Delivery, Sender};
+use super::pending::PendingWriter;
 use super::records::{IN_USE_SINCE, WEBHOOK_CURSOR};
 use super::sending::Letter;
 use crate::{Refusal, Service};
@@ -39,6 +40,7 @@ struct Following {
     receivers: HashMap<String, Receiver>,
     senders: HashMap<String, Arc<Sender>>,
     consumer: LogConsumer<(String, u64, SubmissionId)>,
+    pending: PendingWriter,
 }
 
 impl Webhooks {
@@ -62,10 +64,12 @@ impl Webhooks {
             senders: HashMap::new(),
             consumer: LogConsumer::resume(records, WEBHOOK_CURSOR.key([]), cursor, BATCH)
                 .map_err(failed)?,
+            pending: self.pending.writer(),
         };
         let waiting = metrics::gauge!("gavel_webhooks_waiting");
         loop {
             waiting.set(following.consumer.deliveries_in_flight() as f64);
+            following.pending.has_read(following.consumer.position());
             match following.consumer.next().await.map_err(failed)? {
                 ConsumerStep::Events(events) => {
                     events.iter().try_for_each(|it| following.handle(it))?
@@ -182,6 +186,7 @@ impl Following {
             receiver: Arc::clone(&receiver.under_way),
             after: receiver.newest.insert(id, (seq, settled)).map(|it| it.1),
         };
+        self.pending.started(id);
         self.consumer.deliver(name.clone(), seq, async move {
             delivery.settle().await;
             drop(unsettled);
@@ -190,6 +195,7 @@ impl Following {
     }
 
     fn settled(&mut self, (name, seq, id): (String, u64, SubmissionId)) {
+        self.pending.settled(id);
         let Some(receiver) = self.receivers.get_mut(&name) else {
             return;
         };

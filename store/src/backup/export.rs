@@ -16,8 +16,8 @@ use crate::artifacts::Artifacts;
 use crate::backup::changes::Changes;
 use crate::database::inspection::WRONG_SNAPSHOT;
 use crate::database::sled_files::{Log, Snapshot};
-use crate::database::{Database, redo};
 use crate::database::tables::Table;
+use crate::database::{Database, redo};
 use crate::schema::keys;
 use crate::{Store, StoreError};
 

@@ -186,7 +186,13 @@ mod tests {
 
     impl<const VERSION: u8> From<Checkpoint> for Earlier<VERSION> {
         fn from(new: Checkpoint) -> Self {
-            Self(new.commit, new.seq, new.records, new.snapshot, new.log_bytes)
+            Self(
+                new.commit,
+                new.seq,
+                new.records,
+                new.snapshot,
+                new.log_bytes,
+            )
         }
     }
 

@@ -5,7 +5,8 @@ use std::cmp::Ordering;
 use std::ops::{Bound, Range};
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::Arc;
-use std::sync::atomic::{AtomicU64, Ordering::Relaxed};
+use std::sync::atomic::AtomicU64;
+use std::sync::atomic::Ordering::{Relaxed, SeqCst};
 
 use parking_lot::RwLock;
 use supervision::panic_text;
@@ -13,7 +14,7 @@ use supervision::panic_text;
 use crate::StoreError;
 use crate::database::checkpoint::Commit;
 use crate::database::layer::Layer;
-use crate::database::tables::Writes;
+use crate::database::tables::{Table, Writes};
 use crate::schema::bundles::{Bundle, Write, read_row, write_row};
 use crate::schema::compression::{to_plain, to_stored};
 use crate::schema::packs::{self, expanded};
@@ -45,6 +46,14 @@ static ROWS_READ: AtomicU64 = AtomicU64::new(0);
 #[must_use]
 pub fn rows_read() -> u64 {
     ROWS_READ.load(Relaxed)
+}
+
+static DELETIONS: AtomicU64 = AtomicU64::new(0);
+
+/// Returns how many commits of this process have deleted a submission or a file. A reader that has
+/// seen such a commit also sees it counted.
+pub(crate) fn deletions() -> u64 {
+    DELETIONS.load(SeqCst)
 }
 
 /// Runs code that reads sled's pages. sled panics on some damaged ones.
@@ -187,11 +196,17 @@ impl Rows {
 
     /// Makes committed writes visible to readers.
     pub(crate) fn put(&self, writes: Writes) {
+        let removes_from = |table: Table| {
+            let mut rows = writes.range(table.key(&[])..table.end());
+            rows.any(|(_, value)| value.is_none())
+        };
+        let is_deletion = removes_from(Table::Submissions) || removes_from(Table::Artifacts);
         let rows = writes
             .into_iter()
             .map(|(key, value)| (key, value.map(sled::IVec::from)));
         let rows: Vec<_> = rows.collect();
         let newest = &mut self.fresh.write().newest;
+        DELETIONS.fetch_add(u64::from(is_deletion), SeqCst);
         for (key, value) in rows {
             newest.insert(key, value);
         }

@@ -14,8 +14,8 @@ mod tree;
 pub(crate) use advancing::advance_snapshot;
 pub(crate) use log::{Log, SEGMENT_BYTES, has_segment_header};
 
+pub(crate) use pages::{Pages, first_bad_blob};
 #[cfg(test)]
 pub(crate) use pages::{end_of_last_change, page_changes};
-pub(crate) use pages::{Pages, first_bad_blob};
 pub(crate) use snapshot::Snapshot;
 pub(crate) use tree::Tree;

@@ -187,13 +187,14 @@ impl Store {
         fetch: OutputDownloadScope,
     ) -> Result<Option<VerdictReport>, StoreError> {
         let newest = self.shared.last_seq();
-        let rows = self
-            .shared
-            .with(|db| ReportRows::read(db, current.measured, newest))?;
-        let measured = rows.map(|rows| rows.load(&self.shared.artifacts, fetch));
-        Ok(measured
-            .transpose()?
-            .map(|report| current.apply_to_report(report)))
+        let measured = self.unless_deleted(current.judgement.submission, || {
+            let rows = self
+                .shared
+                .with(|db| ReportRows::read(db, current.measured, newest))?;
+            let report = rows.map(|rows| rows.load(&self.shared.artifacts, fetch));
+            report.transpose()
+        })?;
+        Ok(measured.map(|report| current.apply_to_report(report)))
     }
 
     /// Returns a submission with empty files, and the hash of each file. It reads no artifact.

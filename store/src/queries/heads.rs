@@ -68,7 +68,7 @@ impl Store {
         &self,
         id: JudgementId,
     ) -> Result<Option<VerdictReport>, StoreError> {
-        self.shared.with(|db| {
+        let read_report = |db: &Database| {
             let Some(current) = generations::generation(db, id, u64::MAX)? else {
                 return Ok(None);
             };
@@ -84,7 +84,8 @@ impl Store {
             Ok(report
                 .transpose()?
                 .map(|report| current.apply_to_report(report)))
-        })
+        };
+        self.unless_deleted(id.submission, || self.shared.with(read_report))
     }
 }
 
@@ -110,7 +111,7 @@ pub(crate) fn readable(
     db: &Database,
     id: SubmissionId,
 ) -> Result<Option<SubmissionHead>, StoreError> {
-    match head(db, id) {
+    match db.unless_deleted(id, || head(db, id)) {
         Err(StoreError::Codec(error)) => {
             tracing::error!(submission = %id, %error, "a submission cannot be read and is skipped");
             metrics::counter!("gavel_store_unreadable_total", "table" => "submissions")

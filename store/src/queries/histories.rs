@@ -73,7 +73,7 @@ impl Store {
         id: SubmissionId,
         newest: u64,
     ) -> Result<Option<SubmissionHistory>, StoreError> {
-        self.shared.with(|db| {
+        let read_history = |db: &Database| {
             let row = db.get(Table::Submissions, &keys::submission(id))?;
             let record = row.and_then(|row| decode_among::<SubmissionRecord>("submissions", &row));
             let Some(record) = record.filter(|record| record.seq <= newest) else {
@@ -97,7 +97,8 @@ impl Store {
                 submission: submission_from(id, record, None::<&Artifacts>)?,
                 generations,
             }))
-        })
+        };
+        self.unless_deleted(id, || self.shared.with(read_history))
     }
 
     /// Reads a judgement, with the sequence number of the verdict that it is based on.

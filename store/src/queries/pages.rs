@@ -1,10 +1,7 @@
 //! Paginated submission lists: checks the candidates that the index finds for a filter.
 
-use crate::database::read;
-use crate::database::tables::Table;
 use crate::index::search::{Search, Step};
 use crate::queries::views::{SubmissionFilter, SubmissionListPage};
-use crate::schema::keys;
 use crate::schema::layouts::SubmissionRecord;
 use crate::{Store, StoreError};
 
@@ -40,12 +37,10 @@ impl Store {
                     Step::Candidate(_) if items.len() >= limit => break Some(reached),
                     Step::Candidate(id) => id,
                 };
-                let record =
-                    read::<SubmissionRecord>(db, Table::Submissions, &keys::submission(id))?;
-                let Some(record) = record.filter(|record| filter.fits_record(record)) else {
+                let fits = |record: &SubmissionRecord| filter.fits_record(record);
+                let Some(view) = self.view_if(db, id, newest, fits)? else {
                     continue;
                 };
-                let view = self.view_of(db, id, record, newest)?;
                 let samples_only = view.submission.extras.samples_only;
                 if filter.fits_state(&view.state)
                     && filter

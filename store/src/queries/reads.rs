@@ -156,6 +156,18 @@ pub(crate) fn event(
     record: EventEntry,
 ) -> Result<Option<Sequenced>, StoreError> {
     let submission = SubmissionId(Uuid::from_bytes(record.submission));
+    database.unless_deleted(submission, || {
+        load_event(database, artifacts, seq, record.clone())
+    })
+}
+
+fn load_event(
+    database: &Database,
+    artifacts: &Artifacts,
+    seq: u64,
+    record: EventEntry,
+) -> Result<Option<Sequenced>, StoreError> {
+    let submission = SubmissionId(Uuid::from_bytes(record.submission));
     let of = |generation| JudgementId {
         submission,
         generation,

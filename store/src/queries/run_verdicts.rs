@@ -3,6 +3,7 @@
 use judging::ids::JudgementId;
 use judging::verdicts::Verdict;
 
+use crate::database::Database;
 use crate::database::tables::Table;
 use crate::queries::generations;
 use crate::schema::codec::decode_among;
@@ -12,7 +13,8 @@ use crate::schema::layouts::RunEntry;
 use crate::{Store, StoreError};
 
 impl Store {
-    /// Returns the ordinals and verdicts of the first `limit` runs of a judgement.
+    /// Returns the ordinals and verdicts of the first `limit` runs of a judgement, or `None` if it
+    /// is not stored.
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
@@ -20,18 +22,22 @@ impl Store {
         &self,
         id: JudgementId,
         limit: usize,
-    ) -> Result<Vec<(u32, Verdict)>, StoreError> {
+    ) -> Result<Option<Vec<(u32, Verdict)>>, StoreError> {
         let newest = self.shared.last_seq();
-        self.shared.with(|db| {
+        let read_verdicts = |db: &Database| {
+            let Some(current) = generations::generation(db, id, newest)? else {
+                return Ok(None);
+            };
+            let key = keys::judgement(current.measured);
             let mut found = Vec::new();
-            let id = generations::generation(db, id, newest)?
-                .map_or(id, |generation| generation.measured);
-            for row in db.prefix(Table::Runs, &keys::judgement(id)).take(limit) {
+            for row in db.prefix(Table::Runs, &key).take(limit) {
                 if let Some(RunEntry { run, .. }) = decode_among("runs", &row?.1) {
                     found.push((run.ordinal, verdict_from(run.verdict)?));
                 }
             }
-            Ok(found)
-        })
+            let is_stored = !found.is_empty() || db.get(Table::Judgements, &key)?.is_some();
+            Ok(is_stored.then_some(found))
+        };
+        self.unless_deleted(id.submission, || self.shared.with(read_verdicts))
     }
 }

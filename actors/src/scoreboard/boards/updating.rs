@@ -221,8 +221,10 @@ impl Boards {
                     self.store
                         .judgement_with_outputs(judgement, OutputDownloadScope::Nothing)
                 });
-                let outcome = match report.transpose()?.flatten() {
-                    Some(report) => {
+                let outcome = match report.transpose()? {
+                    // It has just been deleted, and its kept result follows below.
+                    Some(None) => continue,
+                    Some(Some(report)) => {
                         outcomes.outcome_of_stored(&self.store, &entry.problem, &report)?
                     }
                     None => verdict.into(),

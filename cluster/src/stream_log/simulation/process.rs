@@ -79,6 +79,7 @@ impl Process {
             contests: Registry::open(&store, setup.contest_files.clone()).unwrap(),
             records: records.clone(),
             followed: Arc::new(|| u64::MAX),
+            awaits_webhook: Arc::new(|_, _| false),
             stream: (!is_alone).then(|| link.clone() as _),
             store,
         };

@@ -18,6 +18,7 @@ use store::SubmissionView;
 use super::TenantQuery;
 use crate::operations::audit;
 use crate::operations::audit::Subject;
+use crate::submissions::reading::if_stored;
 use crate::submissions::views::lists::source_view;
 use crate::views::{AudienceView, times};
 use crate::{Caller, Refusal, Role, Scope, Service};
@@ -139,21 +140,22 @@ impl Service {
         } else {
             "submission"
         };
-        Ok(Some(line(
-            kind,
-            self.exported_view(found, submission).await?,
-        )))
+        let view = self.exported_view(found, submission).await?;
+        Ok(view.map(|view| line(kind, view)))
     }
 
-    /// Returns a submission as its author sees it, with what they have sent.
+    /// Returns a submission as its author sees it, with what they have sent. Returns `None` if it
+    /// was deleted meanwhile.
     pub(super) async fn exported_view(
         &self,
         found: SubmissionView,
         submission: Submission,
-    ) -> Result<Value, Refusal> {
-        let view = self.shown(found, Audience::Owner).await?;
+    ) -> Result<Option<Value>, Refusal> {
+        let Some(view) = if_stored(self.shown(found, Audience::Owner).await)? else {
+            return Ok(None);
+        };
         let mut view = json!(AudienceView::by(Audience::Owner, view));
         add_content(&mut view, submission);
-        Ok(view)
+        Ok(Some(view))
     }
 }

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use futures_util::{Stream, StreamExt, TryStreamExt, stream};
 use judging::ids::TenantId;
 use serde::Deserialize;
-use serde_json::{Value, json};
+use serde_json::json;
 use store::{SubmissionFilter, SubmissionView};
 use utoipa::IntoParams;
 
@@ -137,7 +137,9 @@ impl Export {
             return Ok(None);
         };
         let cursor = self.pager.cursor(&(self.owner.name.clone(), found.seq));
-        let data: Value = self.service.exported_view(found, submission).await?;
+        let Some(data) = self.service.exported_view(found, submission).await? else {
+            return Ok(None);
+        };
         let line = json!({"type": "submission", "data": data, "cursor": cursor});
         Ok(Some(format!("{line}\n")))
     }

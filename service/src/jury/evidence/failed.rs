@@ -40,9 +40,10 @@ impl Service {
             return Ok(none);
         }
         let report = self.blocking(move |store| store.judgement(summary.judgement));
-        let Some(report) = report.await?.filter(|it| it.provenance.is_some()) else {
+        let report = report.await?.ok_or(Refusal::NoSubmission)?;
+        if report.provenance.is_none() {
             return Ok(none);
-        };
+        }
         let Some(run) = report.runs.iter().find(|run| has_failed(run)).cloned() else {
             return Ok(none);
         };

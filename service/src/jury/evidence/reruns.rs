@@ -181,7 +181,10 @@ fn look_up(
     let (status, report) = match found.state {
         SubmissionState::Queued => (Status::Queued, None),
         SubmissionState::Judging { .. } => (Status::Judging, None),
-        SubmissionState::Judged(summary) => (Status::Done, store.judgement(summary.judgement)?),
+        SubmissionState::Judged(summary) => match store.judgement(summary.judgement)? {
+            None => return Ok((None, unused_key)),
+            report => (Status::Done, report),
+        },
     };
     Ok((Some(Rerun { status, report }), unused_key))
 }

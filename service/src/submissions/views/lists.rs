@@ -121,7 +121,8 @@ pub struct SourceView {
     content_base64: Option<String>,
 }
 
-/// Builds the line for an audience. For staff, this reads the runs from the store.
+/// Builds the line for an audience. For staff, this reads the runs from the store, and returns
+/// `None` if they were deleted meanwhile.
 pub(crate) fn line_for(
     store: &Store,
     library: &ProblemLibrary,
@@ -129,13 +130,17 @@ pub(crate) fn line_for(
         audience, feedback, ..
     }: Visibility,
     view: store::SubmissionView,
-) -> Result<AudienceView<SubmissionLine>, StoreError> {
+) -> Result<Option<AudienceView<SubmissionLine>>, StoreError> {
     let (SubmissionState::Judged(summary), true) = (&view.state, audience >= Audience::Staff)
     else {
-        return Ok(AudienceView::by(audience, line(library, view, feedback)));
+        let line = line(library, view, feedback);
+        return Ok(Some(AudienceView::by(audience, line)));
+    };
+    let Some(verdicts) = store.run_verdicts(summary.judgement, STRIP_LENGTH)? else {
+        return Ok(None);
     };
     let mut strip = vec!["-"; (summary.testcase_count as usize).min(STRIP_LENGTH)];
-    for (ordinal, verdict) in store.run_verdicts(summary.judgement, STRIP_LENGTH)? {
+    for (ordinal, verdict) in verdicts {
         if let Some(place) = strip.get_mut((ordinal as usize).wrapping_sub(1)) {
             *place = &verdict.code()[..1];
         }
@@ -146,7 +151,7 @@ pub(crate) fn line_for(
         time_limit_ms: Some(times::millis(summary.time_limit)),
         ..line(library, view, feedback)
     };
-    Ok(AudienceView::by(audience, whole))
+    Ok(Some(AudienceView::by(audience, whole)))
 }
 
 fn line(

@@ -166,7 +166,7 @@ impl Subscriptions {
             if audience == Audience::Owner {
                 found.submission.extras.metadata = None;
             }
-            let line = lists::line_for(&parts.store, &parts.library, visibility, found).ok()?;
+            let line = lists::line_for(&parts.store, &parts.library, visibility, found).ok()??;
             Some(
                 feed::serialize_feed_message(
                     "submission_changed",
