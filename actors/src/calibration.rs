@@ -3,7 +3,6 @@
 //!
 //! **Invariant**: a submission waits for at most one run of the program, about 40 ms.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -36,9 +35,6 @@ pub struct Calibration {
     pub fastest_ms: f64,
     /// The fraction by which two times may differ.
     pub tolerance: f64,
-    /// The version of the calibration program. Older judgehosts do not announce theirs.
-    #[serde(default)]
-    pub program: u32,
 }
 
 impl Calibration {
@@ -48,7 +44,6 @@ impl Calibration {
             cpu_ms,
             fastest_ms,
             tolerance,
-            program: CalibrationProgram::VERSION,
         }
     }
 
@@ -75,22 +70,12 @@ pub struct CalibrationReport {
     pub differs: bool,
 }
 
-/// Compares the judgehosts that have the same program. Of two that differ, the slower one is
-/// reported.
+/// Compares the judgehosts. Of two that differ, the slower one is reported.
 #[must_use]
 pub fn compare_judgehost_speeds(hosts: Vec<(String, Calibration)>) -> Vec<CalibrationReport> {
-    let mut times_by_program: BTreeMap<u32, Vec<f64>> = BTreeMap::new();
-    for (_, host) in &hosts {
-        times_by_program
-            .entry(host.program)
-            .or_default()
-            .push(host.cpu_ms);
-    }
-    for times in times_by_program.values_mut() {
-        times.sort_by(f64::total_cmp);
-    }
+    let mut times = Vec::from_iter(hosts.iter().map(|(_, host)| host.cpu_ms));
+    times.sort_by(f64::total_cmp);
     let report = |(judgehost, own): (String, Calibration)| {
-        let times = &times_by_program[&own.program];
         let median = times[(times.len() - 1) / 2];
         let ratio = if median > 0.0 {
             own.cpu_ms / median

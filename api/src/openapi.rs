@@ -17,7 +17,7 @@ use crate::v1::contests::{
     results, team_members,
 };
 use crate::v1::jury::{decisions, evidence, rejudgings};
-use crate::v1::operations::{audit, identities, members, retention, system};
+use crate::v1::operations::{audit, members, retention, system};
 use crate::v1::problems::{editing, problem_imports, statements, uploads, verification, versions};
 use crate::v1::submissions::{batches, create, languages};
 use crate::v1::webhooks::feeds;
@@ -150,7 +150,6 @@ use crate::v1::{contests, problems, runs, submissions, webhooks, workspaces};
         results::resolver,
         results::export,
         audit::of_tenant,
-        identities::report,
         users::list,
         users::progress,
         users::export,

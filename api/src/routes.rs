@@ -14,7 +14,7 @@ use crate::v1::contests::{
     results, team_members,
 };
 use crate::v1::jury::{decisions, evidence, rejudgings};
-use crate::v1::operations::{audit, identities, members, retention, system};
+use crate::v1::operations::{audit, members, retention, system};
 use crate::v1::problems::{editing, problem_imports, statements, uploads, verification, versions};
 use crate::v1::submissions::{batches, create, languages};
 use crate::v1::webhooks::feeds;
@@ -405,7 +405,6 @@ fn of_access(all: &mut Routes) {
         admin::enable_user,
     );
     all.add("GET /api/v1/admin/audit", audit::of_tenant);
-    all.add("GET /api/v1/admin/identities", identities::report);
     all.add("GET /api/v1/admin/keys", admin::list_keys);
     all.add("POST /api/v1/admin/keys", admin::add_key);
     all.add("DELETE /api/v1/admin/keys/{id}", admin::revoke_key);

@@ -44,10 +44,7 @@ pub use live::{
     JudgementUpdate, MemberAnnouncerDependencies, announce_and_listen, announcement_message,
     cancellation_message,
 };
-pub use members::{
-    Announcement, CAPABILITIES_REQUIRED_BY_0_4, FAILED_TESTCASE_CAPABILITY, Members,
-    SCORING_V3_CAPABILITY, SHARED_EXPIRY_CAPABILITY,
-};
+pub use members::{Announcement, Members};
 pub use peer_checks::PeerChecks;
 
 pub use records::StreamRecordLog;

@@ -16,6 +16,7 @@ pub mod judgehost;
 pub mod messages;
 pub mod operating;
 pub mod outbound;
+pub mod protocol;
 pub mod publisher;
 pub mod rules;
 pub mod stream_log;

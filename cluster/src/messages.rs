@@ -30,8 +30,8 @@ use crate::rules::history::StartMarker;
 use crate::topology::{self, Topology};
 pub use commits::CommitMessage;
 pub use envelope::{Envelope, JobMetadata, ReplyForm, ReplyTo};
+pub use notices::UpcomingPackages;
 pub(crate) use notices::{Notice, TO_ALL, key_of_host};
-pub use notices::{RELAYED_WAKES_CAPABILITY, UpcomingPackages};
 pub use passed::{passed_job_message, read_passing_history};
 pub(crate) use size::publish_fitting;
 

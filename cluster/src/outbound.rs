@@ -16,4 +16,5 @@ mod sender;
 pub use addresses::ReplyAddress;
 pub use feeds::{FEED_RECORDS, Feed};
 pub use parts::{OutboundSender, OutputInclusion, ResultPayloadBuilder};
+pub use replies::REPLY_CURSOR;
 pub use sender::ReplySender;

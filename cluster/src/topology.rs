@@ -2,7 +2,8 @@
 //!
 //! Every process declares everything at startup, which leaves existing objects with the same
 //! arguments unchanged. Arguments cannot be changed later, so the names include a version. Changing
-//! arguments requires a new prefix and draining the old queues.
+//! arguments requires a new prefix and draining the old queues. Only the leader queue is replaced,
+//! when the [protocol number](crate::protocol) rises.
 //!
 //! - **Invariant:** the stream is bound to each exact `job.<pool>.<priority>` and never to `job.#`.
 //!   A message for an unknown pool must match no queue, so that it is returned to its publisher.
@@ -195,6 +196,11 @@ impl Topology {
             Err(BrokerError::Permission { .. }) => declaring::find(self, connection).await,
             declared => declared,
         }
+    }
+
+    /// Replaces a leader queue that has an earlier protocol number.
+    pub(crate) async fn raise_protocol(&self, connection: &Connection) -> Result<(), BrokerError> {
+        declaring::raise_protocol(self, connection).await
     }
 
     /// Checks the broker, for `gavel doctor` and at startup: its version, its support for streams

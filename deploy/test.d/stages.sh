@@ -436,7 +436,7 @@ PYTHON
 # The three ways to install, each in a clean system.
 check_install() { as_root deploy/install-check; }
 
-# The last release, built from history, in one cluster with the current version.
+# Clusters of the last release, which is built from history, are upgraded to the current version.
 tests_upgrade() {
   GAVEL_TEST_RELEASED=${GAVEL_TEST_RELEASED:-$(deploy/released)}
   export GAVEL_TEST_RELEASED

@@ -101,7 +101,6 @@ codes! {
     TooManyBodies: "too_many_bodies", 503, "The memory for request bodies is full";
     TooManyClients: "too_many_clients", 503, "Too many clients are active";
     TooManySessions: "too_many_sessions", 503, "Too many sessions are open";
-    UpgradeUnfinished: "upgrade_unfinished", 503, "A cluster member is too old for the request";
     WaitTooLong: "wait_too_long", 503, "The expected time in the queue is too long";
     BackendUnavailable: "wall_unavailable", 503, "No suitable sandbox backend is working";
     WorkspacesUnavailable: "workspaces_unavailable", 503, "No host can serve the workspace";

@@ -14,10 +14,6 @@ use crate::sandbox::{BackendError, Executable, Limits, Run};
 pub struct CalibrationProgram(Arc<File>);
 
 impl CalibrationProgram {
-    /// Identifies the workload in `runner/src/calibrate.rs`. Times of different versions cannot be
-    /// compared. Gavel 0.4.0 has version 0.
-    pub const VERSION: u32 = 1;
-
     /// Copies the program into a memory file.
     ///
     /// # Errors

@@ -269,7 +269,7 @@ impl System {
             given_up,
         };
         if launch.in_background {
-            system.migrate().await;
+            system.prepare_identities().await;
         }
         Ok(system)
     }

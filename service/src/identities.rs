@@ -7,7 +7,5 @@ mod listing;
 mod migrating;
 pub(crate) mod parts;
 mod passing_on;
-mod report;
 
 pub(crate) use self::listing::Requested;
-pub use self::report::IdentityReport;

@@ -14,6 +14,7 @@ mod commands;
 pub mod contests;
 pub mod identities;
 pub mod jury;
+mod migrations;
 pub mod operations;
 pub mod paging;
 mod parts;

@@ -18,6 +18,7 @@ use crate::access::parts::UserParts;
 use crate::contests::parts::ContestParts;
 use crate::identities::parts::IdentityParts;
 use crate::jury::parts::JuryParts;
+use crate::migrations::MigrationParts;
 use crate::operations::parts::OperationsParts;
 use crate::problems::parts::ProblemParts;
 use crate::requests::Requests;
@@ -74,6 +75,7 @@ pub struct Service {
     requests: Arc<Requests>,
     runs: RunParts,
     pub(crate) submissions: SubmissionParts,
+    pub(crate) migrations: MigrationParts,
     webhooks: Arc<Webhooks>,
     workspaces: Arc<Workspaces>,
 }
@@ -92,6 +94,7 @@ impl Service {
             requests: Requests::new(parts.records.clone()),
             runs: RunParts::new(&parts),
             submissions: SubmissionParts::new(&parts),
+            migrations: MigrationParts::new(&parts),
             webhooks: Webhooks::new(&parts),
             workspaces: Arc::clone(&parts.workspaces),
         })

@@ -68,8 +68,6 @@ pub enum Refusal {
     ObjectStoreUnavailable,
     #[error("the change was not confirmed but may have been applied; retry the request")]
     Unconfirmed,
-    #[error("{0}")]
-    UpgradeUnfinished(String),
     /// An internal error. The cause is logged.
     #[error("internal server error; search the server log for the request id")]
     Failed,
@@ -111,7 +109,6 @@ impl Refusal {
             Self::StoreAway => Code::StoreUnavailable,
             Self::ObjectStoreUnavailable => Code::ObjectStoreUnavailable,
             Self::Unconfirmed => Code::StoreFailed,
-            Self::UpgradeUnfinished(_) => Code::UpgradeUnfinished,
             Self::Failed => Code::Internal,
         };
         (code.name(), code.status())
@@ -129,7 +126,6 @@ impl Refusal {
             Self::DiskFull => Some(Duration::from_secs(30)),
             Self::ObjectStoreUnavailable => Some(Duration::from_secs(5)),
             // This is how long a stopped cluster member is remembered.
-            Self::UpgradeUnfinished(_) => Some(Duration::from_secs(15)),
             _ => None,
         }
     }
@@ -207,9 +203,6 @@ impl From<LogError> for Refusal {
 impl From<RecordError> for Refusal {
     fn from(error: RecordError) -> Self {
         match error {
-            RecordError::UpgradeUnfinished { .. } | RecordError::OutdatedMember(_) => {
-                Self::UpgradeUnfinished(error.to_string())
-            }
             RecordError::Conflict => Self::Contended,
             RecordError::Prevented => Self::PreconditionFailed,
             RecordError::DiskFull => Self::DiskFull,

@@ -1,7 +1,6 @@
 //! Submissions: accepting, reading, following and cancelling them.
 
 pub(crate) mod cancelling;
-mod compatibility;
 pub(crate) mod draft;
 pub(crate) mod languages;
 pub(crate) mod parts;

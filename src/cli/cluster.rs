@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::process::ExitCode;
 
 use anstream::{eprintln, println};
-use anyhow::{Context, ensure};
+use anyhow::Context;
 use clap::builder::NonEmptyStringValueParser;
 use cluster::rules::presence::Role;
 use comfy_table::Table;
@@ -124,10 +124,6 @@ fn status(options: &Options) -> anyhow::Result<()> {
         println!("{response}");
         return Ok(());
     }
-    ensure!(
-        response.get("commits").is_some(),
-        "this gateway is older than 0.3.0; ask a newer one, or use --json"
-    );
     let status: ClusterStatus = parse(response)?;
     let text = |key: &str| plain(response[key].as_str().unwrap_or_default());
     println!("{}", table(&status));
@@ -157,7 +153,7 @@ fn table(status: &ClusterStatus) -> Table {
     let mut table = Table::new();
     table.set_header(["name", "role", "version", "state", "lag", "jobs", "slots"]);
     for MemberView { says, state, .. } in &status.members {
-        let lag = says.status.as_ref().and_then(|it| it.lag_ms);
+        let lag = says.status.lag_ms;
         let of_host = |count: usize| match says.role {
             Role::Judgehost => count.to_string(),
             Role::Gateway => String::new(),
@@ -189,7 +185,7 @@ fn table(status: &ClusterStatus) -> Table {
 fn print_languages(members: &[MemberView]) {
     let mut groups = BTreeMap::<String, Vec<&str>>::new();
     for MemberView { says, .. } in members.iter().filter(|it| it.says.role == Role::Judgehost) {
-        let is_judging_off = says.status.as_ref().is_some_and(|it| it.judging_off);
+        let is_judging_off = says.status.judging_off;
         let note = match (says.testing, says.languages.is_empty()) {
             _ if is_judging_off => " (judging is off)",
             (true, _) => " (still testing)",

@@ -19,6 +19,7 @@ mod error;
 pub mod event_log;
 mod handle;
 mod index;
+mod migrations;
 mod queries;
 pub mod records;
 mod recovery;
@@ -47,6 +48,7 @@ pub use derived::attempts::{
 };
 pub use derived::teams::ContestsWithoutTeams;
 pub use error::StoreError;
+pub use migrations::Migration;
 pub use queries::bodies::OutputDownloadScope;
 pub use queries::heads::{CurrentResult, SubmissionHead};
 pub use queries::histories::{Generation, RunSummary, SubmissionHistory};

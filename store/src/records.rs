@@ -73,17 +73,6 @@ pub trait RecordLog: Send + Sync + 'static {
 /// Why a record was not read or written.
 #[derive(Debug, thiserror::Error)]
 pub enum RecordError {
-    /// A member of the cluster would ignore this kind of record.
-    #[error("gateway {member} does not read records of the kind {kind}: upgrade it or stop it")]
-    UpgradeUnfinished {
-        /// Its name.
-        member: String,
-        /// The kind of record that it does not read.
-        kind: String,
-    },
-    /// A member of the cluster is too old to run beside this version.
-    #[error("{0}")]
-    OutdatedMember(String),
     /// It has more than [`MAX_RECORD_TOTAL_BYTES`].
     #[error("the record is too large: it may have at most {MAX_RECORD_TOTAL_BYTES} bytes")]
     TooLarge,

@@ -11,12 +11,12 @@ pub(crate) mod kept_rows;
 mod local_expiry;
 pub(crate) mod position;
 pub(crate) mod previous;
+pub(crate) mod skipped;
 pub(crate) mod snapshot;
 pub(crate) mod unlogged;
 
 use std::sync::Arc;
 
-use bincode::{Decode, Encode};
 use futures_util::future::{BoxFuture, ready};
 use futures_util::{FutureExt, TryFutureExt};
 use judging::events::{Event, Sequenced};
@@ -24,7 +24,6 @@ use judging::ids::{ContentHash, JudgementId, SubmissionId};
 use judging::records::KindProperty;
 use tokio::sync::oneshot;
 
-use crate::database::read;
 use crate::database::tables::Table;
 use crate::event_log::LogError;
 use crate::event_log::recent::weight;
@@ -32,29 +31,12 @@ use crate::records::record_sets;
 use crate::replica::deferred::has_turn;
 use crate::replica::history::DigestRecord;
 use crate::replica::position::{PositionRecord, position};
-use crate::schema::codec::Record;
 use crate::schema::keys;
 use crate::writer::fold::Batch;
 use crate::writer::requests::{
     ApplyResult, Position, ReplicatedEntry, Replication, Request, UnsequencedData,
 };
 use crate::{Store, StoreError, retention};
-
-/// The reader version. It increases whenever a version reads an entry type that earlier ones skip.
-/// Version 1 added records, version 2 amendments, and version 3 commits.
-const READER: u32 = 3;
-
-/// `meta/understood`: written with each position. The first release does not write it, so a
-/// mismatch shows that this release has advanced the position.
-#[derive(Clone, Debug, PartialEq, Encode, Decode)]
-pub(crate) struct UnderstoodRecord {
-    pub(crate) position: PositionRecord,
-    pub(crate) reader: u32,
-}
-
-impl Record for UnderstoodRecord {
-    const VERSION: u8 = 1;
-}
 
 /// Applies a request to a batch. Returns a result for each entry and adds the new events to `new`.
 pub(crate) fn replicate(
@@ -67,6 +49,7 @@ pub(crate) fn replicate(
         Replication::Start(start) => {
             let (history, origin, position) = *start;
             batch.start_history(&history, origin)?;
+            batch.remove(Table::Meta, keys::SKIPPED_ENTRIES.to_vec());
             reached(batch, position)?;
         }
         Replication::Leave => batch.put_empty(Table::Meta, keys::CHANGED.to_vec()),
@@ -88,21 +71,12 @@ pub(crate) fn replicate(
             }]);
         }
         Replication::Derive(request) => batch.derive(request)?,
-        Replication::Understood => {
-            if let Some(position) = batch.read(Table::Meta, keys::POSITION)? {
-                understood(batch, position)?;
-            }
+        Replication::Reread => batch.remove(Table::Meta, keys::SKIPPED_ENTRIES.to_vec()),
+        Replication::Migrated(step) => {
+            batch.put(Table::Meta, keys::MIGRATED.to_vec(), &step.completed())?
         }
     }
     Ok(Vec::new())
-}
-
-fn understood(batch: &mut Batch<'_>, position: PositionRecord) -> Result<(), StoreError> {
-    let record = UnderstoodRecord {
-        position,
-        reader: READER,
-    };
-    batch.put(Table::Meta, keys::UNDERSTOOD.to_vec(), &record)
 }
 
 /// Stores the position with the digest up to it.
@@ -117,8 +91,7 @@ fn reached(batch: &mut Batch<'_>, position: Position) -> Result<(), StoreError> 
         batch.remove(Table::Meta, keys::RESTORED.to_vec());
     }
     let record = PositionRecord { offset, anchor };
-    batch.put(Table::Meta, keys::POSITION.to_vec(), &record)?;
-    understood(batch, record)
+    batch.put(Table::Meta, keys::POSITION.to_vec(), &record)
 }
 
 fn fold(
@@ -238,27 +211,6 @@ impl Store {
         let events = entries.iter().flat_map(|entry| &entry.events);
         let bytes = events.map(weight).sum();
         self.replication(Replication::Fold(entries), bytes, on_durable)
-    }
-
-    /// Whether an older version has read part of the log into this store and may have skipped
-    /// entries that this version understands.
-    ///
-    /// # Errors
-    /// [`StoreError`] when the store cannot be read.
-    pub fn has_skipped_entries(&self) -> Result<bool, StoreError> {
-        self.shared.with(|db| {
-            let position = read::<PositionRecord>(db, Table::Meta, keys::POSITION)?;
-            let known = read::<UnderstoodRecord>(db, Table::Meta, keys::UNDERSTOOD)?;
-            let known = known.filter(|known| known.reader >= READER);
-            Ok(position.is_some() && position != known.map(|known| known.position))
-        })
-    }
-
-    /// Records that the skipped entries have now been applied.
-    pub fn mark_skipped_entries_as_applied(
-        &self,
-    ) -> BoxFuture<'static, Result<Vec<ApplyResult>, LogError>> {
-        self.replication(Replication::Understood, 0, |_| {})
     }
 
     /// Makes a change that has no result.

@@ -23,9 +23,9 @@ use crate::records::recent_changes;
 use crate::recovery::damage::{self, ensure_no_interrupted_restore_or_recovery};
 use crate::recovery::repair;
 use crate::replica::unlogged;
-use crate::writer;
 use crate::writer::interruptions::InterruptedAttempts;
 use crate::writer::queue::Intake;
+use crate::{migrations, writer};
 
 /// How long startup waits for free disk space. Waiting keeps a service manager from treating the
 /// restarts as a crash loop.
@@ -122,7 +122,10 @@ fn open_database(config: &StoreConfig) -> Result<Database, StoreError> {
             opened => break opened?,
         }
     };
-    let completed = catching_panics(|| arrivals::complete(&database));
+    let completed = catching_panics(|| {
+        arrivals::complete(&database)?;
+        migrations::begin(&database)
+    });
     completed.map_err(|error| damage::classify(&dir, error))?;
     Ok(database)
 }

@@ -20,7 +20,6 @@ test("an operator sees a cluster, and drains, resumes and removes members", asyn
     leads: true,
     members: [{ ...member("gateway", "g1"), status: { lagMs: 12 } }, host],
     absent: [{ role: "gateway", name: "g2", drained: false }],
-    commits: { started: false, waitingFor: ["g2"] },
     warnings: ["gateway g2: it is absent; start it or remove it"],
   };
   const questions: string[] = [];
@@ -35,7 +34,6 @@ test("an operator sees a cluster, and drains, resumes and removes members", asyn
   });
   await page.goto(`${server.url}/system`);
   await expect(named(page, "Needs attention")).toContainText("gateway g2: it is absent");
-  await expect(named(page, "Cluster")).toContainText("Commits wait for the upgrade or removal of g2");
   await expect(page.getByRole("row", { name: "g1" })).toContainText("12 ms");
   await page.getByText("2 languages", { exact: true }).click();
   await expect(page.getByText("c, python3")).toBeVisible();

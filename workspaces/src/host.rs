@@ -96,8 +96,6 @@ impl Host {
             name: config.name.clone(),
             boot: Uuid::new_v4(),
             profiles: offers_of(&profiles, &config, &catalogue),
-            checks_out_refs: true,
-            checks_builds: true,
         };
         let shared = Arc::new(Shared {
             supply: supply::Supply::new(Arc::clone(&config), catalogue),

@@ -45,12 +45,6 @@ pub struct HostGreeting {
     pub boot: Uuid,
     /// The profiles that the host can run.
     pub profiles: Vec<Offer>,
-    /// Whether the host knows [`StartOptions::git_ref`]. Older versions would ignore it.
-    #[serde(default)]
-    pub checks_out_refs: bool,
-    /// Whether the host knows the options `check`, `instructions` and `regenerate`.
-    #[serde(default)]
-    pub checks_builds: bool,
 }
 
 /// A command for a host.

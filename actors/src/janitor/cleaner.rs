@@ -1,7 +1,7 @@
 //! Decides which server deletes, and sends its decisions to the store or the stream.
 //!
 //! A single server applies its own decisions. In a cluster the leader publishes them, and every
-//! gateway applies them. Until all gateways can do that, each one acts like a single server.
+//! gateway applies them. Until its stream says so, each one acts like a single server.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -35,7 +35,7 @@ pub trait ExpiryStream: Send + Sync {
     /// Whether this gateway works for the whole cluster.
     fn is_leader(&self) -> bool;
 
-    /// Whether all known gateways can apply the leader's decisions.
+    /// Whether the stream has a history, which the end of local expiry must follow.
     fn can_start(&self) -> bool;
 
     /// Publishes the end of local expiry, and resolves when this gateway has applied it.
@@ -122,7 +122,7 @@ impl Cleaner {
         self.store.apply_cleanup(vec![step]).await.map(drop)
     }
 
-    /// Shares the guard's state, and ends local expiry once all gateways are upgraded.
+    /// Shares the guard's state, and has the leader end local expiry.
     ///
     /// # Errors
     /// [`LogError`] when the store or the stream fails.

@@ -22,7 +22,7 @@ pub type VersionKey = (ProblemId, ContentHash);
 pub(super) struct State {
     /// The marks of the records, with `unrecorded` on top of them.
     pub(super) known: Inventory,
-    /// Marks from the disk or from an older gateway that the records have not reached.
+    /// Marks from the disk that the records have not reached.
     pub(super) unrecorded: Inventory,
     /// The versions on disk.
     pub(super) files: BTreeMap<VersionKey, Files>,

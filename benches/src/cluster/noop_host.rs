@@ -119,7 +119,7 @@ impl NoopHost {
         let announcement: Announcement = serde_json::from_value(serde_json::json!({
             "role": Role::Judgehost, "name": self.name, "version": env!("CARGO_PKG_VERSION"),
             "slots": slots, "serves": KINDS, "languages": ["c"],
-            "reads": [judging::records::REJUDGING, cluster::messages::RELAYED_WAKES_CAPABILITY],
+            "protocol": cluster::protocol::PROTOCOL,
         }))?;
         self.works
             .spawn(announce_and_listen(MemberAnnouncerDependencies {

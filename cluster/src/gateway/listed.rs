@@ -55,8 +55,7 @@ impl Announcement {
     /// Whether this is a judgehost that jobs may wait for. One that is stopping counts until it is
     /// forgotten, so that a quick restart changes nothing.
     pub(super) fn is_in_service(&self) -> bool {
-        let is_drained = self.status.as_ref().is_some_and(|status| status.drained);
-        self.role == Role::Judgehost && !is_drained && self.unfit.is_none()
+        self.role == Role::Judgehost && !self.status.drained && self.unfit.is_none()
     }
 
     pub(super) fn version_of(&self, language: &str) -> Option<&String> {
@@ -72,8 +71,7 @@ impl Members {
         let mut is_listed = false;
         let mut is_allowed = false;
         self.for_each_member(|member| {
-            let status = member.state.status.as_ref();
-            let versions = status.and_then(|status| status.listed_versions.as_ref());
+            let versions = member.state.status.listed_versions.as_ref();
             match (member.role, versions.map(|versions| versions.get(language))) {
                 (Role::Gateway, None) => is_allowed = true,
                 (Role::Gateway, Some(Some(listed))) => {

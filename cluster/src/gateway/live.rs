@@ -17,6 +17,7 @@ use super::members::{Announcement, Members, key};
 use super::usage::{USED, USED_KEY};
 use crate::broker::{Broker, start_consumer};
 use crate::messages::{PROGRESS_TYPE, StreamMessage, TIMESTAMP_HEADER, integer_header};
+use crate::protocol::ForeignMember;
 use crate::publisher::{Message, Publisher};
 use crate::rules::presence::Role;
 use crate::topology::Topology;
@@ -86,9 +87,7 @@ pub async fn announce_and_listen(parts: MemberAnnouncerDependencies) {
                 if announcement.role == Role::Gateway {
                     announcement.resting = parts.members.resting.lock().clone();
                 }
-                if let Some(status) = &mut announcement.status {
-                    status.sent_at = Some(parts.members.wall_now());
-                }
+                announcement.status.sent_at = Some(parts.members.wall_now());
                 parts
                     .publisher
                     .publish_transient(announcement_message(&parts.topology, &announcement));
@@ -165,6 +164,9 @@ async fn listen(
         let delivery = delivery?;
         let kind = delivery.properties.kind().as_ref();
         match kind.map(|kind| kind.as_str()) {
+            Some(ANNOUNCED) if let Some(member) = ForeignMember::of(&delivery.data) => {
+                parts.members.record_foreign_member(member);
+            }
             Some(ANNOUNCED) => match serde_json::from_slice(&delivery.data) {
                 Ok(announcement) => {
                     let under = delivery.routing_key.as_str();

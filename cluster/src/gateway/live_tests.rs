@@ -8,6 +8,7 @@ use supervision::clock::SystemClock;
 use uuid::Uuid;
 
 use super::*;
+use crate::protocol::PROTOCOL;
 use crate::rules::passing::HostAvailability;
 
 fn announcement(role: Role, name: &str) -> Announcement {
@@ -15,11 +16,12 @@ fn announcement(role: Role, name: &str) -> Announcement {
         role,
         name: name.to_owned(),
         version: String::new(),
-        architecture: None,
-        status: None,
+        protocol: PROTOCOL,
+        architecture: String::new(),
+        status: Default::default(),
         url: Some("http://10.0.0.1:8081".to_owned()),
         seq: None,
-        reads: Vec::new(),
+        tries_uploads: false,
         records: None,
         waiting_builds: 0,
         waiting_trials: 0,
@@ -119,18 +121,17 @@ fn job_held_by_a_gateway_is_neither_running_nor_lost() {
 }
 
 #[test]
-fn members_before_version_0_4_are_outdated() {
-    for (version, is_outdated) in [
-        ("", true),
-        ("0.1.0", true),
-        ("0.3.9", true),
-        ("0.4.0", false),
-        ("0.10.0", false),
-        ("1.0.0-rc.1", false),
-        (env!("CARGO_PKG_VERSION"), false),
-    ] {
-        let member = serde_json::json!({"role": "gateway", "name": "g1", "version": version});
-        let member: Announcement = serde_json::from_value(member).unwrap();
-        assert_eq!(member.is_outdated(), is_outdated, "{version}");
-    }
+fn a_member_is_foreign_unless_it_announces_this_protocol() {
+    let foreign = |message: serde_json::Value| ForeignMember::of(message.to_string().as_bytes());
+    let mut own = serde_json::json!(announcement(Role::Gateway, "g1"));
+    assert!(foreign(own.clone()).is_none());
+    own["protocol"] = (PROTOCOL + 1).into();
+    own["slots"] = "another shape".into();
+    assert!(foreign(own).is_some());
+    let silent = serde_json::json!({"role": "judgehost", "name": "j1", "version": "0.5.0"});
+    let message = foreign(silent).unwrap().to_string();
+    assert!(
+        message.starts_with("judgehost j1 runs Gavel 0.5.0 with protocol 1"),
+        "{message}"
+    );
 }

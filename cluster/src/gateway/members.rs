@@ -15,6 +15,7 @@ use tokio::sync::watch;
 
 use super::AnnouncedToolchain;
 use crate::operating::{MemberStatus, SelfCheckResults};
+use crate::protocol::ForeignMember;
 use crate::rules::Millis;
 use crate::rules::passing::HostAvailability;
 use crate::rules::presence::{AnnouncementKind, Member, Presence, Role};
@@ -29,26 +30,6 @@ const ROUND: Millis = 2500;
 /// recover.
 const UNFIT: Millis = 5000;
 
-/// The oldest version whose members can run beside this one, as its major and minor number.
-const OLDEST_VERSION: [u32; 2] = [0, 4];
-
-/// The entries of [`Announcement::reads`] without which members of 0.4.0 refuse some requests.
-pub const CAPABILITIES_REQUIRED_BY_0_4: [&str; 4] = [
-    "testcase-selection",
-    "function-shapes",
-    "function-names",
-    "scoring-2",
-];
-
-/// The entry by which a gateway says that it has version 3 of the scoring rules.
-pub const SCORING_V3_CAPABILITY: &str = "scoring-3";
-
-/// The entry by which a gateway says that it knows the setting `showFailedTestcase` of problems.
-pub const FAILED_TESTCASE_CAPABILITY: &str = "failed-testcases";
-
-/// The entry by which a gateway says that it lets the leader decide what expires.
-pub const SHARED_EXPIRY_CAPABILITY: &str = "shared-expiry";
-
 /// The status that a process announces about itself.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(rename_all = "camelCase")]
@@ -59,12 +40,14 @@ pub struct Announcement {
     pub name: String,
     /// The version of the program.
     pub version: String,
-    /// Its processor architecture, such as `aarch64`. Releases before 0.3.0 do not announce it.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub architecture: Option<String>,
-    /// Its readiness and the results of its checks. Absent if it is older than 0.3.0.
-    #[serde(default, skip_serializing_if = "Option::is_none")]
-    pub status: Option<MemberStatus>,
+    /// Its protocol number. All members of a cluster have the same.
+    pub protocol: u32,
+    /// Its processor architecture, such as `aarch64`.
+    #[serde(default)]
+    pub architecture: String,
+    /// Its readiness and the results of its checks.
+    #[serde(default)]
+    pub status: MemberStatus,
     /// Gateways only: the URL at which judgehosts and other gateways reach it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub url: Option<String>,
@@ -74,9 +57,6 @@ pub struct Announcement {
     /// Gateways only: the digest of its uploaded packages.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub inventory: Option<String>,
-    /// The kinds of records and of submissions that it supports.
-    #[serde(default, skip_serializing_if = "Vec::is_empty")]
-    pub reads: Vec<String>,
     /// Gateways only: the digest of its records.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub records: Option<String>,
@@ -98,9 +78,11 @@ pub struct Announcement {
     /// Judgehosts only: whether two programs can run on the hyperthreads of one core.
     #[serde(default)]
     pub shares_cores: bool,
+    /// Judgehosts only: whether it tries uploaded problems.
+    #[serde(default)]
+    pub tries_uploads: bool,
     /// Judgehosts only: its pools, each with its sandbox backend.
     #[serde(default)]
-    #[serde(rename = "walls")]
     pub backends: Vec<(PoolKind, String)>,
     /// Judgehosts only: the kinds of work that it serves, in any of its pools.
     #[serde(default)]
@@ -143,34 +125,6 @@ pub struct Announcement {
 }
 
 impl Announcement {
-    /// Whether the member is too old to run beside this version.
-    #[must_use]
-    pub fn is_outdated(&self) -> bool {
-        let mut numbers = self
-            .version
-            .split('.')
-            .map(|part| part.parse().unwrap_or(0));
-        let version: [u32; 2] = std::array::from_fn(|_| numbers.next().unwrap_or(0));
-        version < OLDEST_VERSION
-    }
-
-    /// Tells the operator what to do about a member that [is outdated](Self::is_outdated).
-    #[must_use]
-    pub fn upgrade_advice(&self) -> String {
-        let [major, minor] = OLDEST_VERSION;
-        format!(
-            "{} {}: it is older than {major}.{minor}.0 and cannot run beside this version; \
-             upgrade it or stop it",
-            self.role.name(),
-            self.name
-        )
-    }
-
-    /// Returns whether this is a gateway that would ignore records of this kind.
-    fn ignores_kind(&self, kind: &str) -> bool {
-        self.role == Role::Gateway && !self.reads.iter().any(|read| read == kind)
-    }
-
     /// Returns all judgements that the process runs or holds.
     pub(super) fn at(&self) -> impl Iterator<Item = &JudgementId> {
         self.running.iter().chain(&self.resting)
@@ -199,6 +153,8 @@ pub struct Members {
     led_at: AtomicU64,
     /// The time since which this process has been receiving announcements.
     listening: Mutex<Option<Millis>>,
+    /// The last member that has announced another protocol, and when.
+    foreign: Mutex<Option<(ForeignMember, Millis)>>,
 }
 
 impl Members {
@@ -218,6 +174,7 @@ impl Members {
             surplus_consumers: Mutex::default(),
             led_at: AtomicU64::new(0),
             listening: Mutex::default(),
+            foreign: Mutex::default(),
         })
     }
 
@@ -240,25 +197,16 @@ impl Members {
         if role == Role::Gateway && announcement.leads {
             self.led_at.store(now, Ordering::Relaxed);
         }
-        let instance = announcement.status.as_ref().map(|status| status.instance);
-        if let Some(status) = &mut announcement.status
-            && let Some(sent_at) = status.sent_at
-        {
-            let known = presence.state_of(role, &name, status.instance);
-            if let Some(known) = known.and_then(|known| known.status.as_ref()) {
-                status.clock = known.clock.clone();
+        let status = &mut announcement.status;
+        let instance = status.instance;
+        if let Some(sent_at) = status.sent_at {
+            if let Some(known) = presence.state_of(role, &name, instance) {
+                status.clock = known.status.clock.clone();
             }
-            status
-                .clock
-                .add(sent_at.0.saturating_sub(self.wall_now().0));
+            let offset = sent_at.0.saturating_sub(self.wall_now().0);
+            status.clock.add(offset);
         }
-        let received = presence.record_announcement(
-            role,
-            &name,
-            instance.unwrap_or_default(),
-            announcement,
-            now,
-        );
+        let received = presence.record_announcement(role, &name, instance, announcement, now);
         if received == AnnouncementKind::Duplicate {
             tracing::error!(?role, name, "two members have the same cluster.name");
         }
@@ -315,23 +263,15 @@ impl Members {
         self.now().saturating_sub(led_at.max(listening_since))
     }
 
-    /// Returns the name of a gateway that would ignore records of this kind, if there is one.
-    pub fn gateway_ignoring_record_kind(&self, kind: &str) -> Option<String> {
-        let presence = self.presence.lock();
-        let mut members = presence.members(self.now());
-        let found = members.find(|member| member.state.ignores_kind(kind));
-        found.map(|member| member.name.to_owned())
+    /// Notes the announcement of a member with another protocol, which counts for nothing else.
+    pub(super) fn record_foreign_member(&self, member: ForeignMember) {
+        *self.foreign.lock() = Some((member, self.now()));
     }
 
-    /// Names a live member that is too old, with advice. `role` restricts the search.
-    #[must_use]
-    pub fn outdated_member(&self, role: Option<Role>) -> Option<String> {
-        let presence = self.presence.lock();
-        let mut members = presence
-            .members(self.now())
-            .filter(|member| role.is_none_or(|role| role == member.role));
-        let found = members.find(|member| member.state.is_outdated());
-        found.map(|member| member.state.upgrade_advice())
+    /// Returns the member with another protocol that was heard last, unless it is gone.
+    pub(crate) fn foreign_member(&self) -> Option<ForeignMember> {
+        let (member, heard_at) = self.foreign.lock().clone()?;
+        (self.now().saturating_sub(heard_at) < FORGET_AFTER).then_some(member)
     }
 
     /// Calls `look` for each member.

@@ -1,15 +1,13 @@
-//! Writes records and commits through the stream. A record is written only if every live gateway
-//! supports its kind, and a commit only if none is outdated.
+//! Writes records and commits through the stream.
 
-use std::collections::BTreeSet;
 use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::BoxFuture;
 use futures_util::{FutureExt, TryFutureExt};
-use judging::records::{CLUSTER, Commit, RecordSet};
+use judging::records::{Commit, RecordSet};
 use store::event_log::LogError;
-use store::records::{RecordError, RecordLog, Records};
+use store::records::{RecordError, RecordLog};
 
 use super::members::Members;
 use super::{ReadBarrier, StaleReason, roster};
@@ -42,10 +40,6 @@ pub struct StreamRecordLog {
 impl RecordLog for StreamRecordLog {
     fn append(&self, set: RecordSet) -> BoxFuture<'_, Result<(), RecordError>> {
         Box::pin(async move {
-            // The known gateways are recorded even if one of them is outdated.
-            if set.kind != CLUSTER {
-                self.check_support(BTreeSet::from([set.kind.as_str()]))?;
-            }
             let message = StreamMessage::Record(set);
             let published = self.log.shared.publish_event(&message, KEY).await;
             published.map(drop).map_err(|error| self.explain(error))
@@ -61,9 +55,6 @@ impl RecordLog for StreamRecordLog {
                 Err(_) if !self.log.shared.has_broker() => return Err(RecordError::CutOff),
                 known => known?,
             }
-            let kinds = commit.writes.iter().map(|write| write.kind.as_str());
-            self.check_support(BTreeSet::from_iter(kinds))?;
-            roster::mark_commits(&Records::new(&self.log.shared.store, self.clone())).await?;
             let repaired = tokio::time::timeout(PUBLISH_TIMEOUT, async {
                 while self.is_anyone_repairing() {
                     tokio::time::sleep(POLL_INTERVAL).await;
@@ -99,20 +90,6 @@ impl RecordLog for StreamRecordLog {
 }
 
 impl StreamRecordLog {
-    /// Fails if a live gateway is outdated or would ignore one of these kinds.
-    fn check_support(&self, kinds: BTreeSet<&str>) -> Result<(), RecordError> {
-        if let Some(advice) = self.members.outdated_member(Some(Role::Gateway)) {
-            return Err(RecordError::OutdatedMember(advice));
-        }
-        for kind in kinds {
-            if let Some(member) = self.members.gateway_ignoring_record_kind(kind) {
-                let kind = kind.to_owned();
-                return Err(RecordError::UpgradeUnfinished { member, kind });
-            }
-        }
-        Ok(())
-    }
-
     fn is_blocked(&self) -> bool {
         matches!(
             *self.log.shared.broker.state().borrow(),

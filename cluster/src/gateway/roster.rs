@@ -11,20 +11,18 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
-use judging::records::{CLUSTER, REVISION, RecordType};
+use judging::records::{CLUSTER, RecordType};
 use serde::{Deserialize, Serialize};
 use store::event_log::LogError;
 use store::records::{RecordError, Records};
 use uuid::Uuid;
 
-use super::{Members, PeerChecks, ReadBarrier, SHARED_EXPIRY_CAPABILITY};
+use super::{Members, PeerChecks, ReadBarrier};
 use crate::operating::SILENCE_THRESHOLD_MS;
 use crate::rules::presence::{MAX_MEMBERS, Role};
 use crate::stream_log::PUBLISH_TIMEOUT;
 
 const GATEWAYS: RecordType<KnownGateway, 1> = RecordType::new(CLUSTER, "gateway/{name}");
-/// Precedes the first commit. Gateways of 0.4.0 rely on the rules of commits only after it.
-const COMMITS_STARTED: RecordType<bool, 0> = RecordType::new(CLUSTER, "commits");
 
 /// The interval between comparisons of the live gateways with the known ones.
 const INTERVAL: Duration = Duration::from_secs(1);
@@ -37,17 +35,9 @@ const POLL_INTERVAL: Duration = Duration::from_millis(50);
 pub struct KnownGateway {
     /// The URL of its cluster listener.
     pub url: Option<String>,
-    /// Whether its version reads commits. Only gateways of 0.4.0 use this.
-    pub reads_commits: bool,
     /// The id of its last process, if that has shut down cleanly.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub stopped: Option<Uuid>,
-    /// Whether its version follows histories. Only gateways of 0.4.0 use this.
-    #[serde(default)]
-    pub reads_histories: bool,
-    /// Whether its version lets the leader decide what expires.
-    #[serde(default)]
-    pub reads_expiry: bool,
     /// Whether a gateway that was up to date has missed its announcements.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub silent: bool,
@@ -59,19 +49,6 @@ impl KnownGateway {
     pub fn may_have_newer_changes(&self) -> bool {
         self.stopped.is_none() && !self.silent
     }
-}
-
-/// Returns the known and the live gateways whose versions expire data by themselves.
-///
-/// # Errors
-/// [`RecordError`] when the records cannot be read.
-pub fn gateways_with_local_expiry(
-    records: &Records,
-    members: &Members,
-) -> Result<Vec<String>, RecordError> {
-    let all = with_live(known_gateways(records)?, members).into_iter();
-    let older = all.filter(|(_, gateway)| !gateway.reads_expiry);
-    Ok(older.map(|(name, _)| name).collect())
 }
 
 /// Returns the known gateways by name.
@@ -152,22 +129,6 @@ impl PeerChecks {
     }
 }
 
-/// Whether the records are from a cluster that has written a commit.
-///
-/// # Errors
-/// [`RecordError`] when the records cannot be read.
-pub fn cluster_has_written_commit(records: &Records) -> Result<bool, RecordError> {
-    Ok(records.get(&COMMITS_STARTED.key([]))?.is_some())
-}
-
-/// Writes the marker that precedes the first commit, unless it exists.
-pub(super) async fn mark_commits(records: &Records) -> Result<(), RecordError> {
-    if !cluster_has_written_commit(records)? {
-        records.set(&COMMITS_STARTED.key([]), &true).await?;
-    }
-    Ok(())
-}
-
 /// Waits until this process has heard from all live members.
 pub(super) async fn await_members(members: &Members) -> Result<(), RecordError> {
     let known = tokio::time::timeout(PUBLISH_TIMEOUT, async {
@@ -227,31 +188,13 @@ pub(super) fn with_live(
         if member.role == Role::Gateway {
             // A gateway announces no URL while it starts or stops.
             let before = all.remove(member.name);
-            let instance = member.state.status.as_ref().map(|status| status.instance);
+            let instance = member.state.status.instance;
             let stopped = before.as_ref().and_then(|before| before.stopped);
+            let url = member.state.url.clone();
             let gateway = KnownGateway {
                 silent: before.as_ref().is_some_and(|before| before.silent),
-                reads_expiry: member
-                    .state
-                    .reads
-                    .iter()
-                    .any(|read| read == SHARED_EXPIRY_CAPABILITY),
-                url: member
-                    .state
-                    .url
-                    .clone()
-                    .or(before.and_then(|before| before.url)),
-                stopped: stopped.filter(|_| stopped == instance),
-                reads_histories: member
-                    .state
-                    .status
-                    .as_ref()
-                    .is_some_and(|status| status.agreement.is_some()),
-                reads_commits: member
-                    .state
-                    .reads
-                    .iter()
-                    .any(|capability| capability == REVISION),
+                url: url.or(before.and_then(|before| before.url)),
+                stopped: stopped.filter(|stopped| *stopped == instance),
             };
             all.insert(member.name.to_owned(), gateway);
         }

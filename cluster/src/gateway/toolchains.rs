@@ -21,7 +21,7 @@ const MAX_TOTAL_LIBRARY_BYTES: usize = 128 << 10;
 /// The quotes and separators of one library in JSON.
 const LIBRARY_OVERHEAD_BYTES: usize = 6;
 
-/// A judgehost's toolchain for one language. Judgehosts before 0.3.0 announce none.
+/// A judgehost's toolchain for one language.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, utoipa::ToSchema)]
 #[serde(default, rename_all = "camelCase")]
 pub struct AnnouncedToolchain {
@@ -64,12 +64,9 @@ impl Announcement {
         self.languages.retain(|id| is_id(id));
         self.languages.truncate(MAX_LANGUAGES);
         self.toolchains.retain(|id, _| self.languages.contains(id));
-        if let Some(status) = &mut self.status {
-            status.listed_versions.take_if(|all| {
-                all.len() > MAX_LANGUAGES
-                    || !all.iter().all(|entry| is_id(entry.0) && is_text(entry.1))
-            });
-        }
+        self.status.listed_versions.take_if(|all| {
+            all.len() > MAX_LANGUAGES || !all.iter().all(|entry| is_id(entry.0) && is_text(entry.1))
+        });
         let mut total_left = MAX_TOTAL_LIBRARY_BYTES;
         for toolchain in self.toolchains.values_mut() {
             toolchain.version.iter_mut().for_each(shorten);

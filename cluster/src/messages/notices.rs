@@ -11,9 +11,6 @@ use super::WakeNotice;
 use crate::publisher::Message;
 use crate::topology::Topology;
 
-/// The entry of an announcement's `reads` by which a judgehost says that it can be woken alone.
-pub const RELAYED_WAKES_CAPABILITY: &str = "relayed-wakes";
-
 /// The routing key of notices for all judgehosts.
 pub(crate) const TO_ALL: &str = "all";
 

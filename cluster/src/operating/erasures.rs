@@ -15,13 +15,13 @@ use crate::rules::presence::Role;
 const INTERVAL: Duration = Duration::from_millis(250);
 const RETRY_DELAY: Duration = Duration::from_secs(10);
 
-/// Returns the rounds that the live members with a role announce. Older versions have none.
+/// Returns the rounds that the live members with a role announce.
 #[must_use]
 pub fn announced_erasure_rounds(members: &Members, role: Role) -> Vec<i64> {
     let mut all = Vec::new();
     members.for_each_member(|member| {
-        let status = member.state.status.as_ref().filter(|_| member.role == role);
-        all.extend(status.and_then(|status| status.erasure_round));
+        let round = member.state.status.erasure_round;
+        all.extend(round.filter(|_| member.role == role));
     });
     all
 }
@@ -31,12 +31,9 @@ pub fn announced_erasure_rounds(members: &Members, role: Role) -> Vec<i64> {
 pub fn shortest_retention(members: &Members) -> Option<Period> {
     let mut all = Vec::<Period>::new();
     members.for_each_member(|member| {
-        let status = member
-            .state
-            .status
-            .as_ref()
-            .filter(|_| member.role == Role::Gateway);
-        all.extend(status.and_then(|status| status.keep_programs.as_ref()?.parse::<Period>().ok()));
+        let period = member.state.status.keep_programs.as_ref();
+        let period = period.filter(|_| member.role == Role::Gateway);
+        all.extend(period.and_then(|text| text.parse::<Period>().ok()));
     });
     all.into_iter().min()
 }

@@ -75,19 +75,17 @@ impl Members {
     /// Returns the faults that the recent announcements show.
     #[must_use]
     pub fn faults(&self) -> Vec<Fault> {
-        let mut outdated = Vec::new();
         let mut live = Vec::new();
         self.for_each_member(|member| {
-            if member.state.is_outdated() {
-                outdated.push(member.state.upgrade_advice());
-            } else if member.silent_ms < SILENCE_THRESHOLD_MS {
+            if member.silent_ms < SILENCE_THRESHOLD_MS {
                 let mut says = member.state.clone();
-                let status = says.status.take().unwrap_or_default();
+                let status = std::mem::take(&mut says.status);
                 live.push(Live { says, status });
             }
         });
+        let foreign = self.foreign_member().map(|member| member.to_string());
         let found = [
-            (FaultKind::Version, outdated),
+            (FaultKind::Version, Vec::from_iter(foreign)),
             (FaultKind::Listener, missing_listeners(&live)),
             (FaultKind::Listener, unreachable_listeners(&live)),
             (FaultKind::Listener, untrusted_listeners(&live)),

@@ -51,7 +51,7 @@ impl SecretKind {
     }
 }
 
-/// A live member. One that is older than 0.3.0 has the default status.
+/// A live member.
 pub(super) struct Participant {
     pub(super) role: Role,
     pub(super) name: String,

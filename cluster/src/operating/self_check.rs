@@ -126,7 +126,7 @@ impl SelfCheck {
                 role: member.role,
                 name: member.name.to_owned(),
                 url: member.state.url.clone(),
-                status: member.state.status.clone().unwrap_or_default(),
+                status: member.state.status.clone(),
             });
         });
         all

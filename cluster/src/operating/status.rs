@@ -32,7 +32,7 @@ pub struct MemberStatus {
     /// Gateways only: the time since it was last caught up with the stream.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub lag_ms: Option<u64>,
-    /// Gateways only: whether it has the same data as the others. Absent before 0.4.0.
+    /// Gateways only: whether it has the same data as the others.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub agreement: Option<crate::stream_log::Agreement>,
     /// Gateways only: the drained members. Absent while the gateway is behind.

@@ -16,7 +16,7 @@ use crate::cursor::{Cursor, MAX_SEQ_DRIFT, hashed_receiver_name};
 use crate::intake::amqp::{message_from_reply, with_traceparent};
 
 /// The position of the replies in the log.
-const REPLY_CURSOR: RecordType<Cursor, 0> = RecordType::new(DELIVERY, "replies");
+pub const REPLY_CURSOR: RecordType<Cursor, 0> = RecordType::new(DELIVERY, "replies");
 
 /// The number of events per read. Each can have several megabytes.
 const BATCH: usize = 32;
@@ -69,18 +69,14 @@ impl OutboundSender {
         let stored: Option<Cursor> = self.records.get(&REPLY_CURSOR.key([]))?;
         // No cursor is stored until a producer has asked for a reply.
         let is_in_use = stored.is_some();
-        let of_older_version = self
-            .store
-            .legacy_follower_cursor(&format!("replies/{}", self.name))?;
         let newest = self.store.event_log().last_seq();
-        let (guessed_through, cursor) =
-            match stored.or(of_older_version.map(Cursor::starting_after)) {
-                Some(cursor) => (cursor.lowest_position(), cursor),
-                None => (
-                    newest,
-                    Cursor::starting_after(newest.saturating_sub(MAX_SEQ_DRIFT)),
-                ),
-            };
+        let (guessed_through, cursor) = match stored {
+            Some(cursor) => (cursor.lowest_position(), cursor),
+            None => (
+                newest,
+                Cursor::starting_after(newest.saturating_sub(MAX_SEQ_DRIFT)),
+            ),
+        };
         let mut consumer = LogConsumer::resume(&self.records, REPLY_CURSOR.key([]), cursor, BATCH)?;
         (consumer.is_in_use, consumer.max_deliveries) = (is_in_use, 2 * MAX_WAITING);
         Ok((consumer, guessed_through))

@@ -47,8 +47,6 @@ pub struct LocalGateway<'a> {
     pub instance: Uuid,
     /// The history that it follows.
     pub history: Option<&'a ReplicaHistory>,
-    /// Whether the leader decides what expires. A gateway of 0.4.0 then differs for good.
-    pub has_shared_expiry: bool,
 }
 
 /// The result of one round of comparisons.
@@ -125,23 +123,19 @@ impl CheckpointLog {
         // A peer that has not read as far as the difference is on neither side yet.
         let is_past = |one: &&Compared<'_>| one.theirs.offset >= difference.offset;
         let supporters = equal.iter().filter(is_past).count();
-        // Gateways of 0.4.0 decide in pairs, and all must use the same rule.
-        let all_vote = peers.iter().all(|peer| peer.standing.vote.is_some());
-        if all_vote && supporters + differing.len() < peers.len() && !has_waited {
+        if supporters + differing.len() < peers.len() && !has_waited {
             return PeerComparison::default();
         }
         let vote = Vote {
             differing: differing.iter().map(|one| one.peer.instance).collect(),
-            has_majority: all_vote && 2 * (supporters + 1) > peers.len() + 1,
+            has_majority: 2 * (supporters + 1) > peers.len() + 1,
         };
         let must_yield = |one: &&Compared<'_>| match &one.peer.standing.vote {
-            None if own.has_shared_expiry => false,
-            Some(theirs) if all_vote && theirs.differing.contains(&own.instance) => {
+            theirs if theirs.differing.contains(&own.instance) => {
                 one.outweighs(own, vote.has_majority, theirs.has_majority)
             }
             // The peer has yet to announce whether it has the majority.
-            _ if all_vote && !has_waited => false,
-            _ => one.outweighs(own, vote.has_majority, false),
+            _ => has_waited && one.outweighs(own, vote.has_majority, false),
         };
         let stronger = differing.iter().find(must_yield);
         PeerComparison {
@@ -200,9 +194,9 @@ impl Compared<'_> {
 mod tests {
     use super::*;
 
-    /// Returns the gateways that yield first. Each is given by its hash, its number of inputs and
-    /// whether it votes, the oldest process first.
-    fn yielding(gateways: &[(u64, u64, bool)]) -> Vec<usize> {
+    /// Returns the gateways that yield first. Each is given by its hash and its number of inputs,
+    /// the oldest process first.
+    fn yielding(gateways: &[(u64, u64)]) -> Vec<usize> {
         let history = ReplicaHistory::default();
         let position = Position {
             offset: 7,
@@ -210,7 +204,7 @@ mod tests {
         };
         let mut trails = Vec::new();
         let mut peers = Vec::new();
-        for (number, &(hash, inputs, votes)) in (1..).zip(gateways) {
+        for (number, &(hash, inputs)) in (1..).zip(gateways) {
             let mut trail = CheckpointLog::default();
             trail.push(&position, Some(Digest { hash, inputs }));
             let mut peer = Peer {
@@ -219,7 +213,6 @@ mod tests {
             };
             peer.standing.history = Some(history.clone());
             peer.standing.checkpoint = trail.last();
-            peer.standing.vote = votes.then(Vote::default);
             trails.push(trail);
             peers.push(peer);
         }
@@ -230,20 +223,12 @@ mod tests {
                 let own = LocalGateway {
                     instance: peers[index].instance,
                     history: Some(&history),
-                    has_shared_expiry: false,
                 };
                 let mut others = announced.clone();
                 others.remove(index);
-                if peers[index].standing.vote.is_none() {
-                    others
-                        .iter_mut()
-                        .for_each(|other| other.standing.vote = None);
-                }
                 let round = trail.compare(own, &others);
                 yielding.extend(round.yields_to.map(|_| index));
-                if let Some(vote) = &mut peers[index].standing.vote {
-                    *vote = round.vote;
-                }
+                peers[index].standing.vote = round.vote;
             }
             if !yielding.is_empty() {
                 return yielding;
@@ -254,29 +239,18 @@ mod tests {
 
     #[test]
     fn minority_yields_even_if_it_is_older_and_has_applied_more() {
-        assert_eq!(yielding(&[(1, 9, true), (2, 8, true), (2, 8, true)]), [0]);
+        assert_eq!(yielding(&[(1, 9), (2, 8), (2, 8)]), [0]);
     }
 
     #[test]
     fn without_a_majority_the_gateway_with_fewer_inputs_or_else_the_younger_yields() {
-        assert_eq!(yielding(&[(1, 8, true), (2, 9, true)]), [0]);
-        assert_eq!(yielding(&[(1, 8, true), (2, 8, true)]), [1]);
-        assert_eq!(
-            yielding(&[(1, 8, true), (2, 8, true), (3, 8, true)]),
-            [1, 2]
-        );
-    }
-
-    #[test]
-    fn gateways_are_compared_pairwise_while_one_runs_an_older_version() {
-        assert_eq!(
-            yielding(&[(1, 8, true), (2, 8, true), (2, 8, false)]),
-            [1, 2]
-        );
+        assert_eq!(yielding(&[(1, 8), (2, 9)]), [0]);
+        assert_eq!(yielding(&[(1, 8), (2, 8)]), [1]);
+        assert_eq!(yielding(&[(1, 8), (2, 8), (3, 8)]), [1, 2]);
     }
 
     #[test]
     fn equal_gateways_do_not_yield() {
-        assert!(yielding(&[(1, 8, true), (1, 8, true)]).is_empty());
+        assert!(yielding(&[(1, 8), (1, 8)]).is_empty());
     }
 }

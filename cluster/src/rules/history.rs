@@ -95,9 +95,8 @@ pub struct ReplicaSummary {
     pub checkpoint: Option<Checkpoint>,
     /// How far its store was when it last attached, or `None` if it was empty.
     pub rank: Option<StoreRank>,
-    /// Its view of a difference. Gateways of 0.4.0 have none.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub vote: Option<Vote>,
+    /// Its view of a difference.
+    pub vote: Vote,
 }
 
 /// Orders stores by how much a history would lose without them.

@@ -2,8 +2,7 @@
 //!
 //! **Invariants**: no message is acknowledged, made visible or responded to before it is on disk.
 //! Every attachment first checks that the stream is the one that the replica knows. An unreadable
-//! message is logged as an error and skipped, until a version that supports it rereads it
-//! (`rereading.rs`).
+//! message is logged as an error and skipped.
 
 use std::convert::Infallible;
 use std::sync::Arc;

@@ -13,7 +13,6 @@ use super::detached::Detached;
 use super::joining::PeerHistoryAccess;
 use crate::messages::StreamMessage;
 use crate::rules::history::{HistoryBase, HistoryPhase, Peer, StartMarker};
-use crate::rules::presence::Role;
 
 const INTERVAL: Duration = Duration::from_secs(1);
 /// The number of events that the first digest has one by one. Writes wait while they are read.
@@ -80,7 +79,7 @@ async fn check(
         }
         serving.push(peer);
     }
-    if shared.compare(instance, &serving)?
+    if shared.compare(instance, &serving)
         && members.is_discovery_complete()
         && own.history.is_some()
     {
@@ -88,11 +87,7 @@ async fn check(
     }
     let has_none =
         own.history.is_none() && peers.iter().all(|peer| peer.standing.history.is_none());
-    // An outdated gateway would skip the marker.
-    if has_none
-        && members.is_discovery_complete()
-        && members.outdated_member(Some(Role::Gateway)).is_none()
-    {
+    if has_none && members.is_discovery_complete() {
         shared
             .publish_to_stream(&first_marker(&shared.store)?)
             .await?;

@@ -29,7 +29,7 @@ pub(crate) enum Detached {
     /// The replica has caught up in chunks, and reads the rest over AMQP.
     #[error("the replica has caught up")]
     CaughtUp,
-    #[error("the messages that an older version skipped were reread")]
+    #[error("the messages that the replica had skipped were reread")]
     ReadAgain,
     /// The stream cannot be read in chunks.
     #[error("failed to read chunks")]

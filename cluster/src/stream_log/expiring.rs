@@ -2,7 +2,6 @@
 //!
 //! They bypass the journal. One that the stream loses is made again in the next pass.
 
-use std::sync::Arc;
 use std::time::Duration;
 
 use actors::janitor::{Cleaner, ExpiryStream};
@@ -16,7 +15,6 @@ use super::detached::Detached;
 use super::reader::Received;
 use super::{Shared, StreamLog};
 use crate::duty::LeaderDuty;
-use crate::gateway::{Members, roster};
 use crate::messages::StreamMessage;
 
 /// A gateway that is further behind its stream deletes nothing by age.
@@ -28,8 +26,6 @@ pub struct StreamExpiry {
     pub log: StreamLog,
     /// Whether it works for the whole cluster.
     pub duty: LeaderDuty,
-    /// The other processes of the cluster.
-    pub members: Arc<Members>,
 }
 
 impl ExpiryStream for StreamExpiry {
@@ -46,12 +42,7 @@ impl ExpiryStream for StreamExpiry {
     }
 
     fn can_start(&self) -> bool {
-        let store = &self.log.shared.store;
-        let records = Records::new(store, store.clone());
-        let delaying = roster::gateways_with_local_expiry(&records, &self.members);
-        self.members.is_discovery_complete()
-            && self.log.agreement().standing.history.is_some()
-            && delaying.is_ok_and(|names| names.is_empty())
+        self.log.agreement().standing.history.is_some()
     }
 
     fn start(&self, start: ExpiryStart) -> BoxFuture<'_, Result<(), LogError>> {

@@ -70,13 +70,11 @@ impl PeerHistoryAccess {
                 return;
             }
             let says = member.state;
-            if let Some(status) = &says.status
-                && let Some(agreement) = &status.agreement
-            {
+            if let Some(agreement) = &says.status.agreement {
                 peers.push(Peer {
                     name: says.name.clone(),
                     url: says.url.clone(),
-                    instance: status.instance,
+                    instance: says.status.instance,
                     seq: says.seq.unwrap_or(0),
                     standing: agreement.standing.clone(),
                 });

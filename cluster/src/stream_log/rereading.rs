@@ -1,4 +1,4 @@
-//! Recovers the records, commits and amendments that an older version skipped. Before the replica
+//! Recovers the records, commits and amendments that a replica has skipped. Before the replica
 //! continues, it rereads the stream up to its position and folds them. Submissions and verdicts are
 //! not folded again, because that would restore those that the janitor has deleted.
 
@@ -29,7 +29,7 @@ pub(super) async fn reread_records(
     let until = position.offset;
     tracing::info!(
         until,
-        "an older version filled this replica: reading the stream again"
+        "this replica has skipped messages: reading the stream again"
     );
     let consumer = consume(shared, connection, StartOffset::FromStart).await?;
     let mut reader = Reader::over_amqp(consumer, None);

@@ -117,7 +117,6 @@ impl Shared {
         let state = self.standing.state.lock();
         let mut announced = state.announced.clone();
         announced.standing.checkpoint = state.trail.last();
-        announced.standing.vote.get_or_insert_default();
         announced
     }
 
@@ -137,7 +136,7 @@ impl Shared {
         (state.trail, state.yields_to) = (CheckpointLog::default(), None);
         state.announced.standing.history.clone_from(&stored.history);
         state.announced.standing.rank = StoreRank::of(&stored);
-        state.announced.standing.vote = None;
+        state.announced.standing.vote = Default::default();
         Ok(stored)
     }
 
@@ -256,21 +255,19 @@ impl Shared {
 
     /// Compares the replica of the process `instance` with those of the serving peers, and has it
     /// yield if it must. Returns whether all agree.
-    pub(super) fn compare(&self, instance: Uuid, peers: &[Peer]) -> Result<bool, Detached> {
-        let has_shared_expiry = self.store.expires_only_through_stream()?;
+    pub(super) fn compare(&self, instance: Uuid, peers: &[Peer]) -> bool {
         let state = &mut *self.standing.state.lock();
         let summary = &mut state.announced.standing;
         let own = LocalGateway {
             instance,
             history: summary.history.as_ref(),
-            has_shared_expiry,
         };
         let round = state.trail.compare(own, peers);
-        summary.vote = Some(round.vote);
+        summary.vote = round.vote;
         if round.yields_to.is_some() {
             state.yields_to = round.yields_to;
         }
-        Ok(round.all_agree)
+        round.all_agree
     }
 
     pub(super) fn take_difference(&self) -> Option<String> {

@@ -5,6 +5,7 @@ use lapin::types::{AMQPValue, FieldTable};
 use super::{
     POOL_KINDS, PRIORITY_QUEUE_SUFFIXES, Topology, UNLIMITED_DELIVERIES, UNSTARTED_JOB_ROUTING_KEY,
 };
+use crate::protocol::PROTOCOL;
 
 /// Redeliveries of a job before it goes to quarantine.
 const JOB_LIMIT: i64 = 3;
@@ -137,15 +138,7 @@ impl Topology {
                     .dead_letters(self, "invalid"),
                 vec![bind(&self.intake_exchange(), "submit.#")],
             ),
-            Queue::new(
-                self.leader_queue(),
-                Arguments::quorum(UNLIMITED_DELIVERIES)
-                    .yes("x-single-active-consumer")
-                    .number("x-max-length", 1)
-                    .text("x-overflow", "drop-head")
-                    .number("x-message-ttl", 2000),
-                Vec::new(),
-            ),
+            self.leader_queue_of(PROTOCOL),
         ];
         for pool in POOL_KINDS {
             let key = Self::quarantine_routing_key(pool);
@@ -168,6 +161,17 @@ impl Topology {
             }
         }
         queues
+    }
+
+    /// Returns the leader queue as members with a protocol number declare it. Any short length
+    /// serves its ticks, so the length carries that number.
+    pub(super) fn leader_queue_of(&self, protocol: u32) -> Queue {
+        let arguments = Arguments::quorum(UNLIMITED_DELIVERIES)
+            .yes("x-single-active-consumer")
+            .number("x-max-length", protocol.into())
+            .text("x-overflow", "drop-head")
+            .number("x-message-ttl", 2000);
+        Queue::new(self.leader_queue(), arguments, Vec::new())
     }
 
     /// Returns the queue of a verdict feed. When it is full it refuses messages and drops none.

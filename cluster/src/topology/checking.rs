@@ -8,7 +8,7 @@ use lapin::types::FieldTable;
 use uuid::Uuid;
 
 use super::Topology;
-use super::declaring::{declare_queue, exists, is_other_stream_size};
+use super::declaring::{declare_queue, exists, has_earlier_protocol, is_other_stream_size};
 use crate::broker::{Broker, BrokerError, ConnectionPurpose};
 
 /// The result of checking the broker.
@@ -23,6 +23,8 @@ pub struct BrokerInfo {
     pub queues: usize,
     /// The number of durable queues that the first start will create.
     pub missing: usize,
+    /// Whether members with an earlier protocol number have used the broker last.
+    pub has_earlier_protocol: bool,
 }
 
 pub(super) async fn check(topology: &Topology, broker: &Broker) -> Result<BrokerInfo, BrokerError> {
@@ -34,10 +36,12 @@ pub(super) async fn check(topology: &Topology, broker: &Broker) -> Result<Broker
         node,
         queues: 0,
         missing: 0,
+        has_earlier_protocol: has_earlier_protocol(topology, &connection).await?,
     };
     let declared = topology.queues();
     for queue in &declared {
-        if exists(&connection, &queue.name).await? {
+        let is_replaced = info.has_earlier_protocol && queue.name == topology.leader_queue();
+        if !is_replaced && exists(&connection, &queue.name).await? {
             let channel = connection
                 .create_channel()
                 .await

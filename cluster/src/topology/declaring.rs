@@ -10,6 +10,7 @@ use uuid::Uuid;
 use super::Topology;
 use super::arguments::{Arguments, MAX_BYTES, Queue, SEGMENT_BYTES};
 use crate::broker::BrokerError;
+use crate::protocol::{FIRST_PROTOCOL, PROTOCOL};
 
 /// Opens a disposable channel, because a refused declaration closes its channel.
 async fn throw_away(connection: &Connection) -> Result<Channel, BrokerError> {
@@ -78,11 +79,47 @@ pub(super) fn is_other_stream_size(topology: &Topology, error: &BrokerError) -> 
     is_size
 }
 
+/// Whether the leader queue exists with an earlier protocol number. False for a user that may not
+/// declare it.
+pub(super) async fn has_earlier_protocol(
+    topology: &Topology,
+    connection: &Connection,
+) -> Result<bool, BrokerError> {
+    if !exists(connection, &topology.leader_queue()).await? {
+        return Ok(false);
+    }
+    for protocol in (FIRST_PROTOCOL..=PROTOCOL).rev() {
+        let channel = throw_away(connection).await?;
+        match declare_queue(&channel, &topology.leader_queue_of(protocol)).await {
+            Ok(()) => return Ok(protocol < PROTOCOL),
+            Err(BrokerError::Topology { .. } | BrokerError::Permission { .. }) => {}
+            Err(error) => return Err(error),
+        }
+    }
+    Ok(false)
+}
+
+pub(super) async fn raise_protocol(
+    topology: &Topology,
+    connection: &Connection,
+) -> Result<(), BrokerError> {
+    if !has_earlier_protocol(topology, connection).await? {
+        return Ok(());
+    }
+    let queue = topology.leader_queue_of(PROTOCOL);
+    let channel = throw_away(connection).await?;
+    let deleted = channel.queue_delete(queue.name.as_str().into(), Default::default());
+    let deleted = deleted.await;
+    deleted.map_err(|source| BrokerError::of_declaring(&queue.name, source))?;
+    declare_queue(&channel, &queue).await?;
+    tracing::info!(protocol = PROTOCOL, "raised the cluster's protocol number");
+    Ok(())
+}
+
 /// Checks that every durable queue exists.
 pub(super) async fn find(topology: &Topology, connection: &Connection) -> Result<(), BrokerError> {
     for queue in topology.queues() {
-        // The queues for runs are declared by the first gateway that supports runs.
-        if !queue.name.contains(".run.") && !exists(connection, &queue.name).await? {
+        if !exists(connection, &queue.name).await? {
             return Err(BrokerError::Missing { queue: queue.name });
         }
     }

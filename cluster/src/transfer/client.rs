@@ -27,7 +27,7 @@ use super::config::TransferConfig;
 use super::download::{Download, Source};
 use super::entry::{Entry, PinnedPackage, check_id};
 use super::error::{FailedAttempt, TransferError, TransferTarget};
-use super::fetch::{Failure, Fetch, OUTDATED};
+use super::fetch::{Failure, Fetch, UNKNOWN_FORMAT};
 use super::gateways::Gateways;
 use super::wire;
 
@@ -282,7 +282,7 @@ impl Shared {
         let response = self.fetch.get(gateway, &wire::snapshot_path())?;
         // The snapshot contains its hashes, and the import checks them.
         if header(&response, wire::SNAPSHOT_VERSION_HEADER) != Some("2") {
-            return Err(Failure::Gateway(OUTDATED.to_owned()));
+            return Err(Failure::Gateway(UNKNOWN_FORMAT.to_owned()));
         }
         let mut staged = to.as_os_str().to_owned();
         staged.push(".part");

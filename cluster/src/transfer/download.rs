@@ -17,7 +17,7 @@ use super::cache::Reservation;
 use super::client::{Shared, header, wrong};
 use super::entry::Entry;
 use super::error::{FailedAttempt, TransferError, TransferTarget};
-use super::fetch::{Failure, OUTDATED};
+use super::fetch::{Failure, UNKNOWN_FORMAT};
 use super::manifest::{self, Manifest};
 use super::wire;
 
@@ -146,7 +146,7 @@ impl<'a> Download<'a> {
                     Some(wire::MANIFEST_MEDIA_TYPE) => {
                         (self.by_content(source, *response)?, measured)
                     }
-                    _ => return Err(Failure::Gateway(OUTDATED.to_owned())),
+                    _ => return Err(Failure::Gateway(UNKNOWN_FORMAT.to_owned())),
                 }
             }
             Found::Bucket(bucket, manifest) => {

@@ -17,7 +17,7 @@ use super::wire;
 /// Maximum bytes read from an error response.
 const REFUSAL: u64 = 4096;
 /// Describes a response in a format that is no longer read.
-pub(super) const OUTDATED: &str = "sent an unknown format; upgrade it if it is older than 0.4.0";
+pub(super) const UNKNOWN_FORMAT: &str = "sent an unknown format";
 /// How long a gateway may take to export the next piece of its snapshot.
 const EXPORTING: Duration = Duration::from_secs(300);
 /// How long a gateway may take to respond to an upload.

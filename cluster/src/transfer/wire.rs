@@ -7,7 +7,7 @@ use judging::ids::ContentHash;
 /// The path prefix of every route.
 pub const BASE_PATH: &str = "/cluster/v1";
 /// The header with the name of the gateway that responds. An address may lead to another gateway
-/// than the one that has announced it. Gateways of 0.4.0 do not send it.
+/// than the one that has announced it.
 pub const GATEWAY_HEADER: &str = "x-gavel-gateway";
 /// In a request, the newest snapshot format that the gateway reads. In a response, the format that
 /// is sent.

@@ -56,8 +56,6 @@ pub struct Receipt {
     pub id: CommitId,
     /// The revisions that it relied on.
     pub conditions: Vec<Condition>,
-    /// Always true. Gateways of 0.3.0 need the field in a snapshot.
-    pub is_confirmed: bool,
 }
 
 impl Commit {
@@ -73,7 +71,6 @@ impl Commit {
         Receipt {
             id: self.id,
             conditions: self.conditions.clone(),
-            is_confirmed: true,
         }
     }
 }

@@ -9,15 +9,11 @@ use actors::judge;
 use actors::pool::{PoolKind, Pools};
 use actors::problems::ProblemLibrary;
 use actors::toolchains::ToolchainState;
-use cluster::gateway::{
-    AnnouncedEnvironment, AnnouncedToolchain, Announcement, CAPABILITIES_REQUIRED_BY_0_4,
-    FAILED_TESTCASE_CAPABILITY, Members, SCORING_V3_CAPABILITY, SHARED_EXPIRY_CAPABILITY,
-};
+use cluster::gateway::{AnnouncedEnvironment, AnnouncedToolchain, Announcement, Members};
 use cluster::judgehost::{AmqpJobs, CapabilityCheck, ToolchainDifferenceCheck};
-use cluster::messages::RELAYED_WAKES_CAPABILITY;
+use cluster::protocol::PROTOCOL;
 use cluster::rules::presence::Role;
-use cluster::transfer::builds::{BuildQueue, UPLOAD_CHECK_CAPABILITY};
-use judging::records;
+use cluster::transfer::builds::BuildQueue;
 use sandboxes::environments::Recipe;
 use store::Store;
 use store::event_log::EventLog;
@@ -34,16 +30,12 @@ fn empty_announcement(role: Role, name: &str) -> Announcement {
         role,
         name: name.to_owned(),
         version: env!("CARGO_PKG_VERSION").to_owned(),
-        architecture: Some(std::env::consts::ARCH.to_owned()),
-        status: None,
+        protocol: PROTOCOL,
+        architecture: std::env::consts::ARCH.to_owned(),
+        status: Default::default(),
         url: None,
         seq: None,
         inventory: None,
-        reads: CAPABILITIES_REQUIRED_BY_0_4
-            .iter()
-            .chain([&records::REJUDGING])
-            .map(ToString::to_string)
-            .collect(),
         records: None,
         waiting_builds: 0,
         waiting_trials: 0,
@@ -51,6 +43,7 @@ fn empty_announcement(role: Role, name: &str) -> Announcement {
         leads: false,
         slots: 0,
         shares_cores: false,
+        tries_uploads: false,
         backends: Vec::new(),
         serves: Vec::new(),
         broken: Vec::new(),
@@ -84,16 +77,6 @@ pub(crate) fn gateway_announcer(
         url: url.lock().clone().filter(|_| !draining),
         seq: Some(store.event_log().last_seq()),
         inventory: inventory.as_ref().map(|own| own.borrow().digest()),
-        reads: records::KINDS
-            .iter()
-            .chain(&CAPABILITIES_REQUIRED_BY_0_4)
-            .chain(&[
-                SCORING_V3_CAPABILITY,
-                FAILED_TESTCASE_CAPABILITY,
-                SHARED_EXPIRY_CAPABILITY,
-            ])
-            .map(ToString::to_string)
-            .collect(),
         records: store.records_digest().ok(),
         waiting_builds: builds.unclaimed_count(),
         waiting_trials: builds.trials.unclaimed_count(),
@@ -114,11 +97,6 @@ pub(crate) fn host_announcer(
     tries_uploads: bool,
 ) -> Announcer {
     Box::new(move |draining| {
-        let mut empty = empty_announcement(Role::Judgehost, &name);
-        empty
-            .reads
-            .extend(tries_uploads.then(|| UPLOAD_CHECK_CAPABILITY.to_owned()));
-        empty.reads.push(RELAYED_WAKES_CAPABILITY.to_owned());
         // In this order, a language whose test ends meanwhile is never missing from both.
         let testing = is_testing(&pools);
         let toolchains = toolchains(&pools);
@@ -127,6 +105,7 @@ pub(crate) fn host_announcer(
         Announcement {
             slots: pools.max_leases(),
             shares_cores: pools.programs_may_share_a_core(),
+            tries_uploads,
             backends: backends.collect(),
             // Gateways must not count on a host that takes no jobs.
             serves: if only_workspaces {
@@ -154,7 +133,7 @@ pub(crate) fn host_announcer(
             unfit: jobs.unfit_reason(),
             calibration: calibrations.latest(),
             memory: pools.memory_offers(),
-            ..empty
+            ..empty_announcement(Role::Judgehost, &name)
         }
         .with_valid_languages()
     })

@@ -9,18 +9,21 @@ use actors::problems::ProblemLibrary;
 use anyhow::Context;
 use cluster::broker::{Broker, BrokerConfig, BrokerError, Secret, read_certificates};
 use cluster::gateway::Members;
+use cluster::protocol::{self, JoinError};
 use cluster::publisher::Publisher;
 use cluster::topology::Topology;
 use cluster::transfer::{self, PackageBucket, TransferClient, TransferConfig};
 use gavel_config::model::Config;
 use parking_lot::Mutex;
-use supervision::Supervision;
 use supervision::clock::Clock;
+use supervision::{Escalation, Supervision};
 use tokio::runtime::Runtime;
 use tokio::sync::Notify;
 
 /// How long shutdown waits for replies to be published and their cursor to be stored.
 const REPLY_FLUSH_TIMEOUT: Duration = Duration::from_secs(2);
+/// The delay before the members' protocols are checked again after the broker has failed.
+const JOIN_RETRY_DELAY: Duration = Duration::from_secs(1);
 
 /// The connection to the cluster.
 pub struct ClusterLink {
@@ -49,7 +52,7 @@ impl ClusterLink {
     ///
     /// # Errors
     /// Fails on permanent errors: invalid URLs, credentials or certificates, a conflicting
-    /// topology, or a broker without streams.
+    /// topology, a broker without streams, or a running member with another protocol.
     pub async fn open(
         config: &Config,
         role: &str,
@@ -61,14 +64,23 @@ impl ClusterLink {
         let broker = Broker::new(broker_config(config, role, &name)?);
         let topology =
             Topology::new(config.amqp.prefix.clone()).with_stream_bytes(config.amqp.stream_size.0);
-        match topology.check_broker_compatibility(&broker).await {
+        let check = async {
+            let found = topology.check_broker_compatibility(&broker).await?;
+            // Nothing may be changed while members of the earlier protocol run.
+            if found.has_earlier_protocol {
+                protocol::join(&broker, &topology).await?;
+            }
+            Ok(found)
+        };
+        match check.await {
             Ok(events) => tracing::info!(
                 version = events.version,
                 node = events.node,
                 queues = events.queues,
                 "connected to the broker"
             ),
-            Err(error) if may_pass(&error) => tracing::error!(
+            Err(JoinError::Foreign(member)) => anyhow::bail!("{member}"),
+            Err(JoinError::Broker(error)) if may_pass(&error) => tracing::error!(
                 error = %format!("{:#}", anyhow::Error::from(error)),
                 "the broker cannot be used yet; local data can be read, and other work waits for the broker"
             ),
@@ -99,6 +111,26 @@ impl ClusterLink {
             is_gateway: role != "judgehost",
             supervision: supervision.clone(),
         })
+    }
+
+    /// Ends the process if a member with another protocol was running at its start. This also
+    /// covers a broker that was unreachable then, or that does not show its protocol number.
+    pub(crate) async fn check_protocol(self: Arc<Self>) {
+        loop {
+            match protocol::join(&self.broker, &self.topology).await {
+                Ok(()) => return tracing::info!("no member has another protocol"),
+                Err(JoinError::Foreign(member)) => {
+                    return self.supervision.escalate(Escalation {
+                        actor: "protocol".to_owned(),
+                        reason: member.to_string(),
+                    });
+                }
+                Err(JoinError::Broker(error)) => {
+                    tracing::debug!(%error, "failed to listen for other members; will retry");
+                    tokio::time::sleep(JOIN_RETRY_DELAY).await;
+                }
+            }
+        }
     }
 
     /// Runs `make` in the context of the publisher's runtime.

@@ -147,13 +147,12 @@ fn settings_announcer(config: &Config) -> impl Fn(Announcement) -> Announcement 
     let of_judgehost = config.shared_setting_digests(Role::Judgehost);
     let is_judging_off = !config.pools.judging;
     move |mut announcement| {
-        if let Some(status) = &mut announcement.status {
-            match announcement.role {
-                Role::Gateway => status.settings.clone_from(&of_gateway),
-                Role::Judgehost => {
-                    status.settings.clone_from(&of_judgehost);
-                    status.judging_off = is_judging_off;
-                }
+        let status = &mut announcement.status;
+        match announcement.role {
+            Role::Gateway => status.settings.clone_from(&of_gateway),
+            Role::Judgehost => {
+                status.settings.clone_from(&of_judgehost);
+                status.judging_off = is_judging_off;
             }
         }
         announcement

@@ -85,13 +85,13 @@ impl Readiness {
             status.drain_list = list.filter(|_| is_current);
         } else {
             status.building = link.members.is_building();
-            // These fields keep gateways of any version from counting on the judgehost.
+            // These fields keep gateways from counting on the judgehost.
             announcement.draining |= status.drained;
             if let Some(kind) = status.wrong_secret {
                 announcement.unfit = Some(kind.advice().to_owned());
             }
         }
-        announcement.status = Some(status);
+        announcement.status = status;
         announcement
     }
 

@@ -153,7 +153,6 @@ impl SubsystemBuilder<'_> {
             Arc::new(StreamExpiry {
                 log: gateway.log.clone(),
                 duty: gateway.duty.clone(),
-                members: Arc::clone(&gateway.link.members),
             })
         });
         let cleaner = Cleaner {

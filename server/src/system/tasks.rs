@@ -20,7 +20,7 @@ use gavel_config::model::Config;
 use gavel_service::Service;
 use gavel_service::access::Access;
 use gavel_service::problems::ImportRunner;
-use store::Store;
+use store::{Migration, Store};
 use supervision::Supervision;
 use supervision::tasks::TaskGroup;
 use workspaces::apps::AppListener;
@@ -97,16 +97,17 @@ impl System {
         }
     }
 
-    /// Migrates a single server before its first request. A gateway needs its broker for that, and
-    /// leaves it to a task, as does a server whose disk is full.
-    pub(super) async fn migrate(&self) {
+    /// Binds the contests of a single server before its first request. A gateway needs its broker
+    /// for that, and leaves it to the task `migrations`, as does a server whose disk is full.
+    pub(super) async fn prepare_identities(&self) {
         if self
             .storage
             .as_ref()
             .is_some_and(|it| it.store.has_disk_space())
             && self.gateway().is_none()
+            && let Err(error) = self.service().prepare_identities().await
         {
-            self.service().try_migrate_identities().await;
+            tracing::debug!(%error, "the contests are not bound yet");
         }
     }
 
@@ -157,11 +158,8 @@ impl System {
         tasks.spawn_actor("contest-files", service(), |service| async move {
             service.store_contest_files().await;
         });
-        tasks.spawn_actor("scoring-rules", service(), |service| async move {
-            service.upgrade_scoring_of_upcoming_contests().await;
-        });
-        tasks.spawn_actor("identities", service(), |service| async move {
-            service.migrate_identities().await;
+        tasks.spawn_actor("migrations", service(), |service| async move {
+            service.migrate().await;
         });
         tasks.spawn_actor("problem-versions", service(), |service| async move {
             service.maintain_problem_versions().await;
@@ -354,8 +352,9 @@ impl System {
         }
     }
 
-    fn start_member_tasks(&self, config: &Config, link: &ClusterLink) -> anyhow::Result<()> {
+    fn start_member_tasks(&self, config: &Config, link: &Arc<ClusterLink>) -> anyhow::Result<()> {
         let tasks = &self.tasks.cluster;
+        tasks.spawn_actor("protocol", Arc::clone(link), ClusterLink::check_protocol);
         let state = (link.broker.clone(), link.topology.clone());
         tasks.spawn_actor("partition-watch", state, |(broker, topology)| {
             broker.monitor_partitions(topology)
@@ -413,7 +412,9 @@ impl System {
             },
         );
         let outbound = gateway.outbound(config, &storage.records);
-        tasks.spawn_thread("answering", outbound.clone(), |it| async move {
+        let state = (outbound.clone(), Arc::clone(self.service()));
+        tasks.spawn_thread("answering", state, |(it, service)| async move {
+            service.await_migration(Migration::ReplyCursor).await;
             it.duty.run("answering", || it.send_replies()).await;
         })?;
         tasks.spawn_thread("feeds", outbound.clone(), |it| async move {

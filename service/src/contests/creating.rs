@@ -216,7 +216,7 @@ impl Service {
         let problems = Requested::by(&body, &contest.tenant);
         contest.settings.scoring_version = Settings::SCORING_VERSION;
         body.apply(&mut contest, self.now())?;
-        contest.settings.scoring_version = self.shared_scoring_version();
+        contest.settings.scoring_version = Settings::SCORING_VERSION;
         self.check_references(caller, None, &mut contest)?;
         self.bind_problems(tx, caller, (None, &mut contest), &problems)?;
         contest.id = self.new_id(caller, &contest, requested.as_deref())?;

@@ -153,9 +153,6 @@ impl Service {
         }
         check_provisional(&old)?;
         body.clone().apply(&mut edit.new, now)?;
-        if edit.new.settings.scoring_version != old.settings.scoring_version {
-            self.check_scoring_support(edit.new.settings.scoring_version)?;
-        }
         if edit.new.schedule.start != old.schedule.start
             && old.phase(now) != Phase::Before
             && self.has_submissions(id)?

@@ -1,12 +1,11 @@
-//! Binds the references that have only a name: those that older versions stored, and those of
-//! contest files.
+//! Binds the references that have only a name: those of contest files, and those in stores without
+//! identities.
 //!
-//! Each problem and each contest takes one commit, so an interrupted migration simply continues.
-//! No name changes its meaning before it has finished. Gateways that migrate at the same time
-//! therefore read the same state, and the second one finds nothing to do.
+//! Each problem and each contest takes one commit, so interrupted work simply continues. No name
+//! changes its meaning before it has finished. Gateways that do it at the same time therefore read
+//! the same state, and the second one finds nothing to do.
 
 use std::collections::BTreeMap;
-use std::time::Duration;
 
 use actors::problems::VersionState;
 use contests::records::PROBLEM_BINDING_RECORDS;
@@ -15,49 +14,40 @@ use judging::definitions::Visibility;
 use judging::identities::{NameHolder, PROBLEM_ID_HOLDER_RECORDS, ProblemBinding};
 use judging::ids::{ContestId, ProblemId, SubmissionId, Timestamp};
 use judging::records::Aggregate;
-use store::SubmissionFilter;
 use store::records::without_hook;
+use store::{Migration, SubmissionFilter};
 
 use super::listing::{Attempt, last_attempts};
-use super::report::{DIFFERENCES, IdentityDifference};
 use crate::commands::retrying;
 use crate::operations::audit::{self, Subject};
 use crate::{Caller, Refusal, Service};
 
-/// The delay after a failure.
-const INTERVAL: Duration = Duration::from_secs(1);
 /// Submissions per read of the store.
 const PAGE: usize = 200;
 
 impl Service {
-    /// Migrates as soon as that is possible, and returns when it is done.
-    pub async fn migrate_identities(&self) {
-        while !self.try_migrate_identities().await {
-            tokio::time::sleep(INTERVAL).await;
-        }
-    }
-
-    /// Migrates if that is possible now. Returns whether it is done.
-    pub async fn try_migrate_identities(&self) -> bool {
-        if let Err(error) = self.prepare_identities().await {
-            tracing::debug!(%error, "the identities are not bound yet");
-        }
-        self.identities.migrated.initialized()
-    }
-
-    /// Waits for the migration. Call it before a transaction that creates or deletes a problem, or
-    /// creates a contest.
-    pub(crate) async fn prepare_identities(&self) -> Result<(), Refusal> {
-        self.identities
-            .migrated
-            .get_or_try_init(|| without_hook(Box::pin(self.migrate())))
-            .await?;
+    /// Binds the contests that this process has found at its start. Call it before a transaction
+    /// that creates or deletes a problem, or creates a contest.
+    pub async fn prepare_identities(&self) -> Result<(), Refusal> {
+        let bind = || without_hook(Box::pin(self.bind_contests()));
+        self.identities.bound.get_or_try_init(bind).await?;
         Ok(())
     }
 
-    async fn migrate(&self) -> Result<(), Refusal> {
-        let parts = &self.identities;
+    async fn bind_contests(&self) -> Result<(), Refusal> {
+        self.migrate_through(Migration::ProblemIdentities).await?;
         self.access().wait_for_cluster_changes().await?;
+        let all = self.identities.registry.current();
+        let ids = Vec::from_iter(all.by_id.keys().chain(all.withheld.keys()).cloned());
+        for id in &ids {
+            retrying(|| self.bind_contest(id)).await?;
+        }
+        Ok(())
+    }
+
+    /// Gives each id that has a deleted version a record of its holder.
+    pub(crate) async fn record_reused_problem_ids(&self) -> Result<(), Refusal> {
+        let parts = &self.identities;
         let mut ids = parts.library.with_inventory(|all| {
             let deleted = all
                 .entries()
@@ -83,11 +73,6 @@ impl Service {
                 .copied();
             retrying(|| self.migrate_problem(id, deleted_at)).await?;
         }
-        let all = parts.registry.current();
-        let ids = Vec::from_iter(all.by_id.keys().chain(all.withheld.keys()).cloned());
-        for id in &ids {
-            retrying(|| self.migrate_contest(id)).await?;
-        }
         Ok(())
     }
 
@@ -110,6 +95,7 @@ impl Service {
             deleted_at.filter(|_| !parts.library.is_in_configured_directory(id))
             && !self.was_uploaded_again(id, at).await?
         {
+            tracing::warn!(problem = %id, "earlier submissions with this id were for a deleted problem");
             holder = NameHolder {
                 migrated: true,
                 ..holder.successor(at)
@@ -163,7 +149,7 @@ impl Service {
         }))
     }
 
-    async fn migrate_contest(&self, id: &ContestId) -> Result<(), Refusal> {
+    async fn bind_contest(&self, id: &ContestId) -> Result<(), Refusal> {
         let parts = &self.identities;
         let mut tx = parts.records.begin([Aggregate::contest(id)]).await?;
         let all = parts.registry.current();
@@ -215,18 +201,6 @@ impl Service {
                     Subject::Contest(id),
                     "problem.bind",
                     &detail,
-                );
-                let contest = id.to_string();
-                let problem = name.to_string();
-                tx.set(
-                    &DIFFERENCES.key([id, name]),
-                    &IdentityDifference {
-                        contest,
-                        problem,
-                        judged_against,
-                        meant_today,
-                        bound_to,
-                    },
                 );
             }
             if binding.incarnation.is_some() {

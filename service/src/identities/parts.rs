@@ -16,7 +16,7 @@ pub(crate) struct IdentityParts {
     pub(super) library: ProblemLibrary,
     pub(super) registry: Arc<Registry>,
     /// Set once this process has bound the references that it found at its start.
-    pub(super) migrated: OnceCell<()>,
+    pub(super) bound: OnceCell<()>,
 }
 
 impl IdentityParts {
@@ -26,7 +26,7 @@ impl IdentityParts {
             records: parts.records.clone(),
             library: parts.problems.clone(),
             registry: Arc::clone(&parts.contests),
-            migrated: OnceCell::new(),
+            bound: OnceCell::new(),
         }
     }
 }

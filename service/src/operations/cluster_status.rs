@@ -3,17 +3,14 @@
 
 use std::collections::BTreeSet;
 
-use cluster::gateway::roster::{
-    KnownGateway, cluster_has_written_commit, gateways_with_local_expiry, known_gateways,
-};
-use cluster::gateway::{Announcement, Members};
+use cluster::gateway::Announcement;
+use cluster::gateway::roster::{KnownGateway, known_gateways};
 use cluster::operating::SILENCE_THRESHOLD_MS;
 use cluster::operating::drains::{DrainList, MemberName};
 use cluster::rules::presence::Role;
 use cluster::stream_log::Agreement;
 use judging::ids::Timestamp;
 use serde::{Deserialize, Serialize};
-use store::records::{RecordError, Records};
 use utoipa::ToSchema;
 
 use crate::{Caller, Refusal, Scope, Service};
@@ -23,7 +20,6 @@ use crate::{Caller, Refusal, Scope, Service};
 pub struct ClusterStatus {
     pub members: Vec<MemberView>,
     pub absent: Vec<AbsentMember>,
-    pub commits: CommitsView,
     pub warnings: Vec<String>,
 }
 
@@ -33,8 +29,8 @@ pub struct ClusterStatus {
 pub struct MemberView {
     /// The time since its last announcement.
     pub silent_ms: u64,
-    /// `ready`, `unready`, `draining` (it still has work), `drained`, `stopping`, `silent` (it has
-    /// missed announcements), or `up` for a member older than 0.3.0, which reports no readiness.
+    /// `ready`, `unready`, `draining` (it still has work), `drained`, `stopping`, or `silent` (it
+    /// has missed announcements).
     pub state: String,
     /// Whether an operator has drained it.
     pub drained: bool,
@@ -56,16 +52,6 @@ pub struct AbsentMember {
     pub stopped: bool,
 }
 
-/// The state of commits, by which a cluster makes all changes.
-#[derive(Default, Serialize, Deserialize, ToSchema)]
-#[serde(rename_all = "camelCase")]
-pub struct CommitsView {
-    /// Whether the cluster has written its first commit.
-    pub started: bool,
-    /// The running gateways that are too old. Changes are refused until they are gone.
-    pub waiting_for: BTreeSet<String>,
-}
-
 impl Service {
     /// Returns the status of the cluster. It is empty on a single server.
     pub fn cluster_status(&self, caller: &Caller) -> Result<ClusterStatus, Refusal> {
@@ -80,14 +66,11 @@ impl Service {
             .workspaces()
             .directory()
             .filter_map_workspaces(|it| (!it.status.has_ended()).then(|| it.head.host.clone()));
-        let instance = Some(members.process_instance_id());
+        let instance = members.process_instance_id();
         let mut receives_own_message = false;
         members.for_each_member(|member| {
-            let is_own = member.state.status.as_ref().map(|it| it.instance) == instance;
+            let is_own = member.state.status.instance == instance;
             receives_own_message |= is_own && member.silent_ms < SILENCE_THRESHOLD_MS;
-            if member.role == Role::Gateway && member.state.is_outdated() {
-                status.commits.waiting_for.insert(member.name.to_owned());
-            }
             let is_hosting = hosting.iter().any(|it| it == member.name);
             let drained = drained.contains(member.role, member.name);
             status.members.push(MemberView {
@@ -115,8 +98,6 @@ impl Service {
             if receives_own_message {
                 status.add_absent(&known, &drained, members.is_discovery_complete());
             }
-            status.commits.started = cluster_has_written_commit(records)?;
-            status.check_expiry(records, members)?;
             for (contest, gateways) in crate::contests::missing_files(records)? {
                 let gateways = Vec::from_iter(gateways).join(", ");
                 status.warn(format!(
@@ -135,17 +116,20 @@ impl Service {
 
 fn state(says: &Announcement, silent_ms: u64, drained: bool, is_hosting: bool) -> &'static str {
     let has_jobs = !says.running.is_empty() || !says.resting.is_empty();
-    let is_building = says.status.as_ref().is_some_and(|it| it.building);
-    let is_idle = says.role == Role::Gateway || !(has_jobs || is_building || is_hosting);
-    match &says.status {
-        _ if silent_ms >= SILENCE_THRESHOLD_MS => "silent",
-        Some(status) if status.drained && is_idle => "drained",
-        Some(status) if status.drained || drained => "draining",
-        _ if says.draining => "stopping",
-        _ if says.unfit.is_some() => "unready",
-        Some(status) if status.not_ready.is_some() => "unready",
-        Some(_) => "ready",
-        None => "up",
+    let status = &says.status;
+    let is_idle = says.role == Role::Gateway || !(has_jobs || status.building || is_hosting);
+    if silent_ms >= SILENCE_THRESHOLD_MS {
+        "silent"
+    } else if status.drained && is_idle {
+        "drained"
+    } else if status.drained || drained {
+        "draining"
+    } else if says.draining {
+        "stopping"
+    } else if says.unfit.is_some() || status.not_ready.is_some() {
+        "unready"
+    } else {
+        "ready"
     }
 }
 
@@ -155,12 +139,12 @@ impl MemberView {
     }
 
     fn agreement(&self) -> Option<&Agreement> {
-        self.says.status.as_ref()?.agreement.as_ref()
+        self.says.status.agreement.as_ref()
     }
 
     /// Returns the reason why the member cannot work, other than a drain or a shutdown.
     fn fault(&self) -> Option<&str> {
-        let status = self.says.status.as_ref()?;
+        let status = &self.says.status;
         let not_ready = status
             .not_ready
             .as_deref()
@@ -225,7 +209,7 @@ impl ClusterStatus {
     /// Reports the differences between secrets that make no member unready.
     fn check_secrets(&mut self) {
         let all = self.members.iter();
-        let all = Vec::from_iter(all.filter_map(|it| Some((it.id(), it.says.status.as_ref()?))));
+        let all = Vec::from_iter(all.map(|it| (it.id(), &it.says.status)));
         let wrong = all.iter().filter(|it| it.1.wrong_secret.is_some());
         let wrong = BTreeSet::from_iter(wrong.map(|it| it.0.clone()));
         let is_used = all.iter().any(|it| it.1.has_gateway_secret);
@@ -244,27 +228,6 @@ impl ClusterStatus {
                 }
             }
         }
-    }
-
-    /// Names the gateways that delay the upgrade, or that come too late for it.
-    fn check_expiry(&mut self, records: &Records, members: &Members) -> Result<(), RecordError> {
-        let older = gateways_with_local_expiry(records, members)?;
-        let has_started = records.store().expires_only_through_stream();
-        let has_started = has_started.map_err(RecordError::Read)?;
-        for name in older {
-            if !has_started {
-                self.warn(format!(
-                    "gateway {name}: it has version 0.4.0, so each gateway still deletes expired \
-                     data by itself; upgrade it or remove it"
-                ));
-            } else if members.is_gateway_live(&name) {
-                self.warn(format!(
-                    "gateway {name}: it has version 0.4.0, and cannot follow a cluster whose \
-                     upgrade has finished; upgrade it or stop it"
-                ));
-            }
-        }
-        Ok(())
     }
 
     fn add_absent(

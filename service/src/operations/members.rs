@@ -57,23 +57,13 @@ impl Service {
         let members = self.members_to_operate(caller).await?;
         let is_named = |role, other: &str| other == name && query.role.is_none_or(|it| it == role);
         let mut live = BTreeSet::new();
-        let mut older = None;
         let mut present = BTreeSet::new();
         members.for_each_member(|member| {
             present.insert(MemberName::new(member.role, member.name));
             if is_named(member.role, member.name) {
-                let id = MemberName::new(member.role, name);
-                if drained && member.state.status.is_none() {
-                    older = Some(id.clone());
-                }
-                live.insert(id);
+                live.insert(MemberName::new(member.role, name));
             }
         });
-        if let Some(member) = older {
-            return Err(Refusal::Conflict(format!(
-                "{member} is older than 0.3.0 and cannot be drained; stop it with SIGTERM instead"
-            )));
-        }
         let named = retrying(|| async {
             let (mut tx, list) = self.begin_drains().await?;
             let listed = list.members.iter().filter(|it| is_named(it.role, &it.name));
@@ -105,7 +95,7 @@ impl Service {
         let confirmed = wait_until(|| {
             let mut all = true;
             members.for_each_member(|member| {
-                let knows = member.state.status.as_ref().is_some_and(|it| it.drained);
+                let knows = member.state.status.drained;
                 all &= !is_named(member.role, member.name) || knows == drained;
             });
             all

@@ -8,7 +8,7 @@ use std::sync::Arc;
 use actors::problems::{
     Entry, ScoringRuleWrites, VersionMark, VersionRecord, VersionState, VersionSummary,
 };
-use cluster::gateway::roster::{cluster_has_written_commit, known_gateways};
+use cluster::gateway::roster::known_gateways;
 use judging::definitions::Visibility;
 use judging::ids::{ContentHash, ProblemId};
 use judging::packages::ProblemPackage;
@@ -231,8 +231,7 @@ impl Service {
     ) -> Result<Entry, Refusal> {
         let library = &self.problems.library;
         let mut entry = library.next_inventory_entry((id.clone(), hash), fate, self.now());
-        // A single server may have the records of a cluster.
-        if self.is_replica() || cluster_has_written_commit(&self.problems.records)? {
+        if self.is_replica() {
             entry.mark.number = VersionMark::COMMITTED_MARK_NUMBER;
         }
         Ok(entry)

@@ -5,7 +5,6 @@
 //!
 //! **Invariant**: a new problem does not inherit the setting of a deleted one with its name.
 
-use cluster::gateway::FAILED_TESTCASE_CAPABILITY;
 use contests::{ClockState, Contest, Phase};
 use judging::ids::{ProblemId, Timestamp};
 use judging::records::{PROBLEM, RecordType};
@@ -37,12 +36,6 @@ impl Service {
     ) -> Result<bool, Refusal> {
         if self.has_failed_testcase_setting(id)? == is_on {
             return Ok(false);
-        }
-        // An older gateway would leave the record when it deletes the problem.
-        if is_on && self.gateway_lacks(FAILED_TESTCASE_CAPABILITY) {
-            return Err(Refusal::UpgradeUnfinished(
-                "showFailedTestcase can be turned on once all gateways are upgraded".to_owned(),
-            ));
         }
         let key = SHOWS_FAILED_TESTCASE.key([id]);
         if is_on {

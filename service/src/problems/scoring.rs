@@ -1,5 +1,5 @@
 //! Stores the scoring rules of the versions that no commit has described: those of configured
-//! directories and of older releases.
+//! directories, and those in stores without rules.
 //!
 //! **Invariant**: every write stands for itself, and all gateways derive the same rules. The work
 //! therefore needs no leader, and is simply repeated after a crash.
@@ -20,8 +20,8 @@ const BATCH: usize = 64;
 
 impl Service {
     /// Makes the scores of a problem independent of its versions. Call it before the problem
-    /// changes or loses a version. It usually writes nothing. Version 0.2.0 stored no rules with
-    /// a version, so this may wait briefly for the files of one.
+    /// changes or loses a version. It usually writes nothing. For a version without stored rules,
+    /// it may wait briefly for the files.
     pub(crate) async fn preserve_scores(&self, problem: &ProblemId) -> Result<(), Refusal> {
         self.repeat_while_arriving(|| async {
             let storing = self.store_rules(vec![problem.clone()], UnknownVersionPolicy::IsGone);
@@ -37,7 +37,6 @@ impl Service {
     pub(super) async fn keep_rules(&self) {
         let mut due = BTreeSet::new();
         let mut seen = HashMap::new();
-        let mut is_listed = false;
         loop {
             let library = &self.problems.library;
             for package in library.list() {
@@ -45,28 +44,28 @@ impl Service {
                     due.insert(package.id.clone());
                 }
             }
-            if let Err(error) = self.store_due_rules(&mut due, &mut is_listed).await {
+            if let Err(error) = self.store_due_rules(&mut due).await {
                 tracing::debug!(%error, "some scoring rules are not stored yet");
             }
             tokio::time::sleep(INTERVAL).await;
         }
     }
 
-    /// `is_listed` says whether the problems of all stored submissions were added to `due`.
-    async fn store_due_rules(
-        &self,
-        due: &mut BTreeSet<ProblemId>,
-        is_listed: &mut bool,
-    ) -> Result<(), Refusal> {
-        if *is_listed && due.is_empty() {
+    /// Covers the problems that are gone. [`Service::keep_rules`] completes the others when their
+    /// files have arrived.
+    pub(crate) async fn store_rules_of_submitted_problems(&self) -> Result<(), Refusal> {
+        let submitted = self.blocking(store::Store::submitted_problems).await?;
+        self.store_due_rules(&mut BTreeSet::from_iter(submitted))
+            .await
+    }
+
+    /// Removes the problems from `due` whose rules are complete.
+    async fn store_due_rules(&self, due: &mut BTreeSet<ProblemId>) -> Result<(), Refusal> {
+        if due.is_empty() {
             return Ok(());
         }
         // A gateway that is behind would take a new version for one that is gone.
         self.problems.records.catch_up().await?;
-        if !*is_listed {
-            due.extend(self.blocking(store::Store::submitted_problems).await?);
-            *is_listed = true;
-        }
         let all = Vec::from_iter(due.iter().cloned());
         for batch in all.chunks(BATCH) {
             for problem in self

@@ -1,5 +1,5 @@
 //! Keeps the files of uploaded versions in step with their records, and writes the records of
-//! versions that have none: those of older releases, old backups and recovered stores.
+//! versions that have none: those that a start finds on disk, as after a restore or a recovery.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -29,15 +29,15 @@ impl Service {
             }
         };
         // This may wait for the broker, which must not delay the loading of a version.
-        let recording = async {
+        let releasing = async {
             loop {
-                if let Err(error) = self.reconcile_versions().await {
-                    tracing::debug!(%error, "some versions on disk have no record yet");
+                if let Err(error) = self.release_expired_holds().await {
+                    tracing::debug!(%error, "failed to release the unused versions");
                 }
                 tokio::time::sleep(INTERVAL).await;
             }
         };
-        tokio::join!(settling, recording, self.keep_rules());
+        tokio::join!(settling, releasing, self.keep_rules());
     }
 
     /// Applies commits to the disk, and returns whether that worked. A failure is logged and
@@ -49,15 +49,21 @@ impl Service {
             .is_ok()
     }
 
-    async fn reconcile_versions(&self) -> Result<(), Refusal> {
+    async fn release_expired_holds(&self) -> Result<(), Refusal> {
+        let library = &self.problems.library;
+        let now = self.now();
+        if library.has_expired_version_holds(now) {
+            self.access().wait_for_cluster_changes().await?;
+            library.release_expired_version_holds(now);
+        }
+        Ok(())
+    }
+
+    /// Writes the records of the marks that the start has found on disk.
+    pub(crate) async fn adopt_versions(&self) -> Result<(), Refusal> {
         let library = &self.problems.library;
         let records = &self.problems.records;
-        let now = self.now();
-        if !library.has_expired_version_holds(now) && library.entries_without_record(1).is_empty() {
-            return Ok(());
-        }
         self.access().wait_for_cluster_changes().await?;
-        library.release_expired_version_holds(now);
         loop {
             let before = library.entries_without_record(BATCH);
             let problems = BTreeSet::from_iter(before.iter().map(|it| it.problem.clone()));

@@ -236,7 +236,6 @@ impl Service {
         caller: &Caller,
         submission: Box<Submission>,
     ) -> Result<Receipt, Refusal> {
-        self.check_member_versions()?;
         if submission.extras.webhook.is_some() {
             Box::pin(self.webhooks().begin_delivering()).await?;
         }

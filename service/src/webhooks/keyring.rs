@@ -8,7 +8,6 @@
 
 use std::time::Duration;
 
-use cluster::gateway::roster::cluster_has_written_commit;
 use judging::records::Aggregate;
 use serde::{Deserialize, Serialize};
 use store::records::Records;
@@ -242,7 +241,7 @@ impl Webhooks {
         if let Some(history) = keyring.resealed(sealed) {
             // A gateway that merely starts writes no commit. If it has started before the gateway
             // with the data by mistake, that commit would conflict and be set aside.
-            if cluster_has_written_commit(records)? {
+            if records.has_commits()? {
                 tx.set(&KEY_HISTORY.key([]), &history);
             } else {
                 records.set(&KEY_HISTORY.key([]), &history).await?;

@@ -3,24 +3,25 @@
 
 use judging::ids::SubmissionId;
 
-use crate::database::read;
 use crate::database::tables::Table;
+use crate::schema::codec::decode;
 use crate::schema::keys;
 use crate::schema::layouts::AppliedRecord;
 use crate::{Store, StoreError};
 
 impl Store {
-    /// Returns the last sequence number that a follower of an older version has processed. This
-    /// version keeps cursors in records, where every gateway finds them.
+    /// Returns the lowest position in the rows `replies/GATEWAY`, which only a store has that
+    /// [`Migration::ReplyCursor`](crate::Migration::ReplyCursor) converts.
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
-    pub fn legacy_follower_cursor(&self, follower: &str) -> Result<Option<u64>, StoreError> {
-        let key = follower.as_bytes();
-        let row = self
-            .shared
-            .with(|db| read::<AppliedRecord>(db, Table::Cursors, key));
-        Ok(row?.map(|row| row.seq))
+    pub fn reply_position_in_rows(&self) -> Result<Option<u64>, StoreError> {
+        self.shared.with(|db| {
+            let rows = db.prefix(Table::Cursors, b"replies/");
+            let positions = rows.map(|row| Ok(decode::<AppliedRecord>(&row?.1)?.seq));
+            let positions: Vec<u64> = positions.collect::<Result<_, StoreError>>()?;
+            Ok(positions.into_iter().min())
+        })
     }
 
     /// The [note](crate::UnsequencedData::Note) that came with a submission.

@@ -1,5 +1,5 @@
-//! The part of a log in which each gateway expired data by itself, as those of 0.4.0 do, and the
-//! entry that ends it.
+//! The part of a log in which each gateway expired data by itself, and the entry that ends it.
+//! Every stream begins with such a part.
 //!
 //! Until that entry, replicas differ in what they have deleted. Three rules keep their sequence
 //! numbers and digests equal all the same. They apply to nothing after it:
@@ -52,7 +52,7 @@ impl Batch<'_> {
         Ok(())
     }
 
-    /// Adds an effect to the digest that gateways of 0.4.0 leave out.
+    /// Adds an effect to the digest that counts only after local expiry has ended.
     pub(crate) fn note_effect(&mut self, effect: &[u8]) {
         if self.is_expiry_shared {
             self.digest.add(effect);
@@ -67,15 +67,5 @@ impl Store {
     /// [`StoreError`] when the store cannot be read.
     pub fn expires_only_through_stream(&self) -> Result<bool, StoreError> {
         self.read_ledger(|batch| batch.expires_through_stream())
-    }
-
-    /// Whether a gateway of 0.4.0 may read what this store commits, now or in a handover.
-    ///
-    /// # Errors
-    /// [`StoreError`] when the store cannot be read.
-    pub fn may_have_older_peers(&self) -> Result<bool, StoreError> {
-        self.read_ledger(|batch| {
-            Ok(batch.has(Table::Meta, keys::POSITION)? && !batch.has_shared_expiry()?)
-        })
     }
 }

@@ -7,9 +7,9 @@
 use std::fmt::Debug;
 use std::path::Path;
 
-use crate::replica::UnderstoodRecord;
 use crate::replica::deferred::DeferredRecord;
 use crate::replica::position::PositionRecord;
+use crate::replica::skipped::UnderstoodRecord;
 use crate::retention::tally::AttemptTally;
 use crate::schema::codec::{Record, decode, encode};
 use crate::schema::layouts::{AmendmentRecord, RecordRow, ResultRecord, *};
@@ -339,6 +339,7 @@ fn records_keep_their_layout() {
         offset: 7,
         anchor: "m7".to_owned(),
     };
+    check("migrated", &crate::Migration::UpcomingContests.completed());
     check(
         "understood",
         &UnderstoodRecord {

@@ -8,7 +8,7 @@ use crate::database::tables::Table;
 
 pub(crate) const APPLIED: &[u8] = b"applied";
 pub(crate) const POSITION: &[u8] = b"position";
-/// `meta/repairing`: this replica was changed outside its log. Version 0.3.0 sets it in a repair.
+/// `meta/repairing`: this replica was changed outside its log.
 pub(crate) const CHANGED: &[u8] = b"repairing";
 /// `meta/history`: the history that this replica follows.
 pub(crate) const HISTORY: &[u8] = b"history";
@@ -19,8 +19,12 @@ pub(crate) const RESTORED: &[u8] = b"restored";
 /// `meta/skipped`: the ranges of sequence numbers that handovers have skipped.
 pub(crate) const SKIPPED: &[u8] = b"skipped";
 
-/// `meta/understood`: the reader version that read the log up to the position.
+/// `meta/understood`: how far which reader has come, until the store is migrated.
 pub(crate) const UNDERSTOOD: &[u8] = b"understood";
+/// `meta/skipped-entries`: this replica has to read its log again.
+pub(crate) const SKIPPED_ENTRIES: &[u8] = b"skipped-entries";
+/// `meta/migrated`: the position in the list of migrations.
+pub(crate) const MIGRATED: &[u8] = b"migrated";
 /// `meta/records`: the digest of all records.
 pub(crate) const RECORDS: &[u8] = b"records";
 /// `meta/indexed`: how far the index of submissions is complete.

@@ -152,7 +152,9 @@ pub(crate) enum Replication {
     /// Decide a commit without changing the position.
     Commit(Commit),
     /// All previously skipped entries up to the position have been applied.
-    Understood,
+    Reread,
+    /// This step of the migrations is complete.
+    Migrated(crate::Migration),
     /// Write derived rows of this store.
     Derive(crate::derived::Derive),
 }
@@ -172,7 +174,7 @@ impl Replication {
             Self::Records(sets) | Self::Undone(sets) => sets.len(),
 
             Self::Commit(commit) => commit.writes.len() + commit.amendments.len(),
-            Self::Start(_) | Self::Leave | Self::Understood | Self::Derive(_) => 1,
+            Self::Start(_) | Self::Leave | Self::Reread | Self::Migrated(_) | Self::Derive(_) => 1,
         }
     }
 }

@@ -184,7 +184,6 @@ POST /api/v1/admin/users/{tenant}/{name}/password    401  403  403  403  403  20
 POST /api/v1/admin/users/{tenant}/{name}/disable     401  403  403  403  403  200  404  403  200
 POST /api/v1/admin/users/{tenant}/{name}/enable      401  403  403  403  403  200  404  403  200
 GET /api/v1/admin/audit                              401  403  403  403  403  200  200  403  200
-GET /api/v1/admin/identities                         401  403  403  403  403  200  200  403  200
 GET /api/v1/admin/keys                               401  403  403  403  403  200  200  403  200
 POST /api/v1/admin/keys                              401  403  403  403  403  201  404  403  201
 DELETE /api/v1/admin/keys/{id}                       401  403  403  403  403  204  404  403  204";

@@ -26,7 +26,7 @@ impl ContestFixture {
 
 #[test]
 fn contest_file_overrides_only_its_changed_fields_and_never_moves_a_freeze() {
-    panic_after_start("contest-files scoring-rules");
+    panic_after_start("contest-files migrations");
     let mut fixture = ContestFixture::open();
     let text = text(-250);
     fixture.restart_with(&text);

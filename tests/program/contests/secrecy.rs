@@ -189,7 +189,6 @@ POST /api/v1/admin/users/{tenant}/{name}/password
 POST /api/v1/admin/users/{tenant}/{name}/disable
 POST /api/v1/admin/users/{tenant}/{name}/enable
 GET /api/v1/admin/audit
-GET /api/v1/admin/identities
 GET /api/v1/admin/keys
 POST /api/v1/admin/keys
 DELETE /api/v1/admin/keys/{id}";

@@ -10,7 +10,7 @@
   type Member = Schemas["MemberName"];
 
   const { cluster, changed }: { cluster: NonNullable<SystemStatus["cluster"]>; changed: () => void } = $props();
-  const { members, absent, commits } = $derived(cluster);
+  const { members, absent } = $derived(cluster);
   const TONES: Record<string, string> = { ready: "good", up: "good", unready: "bad", silent: "bad" };
   const action = new Action();
   const target = ({ name, role }: Member) => ({ params: { path: { name }, query: { role } } });
@@ -79,12 +79,7 @@
       </tr>
     {/each}
   </Table>
-  <small>
-    As seen by gateway {cluster.name}.
-    {#if commits.started}Commits have started.
-    {:else if commits.waitingFor.length}Commits wait for the upgrade or removal of {commits.waitingFor.join(", ")}.
-    {:else}Commits start with the next change.{/if}
-  </small>
+  <small>As seen by gateway {cluster.name}.</small>
 </section>
 
 <style>

@@ -115,7 +115,7 @@
     </p>
   </section>
 </div>
-{#if status.value?.cluster?.commits}<Cluster cluster={status.value.cluster} changed={() => status.again()} />{/if}
+{#if status.value?.cluster}<Cluster cluster={status.value.cluster} changed={() => status.again()} />{/if}
 {#if status.value}<Status status={status.value} {past} />{/if}
 
 <style>

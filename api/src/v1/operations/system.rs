@@ -12,9 +12,7 @@ use actors::scheduler::{GetSchedulerReport, SchedulerReport};
 use cluster::broker::BrokerState;
 use gavel_server::amqp::Gateway;
 use gavel_server::system::System;
-use gavel_service::operations::cluster_status::{
-    AbsentMember, ClusterStatus, CommitsView, MemberView,
-};
+use gavel_service::operations::cluster_status::{AbsentMember, ClusterStatus, MemberView};
 use gavel_service::views::times;
 use gavel_service::{Scope, StoreView};
 use serde::{Deserialize, Serialize};
@@ -131,7 +129,6 @@ pub(crate) struct ClusterView {
     members: Vec<MemberView>,
     /// Known gateways and drained judgehosts that have not.
     absent: Vec<AbsentMember>,
-    commits: CommitsView,
     /// What an operator should look at, such as a wrong secret or a duplicate name.
     warnings: Vec<String>,
 }
@@ -224,7 +221,6 @@ fn cluster_view(gateway: &Gateway, status: ClusterStatus) -> ClusterView {
         lag_ms: gateway.log.lag().map(times::millis),
         members: status.members,
         absent: status.absent,
-        commits: status.commits,
         warnings: status.warnings,
     }
 }

@@ -232,9 +232,6 @@ impl World {
                 url: None,
                 stopped: None,
                 silent: other.mode != Mode::Gateway,
-                reads_commits: true,
-                reads_histories: true,
-                reads_expiry: true,
             };
             let key = ROSTER.key([&other.setup.name]);
             if records.get(&key).unwrap().as_ref() != Some(&known) {
@@ -248,10 +245,7 @@ impl World {
         let peers = self.peers(at);
         let mut serving = peers.clone();
         serving.retain(|peer| peer.standing.phase == HistoryPhase::Serving);
-        gateway
-            .shared()
-            .compare(gateway.instance, &serving)
-            .unwrap();
+        gateway.shared().compare(gateway.instance, &serving);
         let own = gateway.peer().standing.history;
         if let Some(name) = gateway.shared().take_difference() {
             let is_same_history = |peer: &Peer| peer.name == name && peer.standing.history == own;

@@ -14,8 +14,6 @@ use uuid::Uuid;
 use super::INTERVAL;
 use crate::gateway::Members;
 
-/// The entry of [`crate::gateway::Announcement::reads`] by which a judgehost offers trials.
-pub const UPLOAD_CHECK_CAPABILITY: &str = "trials";
 /// How long an upload waits for a free slot and for its programs. Clients commonly wait for 30 s.
 pub const UPLOAD_CHECK_TIMEOUT: Duration = Duration::from_secs(20);
 /// An upload does not wait for a judgehost that has missed three announcements.
@@ -149,12 +147,7 @@ impl UploadCheckQueue {
                 let state = member.state;
                 let is_working =
                     !state.draining && state.unfit.is_none() && member.silent_ms < MAX_SILENCE_MS;
-                if is_working
-                    && state
-                        .reads
-                        .iter()
-                        .any(|capability| capability == UPLOAD_CHECK_CAPABILITY)
-                {
+                if is_working && state.tries_uploads {
                     hosts.push(state.name.clone());
                 }
             });

@@ -161,7 +161,7 @@ impl Service {
             user: user.into(),
         };
         self.write_erasures(&mut tx, &person, until, extent)?;
-        // Versions up to 0.4.0 could be interrupted before they had removed the account.
+        // A stored follow-up may be from an erasure that had yet to remove the account.
         if self.access().account_id(tenant, user)? == account {
             self.access().erase_account(
                 &mut tx,
@@ -188,20 +188,14 @@ impl Service {
             (TenantId::named(&owner.name), &always),
             (TenantId::from(""), &owner.unnamed),
         ];
-        let has_older_peers = self.users.store.may_have_older_peers()?;
         let mut keys = Vec::new();
         for (tenant, within) in parts {
             if !within.is_empty() {
                 let key = Erasure::key(&tenant, user);
                 let earlier = self.users.store.erasure(&key)?;
-                // Gateways of 0.4.0 neither write nor read the numbers.
-                let has_numbers =
-                    !has_older_peers || earlier.is_some_and(|earlier| earlier.number > 0);
                 let erasure = match extent {
-                    Extent::UntilCommit if has_numbers => {
-                        Erasure::covering_all_received(within, now, earlier)
-                    }
-                    _ => Erasure::new(within, now, earlier),
+                    Extent::UntilCommit => Erasure::covering_all_received(within, now, earlier),
+                    Extent::UntilTime => Erasure::new(within, now, earlier),
                 };
                 tx.set(&ERASURES.key_from_stored(&key), &erasure);
                 keys.push(key);

@@ -115,8 +115,8 @@ impl Service {
         Ok(())
     }
 
-    /// Completes the records of a rejudging that has ended. Older versions write them one by one,
-    /// and may have been interrupted.
+    /// Completes the records of a rejudging that has ended. Its amendments can have been stored
+    /// without them, as in a handover.
     async fn close(&self, id: &str, head: &RejudgingHead) -> Result<(), Refusal> {
         let records = &self.jury.records;
         let open = OPEN_MARKS.key([&id]);
@@ -214,7 +214,6 @@ impl Service {
             feeds.all.push_back(feed);
         }
         if !copies.is_empty() {
-            self.check_member_versions()?;
             let append = |events| self.jury.log.append(events);
             store
                 .batch_appends(|| try_join_all(Vec::from_iter(copies.into_iter().map(append))))

@@ -84,7 +84,6 @@ impl Service {
         selection: RejudgingSelection,
     ) -> Result<RejudgingView, Refusal> {
         let criteria = self.criteria(caller, &selection).await?;
-        self.check_member_versions()?;
         let mut selected = self.select(caller, &criteria).await?;
         let contest = criteria
             .filter

@@ -97,9 +97,8 @@ fn samples_only_and_reruns_work_in_a_cluster_and_a_slow_judgehost_is_reported() 
     within("j1 is calibrated", WAIT_TIMEOUT, || {
         system(&first)["calibration"][0]["judgehost"] == "j1"
     });
-    let calibration = json!({"cpuMs": 9000, "fastestMs": 30, "tolerance": 0.2, "program": 1});
-    let old =
-        json!({"role": "judgehost", "name": "old", "version": "0", "calibration": calibration});
+    let calibration = json!({"cpuMs": 9000, "fastestMs": 30, "tolerance": 0.2});
+    let old = json!({"role": "judgehost", "name": "old", "version": "0", "protocol": cluster::protocol::PROTOCOL, "calibration": calibration});
     let wire = fixture.wire();
     let exchange = fixture.topology.live_progress_exchange();
     within("the gateway reports it", WAIT_TIMEOUT, || {

@@ -1,6 +1,5 @@
 //! `gavel cluster`: the status, drains, removal, wrong secrets and duplicate names.
 
-use lapin::BasicProperties;
 use serde_json::{Value, json};
 
 use crate::cluster::fixture::client::{self, Program};
@@ -125,17 +124,6 @@ fn a_drain_lasts_until_it_is_resumed_and_only_an_absent_gateway_is_removed() {
         .map(|it| &it["action"]);
     let expected = ["resume", "remove", "drain", "drain"].map(|it| format!("cluster.{it}"));
     assert_eq!(json!(Vec::from_iter(actions)), json!(expected));
-    an_older_gateway_returns(&fixture, &first);
-}
-
-fn an_older_gateway_returns(fixture: &Fixture, gateway: &Member) {
-    let message = json!({"role": "gateway", "name": "old", "version": "0.1.0"}).to_string();
-    let kind = BasicProperties::default().with_type("member.announced.v1".into());
-    let wire = fixture.wire();
-    let exchange = fixture.topology.live_progress_exchange();
-    wire.publish(&exchange, "host.gateway.old", kind, message.as_bytes());
-    shows(gateway, "gateway old: it is older than 0.4.0");
-    run(gateway, "drain old", 2, "cannot be drained");
 }
 
 #[test]

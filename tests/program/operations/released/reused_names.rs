@@ -72,11 +72,10 @@ fn a_backup_migrates_like_its_store() {
     Migrated::check(dir.path(), "restored");
 }
 
-#[test]
-fn a_migration_that_is_killed_after_each_commit_ends_the_same() {
+/// Starts a server that is killed at each of these points in turn, and then one that finishes.
+fn migrate_with_kills(points: impl IntoIterator<Item = &'static str>) {
     let dir = unpack(ARCHIVE);
-    // One commit for each of three problems with deleted versions, and of seven contests.
-    for point in ["identity"; 10].into_iter().chain(["rules"]) {
+    for point in points {
         let options = keeping_everything(&dir.path().join("data"))
             .with("debug.faults=true")
             .with(&format!("debug.die_at=migration.{point}"));
@@ -87,6 +86,18 @@ fn a_migration_that_is_killed_after_each_commit_ends_the_same() {
         assert_eq!(status.signal(), Some(9), "{point}");
     }
     Migrated::check(dir.path(), "data");
+}
+
+#[test]
+fn a_migration_that_is_killed_after_each_commit_ends_the_same() {
+    // One commit for each of three problems with deleted versions, and of seven contests.
+    migrate_with_kills(["identity"; 10].into_iter().chain(["rules"]));
+}
+
+#[test]
+fn a_migration_that_is_killed_after_each_step_ends_the_same() {
+    // The store takes the first step when it opens.
+    migrate_with_kills(["step"; store::Migration::ALL.len() - 1]);
 }
 
 struct Migrated {
@@ -129,18 +140,16 @@ impl Migrated {
     }
 
     fn check_reports(&self) {
-        let expected = json!({
-            "bound": true,
-            "differences": [
-                {"contest": "replaced", "boundTo": "acme~replaced@deleted"},
-                {"contest": "shadowed", "meantToday": "acme~sum", "boundTo": "operator~sum"},
-            ],
-            "reusedIds": [{"problem": "acme~replaced"}],
-        });
-        let report = self.get("acme admin/identities").json();
-        assert!(keeps(&expected, &report), "{report}");
-        let foreign = self.get("birch admin/identities").text;
-        assert!(!foreign.contains("acme"), "{foreign}");
+        for (contest, binding) in [
+            ("replaced", "is bound to acme~replaced@deleted"),
+            (
+                "shadowed",
+                "means acme~sum today, and is bound to operator~sum",
+            ),
+        ] {
+            let audit = self.get(&format!("acme contests/{contest}/audit")).text;
+            assert!(audit.contains(binding), "{audit}");
+        }
         for id in ["kept", "pruned"] {
             let submission = self
                 .get(&format!("acme submissions/ada-{id}-40-{id}"))

@@ -1,10 +1,8 @@
-//! A rolling upgrade while operators change problems, contests and keys.
+//! An upgrade between rounds in which operators change problems, contests and keys.
 
 mod scores;
 
 use std::sync::Arc;
-use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
-use std::thread::JoinHandle;
 
 use serde_json::{Value, json};
 
@@ -25,14 +23,10 @@ fn no_change_is_lost_and_a_gateway_that_was_away_catches_up() {
     let early = at_away.write_round("early");
     assert!(away.terminate(WAIT_TIMEOUT).success());
 
-    let loads = [&at_first, &at_last].map(Load::start);
-    for member in [&mut first, &mut host, &mut last] {
-        loads.iter().for_each(Load::wait_for_rounds);
-        upgrade(member);
-    }
-    loads.iter().for_each(Load::wait_for_rounds);
-    let mut rounds: Vec<Round> = loads.into_iter().flat_map(Load::stop).collect();
-    rounds.push(early);
+    let mut rounds = vec![early, at_first.write_round("before")];
+    upgrade(&mut [&mut first, &mut last, &mut host]);
+    rounds.push(at_last.write_round("after"));
+    away.start.program = crate::common::server::GAVEL.into();
     away.start_again();
     away.ready();
     for round in &rounds {
@@ -78,7 +72,6 @@ fn complete() -> Value {
 }
 
 /// A client that stays with one gateway.
-#[derive(Clone)]
 struct Operator {
     directory: Directory,
     gateway: String,
@@ -190,55 +183,5 @@ impl Operator {
             round.id,
             self.gateway
         );
-    }
-}
-
-/// An operator who writes one round after another, until this is stopped or dropped.
-struct Load {
-    stopped: Arc<AtomicBool>,
-    count: Arc<AtomicUsize>,
-    thread: Option<JoinHandle<Vec<Round>>>,
-}
-
-impl Load {
-    fn start(operator: &Operator) -> Self {
-        let stopped = Arc::<AtomicBool>::default();
-        let count = Arc::<AtomicUsize>::default();
-        let operator = operator.clone();
-        Self {
-            stopped: Arc::clone(&stopped),
-            count: Arc::clone(&count),
-            thread: Some(std::thread::spawn(move || {
-                let mut rounds = Vec::new();
-                while !stopped.load(Ordering::Relaxed) {
-                    let id = format!("{}-{}", operator.gateway, rounds.len());
-                    rounds.push(operator.write_round(&id));
-                    count.store(rounds.len(), Ordering::Relaxed);
-                }
-                rounds
-            })),
-        }
-    }
-
-    fn wait_for_rounds(&self) {
-        let wanted = self.count.load(Ordering::Relaxed) + 4;
-        within("more rounds are written", 2 * WAIT_TIMEOUT, || {
-            assert!(
-                !self.thread.as_ref().unwrap().is_finished(),
-                "a write failed"
-            );
-            self.count.load(Ordering::Relaxed) >= wanted
-        });
-    }
-
-    fn stop(mut self) -> Vec<Round> {
-        self.stopped.store(true, Ordering::Relaxed);
-        self.thread.take().unwrap().join().unwrap()
-    }
-}
-
-impl Drop for Load {
-    fn drop(&mut self) {
-        self.stopped.store(true, Ordering::Relaxed);
     }
 }

@@ -1,4 +1,4 @@
-//! The scores that 0.4.0 has finalised, at two gateways.
+//! The scores that the last release has finalised, at two gateways.
 
 use std::sync::Arc;
 
@@ -16,7 +16,7 @@ use crate::common::waiting::within;
 fn final_scores_survive_the_upgrade_and_the_deletion_of_their_versions() {
     let fixture = Fixture::new();
     let mut first = released(&fixture, "gateway", "g1");
-    let _host = released(&fixture, "judgehost", "j1");
+    let mut host = released(&fixture, "judgehost", "j1");
     admin(&first.start.data, "init");
     admin(
         &first.start.data,
@@ -28,15 +28,10 @@ fn final_scores_survive_the_upgrade_and_the_deletion_of_their_versions() {
         gateway: name.to_owned(),
         bearer: format!("Bearer {}", key["token"].as_str().unwrap()),
     });
-    // The upgrade is not finished while this gateway is known. It returns with an empty directory.
-    let mut known = released(&fixture, "gateway", "g2");
-    assert!(known.terminate(WAIT_TIMEOUT).success());
-    std::fs::remove_dir_all(&known.start.data).unwrap();
-    drop(known);
     let version = one.play("final");
-    upgrade(&mut first);
+    upgrade(&mut [&mut first, &mut host]);
     one.write("DELETE", &version, &Value::Null);
-    let _last = released(&fixture, "gateway", "g2");
+    let _last = fixture.gateway("g2");
     for operator in [&one, &other] {
         assert_eq!(operator.total("final"), 10.0, "at {}", operator.gateway);
     }
