@@ -53,8 +53,7 @@ pub const RESULTS_RESTORED_TYPE: &str = "results.restored.v1";
 pub const AMENDED_TYPE: &str = "submissions.amended.v1";
 /// A record was written.
 pub const RECORD_TYPE: &str = "record.set.v1";
-/// Like [`RECORD_TYPE`], for a record that a commit has written. Older gateways cannot send this
-/// type.
+/// Like [`RECORD_TYPE`], for a record that a commit has written.
 pub const COMMITTED_RECORD_TYPE: &str = "record.set.v2";
 /// A commit, or the list of its parts.
 pub const COMMIT_TYPE: &str = "commit.v1";
@@ -161,8 +160,8 @@ pub enum UnreadableMessage {
     /// The record is larger than any version writes.
     #[error("the record is too large")]
     TooLarge,
-    /// A gateway without commits has written over a committed record.
-    #[error("an older gateway tried to overwrite a commit")]
+    /// A single write claims the revision of a committed record.
+    #[error("a single write tried to overwrite a commit")]
     OverwritesCommit,
 }
 
@@ -307,7 +306,7 @@ pub struct WakeNotice {
     pub problem: ProblemId,
     /// The version of its package.
     pub package: Option<ContentHash>,
-    /// The user and the language of the submission; `None` from an earlier version.
+    /// The user and the language of the submission, if the sender knows them.
     #[serde(default)]
     pub program: Option<(UserId, LanguageId)>,
     /// Judgehosts that have shown that they cannot judge it.

@@ -313,7 +313,7 @@ impl ContestBody {
                 let reason = format!("must be from 2 to {}", Settings::SCORING_VERSION);
                 return Err(EditError::field("scoringVersion", &reason));
             }
-            // Released clients send 2 to get the newest rules.
+            // A contest never goes back to older rules.
             to.scoring_version = to.scoring_version.max(version);
         }
         to.max_tries = self.max_tries.or(to.max_tries).filter(|it| *it > 0);

@@ -32,7 +32,7 @@ type SortedIds = Box<[u64]>;
 /// One record of the list.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Piece {
-    /// When the results were finalised. A gateway of 0.2.0 leaves the pieces when it reopens them.
+    /// When the results were finalised. Stored pieces can be from before a reopening.
     pub(crate) at: Timestamp,
     /// The length of the whole list.
     total: usize,
@@ -101,7 +101,7 @@ impl fmt::Debug for FinalSubmissionIds {
 }
 
 impl Schedule {
-    /// Returns whether a release before 0.3.0 has finalised the results, which have no list then.
+    /// Returns whether the results were stored as final without a list of their submissions.
     #[must_use]
     pub fn is_final_without_submission_ids(&self) -> bool {
         self.finalised.is_some() && self.final_entries.is_none()

@@ -47,8 +47,8 @@ pub struct Schedule {
     pub pauses: Vec<Pause>,
     /// When the results were declared final.
     pub finalised: Option<Timestamp>,
-    /// The submissions that count in the final results, which have records of their own. Results
-    /// that were finalised before 0.3.0 have no such list.
+    /// The submissions that count in the final results, which have records of their own. Stored
+    /// final results can lack this list.
     #[serde(skip)]
     pub final_entries: Option<FinalSubmissionIds>,
 }

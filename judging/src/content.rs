@@ -102,8 +102,8 @@ impl<'a> SubmissionContent<'a> {
         parts.finish()
     }
 
-    /// Returns the hash that is stored with an idempotency key. Released versions compare it, so
-    /// its format is fixed.
+    /// Returns the hash that is stored with an idempotency key. Repeated requests are compared
+    /// with stored hashes, so its format is fixed.
     #[must_use]
     pub fn idempotency_hash(&self, files: &[SourceFile]) -> ContentHash {
         let mut parts = Parts::default();

@@ -22,7 +22,7 @@ pub struct NameHolder {
     pub incarnation: u32,
     /// When the previous holder lost the name.
     pub since: Timestamp,
-    /// Whether the name passed on before version 0.3.0, when references had no incarnation.
+    /// Whether the name passed on while references had no incarnation, so that their time decides.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub migrated: bool,
 }

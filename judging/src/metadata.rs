@@ -6,8 +6,8 @@ use serde_json::{Map, Value};
 const MAX_KEYS: usize = 50;
 const MAX_BYTES: usize = 4096;
 
-/// The warning about metadata that breaks the limits. Released versions ignored the field, so it
-/// makes a request invalid only if an unknown field would.
+/// The warning about metadata that breaks the limits. It makes a request invalid
+/// only if an unknown field would.
 pub const INVALID_METADATA_WARNING: &str = "the field /metadata cannot be stored: it must be an \
     object of at most 50 strings, integers or booleans, and 4096 bytes of \
     JSON; send other values as strings";

@@ -19,8 +19,7 @@ pub const FILE_PREFIX: &str = "file/";
 /// The prefix of an empty output that stands for a file that was too large to return.
 pub const OVERSIZED_FILE_PREFIX: &str = "oversized-file/";
 
-/// The prefix of outputs that only the jury's evidence shows. No other view knows these names, also
-/// on an older gateway.
+/// The prefix of outputs that only the jury's evidence shows. No other view knows these names.
 pub const JURY_PREFIX: &str = "jury/";
 /// The prefix of what a validator wrote, after [`JURY_PREFIX`].
 pub const VALIDATOR_PREFIX: &str = "validator/";

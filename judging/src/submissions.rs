@@ -160,7 +160,7 @@ pub struct Extras {
     /// The sender's own data.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub metadata: Option<crate::metadata::Metadata>,
-    /// The request that created it. Only the log uses this, and older members drop it.
+    /// The request that created it. Only the log uses this.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub request: Option<Box<crate::trace::RequestTrace>>,
 }

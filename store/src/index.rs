@@ -43,7 +43,7 @@ impl Record for IndexRecord {
     const VERSION: u8 = 1;
 }
 
-/// `meta/indexed`. An older version does not update it, which shows what the index lacks.
+/// `meta/indexed`. It shows what the index lacks.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Encode, Decode)]
 pub(crate) struct IndexedRecord {
     /// The last event that the index reflects.
@@ -173,7 +173,7 @@ impl Batch<'_> {
             submissions,
             peak: before.peak.max(submissions),
         };
-        // Version 0.2.0 advances only the other row.
+        // This row is separate, because a store can have the index without these lists.
         let listed = AppliedRecord { seq: self.seq };
         self.put(Table::Meta, keys::INDEXED_VERDICTS.to_vec(), &listed)?;
         self.put(Table::Meta, keys::INDEXED.to_vec(), &indexed)

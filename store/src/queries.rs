@@ -190,7 +190,7 @@ impl Store {
             }
             let amended = durable_rows(db, id, newest)?.into_iter();
             seqs.extend(amended.map(|row| row.seq).filter(|seq| *seq > since));
-            // Add the progress events. Older versions also indexed verdicts in this table.
+            // Add the progress events. The table can also have rows of verdicts.
             let from = keys::topic(id, since.saturating_add(1));
             let below = keys::topic(id, newest.saturating_add(1));
             if from < below {

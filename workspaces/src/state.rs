@@ -110,7 +110,7 @@ impl Workspace {
         if head.job.is_some_and(|job| contender_id(job, 0) != head.id) {
             return Vec::new();
         }
-        // A prompt whose time an older member did not keep counts as sent at the creation.
+        // A prompt whose time was not stored counts as sent at the creation.
         let prompts = status.change.as_ref().map_or(0, |it| it.number as usize);
         let mut uses = status.prompted_at.clone();
         uses.resize(prompts + 1, head.created_at);

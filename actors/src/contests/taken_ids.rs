@@ -14,7 +14,7 @@ pub(super) fn reject_files(
 ) -> Result<(), StoreError> {
     for (id, mut file) in std::mem::take(&mut files.valid) {
         let Some(whose) = why_taken(store, &file)? else {
-            // Before version 0.2.0, a contest that was played had no records.
+            // A contest that was played can have submissions and no records.
             if store.contest_has_submissions(&id)? {
                 file.contest.settings.scoring_version = 1;
             }
@@ -42,7 +42,7 @@ pub(super) fn why_taken(
     file: &ContestFile,
 ) -> Result<Option<&'static str>, StoreError> {
     let id = &file.contest.id;
-    // Before version 0.2.0, a contest had submissions but no records.
+    // A stored contest can have submissions and no records.
     let Some(head) = store.record(CONTEST, &CONTEST_HEAD_RECORDS.key([id]).text)? else {
         return Ok(None);
     };

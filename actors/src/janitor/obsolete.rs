@@ -50,7 +50,7 @@ impl ObsoleteRecordChecker {
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
     pub fn is_obsolete(&mut self, set: &RecordSet) -> Result<bool, StoreError> {
-        // Only whole days count, as at the gateways of 0.4.0.
+        // Only whole days count, so that gateways with slightly different clocks agree.
         let days = self.now.0 / DAY_MS - set.written_at().0 / DAY_MS - 1;
         Ok(match &*set.kind {
             _ if days < 1 => false,

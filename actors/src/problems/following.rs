@@ -28,7 +28,7 @@ pub struct VersionRecord {
     /// The last action on it.
     #[serde(flatten)]
     pub entry: Entry,
-    /// Absent for deletions, and for versions that were uploaded before 0.3.0.
+    /// Absent for deletions, and for versions whose marks were adopted from the disk.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub summary: Option<VersionSummary>,
 }

@@ -27,14 +27,14 @@ pub enum VersionState {
 }
 
 /// An operation on a version and its time. Later marks compare as greater, and those of a
-/// cluster's commits are above all others. An older gateway therefore cannot displace them.
+/// cluster's commits are above all others. A mark from a disk therefore cannot displace them.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct VersionMark {
     /// The time. It is later than every mark that the gateway knew for the problem, regardless of
     /// its clock.
     pub at: Timestamp,
-    /// Orders operations within one millisecond in marks from older Gavel versions. Newer versions
-    /// set it to 0, or to [`VersionMark::COMMITTED_MARK_NUMBER`].
+    /// Orders operations within one millisecond in some stored marks. A new mark has
+    /// 0 or [`VersionMark::COMMITTED_MARK_NUMBER`].
     #[serde(default)]
     pub number: u64,
     /// The operation.

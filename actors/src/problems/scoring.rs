@@ -37,8 +37,8 @@ struct RulesRecord {
     scheme: Option<(ContentHash, usize)>,
 }
 
-/// Keeps the scores of a version that was gone before its rules could be stored. Releases before
-/// 0.3.0 computed them with the version in use.
+/// Keeps the scores of a version that was gone before its rules could be stored. They were
+/// shown with the rules of the version in use.
 #[derive(Serialize, Deserialize)]
 struct Substitute {
     /// The version that was in use, if the problem existed.

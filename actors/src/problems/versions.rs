@@ -22,7 +22,7 @@ use crate::checksummed;
 const INCOMING: &str = ".incoming";
 const DELETIONS: &str = ".deletions.json";
 const DESCRIPTION: &str = "version.json";
-/// The marker file that older Gavel versions put next to the description of a deleted version.
+/// A marker file that can be next to the description of a deleted version. It is only read.
 const DELETED: &str = "deleted";
 
 /// The content of `version.json`. The problem and the hash are in the path.

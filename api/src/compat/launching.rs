@@ -86,7 +86,7 @@ fn debug_build(language: &Language, spec: &mut RunSpec) {
             changes.lists = [("dialect".to_owned(), words("-std=gnu++17"))].into();
             changes.precompiled = Some(DEBUG_HEADERS.to_owned());
         }
-        // These turn on assertions. As options, they also reach judgehosts of older versions.
+        // These turn on assertions.
         "hs" => prepend_options(spec, "-O0"),
         "rs" => prepend_options(spec, "-C opt-level=0"),
         "swift" => prepend_options(spec, "-Onone"),

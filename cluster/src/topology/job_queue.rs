@@ -1,5 +1,5 @@
 //! Identifies job queues. There is one per pool and priority for submissions, and a separate one
-//! for runs, which older judgehosts do not support.
+//! for runs.
 
 use actors::pool::PoolKind;
 use judging::submissions::{Priority, Submission};

@@ -5,7 +5,7 @@ use super::{EditError, MAX_NAME};
 const MAX_WARNINGS: usize = 20;
 
 /// Checks texts and lists against their limits. A request that exceeds one is refused. A contest
-/// file keeps its value and gets a warning, because such files were valid in earlier releases.
+/// file keeps its value and gets a warning, so that its contest still loads.
 pub(crate) enum Limits<'a> {
     Refuse,
     Warn(&'a mut Vec<String>),

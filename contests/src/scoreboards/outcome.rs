@@ -24,8 +24,7 @@ pub struct Outcome {
     pub subtasks: Vec<(String, f64)>,
     /// Whether the jury has set the verdict and the score.
     pub is_overridden: bool,
-    /// The [`ScoringScheme::fingerprint`] of its subtasks. Results that an older release has kept
-    /// lack it.
+    /// The [`ScoringScheme::fingerprint`] of its subtasks. A kept result can lack it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub scheme: Option<u64>,
     /// For an override, the subtasks that the jury has named, or else the measured ones.

@@ -16,7 +16,7 @@ pub struct ProblemValuation {
     pub points: u32,
     /// Whether the organiser has set them.
     is_given: bool,
-    /// False under ICPC rules, and for results that were finalised before 0.3.0.
+    /// False under ICPC rules, and for final results without a list of their submissions.
     converts: bool,
     /// Whether the contest keeps [version 1](crate::Settings::scoring_version) of the rules.
     pub(super) is_legacy: bool,

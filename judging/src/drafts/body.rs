@@ -62,7 +62,7 @@ pub struct ParsedSubmissionBody {
     pub args: Option<Box<str>>,
 }
 
-/// How empty or very long names are handled. The released interfaces differ in this, and therefore
+/// How empty or very long names are handled. The interfaces differ in this, and therefore
 /// return different error codes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum NameLengthPolicy {

@@ -118,7 +118,7 @@ impl Signature {
         check_callable(&self.name, &self.parameters)?;
         let is_node = ["ListNode", "TreeNode", "Constructor"].contains(&self.name.as_str());
         if reserved::is_taken_function_name(&self.name) && !self.is_class_named_solution()
-            || is_node && self.is_unsupported_by_v0_2()
+            || is_node && self.has_extended_fields()
         {
             return Err(format!("name: {:?} is reserved", self.name));
         }
@@ -134,7 +134,7 @@ impl Signature {
         self.parameters.iter().position(|it| it.name == *name)
     }
 
-    /// Whether it needs more from a language's templates than those of Gavel 0.2.0 offer.
+    /// Whether it needs more from a language's templates than plain functions of basic types.
     #[must_use]
     pub fn needs_extended_templates(&self) -> bool {
         let mut types = self.parameters.iter().map(|it| it.r#type);
@@ -142,13 +142,13 @@ impl Signature {
         !is_basic || self.long_as_number || !self.drivers.is_empty()
     }
 
-    /// Whether Gavel 0.2.0 refuses it.
+    /// Whether it has more than [`Self::basic_fields`], so that all its fields enter its hash.
     #[must_use]
-    pub fn is_unsupported_by_v0_2(&self) -> bool {
+    pub fn has_extended_fields(&self) -> bool {
         self.needs_extended_templates() || self.ignore_order.is_some()
     }
 
-    /// Returns the fields that Gavel 0.2.0 has, in the form in which it hashed them.
+    /// Returns what a basic signature adds to the hash of its package. The form is fixed.
     pub(crate) fn basic_fields(&self) -> impl Encode {
         let basic = |it: Type| (it.scalar, it.depth);
         let parameters = self

@@ -292,7 +292,7 @@ fn a_released_signature_keeps_its_hash() {
     let signature = signature("f", &[("a", "string[]")]).unwrap();
     let encoded = bincode::encode_to_vec(signature.basic_fields(), bincode::config::standard());
     assert_eq!(encoded.unwrap(), [1, b'f', 1, 1, b'a', 4, 1, 0, 0]);
-    assert!(!signature.is_unsupported_by_v0_2());
+    assert!(!signature.has_extended_fields());
 }
 
 proptest! {

@@ -60,7 +60,7 @@ impl Type {
         })
     }
 
-    /// Whether Gavel 0.2.0 has this type.
+    /// Whether a signature with this type can be a basic one, which has a shorter hash input.
     pub(super) fn is_basic(self) -> bool {
         self.generic == 0 && Scalar::ALL[..5].contains(&self.scalar)
     }

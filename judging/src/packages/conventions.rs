@@ -8,7 +8,7 @@ use super::package::ProgramSource;
 use crate::checkers::{CallingConvention, TestlibRole};
 
 const KEY: &str = "validator_convention";
-/// Says that nobody chose `testlib`. It is a key of its own, so that Gavel 0.2.0 reads the package.
+/// Says that nobody chose `testlib`.
 const ASSUMED: &str = "validator_convention_assumed";
 
 /// A convention that a package has declared.

@@ -1,6 +1,6 @@
 //! The format version of packages that use Gavel's extensions.
 //!
-//! Earlier versions of Gavel and other judges ignore unknown keys, so they would misjudge such a
+//! Other judges ignore unknown keys, so they would misjudge such a
 //! package. They refuse an unknown format version.
 
 use super::error::PackageError;

@@ -15,8 +15,7 @@ use crate::functions::{MAX_VALUE_BYTES, Signature};
 /// The file that makes a package a function problem.
 pub const FUNCTION_SPEC_FILE: &str = "function.json";
 
-/// The key of `problem.yaml` that chooses JavaScript's priority queues. It is not a part of the
-/// signature, because older versions refuse a signature with an unknown field.
+/// The key of `problem.yaml` that chooses JavaScript's priority queues.
 pub(crate) const QUEUE_KEY: &str = "priority_queue_version";
 
 pub(super) fn queue_version(fields: &Fields<'_>) -> Result<Option<u8>, PackageError> {

@@ -92,11 +92,7 @@ impl ProblemPackage {
             ),
             (&self.input_file, &self.output_file, self.allow_file_writing),
         );
-        let encoded = match self
-            .function
-            .as_ref()
-            .filter(|it| it.is_unsupported_by_v0_2())
-        {
+        let encoded = match self.function.as_ref().filter(|it| it.has_extended_fields()) {
             Some(function) => bincode::encode_to_vec((all, function), bincode::config::standard()),
             None => bincode::encode_to_vec(all, bincode::config::standard()),
         };

@@ -79,7 +79,7 @@ impl RequestAcceptor {
         }));
         let mut warnings = std::mem::take(&mut order.warnings);
         let webhook = match self.webhook(&caller, order.webhook.take()) {
-            // Released versions ignored this field, so it does not make a message invalid.
+            // Like an unknown field, it makes only a strict message invalid.
             Err(Refusal::Never(refusal)) if !order.is_strict => {
                 let reason = refusal.message;
                 warnings.push(format!("the field /webhook is ignored: {reason:.200}"));

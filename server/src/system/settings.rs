@@ -208,7 +208,7 @@ pub(super) fn ceilings(config: &Config, alone: Option<&super::JudgingSubsystem>)
 pub(super) fn webhooks(config: &Config, launch: &LaunchOptions) -> anyhow::Result<WebhookSettings> {
     let is_in_cluster = config.amqp.is_on();
     let secret = match crate::amqp::load_cluster_secret(config) {
-        // A single server needs the secrets only for the data of a gateway of version 0.3.0.
+        // A single server needs the secrets only for a gateway's data that lacks a file of keys.
         Err(_) if !is_in_cluster => None,
         secret => secret?,
     };

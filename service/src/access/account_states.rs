@@ -21,7 +21,7 @@ use crate::{Caller, Refusal, Role};
 
 /// Basic credentials come with every request, so most sign-ins are not recorded.
 const RECORD_INTERVAL: Duration = Duration::from_secs(600);
-/// The wait after a failure, such as an older gateway in the cluster.
+/// The wait after a failure, such as a broker that is down.
 const RETRY_INTERVAL: Duration = Duration::from_secs(20);
 
 /// When the next sign-in of each account is recorded. It has at most one entry for each account.

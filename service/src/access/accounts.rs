@@ -34,7 +34,7 @@ pub(super) struct Account {
     pub(super) password: String,
     pub(super) created_at: Timestamp,
     /// An id from an imported sheet, such as a student number. It is part of this record, so that
-    /// an older gateway erases it with the account.
+    /// it is erased with the account.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) person_id: Option<String>,
     /// This is a record of its own.

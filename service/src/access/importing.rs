@@ -427,7 +427,7 @@ impl Access {
         if planned.state == AccountState::Kept && account.rights.role <= Role::Judge {
             let is_due = match passwords {
                 Passwords::Keep => false,
-                // Older versions recorded only sessions.
+                // A stored account can have sessions and no record of a sign-in.
                 Passwords::Unused => {
                     self.signed_in_at(account)?.is_none()
                         && self

@@ -140,7 +140,7 @@ impl Access {
     }
 
     /// Returns a free session key, or else that of the oldest session. The choice is random so that
-    /// an older gateway rarely picks the same key concurrently.
+    /// another gateway rarely picks the same key concurrently.
     fn place_for(&self, account: &str) -> Result<String, Refusal> {
         let taken = self
             .records

@@ -133,7 +133,7 @@ fn read(
     // restarts the contest.
     let plain = Contest::parse(&text, Timestamp(0)).map_err(|errors| errors.to_string())?;
     let name = format!("{} {}", plain.id, plain.schedule.start.0);
-    // Older versions used the hash of the whole file as the key.
+    // A stored entry can have the hash of the whole file as its key.
     let hash = ContentHash::of(text.as_bytes()).to_string();
     let known = seen.get(&hash).copied().unwrap_or(now.0);
     let anchor = Timestamp(*seen.entry(name).or_insert(known));

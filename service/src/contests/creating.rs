@@ -235,7 +235,7 @@ impl Service {
             changes::problems(&contest),
             contest.teams.len()
         );
-        // Version 0.2.0 did not close the log of a deleted contest.
+        // The stored log of a deleted contest may still be open.
         let head = CONTEST_HEAD_RECORDS.key([&contest.id]);
         if self.contests.store.record(head.kind, &head.text)?.is_some() {
             audit::close(tx, &contest.id);
@@ -245,7 +245,7 @@ impl Service {
         if let Some(original) = original {
             self.copy_logos(tx, &original, &contest)?;
         }
-        // The id may have the state of a file, or the rest of a deletion by an older version.
+        // The id may have the state of a file, or the rest of an interrupted deletion.
         let left = CONTEST_PARTS.with_prefix([&contest.id]);
         tx.write_all(self.contests.records.deletion_writes(&left)?);
         for step in diff_writes(None, &contest) {

@@ -11,7 +11,7 @@ use crate::commands::retrying;
 use crate::operations::audit::{self, Subject};
 use crate::{Caller, Refusal, Service};
 
-/// The wait after a failure, such as a broker that is down or an older gateway in the cluster.
+/// The wait after a failure, such as a broker that is down.
 const RETRY_INTERVAL: Duration = Duration::from_secs(5);
 
 impl Service {

@@ -51,7 +51,7 @@ pub struct ConvertedProblem {
     pub(super) plan: BuildPlan,
     pub(super) settings: Box<ProblemBody>,
     pub(super) warnings: Vec<String>,
-    /// `None` for a job that version 0.2.0 started.
+    /// A stored job can lack it.
     pub(super) origin: Option<ImportOrigin>,
 }
 

@@ -1,6 +1,6 @@
 //! The local files of artifacts. Each is in one of 256 shards, which are subdirectories named by
-//! the first byte of the hash. Files directly in the directory, where older versions wrote them,
-//! are read and removed too.
+//! the first byte of the hash. Files directly in the directory are read and removed too, so that a
+//! stopped store with that layout can be checked and backed up as it is.
 //!
 //! **Invariant**: a file is written atomically: temporary file, fdatasync, rename, fsync of its
 //! directory.

@@ -62,7 +62,7 @@ impl Commit {
         })
     }
 
-    /// The commit that these writes are. `None` if an older version made them.
+    /// The commit that these writes are. `None` for a redo entry without a number.
     pub(crate) fn of(writes: &Writes) -> Option<Self> {
         Self::from_bytes(writes.get(&Self::key())?.as_deref()?)
     }

@@ -29,7 +29,7 @@ const LONG_LOG_BYTES: u64 = 512 << 20;
 
 /// What the files of a database show.
 pub(crate) struct Inspection {
-    /// `None` if the file is missing or unreadable, as in a database of an older version.
+    /// `None` if the file is missing or unreadable. A database need not have one.
     pub(crate) checkpoint: Option<Checkpoint>,
     pub(crate) has_unreadable_checkpoint: bool,
     pub(crate) redo: RedoContents,

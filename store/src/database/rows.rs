@@ -464,7 +464,7 @@ mod tests {
         vec![1, short]
     }
 
-    /// Backups and snapshots consist of chunks, and older versions read them.
+    /// Backups and snapshots consist of chunks, and have plain rows.
     #[test]
     fn compressed_rows_and_those_of_older_versions_are_read_and_exported_plain() {
         let db = sled::Config::new().temporary(true).open().unwrap();

@@ -13,7 +13,7 @@ pub(crate) enum Table {
     Runs = 4,
     Events = 5,
     Topics = 6,
-    /// An index of older versions, like [`Table::Contests`]; see `arrivals.rs`.
+    /// An index that is no longer written, like [`Table::Contests`]; see `arrivals.rs`.
     ByTenant = 7,
     Contests = 8,
     Idempotency = 9,

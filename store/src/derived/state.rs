@@ -35,7 +35,7 @@ impl Record for State {
     const VERSION: u8 = 1;
 }
 
-/// Values of which one changes with every write that concerns derived rows, in any version.
+/// Values of which one changes with every write that concerns derived rows.
 #[derive(Clone, Debug, Default, PartialEq, Encode, Decode)]
 pub(super) struct Basis {
     seq: u64,

@@ -129,8 +129,8 @@ pub(crate) fn oldest_first<'a>(
     rows.flat_map(ids)
 }
 
-/// Adds missing submissions from the log to the lists. An older version, which used different
-/// indexes, may have created or written to this store.
+/// Adds missing submissions from the log to the lists. A store may have only the indexes that are
+/// no longer written, or none after a recovery.
 pub(crate) fn complete(database: &Database) -> Result<(), StoreError> {
     if crate::derived::state::is_outdated(database)? {
         clear(database, Table::Derived)?;
@@ -283,7 +283,7 @@ mod tests {
         );
     }
 
-    /// Recreates the state that an older version leaves: the log and the old indexes.
+    /// Leaves only the log and the indexes that are no longer written.
     fn make_old(database: &Database) {
         clear(database, Table::Arrivals).expect("it clears");
         let old = |table: Table| (table.key(&[7; 30]), Some(Vec::new()));

@@ -1,4 +1,4 @@
-//! Indexes what an older version, a recovery or an older gateway's snapshot has left unindexed.
+//! Indexes the events that the index lacks, as after an upgrade, a restore or a recovery.
 
 use judging::ids::{JudgementId, SubmissionId, Timestamp};
 use uuid::Uuid;

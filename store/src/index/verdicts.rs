@@ -1,6 +1,6 @@
 //! Lists each tenant's verdicts in the order of the log, and each contest's decisions by time.
 //!
-//! **Invariant**: an older version deletes submissions without updating these lists, so readers
+//! **Invariant**: these lists can name deleted submissions, so readers
 //! skip what is gone.
 
 use std::collections::BTreeSet;

@@ -70,8 +70,8 @@ pub(crate) fn generation(
     .map(Some)
 }
 
-/// Falls back to the first judgement if the copy is gone. An older version's retention does not
-/// know that a copy is still needed.
+/// Falls back to the first judgement if the copy is gone. Stored data can lack a copy that an
+/// amendment names.
 fn readable(
     database: &Database,
     mut current: CurrentJudgement,

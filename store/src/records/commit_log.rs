@@ -37,7 +37,7 @@ pub(crate) struct CommitHead {
     pub(crate) at: Timestamp,
 }
 
-/// One write of a commit, in the form that 0.4.0 reads.
+/// One write of a commit, as it is stored.
 #[derive(Serialize, Deserialize)]
 struct Change<R> {
     after: R,

@@ -87,7 +87,7 @@ impl Store {
         if self.read_ledger(|ledger| ledger.has_expired(submission))? {
             return Ok(true);
         }
-        // Older versions and single servers did not note what they deleted.
+        // Not every store has a note of what it has deleted.
         match (&submission.contest, self.retention_guard()) {
             (Some(contest), _) => Ok(!self
                 .results_of_deleted_submissions(contest, Some(submission.id))?

@@ -74,7 +74,7 @@ impl Batch<'_> {
 
 impl Store {
     /// Returns the next [repetitions](Store::is_duplicate_or_deleted) after an id, each with the
-    /// time at which it was noted. One from an older version has no time.
+    /// time at which it was noted. A row of version 1 has no time.
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.

@@ -1,5 +1,5 @@
 //! Compresses the values of submissions, verdicts and events on their way into sled. `rows.rs`
-//! hides this, so the redo files, backups and snapshots have plain rows, which older versions read.
+//! hides this, so the redo files, backups and snapshots have plain rows.
 //!
 //! A compressed value is [`MARKER`], the plain length in two bytes (little endian), and a raw
 //! DEFLATE stream. Plain values of these tables begin with their version, which is far smaller.

@@ -92,7 +92,7 @@ export class Draft {
   }
 }
 
-/** Encrypts the user's plain drafts, and converts those of 0.3.0, which have a single source. */
+/** Encrypts the user's plain drafts, and converts those that have a single source. */
 export function upgradeDrafts() {
   const prefix = `${PREFIX}${me.key}:`;
   const stored = (name: string) => JSON.parse(localStorage.getItem(prefix + name) ?? "null") as string | null;

@@ -162,8 +162,8 @@ impl<'a> Matcher<'a> {
         teams
     }
 
-    /// Returns the team that has a person's id as its login, or as its own id. Release 0.3.0 made
-    /// such ids.
+    /// Returns the team that has a person's id as its login, or as its own id. Stored teams can
+    /// have such ids.
     fn of_person(&self, entry: &Entry) -> Option<&'a Team> {
         let Key::Person(person) = &entry.key else {
             return None;

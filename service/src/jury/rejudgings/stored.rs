@@ -168,7 +168,7 @@ impl Reader {
     /// Returns the status without counting the progress, so it is never `Ready`.
     pub(super) fn state(&self, id: &str) -> Result<(RejudgingStatus, Option<End>), Refusal> {
         let end = |key: TypedKey<End>| self.records.get(&key);
-        // Version 0.2.0 could write both marks, and the amendments show which won.
+        // A stored rejudging can have both marks, and the amendments show which won.
         // Read in this order, a discard that lost is never reported.
         let discarded = end(DISCARD_MARKS.key([&id]))?;
         let has_amended = self.store.was_amendment_applied(id)?;

@@ -37,7 +37,7 @@ pub struct Manifest {
     pub problems: Vec<PathBuf>,
     /// The configured directories that it has as `contests/0`, `contests/1` and so on.
     pub contests: Vec<PathBuf>,
-    /// Whether shared files are hard links. Before 0.3.0, each version had its own copies.
+    /// Whether shared files are hard links. Otherwise each version has its own copies.
     #[serde(default)]
     pub hard_links: bool,
 }

@@ -58,7 +58,7 @@ impl RetentionGuard {
     }
 }
 
-/// Guesses the time and periods of a store that an older version wrote. A submission that should
+/// Guesses the time and periods of a store without the guard's file. A submission that should
 /// have been deleted a day before the newest one arrived shows that its period was longer.
 fn infer(store: &Store, periods: Periods, now: Timestamp) -> Result<Accepted, StoreError> {
     let time = store
