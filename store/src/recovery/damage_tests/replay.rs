@@ -193,18 +193,7 @@ fn a_damaged_log_or_a_stop_leaves_the_old_snapshot() {
     site.database.publish(writes, || ()).unwrap();
     site.database.settle().unwrap();
     let damaged = site.database.disk().log_position();
-    let filler = |number: u32| {
-        (
-            Table::Cursors.key(&number.to_be_bytes()),
-            Some(vec![1; 3000]),
-        )
-    };
-    for number in 0.. {
-        if site.database.disk().log_position() / SEGMENT_BYTES > damaged / SEGMENT_BYTES {
-            break;
-        }
-        site.database.load([filler(number)].into()).unwrap();
-    }
+    while site.churn(1, 3000) < damaged {}
     let end = site.database.disk().log_position();
 
     assert!(advance(site.database.disk(), end, &|| true).is_err());
