@@ -52,6 +52,11 @@ fn the_store_and_the_backup_of_commit_ac02c12_open_without_data_loss() {
 }
 
 #[test]
+fn the_store_and_the_backup_of_commit_36b35bad_open_without_data_loss() {
+    opens_with_backup("36b35bad");
+}
+
+#[test]
 fn final_ranks_from_rounded_scores_stay_until_an_organiser_accepts_exact_totals() {
     let dir = unpack("ac02c12");
     let server = Server::start(keeping_everything(&dir.path().join("data")));
@@ -182,9 +187,10 @@ fn responds_as_noted(dir: &Path, data: &Path) {
     }
     let answers: &Map<_, _> = noted["answers"].as_object().unwrap();
     assert!(answers.len() > 10);
-    for (path, old) in answers {
-        let new = who.send(url, &format!("GET {path}"), &Value::Null).json();
-        assert!(keeps(old, &new), "{path}\n{old}\n{new}");
+    answers_are_kept(&who, url, answers);
+    for reader in noted["tenant"].as_array().into_iter().flatten() {
+        let answers = reader["answers"].as_object().unwrap();
+        answers_are_kept(&Caller::of(&reader["key"]), url, answers);
     }
     let listed = who.get(url, "submissions?verdict=AC").json();
     let author = listed["submissions"].as_array().unwrap().last().unwrap();
@@ -205,6 +211,13 @@ fn responds_as_noted(dir: &Path, data: &Path) {
     );
 }
 
+fn answers_are_kept(who: &Caller, url: &str, answers: &Map<String, Value>) {
+    for (path, old) in answers {
+        let new = who.send(url, &format!("GET {path}"), &Value::Null).json();
+        assert!(keeps(old, &new), "{path}\n{old}\n{new}");
+    }
+}
+
 /// The first two releases had no index for these filters.
 fn filters_find_everything(who: &Caller, url: &str) {
     let list = |query: &str| {
@@ -215,7 +228,12 @@ fn filters_find_everything(who: &Caller, url: &str) {
     assert!(judged.len() > 1);
     for line in judged {
         for field in ["problem", "language", "verdict"] {
-            let found = list(&format!("{field}={}", line[field].as_str().unwrap()));
+            let mut value = line[field].as_str().unwrap().to_owned();
+            // An operator names another tenant's problem by its long id.
+            if field == "problem" && line["problemOwner"] == "acme" {
+                value.insert_str(0, "acme~");
+            }
+            let found = list(&format!("{field}={value}"));
             assert!(found.contains(&line), "{field} of {line}");
         }
     }
