@@ -27,6 +27,7 @@ mod object_storage;
 mod operating;
 mod poison;
 mod protocol;
+mod recorded;
 mod records;
 mod refusals;
 mod rejudging;
