@@ -25,6 +25,8 @@
 #   APPS_URL=https://*.apps.example.org
 #   TRUSTED_PROXIES=172.18.0.1    # the gateway of the Docker network, for a proxy on this machine
 #   ALLOW_OPEN=false
+#
+# docs/operate/upgrading.md#with-compose has the commands for a new version.
 name: gavel
 
 x-gavel: &gavel
