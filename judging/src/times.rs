@@ -3,13 +3,17 @@
 
 use std::time::Duration;
 
-use jiff::SignedDuration;
 use jiff::civil::{DateTime, datetime};
+use jiff::fmt::friendly::SpanParser;
+use jiff::fmt::temporal::Pieces;
 use jiff::tz::TimeZone;
+use jiff::{SignedDuration, SpanRelativeTo};
 
 use crate::ids::Timestamp;
 
 const EPOCH: DateTime = datetime(1970, 1, 1, 0, 0, 0, 0);
+/// Callers add lengths to timestamps, which must not overflow.
+const MAX_LENGTH: Duration = Duration::from_secs(1_000_000 * 3600);
 
 /// Formats a timestamp as TIME in UTC with milliseconds: `2026-11-20T08:52:00.000Z`.
 #[must_use]
@@ -22,24 +26,16 @@ pub fn format_time(at: Timestamp) -> String {
 /// replace the `T`.
 #[must_use]
 pub fn parse_time(text: &str) -> Option<Timestamp> {
-    let (date, time) = text.split_once(['T', 't', ' '])?;
-    let mut parts = date.splitn(3, '-');
-    let year = digits(parts.next()?, 4)?;
-    let month = digits(parts.next()?, 2)?;
-    let day = digits(parts.next()?, 2)?;
-    let zone_at = time.find(['Z', 'z', '+', '-'])?;
-    let (clock, zone) = time.split_at(zone_at);
-    let offset = parse_zone(zone)?;
-    let (clock, fraction) = clock.split_once('.').unwrap_or((clock, ""));
-    let mut parts = clock.splitn(3, ':');
-    let hour = digits(parts.next()?, 2)?;
-    let minute = digits(parts.next()?, 2)?;
-    let second = parts.next().map_or(Some(0), |part| digits(part, 2))?;
-    // Each has at most two digits, and the year four.
-    let [month, day, hour, minute, second] = [month, day, hour, minute, second].map(|it| it as i8);
-    let local = DateTime::new(year as i16, month, day, hour, minute, second, 0).ok()?;
-    let seconds = local.duration_since(EPOCH).as_secs();
-    Some(Timestamp(seconds * 1000 + milliseconds(fraction)? - offset))
+    let pieces = Pieces::parse(text).ok()?;
+    let offset = SignedDuration::from_secs(pieces.to_numeric_offset()?.seconds().into());
+    // ISO 8601 also allows an hour alone, so that `09-11` would be a time with an offset.
+    let has_minutes = text.find(':') == Some("yyyy-mm-ddThh".len());
+    if !has_minutes || offset.as_hours().abs() >= 24 {
+        return None;
+    }
+    let local = pieces.date().to_datetime(pieces.time()?);
+    let nanos = (local.duration_since(EPOCH) - offset).as_nanos();
+    nanos.div_euclid(1_000_000).try_into().ok().map(Timestamp)
 }
 
 /// Parses the date of an HTTP header: `Fri, 20 Nov 2026 08:52:00 GMT`.
@@ -67,22 +63,7 @@ pub fn format_reltime(length: Duration) -> String {
 /// Reads RELTIME: `h+:mm:ss[.uuu]`, not negative.
 #[must_use]
 pub fn parse_reltime(text: &str) -> Option<Duration> {
-    let (clock, fraction) = text.split_once('.').unwrap_or((text, ""));
-    let parts: Vec<&str> = clock.split(':').collect();
-    let [hours, minutes, seconds] = parts[..] else {
-        return None;
-    };
-    if hours.is_empty() || hours.len() > 6 || !hours.bytes().all(|byte| byte.is_ascii_digit()) {
-        return None;
-    }
-    let hours = hours.parse::<i64>().ok()?;
-    let minutes = digits(minutes, 2)?;
-    let seconds = digits(seconds, 2)?;
-    if minutes > 59 || seconds > 59 {
-        return None;
-    }
-    let ms = ((hours * 60 + minutes) * 60 + seconds) * 1000 + milliseconds(fraction)?;
-    u64::try_from(ms).ok().map(Duration::from_millis)
+    parse_human_duration(text).filter(|_| text.contains(':'))
 }
 
 /// Parses a time as organisers write it: TIME, or a local time. The zone of a local time follows it
@@ -107,8 +88,8 @@ pub fn parse_local_time(text: &str, default_zone: Option<&str>) -> Result<Timest
     let as_utc = parse_time(&format!("{local}Z"));
     let as_utc = as_utc.ok_or_else(|| format!("must be like {example}"))?;
     let zone = zone.ok_or_else(|| format!("needs an offset or a time zone, like {example}"))?;
-    if let Some(offset) = parse_offset_zone(zone) {
-        return Ok(Timestamp(as_utc.0 - offset));
+    if let Some(time) = as_offset(zone).and_then(|it| parse_time(&format!("{local}{it}"))) {
+        return Ok(time);
     }
     let zone = TimeZone::get(zone);
     let zone = zone.map_err(|_| "has an unknown time zone; use one like Europe/Berlin or UTC+8")?;
@@ -126,77 +107,34 @@ fn with_padded_hour(text: &str) -> String {
     }
 }
 
-/// Returns the milliseconds by which a zone like `UTC+8`, `GMT-3:30` or `+08:00` is ahead of UTC.
-fn parse_offset_zone(zone: &str) -> Option<i64> {
+/// Turns a zone like `UTC+8` or `GMT-3:30` into `+08` or `-03:30`.
+fn as_offset(zone: &str) -> Option<String> {
     let zone = zone.trim().to_ascii_uppercase();
     let offset = zone.strip_prefix("UTC").or(zone.strip_prefix("GMT"));
-    let offset = offset.unwrap_or(&zone);
-    let (sign, clock) = offset.split_at_checked(1)?;
+    let (sign, clock) = offset.unwrap_or(&zone).split_at_checked(1)?;
     let has_short_hour = clock.find(':').unwrap_or(clock.len()) == 1;
     let padding = if has_short_hour { "0" } else { "" };
-    parse_zone(&format!("{sign}{padding}{clock}"))
+    matches!(sign, "+" | "-" | "Z").then(|| format!("{sign}{padding}{clock}"))
 }
 
-/// Parses a length as organisers write it: RELTIME, or whole numbers with units such as `1h30m`.
-/// `5:00` is refused, because it can mean hours or minutes.
+/// Parses a length as organisers write it: RELTIME, or numbers with units in either case, such as
+/// `1h30m`. Fractions of a millisecond are cut off.
 #[must_use]
 pub fn parse_human_duration(text: &str) -> Option<Duration> {
-    let mut rest = text.trim();
-    if rest.contains(':') || rest.is_empty() {
-        return parse_reltime(rest);
-    }
-    let mut seconds = 0u64;
-    while !rest.is_empty() {
-        let (number, after) = rest.split_at(rest.find(|it: char| !it.is_ascii_digit())?);
-        let after = after.trim_start();
-        let letters = after.find(|it: char| !it.is_ascii_alphabetic());
-        let (unit, after) = after.split_at(letters.unwrap_or(after.len()));
-        let unit = match unit.to_ascii_lowercase().as_str() {
-            "d" | "day" | "days" => 86_400,
-            "h" | "hour" | "hours" => 3600,
-            "m" | "min" | "minute" | "minutes" => 60,
-            "s" | "sec" | "second" | "seconds" => 1,
-            _ => return None,
-        };
-        seconds = seconds.checked_add(u64::from(number.parse::<u32>().ok()?) * unit)?;
-        rest = after.trim_start();
-    }
-    // RELTIME has at most six digits of hours too.
-    (seconds < 1_000_000 * 3600).then(|| Duration::from_secs(seconds))
+    let length = parse_duration(&text.to_ascii_lowercase()).filter(|it| *it < MAX_LENGTH)?;
+    Some(Duration::from_millis(length.as_millis().try_into().ok()?))
 }
 
-fn parse_zone(zone: &str) -> Option<i64> {
-    let sign = match zone.as_bytes().first()? {
-        b'Z' | b'z' if zone.len() == 1 => return Some(0),
-        b'+' => 1,
-        b'-' => -1,
-        _ => return None,
-    };
-    let rest = &zone[1..];
-    let (hours, minutes) = match rest.len() {
-        2 => (digits(rest, 2)?, 0),
-        4 => (digits(rest.get(..2)?, 2)?, digits(rest.get(2..)?, 2)?),
-        5 => {
-            let (hours, minutes) = rest.split_once(':')?;
-            (digits(hours, 2)?, digits(minutes, 2)?)
-        }
-        _ => return None,
-    };
-    (hours <= 23 && minutes <= 59).then_some(sign * (hours * 60 + minutes) * 60_000)
-}
-
-/// Milliseconds of a fraction of a second; digits after the third are cut off.
-fn milliseconds(fraction: &str) -> Option<i64> {
-    if !fraction.bytes().all(|byte| byte.is_ascii_digit()) {
+/// Parses `250ms`, `1h30m` or `1:30:00`. A day has 24 hours. Months and years are refused, and so
+/// is what has two meanings: `5:00` and `1,500s`.
+pub(crate) fn parse_duration(text: &str) -> Option<Duration> {
+    let span = SpanParser::new().parse_span(text.trim()).ok()?;
+    let is_bad_clock = text.contains(':') && (span.get_minutes() > 59 || span.get_seconds() > 59);
+    if is_bad_clock || text.contains(',') {
         return None;
     }
-    let padded: String = fraction.chars().chain("000".chars()).take(3).collect();
-    padded.parse().ok()
-}
-
-fn digits(text: &str, count: usize) -> Option<i64> {
-    let valid = text.len() == count && text.bytes().all(|byte| byte.is_ascii_digit());
-    valid.then(|| text.parse().ok()).flatten()
+    let length = span.to_duration(SpanRelativeTo::days_are_24_hours()).ok()?;
+    length.try_into().ok()
 }
 
 #[cfg(test)]
@@ -219,6 +157,11 @@ mod tests {
             ("2026-11-20T24:00:00Z", None),
             ("2026-11-20T08:52:00", None),
             ("2026-11-20", None),
+            ("2026-11-20 09-11", None),
+            ("2026-11-20 09-11:00", None),
+            ("2026-11-20t08:52z", Some(1_795_164_720_000)),
+            ("2026-11-20T08:52:00.125999+00:00", Some(1_795_164_720_125)),
+            ("9999-12-31T23:59:59.999Z", Some(253_402_300_799_999)),
             ("now", None),
             ("2026-11-20T08:52:00+1", None),
             ("2026-11-20T0\u{e9}:52:00Z", None),
@@ -234,7 +177,11 @@ mod tests {
             ("0:30:00.5", Some(1_800_500)),
             ("120:00:00", Some(432_000_000)),
             ("5:00", None),
+            ("05:00:00.000999", Some(18_000_000)),
+            ("999999:59:59.999", Some(3_599_999_999_999)),
+            ("1000000:00:00", None),
             ("5:60:00", None),
+            ("5:00:60", None),
             ("-1:00:00", None),
             ("1:00:00:00", None),
             ("5h", None),
@@ -272,6 +219,8 @@ mod tests {
         check("2027-07-01 9:00 UTC+8", None, "2027-07-01T01:00");
         check("2027-07-01 09:00", Some("gmt-3:30"), "2027-07-01T12:30");
         check("2027-07-01 09:00", Some("+08:00"), "2027-07-01T01:00");
+        check("2027-07-01 09:00", Some("30+01"), "has an unknown");
+        check("2027-07-01 09:00", Some("Zulu"), "2027-07-01T09:00");
         check("2027-07-01 09:00 Z", None, "2027-07-01T09:00");
         check("2027-07-01 09:00 UTC+25", None, "has an unknown");
         check("tomorrow", None, "must be like");
@@ -280,15 +229,38 @@ mod tests {
     #[test]
     fn durations_may_have_units() {
         let minutes = |text| parse_human_duration(text).map(|it| it.as_secs() / 60);
-        let valid = ["5h", "1h30m", "1 hour 30 min", "90M", "2d", "0:45:00"];
-        assert_eq!(valid.map(minutes), [300, 90, 90, 90, 2880, 45].map(Some));
-        let invalid = ["", "5", "5:00", "h", "1h30", "-5h", "1.5h", "999999999d"];
-        assert_eq!(invalid.map(minutes), [None; 8]);
+        for (text, expected) in [
+            ("5h", 300),
+            ("1h30m", 90),
+            ("90m", 90),
+            ("90M", 90),
+            ("1.5h", 90),
+            (" 1 hour 30 min ", 90),
+            ("2 Days", 2880),
+            ("120 seconds", 2),
+            ("5:00:00", 300),
+        ] {
+            assert_eq!(minutes(text), Some(expected), "{text}");
+        }
+        for text in [
+            "",
+            "5",
+            "5:00",
+            "h",
+            "1h30",
+            "-5h",
+            "5h ago",
+            "1,500s",
+            "1 month",
+            "999999999d",
+        ] {
+            assert_eq!(minutes(text), None, "{text}");
+        }
     }
 
     proptest! {
         #[test]
-        fn times_and_durations_round_trip_through_text(ms in -62_135_596_800_000i64..253_402_300_799_999, length in 0u64..1_000_000_000) {
+        fn times_and_durations_round_trip_through_text(ms in -62_135_596_800_000i64..253_402_300_799_999, length in 0u64..3_600_000_000_000) {
             prop_assert_eq!(parse_time(&format_time(Timestamp(ms))), Some(Timestamp(ms)));
             let length = Duration::from_millis(length);
             prop_assert_eq!(parse_reltime(&format_reltime(length)), Some(length));

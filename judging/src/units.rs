@@ -4,23 +4,23 @@
 use std::fmt;
 use std::time::Duration;
 
+use bytesize::ByteSize;
 use serde::{Deserialize, Deserializer, Serialize, Serializer, de};
 
-const TIME_UNITS: [(&str, u64); 5] = [
-    ("ms", 1),
-    ("s", 1_000),
-    ("m", 60_000),
-    ("h", 3_600_000),
-    ("d", 86_400_000),
-];
+use crate::times::parse_duration;
 
-const SIZE_UNITS: [(&str, u64); 7] = [
+/// Values are printed in the largest unit that divides them, so that they read back exactly.
+const TIME_UNITS: [(&str, u64); 5] = [
+    ("d", 86_400_000),
+    ("h", 3_600_000),
+    ("m", 60_000),
+    ("s", 1_000),
+    ("ms", 1),
+];
+const SIZE_UNITS: [(&str, u64); 4] = [
     ("GiB", 1 << 30),
     ("MiB", 1 << 20),
     ("KiB", 1 << 10),
-    ("GB", 1_000_000_000),
-    ("MB", 1_000_000),
-    ("kB", 1_000),
     ("B", 1),
 ];
 
@@ -43,12 +43,7 @@ impl TimeSpan {
 impl fmt::Display for TimeSpan {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let millis = u64::try_from(self.0.as_millis()).unwrap_or(u64::MAX);
-        let (unit, factor) = TIME_UNITS
-            .into_iter()
-            .rev()
-            .find(|(_, factor)| millis >= *factor && millis.is_multiple_of(*factor))
-            .unwrap_or(TIME_UNITS[0]);
-        write!(f, "{}{unit}", millis / factor)
+        write_exactly(f, millis, &TIME_UNITS)
     }
 }
 
@@ -65,14 +60,16 @@ impl Size {
 
 impl fmt::Display for Size {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let unit = SIZE_UNITS[..3]
-            .iter()
-            .find(|(_, factor)| self.0 >= *factor && self.0.is_multiple_of(*factor));
-        match unit {
-            Some((unit, factor)) => write!(f, "{}{unit}", self.0 / factor),
-            None => write!(f, "{}B", self.0),
-        }
+        write_exactly(f, self.0, &SIZE_UNITS)
     }
+}
+
+fn write_exactly(f: &mut fmt::Formatter<'_>, value: u64, units: &[(&str, u64)]) -> fmt::Result {
+    let (unit, factor) = units
+        .iter()
+        .find(|(_, factor)| value.max(1).is_multiple_of(*factor))
+        .expect("the last factor is 1");
+    write!(f, "{}{unit}", value / factor)
 }
 
 /// Parses a duration such as `250ms`. The unit is required, because there is no obvious default.
@@ -84,35 +81,24 @@ impl fmt::Display for Size {
 /// assert!(parse_span("2").is_err());
 /// ```
 pub fn parse_span(text: &str) -> Result<TimeSpan, String> {
-    let hint = || format!("expected a duration such as 250ms, 30s, 5m, 12h or 7d, found {text:?}");
-    let digits = text.bytes().take_while(u8::is_ascii_digit).count();
-    let (number, unit) = text.split_at(digits);
-    let number: u64 = number.parse().map_err(|_| hint())?;
-    let (_, factor) = TIME_UNITS
-        .into_iter()
-        .find(|(name, _)| *name == unit.trim())
-        .ok_or_else(hint)?;
-    number
-        .checked_mul(factor)
-        .map(TimeSpan::millis)
-        .ok_or_else(hint)
+    parse_duration(text)
+        .filter(|length| length.subsec_nanos().is_multiple_of(1_000_000))
+        .map(TimeSpan)
+        .ok_or_else(|| {
+            format!("expected a duration such as 250ms, 30s, 5m, 12h or 7d, found {text:?}")
+        })
 }
 
-/// Reads `256KiB` or `262144`.
+/// Reads `256KiB` or `262144`. `256M` is refused, because other programs take it for `256MiB`.
 pub fn parse_size(text: &str) -> Result<Size, String> {
-    let hint = || format!("expected a size such as 4096, 256KiB or 1GiB, found {text:?}");
-    let digits = text.bytes().take_while(u8::is_ascii_digit).count();
-    let (number, unit) = text.split_at(digits);
-    let number: u64 = number.parse().map_err(|_| hint())?;
-    let unit = match unit.trim() {
-        "" => "B",
-        unit => unit,
-    };
-    let (_, factor) = SIZE_UNITS
-        .into_iter()
-        .find(|(name, _)| *name == unit)
-        .ok_or_else(hint)?;
-    number.checked_mul(factor).map(Size).ok_or_else(hint)
+    let is_clear = text.trim().ends_with('B') || text.trim().parse::<u64>().is_ok();
+    match text.parse() {
+        // The parser saturates on overflow.
+        Ok(ByteSize(bytes)) if is_clear && bytes < u64::MAX => Ok(Size(bytes)),
+        _ => Err(format!(
+            "expected a size such as 4096, 256KiB or 1GiB, found {text:?}"
+        )),
+    }
 }
 
 impl Serialize for TimeSpan {
@@ -154,6 +140,8 @@ impl<'de> Deserialize<'de> for Size {
 
 #[cfg(test)]
 mod tests {
+    use proptest::prelude::*;
+
     use super::*;
 
     #[test]
@@ -170,8 +158,36 @@ mod tests {
                 Ok(text.to_owned())
             );
         }
-        assert_eq!(parse_size("12kB"), Ok(Size(12_000)));
-        assert_eq!(parse_size("77"), Ok(Size(77)));
+    }
+
+    #[test]
+    fn forms_of_the_manual_have_their_values() {
+        for (text, millis) in [
+            ("250ms", 250),
+            ("30s", 30_000),
+            ("5m", 300_000),
+            ("12h", 43_200_000),
+            ("7d", 604_800_000),
+            ("1h30m", 5_400_000),
+            ("1.5s", 1500),
+            ("30 s", 30_000),
+            ("36500d", 3_153_600_000_000),
+        ] {
+            assert_eq!(parse_span(text), Ok(TimeSpan::millis(millis)), "{text}");
+        }
+        for (text, bytes) in [
+            ("4096", 4096),
+            ("0B", 0),
+            ("256KiB", 256 << 10),
+            ("1MiB", 1 << 20),
+            ("2 GiB", 2 << 30),
+            ("1.5GiB", 3 << 29),
+            ("12kB", 12_000),
+            ("1MB", 1_000_000),
+            ("1GB", 1_000_000_000),
+        ] {
+            assert_eq!(parse_size(text), Ok(Size(bytes)), "{text}");
+        }
     }
 
     #[test]
@@ -181,14 +197,29 @@ mod tests {
             "5",
             "s",
             "-1s",
-            "1.5s",
+            "500us",
             "99999999999999999999s",
-            "5 weeks",
+            "6M",
+            "1y",
         ] {
             assert!(parse_span(text).is_err(), "{text}");
         }
-        for text in ["", "KiB", "-1", "1XB", "99999999999999999999"] {
+        for text in ["", "KiB", "-1", "1XB", "256M", "1.5", "99999999999GiB"] {
             assert!(parse_size(text).is_err(), "{text}");
+        }
+    }
+
+    proptest! {
+        #[test]
+        fn printed_durations_read_back_exactly(count in 0u64..7_000_000, unit in 0..TIME_UNITS.len(), extra in 0u64..2) {
+            let span = TimeSpan::millis(count * TIME_UNITS[unit].1 + extra);
+            prop_assert_eq!(parse_span(&span.to_string()), Ok(span));
+        }
+
+        #[test]
+        fn printed_sizes_read_back_exactly(count in 0..u64::MAX, shift in 0..64) {
+            let size = Size(count << shift);
+            prop_assert_eq!(parse_size(&size.to_string()), Ok(size));
         }
     }
 }
