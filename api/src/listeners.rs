@@ -15,7 +15,7 @@ use super::{admin_socket, cluster, host_health, metrics, tls};
 use crate::compat::CompatApi;
 use gavel_config::model::Config;
 use gavel_server::amqp;
-use gavel_server::service_manager;
+use gavel_server::service_manager::{self, NotifyState};
 use gavel_server::system::{Role, System};
 
 /// The bound addresses, before listening starts.
@@ -196,7 +196,7 @@ async fn check_exposure(config: &Config, system: &System) -> anyhow::Result<()> 
         );
         tracing::warn!("{reason}");
         // Report readiness, so that waiting for the first account is not taken for a failed start.
-        service_manager::notify("READY=1");
+        service_manager::notify(&NotifyState::Ready);
         access.wait_for_first_account().await;
     }
     Ok(())

@@ -187,7 +187,7 @@ impl System {
         root.shutdown_timeout += config.shutdown.notice.0 + config.shutdown.drain.0;
         system
             .supervision
-            .start_watchdog(root, service_manager::watchdog(), exit_without_shutdown)
+            .start_watchdog(root, service_manager::keep_alive, exit_without_shutdown)
             .context("failed to start the root supervisor")?;
         tracing::info!(after = ?system.since.elapsed(), problems = system.problems.list().len(), "ready");
         Ok(system)

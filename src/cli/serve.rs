@@ -22,7 +22,7 @@ use gavel_config::layers;
 use gavel_config::layers::ConfigSources;
 use gavel_config::model::Config;
 use gavel_config::pools::BackendKind;
-use gavel_server::service_manager;
+use gavel_server::service_manager::{self, NotifyState};
 use gavel_server::system::{
     LaunchOptions, Role, SUPERVISOR_GAVE_UP_EXIT_CODE, System, cluster_member_name,
 };
@@ -208,7 +208,7 @@ async fn serve(
     } else {
         anstream::println!("judging as {}", cluster_member_name(&config));
     }
-    service_manager::notify("READY=1");
+    service_manager::notify(&NotifyState::Ready);
     let code = tokio::select! {
         signal = signals.next() => {
             tracing::info!(signal, "draining");
@@ -219,7 +219,7 @@ async fn serve(
             ExitCode::from(SUPERVISOR_GAVE_UP_EXIT_CODE)
         }
     };
-    service_manager::notify("STOPPING=1");
+    service_manager::notify(&NotifyState::Stopping);
     signals.exit_on_next_signal();
     system.begin_draining();
     if system.gateway().is_some() {

@@ -1,5 +1,6 @@
 //! Starting the server, serving requests and shutting down.
 
+use std::os::unix::net::UnixDatagram;
 use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
@@ -40,6 +41,41 @@ fn a_server_starts_answers_and_drains_on_sigterm() {
     assert_eq!((health.status, health.text.as_str()), (200, "ok\n"));
     assert_eq!(health.header("x-content-type-options"), Some("nosniff"));
     assert!(server.terminate().success());
+}
+
+#[test]
+fn systemd_is_told_of_readiness_liveness_and_the_stop() {
+    let dir = tempfile::tempdir().unwrap();
+    let path = dir.path().join("notify");
+    let manager = UnixDatagram::bind(&path).unwrap();
+    manager
+        .set_read_timeout(Some(Duration::from_secs(120)))
+        .unwrap();
+    // The socket queues only a few messages, so it is read while the server starts.
+    let (sender, received) = std::sync::mpsc::channel();
+    std::thread::spawn(move || {
+        let mut bytes = [0; 64];
+        while let Ok(length) = manager.recv(&mut bytes) {
+            let message = String::from_utf8_lossy(&bytes[..length]).trim().to_owned();
+            let _ = sender.send(message);
+        }
+    });
+    let wait_for = |state: &str| {
+        let deadline = Instant::now() + Duration::from_secs(60);
+        let next = || received.recv_timeout(deadline - Instant::now()).ok();
+        assert!(std::iter::from_fn(next).any(|it| it == state), "no {state}");
+    };
+    let mut server = Server::start(Options {
+        env: vec![
+            ("NOTIFY_SOCKET".to_owned(), path.display().to_string()),
+            ("WATCHDOG_USEC".to_owned(), "30000000".to_owned()),
+        ],
+        ..Options::default()
+    });
+    wait_for("READY=1");
+    wait_for("WATCHDOG=1");
+    assert!(server.terminate().success());
+    wait_for("STOPPING=1");
 }
 
 /// Returns the name and niceness of each thread of a process whose niceness is not 0.
