@@ -368,7 +368,8 @@ test("a comparison of two sources has every line once, and as few changes as pos
   expect(diff("xabcy", "abzc")).toBe("-xab+zc-y");
   expect(diff("abcdefghijk", "abcdeXghijk")).toBe("(2)cde-f+Xghi(2)");
   const lines = (from: number) => Array.from({ length: 5000 }, (_, at) => `${from + at}`);
-  const huge = compare(lines(0), lines(1));
-  for (const side of ["before", "after"] as const)
-    expect(huge.flatMap((one) => one[side] ?? [])).toEqual(lines(0).map(Number));
+  expect(compare(lines(0), lines(1))).toHaveLength(5001);
+  for (const huge of [compare(lines(0), lines(1)), compare(lines(0), lines(5000))])
+    for (const side of ["before", "after"] as const)
+      expect(huge.flatMap((one) => one[side] ?? [])).toEqual(lines(0).map(Number));
 });
