@@ -130,6 +130,11 @@ mod tests {
             b"\xff\xd8\xff\xe0\0\x03x\xff\xc0\0\x11\x08\0\x10\0\x10",
             Ok("image/jpeg"),
         );
+        // Any marker may follow fill bytes.
+        check(
+            b"\xff\xd8\xff\xff\xc0\0\x11\x08\0\x10\0\x10",
+            Ok("image/jpeg"),
+        );
         check(b"\xff\xd8\xff\xc2\0\x11\x08\x10\0\0\x10", Err("pixels"));
         check(
             b"RIFF\0\0\0\0WEBPVP8L\0\0\0\0\x2f\xff\xc7\xff\x01",

@@ -64,6 +64,10 @@ fn code_fences_and_trailing_prose_are_not_read_as_rows() {
 #[test]
 fn a_damaged_table_is_refused() {
     check("Team,Room\na,\"1\nb,2\n", Err(SheetError::OpenQuote(2)));
+    check(
+        "Team,Room\n\na,\"1\nb,\"2\"\n",
+        Err(SheetError::OpenQuote(3)),
+    );
     check("Team,Room\n\na,b,1\n", Err(SheetError::TooWide(3)));
     check("Team,team\na,b\n", Err(SheetError::Twice("team".into())));
     check("Otters\nNewts\n", Err(SheetError::NoHeader));
