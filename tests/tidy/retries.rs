@@ -5,7 +5,7 @@
 use std::fs;
 
 use super::report;
-use super::tree::{manifest, root};
+use super::tree::{manifest, root, sources};
 
 const CONFIG: &str = ".config/nextest.toml";
 
@@ -22,6 +22,19 @@ const PROTECTED_MODULES: [&str; 8] = [
     "released",
     "store",
     "walls",
+];
+
+/// The words with which tests assert how a program or a judgement has ended.
+const RESULT_WORDS: [&str; 9] = [
+    "verdict",
+    "Verdict",
+    "RunStopReason",
+    "Exit::",
+    "killed_by(",
+    "succeeds(",
+    "bounded(",
+    "\"outcome\"",
+    "\"winner\"",
 ];
 
 /// Whether a line of the filter names exactly one test that may be retried.
@@ -70,6 +83,28 @@ fn only_exactly_named_timing_tests_are_retried() {
     }
     report(
         "a retry names one timing test per line: | binary(=BINARY) & test(=NAME)",
+        &breaches,
+    );
+}
+
+#[test]
+fn retried_tests_assert_no_result() {
+    let sources = sources();
+    let config = fs::read_to_string(root().join(CONFIG)).expect("it exists");
+    let mut breaches = Vec::new();
+    for line in config.lines().filter(|line| is_allowed(line)) {
+        let name = line.trim_end_matches(')').rsplit([':', '=']).next();
+        let head = format!("fn {}(", name.expect("it has a name"));
+        let function = sources.iter().find_map(|source| {
+            let rest = &source.text[source.text.find(&head)?..];
+            rest.split("\n}\n").next()
+        });
+        let function = function.unwrap_or_else(|| panic!("no test has `{head}`"));
+        let words = RESULT_WORDS.iter().filter(|word| function.contains(**word));
+        breaches.extend(words.map(|word| format!("{CONFIG}: {line} mentions {word}")));
+    }
+    report(
+        "a retry must not hide a wrong result: assert it in a test that is not retried",
         &breaches,
     );
 }

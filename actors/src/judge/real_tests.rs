@@ -205,21 +205,34 @@ async fn a_time_limit_is_inferred_from_accepted_submissions() {
     assert_eq!(report.time_limit.as_secs(), 1);
 }
 
+const ECHO_IN_C: &str =
+    "#include <stdio.h>\nint main(void) { int n; scanf(\"%d\", &n); printf(\"%d\", n); }";
+const SLOW_IN_CPYTHON: &str = "n = input()\nfor i in range(20_000_000): pass\nprint(n)\n";
+
+fn world_with_inferred_time_limit() -> World {
+    World::real(&[Package {
+        time_limit: None,
+        files: vec![("submissions/accepted/slow.py", SLOW_IN_CPYTHON.to_owned())],
+        ..Package::echo("echo", 1)
+    }])
+}
+
+#[actix::test]
+async fn jury_solution_is_accepted_in_cpython_with_an_inferred_time_limit() {
+    let world = world_with_inferred_time_limit();
+    check(&world, "echo", "main.c", ECHO_IN_C, Verdict::Ac).await;
+    check(&world, "echo", "main.py", SLOW_IN_CPYTHON, Verdict::Ac).await;
+}
+
 #[actix::test]
 async fn time_limit_is_inferred_with_pypy_and_extended_for_cpython() {
-    let slow = "n = input()\nfor i in range(20_000_000): pass\nprint(n)\n";
-    let c = "#include <stdio.h>\nint main(void) { int n; scanf(\"%d\", &n); printf(\"%d\", n); }";
-    let world = World::real(&[Package {
-        time_limit: None,
-        files: vec![("submissions/accepted/slow.py", slow.to_owned())],
-        ..Package::echo("echo", 1)
-    }]);
-    let limit = check(&world, "echo", "main.c", c, Verdict::Ac)
-        .await
-        .time_limit;
-    assert_eq!(limit.as_secs(), 1);
-    let report = check(&world, "echo", "main.py", slow, Verdict::Ac).await;
-    assert!(report.time_limit > limit, "{:?}", report.time_limit);
+    let world = world_with_inferred_time_limit();
+    let c = world.judge_file("echo", "c", "main.c", ECHO_IN_C).await;
+    assert_eq!(c.time_limit.as_secs(), 1);
+    let python = world
+        .judge_file("echo", "python3", "main.py", SLOW_IN_CPYTHON)
+        .await;
+    assert!(python.time_limit > c.time_limit, "{:?}", python.time_limit);
 }
 
 /// The CPU time of this thread so far. All judging code runs on it, but the programs and the runner
@@ -230,15 +243,22 @@ fn own_cpu() -> Duration {
 }
 
 #[actix::test]
+async fn repeated_judgements_accept_all_ten_testcases() {
+    let world = World::real(&[Package::echo("echo", 10)]);
+    for _ in 0..40 {
+        let report = check(&world, "echo", "main.c", ECHO_IN_C, Verdict::Ac).await;
+        assert_eq!(report.runs.len(), 10);
+    }
+}
+
+#[actix::test]
 async fn ten_trivial_testcases_have_little_cpu_overhead() {
     const JUDGEMENTS: u32 = 40;
     let world = World::real(&[Package::echo("echo", 10)]);
-    let source =
-        "#include <stdio.h>\nint main(void) { int n; scanf(\"%d\", &n); printf(\"%d\", n); }";
-    check(&world, "echo", "main.c", source, Verdict::Ac).await;
+    world.judge_file("echo", "c", "main.c", ECHO_IN_C).await;
     let before = own_cpu();
     for _ in 0..JUDGEMENTS {
-        check(&world, "echo", "main.c", source, Verdict::Ac).await;
+        world.judge_file("echo", "c", "main.c", ECHO_IN_C).await;
     }
     let each = (own_cpu() - before) / JUDGEMENTS;
     println!("{each:?} of our CPU time for a judgement of ten testcases");

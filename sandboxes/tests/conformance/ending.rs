@@ -136,7 +136,6 @@ pub(crate) async fn runs_can_be_cancelled(test_backend: Arc<TestBackend>) {
     assert_eq!(sandbox.window() >= 2, !is_machine);
     sandbox.start(action(&["spin"])).await.unwrap();
     sandbox.start(action(&["exit", "0"])).await.unwrap();
-    let began = Instant::now();
     sandbox.cancel().await.unwrap();
     for _ in 0..2 {
         assert_eq!(
@@ -144,9 +143,22 @@ pub(crate) async fn runs_can_be_cancelled(test_backend: Arc<TestBackend>) {
             Some(RunStopReason::Cancelled)
         );
     }
-    assert!(began.elapsed() < within_ms(1000), "{:?}", began.elapsed());
     let outcome = one(&mut *sandbox, action(&["exit", "3"])).await;
     assert_eq!((outcome.exit, outcome.stop), (Exit::Code(3), None));
+    sandbox.destroy().await.unwrap();
+}
+
+/// Cancelled runs end at once.
+pub(crate) async fn runs_are_cancelled_promptly(test_backend: Arc<TestBackend>) {
+    let mut sandbox = test_backend.sandbox().await;
+    sandbox.start(action(&["spin"])).await.unwrap();
+    sandbox.start(action(&["exit", "0"])).await.unwrap();
+    let began = Instant::now();
+    sandbox.cancel().await.unwrap();
+    for _ in 0..2 {
+        sandbox.finish().await.unwrap();
+    }
+    assert!(began.elapsed() < within_ms(1000), "{:?}", began.elapsed());
     sandbox.destroy().await.unwrap();
 }
 

@@ -329,16 +329,26 @@ pub(crate) async fn work_file_count_is_capped(test_backend: Arc<TestBackend>) {
     );
 }
 
-/// A work directory with many or deeply nested files is wiped in bounded time.
+/// A work directory with many or deeply nested files is wiped.
 pub(crate) async fn many_files_are_wiped(test_backend: Arc<TestBackend>) {
     let mut sandbox = test_backend.sandbox().await;
     for _ in 0..2 {
         does(&mut *sandbox, action(&["many", "1500"])).await;
         does(&mut *sandbox, keeping(action(&["deep", "200"]))).await;
         sandbox.reset_work(&[]).await.unwrap();
-        let outcome = one(&mut *sandbox, keeping(action(&["nothing"]))).await;
-        assert!(outcome.wall < within_ms(500), "{outcome:?}");
+        does(&mut *sandbox, keeping(action(&["nothing"]))).await;
         assert!(sandbox.collect("/tmp", COLLECT).await.unwrap().is_empty());
     }
+    sandbox.destroy().await.unwrap();
+}
+
+/// Wiping many or deeply nested files does not count towards the time of the next run.
+pub(crate) async fn run_after_many_files_ends_promptly(test_backend: Arc<TestBackend>) {
+    let mut sandbox = test_backend.sandbox().await;
+    one(&mut *sandbox, action(&["many", "1500"])).await;
+    one(&mut *sandbox, keeping(action(&["deep", "200"]))).await;
+    sandbox.reset_work(&[]).await.unwrap();
+    let outcome = one(&mut *sandbox, keeping(action(&["nothing"]))).await;
+    assert!(outcome.wall < within_ms(500), "{outcome:?}");
     sandbox.destroy().await.unwrap();
 }

@@ -124,8 +124,15 @@ pub(crate) async fn pipes_close_with_their_program(test_backend: Arc<TestBackend
 
 /// If a program closes its output and keeps running, its partner sees end of file.
 pub(crate) async fn a_closed_output_is_noticed(test_backend: Arc<TestBackend>) {
-    let (first, second) = pair(&["close-output-and-hear"], &["answer-at-the-end"])
+    pair(&["close-output-and-hear"], &["answer-at-the-end"])
         .succeeds(&test_backend)
+        .await;
+}
+
+/// The partner sees that end of file at once.
+pub(crate) async fn a_closed_output_is_noticed_promptly(test_backend: Arc<TestBackend>) {
+    let (first, second) = pair(&["close-output-and-hear"], &["answer-at-the-end"])
+        .run(&test_backend)
         .await;
     assert!(
         first.wall < within_ms(300) && second.wall < within_ms(300),
@@ -135,8 +142,10 @@ pub(crate) async fn a_closed_output_is_noticed(test_backend: Arc<TestBackend>) {
 
 /// If a program closes its input and keeps running, its partner can still write.
 pub(crate) async fn writing_to_a_closed_input_does_not_block(test_backend: Arc<TestBackend>) {
-    // Sleep long enough for the partner to finish writing.
-    let nap = within_ms(600).as_millis().to_string();
+    // Sleep long enough for the partner to finish writing, even on a busy machine.
+    let nap = (Duration::from_secs(2) + within_ms(600))
+        .as_millis()
+        .to_string();
     let mut pair = pair(
         &["close-input-and-nap", &nap],
         &["flood-and-hear", "4000000"],
@@ -170,7 +179,7 @@ pub(crate) async fn meters_report_how_long_a_program_sleeps(test_backend: Arc<Te
         }
         false
     };
-    let (_, both_slept) = tokio::join!(pair.succeeds(&test_backend), watch);
+    let (_, both_slept) = tokio::join!(pair.run(&test_backend), watch);
     assert!(both_slept);
 }
 

@@ -16,7 +16,21 @@ fn killed_by(outcome: &Outcome, stop: RunStopReason) {
     );
 }
 
-/// The CPU limit is enforced within milliseconds, and the measured time matches it.
+/// A program is stopped for its CPU time, and not before it has reached the limit.
+pub(crate) async fn cpu_limit_is_enforced(test_backend: Arc<TestBackend>) {
+    for limit in [50, 300, 1000].map(Duration::from_millis) {
+        let mut run = action(&["spin"]);
+        run.limits.cpu = limit;
+        let outcome = test_backend.outcome(run).await;
+        killed_by(&outcome, RunStopReason::CpuLimit);
+        assert!(
+            outcome.cpu + Duration::from_millis(10) >= limit,
+            "{outcome:?}"
+        );
+    }
+}
+
+/// The CPU limit is enforced within milliseconds.
 pub(crate) async fn cpu_limit_is_enforced_promptly(test_backend: Arc<TestBackend>) {
     // The trusted backend measures running processes in clock ticks.
     let slack = within_ms(if test_backend.backend.name() == "trusted" {
@@ -28,12 +42,8 @@ pub(crate) async fn cpu_limit_is_enforced_promptly(test_backend: Arc<TestBackend
         let mut run = action(&["spin"]);
         run.limits.cpu = Duration::from_millis(limit);
         let outcome = test_backend.outcome(run).await;
-        killed_by(&outcome, RunStopReason::CpuLimit);
         let limit = Duration::from_millis(limit);
-        assert!(
-            outcome.cpu + Duration::from_millis(10) >= limit && outcome.cpu < limit + slack,
-            "{outcome:?}"
-        );
+        assert!(outcome.cpu < limit + slack, "{outcome:?}");
     }
 }
 
@@ -44,6 +54,15 @@ pub(crate) async fn sleepers_are_stopped_as_idle(test_backend: Arc<TestBackend>)
         run.limits.cpu = Duration::from_millis(300);
         let outcome = test_backend.outcome(run).await;
         killed_by(&outcome, RunStopReason::Idle);
+    }
+}
+
+/// A sleeping program is stopped within seconds, and is charged little CPU time.
+pub(crate) async fn sleepers_are_stopped_promptly(test_backend: Arc<TestBackend>) {
+    for action_name in ["sleep", "wait-for-input"] {
+        let mut run = action(&[action_name, "100"]);
+        run.limits.cpu = Duration::from_millis(300);
+        let outcome = test_backend.outcome(run).await;
         assert!(
             outcome.wall < Duration::from_secs(2) + within_ms(500) && outcome.cpu < within_ms(50),
             "{outcome:?}"
@@ -58,6 +77,15 @@ pub(crate) async fn wall_limit_is_enforced(test_backend: Arc<TestBackend>) {
         run.limits.wall = Duration::from_millis(400);
         let outcome = test_backend.outcome(run).await;
         killed_by(&outcome, RunStopReason::WallLimit);
+    }
+}
+
+/// A program ends soon after its wall time limit.
+pub(crate) async fn wall_limit_is_enforced_promptly(test_backend: Arc<TestBackend>) {
+    for action_name in ["sleep", "spin"] {
+        let mut run = action(&[action_name, "100"]);
+        run.limits.wall = Duration::from_millis(400);
+        let outcome = test_backend.outcome(run).await;
         assert!(
             outcome.wall < outcome.withheld + Duration::from_millis(400) + within_ms(500),
             "{outcome:?}"
@@ -182,6 +210,13 @@ pub(crate) async fn cpu_of_spinning_children_is_counted(test_backend: Arc<TestBa
     run.limits.cpu = Duration::from_millis(300);
     let outcome = test_backend.outcome(run).await;
     killed_by(&outcome, RunStopReason::CpuLimit);
+}
+
+/// Concurrent children exceed their CPU limit by little.
+pub(crate) async fn spinning_children_are_stopped_promptly(test_backend: Arc<TestBackend>) {
+    let mut run = action(&["children-spin"]);
+    run.limits.cpu = Duration::from_millis(300);
+    let outcome = test_backend.outcome(run).await;
     assert!(
         outcome.cpu < Duration::from_millis(300) + within_ms(40),
         "{outcome:?}"
@@ -198,11 +233,6 @@ async fn bounded(test_backend: &TestBackend, bomb: &str) {
             outcome.stop,
             Some(RunStopReason::CpuLimit | RunStopReason::Idle)
         ),
-        "{outcome:?}"
-    );
-    assert!(
-        outcome.cpu < Duration::from_millis(500) + within_ms(200)
-            && outcome.wall < Duration::from_secs(4),
         "{outcome:?}"
     );
     assert_eq!(
@@ -222,8 +252,36 @@ pub(crate) async fn session_bomb_is_bounded(test_backend: Arc<TestBackend>) {
     bounded(&test_backend, "session-bomb").await;
 }
 
-/// Measurements exclude the overhead of the sandbox backend.
+/// Both kinds of fork bomb end soon after their CPU limit.
+pub(crate) async fn fork_bombs_are_stopped_promptly(test_backend: Arc<TestBackend>) {
+    for bomb in ["fork-bomb", "session-bomb"] {
+        let mut run = action(&[bomb]);
+        run.limits.cpu = Duration::from_millis(500);
+        let outcome = test_backend.outcome(run).await;
+        assert!(
+            outcome.cpu < Duration::from_millis(500) + within_ms(200)
+                && outcome.wall < Duration::from_secs(4),
+            "{outcome:?}"
+        );
+    }
+}
+
+/// Memory excludes the overhead of the sandbox backend, and no CPU time is too short to count.
 pub(crate) async fn small_programs_are_measured_without_overhead(test_backend: Arc<TestBackend>) {
+    let mut sandbox = test_backend.sandbox().await;
+    for _ in 0..20 {
+        let outcome = one(&mut *sandbox, action(&["nothing"])).await;
+        assert!(
+            outcome.memory_bytes < small_memory(&test_backend, 2 << 20),
+            "{outcome:?}"
+        );
+        assert!(outcome.cpu > Duration::ZERO, "{outcome:?}");
+    }
+    sandbox.destroy().await.unwrap();
+}
+
+/// The CPU time excludes the overhead of the sandbox backend.
+pub(crate) async fn small_programs_are_charged_little_cpu_time(test_backend: Arc<TestBackend>) {
     let mut sandbox = test_backend.sandbox().await;
     let is_emulated = test_backend.backend.time_factor() > 1.0;
     for run in 0..20 {
@@ -231,14 +289,7 @@ pub(crate) async fn small_programs_are_measured_without_overhead(test_backend: A
         // first program.
         let max = within_ms(if is_emulated && run == 0 { 100 } else { 20 });
         let outcome = one(&mut *sandbox, action(&["nothing"])).await;
-        assert!(
-            outcome.memory_bytes < small_memory(&test_backend, 2 << 20),
-            "{outcome:?}"
-        );
-        assert!(
-            outcome.cpu < max && outcome.cpu > Duration::ZERO,
-            "run {run}: {outcome:?}"
-        );
+        assert!(outcome.cpu < max, "run {run}: {outcome:?}");
     }
     sandbox.destroy().await.unwrap();
 }

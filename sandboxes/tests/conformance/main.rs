@@ -52,11 +52,15 @@ const NOT_TRUSTED: &[(&str, &str)] = &[
         "bounded by the user's process limit, but accounted in ticks: the CPU limit comes up to 0.1 s late",
     ),
     (
+        "fork_bombs_are_stopped_promptly",
+        "bounded by the user's process limit, but accounted in ticks: the CPU limit comes up to 0.1 s late",
+    ),
+    (
         "big_output_is_not_charged_to_the_next_run",
         "memory is that of processes; files are never charged",
     ),
     (
-        "cpu_of_spinning_children_is_counted",
+        "spinning_children_are_stopped_promptly",
         "children are accounted in ticks of 10 ms while they run",
     ),
     (
@@ -110,6 +114,7 @@ const NOT_RESTRICTED: &[(&str, &str)] = &[
     ("work_file_count_is_capped", KILLED),
     ("fork_bomb_is_bounded", KILLED),
     ("session_bomb_is_bounded", KILLED),
+    ("fork_bombs_are_stopped_promptly", KILLED),
     ("programs_share_no_files_with_the_host", AIMS_AT_HOST),
     ("host_load_memory_and_devices_are_hidden", AIMS_AT_HOST),
     ("programs_see_only_their_own_processes", AIMS_AT_HOST),
@@ -204,6 +209,7 @@ conformance! {
         signals_cannot_be_ignored
         failed_exec_is_reported
         runs_can_be_cancelled
+        runs_are_cancelled_promptly
         five_hundred_runs_leak_nothing
         slots_do_not_disturb_each_other
         dropping_a_sandbox_destroys_it
@@ -216,14 +222,19 @@ conformance! {
         output_above_the_cap_stops_the_program
         ignoring_the_file_limit_does_not_help
         slow_output_above_the_cap_is_stopped
+        output_limit_is_enforced_promptly
         error_floods_neither_block_nor_kill
+        standard_error_is_read_promptly
         arguments_and_variables_arrive
         no_descriptors_leak
         outputs_do_not_change_while_held;
     limits:
+        cpu_limit_is_enforced
         cpu_limit_is_enforced_promptly
         sleepers_are_stopped_as_idle
+        sleepers_are_stopped_promptly
         wall_limit_is_enforced
+        wall_limit_is_enforced_promptly
         memory_bombs_are_killed
         touched_bss_counts_and_untouched_does_not
         huge_pages_do_not_fill_a_sparse_table
@@ -233,9 +244,12 @@ conformance! {
         tiny_limits_are_no_backend_errors
         cpu_of_orphans_is_counted
         cpu_of_spinning_children_is_counted
+        spinning_children_are_stopped_promptly
         fork_bomb_is_bounded
         session_bomb_is_bounded
+        fork_bombs_are_stopped_promptly
         small_programs_are_measured_without_overhead
+        small_programs_are_charged_little_cpu_time
         big_output_is_not_charged_to_the_next_run
         programs_cannot_change_processor;
     files:
@@ -252,7 +266,8 @@ conformance! {
         large_files_are_not_output
         work_size_is_capped
         work_file_count_is_capped
-        many_files_are_wiped;
+        many_files_are_wiped
+        run_after_many_files_ends_promptly;
     exchange:
         named_files_are_read_from_the_sandbox
         programs_start_in_a_populated_directory
@@ -275,6 +290,7 @@ conformance! {
         exit_order_of_two_programs_is_reported
         pipes_close_with_their_program
         a_closed_output_is_noticed
+        a_closed_output_is_noticed_promptly
         writing_to_a_closed_input_does_not_block
         interactive_programs_are_not_stopped_as_idle
         meters_report_how_long_a_program_sleeps

@@ -70,7 +70,7 @@ pub(crate) async fn output_at_the_cap_is_whole(test_backend: Arc<TestBackend>) {
     }
 }
 
-/// One byte more exceeds the output limit, and endless output is stopped promptly.
+/// One byte more exceeds the output limit, and endless output is stopped.
 pub(crate) async fn output_above_the_cap_stops_the_program(test_backend: Arc<TestBackend>) {
     let mut run = action(&["print", "100001"]);
     (run.limits.output_bytes, run.limits.file_bytes) = (100_000, 1000);
@@ -87,7 +87,6 @@ pub(crate) async fn output_above_the_cap_stops_the_program(test_backend: Arc<Tes
             (outcome.stop, outcome.stdout.len),
             (Some(RunStopReason::OutputLimit), 1 << 20)
         );
-        assert!(outcome.wall < within_ms(500), "{outcome:?}");
     }
 }
 
@@ -111,7 +110,17 @@ pub(crate) async fn slow_output_above_the_cap_is_stopped(test_backend: Arc<TestB
         (outcome.stop, outcome.stdout.len),
         (Some(RunStopReason::OutputLimit), 1000)
     );
-    assert!(outcome.wall < within_ms(1000), "{outcome:?}");
+}
+
+/// A program ends soon after it has exceeded the output limit.
+pub(crate) async fn output_limit_is_enforced_promptly(test_backend: Arc<TestBackend>) {
+    let floods = [1000, 8 << 20].map(|file_bytes| (action(&["flood"]), 1 << 20, file_bytes, 500));
+    let slow = (action(&["print-and-spin", "1001"]), 1000, 1 << 20, 1000);
+    for (mut run, output_bytes, file_bytes, bound_ms) in floods.into_iter().chain([slow]) {
+        (run.limits.output_bytes, run.limits.file_bytes) = (output_bytes, file_bytes);
+        let outcome = test_backend.outcome(run).await;
+        assert!(outcome.wall < within_ms(bound_ms), "{outcome:?}");
+    }
 }
 
 /// The middle of standard error is discarded past its limit, without affecting the program.
@@ -130,14 +139,25 @@ pub(crate) async fn error_floods_neither_block_nor_kill(test_backend: Arc<TestBa
         String::from_utf8_lossy(&outcome.stderr).trim_matches('x'),
         "\n[... left out ...]\n"
     );
-    let began = Instant::now();
     let mut sandbox = test_backend.sandbox().await;
     for _ in 0..2 {
         let outcome = one(&mut *sandbox, action(&["flood-error", "100"])).await;
         assert_eq!(outcome.stderr, vec![b'x'; 100]);
     }
     sandbox.destroy().await.unwrap();
-    assert!(began.elapsed() < within_ms(1000));
+}
+
+/// Reading standard error does not delay an outcome.
+pub(crate) async fn standard_error_is_read_promptly(test_backend: Arc<TestBackend>) {
+    // The first sandbox of a backend takes longer to create.
+    test_backend.outcome(action(&["nothing"])).await;
+    let began = Instant::now();
+    let mut sandbox = test_backend.sandbox().await;
+    for _ in 0..2 {
+        one(&mut *sandbox, action(&["flood-error", "100"])).await;
+    }
+    sandbox.destroy().await.unwrap();
+    assert!(began.elapsed() < within_ms(1000), "{:?}", began.elapsed());
 }
 
 /// A program gets exactly the given arguments and environment, and starts in the work directory.

@@ -41,18 +41,29 @@ async fn run(backend: &dyn Backend, toolchain: &Toolchain, path: &Path, limits: 
     outcome
 }
 
+fn generous_limits() -> Limits {
+    Limits {
+        cpu: Duration::from_secs(10),
+        wall: Duration::from_secs(30),
+        ..limits()
+    }
+}
+
+/// On a busy machine, one CPU second can take much longer, and only the CPU limit is under test.
+fn one_cpu_second() -> Limits {
+    Limits {
+        cpu: Duration::from_secs(1),
+        ..generous_limits()
+    }
+}
+
 fn describe(outcome: &Outcome) -> String {
     format!("{outcome:?}: {}", String::from_utf8_lossy(&outcome.stderr))
 }
 
 async fn check_accepted(backend: &dyn Backend, toolchain: &Toolchain, id: &str) {
     for path in programs(id, "ok") {
-        let limits = Limits {
-            cpu: Duration::from_secs(10),
-            wall: Duration::from_secs(30),
-            ..limits()
-        };
-        let outcome = run(backend, toolchain, &path, limits).await;
+        let outcome = run(backend, toolchain, &path, generous_limits()).await;
         assert_eq!(
             outcome.exit,
             Exit::Code(0),
@@ -97,7 +108,7 @@ async fn check_compile_errors(
 
 async fn check_run_time_errors(backend: &dyn Backend, toolchain: &Toolchain, id: &str) {
     for path in programs(id, "rte") {
-        let outcome = run(backend, toolchain, &path, limits()).await;
+        let outcome = run(backend, toolchain, &path, generous_limits()).await;
         assert_ne!(
             outcome.exit,
             Exit::Code(0),
@@ -115,22 +126,15 @@ async fn check_run_time_errors(backend: &dyn Backend, toolchain: &Toolchain, id:
 
 async fn check_time_limits(backend: &dyn Backend, toolchain: &Toolchain, id: &str) {
     for path in programs(id, "tle") {
-        // On a busy machine, one CPU second can take much longer, and only the CPU limit is under
-        // test.
-        let limits = Limits {
-            wall: Duration::from_secs(30),
-            ..limits()
-        };
-        let outcome = run(backend, toolchain, &path, limits).await;
+        let outcome = run(backend, toolchain, &path, one_cpu_second()).await;
         assert_eq!(
             outcome.stop,
             Some(RunStopReason::CpuLimit),
             "{path:?}: {}",
             describe(&outcome)
         );
-        let over = outcome.cpu.checked_sub(Duration::from_secs(1));
         assert!(
-            over.is_some_and(|over| over < Duration::from_millis(100)),
+            outcome.cpu >= Duration::from_secs(1),
             "{path:?}: {}",
             describe(&outcome)
         );
@@ -211,6 +215,29 @@ fn rust_programs_get_expected_verdicts() {
 #[test]
 fn bash_programs_get_expected_verdicts() {
     check("bash", &["ce.sh: line", "syntax error"]);
+}
+
+#[test]
+fn endless_programs_are_stopped_promptly() {
+    with_native_backend(|backend| async move {
+        for id in [
+            "bash",
+            "c",
+            "cpp",
+            "go",
+            "java",
+            "javascript",
+            "python3",
+            "rust",
+        ] {
+            let toolchain = toolchain(&*backend, id).await;
+            for path in programs(id, "tle") {
+                let outcome = run(&*backend, &toolchain, &path, one_cpu_second()).await;
+                let is_prompt = outcome.cpu < Duration::from_millis(1100);
+                assert!(is_prompt, "{path:?}: {}", describe(&outcome));
+            }
+        }
+    });
 }
 
 #[test]

@@ -270,30 +270,38 @@ fn the_time_factor_is_measured_and_remembered() {
     );
 }
 
-/// Kills one of a machine's processes while a program sleeps in it.
-fn lost_when_killed(choose: impl Fn(&BTreeSet<u32>) -> u32) {
+/// Kills a machine's launcher or its emulator while a program sleeps in it. Returns the result of
+/// the run, and how long after the kill it came.
+async fn kill_during_run(
+    backend: &MicroVmBackend,
+    directory: &Path,
+    kills_launcher: bool,
+) -> (Result<Outcome, BackendError>, Duration) {
+    let mut sandbox = backend.prepare(SLOT).await.unwrap();
+    run(&mut *sandbox, action(directory, &[])).await;
+    sandbox.start(action(directory, &["sleep"])).await.unwrap();
+    let mut processes = machines().into_iter();
+    let victim = processes
+        .find(|pid| is_launcher(*pid) == kills_launcher)
+        .unwrap();
+    let killer = std::thread::spawn(move || {
+        std::thread::sleep(Duration::from_millis(200));
+        kill(victim);
+        Instant::now()
+    });
+    let result = sandbox.finish().await;
+    let took = killer.join().unwrap().elapsed();
+    let _ = sandbox.destroy().await;
+    (result, took)
+}
+
+fn lost_when_killed(kills_launcher: bool) {
     let _turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
     let directory = tempfile::tempdir().unwrap();
     let backend = MicroVmBackend::new(&config()).unwrap();
     runtime().block_on(async {
-        let mut sandbox = backend.prepare(SLOT).await.unwrap();
-        let (outcome, _) = run(&mut *sandbox, action(directory.path(), &[])).await;
-        assert_eq!(outcome.exit, Exit::Code(0));
-        sandbox
-            .start(action(directory.path(), &["sleep"]))
-            .await
-            .unwrap();
-        let victim = choose(&machines());
-        let killer = std::thread::spawn(move || {
-            std::thread::sleep(Duration::from_millis(200));
-            kill(victim);
-            Instant::now()
-        });
-        let error = sandbox.finish().await.unwrap_err();
-        let took = killer.join().unwrap().elapsed();
-        assert!(matches!(error, BackendError::Lost(_)), "{error}");
-        assert!(took < Duration::from_secs(3), "{took:?}");
-        let _ = sandbox.destroy().await;
+        let (result, _) = kill_during_run(&backend, directory.path(), kills_launcher).await;
+        assert!(matches!(result, Err(BackendError::Lost(_))), "{result:?}");
         assert_eq!(machines(), BTreeSet::new());
         // The next sandbox is not affected.
         let mut sandbox = backend.prepare(SLOT).await.unwrap();
@@ -311,13 +319,26 @@ fn is_launcher(pid: u32) -> bool {
 }
 
 #[test]
-fn killing_a_machine_fails_its_run_promptly() {
-    lost_when_killed(|pids| *pids.iter().find(|pid| !is_launcher(**pid)).unwrap());
+fn killing_a_machine_fails_its_run() {
+    lost_when_killed(false);
 }
 
 #[test]
 fn killing_the_launcher_kills_its_machine() {
-    lost_when_killed(|pids| *pids.iter().find(|pid| is_launcher(**pid)).unwrap());
+    lost_when_killed(true);
+}
+
+#[test]
+fn killed_machines_are_noticed_promptly() {
+    let _turn = TURN.lock().unwrap_or_else(PoisonError::into_inner);
+    let directory = tempfile::tempdir().unwrap();
+    let backend = MicroVmBackend::new(&config()).unwrap();
+    runtime().block_on(async {
+        for kills_launcher in [false, true] {
+            let (_, took) = kill_during_run(&backend, directory.path(), kills_launcher).await;
+            assert!(took < Duration::from_secs(3), "{took:?}");
+        }
+    });
 }
 
 /// The child process of the next test. It prints its machine's pids and waits to be killed.

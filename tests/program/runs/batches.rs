@@ -45,20 +45,28 @@ fn each_item_has_its_answer_in_order() {
     }
 }
 
+fn submit_a_thousand(open: &RunsFixture) -> Vec<String> {
+    let item = merged(bash("echo"), &json!({"problem": "sum", "priority": "low"}));
+    open.batch("submissions", vec![item; 1000])
+}
+
 #[test]
-fn batch_of_a_thousand_is_stored_in_few_commits() {
+fn batch_of_a_thousand_is_stored_whole() {
     let open = RunsFixture::without_accounts(&["pools.judging=false"]);
-    let before = waited_ms(open.server.pid());
-    let ids = open.batch(
-        "submissions",
-        vec![merged(bash("echo"), &json!({"problem": "sum", "priority": "low"})); 1000],
-    );
-    let waited = waited_ms(open.server.pid()).saturating_sub(before);
+    let ids = submit_a_thousand(&open);
     let read = open.get(&format!("/api/v1/submissions/batch?ids={}", ids.join(",")));
     has(
         &read["items"],
         &Value::from_iter(ids.iter().map(|id| json!({"id": id, "priority": "low"}))),
     );
+}
+
+#[test]
+fn batch_of_a_thousand_is_stored_in_few_commits() {
+    let open = RunsFixture::without_accounts(&["pools.judging=false"]);
+    let before = waited_ms(open.server.pid());
+    submit_a_thousand(&open);
+    let waited = waited_ms(open.server.pid()).saturating_sub(before);
     let metrics = open.ask("GET /metrics").text;
     let commits = metrics.lines().find_map(|it| {
         it.strip_prefix("gavel_store_commit_seconds_count ")?

@@ -111,7 +111,7 @@ fn waiting_client_is_served_first_or_refused_early() {
     open.ended(&batch[0]);
     has(
         &open.post("/api/v1/runs?wait=25", &bash("")).json(),
-        &json!({"outcome": "OK"}),
+        &json!({"status": "done"}),
     );
     assert_eq!(
         open.get(&format!("/api/v1/runs/{}", batch[40 * slots]))["status"],

@@ -176,9 +176,10 @@ fn contender_wins_neither_by_setting_a_title_nor_after_failing() {
             "profiles/fails.toml",
             r#"command = ['sh', '-c', 'printf "\a"; exit 1']"#,
         ),
+        // It rings long after the others have ended, even on a busy machine.
         (
             "profiles/stays.toml",
-            "command = ['sh', '-c', 'sleep 1; printf \"\\a\"; sleep 100']\nafter_bell = '1s'",
+            "command = ['sh', '-c', 'sleep 5; printf \"\\a\"; sleep 100']\nafter_bell = '1s'",
         ),
     ];
     let fixture = WorkspaceFixture::with(&files, &[]);
