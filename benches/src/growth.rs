@@ -9,6 +9,7 @@ use std::time::Instant;
 use anyhow::{Context, ensure};
 use judging::ids::TenantId;
 use serde_json::{Value, json};
+use walkdir::WalkDir;
 
 use super::children::{Server, admin};
 use super::figures::{Figure, Output, median};
@@ -180,10 +181,12 @@ fn measure(dir: &Path, token: &str, output: &Output) -> anyhow::Result<[f64; 4]>
 /// Returns the disk space of the files below a directory.
 fn allocated_bytes(dir: &Path) -> std::io::Result<u64> {
     let mut total = 0;
-    for entry in std::fs::read_dir(dir)? {
-        let entry = entry?;
-        total += match entry.metadata() {
-            Ok(metadata) if metadata.is_dir() => allocated_bytes(&entry.path())?,
+    for entry in WalkDir::new(dir) {
+        total += match entry
+            .and_then(|it| it.metadata())
+            .map_err(std::io::Error::from)
+        {
+            Ok(metadata) if metadata.is_dir() => 0,
             Ok(metadata) => metadata.blocks() * 512,
             Err(error) if error.kind() == std::io::ErrorKind::NotFound => 0,
             Err(error) => return Err(error),

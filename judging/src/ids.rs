@@ -158,16 +158,8 @@ impl std::str::FromStr for ContentHash {
     type Err = InvalidHash;
 
     fn from_str(text: &str) -> Result<Self, Self::Err> {
-        let digits = text.as_bytes();
-        if digits.len() != 64 || !text.is_ascii() {
-            return Err(InvalidHash);
-        }
-        let mut hash = [0u8; 32];
-        for (byte, pair) in hash.iter_mut().zip(digits.chunks_exact(2)) {
-            let pair = std::str::from_utf8(pair).map_err(|_| InvalidHash)?;
-            *byte = u8::from_str_radix(pair, 16).map_err(|_| InvalidHash)?;
-        }
-        Ok(Self(hash))
+        let hash = blake3::Hash::from_hex(text).map_err(|_| InvalidHash)?;
+        Ok(Self(hash.into()))
     }
 }
 

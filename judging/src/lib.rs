@@ -45,6 +45,7 @@ pub mod text;
 pub mod times;
 pub mod trace;
 pub mod units;
+pub mod urls;
 pub mod validation;
 pub mod validators;
 pub mod verdicts;

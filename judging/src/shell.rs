@@ -6,11 +6,9 @@ use std::path::Path;
 #[must_use]
 pub fn quote(text: impl AsRef<Path>) -> String {
     let text = text.as_ref().to_string_lossy();
-    let is_plain = |letter: char| letter.is_alphanumeric() || "/._-+:@,".contains(letter);
-    if !text.is_empty() && text.chars().all(is_plain) {
-        return text.into_owned();
-    }
-    format!("'{}'", text.replace('\'', r"'\''"))
+    let word = shlex::try_quote(&text);
+    // No command can have an argument with a NUL byte.
+    word.map_or_else(|_| format!("{text:?}"), String::from)
 }
 
 #[cfg(test)]
@@ -22,7 +20,7 @@ mod tests {
         assert_eq!(quote("/var/lib/gavel"), "/var/lib/gavel");
         assert_eq!(quote("my data"), "'my data'");
         assert_eq!(quote("auth0|123"), "'auth0|123'");
-        assert_eq!(quote("Ada's"), r"'Ada'\''s'");
+        assert_eq!(quote("Ada's"), r#""Ada's""#);
         assert_eq!(quote(""), "''");
     }
 }

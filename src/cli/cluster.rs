@@ -10,11 +10,11 @@ use cluster::rules::presence::Role;
 use comfy_table::Table;
 use gavel_service::operations::cluster_status::{ClusterStatus, MemberView};
 use gavel_service::operations::members::DrainView;
+use judging::urls::escaped;
 use serde_json::Value;
 
 use super::submit::ServerArgs;
 use super::table::{fitted, plain};
-use super::user::encoded;
 use crate::client::api::parse;
 
 /// Subcommands of `gavel cluster`.
@@ -69,7 +69,7 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
         Args::Drain(member) => member.change("drain")?,
         Args::Resume(member) => member.change("resume")?,
         Args::Remove { name, options } => {
-            let response = options.ask("DELETE", &format!("cluster/gateways/{}", encoded(name)))?;
+            let response = options.ask("DELETE", &format!("cluster/gateways/{}", escaped(name)))?;
             if options.json {
                 println!("{response}");
             } else {
@@ -90,7 +90,7 @@ impl Options {
 impl Member {
     fn change(&self, action: &str) -> anyhow::Result<()> {
         let query = self.role.as_ref().map(|role| format!("?role={role}"));
-        let name = encoded(&self.name);
+        let name = escaped(&self.name);
         let query = query.unwrap_or_default();
         let response = self
             .options

@@ -12,12 +12,12 @@ use std::process::ExitCode;
 
 use anyhow::Context;
 use gavel_service::contests::views::ContestView;
+use judging::urls::escaped;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 
 use self::fields::{ContestFields, TeamFields};
 use super::preview;
-use super::problem::escaped;
 use super::submit::ServerArgs;
 use crate::client::api::parse;
 

@@ -5,10 +5,11 @@ use std::process::ExitCode;
 use anyhow::Context;
 use gavel_service::jury::views::decisions::{DecisionType, DecisionView, Decisions};
 use judging::ids::SubmissionId;
+use judging::urls::escaped;
 use serde_json::{Value, json};
 
 use super::preview;
-use super::rejudge::{Common, escaped, print_table};
+use super::rejudge::{Common, print_table};
 
 const PATH: &str = "/api/v1/decisions";
 

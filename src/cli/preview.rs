@@ -1,9 +1,10 @@
 //! `--dry-run` of the commands that correct a contest.
 
 use gavel_service::contests::previews::{ClockSpan, ContestPreview};
+use judging::urls::escaped;
 use serde_json::Value;
 
-use super::rejudge::{escaped, print_table, rank};
+use super::rejudge::{print_table, rank};
 use super::submit::ServerArgs;
 use super::table::plain;
 use crate::client::api::parse;

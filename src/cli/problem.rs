@@ -10,8 +10,9 @@ use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
 use anyhow::Context;
+use judging::urls::escaped;
 use serde_json::{Value, json};
-use url::form_urlencoded::{Serializer, byte_serialize};
+use url::form_urlencoded::Serializer;
 
 use super::submit::ServerArgs;
 use crate::client::api::Api;
@@ -207,9 +208,4 @@ pub(super) fn query<const N: usize>(parameters: [(&str, Option<String>); N]) -> 
         .into_iter()
         .filter_map(|(name, value)| Some((name, value?)));
     Serializer::new(String::new()).extend_pairs(given).finish()
-}
-
-pub(super) fn escaped(segment: &str) -> String {
-    let escaped: String = byte_serialize(segment.as_bytes()).collect();
-    escaped.replace('+', "%20").replace("%7E", "~")
 }

@@ -10,6 +10,7 @@ use gavel_service::jury::views::rejudgings::{
     Rejudgings, VerdictAndScore,
 };
 use judging::grading::score_text;
+use judging::urls::escaped;
 use serde_json::{Value, json};
 use uuid::Uuid;
 
@@ -127,15 +128,6 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
         Args::Discard(one) => act(&one, "discard")?,
     }
     Ok(ExitCode::SUCCESS)
-}
-
-/// Escapes a text for use in a path or a query.
-pub(super) fn escaped(text: &str) -> String {
-    let escape = |byte: u8| match byte.is_ascii_alphanumeric() || b"-._".contains(&byte) {
-        true => char::from(byte).to_string(),
-        false => format!("%{byte:02X}"),
-    };
-    text.bytes().map(escape).collect()
 }
 
 fn start(args: Start) -> anyhow::Result<ExitCode> {

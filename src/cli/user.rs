@@ -13,8 +13,8 @@ use gavel_api::Identity;
 use gavel_service::access::user_data::{
     ErasureView, ProgressPage, ProgressTotals, UserProgressView,
 };
+use judging::urls::escaped;
 use serde_json::json;
-use url::form_urlencoded::byte_serialize;
 
 use super::submit::ServerArgs;
 use super::table::plain;
@@ -105,14 +105,9 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
     Ok(ExitCode::SUCCESS)
 }
 
-/// Encodes text for a path segment or a query.
-pub(super) fn encoded(text: &str) -> String {
-    String::from_iter(byte_serialize(text.as_bytes())).replace('+', "%20")
-}
-
 fn tenant_parameter(tenant: Option<&str>) -> String {
     tenant
-        .map(|it| format!("tenant={}", encoded(it)))
+        .map(|it| format!("tenant={}", escaped(it)))
         .unwrap_or_default()
 }
 
@@ -148,7 +143,7 @@ impl Place {
         ensure!(!name.is_empty(), "the user's name is empty");
         Ok(format!(
             "/api/v1/users/{}/{action}?{}",
-            encoded(name),
+            escaped(name),
             tenant_parameter(tenant)
         ))
     }
@@ -200,7 +195,7 @@ impl Place {
         while let Some(after) = next {
             let path = format!(
                 "/api/v1/progress?limit=200&after={}&{tenant}",
-                encoded(&after)
+                escaped(&after)
             );
             let page: ProgressPage = api.ask("GET", &path, None, &[])?.read()?;
             users.extend(page.users);

@@ -3,6 +3,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use quick_xml::escape::{resolve_xml_entity, unescape_with};
 use regex_lite::Captures;
 
 use crate::directory::Directory;
@@ -182,16 +183,9 @@ fn extent(length: &str) -> Option<String> {
 
 /// Reverses the sanitiser's escaping.
 pub(crate) fn unescape(text: &str) -> String {
-    let entities = [
-        ("&lt;", "<"),
-        ("&gt;", ">"),
-        ("&quot;", "\""),
-        ("&nbsp;", " "),
-        ("&amp;", "&"),
-    ];
-    entities
-        .iter()
-        .fold(text.to_owned(), |text, (entity, plain)| {
-            text.replace(entity, plain)
-        })
+    let resolve = |entity: &str| match entity {
+        "nbsp" => Some(" "),
+        _ => resolve_xml_entity(entity),
+    };
+    unescape_with(text, resolve).map_or_else(|_| text.to_owned(), String::from)
 }

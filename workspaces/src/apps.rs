@@ -345,7 +345,7 @@ fn without(headers: &mut HeaderMap, header: HeaderName, goes: impl Fn(usize, &[u
 fn notice(status: StatusCode, title: &str, text: &str) -> ProxyResponse {
     let page = include_str!("apps/notice.html")
         .replace("TITLE", title)
-        .replace("TEXT", &text.replace('<', "&lt;"));
+        .replace("TEXT", &quick_xml::escape::escape(text));
     with(
         with(
             text_response(status, page),

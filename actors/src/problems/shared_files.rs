@@ -10,6 +10,7 @@ use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
 use judging::ids::ProblemId;
+use walkdir::WalkDir;
 
 use super::ProblemLibrary;
 
@@ -80,14 +81,13 @@ impl ProblemLibrary {
 
 /// Visits a path and everything readable below it, without following symbolic links.
 pub fn walk_tree(path: &Path, visit: &mut impl FnMut(&Path, &Metadata)) {
-    let Ok(found) = path.symlink_metadata() else {
-        return;
-    };
-    visit(path, &found);
-    if found.is_dir() {
-        // The list is complete before `visit` can change the directory.
-        for entry in Vec::from_iter(fs::read_dir(path).into_iter().flatten().flatten()) {
-            walk_tree(&entry.path(), visit);
+    // Sorting completes the list of a directory before `visit` can change it.
+    let entries = WalkDir::new(path)
+        .follow_root_links(false)
+        .sort_by_file_name();
+    for entry in entries.into_iter().flatten() {
+        if let Ok(found) = entry.metadata() {
+            visit(entry.path(), &found);
         }
     }
 }

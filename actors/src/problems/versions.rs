@@ -14,6 +14,7 @@ use judging::packages::{self, AllowedDeviations, Format, ProblemPackage};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use uuid::Uuid;
+use walkdir::WalkDir;
 
 use super::inventory::{Entry, Inventory, VersionMark, VersionState};
 use super::{VersionKey, VersionSummary};
@@ -320,14 +321,11 @@ fn sync(dir: &Path) -> io::Result<()> {
 /// # Errors
 /// If the disk fails.
 pub fn fsync_tree(dir: &Path) -> io::Result<()> {
-    for entry in fs::read_dir(dir)? {
+    for entry in WalkDir::new(dir).contents_first(true) {
         let entry = entry?;
-        let kind = entry.file_type()?;
-        if kind.is_dir() {
-            fsync_tree(&entry.path())?;
-        } else if kind.is_file() {
-            File::open(entry.path())?.sync_all()?;
+        if entry.depth() == 0 || entry.file_type().is_dir() || entry.file_type().is_file() {
+            sync(entry.path())?;
         }
     }
-    sync(dir)
+    Ok(())
 }

@@ -15,6 +15,7 @@ use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use supervision::clock::Clock;
 use tokio::sync::{Notify, watch};
+use walkdir::WalkDir;
 
 use crate::transfer::{TransferClient, TransferError};
 
@@ -158,11 +159,11 @@ pub(super) async fn fetch(
 /// space.
 fn link(from: &Path, dir: &Path) -> io::Result<()> {
     fs::create_dir(dir)?;
-    for entry in fs::read_dir(from)? {
+    for entry in WalkDir::new(from).min_depth(1) {
         let entry = entry?;
-        let to = dir.join(entry.file_name());
-        if entry.file_type()?.is_dir() {
-            link(&entry.path(), &to)?;
+        let to = dir.join(entry.path().strip_prefix(from).map_err(io::Error::other)?);
+        if entry.file_type().is_dir() {
+            fs::create_dir(to)?;
         } else if fs::hard_link(entry.path(), &to).is_err() {
             judging::reserve::require_disk_space(dir, entry.metadata()?.len())?;
             fs::copy(entry.path(), &to)?;

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 
 use judging::packages::is_valid_io_file_name;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
 use serde_json::Map;
 
 use super::config::Kind;
@@ -91,11 +92,8 @@ fn relink(text: &str, renamed: &BTreeMap<String, String>) -> String {
 
 /// Percent-encodes a name. What is encoded already stays so.
 fn as_url(name: &str) -> String {
-    let encode = |byte: u8| match byte.is_ascii_alphanumeric() || byte == b'%' {
-        true => char::from(byte).to_string(),
-        false => format!("%{byte:02X}"),
-    };
-    name.bytes().map(encode).collect()
+    const ESCAPED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'%');
+    utf8_percent_encode(name, ESCAPED).to_string()
 }
 
 /// Returns the Markdown of `problem.md` and `problem_LANGUAGE.md`, and adds such PDF files.

@@ -3,11 +3,12 @@
 
 use parking_lot::Mutex;
 use std::collections::BTreeMap;
-use std::fs::{self, File};
+use std::fs::File;
 use std::io::{self, Read};
 use std::path::Path;
 use std::sync::Arc;
 use std::time::{Duration, Instant};
+use walkdir::WalkDir;
 
 use actors::toolchains::Toolchains;
 use cluster::gateway::{ClusterLanguages, LanguageTable};
@@ -160,19 +161,15 @@ impl Follower {
     }
 }
 
-/// Reads up to `budget` bytes of files, and returns what is left of it. The kernel charges a page
-/// to its first reader, which should not be a program with a memory limit.
-fn preload(directory: &Path, mut budget: u64) -> u64 {
-    for entry in fs::read_dir(directory).into_iter().flatten().flatten() {
-        match entry.file_type() {
-            _ if budget == 0 => break,
-            Ok(kind) if kind.is_dir() => budget = preload(&entry.path(), budget),
-            Ok(kind) if kind.is_file() => {
-                let read = |file: File| io::copy(&mut file.take(budget), &mut io::sink());
-                budget -= File::open(entry.path()).and_then(read).unwrap_or(0);
-            }
-            _ => {}
+/// Reads up to `budget` bytes of files. The kernel charges a page to its first reader, which should
+/// not be a program with a memory limit.
+fn preload(directory: &Path, mut budget: u64) {
+    let entries = WalkDir::new(directory).into_iter().flatten();
+    for entry in entries.filter(|it| it.file_type().is_file()) {
+        let read = |file: File| io::copy(&mut file.take(budget), &mut io::sink());
+        budget -= File::open(entry.path()).and_then(read).unwrap_or(0);
+        if budget == 0 {
+            break;
         }
     }
-    budget
 }

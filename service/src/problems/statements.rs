@@ -9,6 +9,7 @@ use std::time::Duration;
 
 use judging::ids::ProblemId;
 use judging::packages::ProblemPackage;
+use judging::urls::escaped;
 use serde::Serialize;
 use statements::{LinkedFileContent, PackageFile, Sample, Statements};
 use utoipa::ToSchema;
@@ -111,7 +112,7 @@ impl Service {
         let offered = |route: &str, (name, file): (&String, &PackageFile)| OfferedFile {
             name: name.clone(),
             bytes: file.bytes,
-            url: format!("{url}/{route}/{}", segment(name)),
+            url: format!("{url}/{route}/{}", escaped(name)),
         };
         let attachments = downloads.attachments.iter();
         let samples = downloads.samples.iter();
@@ -225,11 +226,5 @@ async fn open(
 }
 
 fn url_of(problem: &str) -> String {
-    format!("/api/v1/problems/{}", segment(problem))
-}
-
-/// Encodes a text as one segment of a URL's path.
-fn segment(text: &str) -> String {
-    let encoded = String::from_iter(url::form_urlencoded::byte_serialize(text.as_bytes()));
-    encoded.replace('+', "%20").replace("%7E", "~")
+    format!("/api/v1/problems/{}", escaped(problem))
 }

@@ -3,10 +3,11 @@
 use anstream::println;
 use gavel_service::contests::clocks::ClockView;
 use gavel_service::contests::late::{LateSubmission, LateSubmissions};
+use judging::urls::escaped;
 use serde_json::json;
 
 use super::show::{table, text};
-use super::{Target, escaped, parse};
+use super::{Target, parse};
 
 /// The subcommands.
 #[derive(clap::Subcommand)]

@@ -3,11 +3,12 @@
 use anstream::{eprintln, println};
 use gavel_service::contests::{Balloons, ClarificationView, Clarifications};
 use gavel_service::operations::audit::AuditPage;
+use judging::urls::escaped;
 use serde_json::json;
 
 use super::Target;
 use super::show::{table, text};
-use crate::cli::problem::{escaped, query};
+use crate::cli::problem::query;
 
 /// The subcommands.
 #[derive(clap::Subcommand)]

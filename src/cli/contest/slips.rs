@@ -10,6 +10,7 @@ use anyhow::{Context, ensure};
 use contests::sheets::escape_cell;
 use gavel_service::access::importing::ImportedAccount;
 use gavel_service::contests::ImportReport;
+use quick_xml::escape::escape;
 use tempfile::NamedTempFile;
 
 use super::show::text;
@@ -116,14 +117,15 @@ fn csv(accounts: &[&ImportedAccount]) -> anyhow::Result<Vec<u8>> {
 }
 
 fn html(accounts: &[&ImportedAccount], report: &ImportReport, url: &str) -> String {
-    let contest = escaped(&report.name);
-    let url = escaped(url);
+    let contest = escape(&report.name);
+    let url = escape(url);
     let slips = accounts.iter().map(|account| {
-        let login = escaped(&account.login);
-        let password = escaped(password(account));
-        let title = escaped(account.team_name.as_ref().unwrap_or(&text(&account.role)));
+        let login = escape(&account.login);
+        let password = escape(password(account));
+        let role = text(&account.role);
+        let title = escape(account.team_name.as_ref().unwrap_or(&role));
         let place = account.organization.iter().chain(&account.location);
-        let place = Vec::from_iter(place.map(|it| escaped(it))).join(" · ");
+        let place = Vec::from_iter(place.map(escape)).join(" · ");
         format!(
             "<section><p>{contest}</p><h2 dir=\"auto\">{title}</h2><p>{place}</p><dl>\
              <dt>Address</dt><dd>{url}</dd><dt>Name</dt><dd>{login}</dd>\
@@ -135,11 +137,4 @@ fn html(accounts: &[&ImportedAccount], report: &ImportReport, url: &str) -> Stri
          <title>Passwords for {contest}</title>\n<style>\n{STYLE}\n</style>\n{}</html>\n",
         String::from_iter(slips)
     )
-}
-
-/// Returns a text for the content of an element.
-fn escaped(text: &str) -> String {
-    text.replace('&', "&amp;")
-        .replace('<', "&lt;")
-        .replace('>', "&gt;")
 }

@@ -6,6 +6,7 @@ use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
 use judging::ids::ContentHash;
+use walkdir::{DirEntry, WalkDir};
 
 const MAX_FILES: usize = 1_000_000;
 const MAX_COPIED_BYTES: u64 = 32 << 30;
@@ -26,26 +27,16 @@ pub(super) fn names(directory: &Path) -> anyhow::Result<Vec<String>> {
 /// Lists everything below `root` except entries with a `skipped` name, sorted by path.
 fn walk(root: &Path, skipped: &[&str]) -> anyhow::Result<Vec<(PathBuf, Metadata)>> {
     let mut found = Vec::new();
-    let mut pending = vec![root.to_owned()];
-    while let Some(directory) = pending.pop() {
-        let failed = || format!("failed to list {}", directory.display());
-        for entry in fs::read_dir(&directory).with_context(failed)? {
-            let entry = entry?;
-            if skipped.iter().any(|it| entry.file_name() == *it) {
-                continue;
-            }
-            let metadata = entry.metadata()?;
-            if metadata.is_dir() {
-                pending.push(entry.path());
-            }
-            found.push((entry.path(), metadata));
-            ensure!(
-                found.len() <= MAX_FILES,
-                "there are more than {MAX_FILES} files"
-            );
-        }
+    let entries = WalkDir::new(root).min_depth(1).sort_by_file_name();
+    let is_wanted = |entry: &DirEntry| skipped.iter().all(|it| entry.file_name() != *it);
+    for entry in entries.into_iter().filter_entry(is_wanted) {
+        let entry = entry.with_context(|| format!("failed to list {}", root.display()))?;
+        found.push((entry.path().to_owned(), entry.metadata()?));
+        ensure!(
+            found.len() <= MAX_FILES,
+            "there are more than {MAX_FILES} files"
+        );
     }
-    found.sort_by(|one, other| one.0.cmp(&other.0));
     Ok(found)
 }
 

@@ -6,9 +6,9 @@ use anstream::{eprintln, println};
 use anyhow::{anyhow, bail, ensure};
 use comfy_table::Table;
 use gavel_service::problems::{ImportList, ImportStatus, ImportView, JobError};
+use judging::urls::escaped;
 use serde_json::{Value, json};
 
-use super::escaped;
 use super::show::{self, items, text};
 use crate::cli::submit::ServerArgs;
 use crate::client::api::{Api, parse};

@@ -7,9 +7,10 @@ use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
 use anyhow::{Context, bail, ensure};
+use judging::urls::escaped;
 use serde::Deserialize;
 
-use super::{Place, encoded, is_whole_export, tenant_parameter};
+use super::{Place, is_whole_export, tenant_parameter};
 
 /// What a line says about the position in an export.
 #[derive(Deserialize)]
@@ -54,7 +55,7 @@ impl Place {
             Saved::Everything => return Ok(()),
             Saved::Nothing => 0,
             Saved::Part(length, cursor) => {
-                path += &format!("&cursor={}", encoded(&cursor));
+                path += &format!("&cursor={}", escaped(&cursor));
                 length
             }
         };

@@ -74,10 +74,7 @@ fn file((index, json): (usize, &Value)) -> Result<File, Failure> {
         .map_or_else(|| format!("file{index}.code"), str::to_owned);
     let content = match json["encoding"].as_str() {
         Some("base64") => from_base64(text).ok(),
-        Some("hex") => (0..text.len())
-            .step_by(2)
-            .map(|at| u8::from_str_radix(text.get(at..at + 2)?, 16).ok())
-            .collect(),
+        Some("hex") => hex::decode(text).ok(),
         _ => return Ok(File::source(&name, text)),
     };
     Ok(File::data_file(
