@@ -6,6 +6,7 @@
 
 mod credentials;
 mod streams;
+mod uploader;
 mod users;
 
 use std::sync::{Arc, mpsc};
@@ -20,6 +21,7 @@ use object_store::{
 };
 use tokio::sync::oneshot;
 
+use self::uploader::Uploader;
 pub use credentials::Credentials;
 pub use streams::{ObjectReader, ObjectWriter};
 
@@ -76,6 +78,7 @@ impl From<object_store::Error> for BucketError {
 pub struct Bucket {
     name: String,
     client: Arc<AmazonS3>,
+    uploader: Arc<Uploader>,
     runtime: tokio::runtime::Handle,
     /// The thread ends when the last clone is dropped.
     _running: Arc<oneshot::Sender<()>>,
@@ -133,7 +136,7 @@ impl Endpoint {
             .ok_or_else(|| BucketError(problem.to_owned()))
     }
 
-    fn client(&self, bucket: &str) -> Result<AmazonS3, BucketError> {
+    fn builder(&self, bucket: &str) -> Result<AmazonS3Builder, BucketError> {
         // This only fails if a provider is already installed.
         let _ = rustls::crypto::ring::default_provider().install_default();
         let is_plain_http = self.url.starts_with("http://");
@@ -156,7 +159,7 @@ impl Endpoint {
             .with_disable_bulk_delete(true)
             .with_client_options(options)
             .with_retry(retry);
-        Ok(self.credentials.add_to(builder)?.build()?)
+        self.credentials.add_to(builder)
     }
 }
 
@@ -166,7 +169,9 @@ impl Bucket {
     /// # Errors
     /// [`BucketError`] if the secret key cannot be read or the client cannot be started.
     pub fn new(endpoint: &Endpoint, name: &str) -> Result<Self, BucketError> {
-        let client = Arc::new(endpoint.client(name)?);
+        let builder = endpoint.builder(name)?;
+        let client = Arc::new(builder.clone().build()?);
+        let uploader = Arc::new(Uploader::new(Arc::clone(&client), builder)?);
         let failed = |error| BucketError(format!("failed to start the client: {error}"));
         let mut builder = tokio::runtime::Builder::new_current_thread();
         let runtime = builder.enable_all().build().map_err(failed)?;
@@ -179,6 +184,7 @@ impl Bucket {
         Ok(Self {
             name: name.to_owned(),
             client,
+            uploader,
             runtime: handle,
             _running: Arc::new(running),
         })
@@ -212,8 +218,9 @@ impl Bucket {
     /// # Errors
     /// [`BucketError`] unless the object store has confirmed all of them.
     pub fn put_all(&self, objects: Vec<(String, Vec<u8>)>) -> Result<(), BucketError> {
-        let stored = self.each(objects, |client, (key, content)| async move {
-            Ok(client.put(&path(&key)?, content.into()).await?)
+        let stored = self.each(objects, |_, (key, content)| {
+            let uploader = Arc::clone(&self.uploader);
+            async move { Ok(uploader.put(&path(&key)?, content.into()).await?) }
         });
         stored.map(drop)
     }

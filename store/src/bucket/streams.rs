@@ -5,6 +5,7 @@ use std::sync::Arc;
 
 use object_store::{GetOptions, MultipartUpload, ObjectMeta, ObjectStore, ObjectStoreExt};
 
+use super::uploader::{self, EmptyUpload};
 use super::{Bucket, BucketError, path};
 
 const PART_BYTES: usize = 16 << 20;
@@ -16,10 +17,16 @@ const MAX_PARTS: u64 = 10_000;
 /// An object that is being uploaded. It appears only with [`ObjectWriter::finish`].
 pub struct ObjectWriter {
     bucket: Bucket,
-    upload: Option<Box<dyn MultipartUpload>>,
+    /// `None` when it is complete or aborted.
+    upload: Option<Upload>,
     buffer: Vec<u8>,
     /// The size of all parts but the last. Cloudflare R2 requires them to be equal.
     part_bytes: usize,
+}
+
+enum Upload {
+    Empty(EmptyUpload),
+    WithParts(Box<dyn MultipartUpload>),
 }
 
 /// An object that is being read. Reading fails if the object is replaced meanwhile.
@@ -37,10 +44,11 @@ impl Bucket {
     /// # Errors
     /// [`BucketError`] if the object store refuses it.
     pub fn writer(&self, key: &str, max_bytes: u64) -> Result<ObjectWriter, BucketError> {
-        let client = Arc::clone(&self.client);
+        let uploader = Arc::clone(&self.uploader);
         let path = path(key)?;
+        let empty = self.wait(async move { Ok(uploader.start(path).await?) })?;
         Ok(ObjectWriter {
-            upload: Some(self.wait(async move { Ok(client.put_multipart(&path).await?) })?),
+            upload: Some(Upload::Empty(empty)),
             bucket: self.clone(),
             buffer: Vec::new(),
             part_bytes: part_bytes(max_bytes),
@@ -78,8 +86,7 @@ impl ObjectWriter {
     /// # Errors
     /// [`BucketError`] unless the object store has confirmed the object.
     pub fn finish(mut self) -> Result<(), BucketError> {
-        self.send_part()?;
-        let mut upload = self.upload.take().ok_or_else(aborted)?;
+        let mut upload = self.send_part()?;
         self.bucket.wait(async move {
             let completed = upload.complete().await;
             if completed.is_err() {
@@ -89,25 +96,25 @@ impl ObjectWriter {
         })
     }
 
-    fn send_part(&mut self) -> Result<(), BucketError> {
-        let upload = self.upload.as_mut().ok_or_else(aborted)?;
-        let request = upload.put_part(std::mem::take(&mut self.buffer).into());
-        let sent = self.bucket.wait(async move { Ok(request.await?) });
-        sent.inspect_err(|_| self.abort())
-    }
-
-    fn abort(&mut self) {
-        if let Some(mut upload) = self.upload.take() {
-            // If this fails, the parts stay until a lifecycle rule of the bucket removes them.
-            let _ = self.bucket.wait(async move { Ok(upload.abort().await?) });
-        }
+    /// Takes the upload, sends the buffer as its next part, and returns it. A failure aborts it.
+    fn send_part(&mut self) -> Result<Box<dyn MultipartUpload>, BucketError> {
+        let upload = self.upload.take().ok_or_else(aborted)?;
+        let part = std::mem::take(&mut self.buffer).into();
+        let uploader = Arc::clone(&self.bucket.uploader);
+        self.bucket.wait(async move {
+            Ok(match upload {
+                Upload::Empty(empty) => uploader.put_first_part(empty, part).await?,
+                Upload::WithParts(upload) => uploader::put_part(upload, part).await?,
+            })
+        })
     }
 }
 
 impl Write for ObjectWriter {
     fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
         if self.buffer.len() == self.part_bytes {
-            self.send_part().map_err(io::Error::other)?;
+            let upload = self.send_part().map_err(io::Error::other)?;
+            self.upload = Some(Upload::WithParts(upload));
         }
         let length = bytes.len().min(self.part_bytes - self.buffer.len());
         self.buffer.extend_from_slice(&bytes[..length]);
@@ -121,7 +128,13 @@ impl Write for ObjectWriter {
 
 impl Drop for ObjectWriter {
     fn drop(&mut self) {
-        self.abort();
+        let mut upload = match self.upload.take() {
+            Some(Upload::Empty(empty)) => empty.upload,
+            Some(Upload::WithParts(upload)) => upload,
+            None => return,
+        };
+        // If this fails, the parts stay until a lifecycle rule of the bucket removes them.
+        let _ = self.bucket.wait(async move { Ok(upload.abort().await?) });
     }
 }
 
