@@ -1,7 +1,7 @@
 //! A blocking client for the HTTP API.
 
 use std::fs::File;
-use std::io::Write;
+use std::io::{ErrorKind, Write};
 use std::path::Path;
 use std::time::Duration;
 
@@ -257,7 +257,22 @@ impl Api {
             .configure_request(request)
             .timeout_global(None)
             .build();
-        ApiResponse::of(self.reached(self.agent.run(request))?)
+        match self.agent.run(request) {
+            // The server refuses by the headers, and its response is lost if it then disconnects.
+            Err(ureq::Error::Io(error))
+                if matches!(
+                    error.kind(),
+                    ErrorKind::BrokenPipe | ErrorKind::ConnectionReset
+                ) =>
+            {
+                bail!(
+                    "{} closed the connection during the upload; the file may be larger than the \
+                 server's http.max_package",
+                    self.base
+                )
+            }
+            response => ApiResponse::of(self.reached(response)?),
+        }
     }
 
     /// Writes the body of a response to `out`, however long that takes.

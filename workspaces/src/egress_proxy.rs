@@ -15,7 +15,7 @@ use std::time::Duration;
 use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use http_body_util::{BodyExt, Limited};
-use hyper::body::Incoming;
+use hyper::body::{Body, Incoming};
 use hyper::header::{HOST, HeaderValue};
 use hyper::{Method, Request, StatusCode};
 use hyper_util::rt::TokioIo;
@@ -200,11 +200,12 @@ impl EgressProxy {
     }
 
     async fn report(&self, body: Incoming) -> ProxyResponse {
-        let body = Limited::new(body, 64 << 10)
-            .collect()
-            .await
-            .map(|it| it.to_bytes())
-            .unwrap_or_default();
+        const MAX_BYTES: usize = 64 << 10;
+        let body = match body.size_hint().lower() <= MAX_BYTES as u64 {
+            true => Limited::new(body, MAX_BYTES).collect().await.ok(),
+            false => None,
+        };
+        let body = body.map(|it| it.to_bytes()).unwrap_or_default();
         match judging::json::parse(&body) {
             Ok(report @ Value::Object(_)) => {
                 (self.progress)(&report);

@@ -1,10 +1,9 @@
 //! The routes through which judgehosts [build tests and try uploads](cluster::transfer::builds).
 
 use actix_web::body::SizedStream;
-use actix_web::{HttpResponse, web};
+use actix_web::{HttpRequest, HttpResponse, web};
 use cluster::transfer::PackageTar;
 use cluster::transfer::builds::{BuildClaim, TrialClaim, unpack_tests};
-use futures_util::StreamExt;
 use gavel_service::Refusal;
 use judging::packages::AllowedDeviations;
 use serde::de::DeserializeOwned;
@@ -12,7 +11,7 @@ use uuid::Uuid;
 
 use super::{ClusterState, absent, pieces};
 use crate::error::{ApiError, Code};
-use crate::v1::problems::uploads::save;
+use crate::v1::problems::uploads::save_body;
 
 /// What an archive of tests may need beyond their size: headers, and the copies that are samples.
 const OVERHEAD_BYTES: u64 = 256 << 20;
@@ -54,13 +53,14 @@ pub(super) async fn files(
 pub(super) async fn tests(
     state: web::Data<ClusterState>,
     token: web::Path<Uuid>,
+    request: HttpRequest,
     body: web::Payload,
 ) -> Result<web::Json<bool>, ApiError> {
     let (_, max_bytes) = state.builds.dir_and_max_bytes(*token).ok_or_else(absent)?;
     let dir = state.problems.create_staging_dir().map_err(Refusal::from)?;
     let archive = dir.path().join("tests.tar");
-    let body = body.map(|piece| piece.map_err(|error| ApiError::from(&error)));
-    save(body, &archive, max_bytes.saturating_add(OVERHEAD_BYTES)).await?;
+    let max_bytes = max_bytes.saturating_add(OVERHEAD_BYTES);
+    save_body(&request, body, &archive, max_bytes).await?;
     let dir = web::block(move || unpack_tests(&archive, &dir).map(|()| dir))
         .await
         .map_err(|error| ApiError::internal("unpack tests", &error))?

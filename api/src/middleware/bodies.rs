@@ -95,6 +95,11 @@ pub(crate) fn length(request: &HttpRequest) -> Option<usize> {
         .ok()
 }
 
+/// Whether the `Content-Length` exceeds a limit, so that the body need not be read.
+pub(crate) fn announces_more_than(request: &HttpRequest, max_bytes: u64) -> bool {
+    length(request).is_some_and(|length| length as u64 > max_bytes)
+}
+
 /// Whether the `Content-Type` is `wanted`, ignoring parameters.
 pub(crate) fn is_of_type(request: &HttpRequest, wanted: &str) -> bool {
     let kind = request

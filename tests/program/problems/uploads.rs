@@ -2,7 +2,10 @@
 //! they break a rule.
 
 use std::fs;
+use std::io::{BufRead, BufReader, Write};
+use std::net::TcpStream;
 use std::path::Path;
+use std::time::Duration;
 
 use serde_json::{Value, json};
 
@@ -182,6 +185,39 @@ fn invalid_upload_is_refused_with_file_and_rule() {
     let versions = get(server.url(), "/api/v1/problems/sum/versions").json();
     assert_eq!(versions["versions"][0]["source"], "directory");
     assert_eq!(judged(&server)["verdict"], "AC");
+}
+
+/// Sends the start of a request that never ends, and returns the status line of its response.
+fn early_status(server: &Server, path: &str, headers: &str, start: &str) -> String {
+    let address = server.url().trim_start_matches("http://");
+    let mut stream = TcpStream::connect(address).unwrap();
+    let timeout = Duration::from_secs(20);
+    stream.set_read_timeout(Some(timeout)).unwrap();
+    let request = format!("POST {path} HTTP/1.1\r\nHost: {address}\r\n{headers}\r\n\r\n{start}");
+    stream.write_all(request.as_bytes()).unwrap();
+    let mut line = String::new();
+    BufReader::new(stream).read_line(&mut line).unwrap();
+    line
+}
+
+#[test]
+fn oversized_archive_is_refused_before_it_has_arrived() {
+    const FORM: &str = "multipart/form-data; boundary=b";
+    let server = Server::start(Options::default().with("http.max_package=20KiB"));
+    for path in [PROBLEMS, "/api/v1/contest-imports"] {
+        for kind in [ZIP, "application/octet-stream", FORM] {
+            let headers = format!("Content-Type: {kind}\r\nContent-Length: 2000000");
+            let status = early_status(&server, path, &headers, "");
+            assert!(status.contains("413"), "{path} {kind}: {status}");
+        }
+    }
+    // Without a length, the fields before the file count too.
+    let field = "--b\r\nContent-Disposition: form-data; name=\"note\"\r\n\r\n";
+    let chunk = format!("{field}{}", "x".repeat((1 << 20) + (20 << 10)));
+    let headers = format!("Content-Type: {FORM}\r\nTransfer-Encoding: chunked");
+    let start = format!("{:x}\r\n{chunk}\r\n", chunk.len());
+    let status = early_status(&server, PROBLEMS, &headers, &start);
+    assert!(status.contains("413"), "{status}");
 }
 
 #[test]

@@ -12,6 +12,7 @@ use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use actix_multipart::MultipartError;
+use actix_web::error::PayloadError;
 use actix_web::http::StatusCode;
 use actix_web::http::header::{CONTENT_DISPOSITION, ContentDisposition, ETAG, LOCATION};
 use actix_web::{HttpMessage, HttpRequest, HttpResponse, HttpResponseBuilder, web};
@@ -40,6 +41,8 @@ use crate::v1::submissions::intake::Archive;
 
 /// The number of chunks buffered between network and disk. A faster client has to wait.
 const PIECES: usize = 16;
+/// What a form may have besides its file.
+const FORM_OVERHEAD_BYTES: u64 = 1 << 20;
 
 /// The settings of an archive. They override those in a package, and complete a plain folder.
 #[derive(Debug, Deserialize, IntoParams)]
@@ -264,6 +267,19 @@ pub(crate) async fn receive(
     let file_name =
         |disposition: &ContentDisposition| disposition.get_filename().map(str::to_owned);
     if request.content_type().starts_with("multipart/") {
+        let max_form_bytes = cap.saturating_add(FORM_OVERHEAD_BYTES);
+        if bodies::announces_more_than(request, max_form_bytes) {
+            return Err(too_large(cap));
+        }
+        // The fields before the file are skipped, so `save` does not count them.
+        let mut received = 0;
+        let body = body.map(move |piece| {
+            received += piece.as_ref().map_or(0, |it| it.len() as u64);
+            match received <= max_form_bytes {
+                true => piece,
+                false => Err(PayloadError::Overflow),
+            }
+        });
         let mut form = actix_multipart::Multipart::new(request.headers(), body);
         let file = async {
             while let Some(field) = form.next().await {
@@ -293,8 +309,7 @@ pub(crate) async fn receive(
     }
     let name = request.headers().get(CONTENT_DISPOSITION);
     let name = name.and_then(|value| ContentDisposition::from_raw(value).ok());
-    let pieces = body.map(|piece| piece.map_err(|error| ApiError::from(&error)));
-    save(pieces, archive, cap).await?;
+    save_body(request, body, archive, cap).await?;
     Ok(name.as_ref().and_then(file_name))
 }
 
@@ -309,8 +324,22 @@ async fn head(mut body: web::Payload) -> Vec<u8> {
     head
 }
 
+/// Writes a whole body of at most `cap` bytes to a file.
+pub(crate) async fn save_body(
+    request: &HttpRequest,
+    body: web::Payload,
+    archive: &Path,
+    cap: u64,
+) -> Result<(), ApiError> {
+    if bodies::announces_more_than(request, cap) {
+        return Err(too_large(cap));
+    }
+    let pieces = body.map(|piece| piece.map_err(|error| ApiError::from(&error)));
+    save(pieces, archive, cap).await
+}
+
 /// Writes a stream to a file on a thread that may block, up to `cap` bytes.
-pub(crate) async fn save(
+async fn save(
     body: impl Stream<Item = Result<web::Bytes, ApiError>>,
     archive: &Path,
     cap: u64,
@@ -330,8 +359,7 @@ pub(crate) async fn save(
         let piece = piece?;
         taken += piece.len() as u64;
         if taken > cap {
-            let message = format!("the archive is larger than {cap} bytes; see http.max_package");
-            return Err(ApiError::new(Code::PackageTooLarge, message));
+            return Err(too_large(cap));
         }
         // The body is also read after a failed write, because a client that is still sending would
         // miss the response.
@@ -342,6 +370,11 @@ pub(crate) async fn save(
         .await
         .map_err(|error| ApiError::internal("write an upload", &error))?;
     written.map_err(|error| Refusal::internal("write an upload", &error).into())
+}
+
+fn too_large(cap: u64) -> ApiError {
+    let message = format!("the archive is larger than {cap} bytes; see http.max_package");
+    ApiError::new(Code::PackageTooLarge, message)
 }
 
 fn broken_off(error: &MultipartError) -> ApiError {
