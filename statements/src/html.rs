@@ -31,7 +31,7 @@ const PREFIX: &str = "statement-";
 /// The maximum size of a converter's HTML.
 const MAX_BYTES: usize = 2 << 20;
 /// The sanitiser's work for a tag grows with the number of open elements, so both are limited.
-const MAX_TAGS: usize = 100_000;
+pub(crate) const MAX_TAGS: usize = 100_000;
 const MAX_DEPTH: usize = 200;
 
 type Attributes = BTreeMap<String, String>;

@@ -4,6 +4,7 @@
 
 mod delimiters;
 mod literals;
+pub(crate) mod size;
 mod tags;
 #[cfg(test)]
 mod tests;
@@ -18,6 +19,7 @@ use regex_lite::Captures;
 
 use self::delimiters::{BAR, FORMULA_END, FORMULA_START, Formula};
 use crate::directory::Directory;
+use crate::html::MAX_TAGS;
 use crate::patterns::pattern;
 use crate::{formulas, words};
 
@@ -25,8 +27,13 @@ pub(crate) const OPTIONS: Options = Options::ENABLE_TABLES
     .union(Options::ENABLE_FOOTNOTES)
     .union(Options::ENABLE_STRIKETHROUGH);
 
-/// Converts a source that has no comments.
-pub(crate) fn to_html(source: &str, language: &str, directory: &mut Directory<'_, '_>) -> String {
+/// Converts a source that has no comments, or returns which limit it exceeds.
+pub(crate) fn to_html(
+    source: &str,
+    language: &str,
+    directory: &mut Directory<'_, '_>,
+) -> Result<String, String> {
+    size::check(source)?;
     let (source, formulas) = delimiters::extract(source, directory.has_dmoj_notation());
     let parser = Parser::new_ext(&source, OPTIONS);
     let definitions = parser.reference_definitions().iter();
@@ -52,6 +59,11 @@ pub(crate) fn to_html(source: &str, language: &str, directory: &mut Directory<'_
     };
     for (event, range) in TextMergeWithOffset::new(parser.into_offset_iter()) {
         converter.convert(event, range);
+        if converter.text.len() + converter.notes.len() > MAX_TAGS {
+            return Err(format!(
+                "the Markdown exceeds {MAX_TAGS} tags and pieces of text"
+            ));
+        }
     }
     for definition in definitions {
         // Markdown also takes a line like `[Note]: important` for a definition.
@@ -64,8 +76,9 @@ pub(crate) fn to_html(source: &str, language: &str, directory: &mut Directory<'_
     let mut html = String::new();
     let events = converter.text.into_iter().chain(converter.notes);
     pulldown_cmark::html::push_html(&mut html, events);
-    html.replace("{{nextsample}}", r#"<div class="samplehere"></div>"#)
-        .replace("{{remainingsamples}}", r#"<div class="samplesrest"></div>"#)
+    Ok(html
+        .replace("{{nextsample}}", r#"<div class="samplehere"></div>"#)
+        .replace("{{remainingsamples}}", r#"<div class="samplesrest"></div>"#))
 }
 
 /// Turns the parser's events into those that are shown.

@@ -197,7 +197,7 @@ fn to_html(
         let source = directory.uncommented(comments::of_markdown(source));
         let source = constants::substitute(source.as_bytes(), &package.constants);
         directory::check_expanded(&source)?;
-        markdown::to_html(&String::from_utf8_lossy(&source), language, directory)
+        markdown::to_html(&String::from_utf8_lossy(&source), language, directory)?
     } else {
         tex::to_html(source, language, &package.constants, directory)?
     };

@@ -6,18 +6,19 @@ use std::ops::Range;
 use pulldown_cmark::{CodeBlockKind, Event, Options, Parser, Tag};
 
 use super::Stripped;
-use crate::markdown::OPTIONS;
+use crate::markdown::{OPTIONS, size};
 use crate::patterns::pattern;
 
 /// A comment that contains a code fence hides the comments after it, so the source is parsed again
-/// after each round. The last round does not spare code.
+/// after each round. The last round does not spare code, and neither does one
+/// whose text is too large to parse.
 const ROUNDS: usize = 4;
 
 pub(crate) fn strip(source: &str) -> Stripped {
     let mut text = source.to_owned();
     let mut is_cut = false;
     for round in 1..=ROUNDS {
-        let code = if round < ROUNDS {
+        let code = if round < ROUNDS && size::check(&text).is_ok() {
             code_in(&text)
         } else {
             Vec::new()

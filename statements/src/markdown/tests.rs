@@ -287,3 +287,18 @@ proptest! {
         prop_assert!(!visible(&rendered).contains('\u{fdd0}'), "{:?}", source);
     }
 }
+
+#[test]
+fn oversized_markdown_is_refused_before_it_becomes_html() {
+    let [heading, rule] = ["|a", "|-"].map(|cell| cell.repeat(300));
+    let table = format!("{heading}|\n{rule}|\n{}", "|x|\n".repeat(3000));
+    for source in [table, ">".repeat(100_000)] {
+        let rendered = render(format!("<!-- secret -->\n\n{source}"));
+        assert_eq!(
+            rendered.missing,
+            ["the tables, quotes and lists exceed 100000 tags"]
+        );
+        assert_eq!(rendered.text, Some(format!("\n\n{source}")));
+    }
+    check_warning("a\n".repeat(60_000), "tags and pieces of text");
+}
