@@ -231,7 +231,7 @@ fn check_name(name: &str) -> Result<(), DraftError> {
     }
     let shown: String = name.chars().take(64).collect();
     let message = format!(
-        "{shown:?} is not a valid file name: use at most 255 bytes, without directories, control characters or a leading '.'"
+        "{shown:?} is not a valid file name: use at most 255 bytes, without directories, control characters, text direction overrides or a leading '.'"
     );
     Err(DraftError::new(Code::InvalidFileName, message))
 }

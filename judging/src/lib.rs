@@ -29,6 +29,7 @@ pub mod json;
 pub mod judgements;
 pub mod metadata;
 pub mod networks;
+pub mod one_line;
 pub mod outputs;
 pub mod packages;
 pub mod records;

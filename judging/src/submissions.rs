@@ -8,6 +8,7 @@ use crate::ids::{
     ContentHash, ContestId, LanguageId, ProblemId, SubmissionId, TeamId, TenantId, Timestamp,
     UserId,
 };
+use crate::one_line;
 
 /// One source file of a submission; `name` is a bare file name without directories.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -19,12 +20,11 @@ pub struct SourceFile {
     pub content: Vec<u8>,
 }
 
-/// Whether `name` is a bare file name: 1 to 255 bytes in any script, without directories and
-/// control characters. It may not begin with a dot, because tools read their settings from such
-/// files.
+/// Whether `name` is a bare file name: 1 to 255 bytes in any script, on [`one_line`] and without
+/// directories. It may not begin with a dot, because tools read their settings from such files.
 #[must_use]
 pub fn is_file_name(name: &str) -> bool {
-    let is_refused = |letter: char| letter.is_control() || matches!(letter, '/' | '\\');
+    let is_refused = |letter: char| one_line::is_forbidden(letter) || matches!(letter, '/' | '\\');
     (1..=255).contains(&name.len()) && !name.starts_with('.') && !name.contains(is_refused)
 }
 

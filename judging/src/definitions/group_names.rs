@@ -14,7 +14,7 @@ pub(super) fn is_valid(name: &str) -> bool {
     (1..=MAX_CHARS).contains(&name.chars().count())
         && name.len() <= MAX_BYTES
         && name.trim() == name
-        && !name.contains(|it: char| it == '/' || it.is_control())
+        && !name.contains(|it: char| it == '/' || crate::one_line::is_forbidden(it))
 }
 
 /// Returns the directory of the group with this number.

@@ -5,6 +5,7 @@ use serde_json::{Map, Value, json};
 use super::body::ProblemBody;
 use super::editor::Editor;
 use super::error::{DefinitionError, invalid};
+use crate::one_line;
 use crate::packages::{FUNCTION_SPEC_FILE, QUEUE_KEY};
 use crate::yaml;
 
@@ -106,10 +107,11 @@ impl Editor<'_> {
     }
 
     fn set_name(&mut self, name: &str) -> Result<(), DefinitionError> {
-        if !(1..=MAX_NAME_BYTES).contains(&name.len()) || name.contains(char::is_control) {
+        if !(1..=MAX_NAME_BYTES).contains(&name.len()) {
             let reason = format!("must be one line of 1 to {MAX_NAME_BYTES} bytes");
             return Err(invalid("name", reason));
         }
+        one_line::check(name).map_err(|reason| invalid("name", reason))?;
         match self.metadata.get_mut("name") {
             Some(Value::Object(translations)) => translations.insert("en".into(), name.into()),
             _ => self.metadata.insert("name".into(), name.into()),

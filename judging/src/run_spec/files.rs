@@ -10,6 +10,7 @@ use serde::{Deserialize, Serialize};
 use super::RunSpec;
 use crate::codes::Code;
 use crate::drafts::DraftError;
+use crate::one_line;
 use crate::zips::{self, OpenError};
 
 /// The maximum total size of the unpacked files.
@@ -65,11 +66,8 @@ pub fn normalize_path(path: &str) -> String {
 /// Rejects a path that could escape the working directory.
 pub fn check_path(path: &str) -> Result<(), DraftError> {
     let is_odd = |part| ["", ".", ".."].contains(&part);
-    if path.len() > 255
-        || path.contains(char::is_control)
-        || path.split('/').any(is_odd)
-        || path.split('/').count() > 16
-    {
+    one_line::check(path).map_err(|why| bad_name(path, &why))?;
+    if path.len() > 255 || path.split('/').any(is_odd) || path.split('/').count() > 16 {
         return Err(bad_name(
             path,
             "must be a path below the working directory, with at most 255 bytes and 16 components",
