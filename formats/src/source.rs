@@ -15,7 +15,7 @@ use judging::packages::leftovers::{self, UnusedFile};
 use judging::packages::report::Resemblance;
 use judging::packages::tree::{Dir, Entry, PackageTree};
 use judging::packages::{AllowedDeviations, LintRule, PackageError, PackageWarning};
-use judging::{text, yaml};
+use judging::{one_line, text, yaml};
 use serde_json::{Map, Value};
 
 pub use self::archive::Archive;
@@ -28,15 +28,11 @@ const MAX_TEXT_BYTES: u64 = 4 << 20;
 const MAX_TOTAL_TEXT_BYTES: u64 = 256 << 20;
 /// The maximum length of a path, and of a message, which may quote the problem.
 const MAX_CHARS: usize = 1024;
-/// The maximum number of warnings.
-const MAX_WARNINGS: usize = 200;
 
 /// The directory of a problem. Paths are relative to it, and `""` is the directory itself.
 #[derive(Debug)]
 pub struct ProblemDir {
     tree: PackageTree,
-    /// The different warnings so far. Every test may inherit the same fault.
-    warnings: RefCell<HashSet<(String, String)>>,
     text_bytes: Cell<u64>,
     dir: PathBuf,
     linked: Vec<PathBuf>,
@@ -59,7 +55,6 @@ impl ProblemDir {
         };
         Ok(Self {
             tree: PackageTree::open(dir, &leniency)?,
-            warnings: RefCell::default(),
             text_bytes: Cell::new(0),
             dir: dir.to_owned(),
             linked: linked.to_vec(),
@@ -305,22 +300,8 @@ impl ProblemDir {
 
     /// Like [`Self::warn`], for an omission that has a more specific rule.
     pub(crate) fn warn_as(&self, path: &str, rule: LintRule, message: impl Into<String>) {
-        if let Some((path, message)) = self.count_warning(path, &message.into()) {
-            self.tree.warn(path.as_ref(), rule, message);
-        }
-    }
-
-    /// Returns the path and the message of a warning in printable form, unless there are too many.
-    fn count_warning(&self, path: &str, message: &str) -> Option<(String, String)> {
-        let mut known = self.warnings.borrow_mut();
-        if known.len() >= MAX_WARNINGS {
-            let message = "further warnings are omitted";
-            self.tree.warn("".as_ref(), LintRule::Value, message);
-            return None;
-        }
-        let warning = (printable(path), printable(message));
-        known.insert(warning.clone());
-        Some(warning)
+        let message = printable(&message.into());
+        self.tree.warn(printable(path).as_ref(), rule, message);
     }
 
     /// Warns about those `keys` of the file `path` that are in none of `known`, which are lists of
@@ -334,12 +315,11 @@ impl ProblemDir {
         for key in keys {
             let mut words = known.iter().flat_map(|list| list.split(' '));
             if !words.any(|word| word == key) {
-                let message = format!("the unknown key \"{key:.200}\" is ignored");
-                if let Some((path, message)) = self.count_warning(path, &message) {
-                    let key = printable(&format!("{key:.200}"));
-                    self.tree
-                        .warn_of_name(path.as_ref(), LintRule::UnknownKey, &key, message);
-                }
+                let key = printable(&format!("{key:.200}"));
+                let message = format!("the unknown key \"{key}\" is ignored");
+                let path = printable(path);
+                self.tree
+                    .warn_of_name(path.as_ref(), LintRule::UnknownKey, &key, message);
             }
         }
     }
@@ -423,7 +403,5 @@ fn parts(path: &str) -> Result<Vec<&str>, &'static str> {
 
 /// Shortens a message and removes the control characters that a terminal would obey.
 fn printable(text: &str) -> String {
-    let letters = text.chars().take(MAX_CHARS);
-    let visible = |letter: char| if letter.is_control() { ' ' } else { letter };
-    letters.map(visible).collect()
+    one_line::cleaned(&format!("{text:.MAX_CHARS$}"))
 }

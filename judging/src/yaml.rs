@@ -15,6 +15,12 @@ use serde::de::{Deserialize, Deserializer, MapAccess, SeqAccess, Visitor};
 use serde_json::{Map, Number, Value};
 use serde_saphyr::Spanned;
 
+/// The nodes and the text that a document of any size may have.
+const BASE_NODES: usize = 50_000;
+const BASE_TEXT_BYTES: usize = 8 << 20;
+/// The most nodes of a long document.
+const MAX_NODES: usize = 250_000;
+
 /// A setting has a value of the wrong form. The message follows the name of the key.
 #[derive(Debug, thiserror::Error)]
 #[error("must be {expected}, found {found}")]
@@ -29,26 +35,19 @@ pub struct InvalidValue {
 /// # Errors
 /// Returns the position and cause if the text is not valid YAML or not a map.
 pub fn parse(text: &str) -> Result<Map<String, Value>, String> {
-    parse_with(text, options(), Scalars::AsSpelled)
+    parse_with(text, options(text.len()), Scalars::AsSpelled)
 }
 
-/// Like [`parse`], for a file of a problem package, which a client may have uploaded. A node takes
-/// hundreds of bytes and an alias copies its anchor, so both are limited more tightly.
+/// Like [`parse`], for a file of a problem package. A node takes hundreds of bytes, so a long file
+/// may have no more of them than a short one.
 pub fn parse_untrusted(text: &str) -> Result<Map<String, Value>, String> {
-    let mut options = options();
-    options.budget = serde_saphyr::budget! {
-        max_nodes: 50_000,
-        max_recorded_anchor_events: 100_000,
-        max_total_scalar_bytes: 8 << 20,
-        max_recorded_anchor_bytes: 8 << 20,
-    };
-    parse_with(text, options, Scalars::AsSpelled)
+    parse_with(text, options(0), Scalars::AsSpelled)
 }
 
-/// Like `parse`, but every value has the type that YAML assigns to it. A number that is not finite
-/// stays text.
+/// Like [`parse_untrusted`], but every value has the type that YAML assigns to it. A number that is
+/// not finite stays text.
 pub fn parse_typed(text: &str) -> Result<Map<String, Value>, String> {
-    parse_with(text, options(), Scalars::Typed)
+    parse_with(text, options(0), Scalars::Typed)
 }
 
 fn parse_with(
@@ -66,7 +65,7 @@ fn parse_with(
 /// # Errors
 /// Fails if the text is not valid YAML or not a list of maps. The message does not quote the text.
 pub fn parse_list(text: &str) -> Result<Vec<Map<String, Value>>, String> {
-    let node = serde_saphyr::from_str_with_options(text, options());
+    let node = serde_saphyr::from_str_with_options(text, options(text.len()));
     let node = node.map_err(|error| format!("not valid YAML in {}", errors::describe(&error)))?;
     let list = to_value(node, text, Scalars::AsSpelled);
     serde_json::from_value(list).map_err(|_| "not a list of maps".to_owned())
@@ -207,7 +206,7 @@ impl<'de> Deserialize<'de> for Node {
 /// # Errors
 /// Returns the position of a duplicate key, or the reason why the text is not valid YAML.
 pub fn check_no_duplicate_keys(text: &str) -> Result<(), String> {
-    let mut options = options();
+    let mut options = options(text.len());
     options.duplicate_keys = serde_saphyr::DuplicateKeyPolicy::Error;
     match serde_saphyr::from_str_with_options::<Value>(text, options) {
         Ok(_) => Ok(()),
@@ -215,8 +214,18 @@ pub fn check_no_duplicate_keys(text: &str) -> Result<(), String> {
     }
 }
 
-fn options() -> serde_saphyr::Options {
+/// An alias copies its anchor, so the limits count a document with its aliases expanded. They rise
+/// by what `plain_bytes` of YAML without aliases can hold.
+fn options(plain_bytes: usize) -> serde_saphyr::Options {
+    let nodes = MAX_NODES.min(BASE_NODES + plain_bytes);
+    let text_bytes = BASE_TEXT_BYTES + plain_bytes;
     serde_saphyr::options! {
+        budget: serde_saphyr::budget! {
+            max_nodes: nodes,
+            max_recorded_anchor_events: 2 * nodes,
+            max_total_scalar_bytes: text_bytes,
+            max_recorded_anchor_bytes: text_bytes,
+        },
         duplicate_keys: serde_saphyr::options::DuplicateKeyPolicy::LastWins,
         non_finite_float_policy: serde_saphyr::NonFiniteFloatPolicy::PassThrough,
         with_snippet: false,
@@ -494,5 +503,25 @@ mod tests {
         assert_eq!(parse_typed(text).unwrap()["name"], "40e81735");
         assert_eq!(parse_list("- name: 1e999").unwrap()[0]["name"], "1e999");
         assert_eq!(number(&parse(text).unwrap()["name"]), None);
+    }
+
+    #[test]
+    fn aliases_cannot_expand_a_short_document_in_any_parser() {
+        let long_list = format!("[{}]", "1,".repeat(2000));
+        for anchor in ["x".repeat(200_000), long_list] {
+            let text = format!("{{a: &a {anchor}, b: [{}]}}", "*a,".repeat(60));
+            for error in [
+                parse(&text).unwrap_err(),
+                parse_typed(&text).unwrap_err(),
+                parse_untrusted(&text).unwrap_err(),
+                parse_list(&format!("[{text}]")).unwrap_err(),
+            ] {
+                assert!(error.contains("too many values"), "{error}");
+            }
+        }
+        assert_eq!(
+            parse_list(&"- a: 1\n".repeat(20_000)).unwrap().len(),
+            20_000
+        );
     }
 }

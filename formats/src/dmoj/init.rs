@@ -58,7 +58,6 @@ impl<'a> Levels<'a> {
 }
 
 pub(super) fn read(source: &ProblemDir) -> Result<Document<'_>> {
-    // This enforces the limits of size, so it comes first.
     let mut map = source.yaml(PATH)?;
     let typed = yaml::parse_typed(&source.text(PATH)?).map_err(|why| source.error(PATH, why))?;
     normalise_map(source, &mut map, &typed)?;

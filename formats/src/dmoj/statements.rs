@@ -7,6 +7,8 @@ use crate::source::ProblemDir;
 /// The names of a statement without the extension, in the order of preference.
 const STEMS: [&str; 3] = ["statement", "problem", "description"];
 const IMAGES: [&str; 6] = ["png", "jpg", "jpeg", "gif", "webp", "svg"];
+/// The statement is searched for the name of each image.
+const MAX_SEARCHED_BYTES: usize = 1 << 30;
 
 pub(super) fn read(source: &ProblemDir, problem: &mut Problem) -> Result<()> {
     // It also applies to a statement that is copied from the site later.
@@ -23,8 +25,14 @@ pub(super) fn read(source: &ProblemDir, problem: &mut Problem) -> Result<()> {
         };
         if extension == "md" {
             let text = source.text_of(&file.content)?;
-            let images = source.files_below("")?.into_iter();
-            let images = images.filter(|it| is_image(&it.name) && text.contains(&it.name));
+            let mut images = source.files_below("")?;
+            images.retain(|it| is_image(&it.name));
+            let max = MAX_SEARCHED_BYTES / text.len().max(1);
+            if images.len() > max {
+                let what = "images beside a statement of this length";
+                return Err(source.limit_error("", what, max as u64));
+            }
+            images.retain(|it| text.contains(&it.name));
             problem.statement_files.extend(images);
         }
         problem.statements.push(Statement {

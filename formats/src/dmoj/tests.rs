@@ -247,3 +247,14 @@ fn a_statement_beside_the_settings_comes_with_its_images_and_notation() {
     let names = Vec::from_iter(problem.statement_files.iter().map(|it| it.name.as_str()));
     assert_eq!(names, ["notation.txt", "img/a.png"]);
 }
+
+#[test]
+fn long_statement_is_not_searched_for_very_many_images() {
+    let statement = "x".repeat(4_000_000);
+    let images = Vec::from_iter((0..300).map(|n| format!("{n}.png")));
+    let mut files = Vec::from_iter(images.iter().map(|name| (name.as_str(), "")));
+    files.push(("statement.md", &statement));
+    let init = "test_cases: [{in: a, out: b, points: 1}]";
+    let error = read(init, &["a", "b"], &files).unwrap_err();
+    assert!(error.contains("images beside a statement"), "{error}");
+}

@@ -32,6 +32,7 @@ struct Tests<'a> {
     config: &'a Node<'a>,
     problem: &'a mut Problem,
     known: BTreeMap<Identity, usize>,
+    answer_names: BTreeSet<Option<String>>,
 }
 
 /// Adds the tests and their scoring to `problem`, whose checker must be set.
@@ -52,6 +53,7 @@ pub(super) fn add(
         config,
         problem,
         known: BTreeMap::new(),
+        answer_names: BTreeSet::new(),
     };
     let mut requirements = BTreeMap::new();
     let mut judged = Vec::new();
@@ -146,6 +148,7 @@ impl Tests<'_> {
         };
         let least = scores.iter().copied().fold(score, f64::min);
         let mut tests: Vec<SubtaskTest> = Vec::new();
+        let mut members = BTreeSet::new();
         for ((case, points), position) in group.cases.iter().zip(scores).zip(1..) {
             let test = self.test(group, case, position)?;
             let checker = self.problem.judging.checker.as_ref();
@@ -162,10 +165,11 @@ impl Tests<'_> {
                     .map(|_| points.to_bits()),
             };
             let known = self.known.get(&identity).copied();
-            let index = match known.filter(|known| tests.iter().all(|it| it.test != *known)) {
+            let index = match known.filter(|known| !members.contains(known)) {
                 Some(index) => index,
                 None => self.push(identity, test)?,
             };
+            members.insert(index);
             tests.push(SubtaskTest {
                 test: index,
                 points: Some(points),
@@ -182,7 +186,7 @@ impl Tests<'_> {
 
     fn push(&mut self, identity: Identity, test: Test) -> Result<usize> {
         let all = &mut self.problem.tests;
-        if self.problem.output_only && all.iter().any(|it| it.answer_name == test.answer_name) {
+        if self.problem.output_only && !self.answer_names.insert(test.answer_name.clone()) {
             let reason = "submit_answer checks one submitted file in several cases";
             return Err(self.config.unsupported("type", reason));
         }

@@ -6,6 +6,8 @@ use bincode::{Decode, Encode};
 /// The maximum number of alternatives that a pattern may expand to. No handwritten pattern has
 /// more.
 const MAX_ALTERNATIVES: usize = 256;
+/// The maximum size of all texts that expanding a pattern makes. Each pair of braces copies it.
+const MAX_EXPANDED_BYTES: usize = 1 << 20;
 
 /// A pattern for paths. It matches a path itself and everything below a directory it matches.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -19,9 +21,7 @@ impl Glob {
     /// alternatives.
     #[must_use]
     pub fn new(text: &str) -> Option<Self> {
-        let trimmed = text.trim_matches('/');
-        let mut alternatives = Vec::new();
-        expand(trimmed, String::new(), &mut alternatives)?;
+        let alternatives = expand(text.trim_matches('/'))?;
         Some(Self {
             text: text.to_owned(),
             alternatives,
@@ -32,6 +32,11 @@ impl Glob {
     #[must_use]
     pub fn text(&self) -> &str {
         &self.text
+    }
+
+    /// Returns the number of patterns without braces that it stands for.
+    pub(crate) fn pattern_count(&self) -> usize {
+        self.alternatives.len()
     }
 
     /// Returns whether the pattern is a literal name without wildcards or braces.
@@ -68,18 +73,27 @@ impl Glob {
     }
 }
 
-/// Appends every expansion of `text`, prefixed with `done`, to `found`.
-fn expand(text: &str, done: String, found: &mut Vec<String>) -> Option<()> {
-    let Some(open) = text.find('{') else {
-        found.push(done + text);
-        return (found.len() <= MAX_ALTERNATIVES).then_some(());
-    };
-    let (inside, rest) = closing(&text[open + 1..])?;
-    for alternative in inside {
-        let done = format!("{done}{}", &text[..open]);
-        expand(&format!("{alternative}{rest}"), done, found)?;
+/// Returns the patterns without braces that `text` stands for.
+fn expand(text: &str) -> Option<Vec<String>> {
+    let mut found = Vec::new();
+    let mut pending = vec![text.to_owned()];
+    let mut bytes_left = MAX_EXPANDED_BYTES;
+    while let Some(text) = pending.pop() {
+        let Some((before, after)) = text.split_once('{') else {
+            found.push(text);
+            continue;
+        };
+        let (alternatives, rest) = closing(after)?;
+        if found.len() + pending.len() + alternatives.len() > MAX_ALTERNATIVES {
+            return None;
+        }
+        for alternative in alternatives.into_iter().rev() {
+            let parts = [before, alternative, rest];
+            bytes_left = bytes_left.checked_sub(parts.map(str::len).iter().sum())?;
+            pending.push(parts.concat());
+        }
     }
-    Some(())
+    Some(found)
 }
 
 /// Returns the alternatives up to the closing brace, and the text after it.
@@ -92,10 +106,10 @@ fn closing(text: &str) -> Option<(Vec<&str>, &str)> {
             '{' => depth += 1,
             '}' if depth == 0 => {
                 alternatives.push(&text[begin..at]);
-                return (alternatives.len() <= MAX_ALTERNATIVES)
-                    .then_some((alternatives, &text[at + 1..]));
+                return Some((alternatives, &text[at + 1..]));
             }
             '}' => depth -= 1,
+            ',' if depth == 0 && alternatives.len() == MAX_ALTERNATIVES => return None,
             ',' if depth == 0 => {
                 alternatives.push(&text[begin..at]);
                 begin = at + 1;
@@ -179,5 +193,15 @@ mod tests {
                 let _ = glob.matches_path_or_ancestor(&path);
             }
         }
+    }
+
+    #[test]
+    fn braces_with_one_alternative_cannot_multiply_the_work() {
+        let nested = "{".repeat(100_000) + &"}".repeat(100_000);
+        for pattern in ["{a}".repeat(100_000), nested] {
+            assert!(Glob::new(&pattern).is_none());
+        }
+        assert_eq!(Glob::new(&"{a,b}".repeat(8)).unwrap().pattern_count(), 256);
+        assert_eq!(expand("{a,{b,c}}{d}").unwrap(), ["ad", "bd", "cd"]);
     }
 }

@@ -195,7 +195,7 @@ fn misnamed_note(misnamed: Option<&Path>) -> String {
 }
 
 /// A deviation from the package format that does not prevent judging.
-#[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
+#[derive(Clone, Debug, PartialEq, Eq, Hash, Encode, Decode)]
 pub struct PackageWarning {
     /// The file or directory, beginning with the name of the package.
     pub path: PathBuf,

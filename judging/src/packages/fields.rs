@@ -6,6 +6,7 @@ use std::cell::RefCell;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
+use bincode::Encode;
 use serde_json::{Map, Value};
 
 use super::constants::substitute;
@@ -100,10 +101,15 @@ impl<'a> Fields<'a> {
         Fields {
             tree: self.tree,
             path: self.path.clone(),
-            above: format!("{}{key}.", self.above),
+            above: format!("{}{key:.200}.", self.above),
             map,
             read: RefCell::default(),
         }
+    }
+
+    /// Counts what a key of this file has expanded to. See [`PackageTree::count_expanded`].
+    pub(super) fn count_expanded(&self, settings: impl Encode) -> Result<(), PackageError> {
+        self.tree.count_expanded(&self.path, settings)
     }
 
     /// Returns the value of a user-defined key.

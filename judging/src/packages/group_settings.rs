@@ -25,7 +25,7 @@ use super::run_limits::TestcaseLimits;
 use super::tree::{Dir, File};
 
 /// The effective settings of a group.
-#[derive(Clone, Debug)]
+#[derive(Clone, Debug, bincode::Encode)]
 pub(super) struct Settings {
     pub(super) config: GroupConfig,
     /// Flags of the group for its output validators, without those of the package.
@@ -186,18 +186,8 @@ impl Settings {
         fields: &Fields<'_>,
         key: &'static str,
     ) -> Result<(), PackageError> {
-        let known = |name: &str| {
-            let named = |program: &String| {
-                let stem = program
-                    .rsplit_once('.')
-                    .map_or(program.as_str(), |(stem, _)| stem);
-                program == name || stem == name
-            };
-            context
-                .validators
-                .as_ref()
-                .is_some_and(|names| names.iter().any(named))
-        };
+        let validators = context.validators.as_ref();
+        let known = |name: &str| validators.is_some_and(|names| names.contains(name));
         if let Some(Value::Object(_)) = fields.value(key) {
             let Some(map) = fields.map(key)? else {
                 return Ok(());

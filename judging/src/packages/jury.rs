@@ -18,6 +18,10 @@ use super::{Format, submissions_json};
 const NO_SUBMISSIONS: &str =
     "md txt yaml yml json pdf log out class o exe orig bak in ans h hh hpp hxx pyc html toml lock ";
 
+/// How often the globs of `submissions.yaml` may be compared with the names of submissions, and
+/// separately with those of testcases.
+const MAX_COMPARISONS: usize = 10_000_000;
+
 /// Every `submissions/<directory>/<file or directory>` (legacy and 2025-09, "Example submissions").
 pub(super) fn read(
     tree: &PackageTree,
@@ -31,6 +35,8 @@ pub(super) fn read(
     };
     let entries = Entries::read(tree, &dir, format)?;
     let details = submissions_json::read(tree, &dir)?;
+    let patterns = entries.pattern_count();
+    let mut comparisons = 0;
     for entry in tree.list(&dir)? {
         let Entry::Dir(directory, below) = entry else {
             if !matches!(entry.name(), "submissions.yaml" | "submissions.json") {
@@ -48,7 +54,13 @@ pub(super) fn read(
             kind,
             entries: &entries,
         };
-        for entry in tree.list(&below)? {
+        let listed = tree.list(&below)?;
+        comparisons += patterns * listed.len();
+        if comparisons > MAX_COMPARISONS {
+            let what = "pairs of a submission and a pattern in submissions.yaml";
+            return Err(tree.limit_error(&dir.path, what, MAX_COMPARISONS as u64));
+        }
+        for entry in listed {
             let name = entry.name().to_owned();
             let Some(program) = program(tree, entry, kind)? else {
                 tree.warn(
@@ -70,6 +82,10 @@ pub(super) fn read(
                 .cloned()
                 .unwrap_or_default()
                 .under(entries.details(&name));
+            tree.count_expanded(
+                &below.path,
+                (&expectation, &authors, &language, &entry_point),
+            )?;
             submissions.push(JurySubmission {
                 directory: directory.clone(),
                 language: language.or_else(|| program.settings.language.clone()),
@@ -82,9 +98,10 @@ pub(super) fn read(
             });
         }
     }
-    entries.warn_unused(tree, submissions.iter().map(|found| found.name.as_str()));
+    let names = BTreeSet::from_iter(submissions.iter().map(|found| found.name.as_str()));
+    entries.warn_unused(tree, names.iter().copied());
     for name in details.keys() {
-        if submissions.iter().all(|found| found.name != *name) {
+        if !names.contains(name.as_str()) {
             let message = format!("no submission matches \"{name}\"");
             tree.warn(Path::new("submissions.json"), LintRule::UnusedGlob, message);
         }
@@ -99,7 +116,14 @@ pub(super) fn warn_of_unused_scopes(tree: &PackageTree, package: &ProblemPackage
         .flat_map(|it| &it.requirements)
         .flat_map(|it| &it.scope);
     let mut seen = BTreeSet::new();
+    let mut comparisons = 0;
     for scope in scopes.filter(|scope| seen.insert(scope.text())) {
+        comparisons += scope.pattern_count() * package.testcases.len();
+        if comparisons > MAX_COMPARISONS {
+            let message = "has too many patterns to check that each matches a testcase";
+            let path = Path::new("submissions/submissions.yaml");
+            return tree.warn(path, LintRule::Value, message);
+        }
         if package.testcases_in(Some(scope)).is_empty() {
             let message = format!("no testcase matches \"{}\"", scope.text());
             tree.warn(

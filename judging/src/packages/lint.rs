@@ -1,7 +1,7 @@
 //! Checks a package strictly against its format, and reports each deviation with a stable code.
 //!
 //! The loader is lenient, because real packages often deviate from the format. The linter gives
-//! their authors the complete list, which includes the loader's warnings and errors.
+//! their authors a list of all kinds, which includes the loader's warnings and errors.
 
 mod layout;
 mod metadata;

@@ -6,7 +6,7 @@ use bincode::{Decode, Encode};
 use serde::{Serialize, Serializer};
 
 /// The rule of a warning. The code that creates the warning chooses it.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
 pub enum LintRule {
     /// Test data begins with a byte-order mark.
     ByteOrderMark,

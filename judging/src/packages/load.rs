@@ -1,5 +1,6 @@
 //! Loads a package by calling the module for each of its parts in turn.
 
+use std::collections::HashSet;
 use std::path::Path;
 
 use super::context::Context;
@@ -19,6 +20,7 @@ use super::{
     statements,
 };
 use crate::ids::ProblemId;
+use crate::one_line;
 
 /// Loads the problem package in the directory `root`. Test data stays on disk, so memory use does
 /// not grow with it, but every byte is read once for [`ProblemPackage::hash`].
@@ -105,7 +107,21 @@ pub fn load_with(
     let named = metadata.name.or(ini.name);
     let named = named.or_else(|| statements::title(&package.statements));
     package.name = named.unwrap_or_else(|| tree.name.clone());
+    for title in package.names.values_mut().chain([&mut package.name]) {
+        clean_title(&tree, title);
+    }
     complete(tree, package, metadata.is_extended)
+}
+
+/// Puts a title on one line. It cannot change a verdict, so the package is not refused.
+fn clean_title(tree: &PackageTree, title: &mut String) {
+    // YAML ends a block of text with a line break.
+    *title = title.trim().to_owned();
+    if let Err(reason) = one_line::check(title) {
+        let message = format!("the title {reason}; such characters are shown as spaces");
+        tree.warn(Path::new("problem.yaml"), LintRule::Value, message);
+        *title = one_line::cleaned(title).trim().to_owned();
+    }
 }
 
 /// Applies the rules that concern several parts of a package.
@@ -126,12 +142,15 @@ fn grader(tree: &PackageTree) -> Result<Option<ProgramSource>, PackageError> {
     Ok(programs::read_all(tree, dir.as_ref())?.into_iter().next())
 }
 
-/// Returns the names of the custom output validators, or `None` if the default one judges.
-fn validator_names(validation: &OutputValidation) -> Option<Vec<String>> {
+/// Returns the names by which groups can select a custom output validator, or `None` if the default
+/// one judges.
+fn validator_names(validation: &OutputValidation) -> Option<HashSet<String>> {
     match validation {
         OutputValidation::Default(_) => None,
         OutputValidation::Custom { validators, .. } => {
-            Some(validators.iter().map(|v| v.name.clone()).collect())
+            let names = validators.iter().map(|it| it.name.as_str());
+            let stems = names.clone().filter_map(|it| Some(it.rsplit_once('.')?.0));
+            Some(names.chain(stems).map(str::to_owned).collect())
         }
     }
 }

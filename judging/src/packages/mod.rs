@@ -53,6 +53,7 @@ mod testlib;
 mod tests;
 pub mod time_limits;
 pub mod tree;
+mod warnings;
 
 pub use attachments::check_attachments;
 pub use cache::PackageCache;

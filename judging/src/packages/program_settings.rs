@@ -11,6 +11,7 @@ use super::error::PackageError;
 use super::fields::Fields;
 use super::named_files::{IO_FILE_NAME_RULE, is_valid_io_file_name};
 use super::package::{OutputValidation, ProblemPackage};
+use super::programs::has_file;
 use super::tree::{File, PackageTree};
 use crate::checkers::{CallingConvention, Protocol, TestlibRole};
 
@@ -90,7 +91,7 @@ impl ProgramSettings {
         {
             return Err(fields.wrong("submission_file", IO_FILE_NAME_RULE));
         }
-        let exists = |name: &String| files.iter().any(|it| it.0 == *name);
+        let exists = |name: &String| has_file(files, name);
         if let Some(name) = settings.submission_file.as_ref().filter(|it| exists(it)) {
             return Err(fields.rule(format!(
                 "submission_file is {name}, which is an included file"

@@ -1,5 +1,6 @@
 //! Programs in a package: validators, graders, included files.
 
+use std::collections::HashSet;
 use std::io::Read;
 use std::path::Path;
 
@@ -64,8 +65,12 @@ fn read_each(
     for entry in tree.list(dir)? {
         let name = entry.name().to_owned();
         match read(tree, entry, headers)? {
-            Some(program) => programs.push(program),
-            None if headers.iter().any(|(header, _)| *header == name) => {}
+            Some(program) => {
+                // Each program has all the headers.
+                tree.count_expanded(&dir.path, &program.files)?;
+                programs.push(program);
+            }
+            None if has_file(headers, &name) => {}
             None if needs_own_tool(&name) => {}
             None => tree.warn(
                 &dir.path.join(name),
@@ -77,6 +82,11 @@ fn read_each(
     Ok(programs)
 }
 
+/// Returns whether a list of files that is sorted by name has this one.
+pub(super) fn has_file(files: &[(String, File)], name: &str) -> bool {
+    files.binary_search_by_key(&name, |(own, _)| own).is_ok()
+}
+
 /// Reads the file or directory `entry` as a program. Returns `None` if it is not one.
 fn read(
     tree: &PackageTree,
@@ -84,7 +94,7 @@ fn read(
     headers: &[(String, File)],
 ) -> Result<Option<ProgramSource>, PackageError> {
     match entry {
-        Entry::File(name, _) if headers.iter().any(|(header, _)| *header == name) => Ok(None),
+        Entry::File(name, _) if has_file(headers, &name) => Ok(None),
         Entry::File(name, file) if is_source(&name) || is_script_file(&name, &file) => {
             let mut files = headers.to_vec();
             files.push((name.clone(), file));
@@ -229,6 +239,7 @@ pub(super) fn read_input_validators(
     tree: &PackageTree,
 ) -> Result<(Vec<ProgramSource>, Vec<String>), PackageError> {
     let mut programs: Vec<ProgramSource> = Vec::new();
+    let mut seen = HashSet::new();
     let mut unsupported = Vec::new();
     for directory in [
         "input_validators",
@@ -250,7 +261,7 @@ pub(super) fn read_input_validators(
             read_validators(tree, &dir)?
         };
         for program in found {
-            if programs.iter().all(|other| other.name != program.name) {
+            if seen.insert(program.name.clone()) {
                 programs.push(program);
             }
         }

@@ -9,6 +9,7 @@ use utoipa::ToSchema;
 use super::{
     LintRule, OutputValidation, PackageError, PackageWarning, ProblemPackage, Testcase, TimeLimit,
 };
+use crate::one_line;
 
 /// The maximum length of a list in a report.
 const MAX_LISTED: usize = 1000;
@@ -390,7 +391,7 @@ fn range(values: &[u64], divisor: f64, unit: &str) -> String {
 /// Names the first of `count` things, without the control characters that a terminal would obey.
 fn list(names: &[String], count: usize) -> String {
     let named = &names[..names.len().min(MAX_NAMED)];
-    let text = named.join(", ").replace(char::is_control, " ");
+    let text = one_line::cleaned(&named.join(", "));
     match count.saturating_sub(named.len()) {
         0 => text,
         more => format!("{text} and {more} more"),

@@ -1,6 +1,7 @@
 //! Checks the rules between the groups of a 2025-09 package ("Scoring problems", "Group
 //! dependencies"). A violation has no defined meaning, so it is an error rather than a warning.
 
+use std::collections::{HashMap, HashSet};
 use std::path::Path;
 
 use super::error::PackageError;
@@ -34,7 +35,8 @@ pub(super) fn check(
     complete_names(tree, groups);
     let groups = &*groups;
     let secret = groups.iter().find(|group| group.name == "secret");
-    for (index, group) in groups.iter().enumerate() {
+    let mut earlier = HashMap::<&String, &TestGroup>::new();
+    for group in groups {
         let broken = |rule: String| {
             Err(PackageError::Rule {
                 path: tree.display_path(&Path::new("data").join(&group.name)),
@@ -42,8 +44,7 @@ pub(super) fn check(
             })
         };
         for name in &group.config.require_pass {
-            let required = groups[..index].iter().find(|earlier| earlier.name == *name);
-            match required {
+            match earlier.get(name) {
                 None => {
                     return broken(format!(
                         "require_pass names {name:?}, which is not an earlier group"
@@ -67,6 +68,7 @@ pub(super) fn check(
         if group.name.starts_with("secret") {
             check_scores(group, secret, &broken)?;
         }
+        earlier.insert(&group.name, group);
     }
     Ok(())
 }
@@ -82,14 +84,14 @@ fn is_mixed(group: &TestGroup) -> bool {
 
 /// Authors often write `group1` for the group `secret/group1`.
 fn complete_names(tree: &PackageTree, groups: &mut [TestGroup]) {
-    let known: Vec<String> = groups.iter().map(|group| group.name.clone()).collect();
+    let known: HashSet<String> = groups.iter().map(|group| group.name.clone()).collect();
     for group in groups {
         for name in &mut group.config.require_pass {
             let full = format!(
                 "secret/{}",
                 name.trim_start_matches("data/").trim_matches('/')
             );
-            if !known.contains(name) && known.contains(&full) {
+            if !known.contains(name.as_str()) && known.contains(&full) {
                 let path = Path::new("data").join(&group.name);
                 tree.warn(
                     &path,

@@ -186,6 +186,11 @@ impl Entries {
             })
     }
 
+    /// Returns how many patterns the name of a submission is compared with.
+    pub(super) fn pattern_count(&self) -> usize {
+        self.entries.iter().map(|it| it.glob.pattern_count()).sum()
+    }
+
     /// The entries that match a submission.
     pub(super) fn matching(&self, name: &str) -> impl Iterator<Item = &SubmissionEntry> {
         self.entries
@@ -216,11 +221,13 @@ impl Entries {
 }
 
 fn glob(fields: &Fields<'_>, key: &str) -> Result<Glob, PackageError> {
-    Glob::new(key).ok_or_else(|| {
+    let glob = Glob::new(key).ok_or_else(|| {
         fields.rule(format!(
-            "\"{key}\" is not a valid glob: a brace is not closed, or there are too many alternatives"
+            "\"{key:.200}\" is not a valid glob: a brace is not closed, or there are too many alternatives"
         ))
-    })
+    })?;
+    fields.count_expanded(&glob)?;
+    Ok(glob)
 }
 
 /// Reads a string that may be under either of two keys.

@@ -127,6 +127,7 @@ impl Data<'_> {
         } else {
             (parent, above.clone())
         };
+        tree.count_expanded(&dir.path, &settings)?;
         let mut members: Vec<(&str, Member<'_>)> = Vec::new();
         for entry in &entries {
             match entry {
@@ -185,6 +186,7 @@ impl Data<'_> {
             own.hint = Some(tree.text(file)?);
         }
         let validator_flags = own.validator_flags(self.context);
+        tree.count_expanded(&input.path, (&own, &validator_flags))?;
         let flags = self.flags(dir, &validator_flags)?;
         let index = self.testcases.len();
         self.testcases.push(Testcase {

@@ -438,6 +438,7 @@ mod cache;
 mod dirt;
 mod errors;
 mod function;
+mod growth;
 mod named_files;
 mod names;
 mod scoring;

@@ -11,10 +11,12 @@ use std::io::{self, Read};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Component, Path, PathBuf};
 
+use bincode::enc::write::SizeWriter;
 use bincode::{Decode, Encode};
 
 use super::error::{PackageError, PackageWarning};
 use super::lint_rules::LintRule;
+use super::warnings::Warnings;
 use crate::text::{self, Encoding};
 
 /// The maximum number of files and directories. A link counts each time it is followed.
@@ -23,6 +25,8 @@ pub(crate) const MAX_ENTRIES: u64 = 1_000_000;
 pub(crate) const MAX_DEPTH: usize = 32;
 /// The maximum size of a text file that is read into memory.
 const MAX_TEXT: u64 = 4 << 20;
+/// The maximum size of all settings, counting one again for each testcase or program that has it.
+const MAX_EXPANDED_BYTES: u64 = 64 << 20;
 /// Linux's `ELOOP`, the error for a loop of symbolic links.
 const ELOOP: i32 = 40;
 
@@ -56,7 +60,8 @@ pub struct PackageTree {
     root: PathBuf,
     leniency: AllowedDeviations,
     entries: Cell<u64>,
-    warnings: RefCell<Vec<PackageWarning>>,
+    expanded_bytes: Cell<u64>,
+    warnings: RefCell<Warnings>,
     /// The paths that are ignored because of their names, relative to the package.
     misnamed: RefCell<BTreeSet<PathBuf>>,
 }
@@ -120,6 +125,7 @@ impl PackageTree {
             root: real,
             leniency: leniency.clone(),
             entries: Cell::new(0),
+            expanded_bytes: Cell::new(0),
             warnings: RefCell::default(),
             misnamed: RefCell::default(),
         })
@@ -155,19 +161,16 @@ impl PackageTree {
     }
 
     fn add_warning(&self, warning: PackageWarning) {
-        let mut warnings = self.warnings.borrow_mut();
-        if !warnings.contains(&warning) {
-            warnings.push(warning);
-        }
+        self.warnings.borrow_mut().add(&self.name, warning);
     }
 
     pub(crate) fn first_warning(&self) -> Option<PackageWarning> {
-        self.warnings.borrow().first().cloned()
+        self.warnings.borrow().all.first().cloned()
     }
 
     /// Returns the warnings, and the paths that were ignored because of their names.
     pub fn into_warnings_and_ignored_paths(self) -> (Vec<PackageWarning>, BTreeSet<PathBuf>) {
-        (self.warnings.into_inner(), self.misnamed.into_inner())
+        (self.warnings.into_inner().all, self.misnamed.into_inner())
     }
 
     /// Returns the first path below `dir` that was ignored because of its name.
@@ -346,6 +349,25 @@ impl PackageTree {
         self.entries.set(self.entries.get() + 1);
         if self.entries.get() > MAX_ENTRIES {
             return Err(self.limit_error(path, "files", MAX_ENTRIES));
+        }
+        Ok(())
+    }
+
+    /// Counts settings that were inherited or expanded. A small package could otherwise fill the
+    /// memory with copies of them.
+    pub(super) fn count_expanded(
+        &self,
+        path: &Path,
+        settings: impl Encode,
+    ) -> Result<(), PackageError> {
+        let mut size = SizeWriter::default();
+        // Only a path that is not UTF-8 cannot be encoded. What precedes it still counts.
+        let _ = bincode::encode_into_writer(settings, &mut size, bincode::config::legacy());
+        let total = self.expanded_bytes.get() + size.bytes_written as u64;
+        self.expanded_bytes.set(total);
+        if total > MAX_EXPANDED_BYTES {
+            let what = "bytes of expanded settings, together with the rest of the package";
+            return Err(self.limit_error(path, what, MAX_EXPANDED_BYTES));
         }
         Ok(())
     }

@@ -106,3 +106,23 @@ fn links_may_leave_a_package_only_into_allowed_directories() {
     let is_there = |path: &str| members.iter().any(|member| member.path == Path::new(path));
     assert!(is_there("include/cpp/grid.h") && is_there("data/secret/2.in"));
 }
+
+#[test]
+fn title_from_any_file_is_put_on_one_line() {
+    for (path, content) in [
+        ("problem.yaml", r#"name: "A\nB""#),
+        ("problem.yaml", r#"name: {de: "A\eB", en: "A\u2028B"}"#),
+        ("domjudge-problem.ini", "name = A\u{202e}B\n"),
+        (
+            "problem_statement/problem.en.tex",
+            "\\problemname{A\u{202e}B}",
+        ),
+    ] {
+        let draft = Draft::minimal().file("problem.yaml", "");
+        let package = draft.file(path, content).load().unwrap();
+        assert_eq!(package.name, "A B");
+        assert!(package.names.values().all(|it| it == "A B"));
+        let mut warnings = package.warnings.iter();
+        assert!(warnings.any(|it| it.message.starts_with("the title must be one line")));
+    }
+}
