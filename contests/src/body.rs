@@ -12,8 +12,8 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Deserializer, Serialize};
 use utoipa::ToSchema;
 
-pub(crate) use self::texts::{Limits, is_rgb, line};
-pub use self::texts::{check_id, check_text};
+pub(crate) use self::texts::{Limits, is_rgb};
+pub use self::texts::{check_id, check_line, check_text};
 use super::{
     Contest, ContestProblem, Feedback, Freeze, MAX_TEAMS, MedalsBody, Pause, ScheduleChange,
     ScoreboardVisibility, Scoring, Settings, Team, TeamStatus, Teams,
@@ -433,21 +433,22 @@ fn problems(
     limits.count("problems", entries.len(), MAX_PROBLEMS)?;
     let given: HashSet<_> = entries.iter().filter_map(|it| it.label.clone()).collect();
     let mut all: Vec<ContestProblem> = Vec::new();
+    let mut ids = HashSet::new();
+    let mut labels = HashSet::new();
     for (index, entry) in entries.into_iter().enumerate() {
         let field = |name: &str| format!("problems[{index}].{name}");
         let id = ProblemId(limits.required(&field("id"), &entry.id, MAX_NAME)?);
         let id = ProblemId::from(id.name_seen_by_tenant(&old.tenant));
-        let is_used = |label: &String| all.iter().any(|it| it.label == *label);
         let mut free = (index..).map(default_label);
         let label = match &entry.label {
             Some(label) => Some(limits.required(&field("label"), label, MAX_LABEL)?),
-            None => free.find(|label| !given.contains(label) && !is_used(label)),
+            None => free.find(|label| !given.contains(label) && !labels.contains(label)),
         };
         let label = label.unwrap_or_default();
-        if all.iter().any(|it| it.id == id) {
+        if !ids.insert(id.clone()) {
             return Err(EditError::field(&field("id"), "is used twice"));
         }
-        if is_used(&label) {
+        if !labels.insert(label.clone()) {
             limits.exceeded(EditError::field(&field("label"), "is used twice"), ())?;
         }
         let rgb = entry.rgb.filter(|rgb| !rgb.is_empty());

@@ -130,7 +130,7 @@ impl ImportDiagnostics {
 
 fn add(all: &mut Vec<String>, message: &str) {
     let message = match all.len() < MAX_NOTES {
-        true => format!("{message:.600}").replace(char::is_control, " "),
+        true => judging::one_line::cleaned(&format!("{message:.600}")),
         false => "further messages are left out".to_owned(),
     };
     if !all.contains(&message) {

@@ -9,6 +9,7 @@ mod body;
 mod clocks;
 mod contest;
 pub mod contest_api;
+pub mod csv_writer;
 pub mod decisions;
 mod effects;
 pub mod feed_replay;
@@ -32,8 +33,8 @@ mod teams;
 mod tests;
 
 pub use self::body::{
-    ContestBody, EditError, MAX_PROBLEMS, PauseBody, ProblemEntry, TeamBody, check_id, check_text,
-    parse_json,
+    ContestBody, EditError, MAX_PROBLEMS, PauseBody, ProblemEntry, TeamBody, check_id, check_line,
+    check_text, parse_json,
 };
 pub use self::clocks::{ClockState, TeamClock};
 pub use self::contest::{Contest, ContestProblem, SubmissionRejection};

@@ -29,8 +29,6 @@ const WORKBOOK_START: &[u8] = b"PK\x03\x04";
 const SEPARATORS: [char; 4] = [',', ';', '\t', '|'];
 /// The characters from 0x80 to 0x9f, where Windows-1252 differs from Latin-1.
 const WINDOWS_1252: &str = "€\u{81}‚ƒ„…†‡ˆ‰Š‹Œ\u{8d}Ž\u{8f}\u{90}‘’“”•–—˜™š›œ\u{9d}žŸ";
-/// A spreadsheet program evaluates a cell that starts with one of these.
-const FORMULA_STARTS: [char; 6] = ['=', '+', '-', '@', '\t', '\r'];
 
 /// What spreadsheet programs write into a CSV file for a formula that has failed.
 const ERROR_VALUES: &str = "#N/A #REF! #VALUE! #NAME? #DIV/0! #NUM! #NULL! #SPILL! #CALC! #ERROR! \
@@ -322,7 +320,8 @@ impl Row {
     }
 
     fn push(&mut self, cell: &str) -> Result<(), SheetError> {
-        let cell = unguarded(cell.trim_matches(|it: char| it.is_whitespace() || it == '\u{200b}'));
+        let cell =
+            &*unguarded(cell.trim_matches(|it: char| it.is_whitespace() || it == '\u{200b}'));
         if !cell.is_empty() {
             if self.width >= MAX_COLUMNS {
                 return Err(SheetError::TooMuch(MAX_COLUMNS, "columns"));
@@ -361,15 +360,6 @@ pub fn normalize_heading(cell: &str) -> String {
         .filter(counts)
         .flat_map(char::to_lowercase)
         .collect()
-}
-
-/// Returns a cell that spreadsheet programs show as text, and never evaluate.
-#[must_use]
-pub fn escape_cell(cell: &str) -> Cow<'_, str> {
-    match cell.starts_with(FORMULA_STARTS) {
-        true => format!("'{cell}").into(),
-        false => cell.into(),
-    }
 }
 
 fn rating(row: &Row, weight: impl Fn(&str) -> u32) -> u32 {
@@ -465,10 +455,8 @@ fn cell(text: &str, separator: char) -> Option<(Cow<'_, str>, &str)> {
     (separator == '\t' || bare.matches('"').count() > 1).then_some((bare.into(), rest))
 }
 
-/// Undoes the two ways to keep a cell text: `="0012"`, and that of [`escape_cell`].
-fn unguarded(cell: &str) -> &str {
+/// Undoes the two ways to keep a cell text: `="0012"`, and that of [`crate::csv_writer`].
+fn unguarded(cell: &str) -> String {
     let formula = cell.strip_prefix("=\"").and_then(|it| it.strip_suffix('"'));
-    let marked = cell.strip_prefix('\'');
-    let marked = marked.filter(|it| it.starts_with(FORMULA_STARTS));
-    formula.or(marked).unwrap_or(cell)
+    formula.map_or_else(|| crate::csv_writer::unescape_cell(cell), str::to_owned)
 }

@@ -206,7 +206,8 @@ fn an_invalid_request_names_its_field() {
     for (body, expected) in [
         (json!({"title": "x"}), "title: unknown field"),
         (json!({"name": " "}), "name must not be empty"),
-        (json!({"name": "a\u{1b}[2J"}), "name must not have control"),
+        (json!({"name": "a\u{1b}[2J"}), "name must be one line"),
+        (json!({"name": "a\u{202e}b"}), "name must be one line"),
         (
             json!({"endTime": "2020-01-01T00:00Z"}),
             "endTime must be after",

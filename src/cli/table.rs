@@ -10,9 +10,10 @@ use gavel_service::submissions::views::shapes::{CompileView, RunView};
 use indicatif::{ProgressBar, ProgressStyle};
 
 /// Makes untrusted text, such as a compiler message or a team name, safe for a terminal by
-/// replacing control characters with visible symbols.
+/// replacing control characters and text direction overrides with visible symbols.
 pub(crate) fn plain(text: &str) -> Cow<'_, str> {
-    let is_obeyed = |letter: char| letter.is_control() && !['\n', '\t'].contains(&letter);
+    let is_obeyed =
+        |letter: char| judging::one_line::is_forbidden(letter) && !['\n', '\t'].contains(&letter);
     if !text.contains(is_obeyed) {
         return text.into();
     }

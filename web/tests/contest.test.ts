@@ -32,7 +32,7 @@ const SHEET = `Registrations for the Harbour Cup;;;
 
 Team name;University;Room;Division
 Overflowing Otters;University of Kessel;Room 2;Students
-=Herons;Miramar College;Room 5;Students
+=Herons;"Miramar College;=1";Room 5;Students
 `;
 
 async function submit(page: Page, label: string, source: string, verdict: string) {
@@ -85,7 +85,7 @@ async function admit({ organiser, jury, team }: People, url: string) {
   await look(organiser, "slips");
   const [download] = await Promise.all([organiser.waitForEvent("download"), button(organiser, "Download CSV").click()]);
   expect(readFileSync(await download.path(), "utf8")).toMatch(
-    new RegExp(`"Room 2","${login}","${password}"\r\n"'=Herons"`),
+    new RegExp(`"Room 2","${login}","${password}"\r\n"'=Herons","Miramar College;'=1"`),
   );
   await organiser.emulateMedia({ media: "print" });
   await organiser.screenshot({ path: "test-results/looks/slips-print.png" });

@@ -1,11 +1,15 @@
 //! Checks of the ids, names and texts in a request.
 
+use std::collections::HashSet;
+
+use judging::one_line;
+
 use super::{EditError, MAX_NAME};
 
 const MAX_WARNINGS: usize = 20;
 
 /// Checks texts and lists against their limits. A request that exceeds one is refused. A contest
-/// file keeps its value and gets a warning, so that its contest still loads.
+/// file gets a warning and keeps its value, with names put on one line, so that it still opens.
 pub(crate) enum Limits<'a> {
     Refuse,
     Warn(&'a mut Vec<String>),
@@ -48,12 +52,13 @@ pub fn check_text(field: &str, text: &str, max: usize) -> Result<String, EditErr
     Ok(text)
 }
 
-/// Checks a text of one line. An empty one is `None`.
-pub(crate) fn line(field: &str, text: &str, max: usize) -> Result<Option<String>, EditError> {
+/// Trims a name or another text of one line. An empty one is `None`.
+///
+/// # Errors
+/// Fails if it is too long or breaks the rule of [`one_line`].
+pub fn check_line(field: &str, text: &str, max: usize) -> Result<Option<String>, EditError> {
+    one_line::check(text.trim()).map_err(|reason| EditError::field(field, &reason))?;
     let text = check_text(field, text, max)?;
-    if text.contains(char::is_control) {
-        return Err(EditError::field(field, "must be one line without tabs"));
-    }
     Ok(Some(text).filter(|text| !text.is_empty()))
 }
 
@@ -73,7 +78,8 @@ impl Limits<'_> {
         text: &str,
         max: usize,
     ) -> Result<Option<String>, EditError> {
-        line(field, text, max).or_else(|error| self.exceeded(error, Some(text.to_owned())))
+        check_line(field, text, max)
+            .or_else(|error| self.exceeded(error, Some(one_line::cleaned(text))))
     }
 
     pub(super) fn required(
@@ -110,9 +116,10 @@ impl Limits<'_> {
     ) -> Result<Vec<String>, EditError> {
         self.count(field, given.len(), max)?;
         let mut all = Vec::new();
+        let mut seen = HashSet::new();
         for name in given {
             let name = self.required(field, name, MAX_NAME)?;
-            if !all.contains(&name) {
+            if seen.insert(name.clone()) {
                 all.push(name);
             }
         }

@@ -1,11 +1,16 @@
 //! Reads the maps in the YAML, JSON and TSV files of a contest package. A key is taken out when it
 //! is read, so that the rest can be reported as ignored.
 
+use judging::json::{self, JsonError};
 use judging::{text, yaml};
 use serde_json::{Map, Value};
 
 use super::ImportDiagnostics;
 use crate::sheets::{MAX_BYTES, MAX_ROWS};
+
+/// What the values of a JSON file may take in memory. A full list of teams with photos, logos and
+/// locations has five objects for each.
+const JSON_OVERHEAD_BYTES: usize = 48 << 20;
 
 /// One map of a file.
 pub(super) struct Entry {
@@ -87,8 +92,9 @@ pub(super) fn decode(bytes: &[u8]) -> Result<String, String> {
 
 /// Parses a map or a list of maps.
 pub(super) fn parse(file: &str, text: &str) -> Result<Value, String> {
-    match serde_json::from_str(text) {
-        Ok(value) => return Ok(value),
+    match json::parse_bounded(text.as_bytes(), JSON_OVERHEAD_BYTES) {
+        Ok(parsed) => return Ok(parsed.value),
+        Err(error @ JsonError::TooManyValues) => return Err(error.to_string()),
         Err(error) if file.ends_with(".json") => return Err(format!("not valid JSON: {error}")),
         Err(_) => {}
     }

@@ -8,7 +8,7 @@ use serde_json::Value;
 use super::accounts::role_name;
 use super::entries::Entry;
 use super::{AccountKind, ImportDiagnostics, ListedAccount, ListedProblem, ListedTeam};
-use crate::body::{MAX_NAME, line};
+use crate::body::{MAX_NAME, check_line};
 use crate::contest_api::to_api_identifier;
 use crate::setting_keys::{as_in_json, whole};
 use crate::{Affiliation, MAX_PROBLEMS, ProblemEntry, TeamBody, TeamStatus};
@@ -154,7 +154,7 @@ fn properties(
     let mut all = BTreeMap::new();
     for key in keys {
         let text = entry.text(&[*key], notes).unwrap_or_default();
-        match line(key, &text, MAX_NAME) {
+        match check_line(key, &text, MAX_NAME) {
             Ok(Some(text)) if *key == "country" && !is_code(&text) => {
                 notes.warn(format!(
                     "the country {text:?} is ignored: it is not like NLD"

@@ -211,3 +211,21 @@ fn nothing_outside_of_a_package_is_read() {
     let import = Import::of_package(&root, &Overrides::default());
     assert!(import.logos.is_empty() && import.problems.is_empty());
 }
+
+#[test]
+fn json_list_of_tiny_objects_is_refused_while_it_is_parsed() {
+    let list = |item: &str, count| format!("[{}]", vec![item; count].join(","));
+    let error = entries::parse("teams.json", &list(r#"{"a":1}"#, 500_000)).unwrap_err();
+    assert!(error.contains("too many JSON values"), "{error}");
+    let team = r#"{"id":"1","name":"a","group_ids":["g"],"location":{"x":1},
+        "photo":[{"href":"a"}],"video":[{"href":"a"}],"backup":[{"href":"a"}]}"#;
+    assert!(entries::parse("teams.json", &list(team, 10_000)).is_ok());
+}
+
+#[test]
+fn team_name_with_a_direction_override_is_refused() {
+    let teams = sheet("Team\nOtters\u{202e}gpj\n").teams;
+    let bodies = teams.into_iter().map(|it| it.body).collect();
+    let error = TeamBody::apply_all(bodies, &mut crate::Teams::default()).unwrap_err();
+    assert!(error.to_string().contains("U+202E"), "{error}");
+}

@@ -79,9 +79,11 @@ fn a_damaged_table_is_refused() {
 
 proptest! {
     #[test]
-    fn escaped_cell_round_trips_through_csv(cell in "[=@a\",;ä][-=a\",;\t\n ä]{0,8}z") {
-        let file = format!("Team,Room\n\"{}\",1\n", escape_cell(&cell).replace('"', "\"\""));
-        let sheet = read(file.as_bytes()).unwrap();
+    fn escaped_cell_round_trips_through_csv(cell in "[=@a\",;ä][-=a\",; ä]{0,8}z") {
+        let mut file = crate::csv_writer::CsvWriter::for_file();
+        file.add(["Team", "Room"]).unwrap();
+        file.add([&cell, "1"]).unwrap();
+        let sheet = read(&file.into_bytes()).unwrap();
         prop_assert_eq!(&sheet.rows[0].cells, &[cell, "1".to_owned()]);
     }
 

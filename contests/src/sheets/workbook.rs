@@ -19,6 +19,9 @@ const MAX_UNPACKED_BYTES: usize = 32 << 20;
 const MAX_SHEETS: usize = 100;
 /// The most merged cells in the rows of all sheets.
 const MAX_MERGED_CELLS: usize = 1_000_000;
+/// The most shared strings, and the most formulas without a value in a sheet. An empty one takes
+/// more memory than its XML.
+const MAX_ITEMS: usize = 500_000;
 /// For a part that lists the sheets or their paths. The library copies a path for each sheet.
 const MAX_INDEX_BYTES: usize = 256 << 10;
 const INDEX_PARTS: [&str; 3] = [
@@ -125,8 +128,9 @@ fn unpack(bytes: &[u8], context: &mut Context) -> Result<Unpacked, SheetError> {
         context.hides_cells |= is_sheet && appearance::hides_cells(&String::from_utf8_lossy(&part));
         if is_index {
             within(part.len(), MAX_INDEX_BYTES, "bytes in its list of sheets")?;
-            within(count_sheets(&part), MAX_SHEETS, "sheets")?;
+            within(count_tags(&part, b"sheet"), MAX_SHEETS, "sheets")?;
         }
+        within(count_tags(&part, b"si"), MAX_ITEMS, "different texts")?;
         copy.start_file(path, stored).map_err(|_| NotText)?;
         copy.write_all(&part).map_err(|_| NotText)?;
     }
@@ -137,9 +141,9 @@ fn unpack(bytes: &[u8], context: &mut Context) -> Result<Unpacked, SheetError> {
     })
 }
 
-fn count_sheets(xml: &[u8]) -> usize {
+fn count_tags(xml: &[u8], name: &[u8]) -> usize {
     let tags = xml.split(|it| matches!(it, b'<' | b':'));
-    let after_name = tags.filter_map(|it| it.strip_prefix(b"sheet")?.first());
+    let after_name = tags.filter_map(|it| it.strip_prefix(name)?.first());
     after_name.filter(|it| !it.is_ascii_alphanumeric()).count()
 }
 
@@ -210,6 +214,7 @@ fn unsaved_formulas(
     {
         if cell.formula.is_some() && cell.value == DataRef::Empty {
             all.insert(cell.pos);
+            within(all.len(), MAX_ITEMS, "formulas without a saved value")?;
         }
     }
     Ok(all)
@@ -396,5 +401,12 @@ mod tests {
         );
         check("", cell, Err(NotText));
         check("", "<row><c><v>1", Err(NotText));
+    }
+
+    #[test]
+    fn shared_strings_are_counted_before_they_are_parsed() {
+        let book = workbook(&"<si/>".repeat(MAX_ITEMS + 1), "", &[]);
+        let error = read(&book, |_| true).err();
+        assert_eq!(error, Some(TooMuch(MAX_ITEMS, "different texts")));
     }
 }

@@ -156,7 +156,7 @@ impl NewRights {
         if self.role.is_none() && old.role == implied {
             new.role = Role::of_person(new.team.as_deref(), &new.judge_of);
         }
-        let is_id = |id: &String| id.len() <= 256 && !id.contains(char::is_control);
+        let is_id = |id: &String| id.len() <= 256 && judging::one_line::is_valid(id);
         if !new.team.iter().chain(&new.judge_of).all(is_id) {
             return Err(Refusal::invalid(
                 "a team or contest id must be one line of at most 256 bytes",

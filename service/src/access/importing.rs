@@ -9,6 +9,7 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 use contests::imports::{AccountKind, ImportDiagnostics, ListedAccount};
 use contests::{Contest, Teams, check_id};
 use judging::ids::{ContestId, TeamId, Timestamp};
+use judging::one_line;
 use judging::records::{Aggregate, Write};
 use serde::{Deserialize, Serialize};
 use store::records::Transaction;
@@ -234,6 +235,10 @@ impl Access {
                 }
                 Ok(_) if entry.person_id.as_ref().map(String::len) > Some(MAX_PERSON_ID_BYTES) => {
                     let rule = format!("a person's id has at most {MAX_PERSON_ID_BYTES} bytes");
+                    notes.error(&entry.place, rule);
+                }
+                Ok(_) if !entry.person_id.as_deref().is_none_or(one_line::is_valid) => {
+                    let rule = format!("a person's id must be {}", one_line::RULE);
                     notes.error(&entry.place, rule);
                 }
                 Ok(mut one) => {

@@ -9,7 +9,7 @@ mod index;
 mod listing;
 mod of_user;
 
-use contests::{Contest, Phase, check_text};
+use contests::{Contest, Phase, check_line, check_text};
 use judging::drafts;
 use judging::ids::{ContestId, TeamId, Timestamp};
 use judging::records::RecordType;
@@ -383,7 +383,7 @@ fn new_question(
         known_team(contest, &team)?;
     }
     check_provisional(contest)?;
-    let category = check_text(
+    let category = check_line(
         "category",
         body.category.as_deref().unwrap_or_default(),
         MAX_CATEGORY_CHARS,
@@ -391,7 +391,7 @@ fn new_question(
     Ok(Message {
         is_question: true,
         problem: problem(caller, contest, body.problem.clone(), now)?,
-        category: Some(category).filter(|it| !it.is_empty()),
+        category,
         team: Some(team),
         ..message(caller, &body.text, now)?
     })

@@ -9,9 +9,9 @@ use std::process::ExitCode;
 
 use anyhow::{Context, anyhow, ensure};
 use clap::ValueEnum;
+use contests::csv_writer::CsvWriter;
 use contests::imports::accounts::{Account, AccountList};
 use contests::imports::is_unsupported_account_type;
-use contests::sheets::escape_cell;
 use gavel_service::Role;
 use gavel_service::access::Secret;
 use gavel_service::access::accounts::NewUser;
@@ -43,9 +43,9 @@ pub(super) fn import(
     client.ask(AdminRequest::Tenants)?;
     let users = checked(&mut client, list.accounts, tenant)?;
     warn_about_teams(&mut client, &users);
-    let mut out = csv::Writer::from_writer(std::io::stdout());
+    let mut out = CsvWriter::for_stream(std::io::stdout());
     if !place.json {
-        out.write_record(PRINTED)?;
+        out.add(PRINTED)?;
     }
     for batch in batches(&users) {
         let made = client.ask(AdminRequest::AddUsers(batch.to_vec()))?;
@@ -53,11 +53,9 @@ pub(super) fn import(
             if place.json {
                 anstream::println!("{account}");
             } else {
-                let cell = |column| escape_cell(&text(&account[column])).into_owned();
-                out.write_record(PRINTED.map(cell))?;
+                out.add(PRINTED.map(|column| text(&account[column])))?;
             }
         }
-        out.flush()?;
     }
     Ok(ExitCode::SUCCESS)
 }

@@ -7,7 +7,7 @@ use std::io::Write;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
-use contests::sheets::escape_cell;
+use contests::csv_writer::CsvWriter;
 use gavel_service::access::importing::ImportedAccount;
 use gavel_service::contests::ImportReport;
 use quick_xml::escape::escape;
@@ -98,9 +98,8 @@ fn password(account: &ImportedAccount) -> &str {
 }
 
 fn csv(accounts: &[&ImportedAccount]) -> anyhow::Result<Vec<u8>> {
-    // Without the byte-order mark, Excel does not read the file as UTF-8.
-    let mut out = csv::Writer::from_writer("\u{feff}".as_bytes().to_vec());
-    out.write_record(COLUMNS)?;
+    let mut out = CsvWriter::for_file();
+    out.add(COLUMNS)?;
     for account in accounts {
         let cells = [
             account.login.as_str(),
@@ -111,9 +110,9 @@ fn csv(accounts: &[&ImportedAccount]) -> anyhow::Result<Vec<u8>> {
             account.organization.as_deref().unwrap_or_default(),
             account.location.as_deref().unwrap_or_default(),
         ];
-        out.write_record(cells.map(|it| escape_cell(it).into_owned()))?;
+        out.add(cells)?;
     }
-    Ok(out.into_inner()?)
+    Ok(out.into_bytes())
 }
 
 fn html(accounts: &[&ImportedAccount], report: &ImportReport, url: &str) -> String {

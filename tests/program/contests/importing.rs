@@ -360,7 +360,8 @@ fn a_contest_is_run_from_the_command_line() {
     );
     run("import-teams ID teams.csv --passwords all --slips slips.csv");
     let csv = std::fs::read_to_string(it.site.dir.path().join("slips.csv")).unwrap();
-    let cells = Vec::from_iter(csv.lines().last().unwrap().split(','));
+    let cells = csv.lines().last().unwrap().split(',');
+    let cells = Vec::from_iter(cells.map(|it| it.trim_matches('"')));
     assert_eq!(cells[4], "'=1+1");
     let team = Caller::basic(cells[0], cells[1]);
 

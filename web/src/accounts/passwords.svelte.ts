@@ -9,8 +9,12 @@ export interface Slip {
   location?: string | null;
 }
 
-/** A spreadsheet would run a cell that starts like a formula. */
-const cell = (text?: string | null) => `"${(text ?? "").replace(/^[=+\-@\t\r]/, "'$&").replaceAll('"', '""')}"`;
+/** Follows `contests/src/csv_writer.rs`. A spreadsheet would run a formula at the start, or after a semicolon. */
+function cell(text?: string | null) {
+  const line = (text ?? "").replace(/[\p{Cc}\u2028-\u202e\u2066-\u2069]/gu, " ");
+  const escaped = line.replace(/(^|;)(?="*[=+\-@])/g, "$1'");
+  return `"${escaped.replaceAll('"', '""')}"`;
+}
 
 export class Passwords {
   slips = $state.raw<Slip[]>([]);

@@ -167,7 +167,7 @@ fn ids(claims: &Value, pointer: &str, prefix: &str, is_list: bool) -> Result<Vec
         _ => texts(claims, pointer)?,
     };
     let checked = |id: &str| {
-        if (1..=MAX_ID_BYTES).contains(&id.len()) && !id.contains(char::is_control) {
+        if (1..=MAX_ID_BYTES).contains(&id.len()) && judging::one_line::is_valid(id) {
             return Ok(id.to_owned());
         }
         Err(format!(

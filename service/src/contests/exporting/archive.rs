@@ -30,6 +30,7 @@ impl<W: Write + Seek> Archive<W> {
 
     pub(super) fn add(&mut self, path: &str, content: &[u8]) -> Result<(), Refusal> {
         let options = SimpleFileOptions::default().compression_level(Some(1));
+        let path = judging::one_line::cleaned(path);
         self.0.start_file(path, options).map_err(write_failed)?;
         self.0.write_all(content).map_err(write_failed)
     }

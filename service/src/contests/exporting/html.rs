@@ -1,7 +1,6 @@
 //! The scoreboard as one HTML page, without scripts or references to other files.
 
 use contests::scoreboards::{Cell, Medal, Row};
-use quick_xml::escape::escape;
 
 use super::Results;
 use super::tables::{optional, total_headings, totals};
@@ -104,4 +103,9 @@ fn list_of_awards(results: &Results) -> String {
         "<h2>Awards</h2>\n<dl>\n{}</dl>\n",
         String::from_iter(entries)
     )
+}
+
+/// Returns a name as HTML.
+fn escape(name: &str) -> String {
+    quick_xml::escape::escape(judging::one_line::cleaned(name)).into_owned()
 }

@@ -3,13 +3,15 @@
 use std::io::Cursor;
 
 use contests::Contest;
+use contests::csv_writer::CsvWriter;
 use judging::reserve::DiskSpaceCheckedFile;
 use judging::submissions::Submission;
 use judging::verdicts::Verdict;
 use store::{SubmissionFilter, SubmissionState};
 
 use super::archive::Archive;
-use super::tables::{Sheet, optional, text};
+use super::tables::{optional, text};
+use super::write_failed;
 use crate::submissions::views::achieved;
 use crate::views::{sees, times};
 use crate::{Caller, Refusal, Service};
@@ -39,7 +41,8 @@ impl Service {
         caller: &Caller,
         contest: &Contest,
     ) -> Result<(), Refusal> {
-        let mut index = Sheet::new(COLUMNS.map(str::to_owned))?;
+        let mut index = CsvWriter::for_file();
+        index.add(COLUMNS).map_err(write_failed)?;
         self.each_source(caller, contest, |one, state| {
             let solved = match &state {
                 SubmissionState::Judged(it) if !it.ignored && it.cancelled.is_none() => {
@@ -65,7 +68,7 @@ impl Service {
             for file in &one.files {
                 zip.add(&format!("{dir}/{}", file.name), &file.content)?;
             }
-            index.add([
+            let row = [
                 one.id.to_string(),
                 text(team.as_str()),
                 text(contest.teams.get(&team).map_or("", |it| &it.name)),
@@ -78,9 +81,10 @@ impl Service {
                 optional(score),
                 dir,
                 optional(solved.map(u8::from)),
-            ])
+            ];
+            index.add(row).map_err(write_failed)
         })?;
-        zip.add("submissions.csv", &index.finish()?)
+        zip.add("submissions.csv", &index.into_bytes())
     }
 
     /// Adds `submissions/ID/files.zip`, as a contest package has them.

@@ -3,43 +3,19 @@
 use std::collections::HashMap;
 
 use contests::Scoring;
+use contests::csv_writer::{CsvWriter, escape_cell};
 use contests::scoreboards::{Medal, Row};
-use contests::sheets::escape_cell;
 use feruca::{Collator, Tailoring};
+use judging::one_line;
 
 use super::{Results, write_failed};
 use crate::Refusal;
 use crate::contests::members::{MembersByTeam, TeamMember};
 use crate::contests::resolver::{awards, ranked};
 
-/// A CSV file that is being written.
-pub(super) struct Sheet(csv::Writer<Vec<u8>>);
-
-impl Sheet {
-    pub(super) fn new(header: impl IntoIterator<Item = String>) -> Result<Self, Refusal> {
-        let writer = csv::WriterBuilder::new()
-            .quote_style(csv::QuoteStyle::NonNumeric)
-            .terminator(csv::Terminator::CRLF)
-            // Without the byte-order mark, Excel does not read the file as UTF-8.
-            .from_writer("\u{feff}".as_bytes().to_vec());
-        let mut sheet = Self(writer);
-        sheet.add(header).map(|()| sheet)
-    }
-
-    pub(super) fn add(&mut self, row: impl IntoIterator<Item = String>) -> Result<(), Refusal> {
-        self.0.write_record(row).map_err(write_failed)
-    }
-
-    pub(super) fn finish(self) -> Result<Vec<u8>, Refusal> {
-        self.0
-            .into_inner()
-            .map_err(|it| write_failed(it.into_error()))
-    }
-}
-
 /// Returns a cell that a spreadsheet neither evaluates nor turns into another number or a date.
 pub(super) fn text(name: &str) -> String {
-    let name = name.replace(char::is_control, " ");
+    let name = one_line::cleaned(name);
     let name = name.trim();
     let is_numeric = name.starts_with(|it: char| it.is_ascii_digit() || it == '.')
         && name
@@ -49,8 +25,7 @@ pub(super) fn text(name: &str) -> String {
     if is_numeric && !survives {
         return format!("'{name}");
     }
-    // In many countries, a spreadsheet starts a new cell after a semicolon.
-    Vec::from_iter(name.split(';').map(escape_cell)).join(";")
+    escape_cell(name)
 }
 
 pub(super) fn optional(value: Option<impl ToString>) -> String {
@@ -95,7 +70,10 @@ pub(super) fn tsv(results: &Results) -> String {
         let id = team
             .and_then(|it| it.icpc_id.as_ref())
             .unwrap_or(&row.team_id.0);
-        let id = id.replace(|it: char| it.is_control() || "\";".contains(it), "_");
+        let id = id.replace(
+            |it: char| one_line::is_forbidden(it) || "\";".contains(it),
+            "_",
+        );
         let last = row.problems.iter().filter_map(|cell| cell.time).max();
         let award = match row.medal {
             Some(Medal::Gold) => "Gold Medal",
@@ -109,7 +87,7 @@ pub(super) fn tsv(results: &Results) -> String {
             .iter()
             .filter(|it| it.rank == 1 && last.is_some());
         let fields = [
-            escape_cell(&id).into_owned(),
+            escape_cell(&id),
             optional(last.map(|_| row.rank)),
             award.to_owned(),
             row.num_solved.to_string(),
@@ -168,7 +146,8 @@ pub(super) fn csv(results: &Results, members: Option<&MembersByTeam>) -> Result<
                 .push(award.citation.clone());
         }
     }
-    let mut sheet = Sheet::new(header)?;
+    let mut sheet = CsvWriter::for_file();
+    sheet.add(header).map_err(write_failed)?;
     for row in &results.rows {
         let first = [
             optional(row.status.is_ranked().then_some(row.rank)),
@@ -196,15 +175,10 @@ pub(super) fn csv(results: &Results, members: Option<&MembersByTeam>) -> Result<
         });
         let people = members.map(|all| people(all.get(&row.team_id).map_or(&[], Vec::as_slice)));
         let people = people.into_iter().flatten();
-        sheet.add(
-            first
-                .into_iter()
-                .chain(totals(row))
-                .chain(cells)
-                .chain(people),
-        )?;
+        let cells = first.into_iter().chain(totals(row)).chain(cells);
+        sheet.add(cells.chain(people)).map_err(write_failed)?;
     }
-    sheet.finish()
+    Ok(sheet.into_bytes())
 }
 
 /// Returns the logins of a team's members, and their student numbers in the same order.
