@@ -130,6 +130,7 @@ fn run(ordinal: u32) -> RunReport {
             oom_kills: 0,
             output_bytes: 1,
         },
+        details: Default::default(),
         attachments: Vec::new(),
     }
 }
@@ -141,6 +142,7 @@ fn report(n: u64) -> VerdictReport {
             generation: 1,
         },
         verdict: verdict(n),
+        decided_by: Default::default(),
         score: None,
         compile: None,
         runs: (1..=5).map(run).collect(),

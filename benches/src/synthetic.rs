@@ -107,6 +107,7 @@ impl Template {
         events.push(Event::Judged(Box::new(VerdictReport {
             judgement,
             verdict: Verdict::Ac,
+            decided_by: Default::default(),
             score: None,
             compile: None,
             runs,
@@ -227,6 +228,7 @@ fn accepted_run(ordinal: u32) -> RunReport {
             oom_kills: 0,
             output_bytes: 3,
         },
+        details: Default::default(),
         attachments: Vec::new(),
     }
 }

@@ -20,6 +20,7 @@ use judging::amendments::Amendment;
 use judging::events::Event;
 use judging::ids::{ContentHash, LanguageId, ProblemId, SubmissionId, Timestamp, UserId};
 use judging::judgements::VerdictReport;
+use judging::legacy_reports;
 use judging::records::{self, RecordSet};
 use lapin::BasicProperties;
 use lapin::types::{AMQPValue, FieldTable, LongString};
@@ -86,13 +87,35 @@ pub const RESEND_HEADER: &str = "x-gavel-resend";
 /// The offset of a message in the stream; the broker sets it.
 pub const OFFSET_HEADER: &str = "x-stream-offset";
 
-/// The body of a verdict message.
+/// The body of a verdict message. It is written with `"version": "2"`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(tag = "version", rename = "2", from = "ReceivedVerdict")]
 pub struct VerdictMessage {
     /// The verdict.
     pub report: VerdictReport,
     /// The submission that was judged.
     pub of: Envelope,
+}
+
+/// A verdict message of any version. Version 1 does not state its version.
+#[derive(Deserialize)]
+struct ReceivedVerdict {
+    version: Option<String>,
+    report: VerdictReport,
+    of: Envelope,
+}
+
+impl From<ReceivedVerdict> for VerdictMessage {
+    fn from(received: ReceivedVerdict) -> Self {
+        let (mut report, of) = (received.report, received.of);
+        if received.version.is_none() {
+            report.decided_by = legacy_reports::decider(&report);
+            for run in &mut report.runs {
+                run.details = legacy_reports::run_details(run);
+            }
+        }
+        Self { report, of }
+    }
 }
 
 /// The body of a message with amendments, which take effect together.

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use uuid::Uuid;
 
 use crate::ids::{ContentHash, JudgementId, SubmissionId, Timestamp, UserId};
-use crate::judgements::VerdictReport;
+use crate::judgements::{Decider, VerdictReport};
 use crate::verdicts::Verdict;
 
 /// A submission with this many generations is not amended further, except by an undo.
@@ -159,6 +159,7 @@ impl CurrentJudgement {
         report.judgement = self.judgement;
         if let Some(result) = self.overridden {
             (report.verdict, report.score) = result;
+            report.decided_by = Decider::Jury;
             OVERRIDE_MESSAGE.clone_into(&mut report.message);
         }
         report

@@ -5,7 +5,6 @@ use std::time::Duration;
 use serde::{Deserialize, Serialize};
 
 use crate::evidence::Evidence;
-use crate::grading::PARTIALLY_CORRECT;
 use crate::ids::{ContentHash, JudgementId, Timestamp, UserId};
 use crate::verdicts::Verdict;
 
@@ -44,19 +43,66 @@ pub struct RunReport {
     /// The measurements that the verdict is based on. With several passes, this has the exit status
     /// of the last pass and the maximum of each counter.
     pub evidence: Evidence,
+    /// What the verdict and the evidence leave open.
+    #[serde(default, skip_serializing_if = "RunDetails::is_empty")]
+    pub details: RunDetails,
     /// Additional data for staff only, such as the interaction log, the measurements of each pass,
     /// and images.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub attachments: Vec<Attachment>,
 }
 
-impl RunReport {
-    /// Returns whether the run was accepted with only a part of its testcase's score.
-    ///
-    /// Stored rows and members of 0.4.0 have no field for this. No other code reads the message.
+/// The facts that only some runs have.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub struct RunDetails {
+    /// Whether the run was accepted with only a part of its testcase's score.
+    pub is_partial: bool,
+    /// Whether a standalone run was accepted because its input has no expected output.
+    pub is_unchecked: bool,
+    /// The times of a first run that did not count, if the testcase was run again.
+    pub first_measurement: Option<Measurement>,
+    /// The part of the wall time that the host withheld, if that is unusually much.
+    pub withheld: Option<Duration>,
+}
+
+impl RunDetails {
+    /// Less withheld time than this is normal, and is not recorded.
+    const MIN_WITHHELD: Duration = Duration::from_millis(100);
+
+    /// Records the part of the wall time that the host withheld, in whole milliseconds.
+    pub fn record_withheld(&mut self, withheld: Duration) {
+        let rounded = Duration::new(withheld.as_secs(), withheld.subsec_millis() * 1_000_000);
+        self.withheld = (withheld >= Self::MIN_WITHHELD).then_some(rounded);
+    }
+
+    /// Removes the measurements.
     #[must_use]
-    pub fn is_partially_correct(&self) -> bool {
-        self.message.starts_with(PARTIALLY_CORRECT)
+    pub fn without_measurements(self) -> Self {
+        Self {
+            first_measurement: None,
+            withheld: None,
+            ..self
+        }
+    }
+
+    fn is_empty(&self) -> bool {
+        *self == Self::default()
+    }
+}
+
+/// The times of a run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Measurement {
+    /// CPU time.
+    pub cpu: Duration,
+    /// Wall-clock time.
+    pub wall: Duration,
+}
+
+impl From<Evidence> for Measurement {
+    fn from(Evidence { cpu, wall, .. }: Evidence) -> Self {
+        Self { cpu, wall }
     }
 }
 
@@ -105,6 +151,9 @@ pub struct VerdictReport {
     pub judgement: JudgementId,
     /// The verdict.
     pub verdict: Verdict,
+    /// What has decided the verdict.
+    #[serde(default)]
+    pub decided_by: Decider,
     /// The score for scoring problems.
     pub score: Option<f64>,
     /// The result of the compilation, or `None` if it never started.
@@ -129,6 +178,21 @@ pub struct VerdictReport {
     pub ended_at: Timestamp,
 }
 
+/// What has decided the verdict of a judgement.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum Decider {
+    /// The judging as a whole, as for a compile error or an accepted submission.
+    #[default]
+    Judge,
+    /// The run with this ordinal. The message of the verdict quotes its testcase and its message.
+    Run(u32),
+    /// This user has cancelled the judgement, which makes it a judge error.
+    Cancellation(UserId),
+    /// An override by the jury.
+    Jury,
+}
+
 /// Selects the scoring rules of a judgement among those of its problem.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct ScoringSchemeKey {
@@ -139,9 +203,6 @@ pub struct ScoringSchemeKey {
 }
 
 /// The user who cancelled a judgement before it had a verdict, and the time.
-///
-/// Stored rows and members of 0.4.0 have no field for it, so it is encoded in the messages of a
-/// judge error. Only this type knows that encoding.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Cancellation {
     /// The user who cancelled the judgement.
@@ -151,32 +212,15 @@ pub struct Cancellation {
 }
 
 impl Cancellation {
-    const MESSAGE: &str = "cancelled";
-    const BY: &str = "cancelled by ";
-
     /// Returns the judge error that records this cancellation.
     #[must_use]
     pub fn to_verdict_report(&self, judgement: JudgementId) -> VerdictReport {
-        let reason = format!("{}{}", Self::BY, self.by);
+        let reason = format!("cancelled by {}", self.by);
         VerdictReport {
-            message: Self::MESSAGE.to_owned(),
+            decided_by: Decider::Cancellation(self.by.clone()),
+            message: "cancelled".to_owned(),
             ..VerdictReport::judge_error(judgement, reason, self.at)
         }
-    }
-
-    /// Reads the cancellation from a verdict that ended at `at`, if it is one.
-    #[must_use]
-    pub fn decode(
-        verdict: Verdict,
-        message: &str,
-        staff_message: &str,
-        at: Timestamp,
-    ) -> Option<Self> {
-        if verdict != Verdict::Je || message != Self::MESSAGE {
-            return None;
-        }
-        let by = staff_message.strip_prefix(Self::BY)?.into();
-        Some(Self { by, at })
     }
 }
 
@@ -192,8 +236,13 @@ impl VerdictReport {
     /// Returns the cancellation, if the judgement was cancelled.
     #[must_use]
     pub fn cancellation(&self) -> Option<Cancellation> {
-        let staff_message = self.staff_message.as_deref()?;
-        Cancellation::decode(self.verdict, &self.message, staff_message, self.ended_at)
+        let Decider::Cancellation(by) = &self.decided_by else {
+            return None;
+        };
+        Some(Cancellation {
+            by: by.clone(),
+            at: self.ended_at,
+        })
     }
 
     /// Creates a judge error for a judgement that no attempt finished. `reason` is for staff.
@@ -202,6 +251,7 @@ impl VerdictReport {
         Self {
             judgement,
             verdict: Verdict::Je,
+            decided_by: Decider::Judge,
             score: None,
             compile: None,
             runs: Vec::new(),

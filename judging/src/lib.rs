@@ -27,6 +27,7 @@ pub mod ids;
 pub mod invisible;
 pub mod json;
 pub mod judgements;
+pub mod legacy_reports;
 pub mod metadata;
 pub mod networks;
 pub mod one_line;

@@ -1,10 +1,8 @@
 //! Program output, stored as attachments of its run under `out/STATE/NAME`. Gateways of every
 //! version store and forward attachments.
 
-use std::time::Duration;
-
-use crate::evidence::Evidence;
 use crate::judgements::{Attachment, RunReport};
+use crate::legacy_reports::HIDDEN_ATTACHMENTS;
 
 /// The name of standard output.
 pub const STDOUT: &str = "stdout";
@@ -23,12 +21,6 @@ pub const OVERSIZED_FILE_PREFIX: &str = "oversized-file/";
 pub const JURY_PREFIX: &str = "jury/";
 /// The prefix of what a validator wrote, after [`JURY_PREFIX`].
 pub const VALIDATOR_PREFIX: &str = "validator/";
-/// The attachment with the measurements of a run that was then repeated.
-const FIRST_MEASUREMENT: &str = "first-measurement.json";
-/// The attachment with the time that the host withheld from a run, in milliseconds.
-const WITHHELD: &str = "withheld-ms.json";
-/// Less withheld time than this is normal, and is not recorded.
-const MIN_WITHHELD: Duration = Duration::from_millis(100);
 
 /// Returns the output name of a file that the program created.
 #[must_use]
@@ -104,42 +96,6 @@ pub fn output_attachment(name: &str, mut content: Vec<u8>, is_cut: bool) -> Atta
 }
 
 impl RunReport {
-    /// Records the measurements of a first run, which did not count.
-    pub fn set_evidence_before_rerun(&mut self, first: &Evidence) {
-        let attachment = Attachment {
-            name: FIRST_MEASUREMENT.to_owned(),
-            content: serde_json::to_vec(first).expect("it has no map"),
-        };
-        self.attachments.insert(0, attachment);
-    }
-
-    /// The measurements of the first run, if the testcase was run again.
-    #[must_use]
-    pub fn evidence_before_rerun(&self) -> Option<Evidence> {
-        let mut all = self.attachments.iter();
-        serde_json::from_slice(&all.find(|it| it.name == FIRST_MEASUREMENT)?.content).ok()
-    }
-
-    /// Records the part of the wall time that the host withheld.
-    pub fn record_wall_time_lost_to_host(&mut self, withheld: Duration) {
-        if withheld >= MIN_WITHHELD {
-            let attachment = Attachment {
-                name: WITHHELD.to_owned(),
-                content: withheld.as_millis().to_string().into_bytes(),
-            };
-            self.attachments.insert(0, attachment);
-        }
-    }
-
-    /// The part of the wall time that the host withheld, if it was recorded.
-    #[must_use]
-    pub fn wall_time_lost_to_host(&self) -> Option<Duration> {
-        let attachment = self.attachments.iter().find(|it| it.name == WITHHELD)?;
-        serde_json::from_slice(&attachment.content)
-            .ok()
-            .map(Duration::from_millis)
-    }
-
     /// All outputs with their names.
     pub fn outputs(&self) -> impl Iterator<Item = (&str, Output<'_>)> {
         self.attachments.iter().filter_map(|one| {
@@ -163,13 +119,13 @@ impl RunReport {
         sizes.sum()
     }
 
-    /// The attachments that staff see as files, such as transcripts and images. Outputs and
-    /// measurements have their own methods.
+    /// The attachments that staff see as files, such as transcripts and images. Outputs have their
+    /// own methods.
     pub fn staff_files(&self) -> impl Iterator<Item = &Attachment> {
         self.attachments.iter().filter(|attachment| {
             let name = attachment.name.as_str();
             OutputCompleteness::parse_attachment_name(name).is_none()
-                && ![FIRST_MEASUREMENT, WITHHELD].contains(&name)
+                && !HIDDEN_ATTACHMENTS.contains(&name)
         })
     }
 

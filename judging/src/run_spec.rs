@@ -23,8 +23,6 @@ use crate::verdicts::Verdict;
 /// The maximum total output of one standalone run. In base64 it still fits into one RabbitMQ
 /// message.
 pub const MAX_OUTPUT_BYTES: u64 = 8 << 20;
-/// The message of a successful run whose input has no expected output.
-pub const NO_EXPECTED_OUTPUT_MESSAGE: &str = "ended well";
 
 /// The properties of a standalone run that are available without unpacking it.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]

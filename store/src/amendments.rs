@@ -123,9 +123,8 @@ impl Store {
             let record = self
                 .shared
                 .with(|db| read::<JudgementRecord>(db, Table::Judgements, &key))?;
-            let body = record.map(|record| record.body);
-            let body = body.filter(|body| body.seq <= newest);
-            let summary = body.map(|body| summary(&self.shared.artifacts, body, current));
+            let record = record.filter(|record| record.body.seq <= newest);
+            let summary = record.map(|record| summary(&self.shared.artifacts, record, current));
             summary.transpose()
         })
     }

@@ -124,7 +124,7 @@ impl Store {
         let record = self
             .shared
             .with(|db| read::<JudgementRecord>(db, Table::Judgements, &key));
-        matches!(record, Ok(Some(record)) if cancellation(&record.body).is_some())
+        matches!(record, Ok(Some(record)) if cancellation(&record).is_some())
     }
 
     /// A verdict with its runs; `None` when there is none yet. Blocks while it downloads outputs.
@@ -392,8 +392,7 @@ fn contest_submission_summary(
     let judged = db.get(Table::Judgements, &keys::judgement(current.measured))?;
     let judged = judged
         .and_then(|value| decode_among::<JudgementRecord>("judgements", &value))
-        .map(|record| record.body)
-        .filter(|judged| judged.seq <= newest);
+        .filter(|judged| judged.body.seq <= newest);
     if current.ignored
         || judged
             .as_ref()
@@ -401,7 +400,7 @@ fn contest_submission_summary(
     {
         return Ok(None);
     }
-    let result = match judged {
+    let result = match judged.map(|record| record.body) {
         Some(judged) => Some((verdict_from(judged.verdict)?, judged.score)),
         None => None,
     };

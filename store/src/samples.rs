@@ -90,6 +90,7 @@ pub fn run(ordinal: u32, verdict: Verdict) -> RunReport {
             oom_kills: 0,
             output_bytes: 12,
         },
+        details: Default::default(),
         attachments: Vec::new(),
     }
 }
@@ -110,6 +111,7 @@ pub fn report(n: u64, verdict: Verdict) -> VerdictReport {
     VerdictReport {
         judgement: first_judgement_id(n),
         verdict,
+        decided_by: Default::default(),
         score: None,
         compile: Some(sample_compile_report("")),
         runs: vec![run(1, Verdict::Ac), with_attachment(run(2, verdict))],

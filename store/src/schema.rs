@@ -12,3 +12,5 @@ pub(crate) mod groups;
 pub(crate) mod keys;
 pub(crate) mod layouts;
 pub(crate) mod packs;
+#[cfg(test)]
+mod upcast_tests;

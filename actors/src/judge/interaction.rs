@@ -89,7 +89,7 @@ impl SlotRuns<'_> {
             judged = self
                 .judge_passes(sandbox, index, None, Some(&mut conditions))
                 .await?;
-            judged.report.set_evidence_before_rerun(&first);
+            judged.report.details.first_measurement = Some(first.into());
         }
         conditions.attach(&mut judged, "of the judged run");
         let verdict = judged.result.verdict;

@@ -250,8 +250,9 @@ impl InOrder {
             };
             self.replay.record(turn, judged.result);
             self.reported.push(turn);
-            // Attachments are only sent with the verdict.
+            // Attachments and further measurements are only sent with the verdict.
             let run = RunReport {
+                details: judged.report.details.without_measurements(),
                 attachments: Vec::new(),
                 ..judged.report.clone()
             };

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use judging::grading::Grade;
 use judging::ids::{ContentHash, Timestamp};
-use judging::judgements::{CompileReport, Provenance, RunReport, VerdictReport};
+use judging::judgements::{CompileReport, Decider, Provenance, RunReport, VerdictReport};
 use judging::packages::ProblemPackage;
 use judging::rules::RunLimits;
 use judging::verdicts::Verdict;
@@ -122,6 +122,7 @@ impl<'a> Reporter<'a> {
 
     /// The report, now that the judgement has ended.
     pub(super) fn report(self, ending: Ending) -> VerdictReport {
+        let mut decided_by = Decider::Judge;
         let (verdict, score, runs, message, staff_message) = match ending {
             Ending::CompileError => (
                 Verdict::Ce,
@@ -131,9 +132,10 @@ impl<'a> Reporter<'a> {
                 None,
             ),
             Ending::Graded { runs, grade } => {
-                let message = match (&self.job.submission.extras.args, &runs[..]) {
-                    (Some(_), [custom]) => custom.message.clone(),
-                    _ => summary_message(&runs, &grade),
+                let message;
+                (decided_by, message) = match (&self.job.submission.extras.args, &runs[..]) {
+                    (Some(_), [custom]) => (Decider::Judge, custom.message.clone()),
+                    _ => summary(&runs, &grade),
                 };
                 (grade.verdict, grade.score, runs, message, grade.note)
             }
@@ -165,6 +167,7 @@ impl<'a> Reporter<'a> {
         VerdictReport {
             judgement: self.job.judgement,
             verdict,
+            decided_by,
             score,
             compile: self.compile,
             runs,
@@ -200,15 +203,18 @@ pub(super) fn testcase_count(job: &Job, package: &ProblemPackage) -> u32 {
     u32::try_from(count).unwrap_or(u32::MAX)
 }
 
-/// The result in one sentence.
-fn summary_message(runs: &[RunReport], grade: &Grade) -> String {
+/// What has decided the result, and the result in one sentence.
+fn summary(runs: &[RunReport], grade: &Grade) -> (Decider, String) {
     let ordinal = grade
         .deciding
         .and_then(|index| u32::try_from(index + 1).ok());
     match runs.iter().find(|run| Some(run.ordinal) == ordinal) {
-        Some(run) => format!("{}: {}", run.testcase, run.message),
-        None if grade.verdict == Verdict::Ac => "accepted".to_owned(),
-        None => "not accepted".to_owned(),
+        Some(run) => (
+            Decider::Run(run.ordinal),
+            format!("{}: {}", run.testcase, run.message),
+        ),
+        None if grade.verdict == Verdict::Ac => (Decider::Judge, "accepted".to_owned()),
+        None => (Decider::Judge, "not accepted".to_owned()),
     }
 }
 

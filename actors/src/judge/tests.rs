@@ -110,7 +110,7 @@ async fn a_borderline_tle_is_run_again_alone() {
     let report = world.judge("echo", "sum\n2? cpu 950").await;
     assert_eq!(report.verdict, Verdict::Ac);
     assert_eq!(world.script.count("run 2"), 2);
-    let first = |run: usize| Some(report.runs[run].evidence_before_rerun()?.cpu.as_millis());
+    let first = |run: usize| Some(report.runs[run].details.first_measurement?.cpu.as_millis());
     assert_eq!((first(0), first(1)), (None, Some(1050)));
     assert_eq!(report.runs[1].evidence.cpu.as_millis(), 950);
     // Too slow both times.

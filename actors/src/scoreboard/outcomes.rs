@@ -3,10 +3,9 @@
 use std::collections::HashMap;
 
 use contests::scoreboards::Outcome;
-use judging::amendments::OVERRIDE_MESSAGE;
 use judging::grading::ScoringScheme;
 use judging::ids::{ContentHash, ProblemId};
-use judging::judgements::{ScoringSchemeKey, VerdictReport};
+use judging::judgements::{Decider, ScoringSchemeKey, VerdictReport};
 use store::{Store, StoreError};
 
 use crate::problems::{ProblemLibrary, ScoringRules, VersionKey, VersionScoringRules};
@@ -36,7 +35,7 @@ impl<'a> OutcomeReader<'a> {
     /// Returns the outcome of a judgement, without any subtasks that the jury has named.
     pub fn outcome_of(&mut self, problem: &ProblemId, report: &VerdictReport) -> Outcome {
         let rules = self.scoring_rules(problem, report.scoring_scheme_key());
-        if report.score.is_none() && report.message != OVERRIDE_MESSAGE {
+        if report.score.is_none() && report.decided_by != Decider::Jury {
             return Outcome::of(report, rules.scale, None);
         }
         let scheme = self.schemes.entry(rules.version);

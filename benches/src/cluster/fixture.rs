@@ -197,6 +197,7 @@ pub(super) fn verdict(judgement: JudgementId, host: &str) -> VerdictReport {
     VerdictReport {
         judgement,
         verdict: Verdict::Ac,
+        decided_by: Default::default(),
         score: None,
         compile: None,
         runs: Vec::new(),

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use judging::ids::{JudgementId, LanguageId, TenantId, UserId};
+use judging::judgements::{Attachment, Decider, RunDetails};
 use judging::submissions::{Priority, SourceFile, Submission};
 use judging::verdicts::Verdict;
 use uuid::Uuid;
@@ -94,6 +95,7 @@ fn a_verdict_carries_its_submission() {
     let report = VerdictReport {
         judgement,
         verdict: Verdict::Je,
+        decided_by: Default::default(),
         score: Some(0.1),
         compile: None,
         runs: Vec::new(),
@@ -111,6 +113,55 @@ fn a_verdict_carries_its_submission() {
     check(&message);
     check(&StreamMessage::Artifact(vec![0, 255, 10]));
     check(&StreamMessage::Released(vec![judgement.submission]));
+}
+
+/// Returns a report as it is read from a message with a version, and from one without.
+fn read_in_both_versions(report: &VerdictReport) -> [VerdictReport; 2] {
+    let (of, _) = Envelope::pack(submission(&[b"x"]));
+    let report = report.clone();
+    let new = StreamMessage::Judged(Box::new(VerdictMessage { report, of })).body();
+    let mut old: serde_json::Value = serde_json::from_slice(&new).unwrap();
+    assert_eq!(old.as_object_mut().unwrap().remove("version").unwrap(), "2");
+    let fields = old["report"].as_object_mut().unwrap();
+    assert_eq!(fields.remove("decidedBy").unwrap(), "judge");
+    [new, old.to_string().into_bytes()].map(|body| {
+        let Ok(StreamMessage::Judged(read)) = StreamMessage::read(JUDGED_TYPE, &body) else {
+            panic!("it is a verdict");
+        };
+        // A judgehost or a gateway may publish it again.
+        check(&StreamMessage::Judged(read.clone()));
+        read.report
+    })
+}
+
+#[test]
+fn only_a_verdict_without_a_version_has_details_in_its_texts() {
+    let mut report = store::samples::report(1, Verdict::Wa);
+    report.message = "secret/02: the output is wrong".to_owned();
+    report.runs[0].message = "partially correct: nearly".to_owned();
+    report.runs[0].attachments.push(Attachment {
+        name: "withheld-ms.json".to_owned(),
+        content: b"250".to_vec(),
+    });
+    let [new, old] = read_in_both_versions(&report);
+    assert_eq!(new, report);
+    report.decided_by = Decider::Run(2);
+    report.runs[0].details = RunDetails {
+        is_partial: true,
+        withheld: Some(Duration::from_millis(250)),
+        ..RunDetails::default()
+    };
+    assert_eq!(old, report);
+}
+
+#[test]
+fn only_a_verdict_without_a_version_has_a_cancellation_in_its_texts() {
+    let mut report = store::samples::report(1, Verdict::Je);
+    report.message = "cancelled".to_owned();
+    report.staff_message = Some("cancelled by ada".to_owned());
+    let [new, old] = read_in_both_versions(&report);
+    assert_eq!(new.cancellation(), None);
+    assert_eq!(old.decided_by, Decider::Cancellation("ada".into()));
 }
 
 /// Judgehosts may use the verdict key, and could publish any message type with it.

@@ -67,6 +67,7 @@ fn judged(number: u8, verdict: Verdict) -> Event {
     Event::Judged(Box::new(VerdictReport {
         judgement: first(number),
         verdict,
+        decided_by: Default::default(),
         score: None,
         compile: None,
         runs: Vec::new(),

@@ -1,8 +1,8 @@
 //! What scoring needs to know about a judgement.
 
-use judging::amendments::{Amendment, OVERRIDE_MESSAGE, SubtaskScores};
+use judging::amendments::{Amendment, SubtaskScores};
 use judging::grading::{GroupOrSubtaskScore, ScoreScale, ScoringScheme};
-use judging::judgements::VerdictReport;
+use judging::judgements::{Decider, VerdictReport};
 use judging::packages::Subtask;
 use judging::verdicts::Verdict;
 use serde::{Deserialize, Serialize};
@@ -66,7 +66,7 @@ impl Outcome {
     /// Returns the outcome of a judgement, given the rules of the version that judged it.
     #[must_use]
     pub fn of(report: &VerdictReport, scale: ScoreScale, scheme: Option<&ScoringScheme>) -> Self {
-        let is_overridden = report.message == OVERRIDE_MESSAGE;
+        let is_overridden = report.decided_by == Decider::Jury;
         let mut outcome = Self::new(report.verdict, report.score, is_overridden, scale);
         if let (Some(_), Some(scheme)) = (outcome.score, scheme) {
             let subtasks = Self::regrade_subtasks(report, scheme).into_iter();

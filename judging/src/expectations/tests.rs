@@ -63,6 +63,7 @@ fn report(package: &ProblemPackage, letters: &str, score: Option<f64>) -> Verdic
             message: String::new(),
             judge_message: (letter == 'W').then(|| "differs at line 3".to_owned()),
             score: None,
+            details: Default::default(),
             attachments: Vec::new(),
             evidence: Evidence {
                 exit: Exit::Code(0),
@@ -85,6 +86,7 @@ fn report(package: &ProblemPackage, letters: &str, score: Option<f64>) -> Verdic
             generation: 1,
         },
         verdict: last.unwrap_or(Verdict::Ac),
+        decided_by: Default::default(),
         score,
         compile: None,
         runs,

@@ -108,6 +108,7 @@ fn report() -> VerdictReport {
             oom_kills: 0,
             output_bytes: 1,
         },
+        details: Default::default(),
         attachments: vec![Attachment {
             name: "STAFF".to_owned(),
             content: b"STAFF".to_vec(),

@@ -137,9 +137,10 @@ fn head(db: &Database, id: SubmissionId) -> Result<Option<SubmissionHead>, Store
 fn result(db: &Database, id: SubmissionId) -> Result<Option<CurrentResult>, StoreError> {
     let current = generations::current(db, id, u64::MAX)?;
     let key = keys::judgement(current.measured);
-    let Some(JudgementRecord { body, .. }) = read(db, Table::Judgements, &key)? else {
+    let Some(record) = read::<JudgementRecord>(db, Table::Judgements, &key)? else {
         return Ok(None);
     };
+    let body = &record.body;
     let amended = generations::durable_rows(db, id, u64::MAX)?.pop();
     let measured = (verdict_from(body.verdict)?, body.score);
     let (verdict, score) = current.overridden.unwrap_or(measured);
@@ -148,9 +149,10 @@ fn result(db: &Database, id: SubmissionId) -> Result<Option<CurrentResult>, Stor
         seq: amended.map_or(body.seq, |row| row.seq),
         verdict,
         score,
-        counts: !current.ignored && cancellation(&body).is_none(),
+        counts: !current.ignored && cancellation(&record).is_none(),
         package: body
             .provenance
+            .as_ref()
             .map(|provenance| ContentHash(provenance.package)),
         ended_at: Timestamp(body.ended_at),
     }))

@@ -130,7 +130,7 @@ impl Store {
         }
         Ok(Some(Generation {
             seq: record.body.seq,
-            summary: summary(&self.shared.artifacts, record.body, &current)?,
+            summary: summary(&self.shared.artifacts, record, &current)?,
             runs,
         }))
     }

@@ -25,8 +25,8 @@ use crate::schema::convert::{
 };
 use crate::schema::keys;
 use crate::schema::layouts::{
-    AmendmentRecord, Body, EventBody, EventEntry, EventRecord, JudgementBody, JudgementRecord,
-    PendingRecord, SubmissionRecord,
+    AmendmentRecord, Body, EventBody, EventEntry, EventRecord, JudgementRecord, PendingRecord,
+    SubmissionRecord,
 };
 use crate::writer::requests::Request;
 use crate::{Shared, StoreError};
@@ -204,9 +204,22 @@ fn load_event(
             judgement: of(generation),
             compile: compile_from(&compile, &OnDisk(artifacts))?,
         },
-        EventBody::Run { generation, run } => Event::RunJudged {
+        EventBody::Run {
+            generation,
+            run,
+            details,
+        } => Event::RunJudged {
             judgement: of(generation),
-            run: Box::new(run_from(run, &OnDisk(artifacts))?),
+            run: Box::new(run_from(
+                run,
+                Some(details),
+                Vec::new(),
+                &OnDisk(artifacts),
+            )?),
+        },
+        EventBody::LegacyRun { generation, run } => Event::RunJudged {
+            judgement: of(generation),
+            run: Box::new(run_from(run, None, Vec::new(), &OnDisk(artifacts))?),
         },
         EventBody::Judged { generation } if generation > 1 => {
             let key = keys::judgement(of(generation));
@@ -244,9 +257,11 @@ pub(crate) fn report(
 /// Summarises `current`, given the record of the judgement that it was measured in.
 pub(crate) fn summary(
     artifacts: &Artifacts,
-    record: JudgementBody,
+    record: JudgementRecord,
     current: &CurrentJudgement,
 ) -> Result<VerdictSummary, StoreError> {
+    let cancelled = cancellation(&record);
+    let record = record.body;
     let (verdict, score, message) = match current.overridden {
         Some((verdict, score)) => (verdict, score, OVERRIDE_MESSAGE.to_owned()),
         None => (
@@ -267,7 +282,7 @@ pub(crate) fn summary(
         peak_memory_bytes: record.peak_memory_bytes,
         started_at: Timestamp(record.started_at),
         ended_at: Timestamp(record.ended_at),
-        cancelled: cancellation(&record),
+        cancelled,
         package: record
             .provenance
             .as_ref()
@@ -290,8 +305,8 @@ pub(crate) fn state(
     let current = generations::current(database, id, newest)?;
     let key = keys::judgement(current.measured);
     match read::<JudgementRecord>(database, Table::Judgements, &key)? {
-        Some(JudgementRecord { body, .. }) if body.seq <= newest => {
-            return summary(artifacts, body, &current).map(SubmissionState::Judged);
+        Some(record) if record.body.seq <= newest => {
+            return summary(artifacts, record, &current).map(SubmissionState::Judged);
         }
         // The verdict is not durable yet, so the submission still counts as being judged.
         Some(record) => {

@@ -25,12 +25,6 @@ pub(super) fn result_record(
     generation: u32,
     outcome: Outcome,
 ) -> Option<ResultRecord> {
-    let mut subtasks = outcome.subtasks;
-    if let Some(scheme) = outcome.scheme {
-        let details = serde_json::json!([scheme, outcome.earned]);
-        subtasks.push((details.to_string(), 0.0));
-    }
-    subtasks.extend(outcome.is_overridden.then(|| (String::new(), 0.0)));
     Some(ResultRecord {
         team: submission.team.as_ref()?.0.clone(),
         problem: submission.problem.0.clone(),
@@ -39,7 +33,10 @@ pub(super) fn result_record(
         verdict: verdict_code(outcome.verdict),
         score: outcome.score,
         max_score: outcome.max_score,
-        subtasks,
+        subtasks: outcome.subtasks,
+        is_overridden: outcome.is_overridden,
+        scheme: outcome.scheme,
+        earned: outcome.earned,
     })
 }
 
@@ -193,18 +190,7 @@ pub(crate) fn incarnations_in(key: &[u8], tally: &AttemptTally) -> Incarnations 
     }
 }
 
-fn kept_result(
-    submission: SubmissionId,
-    mut record: ResultRecord,
-) -> Result<KeptResult, StoreError> {
-    let is_overridden = record
-        .subtasks
-        .pop_if(|subtask| subtask.0.is_empty())
-        .is_some();
-    let details = record.subtasks.pop_if(|subtask| subtask.0.starts_with('['));
-    let (scheme, earned) = details
-        .and_then(|details| serde_json::from_str(&details.0).ok())
-        .unwrap_or_default();
+fn kept_result(submission: SubmissionId, record: ResultRecord) -> Result<KeptResult, StoreError> {
     Ok(KeptResult {
         judgement: JudgementId {
             submission,
@@ -218,9 +204,9 @@ fn kept_result(
             score: record.score,
             max_score: record.max_score,
             subtasks: record.subtasks,
-            scheme,
-            earned,
-            is_overridden,
+            scheme: record.scheme,
+            earned: record.earned,
+            is_overridden: record.is_overridden,
         },
         amendments: Vec::new(),
     })

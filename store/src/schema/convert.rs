@@ -7,16 +7,18 @@ use judging::content::SubmissionContent;
 use judging::evidence::{Evidence, Exit, Stop};
 use judging::ids::{ContentHash, JudgementId, Timestamp};
 use judging::judgements::{
-    Attachment, Cancellation, CompileReport, Provenance, RunReport, VerdictReport,
+    Attachment, Cancellation, CompileReport, Decider, Measurement, Provenance, RunDetails,
+    RunReport, VerdictReport,
 };
+use judging::legacy_reports;
 use judging::submissions::{Extras, Priority, SourceFile, Submission};
 use judging::verdicts::Verdict;
 
 use crate::StoreError;
 use crate::schema::codec::CodecError;
 use crate::schema::layouts::{
-    Body, CompileRecord, EvidenceRecord, ExitRecord, JudgementBody, JudgementRecord, PlaceRecord,
-    ProvenanceRecord, RunEntry, RunRecord, SubmissionRecord,
+    Body, CompileRecord, DeciderRecord, EvidenceRecord, ExitRecord, JudgementBody, JudgementRecord,
+    PlaceRecord, ProvenanceRecord, RunDetailsRecord, RunEntry, RunRecord, SubmissionRecord,
 };
 
 /// Stores content, either inline or as an artifact.
@@ -227,9 +229,37 @@ pub(crate) fn run_to(run: &RunReport, bodies: &mut impl PutBody) -> RunRecord {
     }
 }
 
-pub(crate) fn run_from(record: RunRecord, bodies: &impl GetBody) -> Result<RunReport, StoreError> {
+pub(crate) fn details_to(details: RunDetails) -> RunDetailsRecord {
+    let first = details.first_measurement;
+    RunDetailsRecord {
+        is_partial: details.is_partial,
+        is_unchecked: details.is_unchecked,
+        first_measurement_nanos: first.map(|first| (nanos(first.cpu), nanos(first.wall))),
+        withheld_nanos: details.withheld.map(nanos),
+    }
+}
+
+fn details_from(record: RunDetailsRecord) -> RunDetails {
+    let measurement = |(cpu, wall)| Measurement {
+        cpu: Duration::from_nanos(cpu),
+        wall: Duration::from_nanos(wall),
+    };
+    RunDetails {
+        is_partial: record.is_partial,
+        is_unchecked: record.is_unchecked,
+        first_measurement: record.first_measurement_nanos.map(measurement),
+        withheld: record.withheld_nanos.map(Duration::from_nanos),
+    }
+}
+
+pub(crate) fn run_from(
+    record: RunRecord,
+    details: Option<RunDetailsRecord>,
+    attachments: Vec<Attachment>,
+    bodies: &impl GetBody,
+) -> Result<RunReport, StoreError> {
     let evidence = record.evidence;
-    Ok(RunReport {
+    let mut run = RunReport {
         ordinal: record.ordinal,
         testcase: record.testcase,
         verdict: verdict_from(record.verdict)?,
@@ -251,8 +281,11 @@ pub(crate) fn run_from(record: RunRecord, bodies: &impl GetBody) -> Result<RunRe
             oom_kills: evidence.oom_kills,
             output_bytes: evidence.output_bytes,
         },
-        attachments: Vec::new(),
-    })
+        details: RunDetails::default(),
+        attachments,
+    };
+    run.details = details.map_or_else(|| legacy_reports::run_details(&run), details_from);
+    Ok(run)
 }
 
 /// Converts a run including its attachments, which are stored with verdicts but not with progress
@@ -264,6 +297,7 @@ pub(crate) fn run_entry_to(run: &RunReport, bodies: &mut impl PutBody) -> RunEnt
         attachments: attached
             .map(|attachment| (attachment.name.clone(), bodies.put(&attachment.content)))
             .collect(),
+        details: Some(details_to(run.details)),
     }
 }
 
@@ -275,14 +309,9 @@ pub(crate) fn run_entry_from(
         let content = bodies.get(&body)?;
         Ok(Attachment { name, content })
     };
-    Ok(RunReport {
-        attachments: entry
-            .attachments
-            .into_iter()
-            .map(attached)
-            .collect::<Result<_, _>>()?,
-        ..run_from(entry.run, bodies)?
-    })
+    let attachments = entry.attachments.into_iter().map(attached);
+    let attachments = attachments.collect::<Result<_, _>>()?;
+    run_from(entry.run, entry.details, attachments, bodies)
 }
 
 pub(crate) fn judgement_to(
@@ -338,23 +367,28 @@ pub(crate) fn judgement_to(
         fallback: provenance.fallback.clone(),
         time_factor: provenance.time_factor,
     });
-    JudgementRecord { body, place }
+    let decided_by = Some(match &report.decided_by {
+        Decider::Judge => DeciderRecord::Judge,
+        Decider::Run(ordinal) => DeciderRecord::Run(*ordinal),
+        Decider::Cancellation(user) => DeciderRecord::Cancellation(user.0.clone()),
+        Decider::Jury => DeciderRecord::Jury,
+    });
+    JudgementRecord {
+        body,
+        place,
+        decided_by,
+    }
 }
 
-/// Returns the cancellation of a judgement, if it was cancelled. Its messages are short enough to
-/// be inline.
-pub(crate) fn cancellation(record: &JudgementBody) -> Option<Cancellation> {
-    let (Body::Inline(message), Some(Body::Inline(reason))) =
-        (&record.message, &record.staff_message)
-    else {
+/// Returns the cancellation of a judgement, if it was cancelled.
+pub(crate) fn cancellation(record: &JudgementRecord) -> Option<Cancellation> {
+    let Some(DeciderRecord::Cancellation(user)) = &record.decided_by else {
         return None;
     };
-    Cancellation::decode(
-        verdict_from(record.verdict).ok()?,
-        str::from_utf8(message).ok()?,
-        str::from_utf8(reason).ok()?,
-        Timestamp(record.ended_at),
-    )
+    Some(Cancellation {
+        by: user.as_str().into(),
+        at: Timestamp(record.body.ended_at),
+    })
 }
 
 /// Builds the verdict report from a record and its runs.
@@ -367,6 +401,7 @@ pub(crate) fn judgement_from(
     let JudgementRecord {
         body: record,
         place,
+        decided_by,
     } = record;
     // Verdicts stored by versions without multiple pools have no pool record.
     let place = place.unwrap_or_else(|| PlaceRecord {
@@ -374,9 +409,10 @@ pub(crate) fn judgement_from(
         fallback: None,
         time_factor: 1.0,
     });
-    Ok(VerdictReport {
+    let mut report = VerdictReport {
         judgement,
         verdict: verdict_from(record.verdict)?,
+        decided_by: Decider::Judge,
         score: record.score,
         compile: record
             .compile
@@ -405,7 +441,15 @@ pub(crate) fn judgement_from(
         }),
         started_at: Timestamp(record.started_at),
         ended_at: Timestamp(record.ended_at),
-    })
+    };
+    report.decided_by = match decided_by {
+        Some(DeciderRecord::Judge) => Decider::Judge,
+        Some(DeciderRecord::Run(ordinal)) => Decider::Run(ordinal),
+        Some(DeciderRecord::Cancellation(user)) => Decider::Cancellation(user.as_str().into()),
+        Some(DeciderRecord::Jury) => Decider::Jury,
+        None => legacy_reports::decider(&report),
+    };
+    Ok(report)
 }
 
 #[cfg(test)]

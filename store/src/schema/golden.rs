@@ -5,7 +5,7 @@
 //! touches one that is there.
 
 use std::fmt::Debug;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 
 use crate::replica::deferred::DeferredRecord;
 use crate::replica::position::PositionRecord;
@@ -15,9 +15,7 @@ use crate::schema::codec::{Record, decode, encode};
 use crate::schema::layouts::{AmendmentRecord, RecordRow, ResultRecord, *};
 
 pub(crate) fn check<R: Record + Debug + PartialEq>(name: &str, sample: &R) {
-    let path = Path::new(env!("CARGO_MANIFEST_DIR"))
-        .join("src/schema/golden")
-        .join(format!("{name}.v{}.hex", R::VERSION));
+    let path = path_of(name, R::VERSION);
     let bytes = encode(sample).expect("it encodes");
     let hex: String = bytes
         .chunks(32)
@@ -36,6 +34,18 @@ pub(crate) fn check<R: Record + Debug + PartialEq>(name: &str, sample: &R) {
         hex, golden,
         "{name}: the layout of a released version changed"
     );
+    assert_eq!(&read::<R>(name, R::VERSION), sample, "{name}");
+}
+
+fn path_of(name: &str, version: u8) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR"))
+        .join("src/schema/golden")
+        .join(format!("{name}.v{version}.hex"))
+}
+
+/// Decodes the golden file of any version.
+fn read<R: Record>(name: &str, version: u8) -> R {
+    let golden = std::fs::read_to_string(path_of(name, version)).expect("it has a golden file");
     let digits: Vec<u8> = golden.bytes().filter(u8::is_ascii_hexdigit).collect();
     let digit = |byte: u8| {
         char::from(byte)
@@ -47,11 +57,7 @@ pub(crate) fn check<R: Record + Debug + PartialEq>(name: &str, sample: &R) {
         .chunks_exact(2)
         .map(|pair| digit(pair[0]) << 4 | digit(pair[1]))
         .collect();
-    assert_eq!(
-        &decode::<R>(&stored).expect("the golden bytes decode"),
-        sample,
-        "{name}"
-    );
+    decode(&stored).expect("the golden bytes decode")
 }
 
 fn inline(text: &str) -> Body {
@@ -82,6 +88,15 @@ fn run() -> RunRecord {
             oom_kills: 1,
             output_bytes: 12,
         },
+    }
+}
+
+fn details() -> RunDetailsRecord {
+    RunDetailsRecord {
+        is_partial: true,
+        is_unchecked: false,
+        first_measurement_nanos: Some((1_050_000_000, 1_080_000_000)),
+        withheld_nanos: Some(250_000_000),
     }
 }
 
@@ -220,20 +235,37 @@ fn judgements_keep_their_bytes() {
         ended_at: 1_700_000_000_100,
     };
     check("judgement", &sample);
-    let placed = JudgementRecord {
+    let mut placed = JudgementRecord {
         body: sample,
         place: Some(PlaceRecord {
             pool: "container".to_owned(),
             fallback: Some("there is no microvm pool here".to_owned()),
             time_factor: 1.5,
         }),
+        decided_by: None,
     };
-    check("judgement", &placed);
+    assert_eq!(read::<JudgementRecord>("judgement", 1).body, placed.body);
+    assert_eq!(read::<JudgementRecord>("judgement", 2), placed);
+    for (name, decider) in [
+        ("judgement", DeciderRecord::Judge),
+        ("judgement-by-run", DeciderRecord::Run(3)),
+        (
+            "judgement-cancelled",
+            DeciderRecord::Cancellation("ada".to_owned()),
+        ),
+    ] {
+        placed.decided_by = Some(decider);
+        check(name, &placed);
+    }
     check("run", &run());
-    let entry = RunEntry {
+    let mut entry = RunEntry {
         run: run(),
         attachments: vec![("interaction.txt".to_owned(), artifact())],
+        details: None,
     };
+    assert_eq!(read::<RunEntry>("run", 1).run, entry.run);
+    assert_eq!(read::<RunEntry>("run", 2), entry);
+    entry.details = Some(details());
     check("run", &entry);
 }
 
@@ -256,11 +288,18 @@ fn events_keep_their_bytes() {
         compile: compile(),
     };
     check_event("event-compiled", compiled, Vec::new());
-    let run = EventBody::Run {
+    let legacy_run = EventBody::LegacyRun {
         generation: 1,
         run: run(),
     };
-    check_event("event-run", run, Vec::new());
+    check_event("event-run", legacy_run, Vec::new());
+    let mut detailed: EventRecord = read("event-run", 3);
+    detailed.entry.event = EventBody::Run {
+        generation: 1,
+        run: run(),
+        details: details(),
+    };
+    check("event-run-details", &detailed);
     check_event(
         "event-judged",
         EventBody::Judged { generation: 2 },
@@ -302,7 +341,7 @@ fn amendments_keep_their_layout() {
 
 #[test]
 fn kept_results_keep_their_layout() {
-    let result = ResultRecord {
+    let mut result = ResultRecord {
         team: "otters".to_owned(),
         problem: "hello".to_owned(),
         received_at: 5,
@@ -311,7 +350,14 @@ fn kept_results_keep_their_layout() {
         score: Some(30.0),
         max_score: Some(100.0),
         subtasks: vec![("secret/small".to_owned(), 30.0)],
+        is_overridden: false,
+        scheme: None,
+        earned: Vec::new(),
     };
+    assert_eq!(read::<ResultRecord>("result", 1), result);
+    result.is_overridden = true;
+    result.scheme = Some(70_000);
+    result.earned = vec![("secret/small".to_owned(), 12.5)];
     check("result", &result);
     let tally = AttemptTally {
         problem: "hello".to_owned(),

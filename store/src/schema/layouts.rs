@@ -5,9 +5,11 @@
 
 use bincode::{Decode, Encode};
 use judging::amendments::Amendment;
+use judging::legacy_reports;
 use judging::records::RecordSet;
 
 use crate::schema::codec::{CodecError, Record, decode_payload};
+use crate::schema::convert::verdict_from;
 
 /// Text or file content, stored inline if it is small and as an artifact otherwise.
 #[derive(Clone, Debug, PartialEq, Eq, Encode, Decode)]
@@ -105,11 +107,23 @@ pub(crate) struct PlaceRecord {
 }
 
 /// `judgements/<id><generation>`: a verdict without its runs. The first one in log order is
-/// written, once. Version 1 was only a [`JudgementBody`].
+/// written, once. Version 1 was only a [`JudgementBody`], and version 2 ended with `place`.
 #[derive(Clone, Debug, PartialEq, Encode, Decode)]
 pub(crate) struct JudgementRecord {
     pub(crate) body: JudgementBody,
     pub(crate) place: Option<PlaceRecord>,
+    /// `None` in the upcast of a verdict that is no cancellation. Its message tells which run has
+    /// decided, and an upcast has neither the runs nor a message in an artifact.
+    pub(crate) decided_by: Option<DeciderRecord>,
+}
+
+/// What has decided a verdict.
+#[derive(Clone, Debug, PartialEq, Encode, Decode)]
+pub(crate) enum DeciderRecord {
+    Judge,
+    Run(u32),
+    Cancellation(String),
+    Jury,
 }
 
 /// The result of a judgement.
@@ -151,7 +165,7 @@ pub(crate) struct EvidenceRecord {
     pub(crate) output_bytes: u64,
 }
 
-/// The result of one testcase, as stored in a progress event.
+/// The result of one testcase.
 #[derive(Clone, Debug, PartialEq, Encode, Decode)]
 pub(crate) struct RunRecord {
     pub(crate) ordinal: u32,
@@ -163,36 +177,71 @@ pub(crate) struct RunRecord {
     pub(crate) evidence: EvidenceRecord,
 }
 
+/// The facts that only some runs have.
+#[derive(Clone, Copy, Debug, PartialEq, Encode, Decode)]
+pub(crate) struct RunDetailsRecord {
+    pub(crate) is_partial: bool,
+    pub(crate) is_unchecked: bool,
+    /// CPU time and wall time.
+    pub(crate) first_measurement_nanos: Option<(u64, u64)>,
+    pub(crate) withheld_nanos: Option<u64>,
+}
+
 /// `runs/<id><generation><ordinal>`: the result of one testcase with its attachments. Version 1 was
-/// only a [`RunRecord`].
+/// only a [`RunRecord`], and version 2 ended with `attachments`.
 #[derive(Clone, Debug, PartialEq, Encode, Decode)]
 pub(crate) struct RunEntry {
     pub(crate) run: RunRecord,
     pub(crate) attachments: Vec<(String, Body)>,
+    /// `None` in an upcast. They are in the message and the attachments, which can be artifacts.
+    pub(crate) details: Option<RunDetailsRecord>,
 }
 
 impl Record for JudgementRecord {
-    const VERSION: u8 = 2;
+    const VERSION: u8 = 3;
 
     fn upcast(version: u8, payload: &[u8]) -> Result<Self, CodecError> {
-        match version {
-            1 => decode_payload(payload).map(|body| Self { body, place: None }),
-            other => Err(CodecError::Version(other)),
-        }
+        let (body, place) = match version {
+            1 => (decode_payload(payload)?, None),
+            2 => decode_payload(payload)?,
+            other => return Err(CodecError::Version(other)),
+        };
+        Ok(Self {
+            decided_by: legacy_cancellation(&body),
+            body,
+            place,
+        })
     }
 }
 
+/// The messages of a cancellation are short enough to be inline.
+fn legacy_cancellation(body: &JudgementBody) -> Option<DeciderRecord> {
+    let (Body::Inline(message), Some(Body::Inline(staff))) = (&body.message, &body.staff_message)
+    else {
+        return None;
+    };
+    let user = legacy_reports::cancelled_by(
+        verdict_from(body.verdict).ok()?,
+        str::from_utf8(message).ok()?,
+        str::from_utf8(staff).ok()?,
+    )?;
+    Some(DeciderRecord::Cancellation(user.to_owned()))
+}
+
 impl Record for RunEntry {
-    const VERSION: u8 = 2;
+    const VERSION: u8 = 3;
 
     fn upcast(version: u8, payload: &[u8]) -> Result<Self, CodecError> {
-        match version {
-            1 => decode_payload(payload).map(|run| Self {
-                run,
-                attachments: Vec::new(),
-            }),
-            other => Err(CodecError::Version(other)),
-        }
+        let (run, attachments) = match version {
+            1 => (decode_payload(payload)?, Vec::new()),
+            2 => decode_payload(payload)?,
+            other => return Err(CodecError::Version(other)),
+        };
+        Ok(Self {
+            run,
+            attachments,
+            details: None,
+        })
     }
 }
 
@@ -292,12 +341,18 @@ pub(crate) enum EventBody {
         generation: u32,
         compile: CompileRecord,
     },
-    Run {
+    /// Only read. The details are in the run's message.
+    LegacyRun {
         generation: u32,
         run: RunRecord,
     },
     Judged {
         generation: u32,
+    },
+    Run {
+        generation: u32,
+        run: RunRecord,
+        details: RunDetailsRecord,
     },
 }
 
@@ -335,7 +390,7 @@ version_1!(
 pub(crate) fn entry_bodies(entry: &EventEntry) -> Vec<&Body> {
     match &entry.event {
         EventBody::Compiled { compile, .. } => compile_bodies(compile).collect(),
-        EventBody::Run { run, .. } => run_bodies(run).collect(),
+        EventBody::Run { run, .. } | EventBody::LegacyRun { run, .. } => run_bodies(run).collect(),
         EventBody::Accepted | EventBody::Started { .. } | EventBody::Judged { .. } => Vec::new(),
     }
 }
@@ -442,12 +497,41 @@ pub(crate) struct ResultRecord {
     pub(crate) verdict: u8,
     pub(crate) score: Option<f64>,
     pub(crate) max_score: Option<f64>,
-    /// A last one without a name and with the score 0 marks an override. Unlike a new field, that
-    /// leaves the row readable for 0.2.0. Likewise, the one before it can have the outcome's
-    /// `scheme` and `earned` as a JSON array in its name.
     pub(crate) subtasks: Vec<(String, f64)>,
+    pub(crate) is_overridden: bool,
+    pub(crate) scheme: Option<u64>,
+    pub(crate) earned: Vec<(String, f64)>,
 }
 
 impl Record for ResultRecord {
-    const VERSION: u8 = 1;
+    const VERSION: u8 = 2;
+
+    /// Version 1 ends with `subtasks`. A last one without a name marks an override, and the one
+    /// before it can have `scheme` and `earned` as a JSON array in its name.
+    fn upcast(version: u8, payload: &[u8]) -> Result<Self, CodecError> {
+        if version != 1 {
+            return Err(CodecError::Version(version));
+        }
+        let (team, problem, received_at, generation, verdict, score, max_score, subtasks) =
+            decode_payload(payload)?;
+        let mut subtasks: Vec<(String, f64)> = subtasks;
+        let is_overridden = subtasks.pop_if(|(name, _)| name.is_empty()).is_some();
+        let (scheme, earned) = subtasks
+            .pop_if(|(name, _)| name.starts_with('['))
+            .and_then(|(json, _)| serde_json::from_str(&json).ok())
+            .unwrap_or_default();
+        Ok(Self {
+            team,
+            problem,
+            received_at,
+            generation,
+            verdict,
+            score,
+            max_score,
+            subtasks,
+            is_overridden,
+            scheme,
+            earned,
+        })
+    }
 }

@@ -22,7 +22,8 @@ use crate::index::changes::IndexChanges;
 use crate::replica::history::Digest;
 use crate::schema::codec::{Record, decode, decode_among, encode};
 use crate::schema::convert::{
-    PutBody, compile_to, judgement_to, priority_code, run_entry_to, run_to, submission_to,
+    PutBody, compile_to, details_to, judgement_to, priority_code, run_entry_to, run_to,
+    submission_to,
 };
 use crate::schema::keys;
 use crate::schema::layouts::{
@@ -210,6 +211,7 @@ impl<'a> Batch<'a> {
                 self.progress(*judgement, |batch| EventBody::Run {
                     generation: judgement.generation,
                     run: run_to(run, batch),
+                    details: details_to(run.details),
                 })?
             }
             Event::Judged(report) => self.judged(report)?,

@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use judging::evidence::{Evidence, Exit};
 use judging::grading::{PARTIALLY_CORRECT, TestcaseResult};
-use judging::judgements::{Attachment, RunReport};
+use judging::judgements::{Attachment, RunDetails, RunReport};
 use judging::packages::Testcase;
 use judging::rules::{Cause, RunVerdict};
 use judging::validators::{Decision, ScoreRule, ValidatorScores};
@@ -69,7 +69,13 @@ impl SlotRuns<'_> {
         if is_accepted {
             attachments.extend(budget.keep(std::mem::take(&mut traces), true));
         }
-        let mut judged = Judged {
+        let mut details = RunDetails {
+            is_partial: is_accepted && rule.is_partial(scores),
+            first_measurement: first_measurement.map(Into::into),
+            ..RunDetails::default()
+        };
+        details.record_withheld(withheld);
+        Judged {
             report: RunReport {
                 ordinal: u32::try_from(index + 1).unwrap_or(u32::MAX),
                 testcase: testcase.name.clone(),
@@ -78,6 +84,7 @@ impl SlotRuns<'_> {
                 judge_message: feedback.judge_message.or_else(|| fault.clone()),
                 score: rule.testcase_score(scores),
                 evidence: before.iter().fold(evidence, largest),
+                details,
                 attachments,
             },
             result: TestcaseResult {
@@ -87,12 +94,7 @@ impl SlotRuns<'_> {
             },
             fault,
             traces: traces.into_iter().filter_map(Trace::shortened).collect(),
-        };
-        judged.report.record_wall_time_lost_to_host(withheld);
-        if let Some(first) = first_measurement {
-            judged.report.set_evidence_before_rerun(&first);
         }
-        judged
     }
 
     /// The validators' decision with their scores, which may turn it into a rejection. `Err` says

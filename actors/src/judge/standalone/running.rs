@@ -4,10 +4,10 @@ use std::io;
 
 use judging::evidence::Evidence;
 use judging::invisible::InvisibleChar;
-use judging::judgements::RunReport;
+use judging::judgements::{RunDetails, RunReport};
 use judging::outputs::matches_expected_output;
 use judging::rules::{RunLimits, RunVerdict};
-use judging::run_spec::{File, Input, NO_EXPECTED_OUTPUT_MESSAGE, RunSpec};
+use judging::run_spec::{File, Input, RunSpec};
 use judging::verdicts::Verdict;
 use sandboxes::languages::{ExhaustedResource, ReportRule, RunPlan};
 use sandboxes::outcome::{Outcome, sealed_file};
@@ -239,7 +239,7 @@ impl Running<'_> {
             let files = returned::files(sandbox, self.spec, &self.supplied(), remaining).await?;
             run.attachments.extend(files);
         }
-        run.record_wall_time_lost_to_host(outcome.withheld);
+        run.details.record_withheld(outcome.withheld);
         Ok(run)
     }
 
@@ -321,10 +321,9 @@ impl Running<'_> {
             // There is no expected output to check, so only an uncaught error counts as a failure.
             let lost_thread =
                 program.shortage(outcome) == Some(ExhaustedResource::MemoryEndedThread);
-            let failed = shortage.filter(|_| lost_thread);
-            return Ok(
-                failed.unwrap_or_else(|| report(Verdict::Ac, NO_EXPECTED_OUTPUT_MESSAGE, evidence))
-            );
+            let mut unchecked = report(Verdict::Ac, "ended well", evidence);
+            unchecked.details.is_unchecked = true;
+            return Ok(shortage.filter(|_| lost_thread).unwrap_or(unchecked));
         };
         let output = outcome.stdout.bytes()?;
         if matches_expected_output(&output, expected) {
@@ -356,6 +355,7 @@ pub(super) fn report(verdict: Verdict, message: &str, evidence: Evidence) -> Run
         judge_message: None,
         score: None,
         evidence,
+        details: RunDetails::default(),
         attachments: Vec::new(),
     }
 }

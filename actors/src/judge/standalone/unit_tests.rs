@@ -48,6 +48,7 @@ pub(super) async fn apply(
     }
     if let Some(decided) = report.decide(run.verdict, run.evidence.exit) {
         (run.verdict, run.message) = decided;
+        run.details.is_unchecked = false;
     }
     let json = report.into_json(remaining as usize);
     run.attachments

@@ -21,6 +21,7 @@ pub(super) fn report() -> VerdictReport {
             generation: 2,
         },
         verdict: Verdict::Wa,
+        decided_by: Default::default(),
         score: Some(12.5),
         compile: Some(CompileReport {
             success: true,
@@ -45,6 +46,7 @@ pub(super) fn report() -> VerdictReport {
                 oom_kills: 0,
                 output_bytes: 3,
             },
+            details: Default::default(),
             attachments: Vec::new(),
         }],
         testcase_count: 3,

@@ -379,6 +379,7 @@ fn report(submission: SubmissionId) -> VerdictReport {
             generation: 1,
         },
         verdict: Verdict::Ac,
+        decided_by: Default::default(),
         score: None,
         compile: None,
         runs: Vec::new(),

@@ -64,7 +64,7 @@ impl Service {
 
 fn has_failed(run: &RunReport) -> bool {
     match run.verdict {
-        Verdict::Ac => run.is_partially_correct(),
+        Verdict::Ac => run.details.is_partial,
         Verdict::Je => false,
         _ => true,
     }

@@ -4,7 +4,7 @@ use judging::judgements::RunReport;
 use judging::outputs::{
     FILE_PREFIX, OVERSIZED_FILE_PREFIX, Output, OutputCompleteness, TEST_REPORT,
 };
-use judging::run_spec::{NO_EXPECTED_OUTPUT_MESSAGE, RunSummary};
+use judging::run_spec::RunSummary;
 use judging::test_reports::{TestCounts, TestReport, TestResult};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
@@ -79,7 +79,7 @@ impl InputResult {
     pub(crate) fn of(run: &RunReport, mut head: RunSummary) -> Self {
         let ended = EvidenceView::from(&run.evidence);
         // Only some inputs may have an expected output.
-        head.expects &= run.message != NO_EXPECTED_OUTPUT_MESSAGE;
+        head.expects &= !run.details.is_unchecked;
         Self {
             outcome: head.outcome_code(run.verdict).to_owned(),
             message: run.message.clone(),
@@ -87,7 +87,7 @@ impl InputResult {
             signal: ended.signal,
             cpu_ms: times::millis(run.evidence.cpu),
             wall_ms: times::millis(run.evidence.wall),
-            withheld_ms: run.wall_time_lost_to_host().map(times::millis),
+            withheld_ms: run.details.withheld.map(times::millis),
             memory_bytes: run.evidence.memory_bytes,
             outputs: run.into(),
             artifacts: run.into(),

@@ -175,9 +175,7 @@ impl From<&RunState> for SnippetView {
             signal: ended.and_then(|it| it.signal),
             cpu_ms: run.map(|run| times::millis(run.evidence.cpu)),
             wall_ms: run.map(|run| times::millis(run.evidence.wall)),
-            withheld_ms: run
-                .and_then(|run| run.wall_time_lost_to_host())
-                .map(times::millis),
+            withheld_ms: run.and_then(|run| run.details.withheld).map(times::millis),
             memory_bytes: run.map(|run| run.evidence.memory_bytes),
             memory_limit_bytes: run.and(report).map(|it| it.memory_limit_bytes),
             ended_at: report.map(|it| times::iso(it.ended_at)),

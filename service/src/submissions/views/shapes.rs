@@ -389,19 +389,22 @@ impl From<&RunReport> for RunView {
             ordinal: report.ordinal,
             testcase: report.testcase.clone(),
             verdict: report.verdict.to_string(),
-            partial: report.is_partially_correct(),
+            partial: report.details.is_partial,
             cpu_ms: times::millis(report.evidence.cpu),
             wall_ms: times::millis(report.evidence.wall),
-            withheld_ms: report.wall_time_lost_to_host().map(times::millis),
+            withheld_ms: report.details.withheld.map(times::millis),
             memory_bytes: report.evidence.memory_bytes,
             message: report.message.clone(),
             score: report.score,
             judge_message: report.judge_message.clone(),
             evidence: EvidenceView::from(&report.evidence),
-            first_measurement: report.evidence_before_rerun().map(|first| MeasurementView {
-                cpu_ms: times::millis(first.cpu),
-                wall_ms: times::millis(first.wall),
-            }),
+            first_measurement: report
+                .details
+                .first_measurement
+                .map(|first| MeasurementView {
+                    cpu_ms: times::millis(first.cpu),
+                    wall_ms: times::millis(first.wall),
+                }),
             outputs: Outputs::from(report),
             returned: ReturnValue::from(report),
             attachments: report.staff_files().map(AttachmentView::from).collect(),
