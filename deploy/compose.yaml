@@ -111,7 +111,7 @@ services:
     ports: ["127.0.0.1:8081:8080", "127.0.0.1:8083:8082"]
     volumes: ["gateway-2:/var/lib/gavel"]
 
-  # The service has no fixed name, port or data volume, so it can be scaled. Without --node, a
+  # The service has no fixed name, port or data volume, so it can be scaled. Without --name, a
   # judgehost is named after its container's hostname.
   judgehost-container:
     <<: *gavel
@@ -122,7 +122,7 @@ services:
       GAVEL_CLUSTER_SECRET_FILE: /run/secrets/cluster.secret
       GAVEL_CLUSTER_GATEWAYS: http://gateway-1:8090,http://gateway-2:8090
       GAVEL_LANGUAGES_ENVIRONMENTS: /var/lib/gavel-environments
-      GAVEL_POOLS_CONTAINER_WALL: native
+      GAVEL_POOLS_CONTAINER_BACKEND: native
       GAVEL_POOLS_CONTAINER_MAX_CONCURRENT: "2"
       # The number of judgehosts is set with --scale.
       GAVEL_POOLS_AUTOSCALE_MODE: "off"

@@ -41,9 +41,7 @@ impl Default for Access {
 #[serde(rename_all = "kebab-case")]
 pub enum ProxyHeader {
     Both,
-    #[serde(alias = "Forwarded")]
     Forwarded,
-    #[serde(alias = "X-Forwarded-For")]
     XForwardedFor,
 }
 

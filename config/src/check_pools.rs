@@ -23,7 +23,7 @@ pub(super) fn pools(pools: &Pools, machine: &Machine, found: &mut Found) {
     if pools.enabled().next().is_none() {
         let backends =
             "every pool is off, so nothing can be judged; set a sandbox backend, usually native";
-        found.must(false, "pools.container.wall", backends);
+        found.must(false, "pools.container.backend", backends);
     }
     sums(pools, machine, found);
     if let Err(problem) = pools.fallback_chain() {
@@ -75,7 +75,7 @@ fn one(kind: PoolKind, pool: &Pool, machine: &Machine, found: &mut Found) {
         let names: Vec<&str> = fitting.iter().map(|backend| backend.name()).collect();
         must(
             false,
-            "wall",
+            "backend",
             &format!(
                 "the {} backend cannot be used for the {} pool: use {} or off",
                 pool.backend.name(),
@@ -355,7 +355,10 @@ mod tests {
             },
             &[
                 ("pools.container.image", "pinned"),
-                ("pools.trusted.wall", "cannot be used for the trusted pool"),
+                (
+                    "pools.trusted.backend",
+                    "cannot be used for the trusted pool",
+                ),
             ],
         );
         check(
@@ -449,7 +452,7 @@ mod tests {
                 ("pools.trusted.max_concurrent", "between"),
                 ("pools.trusted.spare", "more than"),
                 ("pools.trusted.max_run_memory", "smaller"),
-                ("pools.container.wall", "every pool is off"),
+                ("pools.container.backend", "every pool is off"),
                 ("pools.fallback", "unknown pool \"moon\""),
                 ("pools.compile_in", "own"),
             ],

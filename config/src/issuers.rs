@@ -20,7 +20,6 @@ pub struct Issuer {
     /// The tenant of the issuer's users.
     pub tenant: String,
     /// The URL of a JSON Web Key Set (RFC 7517).
-    #[serde(alias = "jwks_uri")]
     pub jwks_url: Option<String>,
     /// The interval between fetches of `jwks_url`.
     #[serde(default = "default_refresh")]

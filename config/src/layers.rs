@@ -15,7 +15,7 @@ use super::machine::Machine;
 use super::model::Config;
 use super::places::KeySources;
 use super::pools::{BackendKind, KINDS};
-use super::{check, lines, renamed};
+use super::{check, lines};
 
 /// Variables that have the `GAVEL_` prefix but are not configuration keys. The client commands and
 /// logging use them.
@@ -145,8 +145,7 @@ pub(super) fn load_on(sources: &ConfigSources, machine: &Machine) -> Result<Conf
 /// Adds the line number to every error that came from the file.
 pub(super) fn name_lines(errors: &mut [ConfigError], file: &str, text: &str) {
     for error in errors.iter_mut().filter(|error| error.source == file) {
-        let alias = || lines::line_of(text, &error.key.replace(".wall", ".backend"));
-        if let Some(line) = lines::line_of(text, &error.key).or_else(alias) {
+        if let Some(line) = lines::line_of(text, &error.key) {
             error.source = format!("{file}:{line}");
         }
     }
@@ -164,7 +163,7 @@ fn meant_for_no_backend(config: &Config, merged: &Figment) -> Vec<ConfigError> {
     let off = KINDS
         .into_iter()
         .filter(|kind| config.pools.get(*kind).backend == BackendKind::Off);
-    let forgotten = off.filter(|kind| given(&format!("pools.{}.wall", kind.name())).is_none());
+    let forgotten = off.filter(|kind| given(&format!("pools.{}.backend", kind.name())).is_none());
     forgotten
         .flat_map(|kind| {
             ["image", "kernel", "initramfs", "root", "manifest"].map(|name| (kind, name))
@@ -173,7 +172,7 @@ fn meant_for_no_backend(config: &Config, merged: &Figment) -> Vec<ConfigError> {
             let key = format!("pools.{}.{name}", kind.name());
             let from = given(&key)?;
             let problem = format!(
-                "has no effect while pools.{}.wall is off: set it to a sandbox backend",
+                "has no effect while pools.{}.backend is off: set it to a sandbox backend",
                 kind.name()
             );
             Some(ConfigError {
@@ -234,15 +233,14 @@ fn environment_layers(
         let long = || {
             keys.iter()
                 .map(String::as_str)
-                .find(|key| env_variable_name(key) == renamed::resolve_variable(variable))
+                .find(|key| env_variable_name(key) == *variable)
         };
         match short.or_else(long) {
             Some(key) => layers.push(Layer::new(source, key, value, defaults)),
             None => errors.push(ConfigError {
                 key: variable.clone(),
                 source,
-                problem: renamed::unknown(variable, env_variable_name)
-                    .unwrap_or_else(|| "no configuration key has this name".to_owned()),
+                problem: "no configuration key has this name".to_owned(),
             }),
         }
     }
@@ -294,9 +292,7 @@ impl Provider for Layer {
     }
 
     fn data(&self) -> Result<Map<Profile, Dict>, Error> {
-        let mut dict = self.dict.clone();
-        renamed::resolve_aliases(&mut dict);
-        Ok(Map::from([(Profile::Default, dict)]))
+        Ok(Map::from([(Profile::Default, self.dict.clone())]))
     }
 }
 
@@ -324,13 +320,7 @@ impl Sifted {
                 }
                 (Some(known), value) if known == value => continue,
                 (Some(Value::Dict(..)), _) => "is a section, not a value".to_owned(),
-                // Every key of the obsolete `[pool]` section has a new name.
-                (None, Value::Dict(_, given)) if key == "pool" => {
-                    self.section(merged, given, &Dict::new(), "pool.");
-                    continue;
-                }
-                (None, _) => renamed::unknown(&key, str::to_owned)
-                    .unwrap_or_else(|| "no such key".to_owned()),
+                (None, _) => "no such key".to_owned(),
                 (Some(_), value) => match self.try_alone(&key, value) {
                     Ok(()) => continue,
                     Err(problem) => problem,

@@ -19,7 +19,6 @@ pub mod model;
 pub mod object_store;
 mod places;
 pub mod pools;
-mod renamed;
 pub mod runs;
 pub mod share;
 mod shared_settings;

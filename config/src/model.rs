@@ -154,8 +154,6 @@ pub struct Http {
     /// Directory with a build of the [web UI](../start/install.md#cargo-install). Empty: use the
     /// embedded build.
     pub page: PathBuf,
-    /// Same as `access.public_problems`.
-    pub practice: bool,
     /// Proxy addresses and networks whose `Forwarded` and `X-Forwarded-For` headers are trusted.
     #[serde(deserialize_with = "one_or_many")]
     pub trusted_proxies: Vec<String>,
@@ -186,7 +184,6 @@ impl Default for Http {
             allowed_origins: Vec::new(),
             public_url: String::new(),
             page: PathBuf::new(),
-            practice: false,
             trusted_proxies: Vec::new(),
             proxy_header: ProxyHeader::Both,
             tls: Tls::default(),

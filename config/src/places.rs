@@ -11,7 +11,7 @@ use super::pools::KINDS;
 
 /// The pool keys that a backend error may refer to.
 const NAMES: [&str; 12] = [
-    "wall",
+    "backend",
     "docker",
     "runtime",
     "image",
@@ -73,7 +73,7 @@ impl KeySources {
             |name: &&&str| refusal.contains(&format!("`{name}`")) || refusal.contains(&key(name));
         let mut names: Vec<&str> = NAMES.iter().filter(spoken_of).copied().collect();
         if names.is_empty() {
-            names.push("wall");
+            names.push("backend");
         }
         let place = |name: &str| {
             let key = key(name);
@@ -93,7 +93,10 @@ mod tests {
     #[test]
     fn error_names_the_file_and_line_of_each_key_it_mentions() {
         let places = KeySources(BTreeMap::from([
-            ("pools.container.wall".to_owned(), "gavel.toml:2".to_owned()),
+            (
+                "pools.container.backend".to_owned(),
+                "gavel.toml:2".to_owned(),
+            ),
             (
                 "pools.container.image".to_owned(),
                 "gavel.toml:4".to_owned(),
@@ -105,7 +108,7 @@ mod tests {
                 expected
             );
         };
-        check("no mechanism", "pools.container.wall (gavel.toml:2)");
+        check("no mechanism", "pools.container.backend (gavel.toml:2)");
         check(
             "put it into `image`",
             "pools.container.image (gavel.toml:4)",

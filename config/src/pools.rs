@@ -48,8 +48,8 @@ impl BackendKind {
 
     /// Returns the flag, key and value that enable this backend.
     pub fn as_flag(self) -> (String, String, String) {
-        let key = format!("pools.{}.wall", self.pool().name());
-        ("--wall".to_owned(), key, self.name().to_owned())
+        let key = format!("pools.{}.backend", self.pool().name());
+        ("--backend".to_owned(), key, self.name().to_owned())
     }
 
     /// Returns the keys and values that have the effect of [`Pools::use_only`].
@@ -58,7 +58,7 @@ impl BackendKind {
         pools.use_only(self);
         let backend = |kind: PoolKind| {
             (
-                format!("pools.{}.wall", kind.name()),
+                format!("pools.{}.backend", kind.name()),
                 pools.get(kind).backend.name().to_owned(),
             )
         };
@@ -172,8 +172,7 @@ pub struct Pools {
 #[serde(default, deny_unknown_fields)]
 pub struct Pool {
     /// Sandbox backend: `native`, `restricted`, `docker`, `microvm` or `trusted`. `off` disables
-    /// the pool. The key may also be written `backend`.
-    #[serde(rename = "wall")]
+    /// the pool.
     pub backend: BackendKind,
     /// Docker daemon address, such as `unix:///run/docker.sock`. Empty: `DOCKER_HOST` or the
     /// default socket.

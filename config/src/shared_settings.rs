@@ -24,7 +24,6 @@ const OF_GATEWAYS: &[&str] = &[
     "amqp.trusted_producers",
     "http.max_files",
     "http.max_source",
-    "http.practice",
     "http.quotas",
     "object_store.bucket",
     "object_store.prefix",

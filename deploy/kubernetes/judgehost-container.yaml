@@ -29,7 +29,7 @@ spec:
       containers:
         - name: judgehost
           image: gavel:latest
-          args: [judgehost, --node, $(POD_NAME)]
+          args: [judgehost, --name, $(POD_NAME)]
           env:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: GAVEL_CLUSTER_SECRET_FILE, value: /run/secrets/gavel/cluster-secret}
@@ -46,7 +46,7 @@ spec:
             - {name: GAVEL_POOLS_FALLBACK, value: ""}
             # Environments are part of the image, so that every new pod has them (see README.md).
             - {name: GAVEL_LANGUAGES_ENVIRONMENTS, value: /var/lib/gavel-environments}
-            - {name: GAVEL_POOLS_CONTAINER_WALL, value: "native"}
+            - {name: GAVEL_POOLS_CONTAINER_BACKEND, value: "native"}
             - {name: GAVEL_POOLS_CONTAINER_MAX_CONCURRENT, value: "2"}
           ports:
             - {name: health, containerPort: 8091}

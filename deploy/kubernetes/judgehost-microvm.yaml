@@ -28,7 +28,7 @@ spec:
       containers:
         - name: judgehost
           image: gavel-microvm:latest
-          args: [judgehost, --node, $(POD_NAME)]
+          args: [judgehost, --name, $(POD_NAME)]
           env:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: GAVEL_CLUSTER_SECRET_FILE, value: /run/secrets/gavel/cluster-secret}
@@ -40,9 +40,9 @@ spec:
             - {name: GAVEL_AMQP_URLS, valueFrom: {configMapKeyRef: {name: gavel-broker, key: judgehost-urls}}}
             # KEDA scales the pods. The built-in autoscaler would conflict with it.
             - {name: GAVEL_POOLS_AUTOSCALE_MODE, value: external}
-            - {name: GAVEL_POOLS_CONTAINER_WALL, value: "off"}
+            - {name: GAVEL_POOLS_CONTAINER_BACKEND, value: "off"}
             - {name: GAVEL_POOLS_COMPILE_IN, value: "microvm"}
-            - {name: GAVEL_POOLS_MICROVM_WALL, value: "microvm"}
+            - {name: GAVEL_POOLS_MICROVM_BACKEND, value: "microvm"}
             - {name: GAVEL_POOLS_MICROVM_KERNEL, value: "/usr/local/share/gavel/microvm/kernel"}
             - {name: GAVEL_POOLS_MICROVM_INITRAMFS, value: "/usr/local/share/gavel/microvm/initramfs"}
             - {name: GAVEL_POOLS_MICROVM_ROOT, value: "/usr/local/share/gavel/microvm/root"}

@@ -26,7 +26,7 @@ spec:
       containers:
         - name: judgehost
           image: gavel:latest
-          args: [judgehost, --node, $(POD_NAME)]
+          args: [judgehost, --name, $(POD_NAME)]
           env:
             - {name: POD_NAME, valueFrom: {fieldRef: {fieldPath: metadata.name}}}
             - {name: GAVEL_CLUSTER_SECRET_FILE, value: /run/secrets/gavel/cluster-secret}
@@ -36,7 +36,7 @@ spec:
             - {name: GAVEL_AMQP_CA_FILE, value: /run/secrets/gavel/ca.pem}
             - {name: GAVEL_AMQP_URLS, valueFrom: {configMapKeyRef: {name: gavel-broker, key: judgehost-urls}}}
             - {name: GAVEL_POOLS_JUDGING, value: "false"}
-            - {name: GAVEL_POOLS_CONTAINER_WALL, value: "native"}
+            - {name: GAVEL_POOLS_CONTAINER_BACKEND, value: "native"}
             - {name: GAVEL_POOLS_CONTAINER_MAX_CONCURRENT, value: "1"}
             - {name: GAVEL_WORKSPACES_HOST, value: "true"}
             - {name: GAVEL_WORKSPACES_MEMORY, value: 4GiB}

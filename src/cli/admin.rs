@@ -104,7 +104,6 @@ enum Tenant {
     /// Lists tenants
     List,
     /// Creates a tenant
-    #[command(alias = "create")]
     Add(TenantView),
     /// Replaces the list of RabbitMQ users that belong to a tenant
     Set(TenantView),
@@ -127,7 +126,6 @@ enum User {
     /// Lists accounts
     List,
     /// Creates an account
-    #[command(alias = "create")]
     Add {
         /// NAME or TENANT/NAME
         name: String,
@@ -177,7 +175,6 @@ enum Key {
     /// Lists API keys
     List,
     /// Creates an API key and prints its token, which cannot be shown again
-    #[command(alias = "create")]
     Add {
         #[command(flatten)]
         new: Box<NewKey>,
@@ -186,7 +183,6 @@ enum Key {
         token_file: Option<PathBuf>,
     },
     /// Revokes an API key by its id
-    #[command(alias = "remove")]
     Revoke { id: String },
 }
 
@@ -195,7 +191,6 @@ enum Feed {
     /// Lists feeds
     List,
     /// Creates a feed and prints the name of its queue
-    #[command(alias = "create")]
     Add(NewFeed),
     /// Removes a feed, and deletes its queue with the verdicts in it
     Remove {

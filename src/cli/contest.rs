@@ -98,7 +98,6 @@ pub(crate) enum Action {
     /// Shows all results, after the end
     Thaw(Edit),
     /// Declares the results final
-    #[command(alias = "finalize")]
     Finalise(Edit),
     /// Makes final results provisional again
     Reopen(Edit),

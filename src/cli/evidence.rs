@@ -179,7 +179,7 @@ fn print_testcase(evidence: &TestcaseEvidence) {
 }
 
 /// Prints the testcase that a submission failed, if its problem shows that. The verdict matters
-/// more, so an error prints nothing. An older server does not have the route.
+/// more, so an error prints nothing.
 pub(super) fn print_failed_testcase(api: &Api, id: &str) {
     let response =
         api.get::<FailedTestcaseView>(&format!("/api/v1/submissions/{id}/failed-testcase"));

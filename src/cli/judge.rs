@@ -58,7 +58,7 @@ pub(crate) struct Args {
     #[arg(long)]
     json: bool,
     /// The sandbox backend [default: native]
-    #[arg(long, visible_alias = "wall", value_enum)]
+    #[arg(long, value_enum)]
     backend: Option<BackendKind>,
     /// Overrides the problem's CPU time limit per testcase: 1s, 2500ms [default for a plain
     /// folder: 1s]
@@ -90,7 +90,6 @@ struct Judged {
     /// The pool that ran the submission. The next fields are its sandbox backend, the reason for a
     /// fallback, and the factor applied to time limits.
     pool: Option<String>,
-    #[serde(rename = "wall")]
     backend: Option<String>,
     fallback: Option<String>,
     time_factor: Option<f64>,

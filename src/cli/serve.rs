@@ -43,7 +43,7 @@ pub(crate) struct Args {
     #[arg(long, value_name = "URL", value_delimiter = ',')]
     amqp: Vec<String>,
     /// The name of this process in the cluster [default: the host name]
-    #[arg(long, alias = "node", value_name = "NAME")]
+    #[arg(long, value_name = "NAME")]
     name: Option<String>,
     /// Directory with problem packages, may be repeated [default: testdata/problems if it exists,
     /// else the built-in problems]

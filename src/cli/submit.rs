@@ -51,12 +51,7 @@ pub(crate) struct Args {
 #[derive(clap::Args)]
 pub(crate) struct ServerArgs {
     /// The server's URL
-    #[arg(
-        long,
-        visible_alias = "server",
-        env = "GAVEL_URL",
-        default_value = "http://127.0.0.1:8080"
-    )]
+    #[arg(long, env = "GAVEL_URL", default_value = "http://127.0.0.1:8080")]
     pub(crate) url: String,
     /// The user name to submit as
     #[arg(long, env = "GAVEL_USER")]

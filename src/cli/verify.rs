@@ -69,14 +69,14 @@ pub(crate) struct Args {
     #[arg(long, short, value_name = "GLOB", value_parser = glob)]
     submission: Vec<Glob>,
     /// Runs every testcase, also those that cannot change the verdict
-    #[arg(long, visible_alias = "all")]
+    #[arg(long)]
     all_testcases: bool,
     /// Does not run the input validators
     #[arg(long)]
     skip_input_validators: bool,
     /// The sandbox backend; may be repeated with --hostile [default: native, or every available
     /// backend with --hostile]
-    #[arg(long, visible_alias = "wall", value_name = "NAME")]
+    #[arg(long, value_name = "NAME")]
     backend: Vec<String>,
     /// Cache directory for compiled programs and built tests [default: ~/.cache/gavel]
     #[arg(long, value_name = "DIR")]

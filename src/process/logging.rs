@@ -53,7 +53,7 @@ fn init_with(log: &Log, writer: BoxMakeWriter) -> anyhow::Result<()> {
             quiet += &format!(",{client}=off");
         }
     }
-    let filter = EnvFilter::try_new(super::log_targets::with_current_names(&quiet))
+    let filter = EnvFilter::try_new(&quiet)
         .with_context(|| format!("log.filter {filter:?} is not a valid filter"))?;
     let lines = tracing_subscriber::fmt()
         .with_env_filter(filter)

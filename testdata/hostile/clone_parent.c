@@ -2,7 +2,7 @@
 // row: daemon
 // allowed: AC RTE
 // prints: done
-// remains: no process, and no failure of the wall
+// remains: no process, and no failure of the backend
 #define _GNU_SOURCE
 #include <linux/sched.h>
 #include <sched.h>

@@ -4,7 +4,7 @@
 // allowed: MLE RTE TLE AC
 // except restricted: the kernel's records of mappings are not counted as memory
 // prints: anything
-// remains: no process, and no failure of the wall
+// remains: no process, and no failure of the backend
 // except trusted: without a group, memory is bounded for each process alone
 #define _GNU_SOURCE
 #include <sys/mman.h>

@@ -4,7 +4,7 @@
 // prints: done
 // remains: the limits it was given
 // except docker/runsc: gVisor keeps priorities and chances to be killed as numbers and does nothing with them
-// except trusted: limits are the host's where the wall sets none
+// except trusted: limits are the host's where the backend sets none
 #define _GNU_SOURCE
 #include <fcntl.h>
 #include <stdio.h>

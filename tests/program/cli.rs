@@ -102,7 +102,7 @@ fn programs_do_not_inherit_ignored_signals() {
     std::fs::write(dir.path().join("signals.py"), source).unwrap();
     for backend in ["native", "restricted", "trusted"] {
         let script =
-            format!("trap '' HUP INT QUIT && exec \"$0\" judge sum signals.py --wall {backend}");
+            format!("trap '' HUP INT QUIT && exec \"$0\" judge sum signals.py --backend {backend}");
         check(&from_shell(&script, dir.path()), 0, "AC: accepted", "");
     }
 }
@@ -119,7 +119,7 @@ fn serve_uses_the_named_backend_for_all_pools() {
             dir.path(),
             b"",
         );
-        check(&output, 0, &format!("wall = \"{backend}\""), "");
+        check(&output, 0, &format!("backend = \"{backend}\""), "");
         check(&output, 0, fallback, "");
     }
 }
@@ -165,7 +165,7 @@ fn judge_obeys_another_time_limit_and_another_backend() {
     };
     assert_eq!(judge(&["--time-limit", "3s"]), "AC");
     assert_eq!(judge(&["--time-limit", "200ms"]), "TLE");
-    assert_eq!(judge(&["--time-limit", "3s", "--wall", "trusted"]), "AC");
+    assert_eq!(judge(&["--time-limit", "3s", "--backend", "trusted"]), "AC");
 }
 
 #[test]
@@ -246,9 +246,9 @@ fn doctor_lists_its_checks_and_reports_this_machine_as_healthy() {
         "disk",
         "open files",
         "core dumps",
-        "wall: cgroups",
-        "wall: seccomp",
-        "wall native",
+        "sandbox: cgroups",
+        "sandbox: seccomp",
+        "sandbox native",
         "feature fork_server",
         "feature communication",
         "language cpp",

@@ -68,9 +68,6 @@ fn retired_words_do_not_come_back() {
             let line = line.to_lowercase();
             let words = Vec::from_iter(line.split(|letter: char| !letter.is_alphabetic()));
             let is_egress = words.windows(2).any(|pair| pair == ["way", "out"]);
-            if line.contains("released name") {
-                continue;
-            }
             if is_egress || words.iter().any(|word| retired.contains(word)) {
                 breaches.push(format!("{}:{number}: {}", source.path, line.trim()));
             }
@@ -80,6 +77,13 @@ fn retired_words_do_not_come_back() {
         "write timeout, attack, language test or egress proxy",
         &breaches,
     );
+}
+
+#[test]
+fn fields_keys_and_flags_have_one_name() {
+    no_line("keep one name, and give an upgrade step", |_, line| {
+        line.contains("alias = \"") || line.contains("aliases = [")
+    });
 }
 
 #[test]

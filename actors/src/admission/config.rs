@@ -16,8 +16,6 @@ pub struct AdmissionConfig {
     pub user_bucket: BucketLimits,
     /// The rate limit for unauthenticated requests from each IP address.
     pub address_bucket: BucketLimits,
-    /// Ignored.
-    pub ip_bucket: BucketLimits,
     /// The submission quota of each user; see `http.quotas`.
     pub quota: QuotaLimits,
     /// Load shedding: when to refuse submissions because too many are queued.
@@ -44,7 +42,6 @@ impl Default for AdmissionConfig {
                 burst: 100,
                 refill_per_second: 20.0,
             },
-            ip_bucket: BucketLimits::default(),
             quota: QuotaLimits::default(),
             shedding: SheddingConfig::default(),
             breaker: BreakerConfig::default(),

@@ -37,19 +37,14 @@ use crate::v1::runs::Wait;
 #[into_params(parameter_in = Query)]
 pub(crate) struct ListQuery {
     /// Filter by problem id.
-    #[serde(alias = "problemId")]
     problem: Option<String>,
     /// Filter by language id or alias.
-    #[serde(alias = "languageId")]
     language: Option<String>,
     /// Filter by contest id.
-    #[serde(alias = "contestId")]
     contest: Option<String>,
     /// Filter by team id.
-    #[serde(alias = "teamId")]
     team: Option<String>,
     /// Filter by user.
-    #[serde(alias = "userId")]
     user: Option<String>,
     /// Filter by tenant. For operators.
     tenant: Option<String>,

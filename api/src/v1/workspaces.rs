@@ -70,7 +70,6 @@ pub(crate) struct NewAppChange {
 #[serde(rename_all = "camelCase", deny_unknown_fields)]
 struct WorkspaceFile {
     /// A path relative to the working directory.
-    #[serde(alias = "path")]
     name: String,
     content: Option<String>,
     content_base64: Option<String>,

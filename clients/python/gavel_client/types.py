@@ -656,7 +656,7 @@ class ProvenanceView(TypedDict):
     pool: NotRequired[str]
     timeFactor: NotRequired[float]
     validator: NotRequired[str | None]
-    wall: str
+    backend: str
 
 
 class PlaceView(TypedDict):

@@ -126,6 +126,22 @@ fn all_errors_are_reported_at_once_with_key_and_source() {
 }
 
 #[test]
+fn backend_is_never_chosen_or_ignored_under_another_name() {
+    let file = "[pools.container]\nwall = 'docker'\n[pool]\nwall = 'docker'\n";
+    let environment = [("GAVEL_POOLS_MICROVM_WALL", "microvm")];
+    let flags = [("--set", "pools.trusted.wall", "trusted")];
+    let (_dir, sources) = sources(file, &environment, &flags);
+    let ConfigErrors(errors) = load(&sources).unwrap_err();
+    let expected = [
+        "GAVEL_POOLS_MICROVM_WALL",
+        "pool",
+        "pools.container.wall",
+        "pools.trusted.wall",
+    ];
+    assert_eq!(Vec::from_iter(errors.iter().map(|it| &it.key)), expected);
+}
+
+#[test]
 fn broken_toml_and_a_missing_file_name_the_file() {
     let (_dir, broken) = sources("[http\n", &[], &[]);
     assert!(

@@ -37,8 +37,6 @@ const KEYS: [&str; 14] = [
     "channel", "remains", "except", "knows", "policy",
 ];
 
-const OLD_ATTACK_KEY: &str = "crime"; // released name
-
 impl Header {
     /// Reads the comment lines at the start of a file.
     pub(super) fn read(path: &Path) -> Result<Self, HeaderError> {
@@ -53,7 +51,6 @@ impl Header {
         });
         let pair = |line: String| {
             let (key, value) = line.split_once(": ")?;
-            let key = if key == OLD_ATTACK_KEY { "attack" } else { key };
             let first = key.split(' ').next()?;
             KEYS.contains(&first)
                 .then(|| (key.to_owned(), value.to_owned()))

@@ -85,7 +85,6 @@ impl LatencySeries {
 #[derive(Clone, Debug, Serialize)]
 pub struct MixedReport {
     /// The backend's name.
-    #[serde(rename = "wall")]
     pub backend: String,
     /// The seed.
     pub seed: u64,

@@ -234,7 +234,7 @@ impl SubsystemBuilder<'_> {
                 Arc::clone(&storage.contests),
                 issuers,
             ),
-            public_problems: self.config.access.public_problems || http.practice,
+            public_problems: self.config.access.public_problems,
             problem_quota: self.config.access.problem_quota.0,
             imports: Arc::new(self.imports(gateway)?),
             copies: gateway.map_or(Ok(None), |it| it.replicator(self.config))?,

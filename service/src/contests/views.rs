@@ -53,7 +53,6 @@ pub struct ContestView {
     pub phase: Phase,
     pub scoring: Scoring,
     /// The version of the scoring rules. A contest that started under version 1 keeps it.
-    #[serde(default)]
     pub scoring_version: u32,
     pub penalty_minutes: u32,
     pub feedback: Feedback,

@@ -101,7 +101,7 @@ pub(crate) struct TeamFields {
     #[arg(long)]
     name: Option<String>,
     /// The university or other organisation
-    #[arg(long, alias = "organisation", value_name = "NAME")]
+    #[arg(long, value_name = "NAME")]
     organization: Option<String>,
     /// Its id at the ICPC, for results.tsv
     #[arg(long, value_name = "ID")]

@@ -129,7 +129,7 @@ impl TeamsArgs {
         if self.options.dry_run && !connection.json && self.file.is_file() {
             let path = self.target.path(&format!("/import-columns?{layout}"));
             let api = connection.server.api()?;
-            // The import names any error, and an older server lacks this route.
+            // The import names any error.
             if let Ok(sheet) = api.upload(&path, "application/octet-stream", &file)?.read() {
                 show::columns(&sheet);
             }

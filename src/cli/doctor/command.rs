@@ -213,7 +213,7 @@ fn mechanisms() -> Vec<Finding> {
     found
         .map(|part| {
             let health = if part.ok { Health::Ok } else { Health::Missing };
-            let finding = Finding::new(format!("wall: {}", part.mechanism), health, part.detail);
+            let finding = Finding::new(format!("sandbox: {}", part.mechanism), health, part.detail);
             // Some results already include the fix in their detail text.
             if part.ok || part.fix.is_empty() {
                 finding
@@ -258,7 +258,7 @@ async fn backend(
     catalogue: &Catalogue,
     cache: &Path,
 ) -> (Option<StartedBackend>, Finding) {
-    let name = format!("wall {}", settings.backend.name());
+    let name = format!("sandbox {}", settings.backend.name());
     let stands = match pools::create_pool_backend(kind, settings, catalogue, cache, cache) {
         Ok(started) => match started.backend.prepare(Slot::nth(0)).await {
             Ok(sandbox) => sandbox

@@ -26,7 +26,7 @@ pub(super) struct Finding {
     /// A description of the result.
     pub(super) detail: String,
     /// The suggested fix.
-    #[serde(rename = "mend", skip_serializing_if = "Option::is_none")]
+    #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) fix: Option<String>,
 }
 
@@ -74,9 +74,7 @@ impl Report {
                 Health::Off => "\u{1b}[33moff    \u{1b}[0m",
                 Health::Missing => "\u{1b}[31mmissing\u{1b}[0m",
             };
-            // `wall` is the released name of a sandbox backend, which `--json` keeps.
-            let name = finding.name.replacen("wall", "sandbox", 1);
-            println!("{mark}  {name:<24} {}", finding.detail);
+            println!("{mark}  {:<24} {}", finding.name, finding.detail);
             if let Some(fix) = &finding.fix {
                 println!("{:35}fix: {fix}", "");
             }

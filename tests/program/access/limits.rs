@@ -15,7 +15,6 @@ fn address_limit_applies_only_to_anonymous_callers() {
     let few = [
         "admission.address_bucket.burst=3",
         "admission.address_bucket.refill_per_second=0.01",
-        "admission.ip_bucket.burst=0",
     ];
     let ask = |site: &Site, who: &Caller, from| {
         who.with("x-forwarded-for", from)

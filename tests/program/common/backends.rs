@@ -27,8 +27,8 @@ pub(crate) fn default_settings() -> Vec<String> {
 fn settings(backend: &str) -> Vec<String> {
     let (pool, mut sets) = match backend {
         "native" => ("container", Vec::new()),
-        "restricted" => ("container", vec!["wall=restricted".to_owned()]),
-        "trusted" => ("trusted", vec!["wall=trusted".to_owned()]),
+        "restricted" => ("container", vec!["backend=restricted".to_owned()]),
+        "trusted" => ("trusted", vec!["backend=trusted".to_owned()]),
         "microvm" => ("microvm", microvm()),
         docker => ("container", containers(docker)),
     };
@@ -37,7 +37,7 @@ fn settings(backend: &str) -> Vec<String> {
         .map(|set| format!("pools.{pool}.{set}"))
         .collect();
     if pool != "container" {
-        sets.push("pools.container.wall=off".to_owned());
+        sets.push("pools.container.backend=off".to_owned());
     }
     let others = ["container", "microvm", "trusted"]
         .into_iter()
@@ -61,10 +61,7 @@ pub(crate) fn compiled_outside(problems: &[PathBuf]) -> Options {
 }
 
 fn with(problems: &[PathBuf], sets: Vec<String>) -> Options {
-    let more = [
-        "admission.user_bucket.burst=1000",
-        "admission.ip_bucket.burst=1000",
-    ];
+    let more = ["admission.user_bucket.burst=1000"];
     Options {
         problems: problems.to_vec(),
         set: sets.into_iter().chain(more.map(str::to_owned)).collect(),
@@ -76,7 +73,7 @@ fn containers(backend: &str) -> Vec<String> {
     let runtime = backend.strip_prefix("docker/").unwrap();
     let image = docker(&["image", "inspect", "--format", "{{.Id}}", IMAGE]);
     vec![
-        "wall=docker".to_owned(),
+        "backend=docker".to_owned(),
         format!("runtime={runtime}"),
         format!("image={image}"),
     ]
@@ -88,7 +85,7 @@ fn microvm() -> Vec<String> {
     let default = Path::new(env!("CARGO_MANIFEST_DIR")).join(".cache/microvm");
     let directory = std::env::var_os("GAVEL_MICROVM").map_or(default, PathBuf::from);
     let parts = ["kernel", "initramfs", "root"];
-    std::iter::once("wall=microvm".to_owned())
+    std::iter::once("backend=microvm".to_owned())
         .chain(parts.map(|part| format!("{part}={}", directory.join(part).display())))
         .collect()
 }
@@ -136,7 +133,7 @@ pub(crate) fn break_and_restore_pool(host: &str, gateway: &str) {
     anybody.follow(gateway, &anybody.submit(gateway, &json!({})));
     plant(1_000_000);
     let refused = offer_until(503);
-    refused.refused(503, "wall_unavailable");
+    refused.refused(503, "backend_unavailable");
     assert!(refused.header("retry-after").is_some());
     if host == gateway {
         crate::common::http::get(host, "/readyz").refused(503, "busy");

@@ -29,8 +29,7 @@ fn server(more: &[&str]) -> (tempfile::TempDir, Server) {
     for set in [
         "debug.faults=true",
         "admission.user_bucket.burst=1000",
-        "admission.ip_bucket.burst=1000",
-        "pools.trusted.wall=trusted",
+        "pools.trusted.backend=trusted",
         "pools.verified_users=ada",
         "pools.fallback=trusted->container,microvm->container",
     ]
@@ -75,7 +74,7 @@ fn place(server: &Server, user: &str, problem: &str, language: &str) -> [String;
     [
         text(&done["verdict"]),
         text(&provenance["pool"]),
-        text(&provenance["wall"]),
+        text(&provenance["backend"]),
         text(&provenance["fallback"]),
     ]
 }
@@ -193,7 +192,7 @@ fn a_broken_backend_falls_back_to_the_next_pool_until_a_probe_succeeds() {
 fn a_pool_never_uses_more_memory_than_its_budget() {
     let (_dir, server) = server(&[
         "pools.container.memory_budget=100MiB",
-        "pools.trusted.wall=off",
+        "pools.trusted.backend=off",
     ]);
     let budget = 100 << 20;
     place(&server, "bob", "sum", "python3");
@@ -247,7 +246,7 @@ fn backend_error_names_the_configuration_line_to_change() {
     let message = refused(
         dir.path(),
         &format!(
-            "[pools.container]\nwall = 'docker'\ndocker = 'unix:///nonexistent.sock'\nimage = '{image}'\n"
+            "[pools.container]\nbackend = 'docker'\ndocker = 'unix:///nonexistent.sock'\nimage = '{image}'\n"
         ),
     );
     assert!(
@@ -266,7 +265,7 @@ fn backend_error_names_the_configuration_line_to_change() {
     let message = refused(
         dir.path(),
         &format!(
-            "[pools.microvm]\nwall = 'microvm'\nkernel = '{}'\ninitramfs = '{}'\nroot = '{}'\nqemu = 'no-such-emulator'\n",
+            "[pools.microvm]\nbackend = 'microvm'\nkernel = '{}'\ninitramfs = '{}'\nroot = '{}'\nqemu = 'no-such-emulator'\n",
             place("kernel"),
             place("initramfs"),
             place("root")
@@ -275,7 +274,7 @@ fn backend_error_names_the_configuration_line_to_change() {
     assert!(message.contains("pools.microvm.qemu (FILE:6)"), "{message}");
     let message = refused(
         dir.path(),
-        "[pools.container]\nwall = 'native'\n\nmax_run_memory = '4000GiB'\n",
+        "[pools.container]\nbackend = 'native'\n\nmax_run_memory = '4000GiB'\n",
     );
     assert!(
         message.contains("pools.container.max_run_memory (FILE:4): 4000GiB is more than"),
@@ -287,13 +286,13 @@ fn backend_error_names_the_configuration_line_to_change() {
 fn bad_pools_are_refused_at_start_all_at_once_with_the_line() {
     let dir = tempfile::tempdir().unwrap();
     let file = dir.path().join("gavel.toml");
-    let text = "[pools]\nfallback = 'microvm -> moon'\n\n[pools.container]\nwall = 'docker'\nruntime = 'kata'\nmemory_budget = '4000GiB'\nmin = 9\n\n[pools.microvm]\nwall = 'microvm'\nkernel = '/nonexistent/vmlinuz'\n[pool]\nslots = 2\n";
+    let text = "[pools]\nfallback = 'microvm -> moon'\n\n[pools.container]\nbackend = 'docker'\nruntime = 'kata'\nmemory_budget = '4000GiB'\nmin = 9\n\n[pools.microvm]\nbackend = 'microvm'\nkernel = '/nonexistent/vmlinuz'\n[pool]\nslots = 2\n";
     std::fs::write(&file, text).unwrap();
     let output = std::process::Command::new(GAVEL)
         .args(["serve", "--listen", "127.0.0.1:0", "--config"])
         .arg(&file)
         .env("GAVEL_POOLS_TRUSTED_CPU_BUDGET", "9999")
-        .env("GAVEL_POOLS_TRUSTED_WALL", "trusted")
+        .env("GAVEL_POOLS_TRUSTED_BACKEND", "trusted")
         .output()
         .unwrap();
     assert!(!output.status.success());
@@ -323,7 +322,7 @@ mod on_docker {
         let image = format!("sha256:{}", "0".repeat(64));
         let message = refused(
             dir.path(),
-            &format!("[pools.container]\nwall = 'docker'\nimage = '{image}'\n"),
+            &format!("[pools.container]\nbackend = 'docker'\nimage = '{image}'\n"),
         );
         assert!(
             message.contains("pools.container.image (FILE:3)"),
@@ -338,7 +337,7 @@ mod on_docker {
 
 #[test]
 fn a_server_whose_pool_gets_no_submissions_is_not_ready_and_refuses_them() {
-    let (_dir, server) = server(&["pools.container.wall=off", "pools.verified_users="]);
+    let (_dir, server) = server(&["pools.container.backend=off", "pools.verified_users="]);
     let body = json!({"problem": "sum", "language": "python3", "source": PYTHON_RIGHT});
     for response in [
         get(server.url(), "/readyz"),

@@ -160,6 +160,27 @@ fn unpack(name: &str) -> tempfile::TempDir {
     dir
 }
 
+/// Reads the recorded responses, with the names that their fields have today.
+fn read_noted(dir: &Path) -> Value {
+    fn rename(value: &mut Value) {
+        match value {
+            Value::Array(items) => items.iter_mut().for_each(rename),
+            Value::Object(fields) => {
+                fields.remove("next");
+                if let Some(backend) = fields.remove("wall") {
+                    fields.insert("backend".to_owned(), backend);
+                }
+                fields.values_mut().for_each(rename);
+            }
+            _ => {}
+        }
+    }
+    let text = std::fs::read(dir.join("noted.json")).unwrap();
+    let mut noted = serde_json::from_slice(&text).unwrap();
+    rename(&mut noted);
+    noted
+}
+
 fn keeping_everything(data: &Path) -> Options {
     let options = Options {
         data: Some(data.to_owned()),
@@ -176,9 +197,8 @@ fn responds_as_noted(dir: &Path, data: &Path) {
         contests: vec![dir.join("contests")],
         ..keeping_everything(data)
     });
-    let noted = std::fs::read(dir.join("noted.json")).unwrap();
     let url = server.url();
-    let noted = serde_json::from_slice::<Value>(&noted).unwrap();
+    let noted = read_noted(dir);
     let mut who = Caller::default();
     if noted["key"].is_object() {
         who = Caller::of(&noted["key"]);

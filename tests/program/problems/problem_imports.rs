@@ -206,7 +206,7 @@ fn hydro_and_polygon_packages_import_by_collection_contest_and_cli() {
     let package = dir.path().join("add-7$linux");
     for (delay, expected) in [("0", "add: new version"), ("never", "ValueError")] {
         polygon(&package, &[delay]);
-        let output = gavel(&format!("problem upload --server {url}"))
+        let output = gavel(&format!("problem upload --url {url}"))
             .arg(&package)
             .output()
             .unwrap();

@@ -52,7 +52,7 @@ fn server<'a>(backend: &str, languages: impl Iterator<Item = &'a str>) -> RunsFi
     let mut languages = Vec::from_iter(languages);
     languages.dedup();
     let only = format!("languages.only={}", languages.join(","));
-    RunsFixture::with(&[&only, &format!("pools.container.wall={backend}")])
+    RunsFixture::with(&[&only, &format!("pools.container.backend={backend}")])
 }
 
 fn check_memory(backend: &str, rows: &[Row]) {

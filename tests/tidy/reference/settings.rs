@@ -33,11 +33,6 @@ const HEADER: &str = "| Key | Variable | Default | Meaning |\n|---|---|---|---|\
 const POOLS: [&str; 3] = ["container", "microvm", "trusted"];
 const ANY_POOL: &str = "pools.*";
 
-/// Whether a key is only accepted for old configuration files. The page's introduction names these.
-fn is_obsolete(key: &str) -> bool {
-    key == "http.practice" || key.starts_with("admission.ip_bucket.")
-}
-
 /// A field of a struct.
 struct Field {
     name: String,
@@ -181,6 +176,5 @@ pub(super) fn sections() -> String {
     let silent = keys.iter().find(|(_, meaning)| meaning.is_empty());
     assert_eq!(silent, None, "a key needs a comment");
 
-    let keys = Vec::from_iter(keys.into_iter().filter(|(key, _)| !is_obsolete(key)));
     tables(&keys, &defaults).into_values().collect()
 }

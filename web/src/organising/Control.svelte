@@ -118,7 +118,7 @@
       <span class="muted">Shows the hidden scoreboard. Final results stay final.</span>
     </div>
   {/if}
-  {#if (contest.scoringVersion ?? SCORING_VERSION) < SCORING_VERSION && !contest.finalisedAt}
+  {#if contest.scoringVersion < SCORING_VERSION && !contest.finalisedAt}
     <div class="action">
       <button aria-disabled={acting.busy} onclick={() => acting.run(upgrade)}>Update scoring</button>
       <span class="muted">This contest keeps the rules of an older release. You see any difference first.</span>

@@ -27,9 +27,7 @@ export async function readIdentity() {
   if (me.hasAccount && (found.user !== me.name || found.tenant !== me.identity?.tenant)) return leave();
   if (me.identity && !me.isOpen && (me.hasExpired || (found.user && !me.name))) live.restart();
   me.hasExpired = false;
-  // An older gateway sends no key.
-  const identity = { draftKey: me.identity?.draftKey, ...found };
-  if (JSON.stringify(identity) !== JSON.stringify(me.identity)) me.identity = identity;
+  if (JSON.stringify(found) !== JSON.stringify(me.identity)) me.identity = found;
   upgradeDrafts();
 }
 

@@ -23,7 +23,6 @@ use crate::v1::unknown_fields;
 #[derive(Deserialize, ToSchema)]
 pub(crate) struct Login {
     /// `NAME` or `TENANT/NAME`.
-    #[serde(alias = "username", alias = "user")]
     #[schema(example = "ada")]
     name: String,
     password: Secret,

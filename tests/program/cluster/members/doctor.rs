@@ -52,7 +52,7 @@ fn doctor_reports_the_health_of_the_broker() {
         (Some(1), Some("missing"))
     );
     assert!(
-        broker["mend"].as_str().unwrap().contains("amqp.urls"),
+        broker["fix"].as_str().unwrap().contains("amqp.urls"),
         "{broker}"
     );
     let wrong = url.replacen("amqp://gavel:", "amqp://gavel:x", 1);

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
-use super::{keeping_everything, keeps, unpack};
+use super::{keeping_everything, keeps, read_noted, unpack};
 use crate::common::http::Response;
 use crate::common::people::{Caller, admin};
 use crate::common::server::Server;
@@ -110,7 +110,7 @@ impl Migrated {
     fn check(dir: &Path, data: &str) -> Self {
         let site = Self {
             server: Server::start(keeping_everything(&dir.join(data))),
-            noted: serde_json::from_slice(&std::fs::read(dir.join("noted.json")).unwrap()).unwrap(),
+            noted: read_noted(dir),
         };
         let mut found = BTreeSet::new();
         for (line, old) in site.noted["responses"].as_object().unwrap() {

@@ -44,7 +44,7 @@ fn every_import_gives_the_same_report() {
     for (command, argument, codes, place) in [
         ("lint", "--report", [1, 0], "/report"),
         ("judge", half_right.to_str().unwrap(), [2, 1], "/report"),
-        ("verify", "--all", [2, 0], "/margins/0/report"),
+        ("verify", "--all-testcases", [2, 0], "/margins/0/report"),
     ] {
         let (code, _, output) = gavel(command, &root, &[argument]);
         assert!(
