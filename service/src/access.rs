@@ -19,7 +19,7 @@ mod in_contests;
 pub mod keys;
 mod logins;
 mod names;
-mod participation;
+pub mod participation;
 pub(crate) mod parts;
 mod personal;
 mod records;

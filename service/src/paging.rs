@@ -136,7 +136,7 @@ impl<K: Serialize> Pager<K> {
 
     /// Returns the cursor that continues behind this key.
     pub fn cursor(&self, key: &K) -> String {
-        URL_SAFE_NO_PAD.encode(serde_json::to_vec(&(self.list, key)).unwrap_or_default())
+        encode(self.list, key)
     }
 }
 
@@ -167,6 +167,10 @@ impl<T> Page<T> {
             next_cursor: self.next_cursor,
         })
     }
+}
+
+pub(crate) fn encode(list: &str, key: &impl Serialize) -> String {
+    URL_SAFE_NO_PAD.encode(serde_json::to_vec(&(list, key)).unwrap_or_default())
 }
 
 fn decode<K: DeserializeOwned>(list: &str, cursor: &str) -> Option<K> {

@@ -113,7 +113,7 @@ impl WebhookRequest {
     /// Reads the field `webhook` of a submission or run.
     pub fn read(fields: &mut JsonFieldReader) -> Result<Option<Box<Self>>, drafts::DraftError> {
         fields.value(
-            &["webhook"],
+            "webhook",
             "an object with url, and optionally events (accepted, finished), fields and secret",
         )
     }

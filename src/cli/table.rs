@@ -120,7 +120,7 @@ impl Progress {
 
     /// Reports the result of compilation.
     pub(crate) fn compiled(&self, compile: &CompileView) {
-        let how = match (compile.success, compile.cached) {
+        let how = match (compile.success, compile.cached == Some(true)) {
             (false, _) => "does not compile".to_owned(),
             (true, true) => "compiled (cached)".to_owned(),
             (true, false) => format!("compiled in {}", time(compile.wall_ms)),

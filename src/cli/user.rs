@@ -192,14 +192,14 @@ impl Place {
         let tenant = tenant_parameter(self.tenant.as_deref());
         let mut users = Vec::new();
         let mut next = Some(String::new());
-        while let Some(after) = next {
+        while let Some(cursor) = next {
             let path = format!(
-                "/api/v1/progress?limit=200&after={}&{tenant}",
-                escaped(&after)
+                "/api/v1/progress?limit=200&cursor={}&{tenant}",
+                escaped(&cursor)
             );
             let page: ProgressPage = api.ask("GET", &path, None, &[])?.read()?;
             users.extend(page.users);
-            next = page.next;
+            next = page.next_cursor;
         }
         if as_json {
             println!("{}", json!({"users": users}));

@@ -18,7 +18,7 @@
   const maySubmit = $derived(me.may("submit"));
   const offered = new Reading(async () => (maySubmit ? unwrap(api.GET("/api/v1/profiles")) : undefined));
   const contests = new Reading(async () =>
-    me.identity?.team ? listContests({ mine: true, order: "start", limit: 1 }) : undefined,
+    me.hasTeam ? listContests({ mine: true, order: "start", limit: 1 }) : undefined,
   );
   const teamName = $derived(me.teamName(contests.value?.contests ?? []));
   const leaving = new Action();

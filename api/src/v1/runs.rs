@@ -13,7 +13,7 @@ use gavel_service::runs::views::standalone::SnippetView;
 use gavel_service::submissions::views::shapes::Status;
 use gavel_service::webhooks::WebhookRequest;
 use gavel_service::{Caller, Refusal, RunDraft, RunState, Scope, Service, parse_submission_id};
-use judging::drafts::{JsonFieldReader, NameLengthPolicy};
+use judging::drafts::{Interface, JsonFieldReader};
 use judging::ids::SubmissionId;
 use judging::submissions::Priority;
 use serde::Deserialize;
@@ -179,7 +179,7 @@ pub(crate) async fn read(
 
 /// Parses the body. Also returns the unknown fields.
 pub(crate) fn draft(service: &Service, json: Value) -> Result<(RunDraft, Vec<String>), ApiError> {
-    let mut fields = JsonFieldReader::of(json, NameLengthPolicy::AsGiven)?;
+    let mut fields = JsonFieldReader::of(json, Interface::Http)?;
     let draft = RunDraft::new(fields.read_run_request(service.runs().max_limits())?);
     Ok((
         RunDraft {

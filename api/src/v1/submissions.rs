@@ -59,8 +59,6 @@ pub(crate) struct ListQuery {
     /// false.
     #[serde(rename = "samplesOnly")]
     samples_only: Option<bool>,
-    /// The pagination cursor: `next` from the previous page.
-    before: Option<u64>,
     /// The page size. Defaults to 50, with a maximum of 200.
     #[param(minimum = 1, maximum = 200)]
     limit: Option<usize>,
@@ -91,7 +89,6 @@ pub(crate) async fn list(
         solved,
         status,
         samples_only,
-        before,
         limit,
         cursor,
         _unique: _,
@@ -120,7 +117,6 @@ pub(crate) async fn list(
             .list_submissions(
                 &caller,
                 SubmissionSelection { filter, solved },
-                before,
                 &PageQuery { limit, cursor },
             )
             .await?,

@@ -81,7 +81,7 @@ impl Kind {
     /// The fields that can hold the id. The first that a payload has is used.
     fn ids(self) -> &'static [&'static str] {
         match self {
-            Self::Submission => &["submissionId", "jobId", "runId"],
+            Self::Submission => &["submissionId", "runId"],
             Self::Board | Self::Submissions | Self::Contest => &["contestId"],
             Self::Workspace => &["workspaceId", "jobId"],
         }

@@ -89,7 +89,7 @@ pub(crate) struct Typed {
 pub(crate) struct Payload {
     submission_id: Option<String>,
     contest_id: Option<String>,
-    /// The id of a race or a submission.
+    /// The id of a race.
     job_id: Option<String>,
     /// The id of a run. Runs have the same events as submissions.
     run_id: Option<String>,
@@ -141,7 +141,7 @@ pub(crate) struct Payload {
 }
 
 /// Reads a message.
-pub(crate) fn parse(text: &str, is_race: impl Fn(Uuid) -> bool) -> Parsed {
+pub(crate) fn parse(text: &str) -> Parsed {
     let json = judging::json::parse(text.as_bytes()).map_err(malformed);
     let message = json.and_then(|it| judging::json::from_value::<Message>(it).map_err(malformed));
     let message = match message {
@@ -154,7 +154,7 @@ pub(crate) fn parse(text: &str, is_race: impl Fn(Uuid) -> bool) -> Parsed {
             };
         }
     };
-    let request = request(&message.r#type, &message.payload, is_race);
+    let request = request(&message.r#type, &message.payload);
     let kind = match &request {
         Ok(Request::Subscribe { topic, .. }) => Some(match topic {
             Topic::Submission(_) => Kind::Submission,
@@ -179,11 +179,7 @@ pub(crate) fn parse(text: &str, is_race: impl Fn(Uuid) -> bool) -> Parsed {
     }
 }
 
-fn request(
-    r#type: &str,
-    payload: &Map<String, Value>,
-    is_race: impl Fn(Uuid) -> bool,
-) -> Result<Request, ApiError> {
+fn request(r#type: &str, payload: &Map<String, Value>) -> Result<Request, ApiError> {
     if r#type == "authenticate" {
         return Authentication::deserialize(payload)
             .map(Request::Authenticate)
@@ -203,16 +199,9 @@ fn request(
         ));
     }
     let payload = Payload::deserialize(payload).map_err(malformed)?;
-    let race = payload
-        .job_id
-        .as_ref()
-        .and_then(|id| id.parse().ok())
-        .filter(|id| is_race(*id));
-    let workspace = payload
-        .workspace_id
-        .as_ref()
-        .map(|id| id.parse().unwrap_or_default());
-    match (r#type, workspace.or(race)) {
+    let followed = payload.workspace_id.as_ref().or(payload.job_id.as_ref());
+    let followed = followed.map(|id| id.parse().unwrap_or_default());
+    match (r#type, followed) {
         ("subscribe", Some(id)) if payload.terminals == Some(false) => {
             Ok(Request::Follow(id, OutputFormat::None))
         }
@@ -258,10 +247,7 @@ fn board_options(payload: &Payload) -> ScoreboardSubscriptionOptions {
 }
 
 fn topic(payload: Payload) -> Result<Topic, ApiError> {
-    match (
-        payload.submission_id.or(payload.job_id).or(payload.run_id),
-        payload.contest_id,
-    ) {
+    match (payload.submission_id.or(payload.run_id), payload.contest_id) {
         (Some(id), None) => Ok(Topic::Submission(parse_submission_id(&id)?)),
         (None, Some(id)) if payload.submissions => Ok(Topic::Submissions(ContestId(id))),
         (None, Some(id)) if payload.updates => Ok(Topic::Contest(ContestId(id))),
@@ -329,7 +315,7 @@ mod tests {
 
     fn check(text: &str, expected: Result<Request, &str>) {
         assert_eq!(
-            parse(text, |_| false).request.map_err(|error| error.code()),
+            parse(text).request.map_err(|error| error.code()),
             expected,
             "{text}"
         );
@@ -349,8 +335,12 @@ mod tests {
             }),
         );
         check(
-            &format!(r#"{{"type":"unsubscribe","payload":{{"jobId":"{id}"}}}}"#),
+            &format!(r#"{{"type":"unsubscribe","payload":{{"runId":"{id}"}}}}"#),
             Ok(Request::Unsubscribe { topic: submission }),
+        );
+        check(
+            &format!(r#"{{"type":"unsubscribe","payload":{{"jobId":"{id}"}}}}"#),
+            Ok(Request::Unfollow(id.parse().unwrap())),
         );
         check(
             r#"{"type":"subscribe","payload":{"contestId":"demo"}}"#,
@@ -380,7 +370,7 @@ mod tests {
         let check = |rest: &str, expected: &[&str]| {
             let text = format!(r#"{{"type":"subscribe","payload":{rest}}}"#);
             let text = text.replace("UUID", "019a9f5e-0000-7000-8000-000000000001");
-            assert_eq!(parse(&text, |_| false).ignored, expected, "{text}");
+            assert_eq!(parse(&text).ignored, expected, "{text}");
         };
         check(r#"{"contestId":"c","since":1,"to":5,"queue":false}"#, &[]);
         check(r#"{"contestId":"c","queue":true,"runId":null}"#, &["queue"]);

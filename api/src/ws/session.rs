@@ -159,7 +159,7 @@ impl Session {
     /// Handles a message. It and all later messages wait for a gateway's read barrier, and for a
     /// scoreboard that has to be built.
     fn receive(&mut self, text: &str, ctx: &mut WebsocketContext<Self>) {
-        let board = match requests::parse(text, |_| false).request {
+        let board = match requests::parse(text).request {
             Ok(Request::Ping | Request::Type(..)) => return self.obey(text, ctx),
             Ok(Request::Subscribe {
                 topic: Topic::Board(id, _),
@@ -200,12 +200,7 @@ impl Session {
             request,
             subscription,
             ignored,
-        } = requests::parse(text, |id| {
-            self.system
-                .service()
-                .workspaces()
-                .is_race(self.watch.caller(), id)
-        });
+        } = requests::parse(text);
         let subscribes = matches!(request, Ok(Request::Subscribe { .. } | Request::Follow(..)));
         let done = request.and_then(|request| match request {
             Request::Authenticate(it) => {

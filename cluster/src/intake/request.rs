@@ -2,7 +2,7 @@
 //! later whether the problem and the language exist.
 
 use judging::drafts::{
-    DraftError, JsonFieldReader, NameLengthPolicy, ParsedSubmissionBody, RunRequestBody,
+    DraftError, Interface, JsonFieldReader, ParsedSubmissionBody, RunRequestBody,
     SubmissionSizeLimits, prefers_strict_handling, unknown_field_warnings,
 };
 use judging::ids::{SubmissionId, TenantId, Timestamp, UserId};
@@ -138,14 +138,14 @@ pub fn parse_submission_request(
     let at = opened.root;
     let placed = |refusal| ProblemDetails::from_draft_error(refusal, at);
     let mut fields =
-        JsonFieldReader::of(opened.body.into(), NameLengthPolicy::Bounded).map_err(placed)?;
+        JsonFieldReader::of(opened.body.into(), Interface::RabbitMq).map_err(placed)?;
     let id = match fields.text("id").map_err(placed)? {
         Some(text) => named_id(&text, at)?,
         None => derived_id(&producer, opened.source.as_deref(), &message_id),
     };
     let user = user(fields.text("user").map_err(placed)?, &tenant, at)?;
     let work = RequestedWork::read(&mut fields, is_run, bounds).map_err(placed)?;
-    let webhook = fields.value(&["webhook"], "an object").map_err(placed)?;
+    let webhook = fields.value("webhook", "an object").map_err(placed)?;
     let mut warnings = unknown_field_warnings(&fields.unread_fields());
     let is_strict = prefers_strict_handling(
         ["prefer", "Prefer"]

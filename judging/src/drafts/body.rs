@@ -3,6 +3,7 @@
 //!
 //! Unknown fields are allowed and null means absent, because a client may be newer than the server.
 
+mod spellings;
 mod standalone;
 
 pub use self::standalone::RunRequestBody;
@@ -62,15 +63,13 @@ pub struct ParsedSubmissionBody {
     pub args: Option<Box<str>>,
 }
 
-/// How empty or very long names are handled. The interfaces differ in this, and therefore
-/// return different error codes.
+/// The way by which a body arrived.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum NameLengthPolicy {
-    /// Used by HTTP: such names are passed on and match nothing.
-    AsGiven,
-    /// Used by RabbitMQ: an empty name counts as absent, and one of more than 256 bytes is
-    /// malformed.
-    Bounded,
+pub enum Interface {
+    /// Empty or very long names are passed on and match nothing.
+    Http,
+    /// An empty name counts as absent, and one of more than 256 bytes is malformed.
+    RabbitMq,
 }
 
 /// The fields of a JSON object that have not been read yet.
@@ -80,7 +79,7 @@ pub struct JsonFieldReader {
     unread: Vec<(String, Value)>,
     /// The JSON pointer to this object in the body.
     at: String,
-    names: NameLengthPolicy,
+    interface: Interface,
     /// The unread fields of the objects in `files`, and [`INVALID_METADATA_WARNING`] if it applies.
     unread_below: Vec<String>,
 }
@@ -90,16 +89,16 @@ impl JsonFieldReader {
     ///
     /// # Errors
     /// [`Code::InvalidRequest`] if the body is not an object.
-    pub fn of(body: Value, names: NameLengthPolicy) -> Result<Self, DraftError> {
-        Self::within(body, String::new(), names)
+    pub fn of(body: Value, interface: Interface) -> Result<Self, DraftError> {
+        Self::within(body, String::new(), interface)
     }
 
-    fn within(value: Value, at: String, names: NameLengthPolicy) -> Result<Self, DraftError> {
+    fn within(value: Value, at: String, interface: Interface) -> Result<Self, DraftError> {
         match value {
             Value::Object(map) => Ok(Self {
                 unread: map.into_iter().collect(),
                 at,
-                names,
+                interface,
                 unread_below: Vec::new(),
             }),
             _ => Err(
@@ -113,8 +112,9 @@ impl JsonFieldReader {
     /// # Errors
     /// [`Code::InvalidRequest`], and as [`Source::read`].
     pub fn read_submission(&mut self) -> Result<ParsedSubmissionBody, DraftError> {
+        self.resolve_spellings(spellings::OF_SUBMISSIONS)?;
         let entry = self.entry()?;
-        let samples_only = self.value(&["samplesOnly", "samples_only"], "true or false")?;
+        let samples_only = self.value("samplesOnly", "true or false")?;
         let samples_only = samples_only.unwrap_or(false);
         if samples_only && entry.is_some() {
             let message = "a samples-only submission never counts: leave out contest and team";
@@ -126,9 +126,9 @@ impl JsonFieldReader {
             samples_only,
             args: self.function_args(samples_only)?,
             priority: self.priority()?,
-            problem: ProblemId(self.needed(&["problem", "problemId", "problem_id"])?),
-            language: self.name(&["language", "languageId", "language_id"])?,
-            entry_point: self.name(&["entryPoint", "entry_point"])?,
+            problem: ProblemId(self.needed("problem")?),
+            language: self.name("language")?,
+            entry_point: self.name("entryPoint")?,
             source: self.source()?,
         })
     }
@@ -178,23 +178,18 @@ impl JsonFieldReader {
         }
     }
 
-    /// Reads a field of any type, using the first of `spellings` that is present.
+    /// Reads an optional field of any type.
     ///
     /// # Errors
     /// Fails if the field has the wrong type. `should` describes the expected type in the message.
     pub fn value<T: serde::de::DeserializeOwned>(
         &mut self,
-        spellings: &[&str],
+        field: &str,
         should: &str,
     ) -> Result<Option<T>, DraftError> {
-        let found = spellings
-            .iter()
-            .find_map(|field| Some((field, self.take(field).filter(|it| !it.is_null())?)));
-        let read = |(field, value): (&&str, _)| {
-            crate::json::from_value(value)
-                .map_err(|_| self.invalid(field, format!("{field} should be {should}")))
-        };
-        found.map(read).transpose()
+        let found = self.take(field).filter(|it| !it.is_null());
+        let read = found.map(crate::json::from_value).transpose();
+        read.map_err(|_| self.invalid(field, format!("{field} should be {should}")))
     }
 
     fn take(&mut self, field: &str) -> Option<Value> {
@@ -206,32 +201,26 @@ impl JsonFieldReader {
         DraftError::new(Code::InvalidRequest, message).with_pointer(format!("{}/{field}", self.at))
     }
 
-    /// Reads a name, using the first of `spellings` that is present.
-    fn name(&mut self, spellings: &[&str]) -> Result<Option<String>, DraftError> {
-        for field in spellings {
-            let Some(name) = self.text(field)? else {
-                continue;
-            };
-            match (self.names, name.len()) {
-                (NameLengthPolicy::Bounded, 0) => {}
-                (NameLengthPolicy::Bounded, 257..) => {
-                    return Err(self.invalid(field, format!("{field} should have 1 to 256 bytes")));
-                }
-                _ => return Ok(Some(name)),
+    /// Reads an optional name.
+    fn name(&mut self, field: &str) -> Result<Option<String>, DraftError> {
+        let name = self.text(field)?;
+        match (self.interface, name.as_ref().map(String::len)) {
+            (Interface::RabbitMq, Some(0)) => Ok(None),
+            (Interface::RabbitMq, Some(257..)) => {
+                Err(self.invalid(field, format!("{field} should have 1 to 256 bytes")))
             }
+            _ => Ok(name),
         }
-        Ok(None)
     }
 
-    fn needed(&mut self, spellings: &[&str]) -> Result<String, DraftError> {
-        let name = self.name(spellings)?;
-        let field = spellings[0];
+    fn needed(&mut self, field: &str) -> Result<String, DraftError> {
+        let name = self.name(field)?;
         name.ok_or_else(|| self.invalid(field, format!("{field} is missing")))
     }
 
     fn entry(&mut self) -> Result<Option<(ContestId, TeamId)>, DraftError> {
-        let contest = self.name(&["contest", "contestId", "contest_id"])?;
-        match (contest, self.name(&["team", "teamId", "team_id"])?) {
+        let contest = self.name("contest")?;
+        match (contest, self.name("team")?) {
             (None, None) => Ok(None),
             (Some(contest), Some(team)) => Ok(Some((ContestId(contest), TeamId(team)))),
             (contest, _) => {
@@ -265,7 +254,7 @@ impl JsonFieldReader {
             None | Some(Value::Null) => None,
             Some(Value::Array(files)) => {
                 let read = |(index, file)| {
-                    let mut fields = Self::within(file, format!("/files/{index}"), self.names)?;
+                    let mut fields = Self::within(file, format!("/files/{index}"), self.interface)?;
                     let file = fields.file();
                     self.note_unread(fields);
                     file
@@ -280,7 +269,7 @@ impl JsonFieldReader {
 
     fn file(&mut self) -> Result<FileDraft, DraftError> {
         Ok(FileDraft {
-            name: self.needed(&["name"])?,
+            name: self.needed("name")?,
             content: self.text("content")?,
             content_base64: self.text("contentBase64")?,
         })

@@ -13,7 +13,7 @@ use futures_util::FutureExt;
 use futures_util::future::BoxFuture;
 use gavel_service::webhooks::WebhookRequest;
 use gavel_service::{Caller, Draft, Refusal, RunDraft, Service};
-use judging::drafts::{JsonFieldReader, NameLengthPolicy, ParsedSubmissionBody, RunRequestBody};
+use judging::drafts::{Interface, JsonFieldReader, ParsedSubmissionBody, RunRequestBody};
 use judging::ids::{SubmissionId, Timestamp};
 use judging::trace::RequestTrace;
 use serde_json::{Value, json};
@@ -122,7 +122,7 @@ impl RequestAcceptor {
         caller: &Caller,
         value: Option<Value>,
     ) -> Result<Option<Box<WebhookRequest>>, Refusal> {
-        let mut fields = JsonFieldReader::of(json!({"webhook": value}), NameLengthPolicy::Bounded)?;
+        let mut fields = JsonFieldReader::of(json!({"webhook": value}), Interface::RabbitMq)?;
         let webhook = WebhookRequest::read(&mut fields)?;
         if let Some(webhook) = &webhook {
             self.service.webhooks().check_request(caller, webhook)?;

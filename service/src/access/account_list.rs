@@ -78,11 +78,11 @@ impl Access {
 
     fn matches_account(&self, search: &Search, account: &Account) -> Result<bool, Refusal> {
         let participations = self.participations(&account.id)?;
-        let rights = account.rights.clone().shown_with(&participations);
+        let rights = &account.rights;
         Ok(
             search.matches(&format!("{}/{}", account.tenant, account.name))
                 || search.matches(&format!("{:?}", rights.role))
-                || rights.team.is_some_and(|it| search.matches(&it))
+                || rights.team.as_ref().is_some_and(|it| search.matches(it))
                 || participations.iter().any(|it| search.matches(&it.team))
                 || (account.disabled && search.matches("disabled")),
         )

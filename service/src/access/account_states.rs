@@ -44,8 +44,7 @@ impl Access {
         Ok(serde_json::json!([it.id, it.rights, it.disabled, teams]))
     }
 
-    /// Changes an account's rights. A new team replaces the one that the account's view shows, even
-    /// if that is a participation.
+    /// Changes an account's rights.
     pub async fn set_user_rights(
         &self,
         caller: &Caller,
@@ -54,22 +53,8 @@ impl Access {
     ) -> Result<UserView, Refusal> {
         retrying(|| async {
             let (mut tx, mut account) = self.begin_on(caller, login, None).await?;
-            let mut new = new.clone();
-            let all = self.participations(&account.id)?;
-            let shown = account.rights.clone().shown_with(&all).team;
-            if new.team.is_some() && new.team != shown {
-                self.end_participations(&mut tx, &account, |it| Some(&it.team) == shown.as_ref())?;
-            } else if account.rights.team.is_none()
-                && shown.is_some()
-                && new.role == Some(Role::Team)
-            {
-                // A form that sends the view back must not extend the team to all contests.
-                (new.role, new.team) = (Some(Role::User), None);
-            }
-            let mut kept = all;
-            kept.retain(|it| new.team.is_none() || Some(&it.team) != shown.as_ref());
-            account.rights = new.over(account.rights)?;
-            self.check_runner(&account.rights, &kept)?;
+            account.rights = new.clone().over(account.rights)?;
+            self.check_runner(&account.rights, &self.participations(&account.id)?)?;
             self.managed(caller, Some(&account.tenant), account.rights.role)?;
             tx.set(&CHANGED_RIGHTS.key([&account.id]), &account.rights);
             let subject = Subject::Tenant(&account.tenant);

@@ -91,7 +91,7 @@ pub struct UserView {
     pub warnings: Vec<String>,
     #[serde(flatten)]
     rights: Rights,
-    /// Its teams in single contests. Without a tenant-wide team, `team` shows the first of these.
+    /// Its teams in single contests.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     #[schema(required = false)]
     participations: Vec<Participation>,
@@ -268,7 +268,7 @@ impl Access {
     ) -> Result<(), Refusal> {
         tx.add_write_dependency(validity_of(account))?;
         self.revoke_keys_of(tx, &account.id)?;
-        self.end_participations(tx, account, |_| true)?;
+        self.end_participations(tx, account)?;
         tx.delete(&ACCOUNTS.key_from_stored(account.key()));
         tx.delete(&CHANGED_RIGHTS.key([&account.id]));
         tx.delete(&PASSWORDS.key([&account.id]));
@@ -426,7 +426,7 @@ impl Access {
             tenant: account.tenant,
             name: account.name,
             person_id: account.person_id,
-            rights: account.rights.shown_with(&participations),
+            rights: account.rights,
             participations,
             created_at: times::iso(account.created_at),
             password,

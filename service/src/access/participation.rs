@@ -24,7 +24,7 @@ use crate::{Caller, Refusal, Rights, Role};
 
 /// An account plays for this team in this contest.
 #[derive(Clone, Debug, Serialize, Deserialize, ToSchema)]
-pub(crate) struct Participation {
+pub struct Participation {
     pub(crate) contest: String,
     pub(crate) team: String,
     #[serde(skip)]
@@ -84,15 +84,6 @@ impl Rights {
         let own = account.and_then(|id| contest.teams.team_of(id));
         own.or_else(|| self.team.as_deref().map(TeamId::from))
     }
-
-    /// Fills in `team` and `role` for clients that know only one team for each account.
-    pub(super) fn shown_with(mut self, participations: &[Participation]) -> Self {
-        if let Some(first) = participations.first() {
-            self.role = self.role.max(Role::Team);
-            self.team.get_or_insert_with(|| first.team.clone());
-        }
-        self
-    }
 }
 
 impl Access {
@@ -111,16 +102,23 @@ impl Access {
         Ok(())
     }
 
-    /// Returns a caller's rights as responses show them. The team in a running contest comes first.
-    pub fn rights_view(&self, caller: &Caller) -> Rights {
-        let all = caller
-            .account
-            .as_deref()
-            .and_then(|id| self.participations(id).ok());
-        let all = all.unwrap_or_default();
-        let mut rights = caller.rights.clone();
-        rights.team.take_if(|_| all.iter().any(|it| it.is_running));
-        rights.shown_with(&all)
+    /// Lists the caller's teams in single contests, or none if they cannot be read.
+    pub fn own_participations(&self, caller: &Caller) -> Vec<Participation> {
+        let account = caller.account.as_deref();
+        let all = account.and_then(|id| self.participations(id).ok());
+        all.unwrap_or_default()
+    }
+
+    /// Returns the caller's team outside of contests: that of a running contest, or else the
+    /// tenant-wide one, or else that of the nearest contest.
+    pub(crate) fn current_team(&self, caller: &Caller) -> Option<TeamId> {
+        let all = self.own_participations(caller);
+        let team = match (all.first(), &caller.rights.team) {
+            (Some(first), _) if first.is_running => &first.team,
+            (_, Some(tenant_wide)) => tenant_wide,
+            (first, None) => &first?.team,
+        };
+        Some(TeamId::from(team.as_str()))
     }
 
     /// Lists those of an account: running contests, then upcoming ones, and then past ones, each
@@ -140,14 +138,13 @@ impl Access {
         Ok(all.collect())
     }
 
-    /// Removes an account from those teams for which `ends` holds.
+    /// Removes an account from all its teams.
     pub(super) fn end_participations(
         &self,
         tx: &mut Transaction,
         account: &Account,
-        ends: impl Fn(&Participation) -> bool,
     ) -> Result<(), Refusal> {
-        for one in self.participations(&account.id)?.into_iter().filter(ends) {
+        for one in self.participations(&account.id)? {
             tx.add_write_dependency(Part::Teams.of(&one.contest.as_str().into()))?;
             tx.delete(&TEAM_MEMBER_RECORDS.key([&one.contest, &account.id]));
         }

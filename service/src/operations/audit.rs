@@ -25,6 +25,8 @@ const AUDIT_ENTRIES: RecordType<Entry, 2> = RecordType::new(AUDIT, "{subject}/{i
 const LOG_STARTS: RecordType<String, 1> = RecordType::new(AUDIT, "!{subject}");
 
 const DEFAULT_PAGE: usize = 100;
+/// The name of the list in its cursors.
+const LIST: &str = "audit";
 const MAX_PAGE: usize = 1000;
 /// Longer details are cut off.
 const MAX_DETAIL_CHARS: usize = 2000;
@@ -49,8 +51,6 @@ struct Entry {
 #[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub struct AuditQuery {
-    /// The value of `next` from the previous page.
-    before: Option<String>,
     /// The size of a page. The default is 100.
     #[param(minimum = 1, maximum = 1000)]
     limit: Option<usize>,
@@ -62,12 +62,16 @@ pub struct AuditQuery {
 #[derive(Serialize, Deserialize, ToSchema)]
 pub struct AuditPage {
     pub entries: Vec<AuditEntry>,
-    /// Pass this as `before` to get the next page. Absent on the last page.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub next: Option<String>,
     /// Pass this as `cursor` to get the next page. Absent on the last page.
     #[serde(rename = "nextCursor", skip_serializing_if = "Option::is_none")]
     pub next_cursor: Option<String>,
+}
+
+impl AuditPage {
+    /// Returns the cursor of the page that begins after the entry with this id.
+    pub fn cursor_after(id: &str) -> String {
+        crate::paging::encode(LIST, &id)
+    }
 }
 
 /// One action of staff.
@@ -242,10 +246,9 @@ impl Service {
             limit: query.limit,
             cursor: query.cursor.clone(),
         };
-        let pager = page.to_pager::<String>("audit")?;
-        let before = pager.after.clone().or(query.before);
+        let pager = page.to_pager::<String>(LIST)?;
         // Ids start with a hexadecimal digit.
-        let end = [&prefix, before.as_deref().unwrap_or("~")].concat();
+        let end = [&prefix, pager.after.as_deref().unwrap_or("~")].concat();
         let start = self
             .operations
             .records
@@ -268,12 +271,10 @@ impl Service {
             detail: entry.detail,
         });
         let entries: Vec<_> = entries.collect();
-        let next = older.next().and(entries.last()).map(|it| it.id.clone());
-        let next_cursor = next.as_ref().map(|it| pager.cursor(it));
+        let last = older.next().and(entries.last());
         Ok(AuditPage {
+            next_cursor: last.map(|it| pager.cursor(&it.id)),
             entries,
-            next,
-            next_cursor,
         })
     }
 }

@@ -24,8 +24,9 @@ const MAX_STATEMENTS: usize = 32;
 const MAX_PAGE: usize = 1000;
 const MAX_SEARCH_BYTES: usize = 200;
 
-/// Selects problems.
+/// Selects problems. An unknown parameter is refused, because ignoring it would select others.
 #[derive(Debug, Default, Deserialize, IntoParams)]
+#[serde(deny_unknown_fields)]
 #[into_params(parameter_in = Query)]
 pub struct ProblemQuery {
     /// Words that must all occur in the id, the name or the keywords, in any letter case.
@@ -36,10 +37,12 @@ pub struct ProblemQuery {
     /// The size of a page. Without it, all problems are returned.
     #[param(minimum = 1, maximum = 1000)]
     limit: Option<usize>,
-    /// The value of `next` from the previous page.
-    after: Option<String>,
     /// The `nextCursor` of the previous page.
     cursor: Option<String>,
+    /// Ignored. Browser clients add it to bypass caches.
+    #[serde(rename = "_")]
+    #[param(ignore)]
+    _unique: Option<String>,
 }
 
 /// A list of problems.
@@ -48,9 +51,6 @@ pub struct ProblemQuery {
 pub struct ProblemList {
     /// Sorted by id.
     problems: Vec<ProblemView>,
-    /// Pass this as `after` to get the next page. Absent on the last page.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    next: Option<String>,
     /// Invalid or lost packages, which cannot be used for judging.
     broken: Vec<BrokenView>,
     /// Pass this as `cursor` to get the next page. Absent on the last page.
@@ -160,7 +160,7 @@ impl Service {
             cursor: query.cursor.clone(),
         };
         let pager = page.to_pager::<String>("problems")?;
-        let after = pager.after.as_ref().or(query.after.as_ref());
+        let after = pager.after.as_ref();
         let (packages, unavailable) = self.problems.library.list_with_unavailable();
         let broken = self.broken_views(caller, query, unavailable)?;
         let mut found = Vec::new();
@@ -181,11 +181,6 @@ impl Service {
         let page = pager.page_of(visible, |it| it.0.clone());
         let page = page.map(|(_, it)| self.problem_view(caller, it));
         Ok(ProblemList {
-            next: page
-                .next_cursor
-                .as_ref()
-                .and(page.items.last())
-                .map(|it| it.id.clone()),
             next_cursor: page.next_cursor,
             problems: page.items,
             broken,

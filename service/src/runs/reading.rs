@@ -14,7 +14,7 @@ use judging::verdicts::Verdict;
 use store::{SubmissionFilter, SubmissionState, SubmissionView as Stored};
 
 use super::Runs;
-use crate::submissions::views::shapes::Status;
+use crate::submissions::views::shapes::{CompileView, Status};
 use crate::{Caller, Refusal, Scope};
 
 /// The runs that are no longer visible.
@@ -32,6 +32,7 @@ pub struct RunState {
     pub head: RunSummary,
     pub status: Status,
     pub report: Option<VerdictReport>,
+    audience: Audience,
 }
 
 impl RunState {
@@ -47,10 +48,15 @@ impl RunState {
         self.report.as_ref()?.compile.as_ref()
     }
 
+    pub(crate) fn compile_view(&self) -> Option<CompileView> {
+        let mut view = CompileView::from(self.compile_report()?);
+        view.cached.take_if(|_| self.audience < Audience::Staff);
+        Some(view)
+    }
+
     pub(crate) fn of(found: Stored, mut report: Option<VerdictReport>, audience: Audience) -> Self {
         if let Some(report) = report.as_mut().filter(|_| audience < Audience::Staff) {
             (report.staff_message, report.provenance) = (None, None);
-            report.compile.iter_mut().for_each(|it| it.cached = false);
         }
         let status = match (&report, found.state) {
             (Some(_), _) => Status::Done,
@@ -64,6 +70,7 @@ impl RunState {
             received_at: head.received_at,
             head: head.extras.snippet.unwrap_or_default(),
             status,
+            audience,
             report,
         }
     }

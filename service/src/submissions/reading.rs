@@ -195,7 +195,6 @@ impl Service {
         &self,
         caller: &Caller,
         selection: impl Into<SubmissionSelection>,
-        before: Option<u64>,
         page: &PageQuery,
     ) -> Result<SubmissionPage, Refusal> {
         caller.require_scope(Scope::Read)?;
@@ -224,7 +223,7 @@ impl Service {
             )));
         }
         let pager = page.to_pager::<u64>("submissions")?;
-        let mut before = pager.after.or(before);
+        let mut before = pager.after;
         if let Some(named) = &mut filter.language
             && let Some(language) = self.submissions.catalogue.get(named.as_str())
         {

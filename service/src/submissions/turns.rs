@@ -1,6 +1,5 @@
 //! Marks submissions for fair scheduling between the teams and users of a tenant.
 
-use judging::ids::TeamId;
 use judging::submissions::Submission;
 
 use crate::{Caller, Role, Service};
@@ -12,7 +11,7 @@ impl Service {
         if submission.contest.is_some() {
             return;
         }
-        let team = self.access().rights_view(caller).team.map(TeamId);
+        let team = self.access().current_team(caller);
         let is_trial = submission.is_standalone_run() || submission.extras.samples_only;
         // Users may belong to a team without saying so, and a service may run programs for teams.
         let may_compete =

@@ -79,10 +79,6 @@ struct MessageEncoder {
 }
 
 impl Workspaces {
-    pub fn is_race(&self, caller: &Caller, id: Uuid) -> bool {
-        !self.contenders(caller, id).is_empty()
-    }
-
     /// Subscribes to the race or workspace `id`. The stream starts with the current state, so
     /// resubscribing loses no persistent state.
     pub fn subscribe(

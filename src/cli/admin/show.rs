@@ -38,7 +38,15 @@ pub(super) fn answer(
         }
         AdminRequest::Users | AdminRequest::SetUser(..) => table(
             answer,
-            &["login", "tenant", "role", "team", "judgeOf", "disabled"],
+            &[
+                "login",
+                "tenant",
+                "role",
+                "team",
+                "participations",
+                "judgeOf",
+                "disabled",
+            ],
         ),
         AdminRequest::Keys => table(
             answer,
@@ -93,6 +101,7 @@ pub(super) fn answer(
 pub(super) fn text(value: &impl Serialize) -> String {
     match &json!(value) {
         Value::Array(all) => Vec::from_iter(all.iter().map(text)).join(" "),
+        Value::Object(fields) => Vec::from_iter(fields.values().map(text)).join("/"),
         Value::Bool(true) => "yes".to_owned(),
         Value::Number(number) => number.to_string(),
         other => plain(other.as_str().unwrap_or_default()).to_string(),

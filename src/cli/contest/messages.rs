@@ -119,7 +119,7 @@ impl Args {
             } => {
                 let query = query([
                     ("limit", limit.map(|it| it.to_string())),
-                    ("before", before),
+                    ("cursor", before.as_deref().map(AuditPage::cursor_after)),
                 ]);
                 target.run(("GET", &format!("/audit?{query}")), None, audit)
             }
@@ -190,7 +190,7 @@ fn audit(page: &AuditPage) {
             ("detail", text(&it.detail)),
         ]
     });
-    if let Some(next) = &page.next {
-        eprintln!("for older entries, add --before {}", text(next));
+    if let Some(last) = page.entries.last().filter(|_| page.next_cursor.is_some()) {
+        eprintln!("for older entries, add --before {}", text(&last.id));
     }
 }

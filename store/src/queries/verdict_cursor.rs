@@ -14,7 +14,7 @@ const HASH_DIGITS: usize = 12;
 const NEIGHBOURS: u16 = 256;
 
 /// A sequence number and a text of the form `<hash of the judgement><time>.<branch>`. A cursor
-/// behind a hidden verdict has only the branch, and one of version 0.3.0 has at most the hash.
+/// behind a hidden verdict has only the branch.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct VerdictCursor(u64, String);
 
@@ -40,7 +40,7 @@ impl VerdictCursor {
     }
 
     fn parts(&self) -> (&str, &str) {
-        self.1.split_once('.').unwrap_or((&self.1, ""))
+        self.1.split_once('.').unwrap_or_default()
     }
 }
 
@@ -84,7 +84,7 @@ impl Store {
         let own_branch = branch_of(&self.replica_state()?);
         let seq = cursor.seq();
         let (name, branch) = cursor.parts();
-        let is_own = branch.is_empty() || branch == own_branch;
+        let is_own = branch == own_branch;
         let start = VerdictCursor::new(0, "", &own_branch);
         let same = VerdictCursor::new(seq, name, &own_branch);
         if seq == 0 || seq > self.event_log().last_seq() {

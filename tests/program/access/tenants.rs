@@ -8,17 +8,17 @@ use crate::common::people::{Caller, assert_disconnected};
 
 fn listed(site: &Site, who: &Caller, query: &str) -> Vec<String> {
     let mut ids = Vec::new();
-    let mut before = String::new();
+    let mut cursor = String::new();
     loop {
         let page = who
-            .get(site.url(), &format!("submissions?limit=1&{query}{before}"))
+            .get(site.url(), &format!("submissions?limit=1&{query}{cursor}"))
             .json();
         let lines = page["submissions"].as_array().unwrap().iter();
         ids.extend(lines.map(|line| line["id"].as_str().unwrap().to_owned()));
-        let Some(next) = page["next"].as_str() else {
+        let Some(next) = page["nextCursor"].as_str() else {
             return ids;
         };
-        before = format!("&before={next}");
+        cursor = format!("&cursor={next}");
     }
 }
 

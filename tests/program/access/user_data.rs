@@ -170,10 +170,13 @@ fn data_from_before_the_first_account_belongs_to_the_tenant_that_adopts_it() {
         );
     }
     assert_eq!(counts(&site, &a, "ada"), [2, 0, 1]);
-    assert_eq!(a.get(site.url(), "progress?limit=2").json()["next"], "b");
-    let last = a.get(site.url(), "progress?limit=2&after=b").json();
+    let first = a.get(site.url(), "progress?limit=2").json();
+    assert_eq!(first["users"][1]["user"], "b");
+    let cursor = first["nextCursor"].as_str().unwrap();
+    let last = a.get(site.url(), &format!("progress?limit=2&cursor={cursor}"));
+    let last = last.json();
     assert_eq!(
-        json!([last["users"][0]["user"], last["next"]]),
+        json!([last["users"][0]["user"], last["nextCursor"]]),
         json!(["zo", null])
     );
     assert_eq!(

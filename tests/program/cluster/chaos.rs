@@ -132,14 +132,14 @@ fn settle(fixture: &Fixture, crew: &Crew) {
 /// respond.
 fn pending_at(url: &str) -> Option<usize> {
     let mut pending = 0;
-    let mut before = String::new();
+    let mut cursor = String::new();
     loop {
-        let reply = client::get(url, &format!("/api/v1/submissions?limit=200{before}"))?;
+        let reply = client::get(url, &format!("/api/v1/submissions?limit=200{cursor}"))?;
         let page = (reply.status == 200).then(|| reply.json())?;
         let lines = page["submissions"].as_array()?;
         pending += lines.iter().filter(|line| line["status"] != "done").count();
-        match page["next"].as_str() {
-            Some(next) => before = format!("&before={next}"),
+        match page["nextCursor"].as_str() {
+            Some(next) => cursor = format!("&cursor={next}"),
             None => return Some(pending),
         }
     }

@@ -198,7 +198,8 @@ fn lost_passwords_are_replaced_only_on_request() {
         json!(vec!["created"; 300])
     );
     let [active, idle] = [0, 1].map(|at| Caller::of(&first["accounts"][at]));
-    assert_eq!(active.get(url, "whoami").json()["team"], "crew-0");
+    let identity = active.get(url, "whoami").json();
+    assert_eq!(identity["participations"][0]["team"], "crew-0");
     let check = path.replace("import-teams", "check");
     until("the sign-in is recorded", || {
         it.get(&check)["teams"][0]["signedInAt"].is_string()
@@ -402,6 +403,13 @@ fn a_contest_is_run_from_the_command_line() {
     assert!(!run("reopen ID").contains("final since"));
     assert_eq!(run("balloons ID --json"), r#"{"balloons":[]}"#);
     assert!(run("audit ID").contains("team.logo"));
+    let audit = |options: &str| {
+        let page = run(&format!("audit ID --json {options}"));
+        serde_json::from_str::<Value>(&page).unwrap()["entries"].take()
+    };
+    let newest = audit("--limit 2");
+    let before = format!("--limit 1 --before {}", newest[0]["id"].as_str().unwrap());
+    assert_eq!(audit(&before), json!([newest[1]]));
     let copy = run("clone ID --name Copy --start 2999-01-01T09:00:00Z --teams");
     assert!(run(&format!("show {copy}")).contains("=1+1"));
     run("delete ID");

@@ -47,12 +47,11 @@ fn an_account_plays_for_its_team_in_one_contest() {
         let own = |id: &str| fixture.get(who, &format!("contests/{id}"))["ownTeam"].take();
         json!(["final", "other", "copy"].map(own))
     };
-    let user = change(
-        "PATCH admin/users/a/ada",
-        json!({"role": "team", "team": "owls"}),
-    );
+    let user = change("PATCH admin/users/a/ada", json!({"role": "user"}));
+    let memberships = ["final", "copy"].map(|id| json!({"contest": id, "team": "owls"}));
     for view in [user, fixture.get(&ada, "whoami")] {
-        assert_eq!(json!([view["role"], view["team"]]), json!(["team", "owls"]));
+        assert_eq!(json!([view["role"], view["team"]]), json!(["user", null]));
+        assert_eq!(view["participations"], json!(memberships));
     }
     assert_eq!(teams(&ada), json!(["owls", null, "owls"]));
     assert_eq!(teams(&fixture.otters), json!(["owls", "otters", "owls"]));
@@ -74,7 +73,7 @@ fn an_account_plays_for_its_team_in_one_contest() {
     change("POST contests/other/teams/owls/members/ada", Value::Null);
     assert_eq!(teams(&namesake), json!([null, "owls", null]));
     change("PATCH admin/users/a/ada", json!({"team": "otters"}));
-    assert_eq!(teams(&namesake), json!([null, "otters", null]));
+    assert_eq!(teams(&namesake), json!(["otters", "owls", "otters"]));
 
     change("DELETE contests/final/teams/owls", Value::Null);
     change("POST contests/final/teams", json!({"id": "owls"}));

@@ -15,7 +15,7 @@ use gavel_service::paging::PageQuery;
 use gavel_service::problems::VersionSource;
 use gavel_service::views::times;
 use gavel_service::{Caller, Draft};
-use judging::drafts::{JsonFieldReader, NameLengthPolicy};
+use judging::drafts::{Interface, JsonFieldReader};
 use judging::ids::{ContestId, Timestamp};
 use judging::verdicts::Verdict;
 use serde_json::{Value, json};
@@ -176,7 +176,7 @@ impl Game {
             request[field] = json!(value);
         }
         let draft = Draft::new(
-            JsonFieldReader::of(request, NameLengthPolicy::Bounded)
+            JsonFieldReader::of(request, Interface::RabbitMq)
                 .unwrap()
                 .read_submission()
                 .unwrap(),
@@ -330,7 +330,7 @@ impl Game {
             let list = self.world.must(
                 self.world
                     .service()
-                    .list_submissions(&caller, filter, None, &page),
+                    .list_submissions(&caller, filter, &page),
             );
             for (team, id) in TEAMS.into_iter().enumerate() {
                 let mut tries = self.model.teams[team].tries.clone();

@@ -12,7 +12,7 @@ use gavel_service::contests::views::ContestForm;
 use gavel_service::problems::VersionSource;
 use gavel_service::views::times;
 use gavel_service::{Caller, Draft, Refusal};
-use judging::drafts::{JsonFieldReader, NameLengthPolicy};
+use judging::drafts::{Interface, JsonFieldReader};
 use judging::ids::{ContestId, Timestamp};
 use judging::times::parse_human_duration;
 use serde_json::{Value, json};
@@ -92,7 +92,7 @@ impl Olympiad {
         let request = json!({"problem": "p", "language": "echo", "source": source, "contest": "o",
             "team": team, "metadata": {"seat": "7"}});
         let draft =
-            Draft::new(JsonFieldReader::of(request, NameLengthPolicy::Bounded)?.read_submission()?);
+            Draft::new(JsonFieldReader::of(request, Interface::RabbitMq)?.read_submission()?);
         let sent = self
             .world
             .site

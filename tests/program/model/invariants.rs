@@ -334,7 +334,6 @@ impl World {
         let page = self.must(self.service().list_submissions(
             &self.caller(who),
             filter.clone(),
-            None,
             &PageQuery::default().with_default_limit(200),
         ));
         let listed = items(&page["submissions"])

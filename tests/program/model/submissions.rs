@@ -2,7 +2,7 @@
 
 use actors::admission::{BucketLimits, LimitPolicy};
 use gavel_service::{Caller, Draft, Refusal};
-use judging::drafts::{JsonFieldReader, NameLengthPolicy};
+use judging::drafts::{Interface, JsonFieldReader};
 use serde_json::json;
 
 use super::problems::ANSWERS;
@@ -186,7 +186,7 @@ impl World {
             request["team"] = json!(team);
         }
         let draft =
-            Draft::new(JsonFieldReader::of(request, NameLengthPolicy::Bounded)?.read_submission()?);
+            Draft::new(JsonFieldReader::of(request, Interface::RabbitMq)?.read_submission()?);
         let id = draft.id;
         self.site.wait(self.service().submit(caller, draft))?;
         self.state.submissions.push(Submission {

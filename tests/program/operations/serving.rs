@@ -274,8 +274,8 @@ fn submissions_are_listed_newest_first_page_by_page() {
                 .iter()
                 .map(|line| line["id"].as_str().unwrap().to_owned()),
         );
-        match page["next"].as_str() {
-            Some(next) => query = format!("{SUBMISSIONS}?problem=sum&limit=2&before={next}"),
+        match page["nextCursor"].as_str() {
+            Some(next) => query = format!("{SUBMISSIONS}?problem=sum&limit=2&cursor={next}"),
             None => break,
         }
     }

@@ -292,17 +292,18 @@ fn problems_are_paged_and_searched() {
     }
     assert_eq!(ids(&key.get(url, "problems?search=WALK%20sh")), ["p2"]);
     let page = key.get(url, "problems?owner=a&limit=2");
+    assert_eq!(ids(&page), ["p1", "p2"]);
+    let cursor = page.json()["nextCursor"].as_str().unwrap().to_owned();
+    let page = key.get(url, &format!("problems?owner=a&limit=2&cursor={cursor}"));
     assert_eq!(
-        (ids(&page), &page.json()["next"]),
-        (vec!["p1".into(), "p2".into()], &json!("p2"))
-    );
-    let page = key.get(url, "problems?owner=a&limit=2&after=p2");
-    assert_eq!(
-        (ids(&page), &page.json()["next"]),
+        (ids(&page), &page.json()["nextCursor"]),
         (vec!["sum".into()], &Value::Null)
     );
-    key.get(url, "problems?limit=0")
-        .refused(400, "invalid_request");
+    for query in ["limit=0", "after=p2"] {
+        key.get(url, &format!("problems?{query}"))
+            .refused(400, "invalid_request");
+    }
+    assert_eq!(key.get(url, "problems?_=1").status, 200);
 }
 
 #[test]

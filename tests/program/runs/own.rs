@@ -7,7 +7,7 @@ use serde_json::json;
 
 use super::{RunsFixture, bash, has, merged, rows, zip};
 use crate::common::feed::Feed;
-use crate::common::people::gavel;
+use crate::common::people::{Caller, admin, gavel};
 use crate::common::waiting::until;
 
 const FREE: &str = "admission.user_bucket.burst=1000";
@@ -78,6 +78,18 @@ fn each_kind_of_exit_gives_its_run_outcome() {
         &json!({"stdout": "10000000\n"}),
     );
     assert_eq!(open.get("/api/v1/submissions")["submissions"], json!([]));
+}
+
+#[test]
+fn only_staff_learn_whether_a_program_was_cached() {
+    let fixture = RunsFixture::only("c", &[]);
+    let ada = Caller::of(&admin(&fixture.server.data(), "user add site/ada"));
+    let body = json!({"language": "c", "source": "int main() {}"});
+    assert_eq!(fixture.run(&body)["compile"]["cached"], false);
+    let own = ada.send(fixture.server.url(), "POST /api/v1/runs?wait=30", &body);
+    let compile = &own.json()["compile"];
+    assert_eq!(compile["success"], true, "{own:?}");
+    assert_eq!(compile.get("cached"), None);
 }
 
 #[test]

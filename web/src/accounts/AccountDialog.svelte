@@ -63,7 +63,8 @@
   }
 
   async function show({ login, password, team, participations }: Schemas["UserView"]) {
-    const [own] = team ? await findTeams({ ids: team }, participations?.find((one) => one.team === team)?.contest) : [];
+    const ids = team ?? participations?.[0]?.team;
+    const [own] = ids ? await findTeams({ ids }, participations?.find((one) => one.team === ids)?.contest) : [];
     const { name, organization, location } = own ?? {};
     passwords.add([{ login, password, teamName: name, organization, location }]);
   }

@@ -29,11 +29,7 @@
   const hasTenants = $derived(found.some((one) => one.tenant !== me.identity?.tenant));
   const nameOf = (id: string) => contests.find((one) => one.id === id)?.name ?? id;
   const dutyOf = ({ team, judgeOf, participations = [] }: Schemas["UserView"]) =>
-    [
-      participations.every((one) => one.team !== team) && team,
-      ...participations.map((one) => `${one.team} in ${nameOf(one.contest)}`),
-      ...judgeOf.map(nameOf),
-    ]
+    [team, ...participations.map((one) => `${one.team} in ${nameOf(one.contest)}`), ...judgeOf.map(nameOf)]
       .filter(Boolean)
       .join(", ");
 

@@ -58,7 +58,7 @@
   </dl>
   <Failure of={page} />
   {#if lines.length}
-    {#if page.value?.next}<small>These are the last {MAX_LINES} submissions.</small>{/if}
+    {#if page.value?.nextCursor}<small>These are the last {MAX_LINES} submissions.</small>{/if}
     <Table name="History" heads={["Minute", "Problem", "Verdict"]}>
       {#each lines as line (line.id)}
         <tr>

@@ -37,7 +37,7 @@
   );
 </script>
 
-{#if practice.length || search || found.value?.search || found.value?.next || found.error}
+{#if practice.length || search || found.value?.search || found.value?.nextCursor || found.error}
   <div class="stack">
     <div class="row">
       <h2>Practice</h2>
@@ -63,7 +63,7 @@
         </Table>
       {:else}<p class="muted" role="status">No problems found.</p>{/if}
       {#if practice.length > wanted}<button onclick={() => (wanted += PAGE)}>Show more</button>
-      {:else if found.value?.next}<p class="muted">There are more problems. Search to find them.</p>{/if}
+      {:else if found.value?.nextCursor}<p class="muted">There are more problems. Search to find them.</p>{/if}
     </div>
   </div>
 {/if}

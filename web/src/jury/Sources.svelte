@@ -26,16 +26,16 @@
   const files = new Reading(() => filesOf(id));
   const previous = new Reading(async () => {
     const [own, filter] = [id, { contest: jury.context.id, team, problem, limit: 200 }];
-    let [before, isPassed]: [number | undefined, boolean] = [undefined, false];
+    let [cursor, isPassed]: [string | undefined, boolean] = [undefined, false];
     do {
-      const query: typeof filter & { before?: number } = { ...filter, before };
+      const query: typeof filter & { cursor?: string } = { ...filter, cursor };
       const page = await unwrap(api.GET("/api/v1/submissions", { params: { query } }));
       for (const line of page.submissions) {
         if (isPassed) return line;
         isPassed ||= line.id === own;
       }
-      before = page.next ? Number(page.next) : undefined;
-    } while (before);
+      cursor = page.nextCursor ?? undefined;
+    } while (cursor);
   });
   const earlier = new Reading(async () => (isComparing && previous.value ? filesOf(previous.value.id) : undefined));
   /** Two single files are compared even if their names differ. */

@@ -6,9 +6,9 @@
 
   const { contest, context }: TabProps = $props();
 
-  function read(before?: string) {
+  function read(cursor?: string) {
     void context.version;
-    return unwrap(api.GET("/api/v1/contests/{id}/audit", { params: { path: { id: context.id }, query: { before } } }));
+    return unwrap(api.GET("/api/v1/contests/{id}/audit", { params: { path: { id: context.id }, query: { cursor } } }));
   }
 </script>
 

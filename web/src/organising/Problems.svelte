@@ -148,7 +148,7 @@
         </tr>
       {/each}
     </Table>
-    {#if candidates.length > MAX_FOUND || found.value?.next}<p class="muted">Search to find more.</p>{/if}
+    {#if candidates.length > MAX_FOUND || found.value?.nextCursor}<p class="muted">Search to find more.</p>{/if}
   {:else if found.value}<p class="muted">No other problems found.</p>{/if}
 </section>
 

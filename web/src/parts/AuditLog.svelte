@@ -7,13 +7,13 @@
   import { readable } from "./readable";
   import Table from "./Table.svelte";
 
-  const { read }: { read: (before?: string) => Promise<Schemas["AuditPage"]> } = $props();
+  const { read }: { read: (cursor?: string) => Promise<Schemas["AuditPage"]> } = $props();
   /** Details end with the id of the decision, question or submission that they describe. */
   const LONG_ID = / \((?=\S*\d)[\w.~-]{16,}\)$/;
   /** The cursors that led to the current page. */
   let cursors = $state<string[]>([]);
   const page = new Reading(() => read(cursors.at(-1)), 15_000);
-  const next = $derived(page.value?.next);
+  const next = $derived(page.value?.nextCursor);
 </script>
 
 <section class="card stack">

@@ -13,9 +13,9 @@
   const PAGE_SIZE = 50;
   const search = $derived(address.searchParams.get("search") ?? "");
   const owner = $derived(address.searchParams.get("owner") ?? "");
-  const after = $derived(address.searchParams.get("after") ?? "");
+  const cursor = $derived(address.searchParams.get("cursor") ?? "");
   const page = new Reading(() => {
-    const query = { search, owner: owner || undefined, after: after || undefined, limit: PAGE_SIZE };
+    const query = { search, owner: owner || undefined, cursor: cursor || undefined, limit: PAGE_SIZE };
     return unwrap(api.GET("/api/v1/problems", { params: { query } }));
   });
   const heads = ["Problem", "Owner", "Visibility", "Time", "Memory", "Testcases"];
@@ -79,11 +79,11 @@
       {/each}
     </Table>
   {:else}<p class="muted" role="status">{page.value || page.error ? "No problems found." : "Loading…"}</p>{/if}
-  {#if after || page.value?.next}
+  {#if cursor || page.value?.nextCursor}
     <nav class="row" aria-label="Pages">
-      {#if after}<a href={linkTo({})} onclick={focusResults}>First page</a>{/if}
-      {#if page.value?.next}
-        <a class="push" href={linkTo({ after: page.value.next })} onclick={focusResults}>Next page</a>
+      {#if cursor}<a href={linkTo({})} onclick={focusResults}>First page</a>{/if}
+      {#if page.value?.nextCursor}
+        <a class="push" href={linkTo({ cursor: page.value.nextCursor })} onclick={focusResults}>Next page</a>
       {/if}
     </nav>
   {/if}

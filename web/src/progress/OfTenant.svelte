@@ -10,8 +10,8 @@
   import { progressPath } from "./links";
 
   const { tenant }: { tenant?: string } = $props();
-  const after = $derived(address.searchParams.get("after") || undefined);
-  const page = new Reading(() => unwrap(api.GET("/api/v1/progress", { params: { query: { tenant, after } } })));
+  const cursor = $derived(address.searchParams.get("cursor") || undefined);
+  const page = new Reading(() => unwrap(api.GET("/api/v1/progress", { params: { query: { tenant, cursor } } })));
   let name = $state("");
 
   function onsubmit(event: Event) {
@@ -50,11 +50,15 @@
           </tr>
         {/each}
       </Table>
-    {:else}<p class="muted">Nobody {after || page.value.next ? "on this page" : ""} has tried a problem yet.</p>{/if}
-    {#if after || page.value.next}
+    {:else}<p class="muted">
+        Nobody {cursor || page.value.nextCursor ? "on this page" : ""} has tried a problem yet.
+      </p>{/if}
+    {#if cursor || page.value.nextCursor}
       <nav class="row" aria-label="Pages">
-        {#if after}<a href={progressPath({ tenant })}>First page</a>{/if}
-        {#if page.value.next}<a class="push" href={progressPath({ tenant, after: page.value.next })}>Next page</a>{/if}
+        {#if cursor}<a href={progressPath({ tenant })}>First page</a>{/if}
+        {#if page.value.nextCursor}<a class="push" href={progressPath({ tenant, cursor: page.value.nextCursor })}>
+            Next page
+          </a>{/if}
       </nav>
     {/if}
   </section>

@@ -20,8 +20,9 @@ class Me {
   mayCreateProblems = $derived(this.may("upload") && (this.isOperator || this.identity?.tenant !== "operator"));
   mayCreateContests = $derived(this.may("upload"));
   hasAccount = $derived(!this.isOpen && Boolean(this.name));
+  hasTeam = $derived(Boolean(this.identity?.team ?? this.identity?.participations?.length));
   /** Whether the user takes part in contests, and has no other duty. */
-  isContestant = $derived(Boolean(this.identity?.team) && ["user", "team"].includes(this.identity?.role ?? ""));
+  isContestant = $derived(this.hasTeam && ["user", "team"].includes(this.identity?.role ?? ""));
   /** The contest whose pages are open. */
   contest = $state.raw<Contest>();
 

@@ -78,16 +78,16 @@ export class Lines {
   async #read(filter: Filter) {
     const heard: Line[] = (this.#heard = []);
     try {
-      let before: number | undefined;
+      let cursor: string | undefined;
       const found: Line[] = [];
       do {
-        const query = { ...filter, before, limit: Math.min(200, this.#wanted - found.length) };
+        const query = { ...filter, cursor, limit: Math.min(200, this.#wanted - found.length) };
         const page = await unwrap(api.GET("/api/v1/submissions", { params: { query } }));
         found.push(...page.submissions);
-        before = page.next ? Number(page.next) : undefined;
-      } while (before && found.length < this.#wanted);
+        cursor = page.nextCursor ?? undefined;
+      } while (cursor && found.length < this.#wanted);
       if (filter !== this.#filter || heard !== this.#heard) return;
-      [this.hasMore, this.#heard] = [Boolean(before), undefined];
+      [this.hasMore, this.#heard] = [Boolean(cursor), undefined];
       this.#take([...found, ...heard], filter);
       [this.isRead, this.error] = [true, ""];
     } catch (error) {

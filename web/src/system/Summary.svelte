@@ -88,7 +88,7 @@
     </section>
   {/if}
   <section class="card">
-    <h2><b>{problems.value?.problems.length ?? 0}{problems.value?.next ? "+" : ""}</b> problems</h2>
+    <h2><b>{problems.value?.problems.length ?? 0}{problems.value?.nextCursor ? "+" : ""}</b> problems</h2>
     <p class="muted">
       {uploaded.length} uploaded · {uploaded.filter((one) => one.visibility === "private").length} private
     </p>

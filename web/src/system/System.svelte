@@ -18,7 +18,7 @@
     Retention: "retention",
   });
   const shown = $derived(Object.values(tabs).find((key) => key && address.searchParams.has(key)) ?? "");
-  const readAudit = (before?: string) => unwrap(api.GET("/api/v1/admin/audit", { params: { query: { before } } }));
+  const readAudit = (cursor?: string) => unwrap(api.GET("/api/v1/admin/audit", { params: { query: { cursor } } }));
   /** The accounts stay mounted while they are hidden, because they may show new passwords. */
   let hasShownAccounts = $state(false);
 

@@ -6,6 +6,7 @@ use std::time::Duration;
 use actix_web::http::header::{HeaderName, SET_COOKIE};
 use actix_web::{HttpRequest, HttpResponse, web};
 use gavel_server::system::System;
+use gavel_service::access::participation::Participation;
 use gavel_service::access::{Secret, VerifiedCredentials};
 use gavel_service::views::times;
 use gavel_service::{Caller, Rights, Role, Scope};
@@ -50,6 +51,10 @@ pub struct Identity {
     pub user: Option<String>,
     #[serde(flatten)]
     pub rights: Rights,
+    /// The account's teams in single contests.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(required = false)]
+    participations: Vec<Participation>,
     pub scopes: Vec<Scope>,
     /// The caller's IP address as the server sees it.
     address: Option<String>,
@@ -133,12 +138,13 @@ pub(crate) async fn whoami(
 }
 
 pub(crate) fn identity(system: &System, caller: Caller, open: bool) -> Identity {
-    let rights = system.service().access().rights_view(&caller);
+    let participations = system.service().access().own_participations(&caller);
     Identity {
         open,
         tenant: caller.tenant.name().map(str::to_owned),
         user: (caller.rights.role != Role::Public).then_some(caller.user.0),
-        rights,
+        rights: caller.rights,
+        participations,
         scopes: caller.scopes,
         address: caller.address.map(|address| address.to_string()),
         expires_at: caller.expires_at.map(times::iso),

@@ -3,7 +3,7 @@
 
 use gavel_service::Draft;
 use gavel_service::webhooks::WebhookRequest;
-use judging::drafts::{JsonFieldReader, NameLengthPolicy};
+use judging::drafts::{Interface, JsonFieldReader};
 use judging::submissions::Priority;
 use serde_json::Value;
 use utoipa::ToSchema;
@@ -28,8 +28,7 @@ pub(crate) struct CreateBody {
     files: Option<Vec<FileBody>>,
     /// The main file or main class, if the language needs one.
     entry_point: Option<String>,
-    /// Id of a contest. Requires `team`. The spellings `contestId`, `teamId`, `contest_id` and
-    /// `team_id` are also accepted.
+    /// Id of a contest. Requires `team`.
     contest: Option<String>,
     /// Id of a team of the contest.
     team: Option<String>,
@@ -68,7 +67,7 @@ pub(crate) struct FileBody {
 
 /// Parses the body. Also returns the unknown fields.
 pub(crate) fn draft(json: Value) -> Result<(Draft, Vec<String>), ApiError> {
-    let mut fields = JsonFieldReader::of(json, NameLengthPolicy::AsGiven)?;
+    let mut fields = JsonFieldReader::of(json, Interface::Http)?;
     Ok((
         Draft {
             webhook: WebhookRequest::read(&mut fields)?,
@@ -139,7 +138,7 @@ mod tests {
     }
 
     #[test]
-    fn body_tolerates_a_bom_wrapped_base64_and_field_aliases() {
+    fn body_tolerates_a_bom_and_wrapped_base64() {
         check(
             &format!("\u{feff}{}", with(r#""source":"x""#)),
             Ok(&[("main.cpp", "x")]),
@@ -147,17 +146,6 @@ mod tests {
         for encoded in ["aGk=", "aG\\nk=\\n", "aGk", " aG k= "] {
             let files = format!(r#""files":[{{"name":"a.c","contentBase64":"{encoded}"}}]"#);
             check(&with(&files), Ok(&[("a.c", "hi")]));
-        }
-        for id in ["", "Id", "_id"] {
-            let named = format!(
-                r#"{{"problem{id}":"p","language{id}":"c","contest{id}":"final","team{id}":"otters","source":""}}"#
-            );
-            let (body, _) = parse(named.as_bytes()).unwrap();
-            assert_eq!(
-                (body.problem.as_str(), body.language.as_deref()),
-                ("p", Some("c"))
-            );
-            assert_eq!(body.entry, Some(("final".into(), "otters".into())));
         }
     }
 

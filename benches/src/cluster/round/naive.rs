@@ -66,7 +66,7 @@ impl Round {
     async fn stored(&self) -> anyhow::Result<Vec<(i64, String, Try, bool)>> {
         let mut client = self.client(0);
         let mut all = Vec::new();
-        let mut before = String::new();
+        let mut cursor = String::new();
         let (mut missing, is_corrected) = (
             self.sent.borrow().clone(),
             self.synthetic.is_corrected.load(Ordering::Relaxed),
@@ -74,7 +74,7 @@ impl Round {
         loop {
             let page = client
                 .get(&format!(
-                    "/api/v1/submissions?contest=round&limit=200{before}"
+                    "/api/v1/submissions?contest=round&limit=200{cursor}"
                 ))
                 .await?;
             for line in page["submissions"]
@@ -90,10 +90,10 @@ impl Round {
                 ensure!(line["verdict"] == verdict, "{line} should be {verdict}");
                 all.push((millis(&line["receivedAt"])?, id.to_owned(), one, is_right));
             }
-            let Some(next) = page["next"].as_str() else {
+            let Some(next) = page["nextCursor"].as_str() else {
                 break;
             };
-            before = format!("&before={next}");
+            cursor = format!("&cursor={next}");
         }
         ensure!(
             missing.is_empty(),

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-use super::JsonFieldReader;
+use super::{JsonFieldReader, spellings};
 use crate::bytes::from_base64;
 use crate::drafts::DraftError;
 use crate::run_spec::{File, Input, Limits, MAX_ITEMS, MaxLimits, RunSpec, normalize_path};
@@ -36,6 +36,7 @@ impl JsonFieldReader {
     /// Fails if a field is missing or malformed.
     pub fn read_run_request(&mut self, max: MaxLimits) -> Result<RunRequestBody, DraftError> {
         const TEXTS: &str = "a list of strings";
+        self.resolve_spellings(spellings::OF_RUNS)?;
         let source = self.bytes("source")?;
         let input = self.input()?;
         let listed = self.inputs()?;
@@ -44,11 +45,11 @@ impl JsonFieldReader {
             return Err(self.invalid("inputs", message));
         }
         Ok(RunRequestBody {
-            language: self.needed(&["language", "languageId", "language_id"])?,
-            entry_point: self.name(&["entryPoint", "entry_point"])?,
+            language: self.needed("language")?,
+            entry_point: self.name("entryPoint")?,
             priority: self.priority()?,
             unbuffered: self
-                .value(&["unbuffered"], "true or false")?
+                .value("unbuffered", "true or false")?
                 .unwrap_or_default(),
             spec: RunSpec {
                 files: self.any_files(source.is_none())?,
@@ -56,10 +57,8 @@ impl JsonFieldReader {
                 lists_inputs: listed.is_some(),
                 inputs: listed.unwrap_or_else(|| vec![input]),
                 fetch: self.return_files()?,
-                args: self
-                    .value(&["args", "arguments"], TEXTS)?
-                    .unwrap_or_default(),
-                compiler_options: self.value(&["compilerOptions"], TEXTS)?.unwrap_or_default(),
+                args: self.value("args", TEXTS)?.unwrap_or_default(),
+                compiler_options: self.value("compilerOptions", TEXTS)?.unwrap_or_default(),
                 limits: self.limits(max)?,
                 checks_syntax: true,
                 ..RunSpec::default()
@@ -86,7 +85,7 @@ impl JsonFieldReader {
         };
         let mut inputs = Vec::new();
         for (index, input) in listed.into_iter().enumerate() {
-            let mut fields = Self::within(input, format!("/inputs/{index}"), self.names)?;
+            let mut fields = Self::within(input, format!("/inputs/{index}"), self.interface)?;
             inputs.push(fields.input()?);
             self.note_unread(fields);
         }
@@ -94,7 +93,7 @@ impl JsonFieldReader {
     }
 
     fn return_files(&mut self) -> Result<Vec<String>, DraftError> {
-        let paths = self.value::<Vec<String>>(&["returnFiles"], "a list of strings")?;
+        let paths = self.value::<Vec<String>>("returnFiles", "a list of strings")?;
         let mut paths = paths.unwrap_or_default();
         for path in &mut paths {
             *path = normalize_path(path);
@@ -112,7 +111,7 @@ impl JsonFieldReader {
 
     fn limits(&mut self, max: MaxLimits) -> Result<Limits, DraftError> {
         let default = Limits::default();
-        let mut number = |field| self.value::<u64>(&[field], "a non-negative integer");
+        let mut number = |field| self.value::<u64>(field, "a non-negative integer");
         let cpu = number("timeLimitMs")?.map_or(default.cpu.min(max.time), Duration::from_millis);
         let wall = (cpu * 2).max(cpu + Duration::from_secs(1)).min(max.time);
         Ok(Limits {
@@ -131,8 +130,8 @@ impl JsonFieldReader {
             Some(_) => return Err(self.invalid("files", "files should be a list")),
         };
         let read = |(index, file)| {
-            let mut fields = Self::within(file, format!("/files/{index}"), self.names)?;
-            let name = fields.needed(&["name"])?;
+            let mut fields = Self::within(file, format!("/files/{index}"), self.interface)?;
+            let name = fields.needed("name")?;
             let content = fields.bytes("content")?;
             let content = content.ok_or_else(|| {
                 fields.invalid("content", "a file needs content or contentBase64")

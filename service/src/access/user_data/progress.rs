@@ -28,8 +28,6 @@ const MAX_PAGE: usize = 200;
 pub struct ProgressQuery {
     /// Defaults to your own. Only operators may name another one.
     tenant: Option<String>,
-    /// The value of `next` from the previous page.
-    after: Option<String>,
     /// The most users on a page. The default is 50.
     #[param(minimum = 1, maximum = 200)]
     limit: Option<usize>,
@@ -41,10 +39,7 @@ pub struct ProgressQuery {
 #[derive(Serialize, Deserialize, ToSchema)]
 pub struct ProgressPage {
     pub users: Vec<ProgressTotals>,
-    /// Pass this as `after` to get the next page, even if this one is short. Absent on the last.
-    #[serde(skip_serializing_if = "Option::is_none")]
-    pub next: Option<String>,
-    /// Pass this as `cursor` to get the next page. Absent on the last page.
+    /// Pass this as `cursor` to get the next page, even if this one is short. Absent on the last.
     #[serde(rename = "nextCursor", skip_serializing_if = "Option::is_none")]
     pub next_cursor: Option<String>,
 }
@@ -203,7 +198,7 @@ impl Service {
             cursor: query.cursor.clone(),
         };
         let pager = page.to_pager::<String>("progress")?;
-        let mut after = pager.after.clone().or(query.after).unwrap_or_default();
+        let mut after = pager.after.clone().unwrap_or_default();
         let boards = Arc::clone(&self.users.boards);
         let read = move |store: &Store| {
             let tenants = owner.tenants(store)?;
@@ -216,7 +211,6 @@ impl Service {
                 if found.is_empty() {
                     return Ok(ProgressPage {
                         users,
-                        next: None,
                         next_cursor: None,
                     });
                 }
@@ -226,13 +220,12 @@ impl Service {
                         return Ok(ProgressPage {
                             users,
                             next_cursor: Some(pager.cursor(&after)),
-                            next: Some(after),
                         });
                     }
                     let progress = reader.read((&user, owner.holder(store, &user)?), &tenants)?;
                     let has_tried = !progress.problems.is_empty();
                     users.extend(has_tried.then(|| totals(&user, &progress)));
-                    // `next` must not name a user whose data belongs to somebody else.
+                    // The cursor must not name a user whose data belongs to somebody else.
                     is_visible =
                         has_tried || is_operator || tenants.iter().any(|it| it.name().is_some());
                     after = user.0;

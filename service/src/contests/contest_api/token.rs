@@ -2,7 +2,7 @@
 //! can resume from it. It grants nothing, and its checksum only detects mistakes.
 //!
 //! A client can return to an earlier position, and some skip a token that they know. Each token
-//! therefore also has a serial number. Version 0.2.0 ignores its bits, and writes zero there.
+//! therefore also has a serial number.
 
 use base64::Engine;
 use base64::engine::general_purpose::URL_SAFE_NO_PAD;
@@ -73,7 +73,7 @@ impl Tokens {
         out.push_str(str::from_utf8(&text).expect("base64 is ASCII"));
     }
 
-    /// Returns the position in a token, and continues after its serial number if it has one.
+    /// Returns the position in a token, and continues after its serial number.
     pub(super) fn resume(&mut self, token: &str) -> Option<Position> {
         let bytes: [u8; WORDS * 4] = URL_SAFE_NO_PAD.decode(token).ok()?.try_into().ok()?;
         let word = |index: usize| u32::from_le_bytes([0, 1, 2, 3].map(|it| bytes[index * 4 + it]));
@@ -87,9 +87,7 @@ impl Tokens {
             missing_lines,
             checksum,
         ] = words;
-        if flags >> FLAG_BITS != 0 {
-            self.serial = flags >> FLAG_BITS;
-        }
+        self.serial = flags >> FLAG_BITS;
         (checksum == self.checksum(&words)).then_some(Position {
             sections,
             counts: [open, frozen],
@@ -104,24 +102,5 @@ impl Tokens {
     fn checksum(&self, words: &[u32; WORDS]) -> u32 {
         let mix = |sum: u32, word: &u32| (sum ^ word).wrapping_mul(0x9e37_79b1).rotate_left(15);
         words[..WORDS - 1].iter().fold(self.seed, mix)
-    }
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_token_of_version_0_2_resumes_and_is_not_written_again() {
-        const RELEASED: &str = "AAAAANXwObc70THf6PqWGwAAAAC3G59NAgAAAAAAAADe8UEoAAAAABgzg98";
-        let mut tokens = Tokens {
-            seed: short_hash("1 c 2023-06 true "),
-            serial: 7,
-        };
-        let position = tokens.resume(RELEASED).unwrap();
-        let mut next = String::new();
-        assert_eq!(position.counts, [2, 0]);
-        tokens.write(&position, &mut next);
-        assert!(next != RELEASED && next.len() == RELEASED.len());
     }
 }

@@ -170,7 +170,7 @@ impl From<&RunState> for SnippetView {
             received_at: times::iso(ran.received_at),
             outcome: report.map(|it| ran.head.outcome_code(it.verdict).to_owned()),
             message: report.map(|it| it.message.clone()),
-            compile: ran.compile_report().map(Into::into),
+            compile: ran.compile_view(),
             exit_code: ended.as_ref().and_then(|it| it.exit_code),
             signal: ended.and_then(|it| it.signal),
             cpu_ms: run.map(|run| times::millis(run.evidence.cpu)),

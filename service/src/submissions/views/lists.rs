@@ -24,8 +24,6 @@ const STRIP_LENGTH: usize = 500;
 pub struct SubmissionPage {
     #[schema(value_type = Vec<SubmissionLine>)]
     pub submissions: Vec<AudienceView<SubmissionLine>>,
-    /// Pass this as `before` to get the next page. Null on the last page.
-    pub next: Option<String>,
     /// Pass this as `cursor` to get the next page. Absent on the last page.
     #[serde(rename = "nextCursor", skip_serializing_if = "Option::is_none")]
     pub next_cursor: Option<String>,
@@ -39,7 +37,6 @@ impl SubmissionPage {
     ) -> Self {
         Self {
             submissions,
-            next: next.map(|it| it.to_string()),
             next_cursor: next.map(|it| pager.cursor(&it)),
         }
     }

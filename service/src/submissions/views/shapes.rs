@@ -176,9 +176,10 @@ pub struct CompileView {
     pub message: String,
     pub cpu_ms: f64,
     pub wall_ms: f64,
-    /// Whether the program came from the cache.
-    #[serde(default)]
-    pub cached: bool,
+    /// Whether the program came from the cache. Only staff get it.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    #[schema(nullable = false)]
+    pub cached: Option<bool>,
 }
 
 /// The result of one testcase.
@@ -377,7 +378,7 @@ impl From<&CompileReport> for CompileView {
             message: report.message.clone(),
             cpu_ms: times::millis(report.cpu),
             wall_ms: times::millis(report.wall),
-            cached: report.cached,
+            cached: Some(report.cached),
         }
     }
 }

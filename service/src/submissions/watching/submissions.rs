@@ -61,7 +61,7 @@ impl Followed {
         Some(progress_number(one.seq, step)).filter(|seq| *seq > self.since)
     }
 
-    /// Older versions numbered progress consecutively, in the block of the acceptance.
+    /// Progress that is stored in the block of the acceptance keeps its consecutive numbers.
     fn renumbers(&self, seq: u64) -> bool {
         let accepted = self.found.as_ref().map(|found| found.seq);
         self.is_renumbered && accepted.is_some_and(|accepted| accepted < block_start(seq))

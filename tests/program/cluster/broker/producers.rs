@@ -173,14 +173,14 @@ fn amqp_submissions_are_listed_in_arrival_order() {
         })
         .collect();
     let mut listed = Vec::new();
-    let mut before = String::new();
+    let mut cursor = String::new();
     loop {
-        let path = format!("/api/v1/submissions?limit=5{before}");
+        let path = format!("/api/v1/submissions?limit=5{cursor}");
         let page = client::get(gateway.url(), &path).unwrap().json();
         let lines = page["submissions"].as_array().unwrap();
         listed.extend(lines.iter().map(|line| line["id"].clone()));
-        match page["next"].as_str() {
-            Some(next) => before = format!("&before={next}"),
+        match page["nextCursor"].as_str() {
+            Some(next) => cursor = format!("&cursor={next}"),
             None => break,
         }
     }

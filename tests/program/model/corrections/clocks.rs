@@ -68,7 +68,6 @@ fn a_submission_after_a_window_is_held_for_the_jury_without_feedback() {
             world.must(service.list_submissions(
                 &game.caller(0),
                 SubmissionFilter::default(),
-                None,
                 &page,
             ))["submissions"]
                 .take()
