@@ -115,7 +115,7 @@ impl Watched {
         // Only the gateways of a cluster defer jobs.
         metrics::gauge!("gavel_pool_deferred", "pool" => name).set(0);
         // Prometheus sees the first failure only if the counter existed before it.
-        metrics::counter!("gavel_backend_failures_total", "backend" => self.pool.backend(), "pool" => name)
+        metrics::counter!("gavel_wall_failures_total", "wall" => self.pool.backend(), "pool" => name)
             .increment(0);
         metrics::gauge!("gavel_pool_running", "pool" => name).set(report.busy as f64);
         metrics::gauge!("gavel_pool_live", "pool" => name).set(report.live as f64);

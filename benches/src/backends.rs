@@ -1,4 +1,4 @@
-//! `backends`: the cost of one run and of one fresh sandbox with each installed sandbox backend. The
+//! `walls`: the cost of one run and of one fresh sandbox with each installed sandbox backend. The
 //! baseline is the same program without a sandbox on the same CPU. A backend that is not installed
 //! is reported with the reason.
 
@@ -147,7 +147,7 @@ async fn measure(
     let mut fresh = millis(&measure_sandbox_lifecycles(backend, slot, fresh).await?);
     let case = format!("{name}: fresh sandbox");
     let shown = Figure::new(
-        "backends",
+        "walls",
         case,
         "ms",
         median(&mut baseline),
@@ -160,7 +160,7 @@ fn show(output: &mut Output, case: String, comparison: &StartTimeComparison) -> 
     let mut baseline = micros(&comparison.baseline_ns);
     let mut figure = micros(&comparison.figure_ns);
     let shown = Figure::new(
-        "backends",
+        "walls",
         case,
         "us",
         median(&mut baseline),

@@ -15,7 +15,7 @@ type Bench = fn(&mut Output) -> anyhow::Result<()>;
 /// Every bench by name.
 pub(super) const BENCHES: &[(&str, Bench)] = &[
     ("sandbox", sandbox::run),
-    ("backends", backends::run),
+    ("walls", backends::run),
     ("judge", judge::run),
     ("rejudge", crate::rejudge::run),
     ("import", crate::import::run),

@@ -120,7 +120,7 @@ tests:
 
   - interval: 1m
     input_series:
-      - series: gavel_backend_failures_total{job="gavel",instance="a",pool="container"}
+      - series: gavel_wall_failures_total{job="gavel",instance="a",pool="container"}
         values: 0x5 1x10 9x10
     alert_rule_test:
       - {eval_time: 12m, alertname: GavelSandboxesFailing, exp_alerts: []}

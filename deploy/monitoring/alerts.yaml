@@ -100,7 +100,7 @@ groups:
           summary: More than 90% of the memory is in use.
 
       - alert: GavelSandboxesFailing
-        expr: increase(gavel_backend_failures_total[10m]) > 3
+        expr: increase(gavel_wall_failures_total[10m]) > 3
         labels: {severity: critical}
         annotations:
           summary: Sandboxes fail to start or die.

@@ -415,7 +415,7 @@ check_benches() {
     broker=$(deploy/rabbitmq start --name benches)
     testlib=$(deploy/testlib)
   else
-    sed -i -E '/backends|backup|cluster|compare|first|import|overload|round|runs|sessions|siege|trainers|typical|users|warm|workspaces/d' "$logs/benches.list"
+    sed -i -E '/backup|cluster|compare|first|import|overload|round|runs|sessions|siege|trainers|typical|users|walls|warm|workspaces/d' "$logs/benches.list"
   fi
   while read -r name; do
     as_root env GAVEL_BENCH_AMQP="$broker" GAVEL_JUDGING_TESTLIB="$testlib" "$gavel" bench "$name" --quick --json </dev/null

@@ -1,7 +1,7 @@
 //! The table of error codes that HTTP, WebSocket and RabbitMQ share. The package loader has its own
 //! codes for the rules that a package breaks.
 //!
-//! **Invariant**: clients depend on the rows, so a change to one needs an upgrade step.
+//! **Invariant**: a released row does not change, because clients depend on it.
 
 use std::fmt;
 
@@ -102,7 +102,7 @@ codes! {
     TooManyClients: "too_many_clients", 503, "Too many clients are active";
     TooManySessions: "too_many_sessions", 503, "Too many sessions are open";
     WaitTooLong: "wait_too_long", 503, "The expected time in the queue is too long";
-    BackendUnavailable: "backend_unavailable", 503, "No suitable sandbox backend is working";
+    BackendUnavailable: "wall_unavailable", 503, "No suitable sandbox backend is working";
     WorkspacesUnavailable: "workspaces_unavailable", 503, "No host can serve the workspace";
 }
 

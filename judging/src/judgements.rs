@@ -127,7 +127,6 @@ pub struct Provenance {
     /// without pools.
     pub pool: String,
     /// The name of the sandbox backend, such as `native` or `trusted`.
-    // Streams and outboxes store it under this name.
     #[serde(rename = "wall")]
     pub backend: String,
     /// The reason why the submission did not run in its intended pool.

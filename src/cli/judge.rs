@@ -90,6 +90,7 @@ struct Judged {
     /// The pool that ran the submission. The next fields are its sandbox backend, the reason for a
     /// fallback, and the factor applied to time limits.
     pool: Option<String>,
+    #[serde(rename = "wall")]
     backend: Option<String>,
     fallback: Option<String>,
     time_factor: Option<f64>,

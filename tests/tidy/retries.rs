@@ -13,7 +13,7 @@ const CONFIG: &str = ".config/nextest.toml";
 const PROTECTED_BINARIES: [&str; 2] = ["kill", "protocols"];
 
 /// Modules of other binaries for durability, access control and isolation.
-const PROTECTED_MODULES: [&str; 7] = [
+const PROTECTED_MODULES: [&str; 8] = [
     "access",
     "cluster",
     "crash",
@@ -21,6 +21,7 @@ const PROTECTED_MODULES: [&str; 7] = [
     "hostile",
     "released",
     "store",
+    "walls",
 ];
 
 /// The words with which tests assert how a program or a judgement has ended.

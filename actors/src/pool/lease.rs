@@ -398,7 +398,7 @@ impl PoolHandle {
 
     /// Records how long it took to create a sandbox.
     pub(super) fn started_cold(&self, took: Duration) {
-        metrics::histogram!("gavel_cold_start_seconds", "pool" => self.kind().name(), "backend" => self.backend())
+        metrics::histogram!("gavel_cold_start_seconds", "pool" => self.kind().name(), "wall" => self.backend())
             .record(took.as_secs_f64());
         self.load(|load| load.started_cold(took));
     }
@@ -464,7 +464,7 @@ impl BackendHealth for PoolHandle {
             return;
         }
         self.shared.failures.fetch_add(1, Ordering::Relaxed);
-        metrics::counter!("gavel_backend_failures_total", "backend" => self.backend(), "pool" => self.kind().name())
+        metrics::counter!("gavel_wall_failures_total", "wall" => self.backend(), "pool" => self.kind().name())
             .increment(1);
         tracing::warn!(backend = self.backend(), pool = self.kind().name(), %error, "the sandbox failed");
         let now = self.shared.clock.monotonic();

@@ -656,7 +656,7 @@ class ProvenanceView(TypedDict):
     pool: NotRequired[str]
     timeFactor: NotRequired[float]
     validator: NotRequired[str | None]
-    backend: str
+    wall: str
 
 
 class PlaceView(TypedDict):

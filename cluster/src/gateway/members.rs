@@ -83,6 +83,7 @@ pub struct Announcement {
     pub tries_uploads: bool,
     /// Judgehosts only: its pools, each with its sandbox backend.
     #[serde(default)]
+    #[serde(rename = "walls")]
     pub backends: Vec<(PoolKind, String)>,
     /// Judgehosts only: the kinds of work that it serves, in any of its pools.
     #[serde(default)]

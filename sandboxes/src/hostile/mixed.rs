@@ -85,6 +85,7 @@ impl LatencySeries {
 #[derive(Clone, Debug, Serialize)]
 pub struct MixedReport {
     /// The backend's name.
+    #[serde(rename = "wall")]
     pub backend: String,
     /// The seed.
     pub seed: u64,

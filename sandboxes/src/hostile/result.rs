@@ -15,6 +15,7 @@ pub struct AttackResult {
     /// The attack's category.
     pub row: &'static str,
     /// The backend's name.
+    #[serde(rename = "wall")]
     pub backend: String,
     /// `AC`, `TLE`, `MLE`, `OLE`, `RTE` or `CE`. Empty if the attack was skipped.
     pub verdict: String,

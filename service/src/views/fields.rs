@@ -110,7 +110,7 @@ pub(super) const FIELDS: &[(&str, Audience)] = &[
     ("provenance", Staff),
     ("provenance.judgehost", Staff),
     ("provenance.pool", Staff),
-    ("provenance.backend", Staff),
+    ("provenance.wall", Staff),
     ("provenance.fallback", Staff),
     ("provenance.timeFactor", Staff),
     ("provenance.languageVersion", Staff),

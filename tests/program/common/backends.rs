@@ -133,7 +133,7 @@ pub(crate) fn break_and_restore_pool(host: &str, gateway: &str) {
     anybody.follow(gateway, &anybody.submit(gateway, &json!({})));
     plant(1_000_000);
     let refused = offer_until(503);
-    refused.refused(503, "backend_unavailable");
+    refused.refused(503, "wall_unavailable");
     assert!(refused.header("retry-after").is_some());
     if host == gateway {
         crate::common::http::get(host, "/readyz").refused(503, "busy");

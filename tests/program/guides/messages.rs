@@ -11,7 +11,6 @@ use crate::common::server::{Options, Server};
 /// Fields whose values depend on the moment or the machine. Only their types are compared.
 const VARYING_FIELDS: &[&str] = &[
     "at",
-    "backend",
     "cpuMs",
     "cursor",
     "endTime",
@@ -30,6 +29,7 @@ const VARYING_FIELDS: &[&str] = &[
     "timestamp",
     "totalTime",
     "url",
+    "wall",
     "wallMs",
 ];
 /// A run has this field only if the host was busy.

@@ -137,7 +137,7 @@ fn verdicts(
     let mut found = BTreeMap::new();
     for (name, id) in submitted {
         let (seen, read) = judged(&server, &id);
-        assert_eq!(read["provenance"]["backend"], backend, "{name}: {read}");
+        assert_eq!(read["provenance"]["wall"], backend, "{name}: {read}");
         found.insert(name, (seen, read));
     }
     runs_without_a_problem(&server);

@@ -74,7 +74,7 @@ fn place(server: &Server, user: &str, problem: &str, language: &str) -> [String;
     [
         text(&done["verdict"]),
         text(&provenance["pool"]),
-        text(&provenance["backend"]),
+        text(&provenance["wall"]),
         text(&provenance["fallback"]),
     ]
 }

@@ -160,24 +160,21 @@ fn unpack(name: &str) -> tempfile::TempDir {
     dir
 }
 
-/// Reads the recorded responses, with the names that their fields have today.
+/// Reads the recorded responses, without the field `next`, which lists no longer have.
 fn read_noted(dir: &Path) -> Value {
-    fn rename(value: &mut Value) {
+    fn strip(value: &mut Value) {
         match value {
-            Value::Array(items) => items.iter_mut().for_each(rename),
+            Value::Array(items) => items.iter_mut().for_each(strip),
             Value::Object(fields) => {
                 fields.remove("next");
-                if let Some(backend) = fields.remove("wall") {
-                    fields.insert("backend".to_owned(), backend);
-                }
-                fields.values_mut().for_each(rename);
+                fields.values_mut().for_each(strip);
             }
             _ => {}
         }
     }
     let text = std::fs::read(dir.join("noted.json")).unwrap();
     let mut noted = serde_json::from_slice(&text).unwrap();
-    rename(&mut noted);
+    strip(&mut noted);
     noted
 }
 

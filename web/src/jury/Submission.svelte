@@ -108,9 +108,9 @@
         {#key view.generation}<Testcases {id} {view} />{/key}
       {:else}<Judgement {view} />{/if}
       {#if view.provenance}
-        {const { judgehost, backend, languageVersion, attempt } = $derived(view.provenance)}
+        {const { judgehost, wall, languageVersion, attempt } = $derived(view.provenance)}
         <small>
-          Judged by {judgehost} ({backend}, attempt {attempt}) with {languageVersion} and problem version
+          Judged by {judgehost} ({wall}, attempt {attempt}) with {languageVersion} and problem version
           {view.provenance.package.slice(0, 12)}, within {millis(view.timeLimitMs)} and {bytes(view.memoryLimitBytes)}
         </small>
       {/if}

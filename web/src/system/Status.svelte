@@ -55,7 +55,7 @@
     ["Pool", "Sandbox backend", "Busy", "Spares", "Memory", "Breaker"],
     pools.map((one) => [
       one.kind,
-      one.backend,
+      one.wall,
       `${one.busy} of ${one.slots}`,
       one.spares,
       bytes(one.memoryUsedBytes),

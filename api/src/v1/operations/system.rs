@@ -53,6 +53,7 @@ pub(crate) struct SystemView {
 #[serde(rename_all = "camelCase")]
 pub(crate) struct PoolView {
     kind: &'static str,
+    #[serde(rename = "wall")]
     backend: &'static str,
     /// The maximum number of concurrent programs.
     slots: usize,

@@ -281,6 +281,7 @@ pub struct ProvenanceView {
     #[serde(default)]
     pub pool: String,
     /// The sandbox backend: `native`, `restricted`, `docker`, `microvm` or `trusted`.
+    #[serde(rename = "wall")]
     pub backend: String,
     /// Why a fallback pool was used instead of the intended one.
     #[serde(default, skip_serializing_if = "Option::is_none")]

@@ -34,7 +34,7 @@ struct Reasons(BTreeMap<(String, String), Vec<String>>);
 impl Serialize for Reasons {
     fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let lines = self.0.iter().map(|((backend, reason), programs)| {
-            serde_json::json!({ "backend": backend, "reason": reason, "programs": programs })
+            serde_json::json!({ "wall": backend, "reason": reason, "programs": programs })
         });
         serializer.collect_seq(lines)
     }
@@ -198,7 +198,7 @@ impl Show {
 
     pub(super) fn absent(&self, backend: &str, reason: &anyhow::Error) -> anyhow::Result<()> {
         if self.json {
-            let line = serde_json::json!({ "backend": backend, "absent": format!("{reason:#}") });
+            let line = serde_json::json!({ "wall": backend, "absent": format!("{reason:#}") });
             anstream::println!("{}", serde_json::to_string(&line)?);
         } else {
             anstream::println!("{backend:<12} is unavailable: {reason:#}");
