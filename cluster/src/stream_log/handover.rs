@@ -85,7 +85,7 @@ async fn hand_over(
     let old_state = old.replica_state()?;
     let new_state = new.replica_state()?;
     let is_restore = new_state.restored_at > old_state.restored_at;
-    // Clients and the followers of this log have seen these numbers. A skip counts only in a history.
+    // Clients and the followers of this log have seen these numbers. A skip needs a history.
     if old_state.seq > new.event_log().last_seq() && new_state.history.is_some() {
         let skip = StreamMessage::Skip(old_state.seq);
         sink.send(skip, new.clock().now()).await?;

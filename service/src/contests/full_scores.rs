@@ -25,7 +25,7 @@ impl<'a> FullScores<'a> {
             .with_scoreboard(&contest.id, |it| it.score_scales(view));
         let mut judged = judged.unwrap_or_default();
         if contest.schedule.final_entries.is_none() {
-            // Scores without a maximum may be those of a problem that was deleted without its rules.
+            // Scores without a maximum may be those of a problem deleted without its rules.
             judged.retain(|_, it| !it.is_scored || it.max_score.is_some());
         }
         Self { contest, judged }
