@@ -182,7 +182,7 @@ class ContestView(TypedDict):
     rulesHtml: NotRequired[str | None]
     sampleOutputs: bool
     scoring: Scoring
-    scoringVersion: NotRequired[int]
+    scoringVersion: int
     startTime: str
     teamCount: int
     teams: list[Team]
