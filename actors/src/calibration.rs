@@ -201,8 +201,6 @@ supervision::impl_supervision_handlers!(Calibrator);
 
 #[cfg(test)]
 mod tests {
-    use serde_json::json;
-
     use super::*;
 
     /// Each host has measured its times in order. Expects the indexes of those that are reported.
@@ -233,18 +231,5 @@ mod tests {
         check(&[], &[], &[]);
         check(&[&[45.0], &[30.0]], &[], &[0]);
         check(&[&[30.0], &[20.0], &[31.0], &[33.0], &[50.0]], &[], &[1, 4]);
-    }
-
-    #[test]
-    fn judgehosts_of_an_older_version_are_compared_only_with_each_other() {
-        let older = |cpu_ms: f64| {
-            let announced = json!({"cpuMs": cpu_ms, "fastestMs": cpu_ms, "tolerance": 0.2});
-            serde_json::from_value(announced).unwrap()
-        };
-        let current = Calibration::after(None, 60.0, 0.2);
-        let hosts = [older(30.0), older(31.0), older(60.0), current];
-        let reports = compare_judgehost_speeds(hosts.map(|host| (String::new(), host)).into());
-        let differing = Vec::from_iter(reports.iter().map(|report| report.differs));
-        assert_eq!(differing, [false, false, true, false]);
     }
 }

@@ -516,7 +516,7 @@ mod tests {
                 parse_untrusted(&text).unwrap_err(),
                 parse_list(&format!("[{text}]")).unwrap_err(),
             ] {
-                assert!(error.contains("too many values"), "{error}");
+                assert!(error.contains("too large or too complex"), "{error}");
             }
         }
         assert_eq!(

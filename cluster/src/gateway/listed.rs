@@ -127,7 +127,7 @@ pub(super) mod tests {
         let members = Members::new(SystemClock::shared(), Vec::new());
         for (number, host) in hosts.iter().enumerate() {
             let mut all = json!({"role": "judgehost", "name": format!("j{number}"), "version": "",
-                "serves": ["container"]});
+                "protocol": crate::protocol::PROTOCOL, "serves": ["container"]});
             let more = host.as_object().unwrap().clone();
             all.as_object_mut().unwrap().extend(more);
             members.record_announcement(serde_json::from_value(all).unwrap());

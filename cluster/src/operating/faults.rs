@@ -21,7 +21,7 @@ const MAX_NAMES: usize = 5;
 /// What a [`Fault`] concerns.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum FaultKind {
-    /// A member is too old.
+    /// A member has another protocol number.
     Version,
     /// A member cannot use a gateway's listener.
     Listener,

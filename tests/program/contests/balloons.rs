@@ -107,7 +107,7 @@ fn balloons_and_accounts_are_filtered_before_they_are_paged() {
     post("admin/users/a/newt/disable");
     assert_eq!(names("a/BOS"), "boss");
     assert_eq!(names("otters"), "guest otter");
-    assert_eq!(names("team"), "guest newt otter");
+    assert_eq!(names("team"), "newt otter");
     assert_eq!(names("disabled"), "newt");
     assert_eq!(names("operator"), "");
 }

@@ -216,7 +216,7 @@ fn lost_passwords_are_replaced_only_on_request() {
     let renewed = Caller::of(&reset["accounts"][1]);
     assert_eq!(
         [active, idle, renewed].map(|it| it.role(url)),
-        ["team", "unauthorized", "team"]
+        ["user", "unauthorized", "user"]
     );
 
     let admin = it.site.who("user add a/boss --role admin");

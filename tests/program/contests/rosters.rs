@@ -73,7 +73,7 @@ fn an_account_plays_for_its_team_in_one_contest() {
     change("POST contests/other/teams/owls/members/ada", Value::Null);
     assert_eq!(teams(&namesake), json!([null, "owls", null]));
     change("PATCH admin/users/a/ada", json!({"team": "otters"}));
-    assert_eq!(teams(&namesake), json!(["otters", "owls", "otters"]));
+    assert_eq!(teams(&namesake), json!([null, "owls", null]));
 
     change("DELETE contests/final/teams/owls", Value::Null);
     change("POST contests/final/teams", json!({"id": "owls"}));

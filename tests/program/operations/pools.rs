@@ -305,7 +305,7 @@ fn bad_pools_are_refused_at_start_all_at_once_with_the_line() {
         "with GAVEL_POOLS_CONTAINER_IMAGE): the docker backend needs an image",
         "pools.microvm.kernel (FILE:12): there is no file /nonexistent/vmlinuz",
         "with GAVEL_POOLS_MICROVM_ROOT): the microvm backend needs it",
-        "pool.slots (FILE:14): is called pools.container.max_concurrent now",
+        "pool (FILE:13): no such key",
         "(environment variable GAVEL_POOLS_TRUSTED_CPU_BUDGET): 9999 is more than the",
     ] {
         let expected = expected.replace("FILE", &file.display().to_string());

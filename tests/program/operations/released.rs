@@ -160,21 +160,26 @@ fn unpack(name: &str) -> tempfile::TempDir {
     dir
 }
 
-/// Reads the recorded responses, without the field `next`, which lists no longer have.
+/// Reads the recorded responses in today's form: lists have no `next`, and an account's membership
+/// in a contest does not show as its `team`.
 fn read_noted(dir: &Path) -> Value {
-    fn strip(value: &mut Value) {
+    fn update(value: &mut Value) {
         match value {
-            Value::Array(items) => items.iter_mut().for_each(strip),
+            Value::Array(items) => items.iter_mut().for_each(update),
             Value::Object(fields) => {
                 fields.remove("next");
-                fields.values_mut().for_each(strip);
+                if fields.contains_key("participations") {
+                    fields["role"] = "user".into();
+                    fields["team"] = Value::Null;
+                }
+                fields.values_mut().for_each(update);
             }
             _ => {}
         }
     }
     let text = std::fs::read(dir.join("noted.json")).unwrap();
     let mut noted = serde_json::from_slice(&text).unwrap();
-    strip(&mut noted);
+    update(&mut noted);
     noted
 }
 

@@ -31,8 +31,8 @@ impl Cluster {
             .bytes()
             .fold(0, |sum, byte| sum << 8 | u128::from(byte));
         status["instance"] = json!(uuid::Uuid::from_u128(number));
-        let announcement =
-            json!({"role": role, "name": name, "version": "0.4.0", "url": url, "status": status});
+        let announcement = json!({"role": role, "name": name, "version": "", "url": url,
+            "protocol": crate::protocol::PROTOCOL, "status": status});
         self.members
             .record_announcement(serde_json::from_value(announcement).unwrap());
     }
@@ -153,8 +153,8 @@ fn missing_leader_is_reported_after_the_election_time() {
         .clock
         .advance(Duration::from_millis(SILENCE_THRESHOLD_MS));
     cluster.check(&[]);
-    let leader = json!({"role": "gateway", "name": "g2", "version": "0.4.0", "leads": true,
-        "url": "http://g2:8081"});
+    let leader = json!({"role": "gateway", "name": "g2", "version": "", "leads": true,
+        "protocol": crate::protocol::PROTOCOL, "url": "http://g2:8081"});
     cluster
         .members
         .record_announcement(serde_json::from_value(leader).unwrap());

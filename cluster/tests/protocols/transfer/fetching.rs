@@ -296,7 +296,7 @@ async fn a_snapshot_arrives_whole_or_not_at_all() {
         .await
         .unwrap_err();
     assert!(matches!(&error, TransferError::Failed { attempts, .. } if attempts.len() == 2));
-    assert!(error.to_string().contains("older than 0.4.0"), "{error}");
+    assert!(error.to_string().contains("an unknown format"), "{error}");
     assert_eq!(names(fixture.dir.path()), ["cache"]);
     let good = Gateway::of(
         wire::snapshot_path(),
