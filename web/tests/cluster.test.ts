@@ -6,6 +6,7 @@ const member = (role: Member["role"], name: string): Member => ({
   role,
   name,
   version: "0.3.0",
+  protocol: 2,
   silentMs: 0,
   state: "ready",
   drained: false,
