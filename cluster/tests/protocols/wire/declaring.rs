@@ -63,7 +63,7 @@ fn arguments(topology: &Topology) -> Vec<(String, Vec<String>)> {
     ];
     let leader = vec![
         other("single-active-consumer", "true"),
-        other("max-length", "1"),
+        other("max-length", &cluster::protocol::PROTOCOL.to_string()),
         text("overflow", "drop-head"),
         other("message-ttl", "2000"),
     ];
