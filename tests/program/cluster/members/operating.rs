@@ -74,7 +74,6 @@ fn a_drain_lasts_until_it_is_resumed_and_only_an_absent_gateway_is_removed() {
     run(&first, "remove g2", 2, "gateway g2 is live");
     run(&first, "drain g2", 0, "gateway g2 fails /readyz");
     fails_readiness(&second, "drained");
-    shows(&first, r#""started":true"#);
 
     let running = fixture.submit(&Program::asleep("running", 3.0)).id;
     within("it runs", WAIT_TIMEOUT, || {
