@@ -142,7 +142,7 @@ impl Signature {
         !is_basic || self.long_as_number || !self.drivers.is_empty()
     }
 
-    /// Whether it has more than [`Self::basic_fields`], so that all its fields enter its hash.
+    /// Whether it has more than the basic fields, so that all its fields enter its hash.
     #[must_use]
     pub fn has_extended_fields(&self) -> bool {
         self.needs_extended_templates() || self.ignore_order.is_some()
