@@ -107,7 +107,8 @@ struct ReceivedVerdict {
 
 impl From<ReceivedVerdict> for VerdictMessage {
     fn from(received: ReceivedVerdict) -> Self {
-        let (mut report, of) = (received.report, received.of);
+        let of = received.of;
+        let mut report = received.report;
         if received.version.is_none() {
             report.decided_by = legacy_reports::decider(&report);
             for run in &mut report.runs {
