@@ -13,7 +13,6 @@ use std::cmp::Reverse;
 use std::collections::BTreeSet;
 
 use judging::text;
-use judging::text::strip_bom;
 
 /// The largest file.
 pub const MAX_BYTES: usize = 4 << 20;
@@ -27,8 +26,6 @@ const MAX_COLUMNS: usize = 200;
 const TOP_ROWS: usize = 30;
 const WORKBOOK_START: &[u8] = b"PK\x03\x04";
 const SEPARATORS: [char; 4] = [',', ';', '\t', '|'];
-/// The characters from 0x80 to 0x9f, where Windows-1252 differs from Latin-1.
-const WINDOWS_1252: &str = "€\u{81}‚ƒ„…†‡ˆ‰Š‹Œ\u{8d}Ž\u{8f}\u{90}‘’“”•–—˜™š›œ\u{9d}žŸ";
 
 /// What spreadsheet programs write into a CSV file for a formula that has failed.
 const ERROR_VALUES: &str = "#N/A #REF! #VALUE! #NAME? #DIV/0! #NUM! #NULL! #SPILL! #CALC! #ERROR! \
@@ -81,10 +78,10 @@ pub enum SheetError {
     #[error("it has more than {0} {1}")]
     TooMuch(usize, &'static str),
     /// It is a damaged workbook or another binary file.
-    #[error("it is not text or a readable workbook; save it as CSV or xlsx")]
+    #[error("it is not text or a readable workbook; save it as \"CSV UTF-8\" or as xlsx")]
     NotText,
-    /// It declares an encoding that it does not have.
-    #[error("it {0}")]
+    /// It is in another encoding, such as a code page.
+    #[error("it is not UTF-8 in line {}: save it as \"CSV UTF-8\" or as xlsx", .0.line)]
     Encoding(text::InvalidEncoding),
     /// No row near the top has a known column name.
     #[error("it has no header")]
@@ -162,7 +159,7 @@ impl Sheet {
             return Self::below(header, all.into_iter().map(Ok), warning, max_rows)?
                 .checked(rule, weight);
         }
-        let (text, warning) = decode(bytes)?;
+        let text = decode(bytes)?;
         let text = text.replace("\r\n", "\n").replace('\r', "\n");
         let (text, separators) = declared_separator(&text);
         let candidates = separators.into_iter().filter_map(|separator| {
@@ -180,7 +177,7 @@ impl Sheet {
         });
         let best = candidates.max_by_key(|it| it.0);
         let ((.., Reverse((_, separator))), header) = best.ok_or(SheetError::NoHeader)?;
-        Self::below(header, rows(text, separator), warning, max_rows)?.checked(rule, weight)
+        Self::below(header, rows(text, separator), None, max_rows)?.checked(rule, weight)
     }
 
     /// Returns the number of columns, up to the last one that is not empty.
@@ -367,35 +364,16 @@ fn rating(row: &Row, weight: impl Fn(&str) -> u32) -> u32 {
     headings.iter().map(|it| weight(it)).sum()
 }
 
-/// Decodes a file. The second result is a warning if the encoding is a guess.
-fn decode(bytes: &[u8]) -> Result<(String, Option<String>), SheetError> {
-    let mark: &[u8] = match bytes {
-        [0, 1..=0x7f, ..] => b"\xfe\xff",
-        [1..=0x7f, 0, ..] => b"\xff\xfe",
-        _ => b"",
-    };
-    let is_declared = strip_bom(bytes) != bytes || matches!(bytes, [0xfe | 0xff, 0xfe | 0xff, ..]);
-    let (text, warning) = match text::decode(&[mark, bytes].concat()) {
-        Ok((text, _)) => (text, None),
-        Err(error) if is_declared => return Err(SheetError::Encoding(error)),
-        Err(error) => {
-            let letter = |byte: &u8| match byte.checked_sub(0x80) {
-                Some(at @ ..0x20) => WINDOWS_1252.chars().nth(at.into()),
-                _ => Some(char::from(*byte)),
-            };
-            let warning = format!(
-                "the file is not UTF-8, so it is read as Windows-1252; if the letters in line {} \
-                 come out wrong, save it as CSV UTF-8",
-                error.line
-            );
-            (bytes.iter().filter_map(letter).collect(), Some(warning))
-        }
-    };
-    match text.contains('\0') {
-        true => Err(SheetError::NotText),
-        // DOS ends a file with Ctrl-Z, and joined files have several byte-order marks.
-        false => Ok((text.replace(['\u{1a}', '\u{feff}'], ""), warning)),
+fn decode(bytes: &[u8]) -> Result<String, SheetError> {
+    let (text, error) = text::decode_lossy(bytes);
+    if text.contains('\0') {
+        return Err(SheetError::NotText);
     }
+    if let Some(error) = error {
+        return Err(SheetError::Encoding(error));
+    }
+    // DOS ends a file with Ctrl-Z, and joined files have several byte-order marks.
+    Ok(text.replace(['\u{1a}', '\u{feff}'], ""))
 }
 
 /// Excel may declare its separator on the first line, which is then no row.

@@ -180,13 +180,7 @@ impl ProblemDir {
                 MAX_TOTAL_TEXT_BYTES,
             ));
         }
-        let (text, fault) = match text::decode(&bytes) {
-            Ok((text, _)) => (text, None),
-            Err(fault) => {
-                let text = String::from_utf8_lossy(text::strip_bom(&bytes));
-                (text.into_owned(), Some(fault))
-            }
-        };
+        let (text, fault) = text::decode_lossy(&bytes);
         Ok((text.replace("\r\n", "\n").replace('\r', "\n"), fault))
     }
 

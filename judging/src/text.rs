@@ -1,23 +1,18 @@
-//! Decodes text files in common encodings: UTF-8 with or without a byte-order mark, and UTF-16,
-//! which Windows calls "Unicode".
+//! Turns bytes into text. A byte-order mark selects UTF-8 or UTF-16, which Windows calls "Unicode".
+//! Bytes without one are UTF-8.
+//!
+//! **Invariant**: No code page is guessed.
 
 use std::borrow::Cow;
 use std::path::Path;
 use std::{fmt, fs, io};
 
-/// The detected encoding of a text.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub enum Encoding {
-    /// UTF-8, with or without a byte-order mark.
-    Utf8,
-    /// UTF-16 with a byte-order mark, which is not part of the text.
-    Utf16,
-}
+use encoding_rs::{Encoding, UTF_8};
 
 /// The error for bytes that are neither UTF-8 nor UTF-16 with a byte-order mark.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct InvalidEncoding {
-    /// The line of the first invalid byte, starting at 1.
+    /// The line of the first letter that is lost, starting at 1.
     pub line: usize,
 }
 
@@ -35,10 +30,7 @@ impl std::error::Error for InvalidEncoding {}
 /// Fails if the file cannot be read, or with [`InvalidEncoding`] as the cause if it cannot be
 /// decoded.
 pub fn read(path: &Path) -> io::Result<String> {
-    match decode(&fs::read(path)?) {
-        Ok((text, _)) => Ok(text),
-        Err(error) => Err(io::Error::new(io::ErrorKind::InvalidData, error)),
-    }
+    decode(&fs::read(path)?).map_err(|error| io::Error::new(io::ErrorKind::InvalidData, error))
 }
 
 /// Removes the UTF-8 byte-order mark that Windows editors add. JSON does not allow one.
@@ -61,7 +53,7 @@ pub fn to_compiler_encoding(source: Vec<u8>) -> Vec<u8> {
 #[must_use]
 pub fn as_utf8(bytes: &[u8]) -> Cow<'_, [u8]> {
     if is_utf16(bytes)
-        && let Ok((text, _)) = decode(bytes)
+        && let Ok(text) = decode(bytes)
     {
         return text.into_bytes().into();
     }
@@ -71,37 +63,31 @@ pub fn as_utf8(bytes: &[u8]) -> Cow<'_, [u8]> {
 /// Returns whether the bytes begin with the byte-order mark of UTF-16.
 #[must_use]
 pub fn is_utf16(bytes: &[u8]) -> bool {
-    matches!(bytes, [0xff, 0xfe, ..] | [0xfe, 0xff, ..])
+    Encoding::for_bom(bytes).is_some_and(|(encoding, _)| encoding != UTF_8)
 }
 
-/// Decodes a text, removes its byte-order mark, and also returns the detected encoding.
+/// Returns the text of a file, without its byte-order mark.
 ///
 /// # Errors
-/// [`InvalidEncoding`] if the text is in another encoding.
-pub fn decode(bytes: &[u8]) -> Result<(String, Encoding), InvalidEncoding> {
-    let units = |order: fn([u8; 2]) -> u16| {
-        let (pairs, rest) = bytes[2..].as_chunks();
-        let units: Vec<u16> = pairs.iter().map(|pair| order(*pair)).collect();
-        // An odd trailing byte is invalid, like a lone surrogate.
-        let text = String::from_utf16(&units).ok().filter(|_| rest.is_empty());
-        text.map(|text| (text, Encoding::Utf16))
-            .ok_or(InvalidEncoding { line: 1 })
-    };
-    if bytes.starts_with(b"\xff\xfe") {
-        return units(u16::from_le_bytes);
+/// [`InvalidEncoding`] if the file is in another encoding.
+pub fn decode(bytes: &[u8]) -> Result<String, InvalidEncoding> {
+    match decode_lossy(bytes) {
+        (text, None) => Ok(text),
+        (_, Some(error)) => Err(error),
     }
-    if bytes.starts_with(b"\xfe\xff") {
-        return units(u16::from_be_bytes);
-    }
-    let text = strip_bom(bytes);
-    match std::str::from_utf8(text) {
-        Ok(text) => Ok((text.to_owned(), Encoding::Utf8)),
-        Err(error) => {
-            let before = &text[..error.valid_up_to()];
-            let line = 1 + before.iter().filter(|byte| **byte == b'\n').count();
-            Err(InvalidEncoding { line })
-        }
-    }
+}
+
+/// Like [`decode`], but replaces invalid bytes by U+FFFD, and returns the error beside the text.
+/// This is for what cannot be refused: stored files, sources, and the start of a longer file.
+#[must_use]
+pub fn decode_lossy(bytes: &[u8]) -> (String, Option<InvalidEncoding>) {
+    let (text, _, has_errors) = UTF_8.decode(bytes);
+    let error = has_errors.then(|| {
+        let before = text.split(char::REPLACEMENT_CHARACTER).next();
+        let line = 1 + before.unwrap_or_default().matches('\n').count();
+        InvalidEncoding { line }
+    });
+    (text.into_owned(), error)
 }
 
 #[cfg(test)]
@@ -118,13 +104,13 @@ mod tests {
     proptest! {
         #[test]
         fn text_is_decoded_from_utf8_and_utf16_with_or_without_bom(text in "[^\u{feff}]{0,20}") {
-            for (bytes, encoding) in [
-                (text.clone().into_bytes(), Encoding::Utf8),
-                (format!("\u{feff}{text}").into_bytes(), Encoding::Utf8),
-                (utf16(&text, u16::to_le_bytes), Encoding::Utf16),
-                (utf16(&text, u16::to_be_bytes), Encoding::Utf16),
+            for bytes in [
+                text.clone().into_bytes(),
+                format!("\u{feff}{text}").into_bytes(),
+                utf16(&text, u16::to_le_bytes),
+                utf16(&text, u16::to_be_bytes),
             ] {
-                prop_assert_eq!(decode(&bytes), Ok((text.clone(), encoding)));
+                prop_assert_eq!(decode(&bytes), Ok(text.clone()));
                 prop_assert_eq!(to_compiler_encoding(bytes), text.clone().into_bytes());
             }
         }
@@ -153,5 +139,14 @@ mod tests {
             Err(InvalidEncoding { line: 3 })
         );
         assert_eq!(decode(b"\xff\xfea"), Err(InvalidEncoding { line: 1 }));
+        let lone_surrogate = b"\xff\xfea\0\n\0\0\xd8b\0";
+        assert_eq!(decode(lone_surrogate), Err(InvalidEncoding { line: 2 }));
+    }
+
+    #[test]
+    fn lossy_text_keeps_the_valid_letters() {
+        let (text, error) = decode_lossy(b"\xef\xbb\xbf\xc3\xa4\nM\xfcller");
+        assert_eq!(text, "ä\nM\u{fffd}ller");
+        assert_eq!(error, Some(InvalidEncoding { line: 2 }));
     }
 }

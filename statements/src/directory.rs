@@ -322,22 +322,12 @@ fn read(path: &Path) -> io::Result<(String, Option<String>)> {
             MAX_SOURCE_BYTES >> 10
         )));
     }
-    let (text, fault) = match judging::text::decode(&bytes) {
-        Ok((text, _)) => {
-            let fault = text
-                .contains('\0')
-                .then_some("has NUL bytes: save it as UTF-8");
-            (text, fault.map(str::to_owned))
-        }
-        Err(error) => {
-            // Old packages are in Latin-1. Windows has signs in place of its invisible characters.
-            let letter = |byte: &u8| match byte {
-                0x80..0xa0 => char::REPLACEMENT_CHARACTER,
-                _ => char::from(*byte),
-            };
-            let fault = format!("{error}; until then, it is shown as Latin-1");
-            (bytes.iter().map(letter).collect(), Some(fault))
-        }
+    // Only a stored version can be in another encoding, and it must stay readable.
+    let (text, error) = judging::text::decode_lossy(&bytes);
+    let fault = match error {
+        Some(error) => Some(error.to_string()),
+        None if text.contains('\0') => Some("has NUL bytes: save it as UTF-8".to_owned()),
+        None => None,
     };
     Ok((text.replace("\r\n", "\n").replace('\r', "\n"), fault))
 }

@@ -222,9 +222,15 @@ fn unbalanced_tags_cannot_nest_without_bound() {
 fn unusual_statement_files_and_samples_keep_their_content() {
     assert!(convert("pdf", "%PDF").pdf.unwrap().starts_with("/files/"));
     assert_eq!(convert("tex", r"\end{a}").text.unwrap(), r"\end{a}");
-    for bytes in [&b"\xe4\r\n"[..], b"\xff\xfe\xe4\0", b"\xef\xbb\xbf\xc3\xa4"] {
+    for bytes in [
+        &b"\xc3\xa4\r\n"[..],
+        b"\xff\xfe\xe4\0",
+        b"\xef\xbb\xbf\xc3\xa4",
+    ] {
         assert_eq!(convert("tex", bytes).html.unwrap().trim(), "<p>ä</p>");
     }
+    let in_code_page = convert("tex", b"B\xe4r").html.unwrap();
+    assert_eq!(in_code_page.trim(), "<p>B\u{fffd}r</p>");
     let sample = &of(Path::new("../testdata/problems/coins")).samples[0];
     assert!(sample.interaction.is_some() && sample.input.is_none() && sample.output.is_none());
 }

@@ -222,7 +222,7 @@ impl Profile {
     }
 
     fn read(name: &str, file: impl Fn(&str) -> Result<Vec<u8>, String>) -> Result<Self, String> {
-        let (text, _) = judging::text::decode(&file(&format!("{name}.toml"))?)
+        let text = judging::text::decode(&file(&format!("{name}.toml"))?)
             .map_err(|error| error.to_string())?;
         let mut profile: Self = toml::from_str(&text).map_err(|error| error.to_string())?;
         let rules = [
@@ -291,7 +291,7 @@ impl Profile {
             self.contents.push((name.clone(), file(name)?));
         }
         if let Some(name) = &self.instructions_file {
-            let (text, _) =
+            let text =
                 judging::text::decode(&file(name)?).map_err(|error| format!("{name}: {error}"))?;
             if text.len() > MAX_INSTRUCTIONS_BYTES {
                 return Err(format!("{name} must be at most 32 KiB"));

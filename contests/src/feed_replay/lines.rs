@@ -28,7 +28,7 @@ impl Feed {
                 &mut BufReader::new(MultiGzDecoder::new(input)),
                 skip_invalid,
             ),
-            [0xff, 0xfe, ..] | [0xfe, 0xff, ..] => {
+            start if text::is_utf16(start) => {
                 read_lines(&mut from_utf16(input)?.as_bytes(), skip_invalid)
             }
             _ => read_lines(&mut input, skip_invalid),
@@ -44,10 +44,7 @@ fn from_utf16(input: impl Read) -> Result<String, FeedError> {
         return Err(FeedError::TooLarge(MAX_UTF16_BYTES >> 20, "MiB of UTF-16"));
     }
     // The feed may be cut inside a character.
-    let decoded = text::decode(&bytes[..bytes.len() & !1]);
-    Ok(decoded
-        .map_err(|it| FeedError::Read(io::Error::other(it)))?
-        .0)
+    text::decode(&bytes[..bytes.len() & !1]).map_err(|it| FeedError::Read(io::Error::other(it)))
 }
 
 fn read_lines(input: &mut dyn BufRead, skip_invalid: bool) -> Result<Feed, FeedError> {

@@ -86,8 +86,7 @@ pub(super) fn decode(bytes: &[u8]) -> Result<String, String> {
     if bytes.len() > MAX_BYTES {
         return Err(format!("it has more than {MAX_BYTES} bytes"));
     }
-    let decoded = text::decode(bytes).map_err(|error| format!("it {error}"));
-    Ok(decoded?.0)
+    text::decode(bytes).map_err(|error| format!("it {error}"))
 }
 
 /// Parses a map or a list of maps.

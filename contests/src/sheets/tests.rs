@@ -30,14 +30,21 @@ fn a_table_is_found_however_it_was_saved() {
         let units = file.trim_start_matches('\u{feff}').encode_utf16();
         let utf16 = Vec::from_iter(units.flat_map(u16::to_le_bytes));
         check([b"\xff\xfe", &utf16[..]].concat(), Ok("Bär, €|1"));
-        check(utf16, Ok("Bär, €|1"));
+        check(utf16, Err(SheetError::NotText));
     }
-    check(b"Team;Room\nB\xe4r, \x80;1\n", Ok("Bär, €|1"));
-    assert_eq!(read(b"Team\nB\xe4r\n").unwrap().warnings.len(), 1);
     check("Team\nOne, Two\nteam\n", Ok("One, Two / team"));
     check(
         "Team\tRoom\n\"A\" Team\t1\n\"B\t2\n",
         Ok("\"A\" Team|1 / \"B|2"),
+    );
+}
+
+#[test]
+fn a_table_in_a_code_page_is_refused_with_its_line() {
+    let refused = read(b"Team;Room\r\nOwls;1\r\n\xc2\xfb\xe4\xf0\xfb;2\r\n").unwrap_err();
+    assert_eq!(
+        refused.to_string(),
+        "it is not UTF-8 in line 3: save it as \"CSV UTF-8\" or as xlsx"
     );
 }
 

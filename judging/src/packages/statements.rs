@@ -68,7 +68,7 @@ pub(super) fn title(statements: &[Statement]) -> Option<String> {
         }
         let mut text = Vec::new();
         opened.take(SEARCHED).read_to_end(&mut text).ok()?;
-        title_in(&String::from_utf8_lossy(&crate::text::as_utf8(&text)))
+        title_in(&crate::text::decode_lossy(&text).0)
     })
 }
 

@@ -17,7 +17,7 @@ use bincode::{Decode, Encode};
 use super::error::{PackageError, PackageWarning};
 use super::lint_rules::LintRule;
 use super::warnings::Warnings;
-use crate::text::{self, Encoding};
+use crate::text;
 
 /// The maximum number of files and directories. A link counts each time it is followed.
 pub(crate) const MAX_ENTRIES: u64 = 1_000_000;
@@ -385,21 +385,14 @@ impl PackageTree {
         if bytes.len() as u64 > MAX_TEXT {
             return Err(self.limit_error(&file.path, "bytes", MAX_TEXT));
         }
-        Ok(match text::decode(&bytes) {
-            Ok((text, Encoding::Utf8)) => text,
-            Ok((text, Encoding::Utf16)) => {
-                self.warn(
-                    &file.path,
-                    LintRule::Encoding,
-                    "is UTF-16, but the format requires UTF-8",
-                );
-                text
-            }
-            Err(_) => {
-                self.warn(&file.path, LintRule::Encoding, "is not UTF-8");
-                String::from_utf8_lossy(&bytes).into_owned()
-            }
-        })
+        let (text, error) = text::decode_lossy(&bytes);
+        if let Some(error) = error {
+            self.warn(&file.path, LintRule::Encoding, error.to_string());
+        } else if text::is_utf16(&bytes) {
+            let message = "is UTF-16, but the format requires UTF-8";
+            self.warn(&file.path, LintRule::Encoding, message);
+        }
+        Ok(text)
     }
 
     /// Returns the error for a file that could not be read.

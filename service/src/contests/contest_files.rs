@@ -128,7 +128,7 @@ fn read(
     now: Timestamp,
 ) -> Result<(ContestFile, Vec<String>), String> {
     let bytes = std::fs::read(path).map_err(|error| error.to_string())?;
-    let (text, _) = judging::text::decode(&bytes).map_err(|error| format!("the file {error}"))?;
+    let text = judging::text::decode(&bytes).map_err(|error| format!("the file {error}"))?;
     // Parsing at time 0 yields the offset of a relative start. Only a different id or start
     // restarts the contest.
     let plain = Contest::parse(&text, Timestamp(0)).map_err(|errors| errors.to_string())?;
@@ -138,7 +138,7 @@ fn read(
     let known = seen.get(&hash).copied().unwrap_or(now.0);
     let anchor = Timestamp(*seen.entry(name).or_insert(known));
     let remarks = Contest::diagnostics(&text);
-    let file = ContestFile::parse(text.to_string(), anchor);
+    let file = ContestFile::parse(text, anchor);
     Ok((file.map_err(|errors| errors.to_string())?, remarks))
 }
 
@@ -149,10 +149,9 @@ fn broken(
     now: Timestamp,
 ) -> BrokenFile {
     let bytes = std::fs::read(&path).unwrap_or_default();
-    let mut words = match judging::text::decode(&bytes) {
-        Ok((text, _)) => guess_problem_and_tenant_ids(&text),
-        Err(_) => guess_problem_and_tenant_ids(&String::from_utf8_lossy(&bytes).replace('\0', "")),
-    };
+    let (text, _) = judging::text::decode_lossy(&bytes);
+    // The words of a broken file protect its problems, so NUL bytes must not split them.
+    let mut words = guess_problem_and_tenant_ids(&text.replace('\0', ""));
     words.extend(last.into_iter().flat_map(|(_, it)| it.words.clone()));
     BrokenFile {
         path,

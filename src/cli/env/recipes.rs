@@ -50,7 +50,7 @@ pub(super) fn read(path: &Path) -> anyhow::Result<Vec<Recipe>> {
             .read_to_end(&mut bytes)?;
         ensure!(bytes.len() <= MAX_FILE_BYTES, "it is larger than 16 MiB");
         // Line ends inside npm's lock file would change the digest.
-        parse(&judging::text::decode(&bytes)?.0.replace("\r\n", "\n"))
+        parse(&judging::text::decode(&bytes)?.replace("\r\n", "\n"))
     };
     read().with_context(|| format!("failed to read {}", path.display()))
 }

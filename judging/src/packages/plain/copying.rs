@@ -121,7 +121,7 @@ fn decode_utf16(from: impl Read) -> io::Result<String> {
         return Err(io::Error::other(reason));
     }
     let invalid = |_| io::Error::other("it is invalid UTF-16; save it as UTF-8");
-    text::decode(&bytes).map(|(text, _)| text).map_err(invalid)
+    text::decode(&bytes).map_err(invalid)
 }
 
 /// Copies text and replaces CRLF and CR by LF.

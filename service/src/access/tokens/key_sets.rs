@@ -93,7 +93,7 @@ pub(super) fn of_response(content: &[u8]) -> Result<Vec<Key>, String> {
 }
 
 fn list_in(content: &[u8]) -> Result<Vec<Value>, String> {
-    let (text, _) = judging::text::decode(content).map_err(|_| "it is not a text file")?;
+    let text = judging::text::decode(content).map_err(|error| format!("it {error}"))?;
     let mut set: Value =
         serde_json::from_str(&text).map_err(|error| format!("it is not JSON: {error}"))?;
     let reason = match set.get_mut("keys").map(Value::take) {
