@@ -57,6 +57,12 @@ impl CompatApi {
         ["/judge0", "/piston", "/sandboxfusion", "/dify", "/jobe"][self as usize]
     }
 
+    /// Returns the API to which a path on the main listener belongs.
+    pub(super) fn of_path(path: &str) -> Option<Self> {
+        let mut all = Self::ALL.into_iter();
+        all.find(|api| path.starts_with(api.prefix()))
+    }
+
     /// Lists the APIs that have their own port, with the configuration key of each.
     pub(super) fn ports(config: &Config) -> impl Iterator<Item = (Self, SocketAddr, &'static str)> {
         let all = [

@@ -8,6 +8,7 @@ pub(crate) mod crowding;
 pub(crate) mod entity_tags;
 mod fingerprints;
 pub(crate) mod guard;
+pub(crate) mod host;
 pub(crate) mod identity;
 pub(crate) mod origin;
 pub(crate) mod proxies;

@@ -3,11 +3,12 @@
 use std::net::{SocketAddr, TcpListener};
 use std::time::Duration;
 
-use actix_web::dev::{Server, ServerHandle};
+use actix_web::dev::{Server, ServerHandle, Service};
 use actix_web::error::QueryPayloadError;
 
 use actix_web::middleware::from_fn;
 use actix_web::{App, HttpServer, web};
+use futures_util::future::{Either, ok};
 use metrics_exporter_prometheus::PrometheusHandle;
 use rustls::ServerConfig;
 
@@ -18,7 +19,7 @@ use crate::middleware::connections;
 use crate::middleware::connections::ConnectionTimeouts;
 use crate::middleware::cors::CorsLayer;
 use crate::middleware::crowding::ConnectionCounts;
-use crate::middleware::{bodies, guard};
+use crate::middleware::{bodies, guard, host};
 use gavel_config::model::Config;
 use gavel_server::system::System;
 
@@ -78,10 +79,19 @@ pub(crate) fn start(
     };
     let limits = system.connections;
     let crowd = ConnectionCounts::default();
-    let host = system.clone();
+    let seating = system.clone();
     let server = HttpServer::new(move || {
+        let checking = system.clone();
         App::new()
             .wrap(CorsLayer::new(system.clone(), only))
+            .wrap_fn(
+                move |request, next| match host::check(request.head(), &checking, only) {
+                    Ok(()) => Either::Left(next.call(request)),
+                    Err(error) => {
+                        Either::Right(ok(request.error_response(error).map_into_right_body()))
+                    }
+                },
+            )
             .wrap(from_fn(guard::guard))
             .app_data(system.clone())
             .app_data(web::Data::from(system.service().clone()))
@@ -107,7 +117,7 @@ pub(crate) fn start(
         let max_wait = crowd.admit(connection, limits.api, max_wait);
         connections::watch(io, connection, max_wait);
         if let Some(stream) = connections::socket_of(io) {
-            crowd.seat(stream, connection, &host);
+            crowd.seat(stream, connection, &seating);
         }
     });
     let server = match tls {

@@ -147,6 +147,7 @@ pub struct Http {
     /// Whether `admission.quota` applies to HTTP users. Rate limits always apply.
     pub quotas: bool,
     /// Origins allowed to make cross-origin (CORS) requests, such as `https://contest.example.org`.
+    /// A server without accounts also answers their host names.
     #[serde(deserialize_with = "one_or_many")]
     pub allowed_origins: Vec<String>,
     /// URL at which browsers reach this server, such as `https://judge.example.org`.

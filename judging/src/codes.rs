@@ -37,7 +37,7 @@ codes! {
     ContestPaused: "contest_paused", 403, "The contest is paused";
     NoTriesLeft: "no_tries_left", 403, "The team has used all its tries for the problem";
     Forbidden: "forbidden", 403, "The caller lacks the permission";
-    ForbiddenOrigin: "forbidden_origin", 403, "The origin of the request is not allowed";
+    ForbiddenOrigin: "forbidden_origin", 403, "The origin or the host name of the request is not allowed";
     ForbiddenReplyTo: "forbidden_reply_to", 403, "The reply queue is not allowed";
     ForbiddenTenant: "forbidden_tenant", 403, "The tenant is not allowed";
     ContestNotFound: "contest_not_found", 404, "The contest was not found";

@@ -4,6 +4,7 @@ mod accounts;
 mod authentication;
 mod bulk;
 mod claims;
+mod host_names;
 mod issuer;
 mod key_rotation;
 mod limits;

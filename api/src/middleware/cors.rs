@@ -86,8 +86,7 @@ fn cors(system: web::Data<System>, only: Option<CompatApi>) -> Cors {
         false => Cors::default().supports_credentials(),
     };
     cors.allowed_origin_fn(move |_, head| {
-        let has_prefix = |api: &CompatApi| head.uri.path().starts_with(api.prefix());
-        let Some(api) = only.or_else(|| CompatApi::ALL.into_iter().find(has_prefix)) else {
+        let Some(api) = only.or_else(|| CompatApi::of_path(head.uri.path())) else {
             return origin::check(head.headers(), &system).is_ok();
         };
         // The compatible APIs ignore cookies, so a site gains nothing from a visitor's browser.

@@ -11,8 +11,8 @@ use crate::common::feed::Feed;
 use crate::common::packages;
 use crate::common::server::{Options, Server};
 
-const REQUEST_MORE: &str = "GET /healthz HTTP/1.1\r\nhost: gavel\r\n\r\n";
-const REQUEST: &str = "GET /healthz HTTP/1.1\r\nhost: gavel\r\nconnection: close\r\n\r\n";
+const REQUEST_MORE: &str = "GET /healthz HTTP/1.1\r\nhost: localhost\r\n\r\n";
+const REQUEST: &str = "GET /healthz HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\n\r\n";
 
 fn impatient() -> Server {
     impatient_with(Options::default())
@@ -63,8 +63,7 @@ fn incomplete_request_gets_408_and_is_closed() {
 #[test]
 fn stalled_body_does_not_hold_its_connection() {
     let server = impatient();
-    let head =
-        "POST /api/v1/submissions HTTP/1.1\r\nhost: gavel\r\ncontent-type: application/json\r\n";
+    let head = "POST /api/v1/submissions HTTP/1.1\r\nhost: localhost\r\ncontent-type: application/json\r\n";
     let body = connect(&server, &format!("{head}content-length: 100\r\n\r\n{{"));
     let unread = connect(&server, &head.replace("/submissions", "/nowhere"));
     let mut unread = unread;
@@ -91,8 +90,7 @@ fn pipelined_requests_are_answered_and_a_stalled_one_times_out() {
         ..Options::default()
     });
     let post = |body: &str, length: usize| {
-        let head =
-            "POST /api/v1/submissions HTTP/1.1\r\nhost: gavel\r\ncontent-type: application/json";
+        let head = "POST /api/v1/submissions HTTP/1.1\r\nhost: localhost\r\ncontent-type: application/json";
         format!("{head}\r\ncontent-length: {length}\r\n\r\n{body}")
     };
     let body = json!({"problem": "sum", "language": "c", "source": "int main() {}"}).to_string();
@@ -106,7 +104,7 @@ fn pipelined_requests_are_answered_and_a_stalled_one_times_out() {
 #[test]
 fn slow_but_steady_body_is_accepted() {
     let server = impatient();
-    let head = "POST /api/v1/submissions HTTP/1.1\r\nhost: gavel\r\nconnection: close\r\ncontent-type: application/json\r\n";
+    let head = "POST /api/v1/submissions HTTP/1.1\r\nhost: localhost\r\nconnection: close\r\ncontent-type: application/json\r\n";
     let mut slow = connect(&server, &format!("{head}content-length: 65536\r\n\r\n"));
     for _ in 0..8 {
         std::thread::sleep(Duration::from_millis(250));
