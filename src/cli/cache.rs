@@ -1,6 +1,7 @@
 //! The cache directory of the commands that judge without a server.
 
-use std::fs::File;
+use std::fs::{DirBuilder, File};
+use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 
 /// Keeps compiled programs and measured time limits between invocations. Only one process can use
@@ -38,7 +39,9 @@ impl Cache {
 }
 
 fn lock(dir: &Path) -> Option<File> {
-    std::fs::create_dir_all(dir).ok()?;
+    // Compiled programs include the jury's solutions.
+    let created = DirBuilder::new().recursive(true).mode(0o700).create(dir);
+    created.ok()?;
     let file = File::options()
         .create(true)
         .truncate(false)

@@ -14,6 +14,7 @@ pub(crate) mod long_running;
 pub(crate) mod monitoring;
 pub(crate) mod panics;
 pub(crate) mod pools;
+pub(crate) mod private_data;
 pub(crate) mod released;
 pub(crate) mod restarting;
 pub(crate) mod retention;

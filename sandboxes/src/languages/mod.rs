@@ -30,6 +30,7 @@ mod plans;
 mod preamble;
 mod preamble_lines;
 mod prepared;
+mod prepared_outside;
 mod reading;
 mod remembered;
 mod self_test;

@@ -88,7 +88,7 @@ pub fn create_pool_backend(
                     })
                     .collect();
             let mut root = RootPlan::of_host(&HostFs::local(), catalogue, &accounts);
-            let prepared = prepared(kind, compiled);
+            let prepared = prepared(kind, settings, compiled);
             root.binds
                 .extend(prepared.as_ref().map(PrecompiledCache::bind_mount));
             let environments = catalogue.environment_store();
@@ -137,8 +137,8 @@ fn restricted(
     let mut config = RestrictedConfig::of_host(catalogue);
     config.first_uid = first_uid(kind);
     config.huge_pages = settings.huge_pages;
-    let prepared =
-        prepared(kind, compiled).filter(|it| config.allow_reading_if_reachable(it.bind_mount()));
+    let prepared = prepared(kind, settings, compiled)
+        .filter(|it| config.allow_reading_if_reachable(it.bind_mount()));
     let backend = RestrictedBackend::new(&config).context(
         "failed to start the restricted sandbox backend; for programs that you trust, \
          --backend trusted runs them without isolation",
@@ -154,12 +154,15 @@ fn restricted(
 
 /// Opens the directory of a pool's precompiled toolchain files. Without it, compiling is only
 /// slower.
-fn prepared(kind: PoolKind, compiled: &Path) -> Option<PrecompiledCache> {
-    let directory = compiled.join("prepared").join(kind.name());
-    PrecompiledCache::new(&directory)
+fn prepared(kind: PoolKind, settings: &Settings, compiled: &Path) -> Option<PrecompiledCache> {
+    let relative = Path::new("prepared").join(kind.name());
+    let opened = match settings.backend {
+        BackendKind::Restricted => PrecompiledCache::without_mounts(compiled, &relative),
+        _ => PrecompiledCache::new(compiled.join(relative)),
+    };
+    opened
         .inspect_err(|error| {
-            let directory = directory.display();
-            tracing::warn!(%directory, %error, "cannot store precompiled toolchain files; compiling will be slower");
+            tracing::warn!(pool = kind.name(), %error, "cannot store precompiled toolchain files; compiling will be slower");
         })
         .ok()
 }

@@ -143,6 +143,7 @@ impl Restore {
         let data = self.place.config()?.paths.data;
         let progress = ProgressDisplay::new();
         let archive = archive_object::open(&self.file, &self.place)?;
+        crate::cli::data_directory::close_to_others(&data);
         let manifest = backup::restore(archive, &data, &progress, || give_to_owner(&data))?;
         drop(progress);
         let restored = |kind: &str, originals: &[PathBuf]| {

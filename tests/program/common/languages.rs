@@ -7,6 +7,9 @@ use std::path::{Path, PathBuf};
 use std::sync::LazyLock;
 use std::time::{Duration, Instant};
 
+use sandboxes::languages::PrecompiledCache;
+
+use super::backends;
 use super::http::get;
 use super::server::{Options, Server};
 
@@ -52,13 +55,27 @@ pub(crate) fn recall(data: &Path, settings: &[String]) {
         mirror(&cache.join("languages"), &data.join("languages"), copy).unwrap();
         // These files are too large to copy and never change. On another file system, the server
         // creates its own.
-        let prepared = data.join("prepared");
+        let prepared = prepared_files(data, settings);
         let link = |from: &Path, to: &Path| std::fs::hard_link(from, to);
         if let Err(error) = mirror(&cache.join("prepared"), &prepared, link) {
             assert_eq!(error.kind(), io::ErrorKind::CrossesDevices);
             std::fs::remove_dir_all(prepared).unwrap();
         }
     }
+}
+
+/// Returns the directory in which a server keeps the precompiled files of the pool `container`.
+fn prepared_files(data: &Path, settings: &[String]) -> PathBuf {
+    let relative = Path::new("prepared/container");
+    let settings = [&backends::default_settings(), settings].concat();
+    let mut latest_first = settings.iter().rev();
+    let backend = latest_first.find_map(|it| it.strip_prefix("pools.container.backend="));
+    if backend != Some("restricted") {
+        return data.join(relative);
+    }
+    std::fs::create_dir_all(data).unwrap();
+    let cache = PrecompiledCache::without_mounts(data, relative);
+    cache.map_or(data.join(relative), |cache| cache.bind_mount().host)
 }
 
 /// Returns the directory with the results of one language, and fills it if it is out of date.
@@ -84,9 +101,10 @@ fn cache_of(language: &str) -> PathBuf {
         std::fs::remove_dir_all(&versions).unwrap();
         let partial = versions.join("partial");
         std::fs::create_dir_all(&partial).unwrap();
-        for part in ["languages", "prepared"] {
-            mirror(&server.data().join(part), &partial.join(part), copy).unwrap();
-        }
+        let data = server.data();
+        let prepared = prepared_files(&data, &[]);
+        mirror(&data.join("languages"), &partial.join("languages"), copy).unwrap();
+        mirror(&prepared, &partial.join("prepared"), copy).unwrap();
         std::fs::rename(partial, &cache).unwrap();
     }
     cache
@@ -106,7 +124,7 @@ fn fingerprint() -> String {
     if let Ok(installed) = std::fs::metadata("/var/lib/dpkg/status") {
         hasher.update(format!("{:?}", installed.modified().unwrap()).as_bytes());
     }
-    hasher.update(super::backends::default_settings().concat().as_bytes());
+    hasher.update(backends::default_settings().concat().as_bytes());
     hasher.finalize().to_hex()[..16].to_owned()
 }
 
