@@ -52,7 +52,7 @@ x-gateway-environment: &gateway-environment
   GAVEL_AMQP_URLS: amqp://gavel-gateway@rabbitmq:5672
   GAVEL_AMQP_PASSWORD_FILE: /run/secrets/gavel-gateway.password
   GAVEL_CLUSTER_SECRET_FILE: /run/secrets/cluster.secret
-  # Protects snapshots and webhook secrets. Judgehosts must not have it.
+  # Protects webhook secrets. Judgehosts must not have it.
   GAVEL_CLUSTER_GATEWAY_SECRET_FILE: /run/secrets/gateway.secret
   GAVEL_CLUSTER_LISTEN: 0.0.0.0:8090
   # The address inside the container. The ports below are published on loopback only.

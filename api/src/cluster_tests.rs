@@ -44,11 +44,16 @@ impl Fixture {
         let supervision = Supervision::new(Faults::off(), |_| {});
         let store = Store::open(store, &supervision, SystemClock::shared()).unwrap();
         let secret = secret(SECRET);
-        let state = ClusterState::new(secret, problems, store);
+        let mut state = ClusterState::new(secret, problems, store);
+        state.members = Some(Members::new(SystemClock::shared(), Vec::new()));
         Self {
             dir,
             state: web::Data::new(state),
         }
+    }
+
+    fn gateway_token(&self) -> String {
+        self.state.members.as_ref().unwrap().own_token()
     }
 
     /// Uploads the package `sum` whose only testcase has this answer.
@@ -80,13 +85,14 @@ impl Fixture {
         TransferClient::new(TransferConfig::new(gateways, secret, cache)).unwrap()
     }
 
-    /// Requests a path with the cluster secret. Returns the status, `Retry-After` and the body.
+    /// Requests a path as a gateway. Returns the status, `Retry-After` and the body.
     async fn ask(&self, path: &str) -> (StatusCode, Option<HeaderValue>, Value) {
         let routes = |app: &mut web::ServiceConfig| configure(app, self.state.clone());
         let app = App::new().wrap(from_fn(guard::guard)).configure(routes);
         let app = init_service(app).await;
         let credentials = (header::AUTHORIZATION, format!("Bearer {SECRET}"));
         let request = TestRequest::get().uri(path).insert_header(credentials);
+        let request = request.insert_header((wire::GATEWAY_TOKEN_HEADER, self.gateway_token()));
         let answer = call_service(&app, request.to_request()).await;
         let retry = answer.headers().get(header::RETRY_AFTER).cloned();
         (answer.status(), retry, read_body_json(answer).await)
@@ -150,36 +156,43 @@ async fn requests_without_the_cluster_secret_are_refused() {
 
 #[actix_web::test]
 async fn judgehost_secret_cannot_download_a_snapshot() {
-    let mut fixture = Fixture::new();
-    let own = secret(SECRET).with_gateway_secret(&secret("what-only-gateways-know"));
-    let problems = fixture.state.problems.clone();
-    let store = fixture.state.store.clone();
-    let state = ClusterState::new(own.clone(), problems, store);
-    fixture.state = web::Data::new(state);
+    let fixture = Fixture::new();
     let server = start(listener(), fixture.state.clone(), 1024, None).unwrap();
     let to = fixture.dir.path().join("fetched");
     let judgehost = fixture.transfer(server.address, secret(SECRET));
-    let hello = fixture.state.problems.get(&"hello".into()).unwrap();
-    judgehost.package(&hello.id, hello.hash).await.unwrap();
-    let refused = judgehost
-        .download_snapshot(vec![format!("http://{}", server.address)], &to)
-        .await
-        .unwrap_err()
-        .to_string();
-    assert!(refused.contains("refused the secret"), "{refused}");
-    assert!(!to.exists());
-    drop(judgehost);
-    let gateway = fixture.transfer(server.address, own);
-    gateway
-        .download_snapshot(vec![format!("http://{}", server.address)], &to)
-        .await
-        .unwrap();
+    let announced = fixture.state.members.as_ref().unwrap().own_token_hash();
+    for token in [String::new(), SECRET.to_owned(), announced] {
+        let urls = vec![format!("http://{}", server.address)];
+        let refused = judgehost.download_snapshot(urls, token, &to).await;
+        let refused = refused.unwrap_err().to_string();
+        assert!(refused.contains("only a gateway"), "{refused}");
+        assert!(!to.exists());
+    }
+    server.stop().await;
+}
+
+#[actix_web::test]
+async fn snapshot_also_needs_the_gateway_secret_if_there_is_one() {
+    let fixture = Fixture::new();
+    let own = secret(SECRET).with_gateway_secret(&secret("what-only-gateways-know"));
+    let problems = fixture.state.problems.clone();
+    let store = fixture.state.store.clone();
+    let mut state = ClusterState::new(own.clone(), problems, store);
+    state.members.clone_from(&fixture.state.members);
+    let server = start(listener(), web::Data::new(state), 1024, None).unwrap();
+    let to = fixture.dir.path().join("fetched");
+    for (secret, expected) in [(secret(SECRET), false), (own, true)] {
+        let urls = vec![format!("http://{}", server.address)];
+        let transfer = fixture.transfer(server.address, secret);
+        let fetched = transfer.download_snapshot(urls, fixture.gateway_token(), &to);
+        assert_eq!(fetched.await.is_ok(), expected);
+    }
     assert!(std::fs::read(&to).unwrap().starts_with(b"gavel-snapshot-2"));
     server.stop().await;
 }
 
 #[actix_web::test]
-async fn judgehost_can_fetch_packages_artifacts_and_snapshots() {
+async fn members_can_fetch_packages_artifacts_and_snapshots() {
     let fixture = Fixture::new();
     let source = b"int main() {}\n".repeat(5000);
     let accepted = Event::SubmissionAccepted(Box::new(submission(source.clone())));
@@ -209,8 +222,9 @@ async fn judgehost_can_fetch_packages_artifacts_and_snapshots() {
         .unwrap();
     assert!(artifact == source);
     let to = fixture.dir.path().join("fetched");
+    let urls = vec![format!("http://{}", server.address)];
     transfer
-        .download_snapshot(vec![format!("http://{}", server.address)], &to)
+        .download_snapshot(urls, fixture.gateway_token(), &to)
         .await
         .unwrap();
     let snapshot = std::fs::read(&to).unwrap();

@@ -27,6 +27,7 @@ mod restarts;
 pub mod roster;
 mod sharing;
 mod sweeping;
+mod tokens;
 mod toolchains;
 mod usage;
 mod waking;

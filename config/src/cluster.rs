@@ -72,8 +72,8 @@ pub struct Cluster {
     pub advertise: String,
     /// File containing the secret shared by gateways and judgehosts, at least 16 characters.
     pub secret_file: PathBuf,
-    /// Gateways: file containing a second secret, unknown to judgehosts, that protects snapshots.
-    /// Empty: use the shared secret.
+    /// Gateways: file containing a second secret, unknown to judgehosts, from which the keys of
+    /// webhooks derive. Empty: use the shared secret.
     pub gateway_secret_file: PathBuf,
     /// Gateways: file containing the next or the previous shared secret during a rotation. It is
     /// accepted, but never sent.

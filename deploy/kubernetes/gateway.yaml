@@ -47,7 +47,7 @@ spec:
             - {name: GAVEL_CLUSTER_LISTEN, value: "0.0.0.0:8090"}
             - {name: GAVEL_CLUSTER_ADVERTISE, value: "http://$(POD_NAME).gateway-peers:8090"}
             - {name: GAVEL_CLUSTER_SECRET_FILE, value: /run/secrets/gavel/cluster-secret}
-            # Protects snapshots and webhook secrets. Judgehosts must not have it.
+            # Protects webhook secrets. Judgehosts must not have it.
             - {name: GAVEL_CLUSTER_GATEWAY_SECRET_FILE, value: /run/secrets/gavel/gateway-secret}
             # A gateway listens only once the first account exists (see README.md).
             - {name: GAVEL_HTTP_LISTEN, value: "0.0.0.0:8080"}

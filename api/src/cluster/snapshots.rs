@@ -23,8 +23,7 @@ const QUEUED_PIECES: usize = 8;
 /// The `Retry-After` value while no snapshot can be made.
 const RETRY_AFTER: Duration = Duration::from_secs(10);
 
-/// Streams a new snapshot. It contains all tenants' submissions, so the gateway secret is required
-/// if one is configured.
+/// Streams a new snapshot. It contains all tenants' submissions, so only a gateway gets it.
 pub(super) async fn send(
     state: web::Data<ClusterState>,
     request: HttpRequest,
@@ -33,6 +32,12 @@ pub(super) async fn send(
     if !given.is_some_and(|given| state.secret.authenticates_gateway(given.as_bytes())) {
         let message = "fetching a snapshot requires the gateway secret";
         return Err(ApiError::new(Code::Unauthorized, message));
+    }
+    let token = request.headers().get(wire::GATEWAY_TOKEN_HEADER);
+    let known = state.members.as_ref().zip(token);
+    if !known.is_some_and(|(members, token)| members.is_gateway_token(token.as_bytes())) {
+        let message = "only a gateway that has announced itself on the broker may fetch a snapshot";
+        return Err(ApiError::new(Code::Forbidden, message));
     }
     let busy = |message| ApiError::new(Code::Busy, message).retry_after(RETRY_AFTER);
     if state.log.as_ref().is_some_and(StreamLog::lacks_history) {

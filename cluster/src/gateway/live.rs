@@ -124,6 +124,11 @@ fn believed(announcement: Announcement, under: &str) -> Option<Announcement> {
     })
 }
 
+fn is_dead_letter(properties: &BasicProperties) -> bool {
+    let headers = properties.headers().as_ref();
+    headers.is_some_and(|headers| headers.inner().contains_key("x-death"))
+}
+
 /// Builds the message by which a process announces itself.
 #[must_use]
 pub fn announcement_message(topology: &Topology, announcement: &Announcement) -> Message {
@@ -160,8 +165,13 @@ async fn listen(
     let mut live = start_consumer(&channel, &queue, options, FieldTable::default()).await?;
     parts.members.listens(true);
     now.notify_one();
+    let exchange = parts.topology.live_progress_exchange();
     while let Some(delivery) = live.next().await {
         let delivery = delivery?;
+        if delivery.exchange.as_str() != exchange || is_dead_letter(&delivery.properties) {
+            // The broker has not checked whether the sender may use this routing key.
+            continue;
+        }
         let kind = delivery.properties.kind().as_ref();
         match kind.map(|kind| kind.as_str()) {
             Some(ANNOUNCED) if let Some(member) = ForeignMember::of(&delivery.data) => {

@@ -65,6 +65,24 @@ fn judgehost_cannot_announce_itself_as_a_gateway() {
 }
 
 #[test]
+fn only_the_token_of_a_gateway_is_accepted() {
+    let new_process = || Members::new(SystemClock::shared(), Vec::new());
+    let members = new_process();
+    for (role, expected) in [(Role::Judgehost, false), (Role::Gateway, true)] {
+        let other = new_process();
+        let token = other.own_token();
+        assert!(!members.is_gateway_token(token.as_bytes()));
+        let mut announced = announcement(role, "other");
+        announced.status.token_hash = Some(other.own_token_hash());
+        members.record_announcement(announced);
+        assert_eq!(members.is_gateway_token(token.as_bytes()), expected);
+        // Judgehosts can read the announcement.
+        assert!(!members.is_gateway_token(other.own_token_hash().as_bytes()));
+    }
+    assert!(!members.is_gateway_token(b""));
+}
+
+#[test]
 fn availability_distinguishes_judging_now_from_judging_later() {
     let members = Members::new(SystemClock::shared(), Vec::new());
     let unable = BTreeSet::from(["small".to_owned()]);

@@ -138,6 +138,8 @@ pub struct Members {
     presence: Mutex<Presence<Announcement>>,
     gateways: watch::Sender<Vec<String>>,
     own: Mutex<SelfCheckResults>,
+    /// The random token of this process, which is never announced or stored.
+    pub(super) token: uuid::Uuid,
     /// Gateway URLs from the configuration.
     configured: Vec<String>,
     /// The number of announcements received.
@@ -167,6 +169,7 @@ impl Members {
             presence: Mutex::new(Presence::new(FORGET_AFTER)),
             gateways: watch::Sender::new(configured.clone()),
             own: Mutex::new(SelfCheckResults::starting()),
+            token: uuid::Uuid::new_v4(),
             configured,
             announcements: AtomicU64::new(0),
             resting: Mutex::default(),

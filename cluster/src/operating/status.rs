@@ -46,6 +46,9 @@ pub struct MemberStatus {
     pub listed_versions: Option<BTreeMap<String, String>>,
     /// Gateways only: whether `cluster.gateway_secret_file` is set.
     pub has_gateway_secret: bool,
+    /// Gateways only: the hash of the token with which it asks for snapshots.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub token_hash: Option<String>,
     /// Which gateways accept its secrets.
     pub secret_checks: Vec<SecretCheck>,
     /// The gateways whose certificates it does not trust, each with the reason.

@@ -381,11 +381,12 @@ async fn fetch(
     if urls.is_empty() {
         return Err(format!("{} announces no cluster.listen", names.join(", ")));
     }
+    let token = source.members.as_deref().map(Members::own_token);
     let file = shared.store.directory().join("snapshot.fetched");
     // Remove leftovers of an earlier attempt.
     let _ = std::fs::remove_file(&file);
     transfer
-        .download_snapshot(urls, &file)
+        .download_snapshot(urls, token.unwrap_or_default(), &file)
         .await
         .map_err(|error| error.to_string())?;
     let imported = import(shared, &file).await;

@@ -169,19 +169,21 @@ impl TransferClient {
     }
 
     /// Writes the snapshot of one of these gateways to the file `to`, atomically and durably.
+    /// `token` is that of [`crate::gateway::Members::own_token`].
     ///
     /// # Errors
     /// [`TransferError`].
     pub async fn download_snapshot(
         &self,
         gateways: Vec<String>,
+        token: String,
         to: &Path,
     ) -> Result<(), TransferError> {
         let shared = Arc::clone(&self.shared);
         let to = to.to_owned();
         supervision::blocking(move || {
             shared.ask(gateways, TransferTarget::Snapshot, |gateway| {
-                shared.snapshot(gateway, &to)
+                shared.snapshot(gateway, &token, &to)
             })
         })
         .await
@@ -278,8 +280,8 @@ impl Shared {
         }
     }
 
-    fn snapshot(&self, gateway: &str, to: &Path) -> Result<(), Failure> {
-        let response = self.fetch.get(gateway, &wire::snapshot_path())?;
+    fn snapshot(&self, gateway: &str, token: &str, to: &Path) -> Result<(), Failure> {
+        let response = self.fetch.snapshot(gateway, token)?;
         // The snapshot contains its hashes, and the import checks them.
         if header(&response, wire::SNAPSHOT_VERSION_HEADER) != Some("2") {
             return Err(Failure::Gateway(UNKNOWN_FORMAT.to_owned()));

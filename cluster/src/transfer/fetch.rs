@@ -87,20 +87,23 @@ impl Fetch {
     /// Requests `path` from `gateway`.
     pub(super) fn get(&self, gateway: &str, path: &str) -> Result<Response<Body>, Failure> {
         let request = self.agent.get(url(gateway, path)?);
-        let response = if path == wire::snapshot_path() {
-            // A large store takes hours, so only a transfer that stalls is given up.
-            let request = request
-                .config()
-                .timeout_per_read(Some(EXPORTING))
-                .timeout_global(None)
-                .build();
-            request
-                .header("authorization", self.secret.gateway_bearer())
-                .header(wire::SNAPSHOT_VERSION_HEADER, "2")
-                .call()
-        } else {
-            request.header("authorization", self.secret.bearer()).call()
-        };
+        checked(request.header("authorization", self.secret.bearer()).call())
+    }
+
+    /// Requests a snapshot, with the token of this gateway.
+    pub(super) fn snapshot(&self, gateway: &str, token: &str) -> Result<Response<Body>, Failure> {
+        let request = self.agent.get(url(gateway, &wire::snapshot_path())?);
+        // A large store takes hours, so only a transfer that stalls is given up.
+        let request = request
+            .config()
+            .timeout_per_read(Some(EXPORTING))
+            .timeout_global(None)
+            .build();
+        let response = request
+            .header("authorization", self.secret.gateway_bearer())
+            .header(wire::GATEWAY_TOKEN_HEADER, token)
+            .header(wire::SNAPSHOT_VERSION_HEADER, "2")
+            .call();
         checked(response)
     }
 

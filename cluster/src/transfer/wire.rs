@@ -9,6 +9,8 @@ pub const BASE_PATH: &str = "/cluster/v1";
 /// The header with the name of the gateway that responds. An address may lead to another gateway
 /// than the one that has announced it.
 pub const GATEWAY_HEADER: &str = "x-gavel-gateway";
+/// The header with which a gateway proves that it is one when it asks for a snapshot.
+pub const GATEWAY_TOKEN_HEADER: &str = "x-gavel-gateway-token";
 /// In a request, the newest snapshot format that the gateway reads. In a response, the format that
 /// is sent.
 pub const SNAPSHOT_VERSION_HEADER: &str = "x-gavel-snapshot-version";

@@ -64,6 +64,7 @@ impl Readiness {
         status.erasure_round = Some(self.programs.last_erasure_round());
         if let (Role::Gateway, Some(gateway)) = (role, &self.gateway) {
             let list = self.drain_list();
+            status.token_hash = Some(link.members.own_token_hash());
             status.agreement = Some(gateway.log.agreement());
             status.keep_programs = self.programs.max_age().map(String::from);
             status.lag_ms = gateway

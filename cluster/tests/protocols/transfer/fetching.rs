@@ -292,7 +292,7 @@ async fn a_snapshot_arrives_whole_or_not_at_all() {
     let to = fixture.dir.path().join("snapshot");
     let mut urls: Vec<String> = bad.iter().map(|gateway| gateway.url.clone()).collect();
     let error = transfer
-        .download_snapshot(urls.clone(), &to)
+        .download_snapshot(urls.clone(), "token".to_owned(), &to)
         .await
         .unwrap_err();
     assert!(matches!(&error, TransferError::Failed { attempts, .. } if attempts.len() == 2));
@@ -303,7 +303,10 @@ async fn a_snapshot_arrives_whole_or_not_at_all() {
         MockResponse::Whole(200, version_2, content.clone()),
     );
     urls.push(good.url.clone());
-    transfer.download_snapshot(urls, &to).await.unwrap();
+    transfer
+        .download_snapshot(urls, "token".to_owned(), &to)
+        .await
+        .unwrap();
     assert!(fs::read(&to).unwrap() == content);
     assert_eq!(names(fixture.dir.path()), ["cache", "snapshot"]);
     assert_eq!(good.asked(), 1);

@@ -48,8 +48,8 @@ fn roles(gateway: &Member) -> [&'static str; 4] {
         let mut response = request.call().unwrap();
         let body = response.body_mut().read_to_vec().unwrap();
         match response.status().as_u16() {
-            // The previous export may still be ending.
-            200 | 503 => "gateway",
+            // The secret is right, but only the token of a running gateway gets a snapshot.
+            403 => "gateway",
             401 if String::from_utf8_lossy(&body).contains("the gateway secret") => "member",
             401 => "",
             status => panic!("status {status}"),

@@ -47,6 +47,7 @@ fn errors(url: &str, operator: &Caller) -> String {
     format!("{answers:?}{more:?}")
 }
 
+/// Returns the response to a request for a snapshot with the credentials of a judgehost.
 fn snapshot(fixture: &Fixture, server: &Member, operator: &Caller) -> String {
     let system = operator.get(server.url(), "system").json();
     let url = system["cluster"]["members"][0]["url"].as_str().unwrap();
@@ -132,8 +133,8 @@ fn secrets_appear_in_no_log_response_or_stored_file() {
         ("answers", "ada", lists.concat() + &printed),
         ("metrics", "gavel_logins", metrics()),
         (
-            "a snapshot",
-            "argon2",
+            "the refusal of a snapshot",
+            "only a gateway",
             snapshot(&fixture, &server, &operator),
         ),
         ("messages", "argon2", String::from_utf8(messages).unwrap()),
