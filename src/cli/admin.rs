@@ -7,6 +7,7 @@ mod backup;
 mod check;
 pub(super) mod client;
 mod compact;
+mod first_account;
 mod invalid;
 mod lists;
 mod ownership;

@@ -123,7 +123,7 @@ export class Server {
   /** Creates only the account `admin`. */
   init() {
     this.write("password", PASSWORD);
-    this.command("admin", "init");
+    this.command("admin", "init", "--data", "data");
     this.command("admin", "password", "admin", "--password-file", "password");
     this.#hasAccounts = true;
   }

@@ -20,6 +20,8 @@ use store::records::Records;
 use store::{Store, StoreConfig};
 use supervision::clock::SystemClock;
 
+use super::first_account::{INSTALLED_CONFIG, ensure_intended};
+
 /// Options that select the server.
 #[derive(Clone, clap::Args)]
 pub(crate) struct ServerOptions {
@@ -94,9 +96,13 @@ impl AdminClient {
         if let Some(answer) = asked {
             return answer.map_err(anyhow::Error::msg);
         }
+        let is_init = matches!(request, AdminRequest::Init(..));
+        if is_init {
+            ensure_intended(&self.place, &self.config, Path::new(INSTALLED_CONFIG))?;
+        }
         let opened = match self.opened.take() {
             Some(opened) => opened,
-            None => open(&self.config, matches!(request, AdminRequest::Init(..)))?,
+            None => open(&self.config, is_init)?,
         };
         let (store, access) = self.opened.insert(opened);
         if matches!(request, AdminRequest::Retention(_)) {
@@ -132,18 +138,17 @@ pub(super) fn ensure_owner(data: &Path) -> anyhow::Result<()> {
     Ok(())
 }
 
-fn open(config: &Config, may_be_new: bool) -> anyhow::Result<(Store, Arc<Access>)> {
+fn open(config: &Config, is_init: bool) -> anyhow::Result<(Store, Arc<Access>)> {
     const GATEWAY: &str = "in a cluster changes go through the broker: start this gateway first";
     let data = &config.paths.data;
     let shown = data.display();
     ensure!(!config.amqp.is_on(), GATEWAY);
     let stored = data.join("store").metadata();
     ensure!(
-        may_be_new || stored.is_ok(),
+        is_init || stored.is_ok(),
         "{shown} has no store: pass the server's directory with --data (the installed service \
          has /var/lib/gavel), or run gavel admin init"
     );
-    let is_new = stored.is_err();
     ensure_owner(data)?;
     crate::cli::data_directory::create(config);
     let supervision = create_supervision(config, &Arc::default());
@@ -154,11 +159,10 @@ fn open(config: &Config, may_be_new: bool) -> anyhow::Result<(Store, Arc<Access>
         store.close();
         anyhow::bail!(GATEWAY);
     }
-    if is_new {
+    if is_init {
         let whole = std::path::absolute(data)?;
         anstream::eprintln!(
-            "note: {} is a new store; a server with another --data is not affected. \
-             For the installed service, add --data /var/lib/gavel",
+            "note: no server is running in {}, and a server with another --data is not affected",
             whole.display()
         );
     }

@@ -51,6 +51,23 @@ fn the_commands_for_the_first_account_work_from_another_directory() {
 }
 
 #[test]
+fn init_in_another_directory_does_not_pretend_to_protect_a_running_server() {
+    let server = Server::start(Options::default());
+    let elsewhere = tempfile::tempdir().unwrap();
+    let address = server.url().trim_start_matches("http://");
+    let mut init = gavel("admin init");
+    init.env("GAVEL_HTTP_LISTEN", address);
+    let refused = init.current_dir(&elsewhere).output().unwrap();
+    assert_eq!(refused.status.code(), Some(2), "{refused:?}");
+    assert!(printed(&refused).contains("add --data"), "{refused:?}");
+    assert!(!elsewhere.path().join("data").exists());
+
+    let named = init.args(["--data", "data"]).output().unwrap();
+    assert!(named.status.success(), "{named:?}");
+    assert!(printed(&named).contains("no server is running in /"));
+}
+
+#[test]
 fn init_under_sudo_suggests_commands_with_sudo() {
     let dir = tempfile::tempdir().unwrap();
     let mut init = gavel("admin init --data");
