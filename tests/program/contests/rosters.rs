@@ -102,6 +102,10 @@ fn a_different_team_cannot_take_an_id_that_has_a_history() {
     fixture.restart_with(&file("{id: otters, name: Larks}, {id: newts}, {id: idle}"));
     let warnings = fixture.get(&fixture.operator, "contests")["warnings"].to_string();
     assert!(warnings.contains("the removed team Otters"), "{warnings}");
+    let check = fixture.get(&fixture.organiser, "contests/final/check");
+    let mut findings = check["findings"].as_array().unwrap().iter();
+    let left_out = findings.find(|it| it["code"] == "team_id_reused");
+    assert_eq!(left_out.unwrap()["severity"], "error", "{check}");
     fixture.edit(&json!({"teams": []}));
     for (id, statuses) in [
         ("otters", [409; 2]),

@@ -71,6 +71,22 @@ fn upload(fixture: &ContestFixture, root: &Path, status: u16) {
 }
 
 #[test]
+fn points_that_cannot_scale_a_problem_are_an_error_of_the_contest() {
+    let fixture = ContestFixture::open();
+    let checker = "#!/bin/sh\nread x\n[ \"$x\" = 1 ] || exit 43\necho 5 > $3/score.txt\nexit 42\n";
+    let unbounded = package(&[
+        ("data/secret/test_group.yaml", "max_score: unbounded\n"),
+        ("output_validator/check.sh", checker),
+    ]);
+    upload(&fixture, unbounded.path(), 201);
+    fixture.create(&json!({"scoring": "ioi", "problems": [{"id": "sum", "points": 10}]}));
+    let check = fixture.get(&fixture.organiser, "contests/final/check");
+    let mut findings = check["findings"].as_array().unwrap().iter();
+    let ignored = findings.find(|it| it["code"] == "points_ignored");
+    assert_eq!(ignored.unwrap()["severity"], "error", "{check}");
+}
+
+#[test]
 fn shared_testcases_count_in_views_scoreboards_and_rejudgings() {
     let fixture = ContestFixture::open();
     let dir = scored_package();

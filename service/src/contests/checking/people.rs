@@ -101,7 +101,7 @@ impl Check<'_> {
             self.add(Error, "no_teams", "the contest has no teams");
         }
         for message in service.refused_file_teams(contest) {
-            self.add(Warning, "team_id_reused", message);
+            self.add(Error, "team_id_reused", message);
         }
         let mut seen = HashSet::new();
         let twice = teams

@@ -2,7 +2,7 @@
 
 use contests::{Scoring, Settings};
 
-use super::Severity::Warning;
+use super::Severity::{Error, Warning};
 use super::{Check, Finding};
 use crate::contests::previews::edit_warnings;
 use crate::jury::outdated::OutdatedCounts;
@@ -38,9 +38,9 @@ impl Check<'_> {
             .finalised
             .map_or("", |_| " after you reopen the contest");
         for (listed, doubts) in contest.problems.iter().zip(doubts) {
-            let mut add = |code, what: &str| {
+            let mut add = |severity, code, what: &str| {
                 self.findings.push(Finding {
-                    severity: Warning,
+                    severity,
                     code,
                     problem: Some(listed.id.to_string()),
                     message: format!("problem {} ({}) has {what}", listed.label, listed.id),
@@ -49,7 +49,11 @@ impl Check<'_> {
             if doubts.outdated > 0 {
                 let group =
                     OutdatedGroup::new(Some(&contest.id), listed.id.as_str(), doubts.outdated);
-                add("outdated_verdicts", &(group.warning(false) + reopen));
+                add(
+                    Warning,
+                    "outdated_verdicts",
+                    &(group.warning(false) + reopen),
+                );
             }
             if doubts.estimated > 0 {
                 let what = format!(
@@ -57,7 +61,7 @@ impl Check<'_> {
                      are kept as they were, and their subtasks may be wrong until a rejudging",
                     doubts.estimated
                 );
-                add("scores_estimated", &what);
+                add(Warning, "scores_estimated", &what);
             }
             let package = service.listed_package(self.caller, contest, &listed.id);
             let scale = package.map(|it| it.score_scale()).unwrap_or_default();
@@ -65,8 +69,10 @@ impl Check<'_> {
             if is_unbounded && listed.points.is_some() && contest.settings.scoring != Scoring::Icpc
             {
                 add(
+                    Error,
                     "points_ignored",
-                    "no full score, so its points cannot scale its scores",
+                    "no full score, so its points cannot scale its scores; state the full score \
+                     in the package, or remove the points",
                 );
             }
         }
