@@ -373,7 +373,7 @@ impl Default for Store {
             cache: Size(4 << 20),
             maintenance_interval: TimeSpan::secs(3600),
             auto_compact: true,
-            keep_versions: TimeSpan::secs(90 * 86_400),
+            keep_versions: TimeSpan::secs(0),
         }
     }
 }

@@ -60,6 +60,7 @@ impl<'a> SubmissionContent<'a> {
             // The server sets these, and may set them differently for a retry.
             by_team: _,
             leaves_slot: _,
+            is_unfetchable: _,
             fork_server: _,
             accepted_with: _,
             incarnations: _,

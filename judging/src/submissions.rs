@@ -129,6 +129,9 @@ pub struct Extras {
     /// because contest submissions would have to wait for them.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub leaves_slot: bool,
+    /// Whether it is a run of an API that gives the result only once, in its response.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_unfetchable: bool,
     /// Whether it is judged on the samples only.
     #[serde(default, skip_serializing_if = "std::ops::Not::not")]
     pub samples_only: bool,

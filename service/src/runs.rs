@@ -118,7 +118,18 @@ impl<'a> Runs<'a> {
         deadline: Instant,
     ) -> Result<Receipt, Refusal> {
         let reports_limit = draft.reports_rate_limit;
-        let mut submission = self.submission_of_run(caller, draft)?;
+        let submission = self.submission_of_run(caller, draft)?;
+        self.take_with_retries(caller, submission, reports_limit, deadline)
+            .await
+    }
+
+    async fn take_with_retries(
+        &self,
+        caller: &Caller,
+        mut submission: Submission,
+        reports_limit: bool,
+        deadline: Instant,
+    ) -> Result<Receipt, Refusal> {
         loop {
             let refusal = match self
                 .service
@@ -152,9 +163,9 @@ impl<'a> Runs<'a> {
         }
     }
 
-    /// Executes a run for a client that cannot poll. If the run misses the deadline, it is
-    /// cancelled and `None` is returned. `reservation` accounts for the draft's memory, and is
-    /// dropped as soon as the draft is.
+    /// Executes a run for a client that cannot poll, and keeps it for a day at most. If the run
+    /// misses the deadline, it is cancelled and `None` is returned. `reservation` accounts for the
+    /// draft's memory, and is dropped as soon as the draft is.
     pub async fn submit_and_wait(
         &self,
         caller: &Caller,
@@ -167,7 +178,10 @@ impl<'a> Runs<'a> {
         let until = Instant::now() + max_wait;
         let reports_limit = draft.reports_rate_limit;
         let time_limit = draft.body.spec.limits.wall;
-        let id = match self.submit_with_retries(caller, draft, until).await {
+        let mut submission = self.submission_of_run(caller, draft)?;
+        submission.extras.is_unfetchable = true;
+        let taking = self.take_with_retries(caller, submission, reports_limit, until);
+        let id = match taking.await {
             Err(refusal) if reports_limit && is_rate_limit(&refusal) => return Err(refusal),
             Err(refusal) if refusal.retry_after().is_some() => return Ok(None),
             taken => taken?.submission,

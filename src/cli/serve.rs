@@ -164,7 +164,6 @@ async fn serve(
     super::data_directory::create(&config);
     if role.has_store() {
         built_in::use_if_unconfigured(&mut config.paths)?;
-        log_default_retention(&config);
     } else {
         built_in::drop_missing_default(&mut config.paths);
     }
@@ -229,17 +228,6 @@ async fn serve(
     listeners.stop(system.stop(config.shutdown.drain.0)).await;
     release(system.into_inner()).await;
     Ok(code)
-}
-
-/// Tells an operator who has chosen no retention period that results are deleted.
-fn log_default_retention(config: &Config) {
-    let days = Config::default().retention.keep_days;
-    if (config.retention.keep_days, config.retention.keep_seconds) == (days, 0) {
-        tracing::info!(
-            "by default, results outside of contests are deleted after {days} days; set \
-             retention.keep_days = 0 to keep them"
-        );
-    }
 }
 
 /// Waits until the HTTP workers have dropped the system. If one of them held it last, the process

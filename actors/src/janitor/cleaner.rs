@@ -127,20 +127,17 @@ impl Cleaner {
     /// # Errors
     /// [`LogError`] when the store or the stream fails.
     pub async fn coordinate_expiry(&self) -> Result<(), LogError> {
-        let shared = match self.stream.as_deref() {
-            Some(stream) if !stream.is_current() => return Ok(()),
-            Some(stream) if !stream.is_leader() => {
-                self.guard.publish_periods_as_follower(&self.records).await
-            }
-            stream => {
-                let gateway = stream.map(ExpiryStream::gateway);
-                self.guard
-                    .publish_state_as_leader(&self.records, gateway)
-                    .await
-            }
-        };
+        let stream = self.stream.as_deref();
+        if stream.is_some_and(|it| !it.is_current() || !it.is_leader()) {
+            return Ok(());
+        }
+        let gateway = stream.map(ExpiryStream::gateway);
+        let shared = self
+            .guard
+            .publish_state_as_leader(&self.records, gateway)
+            .await;
         shared.map_err(|error| LogError::Failed(format_error_chain(&error)))?;
-        let Some(stream) = self.stream.as_deref() else {
+        let Some(stream) = stream else {
             return Ok(());
         };
         if self.shared_stream().is_some() || !stream.can_start() {

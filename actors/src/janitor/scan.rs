@@ -124,7 +124,8 @@ pub fn dry_run(store: &Store, policy: &Policy) -> Result<CleanupPreview, StoreEr
                 };
                 if count > 0 {
                     let counts = found.tenants.entry(policy.tenant_of(submission).to_owned());
-                    counts.or_default()[target.retention_category_of(submission) as usize] += count;
+                    let index = target.retention_category_of(submission).period_index();
+                    counts.or_default()[index] += count;
                 }
             }
         }

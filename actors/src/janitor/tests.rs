@@ -20,10 +20,20 @@ use crate::problems::ProblemLibrary;
 
 const DAY_MS: i64 = 24 * 3600 * 1000;
 
+/// Keeps outputs for a day, practice for a week and contests for a year.
+fn chosen_periods() -> RetentionConfig {
+    RetentionConfig {
+        keep_days: 7,
+        keep_contest_days: 365,
+        keep_output_seconds: 86_400,
+        ..RetentionConfig::default()
+    }
+}
+
 pub(super) fn cleaner(store: &Store, config: &RetentionConfig, clock: Arc<ManualClock>) -> Cleaner {
     Cleaner {
         store: store.clone(),
-        guard: RetentionGuard::install(store, config, &[], clock).expect("it reads"),
+        guard: RetentionGuard::install(store, config, clock).expect("it reads"),
         problems: ProblemLibrary::load(Vec::new(), store.directory()),
         contests: Registry::open(store, LoadedContestFiles::default()).expect("it reads"),
         records: store::records::Records::new(store, store.clone()),
@@ -52,7 +62,7 @@ async fn expired_submissions_are_deleted_with_their_dependent_data() {
     let clock = Arc::new(ManualClock::new(Timestamp(10 * DAY_MS)));
     let store = Store::open(StoreConfig::new(dir.path()), &tree, Arc::clone(&clock) as _)
         .expect("it opens");
-    let cleaner = cleaner(&store, &RetentionConfig::default(), clock);
+    let cleaner = cleaner(&store, &chosen_periods(), clock);
     let shared = vec![b's'; 9000];
     let own = vec![b'o'; 9000];
     let mut loud = report(2, Verdict::Ce);
@@ -80,7 +90,7 @@ async fn expired_submissions_are_deleted_with_their_dependent_data() {
 
     let janitor = Janitor {
         busy: true,
-        ..Janitor::new(&RetentionConfig::default(), cleaner)
+        ..Janitor::new(&chosen_periods(), cleaner)
     };
     let addr = tree.supervise("janitor", 4, |_| janitor);
     let swept = addr

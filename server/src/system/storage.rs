@@ -11,7 +11,6 @@ use actors::sessions::{Hub, HubFeeder};
 use anyhow::Context;
 use cluster::stream_log::StreamExpiry;
 use gavel_config::model::Http;
-use gavel_service::access::retention::install_retention_guard;
 use gavel_service::access::{Access, Issuers};
 use gavel_service::contests::contest_files;
 use gavel_service::problems::ImportJobs;
@@ -21,6 +20,7 @@ use gavel_service::{LanguageAvailability, Service, ServiceDependencies};
 use sandboxes::languages::Catalogue;
 use store::event_log::EventLog;
 use store::records::Records;
+use store::retention::guard::RetentionGuard;
 use store::{Store, StoreConfig};
 use workspaces::directory::WorkspaceDirectory;
 
@@ -147,7 +147,7 @@ impl SubsystemBuilder<'_> {
     ) -> anyhow::Result<Cleaner> {
         let pending_events = Arc::clone(pending_events);
         let store = records.store();
-        let guard = install_retention_guard(self.config, store, Arc::clone(self.clock));
+        let guard = RetentionGuard::install(store, &self.config.retention, Arc::clone(self.clock));
         let boards = Arc::clone(boards);
         let stream = gateway.map(|gateway| -> Arc<dyn ExpiryStream> {
             Arc::new(StreamExpiry {

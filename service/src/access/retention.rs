@@ -4,17 +4,13 @@
 use std::sync::Arc;
 
 use actors::janitor;
-use gavel_config::model::Config;
-use gavel_config::workspaces::Workspaces;
 use judging::records::Aggregate;
 use judging::tenants::OPERATOR_TENANT;
 use judging::units::TimeSpan;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use store::retention::guard::{PeriodSetting, RetentionGuard};
+use store::retention::guard::RetentionGuard;
 use store::retention::policy::{PERIOD_NAMES, Period, Periods, Policy, TENANT_PERIODS};
-use store::{Store, StoreError};
-use supervision::clock::Clock;
 use utoipa::ToSchema;
 
 use super::Access;
@@ -112,7 +108,7 @@ pub enum RetentionRequest {
     },
     /// Counts what the current periods, or the given ones, would delete; changes nothing
     DryRun(DryRunBody),
-    /// Accepts this server's clock and configuration, so that deletion continues
+    /// Accepts this server's clock, so that deletion continues
     Confirm,
 }
 
@@ -145,29 +141,6 @@ impl RetentionPeriods {
         all.filter_map(|(index, text)| Some(parse(index, text.as_ref()?)))
             .collect()
     }
-}
-
-/// Creates the guard of a store, for all periods in the configuration.
-pub fn install_retention_guard(
-    config: &Config,
-    store: &Store,
-    clock: Arc<dyn Clock>,
-) -> Result<Arc<RetentionGuard>, StoreError> {
-    let workspaces = PeriodSetting {
-        key: "workspaces.keep",
-        value: Period::Limited(config.workspaces.keep),
-        default: Period::Limited(Workspaces::default().keep),
-    };
-    let period = |settings: &gavel_config::model::Store| match settings.keep_versions {
-        span if span.0.is_zero() => Period::Forever,
-        span => Period::Limited(span),
-    };
-    let versions = PeriodSetting {
-        key: "store.keep_versions",
-        value: period(&config.store),
-        default: period(&Default::default()),
-    };
-    RetentionGuard::install(store, &config.retention, &[workspaces, versions], clock)
 }
 
 impl Access {
@@ -288,7 +261,7 @@ impl Access {
         })
     }
 
-    /// Accepts this server's clock and configuration, for the whole cluster.
+    /// Accepts this server's clock, for the whole cluster.
     pub async fn confirm_retention(&self, caller: &Caller) -> Result<RetentionView, Refusal> {
         caller.require_operator(Scope::Admin)?;
         let guard = Arc::clone(self.guard()?);
@@ -296,7 +269,7 @@ impl Access {
             let subject = Subject::Tenant(OPERATOR_TENANT);
             audit::note(&self.records, caller, subject, "retention.confirm", &reason).await;
         }
-        let confirmed = supervision::blocking(move || guard.confirm_config_and_clock()).await;
+        let confirmed = supervision::blocking(move || guard.confirm_clock()).await;
         confirmed.map_err(|error| Refusal::internal("confirm retention", &error))?;
         self.guard()?.publish_confirmation(&self.records).await?;
         self.retention(caller)

@@ -13,10 +13,10 @@ use gavel_config::layers::ConfigSources;
 use gavel_config::model::Config;
 use gavel_server::system::create_supervision;
 use gavel_service::access::admin_requests::AdminRequest;
-use gavel_service::access::retention::install_retention_guard;
 use gavel_service::access::{Access, Issuers};
 use serde_json::Value;
 use store::records::Records;
+use store::retention::guard::RetentionGuard;
 use store::{Store, StoreConfig};
 use supervision::clock::SystemClock;
 
@@ -106,7 +106,7 @@ impl AdminClient {
         };
         let (store, access) = self.opened.insert(opened);
         if matches!(request, AdminRequest::Retention(_)) {
-            install_retention_guard(&self.config, store, SystemClock::shared())?;
+            RetentionGuard::install(store, &self.config.retention, SystemClock::shared())?;
         }
         if matches!(request, AdminRequest::Users | AdminRequest::AddUsers(_)) {
             // Each account is looked up in them. After a failure, that is only slower.

@@ -1,14 +1,13 @@
-//! Puts all deletion by age on hold while the configuration or the clock looks wrong.
+//! Puts all deletion by age on hold while the clock looks wrong.
 //!
-//! The guard compares both with the last ones that it accepted. These are in a file. In a cluster
-//! they are also in a record (`sharing.rs`), which then takes the place of the file.
+//! The guard compares it with the last time that it accepted. That is in a file. In a cluster it is
+//! also in a record (`sharing.rs`), which then takes the place of the file.
 //!
 //! **Invariant**: only a confirmation or the removal of the cause ends a hold. A restart does not.
 
 mod installing;
 mod sharing;
 
-use std::collections::BTreeMap;
 use std::io::{self, Write};
 use std::path::PathBuf;
 use std::sync::Arc;
@@ -24,31 +23,13 @@ use crate::retention::policy::{DAY_SECONDS, Period, Periods};
 
 /// The guard's file in the data directory.
 pub const GUARD_FILE: &str = "retention.json";
-/// The configuration keys of the [`Periods`].
-const KEYS: Periods<&str> = [
-    "retention.keep_days",
-    "retention.keep_contest_days",
-    "retention.keep_output_seconds",
-];
 /// How far the time in the file may be behind.
 const SAVE_INTERVAL_MS: u64 = 3_600_000;
-
-/// A configured period.
-#[derive(Clone, Copy, Debug)]
-pub struct PeriodSetting {
-    /// Its configuration key.
-    pub key: &'static str,
-    /// Its value.
-    pub value: Period,
-    /// Its value without a configuration.
-    pub default: Period,
-}
 
 /// The content of the file and of the record.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 struct Accepted {
     time: Timestamp,
-    periods: BTreeMap<String, Period>,
     /// In the record: why the leader deletes nothing.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     holds: Vec<String>,
@@ -67,7 +48,6 @@ struct State {
 /// Decides whether anything may be deleted because of its age.
 pub struct RetentionGuard {
     periods: Periods,
-    settings: Vec<PeriodSetting>,
     max_jump: Period,
     directory: PathBuf,
     clock: Arc<dyn Clock>,
@@ -99,31 +79,14 @@ impl RetentionGuard {
         } else {
             accepted.time = now;
         }
-        for &PeriodSetting {
-            key,
-            value,
-            default,
-        } in &self.settings
-        {
-            let before = accepted.periods.entry(key.to_owned()).or_insert(value);
-            // Any other value than the default shows that a configuration was read.
-            if value < *before && value == default {
-                holds.push(format!(
-                    "{key} has its default ({value}), but data was kept longer before ({before}): the configuration may be missing"
-                ));
-            } else {
-                *before = value;
-            }
-        }
         holds
     }
 
-    /// Accepts the current configuration and clock. Blocks.
-    pub fn confirm_config_and_clock(&self) {
+    /// Accepts the current clock. Blocks.
+    pub fn confirm_clock(&self) {
         let mut state = self.state.lock();
         state.accepted = Accepted {
             time: self.clock.now(),
-            periods: BTreeMap::new(),
             holds: Vec::new(),
         };
         state.saved = None;

@@ -23,11 +23,14 @@ const BEGINNING: Timestamp = Timestamp(i64::MIN);
 
 pub(crate) const DAY_SECONDS: u64 = 86_400;
 
+/// The longest period of a run whose result cannot be fetched again. Daily quotas count it.
+const UNFETCHABLE_RUNS: Period = Period::Limited(TimeSpan::secs(DAY_SECONDS));
+
 /// Retention periods.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct RetentionConfig {
-    /// How many days results are kept; 0 means forever.
+    /// How many days runs and submissions outside of contests are kept; 0 means forever.
     pub keep_days: u32,
     /// If not 0, replaces `keep_days` with this many seconds.
     pub keep_seconds: u32,
@@ -45,10 +48,10 @@ pub struct RetentionConfig {
 impl Default for RetentionConfig {
     fn default() -> Self {
         Self {
-            keep_days: 7,
+            keep_days: 0,
             keep_seconds: 0,
-            keep_contest_days: 365,
-            keep_output_seconds: 86_400,
+            keep_contest_days: 0,
+            keep_output_seconds: 0,
             every_seconds: 600,
             max_clock_jump_days: 3,
         }
@@ -56,11 +59,11 @@ impl Default for RetentionConfig {
 }
 
 impl RetentionConfig {
-    /// Returns the shortest configured period of submissions.
+    /// Returns the shortest period of submissions and runs, without those of tenants.
     #[must_use]
     pub fn shortest_submission_period(&self) -> Period {
         let [practice, contests, _] = self.periods();
-        practice.min(contests)
+        practice.min(contests).min(UNFETCHABLE_RUNS)
     }
 
     pub(crate) fn periods(&self) -> Periods {
@@ -163,11 +166,13 @@ pub struct Policy {
 
 impl Policy {
     fn period(&self, tenant: &str, kind: RetentionCategory) -> Period {
-        let own = self
-            .tenants
-            .get(tenant)
-            .and_then(|periods| periods[kind as usize]);
-        own.unwrap_or(self.defaults[kind as usize])
+        let index = kind.period_index();
+        let own = self.tenants.get(tenant).and_then(|periods| periods[index]);
+        let period = own.unwrap_or(self.defaults[index]);
+        match kind {
+            RetentionCategory::Unfetchable => period.min(UNFETCHABLE_RUNS),
+            _ => period,
+        }
     }
 
     /// Returns the tenant whose periods apply to a submission. It is empty if there is none.

@@ -18,6 +18,19 @@ pub enum RetentionCategory {
     Contest = 1,
     /// Large outputs.
     Outputs = 2,
+    /// Runs whose result cannot be fetched again.
+    Unfetchable = 4,
+}
+
+impl RetentionCategory {
+    /// Returns the position of the configured period that applies, or that bounds its own.
+    pub fn period_index(self) -> usize {
+        match self {
+            Self::Practice | Self::Unfetchable => 0,
+            Self::Contest => 1,
+            Self::Outputs => 2,
+        }
+    }
 }
 
 /// What a cleanup deletes. Each has its own cursor.
@@ -33,7 +46,11 @@ impl CleanupTarget {
     /// Returns the kinds of data that it covers.
     pub fn retention_categories(self) -> &'static [RetentionCategory] {
         match self {
-            Self::Submissions => &[RetentionCategory::Practice, RetentionCategory::Contest],
+            Self::Submissions => &[
+                RetentionCategory::Practice,
+                RetentionCategory::Contest,
+                RetentionCategory::Unfetchable,
+            ],
             Self::Outputs => &[RetentionCategory::Outputs],
         }
     }
@@ -43,6 +60,7 @@ impl CleanupTarget {
         match self {
             Self::Outputs => RetentionCategory::Outputs,
             Self::Submissions if submission.contest.is_some() => RetentionCategory::Contest,
+            Self::Submissions if submission.extras.is_unfetchable => RetentionCategory::Unfetchable,
             Self::Submissions => RetentionCategory::Practice,
         }
     }

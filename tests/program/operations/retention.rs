@@ -74,37 +74,23 @@ fn a_tenant_has_its_own_periods_and_a_dry_run_deletes_nothing() {
 }
 
 #[test]
-fn a_start_without_the_configuration_deletes_nothing_until_it_is_confirmed() {
-    let dir = tempfile::tempdir().unwrap();
-    let file = dir.path().join("gavel.toml");
-    std::fs::write(
-        &file,
-        "[retention]\nkeep_days = 0\n[workspaces]\nkeep = '90d'\n",
-    )
-    .unwrap();
-    let mut site = Site::of(dir, &[NO_CONTESTS, OFTEN]).closed();
+fn a_clock_far_ahead_deletes_nothing_until_it_is_confirmed() {
+    let mut site = Site::open(&[NO_CONTESTS, OFTEN]).closed();
     let operator = site.who("key add --role operator");
     let id = site.judged_for(&operator, &json!({}));
     assert!(!site.is_held(&operator));
 
-    std::fs::remove_file(file).unwrap();
-    site.stop_and_start();
+    assert!(site.server.terminate().success());
+    std::fs::write(site.server.data().join("retention.json"), r#"{"time": 0}"#).unwrap();
+    site.server.start_again();
     let holds = site.admin("retention set operator --practice 1s")["holds"].to_string();
-    assert!(
-        holds.contains("retention.keep_days") && holds.contains("workspaces.keep"),
-        "{holds}"
-    );
+    assert!(holds.contains("later than expected"), "{holds}");
     assert!(site.server.terminate().success());
     until("a stopped server has a dry run", || {
         site.admin("retention dry-run")["tenants"][0]["practice"] == 1
     });
     site.server.start_again();
-    let passes = || {
-        site.server
-            .log()
-            .matches("on hold because retention")
-            .count()
-    };
+    let passes = || site.server.log().matches("on hold because").count();
     let before = passes();
     until("a whole pass has run", || passes() >= before + 2);
     assert!(site.is_held(&operator) && site.shows_submission(&operator, &id));

@@ -97,16 +97,6 @@ fn a_new_data_directory_is_private_whatever_the_umask() {
     }
 }
 
-#[test]
-fn the_startup_log_states_the_retention_period() {
-    let server = Server::start(Options::default());
-    crate::common::waiting::until("the period is logged", || {
-        server
-            .log()
-            .contains("deleted after 7 days; set retention.keep_days = 0")
-    });
-}
-
 /// Starts the filter that `deploy/run` pipes the server's output to, and writes the given text to
 /// it.
 fn greeter(message: &str) -> Child {

@@ -85,7 +85,7 @@ impl Cleaner {
 #[actix::test]
 async fn a_clock_far_ahead_deletes_nothing_until_it_is_right_or_confirmed() {
     let dir = tempfile::tempdir().unwrap();
-    let config = RetentionConfig::default();
+    let config = chosen_periods();
     for (day, is_held) in [(1, false), (9, true), (9, true), (2, false), (400, true)] {
         let (cleaner, _) = start(&dir, day, &config);
         cleaner.append(solved(1, |_| {})).await;
@@ -97,36 +97,36 @@ async fn a_clock_far_ahead_deletes_nothing_until_it_is_right_or_confirmed() {
     let (cleaner, clock) = start(&dir, 400, &config);
     clock.advance(days(500));
     assert_eq!(cleaner.deletes().await, 0);
-    cleaner.guard.confirm_config_and_clock();
+    cleaner.guard.confirm_clock();
     assert_eq!(cleaner.deletes().await, 1);
 }
 
 #[actix::test]
-async fn shorter_retention_on_an_upgraded_store_deletes_nothing_unconfirmed() {
+async fn by_default_only_unfetchable_runs_are_deleted_after_a_day() {
     let dir = tempfile::tempdir().unwrap();
-    let (cleaner, _) = start(&dir, 50, &RetentionConfig::default());
-    let recent = solved(2, |it| it.received_at = Timestamp(50 * DAY_MS));
-    cleaner.append([solved(1, |_| {}), recent].concat()).await;
-    cleaner.store.close();
-    std::fs::remove_file(dir.path().join(GUARD_FILE)).unwrap();
-    for (keep_days, deleted) in [(7, 0), (30, 1)] {
-        let (cleaner, _) = start(
-            &dir,
-            50,
-            &RetentionConfig {
-                keep_days,
-                ..RetentionConfig::default()
-            },
-        );
-        assert_eq!(cleaner.deletes().await, deleted);
-        cleaner.store.close();
-    }
+    let config = RetentionConfig {
+        max_clock_jump_days: 0,
+        ..RetentionConfig::default()
+    };
+    let (cleaner, clock) = start(&dir, 0, &config);
+    let practice = solved(1, |_| {});
+    let in_contest = solved(2, |it| it.contest = Some("final".into()));
+    let run = solved(3, |it| it.extras.is_unfetchable = true);
+    cleaner.append([practice, in_contest, run].concat()).await;
+    clock.advance(days(1) / 2);
+    assert_eq!(cleaner.deletes().await, 0);
+    clock.advance(days(1));
+    assert_eq!(cleaner.deletes().await, 1);
+    clock.advance(days(3653));
+    assert_eq!(cleaner.deletes().await, 0);
+    let is_stored = |n| cleaner.store.has_submission(nth_submission_id(n)).unwrap();
+    assert_eq!([1, 2, 3].map(is_stored), [true, true, false]);
 }
 
 #[actix::test]
 async fn contest_submissions_and_their_copies_are_not_read_again_until_they_expire() {
     let dir = tempfile::tempdir().unwrap();
-    let (cleaner, clock) = start(&dir, 8, &RetentionConfig::default());
+    let (cleaner, clock) = start(&dir, 8, &chosen_periods());
     let in_contest = |n| solved(n, |it| it.contest = Some("final".into()));
     cleaner
         .append((1..=300).flat_map(in_contest).collect())
@@ -167,7 +167,7 @@ async fn contest_submissions_and_their_copies_are_not_read_again_until_they_expi
 #[actix::test]
 async fn retention_period_of_a_contest_starts_at_its_end() {
     let dir = tempfile::tempdir().unwrap();
-    let (cleaner, clock) = start(&dir, 2, &RetentionConfig::default());
+    let (cleaner, clock) = start(&dir, 2, &chosen_periods());
     cleaner.set(RETENTION, "a/contests", "2d").await;
     for (n, id, paused_at) in [(1, "course", None), (2, "paused", Some(Timestamp(DAY_MS)))] {
         let schedule = Schedule {
@@ -203,7 +203,7 @@ async fn retention_period_of_a_contest_starts_at_its_end() {
 #[actix::test]
 async fn a_tenant_keeps_large_outputs_longer() {
     let dir = tempfile::tempdir().unwrap();
-    let (cleaner, clock) = start(&dir, 2, &RetentionConfig::default());
+    let (cleaner, clock) = start(&dir, 2, &chosen_periods());
     cleaner.set(RETENTION, "a/outputs", "3d").await;
     for (n, tenant) in [(1, "a"), (2, "b")] {
         let mut verdict = report(n, Verdict::Ac);
@@ -235,7 +235,7 @@ async fn a_tenant_keeps_large_outputs_longer() {
 #[actix::test]
 async fn replayed_submissions_count_once() {
     let dir = tempfile::tempdir().unwrap();
-    let (cleaner, _) = start(&dir, 8, &RetentionConfig::default());
+    let (cleaner, _) = start(&dir, 8, &chosen_periods());
     for _ in 0..2 {
         // Neighbours arrive in the wrong order.
         cleaner
@@ -250,7 +250,7 @@ async fn replayed_submissions_count_once() {
 #[actix::test]
 async fn an_erasure_waits_for_verdicts_and_survives_a_replay() {
     let dir = tempfile::tempdir().unwrap();
-    let (cleaner, _) = start(&dir, 8, &RetentionConfig::default());
+    let (cleaner, _) = start(&dir, 8, &chosen_periods());
     let store = &cleaner.store;
     let mut waiting = solved(2, |_| {});
     let verdict = waiting.split_off(1);
@@ -307,7 +307,7 @@ async fn an_erasure_waits_for_verdicts_and_survives_a_replay() {
 #[actix::test]
 async fn users_are_listed_by_name_whatever_its_length() {
     let dir = tempfile::tempdir().unwrap();
-    let (cleaner, _) = start(&dir, 8, &RetentionConfig::default());
+    let (cleaner, _) = start(&dir, 8, &chosen_periods());
     let names = [
         "a", "aa", "aaz", "ab", "b", "ba", "baa", "bb", "c", "ccccc", "z",
     ];

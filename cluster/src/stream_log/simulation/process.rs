@@ -73,8 +73,7 @@ impl Process {
             Records::new(&store, SinkRecords::new(&store, &(link.clone() as _)))
         };
         let cleaner = Cleaner {
-            guard: RetentionGuard::install(&store, &setup.retention, &[], setup.clock.clone())
-                .unwrap(),
+            guard: RetentionGuard::install(&store, &setup.retention, setup.clock.clone()).unwrap(),
             problems: ProblemLibrary::load(Vec::new(), dir),
             contests: Registry::open(&store, setup.contest_files.clone()).unwrap(),
             records: records.clone(),

@@ -1,45 +1,36 @@
-//! Creates the guard of a store from its file, or from the stored submissions.
+//! Creates the guard of a store from its file, or from the newest submission.
 
-use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use judging::ids::Timestamp;
 use parking_lot::Mutex;
 use supervision::clock::Clock;
 
-use super::{Accepted, GUARD_FILE, KEYS, PeriodSetting, RetentionGuard, State};
-use crate::retention::policy::{DAY_SECONDS, Period, Periods, Policy, RetentionConfig};
-use crate::{CleanupTarget, Store, StoreError};
-
-/// How many chunks of its oldest submissions are examined when a store has no file.
-const EXAMINED_CHUNKS: usize = 20;
+use super::{Accepted, GUARD_FILE, RetentionGuard, State};
+use crate::retention::policy::{DAY_SECONDS, Period, RetentionConfig};
+use crate::{Store, StoreError};
 
 impl RetentionGuard {
-    /// Creates the guard of a store. `others` are the periods of data outside the store.
+    /// Creates the guard of a store.
     ///
     /// # Errors
     /// [`StoreError`] when the store cannot be read.
     pub fn install(
         store: &Store,
         config: &RetentionConfig,
-        others: &[PeriodSetting],
         clock: Arc<dyn Clock>,
     ) -> Result<Arc<Self>, StoreError> {
-        let periods = config.periods();
-        let defaults = RetentionConfig::default().periods();
-        let own = [0, 1, 2].map(|at| PeriodSetting {
-            key: KEYS[at],
-            value: periods[at],
-            default: defaults[at],
-        });
         let file = std::fs::read(store.directory().join(GUARD_FILE)).unwrap_or_default();
         let accepted = match serde_json::from_slice(&file) {
             Ok(accepted) => accepted,
-            Err(_) => infer(store, periods, clock.now())?,
+            Err(_) => Accepted {
+                time: store
+                    .newest_head()?
+                    .map_or(clock.now(), |head| head.submission.received_at),
+                holds: Vec::new(),
+            },
         };
         let guard = Arc::new(Self {
-            periods,
-            settings: [&own, others].concat(),
+            periods: config.periods(),
             max_jump: Period::of_seconds(u64::from(config.max_clock_jump_days) * DAY_SECONDS),
             directory: store.directory().to_owned(),
             state: Mutex::new(State {
@@ -56,35 +47,4 @@ impl RetentionGuard {
         guard.save_if_due();
         Ok(guard)
     }
-}
-
-/// Guesses the time and periods of a store without the guard's file. A submission that should
-/// have been deleted a day before the newest one arrived shows that its period was longer.
-fn infer(store: &Store, periods: Periods, now: Timestamp) -> Result<Accepted, StoreError> {
-    let time = store
-        .newest_head()?
-        .map_or(now, |head| head.submission.received_at);
-    let earlier = Period::of_seconds(DAY_SECONDS).cutoff(time);
-    let policy = Policy::read(store, periods)?;
-    let mut periods = BTreeMap::new();
-    let mut after = 0;
-    for _ in 0..EXAMINED_CHUNKS {
-        for head in store.submission_heads_after(after)? {
-            after = head.seq;
-            if head.result.is_some()
-                && !head.submission.tenant.is_for_reruns()
-                && head.submission.received_at
-                    < policy.cutoff(CleanupTarget::Submissions, &head.submission, earlier)
-            {
-                let key = KEYS
-                    [CleanupTarget::Submissions.retention_category_of(&head.submission) as usize];
-                periods.insert(key.to_owned(), Period::Forever);
-            }
-        }
-    }
-    Ok(Accepted {
-        time,
-        periods,
-        holds: Vec::new(),
-    })
 }

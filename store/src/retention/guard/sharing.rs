@@ -1,8 +1,5 @@
-//! Keeps what the guard has accepted in a record, so that all gateways compare their clocks and
-//! configurations with the same values, and show the leader's holds.
-//!
-//! A gateway with an empty data directory and no configuration therefore deletes nothing if it
-//! becomes the leader.
+//! Keeps what the guard has accepted in a record, so that all gateways compare their clocks with
+//! the same time, and show the leader's holds.
 
 use judging::records::{CLUSTER, RecordType};
 
@@ -77,8 +74,7 @@ impl RetentionGuard {
             None => records.is_replicated(),
             // The text of a hold contains the time, so only their number is compared.
             Some(shared) => {
-                shared.periods != own.periods
-                    || shared.holds.len() != own.holds.len()
+                shared.holds.len() != own.holds.len()
                     || shared.time.0.abs_diff(own.time.0) >= SAVE_INTERVAL_MS
             }
         };
@@ -88,31 +84,7 @@ impl RetentionGuard {
         Ok(())
     }
 
-    /// Updates the record on another gateway. It adds only the periods that it has configured to
-    /// be longer than a default, which puts a leader without the configuration on hold.
-    ///
-    /// # Errors
-    /// [`RecordError`] when the record cannot be written.
-    pub async fn publish_periods_as_follower(&self, records: &Records) -> Result<(), RecordError> {
-        let shared = self.follow(records.store());
-        let mut wanted = shared.clone().unwrap_or_else(|| {
-            self.hold_reasons();
-            self.state.lock().accepted.clone()
-        });
-        for setting in &self.settings {
-            let period = wanted.periods.entry(setting.key.to_owned());
-            let period = period.or_insert(setting.value);
-            if *period == setting.default {
-                *period = setting.value.max(*period);
-            }
-        }
-        if shared.as_ref() != Some(&wanted) {
-            records.set(&ACCEPTED.key([]), &wanted).await?;
-        }
-        Ok(())
-    }
-
-    /// Stores a [confirmation](RetentionGuard::confirm_config_and_clock) for the whole cluster.
+    /// Stores a [confirmation](RetentionGuard::confirm_clock) for the whole cluster.
     ///
     /// # Errors
     /// [`RecordError`] when the record cannot be written.
