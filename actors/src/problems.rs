@@ -261,6 +261,15 @@ impl ProblemLibrary {
         self.contents().uploaded.contains(id)
     }
 
+    /// The uploaded problems that no configured directory has.
+    #[must_use]
+    pub fn uploaded_without_directory(&self) -> Vec<ProblemId> {
+        let contents = self.contents();
+        let uploaded = contents.uploaded.iter();
+        let alone = uploaded.filter(|id| !contents.covered.contains_key(*id));
+        alone.cloned().collect()
+    }
+
     /// Whether the problem exists and comes from a configured directory.
     #[must_use]
     pub fn is_served_from_configured_directory(&self, id: &ProblemId) -> bool {

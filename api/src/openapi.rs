@@ -128,6 +128,7 @@ use crate::v1::{contests, problems, runs, submissions, webhooks, workspaces};
         contest_imports::contest,
         contest_imports::teams,
         contest_imports::check,
+        contest_imports::readers,
         contest_imports::past_submission,
         contest_imports::columns,
         team_members::list,

@@ -214,6 +214,10 @@ fn of_contest_setup(all: &mut Routes) {
     );
     all.add("GET /api/v1/contests/{id}/check", contest_imports::check);
     all.add(
+        "GET /api/v1/contests/{id}/readers",
+        contest_imports::readers,
+    );
+    all.add(
         "POST /api/v1/contests/{id}/past-submissions",
         contest_imports::past_submission,
     );

@@ -12,7 +12,7 @@ use super::units::{Size, TimeSpan};
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default, deny_unknown_fields)]
 pub struct Access {
-    /// Whether anonymous users may read problems that belong to no contest.
+    /// Whether anonymous users may read the problems that every account sees.
     pub public_problems: bool,
     /// Disk space for all versions of one tenant's problems.
     pub problem_quota: Size,

@@ -62,7 +62,7 @@ pub struct ContestBody {
     pub name: Option<String>,
     /// The full name.
     pub formal_name: Option<String>,
-    /// Whether users outside the tenant may view the contest. Defaults to true.
+    /// Whether everybody may view the contest and its scoreboard. Defaults to false.
     pub public: Option<bool>,
     /// Required for a new contest. ISO 8601, or a local time such as
     /// `2027-01-09 09:00 Europe/Berlin`.

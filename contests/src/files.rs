@@ -29,6 +29,8 @@ pub struct ContestFile {
     text: String,
     hash: String,
     anchor: Timestamp,
+    /// Whether it has the key `public`.
+    states_public: bool,
 }
 
 /// How a file compares with the one that the same server read at its previous start.
@@ -84,6 +86,7 @@ impl ContestFile {
             contest: Contest::parse(&text, anchor)?,
             sighting: FileChangeSinceLastStart::New,
             hash: ContentHash::of(text.as_bytes()).to_string(),
+            states_public: yaml::parse(&text).is_ok_and(|keys| keys.contains_key("public")),
             text,
             anchor,
         })
@@ -158,6 +161,13 @@ impl ContestFile {
             merged.settings =
                 merge_fields(&current.settings, old.map(|it| &it.settings), &new.settings);
             merged.settings.scoring_version = current.settings.scoring_version;
+            // A stored contest can be public although its file has never said so.
+            if !previous.is_some_and(|it| it.states_public) {
+                merged.settings.public = match self.states_public {
+                    true => new.settings.public,
+                    false => current.settings.public,
+                };
+            }
             merge_schedule(
                 &mut merged.schedule,
                 old.map(|it| &it.schedule),

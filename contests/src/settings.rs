@@ -13,7 +13,7 @@ pub struct Settings {
     pub name: String,
     /// Full name.
     pub formal_name: Option<String>,
-    /// Whether users outside its tenant may view it.
+    /// Whether everybody may view it and its scoreboard. Its problems have their own visibility.
     pub public: bool,
     /// Whether teams can see the output of their programs on sample testcases.
     pub sample_outputs: bool,
@@ -137,7 +137,7 @@ impl Default for Settings {
         Self {
             name: String::new(),
             formal_name: None,
-            public: true,
+            public: false,
             sample_outputs: false,
             fork_server: false,
             scoring: Scoring::default(),
@@ -156,6 +156,12 @@ impl Default for Settings {
 }
 
 impl Settings {
+    /// Whether an account of the tenant can become a team without an organiser.
+    #[must_use]
+    pub fn lets_tenant_join(&self) -> bool {
+        self.open_registration || self.virtual_participation
+    }
+
     /// The largest penalty, in minutes.
     pub const MAX_PENALTY: u32 = 1_000_000;
 

@@ -73,6 +73,7 @@ impl Service {
             Migration::ReplyCursor => store_reply_cursor(&self.migrations.records).await,
             Migration::ScoringRules => self.store_rules_of_submitted_problems().await,
             Migration::UpcomingContests => self.upgrade_scoring_of_upcoming_contests().await,
+            Migration::UploadVisibilities => self.decide_visibility_of_uploads().await,
         }
     }
 }

@@ -1,7 +1,7 @@
 //! Problems: who owns and sees them, and how they are listed, created, changed and deleted.
 //!
-//! **Invariants**: a tenant's problem is visible only by a decision, which is its visibility or a
-//! contest that lists it. A problem that the caller may not see is reported as not found. A change
+//! **Invariants**: an uploaded problem is visible only by a decision: its visibility, or a contest
+//! that shows it to its teams. A problem that the caller may not see is reported as not found. A change
 //! that is refused leaves the previous version in use.
 
 mod availability;
@@ -9,6 +9,7 @@ mod bundles;
 mod committing;
 mod deletion_marks;
 mod error;
+mod exposure;
 mod feedback;
 mod footprint;
 mod foreign;
@@ -33,6 +34,7 @@ pub(crate) use bundles::{Bundle, BundledProblem};
 pub(crate) use committing::HeldVersion;
 pub use committing::VersionPrecondition;
 pub use error::ProblemError;
+pub use exposure::SeenBy;
 pub use foreign::{
     ArchiveContents, ConvertedProblem, ForeignFormatProblem, reject_free_problem_set_xml,
 };

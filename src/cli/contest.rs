@@ -192,6 +192,18 @@ impl Connection {
         }
         Ok(())
     }
+
+    /// Says who sees a contest and its problems, if the caller is of its staff.
+    fn tell_readers(&self, contest: &Value) {
+        let Some(id) = contest.as_str().filter(|_| !self.json) else {
+            return;
+        };
+        if let Ok(readers) = self.ask("GET", &format!("{CONTESTS}/{}/readers", escaped(id)), None) {
+            for sentence in show::readers(&readers) {
+                anstream::eprintln!("{sentence}");
+            }
+        }
+    }
 }
 
 impl Target {
@@ -248,22 +260,33 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
         Args::List(connection) => {
             connection.print(&connection.ask("GET", CONTESTS, None)?, show::list)?;
         }
-        Args::Show(target) => target.run(("GET", ""), None, show::contest)?,
+        Args::Show(target) => {
+            let contest = target.ask("GET", "", None)?;
+            target.connection.print(&contest, show::contest)?;
+            target.connection.tell_readers(&contest["id"]);
+        }
         Args::Create { new, connection } => {
             let contest = connection.ask("POST", CONTESTS, Some(&new.body()?))?;
             connection.print(&contest, show::created)?;
+            connection.tell_readers(&contest["id"]);
         }
         Args::Edit { edit, fields } => {
             let body = fields.body(|| Ok(edit.target.view()?.problems))?;
             anyhow::ensure!(body != json!({}), "name a setting to change; see --help");
             match edit.dry_run {
                 true => edit.preview(&json!({"contest": body}))?,
-                false => edit.target.run(("PATCH", ""), Some(&body), show::state)?,
+                false => {
+                    let contest = edit.target.ask("PATCH", "", Some(&body))?;
+                    edit.target.connection.print(&contest, show::state)?;
+                    edit.target.connection.tell_readers(&contest["id"]);
+                }
             }
         }
         Args::Clone { target, new, teams } => {
             let rest = format!("/clone?teams={teams}");
-            target.run(("POST", &rest), Some(&new.body()?), show::created)?;
+            let contest = target.ask("POST", &rest, Some(&new.body()?))?;
+            target.connection.print(&contest, show::created)?;
+            target.connection.tell_readers(&contest["id"]);
         }
         Args::Delete(target) => {
             let show = |_: &Value| anstream::println!("{} is deleted", target.contest);

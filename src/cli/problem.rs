@@ -137,12 +137,11 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
         }
         Args::Publish { target, to } => {
             let body = json!({"visibility": to});
-            target
-                .server
-                .api()?
-                .ask("PATCH", &target.path(), Some(&body), &[])?
+            let api = target.server.api()?;
+            api.ask("PATCH", &target.path(), Some(&body), &[])?
                 .read::<Value>()?;
             anstream::println!("the visibility of {} is {to}", target.id);
+            show::readers(&get(&api, &target.path())?);
         }
         Args::FailedTestcase { target, choice } => {
             let body = json!({"showFailedTestcase": choice == "show"});

@@ -30,16 +30,19 @@ pub enum Migration {
     ScoringRules,
     /// Moves the contests that have not started to version 3 of the scoring rules.
     UpcomingContests,
+    /// Records a visibility for the operator's uploads that have none.
+    UploadVisibilities,
 }
 
 impl Migration {
     /// All steps, in the order in which they are taken.
-    pub const ALL: [Self; 5] = [
+    pub const ALL: [Self; 6] = [
         Self::SkippedMessages,
         Self::ProblemIdentities,
         Self::ReplyCursor,
         Self::ScoringRules,
         Self::UpcomingContests,
+        Self::UploadVisibilities,
     ];
 
     /// The row that says that this step and all earlier ones are complete.

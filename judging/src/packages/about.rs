@@ -8,7 +8,11 @@ use super::fields::Fields;
 use super::lint_rules::LintRule;
 use super::package::{DescriptiveMetadata, Format};
 use super::submissions_yaml::people;
+use crate::ids::Timestamp;
+use crate::times::parse_time;
 use crate::yaml;
+
+const NEVER: Timestamp = Timestamp(i64::MAX);
 
 /// Reads the metadata. Invalid values cause warnings, because they cannot change a verdict.
 pub(super) fn read(
@@ -28,15 +32,13 @@ pub(super) fn read(
     fields.know(&["source_url"]);
     if !format.is_legacy() {
         about.version = text("version");
-        about.embargo_until = text("embargo_until");
-        if let Some(until) = &about.embargo_until
-            && !is_moment(until)
-        {
-            fields.warn(
-                LintRule::Value,
-                "embargo_until is neither YYYY-MM-DD nor YYYY-MM-DDThh:mm:ssZ",
-            );
-        }
+    }
+    about.embargo_until = text("embargo_until");
+    if about.embargo_end() == Some(NEVER) {
+        fields.warn(
+            LintRule::Value,
+            "embargo_until is neither YYYY-MM-DD nor YYYY-MM-DDThh:mm:ssZ, so it never ends",
+        );
     }
     Ok(about)
 }
@@ -68,11 +70,12 @@ fn sources(fields: &Fields<'_>) -> Vec<String> {
     people(fields.value("source"))
 }
 
-/// Returns whether `text` is a date, or a date and time in UTC.
-fn is_moment(text: &str) -> bool {
-    let shape: String = text
-        .chars()
-        .map(|letter| if letter.is_ascii_digit() { '0' } else { letter })
-        .collect();
-    matches!(shape.as_str(), "0000-00-00" | "0000-00-00T00:00:00Z")
+impl DescriptiveMetadata {
+    /// Returns when the problem may be published. An embargo with an invalid date never ends.
+    #[must_use]
+    pub fn embargo_end(&self) -> Option<Timestamp> {
+        let text = self.embargo_until.as_deref()?;
+        let end = parse_time(text).or_else(|| parse_time(&format!("{text}T00:00:00Z")));
+        Some(end.unwrap_or(NEVER))
+    }
 }

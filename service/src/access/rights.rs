@@ -57,9 +57,16 @@ impl Caller {
         self.is_operator() || self.tenant.name() == Some(tenant)
     }
 
-    /// Whether the contest is visible to the caller.
+    /// Whether the contest is visible to the caller. A private one is for those who have a part in
+    /// it, or may take one.
     pub(crate) fn watches(&self, contest: &Contest) -> bool {
-        contest.settings.public || self.is_of(&contest.tenant)
+        let has_part = || {
+            self.is_staff_of(contest)
+                || self.rights.role == Role::Balloon
+                || contest.settings.lets_tenant_join()
+                || self.team_in(contest).is_some()
+        };
+        contest.settings.public || self.is_of(&contest.tenant) && has_part()
     }
 
     /// Whether the caller has staff access to the contest.
@@ -85,6 +92,11 @@ impl Caller {
         self.rights.role == Role::Service && self.tenant.name().is_none()
     }
 
+    /// Whether the caller is such a broker user, and may submit for the teams of a contest.
+    pub(crate) fn enters_as_stray(&self, contest: &Contest) -> bool {
+        self.is_stray() && contest.tenant == OPERATOR_TENANT && contest.settings.public
+    }
+
     /// Returns the caller's team if it takes part in a contest, or would by submitting.
     pub(crate) fn team_in(&self, contest: &Contest) -> Option<TeamId> {
         // Another tenant may use the same id for a different team.
@@ -97,7 +109,7 @@ impl Caller {
 
     /// Checks that the caller may submit for `team`.
     pub(crate) fn may_enter(&self, contest: &Contest, team: &TeamId) -> Result<(), Refusal> {
-        if self.is_stray() && contest.tenant == OPERATOR_TENANT {
+        if self.enters_as_stray(contest) {
             return Ok(());
         }
         if !self.is_of(&contest.tenant) {

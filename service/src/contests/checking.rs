@@ -31,6 +31,8 @@ pub struct ContestCheck {
     /// The number of findings that are errors.
     errors: usize,
     warnings: usize,
+    /// Who sees the contest and each of its problems.
+    readers: super::ContestReaders,
     /// Errors come first.
     findings: Vec<Finding>,
     /// The teams that may submit. In pages, those that have not signed in or submitted come first.
@@ -149,6 +151,7 @@ impl Service {
                 contest: contest.id.to_string(),
                 errors,
                 warnings: findings.len() - errors,
+                readers: service.readers_of(&contest),
                 findings,
                 teams: page.items,
                 team_count,

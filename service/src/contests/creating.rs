@@ -86,6 +86,7 @@ impl Service {
             copy.teams.removed.retain(|_| false);
             copy.teams.members.retain(|_| tenant == owner);
             (copy.tenant, copy.file) = (tenant, None);
+            copy.settings.public = false;
             let contest = self.write_new(&mut tx, caller, copy, whole)?;
             tx.set_response(|| Some(self.created_view(caller, &contest, &body)));
             tx.commit().await?;

@@ -73,7 +73,7 @@ pub struct ContestView {
     pub rules_html: Option<String>,
     /// The tenant that owns the contest.
     pub tenant: String,
-    /// Whether users outside the tenant may view the contest.
+    /// Whether everybody may view the contest and its scoreboard.
     pub public: bool,
     pub role: ContestRole,
     /// The id of the team for which the caller plays in this contest.

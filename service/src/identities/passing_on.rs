@@ -133,7 +133,10 @@ impl Service {
     pub(crate) fn resume_loans(&self, tx: &mut Transaction, id: &ProblemId) -> Result<(), Refusal> {
         let now = self.now();
         let is_unfinished = |it: &Arc<Contest>| it.phase(now) != Phase::Over;
-        if self.is_hidden_by_mistake(id, now) || self.contests_with(id).iter().any(is_unfinished) {
+        if self.is_hidden_by_mistake(id, now)
+            || self.exposure(id).is_embargoed(now)
+            || self.contests_with(id).iter().any(is_unfinished)
+        {
             return Ok(());
         }
         for (contest, binding) in self.bind_references(tx, id)? {

@@ -310,13 +310,10 @@ impl Service {
                 .with_inventory(|it| it.has_version(id, hash))
     }
 
-    fn is_first_of_tenant(&self, id: &ProblemId) -> bool {
-        self.owner_of(id) != OPERATOR_TENANT && !self.problems.library.is_uploaded(id)
-    }
-
-    /// Returns the visibility to write. A tenant's new problem is private by default.
+    /// Returns the visibility to write. A new problem is private by default.
     fn visibility_change(&self, id: &ProblemId, asked: Option<Visibility>) -> Option<Visibility> {
-        let wanted = asked.or(self.is_first_of_tenant(id).then_some(Visibility::Private));
+        let is_new = self.problems.library.active_version(id).is_none();
+        let wanted = asked.or(is_new.then_some(Visibility::Private));
         wanted.filter(|it| self.decided_visibility(id) != Some(*it))
     }
 }

@@ -9,10 +9,10 @@ use judging::definitions::{Definition, TestcaseContent, Visibility};
 use judging::functions::Signature;
 use judging::ids::{ContentHash, ProblemId};
 use judging::packages::{Format, ProblemPackage, Statement};
-use judging::tenants::OPERATOR_TENANT;
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
+use super::SeenBy;
 use crate::paging::PageQuery;
 use crate::views::times;
 use crate::{Caller, Refusal, Scope, Service};
@@ -68,6 +68,13 @@ pub struct ProblemView {
     /// The tenant that owns the problem.
     owner: String,
     visibility: Visibility,
+    /// Who sees the problem now, after its contests and its embargo. Only those who manage it get
+    /// this.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    seen_by: Option<SeenBy>,
+    /// The package's `embargo_until`, while it keeps the problem private.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    embargo_until: Option<String>,
     /// Whether learners see the testcase that they failed. Only those who manage the problem get
     /// it, because others could tell from it that a contest lists the problem.
     #[serde(skip_serializing_if = "Option::is_none")]
@@ -279,15 +286,6 @@ impl Service {
         found.ok_or(Refusal::NoSuch("testcase"))
     }
 
-    /// Returns the visibility as clients see it.
-    pub(crate) fn shown_visibility(&self, id: &ProblemId) -> Visibility {
-        self.decided_visibility(id)
-            .unwrap_or(match self.owner_of(id) {
-                OPERATOR_TENANT => Visibility::Public,
-                _ => Visibility::Private,
-            })
-    }
-
     fn problem_view(&self, caller: &Caller, package: &ProblemPackage) -> ProblemView {
         let id = self.shortest_problem_id(caller, &package.id);
         let owner = self.owner_of(&package.id);
@@ -298,11 +296,15 @@ impl Service {
             warnings.extend(self.memory_warning(package));
         }
         let time_limit = package.shown_time_limit(self.problems.library.time_limit(package));
+        let exposure = self.exposure(&package.id);
+        let embargo_until = package.about.embargo_until.clone();
         ProblemView {
             name: title(package),
             id,
             owner: owner.to_owned(),
-            visibility: self.shown_visibility(&package.id),
+            visibility: exposure.visibility(),
+            seen_by: manages.then(|| exposure.seen_by(self.now())),
+            embargo_until: embargo_until.filter(|_| exposure.is_embargoed(self.now())),
             show_failed_testcase: manages.then(|| {
                 self.has_failed_testcase_setting(&package.id)
                     .unwrap_or(false)

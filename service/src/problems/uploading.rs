@@ -160,6 +160,17 @@ impl Service {
     ) -> UploadedView {
         let id = &held.pending.id;
         let package = &held.package;
+        let mut warnings = held.pending.warnings.clone();
+        let is_embargoed = package
+            .about
+            .embargo_end()
+            .is_some_and(|end| self.now() < end);
+        if is_embargoed && visibility != Visibility::Private {
+            let until = package.about.embargo_until.as_deref().unwrap_or_default();
+            warnings.push(format!(
+                "its embargo keeps the problem private until {until:.40}"
+            ));
+        }
         UploadedView {
             id: id
                 .name_seen_by_tenant(caller.tenant.name_or_operator())
@@ -175,7 +186,7 @@ impl Service {
             submissions: package.submissions.len(),
             created,
             report: held.pending.report.as_deref().cloned(),
-            warnings: held.pending.warnings.clone(),
+            warnings,
         }
     }
 

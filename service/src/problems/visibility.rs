@@ -7,18 +7,19 @@ use judging::audiences::Audience;
 use judging::definitions::Visibility;
 use judging::ids::{ContentHash, ContestId, ProblemId, Timestamp};
 use judging::packages::ProblemPackage;
-use judging::records::{PROBLEM, RecordType};
+use judging::records::{Aggregate, PROBLEM, RecordType};
 use judging::submissions::Submission;
 use judging::tenants::OPERATOR_TENANT;
 use serde::{Deserialize, Serialize};
 use store::records::Transaction;
 
+use crate::commands::retrying;
 use crate::{Caller, Refusal, Role, Scope, Service};
 
 /// The visibility that was decided for each problem.
 const VISIBILITIES: RecordType<ProblemRecord, 1> = RecordType::new(PROBLEM, "{id}");
 
-/// The record of a problem. A tenant's problem gets one with its first version, and keeps it
+/// The record of a problem. An uploaded problem gets one with its first version, and keeps it
 /// after its deletion.
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
@@ -191,8 +192,7 @@ impl Service {
         caller.is_operator() || (owner != OPERATOR_TENANT && is_staff_of_owner(caller, owner))
     }
 
-    /// Returns the visibility that was decided. Without one, a tenant's problem is private, and one
-    /// of the operator's is public unless a contest hides it.
+    /// Returns the visibility that was decided. Only a configured directory needs none.
     pub(crate) fn decided_visibility(&self, id: &ProblemId) -> Option<Visibility> {
         match self.problems.records.get(&VISIBILITIES.key([&id.as_str()])) {
             Ok(record) => record.map(|it| it.visibility),
@@ -238,7 +238,7 @@ impl Service {
         let needs_it = |it: &Arc<Contest>| {
             let team = caller.team_in(it);
             let takes_part = match it.is_open(self.now()) {
-                true => team.is_some() || caller.is_staff_of(it),
+                true => team.is_some() || caller.is_staff_of(it) || caller.enters_as_stray(it),
                 // Only the clock of a virtual team can run now.
                 false => {
                     self.restricts(it, id)
@@ -257,48 +257,52 @@ impl Service {
         if caller.is_operator() || self.is_problem_staff(caller, id) {
             return true;
         }
-        let owner = self.owner_of(id);
+        let exposure = self.exposure(id);
         let now = self.now();
-        let decided = self.decided_visibility(id);
-        let is_undecided = decided.is_none() && owner == OPERATOR_TENANT;
-        if is_undecided && caller.is_stray() {
-            return true;
+        // A broker user without a tenant submits to the configured directories as the operator.
+        let is_configured = || {
+            self.owner_of(id) == OPERATOR_TENANT
+                && self.decided_visibility(id).is_none()
+                && exposure.visibility() == Visibility::Public
+                && !exposure.is_embargoed(now)
+        };
+        caller.is_stray() && is_configured() || exposure.allows(caller, now)
+    }
+
+    /// Returns the visibility as clients see it.
+    pub(crate) fn shown_visibility(&self, id: &ProblemId) -> Visibility {
+        self.exposure(id).visibility()
+    }
+
+    /// Records a visibility for each of the operator's uploads that has none. Such a problem is
+    /// public, unless only private contests list it.
+    pub(crate) async fn decide_visibility_of_uploads(&self) -> Result<(), Refusal> {
+        let library = &self.problems.library;
+        for id in library.uploaded_without_directory() {
+            if self.owner_of(&id) == OPERATOR_TENANT && self.decided_visibility(&id).is_none() {
+                retrying(|| self.decide_visibility(&id)).await?;
+            }
         }
-        let is_of_removed = self
-            .problems
-            .registry
-            .current()
-            .removed_tenants
-            .contains(owner);
-        if is_of_removed || self.is_hidden_by_mistake(id, now) {
-            return false;
+        Ok(())
+    }
+
+    async fn decide_visibility(&self, id: &ProblemId) -> Result<(), Refusal> {
+        let records = &self.problems.records;
+        let mut tx = records.begin([Aggregate::problem(id)]).await?;
+        if self.decided_visibility(id).is_some() {
+            return Ok(());
         }
         let contests = self.contests_with(id);
-        if contests
-            .iter()
-            .any(|it| !caller.sees_problems(it, self.now()))
-        {
-            return false;
-        }
-        let running = || contests.iter().filter(|it| it.is_open(now));
-        let visibility = decided.unwrap_or(Visibility::Private);
-        // A rehearsal shows a private problem to its testers, not to the whole tenant.
-        let is_for_teams = !is_undecided && visibility == Visibility::Private;
-        let releases = |it: &Arc<Contest>| match is_for_teams && !it.settings.public {
-            true => caller.team_in(it).is_some(),
-            false => caller.watches(it),
+        let is_public = contests.is_empty() || contests.iter().any(|it| it.settings.public);
+        let record = ProblemRecord {
+            visibility: match is_public {
+                true => Visibility::Public,
+                false => Visibility::Private,
+            },
+            changed_for: None,
         };
-        if running().next().is_some() {
-            return running().any(releases);
-        }
-        let is_known = caller.rights.role != Role::Public;
-        let is_decided = match visibility {
-            _ if is_undecided => is_known || self.problems.public_problems && contests.is_empty(),
-            Visibility::Private => false,
-            Visibility::Tenant => caller.is_of(owner),
-            Visibility::Public => is_known || self.problems.public_problems,
-        };
-        is_decided || contests.iter().any(releases)
+        tx.set(&VISIBILITIES.key([id]), &record);
+        Ok(tx.commit().await?)
     }
 
     /// Whether a contest file may have been meant to hide a problem: the file is broken or gone, or
@@ -352,8 +356,11 @@ impl Service {
                 .iter()
                 .all(|it| it.phase(now) == Phase::Over)
         };
-        let is_shared =
-            || self.owner_of(id) == OPERATOR_TENANT && (caller.is_stray() || is_in_no_contest());
+        let is_shared = || {
+            self.owner_of(id) == OPERATOR_TENANT
+                && self.is_released(caller, id)
+                && (caller.is_stray() || is_in_no_contest())
+        };
         match submission.is_standalone_run()
             || is_shared()
             || self.is_staff_of_problem_in(caller, submission)

@@ -58,7 +58,7 @@ pub(crate) struct ContestFields {
     /// The allowed languages; empty for all
     #[arg(long, value_name = "ID", value_delimiter = ',')]
     languages: Option<Vec<String>>,
-    /// Whether users outside the tenant can view the contest
+    /// Whether everybody can view the contest and its scoreboard [default: false]
     #[arg(long, value_name = "BOOL")]
     public: Option<bool>,
     /// Whether an unknown team is added by its first submission

@@ -135,7 +135,17 @@ fn team_row(team: &Team) -> [(&'static str, String); 9] {
     ]
 }
 
+/// Returns the sentences that say who sees a contest and its problems.
+pub(super) fn readers(readers: &Value) -> Vec<String> {
+    let problems = items(&readers["problems"]).iter().map(|it| &it["text"]);
+    let all = std::iter::once(&readers["contest"]).chain(problems);
+    all.map(text).collect()
+}
+
 pub(super) fn check(check: &Value) {
+    for sentence in readers(&check["readers"]) {
+        println!("{sentence}");
+    }
     for finding in items(&check["findings"]) {
         let [severity, message, code] =
             ["severity", "message", "code"].map(|it| text(&finding[it]));

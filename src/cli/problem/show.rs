@@ -2,6 +2,7 @@
 
 use anstream::{eprintln, println};
 use comfy_table::Table;
+use gavel_service::problems::SeenBy;
 use gavel_service::problems::UploadedView;
 use serde::Serialize;
 use serde_json::{Value, json};
@@ -38,6 +39,7 @@ pub(super) fn problem(problem: &Value, json: bool) {
     println!("{}: {}", field("id"), field("name"));
     println!("owner:       {}", field("owner"));
     println!("visibility:  {}", field("visibility"));
+    readers(problem);
     if problem["showFailedTestcase"] == true {
         println!("feedback:    learners see the failed testcase");
     }
@@ -64,6 +66,16 @@ pub(super) fn problem(problem: &Value, json: bool) {
         );
     }
     warnings(items(&problem["warnings"]));
+}
+
+/// Says who really sees a problem, which its contests and its embargo decide too.
+pub(super) fn readers(problem: &Value) {
+    if let Ok(seen_by) = parse::<SeenBy>(&problem["seenBy"]) {
+        println!("seen now by: {}", seen_by.in_words());
+    }
+    if let Some(until) = problem["embargoUntil"].as_str() {
+        println!("embargo:     until {}", text(&until));
+    }
 }
 
 pub(super) fn uploaded(response: &Value, json: bool) -> anyhow::Result<()> {

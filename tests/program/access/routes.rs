@@ -88,6 +88,7 @@ GET /api/v1/contests/{id}/problems/{problem}/run-times  404  403  403  200  200 
 POST /api/v1/contest-imports                         401  403  403  403  400  400  400  403  400
 POST /api/v1/contests/{id}/import-teams              401  403  403  403  400  400  404  403  400
 GET /api/v1/contests/{id}/check                      404  403  403  200  200  200  404  200  200
+GET /api/v1/contests/{id}/readers                    404  403  403  200  200  200  404  200  200
 POST /api/v1/contests/{id}/past-submissions          401  403  403  403  403  403  403  403  400
 POST /api/v1/contests/{id}/import-columns            401  403  403  403  200  200  404  403  200
 GET /api/v1/contests/{id}/teams/{team}/members       404  403  403  404  404  404  404  404  404

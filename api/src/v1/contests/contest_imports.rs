@@ -11,6 +11,7 @@ use contests::sheets::MAX_BYTES;
 use futures_util::future::join_all;
 use gavel_server::system::System;
 use gavel_service::access::importing::Passwords;
+use gavel_service::contests::ContestReaders;
 use gavel_service::contests::{ContestCheck, ImportOptions, ImportReport, ImportSource};
 use gavel_service::paging::PageQuery;
 use gavel_service::problems::{ProblemImportOptions, trial};
@@ -212,6 +213,18 @@ pub(crate) async fn check(
 ) -> ApiResult {
     let check = system.service().check_contest(&caller, &id, &page).await?;
     Ok(HttpResponse::Ok().json(check))
+}
+
+/// Says who sees a contest and each of its problems.
+#[utoipa::path(get, path = "/api/v1/contests/{id}/readers", operation_id = "read_contest_readers", tag = "contests",
+    params(("id" = String, Path, description = "a contest's id")),
+    responses((status = 200, body = ContestReaders), (status = 404, body = ErrorBody)))]
+pub(crate) async fn readers(
+    system: web::Data<System>,
+    Authenticated(caller): Authenticated,
+    id: web::Path<ContestId>,
+) -> ApiResult {
+    Ok(HttpResponse::Ok().json(system.service().contest_readers(&caller, &id)?))
 }
 
 /// Creates a submission to a contest as if it had arrived earlier. Only operators may.

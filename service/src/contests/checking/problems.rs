@@ -263,8 +263,13 @@ impl Check<'_> {
                 .contests
                 .library
                 .is_served_from_configured_directory(id);
-        let is_open = service.shown_visibility(id) != Visibility::Private;
-        let how = match service.decided_visibility(id) {
+        let decided = service.decided_visibility(id);
+        // A directory's problem was public until its first private contest.
+        let is_open = match decided {
+            Some(visibility) => visibility != Visibility::Private,
+            None => others.iter().all(|it| it.settings.public),
+        };
+        let how = match decided {
             Some(_) if is_open => Some("was published"),
             None if is_open && !is_installed => Some("is not private"),
             _ if was_used() => Some("was in an earlier contest"),

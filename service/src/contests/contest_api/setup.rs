@@ -93,6 +93,7 @@ pub(super) fn problems(
 /// Returns the caller whose access to a package decides what an audience learns about it.
 fn representative(contest: &Contest, audience: Audience) -> Caller {
     let rights = match audience {
+        Public if contest.settings.public => return visitor(),
         Public => Role::User.into(),
         Owner => Rights {
             team: contest.teams.iter().next().map(|it| it.id.to_string()),
@@ -101,6 +102,10 @@ fn representative(contest: &Contest, audience: Audience) -> Caller {
         _ => Role::Admin.into(),
     };
     Caller::new(TenantId::named(&contest.tenant), "".into(), rights)
+}
+
+fn visitor() -> Caller {
+    Caller::new("".into(), "".into(), Role::Public.into())
 }
 
 /// Returns a problem in each version.
