@@ -198,7 +198,7 @@ pub(crate) fn find_one(dir: &Path) -> Result<(PathBuf, SourceFormat), PackageErr
 /// Returns whether a file that begins with `start` is FreeProblemSet XML.
 #[must_use]
 pub fn is_fps(start: &[u8]) -> bool {
-    let text = ascii(&start[..start.len().min(4096)]);
+    let (text, _) = judging::text::decode_lossy(&start[..start.len().min(4096)]);
     let mut tags = text.split('<').skip(1);
     let root = tags.find(|tag| !tag.starts_with(['?', '!']));
     let name = root.and_then(|tag| tag.split([' ', '\t', '\r', '\n', '>']).next());
@@ -252,13 +252,7 @@ fn is_hydro(source: &ProblemDir) -> bool {
 fn start_of(source: &ProblemDir, path: &str) -> String {
     let file = source.find(path).ok().flatten();
     let bytes = file.and_then(|file| file.read_prefix(SNIFFED_BYTES).ok());
-    ascii(&bytes.unwrap_or_default())
-}
-
-/// Keeps the ASCII characters, which is enough to find keywords in UTF-8 and in UTF-16.
-fn ascii(bytes: &[u8]) -> String {
-    let kept = bytes.iter().filter(|byte| matches!(byte, 1..=127));
-    kept.map(|byte| char::from(*byte)).collect()
+    judging::text::decode_lossy(&bytes.unwrap_or_default()).0
 }
 
 /// Lists the directories that may hold a problem. Links are not followed.

@@ -51,7 +51,7 @@ fn refuse_measured_tests(source: &ProblemDir, problem: &Problem) -> Result<(), P
             .iter()
             .filter(|it| it.name == program.main || program.other_sources.contains(&it.name))
         {
-            let text = source.text_of(&file.content)?;
+            let text = source.searchable_text_of(&file.content)?;
             if signs.iter().any(|sign| text.contains(sign)) {
                 return refused(&format!("{} gives a number of points", file.name));
             }

@@ -141,30 +141,47 @@ impl ProblemDir {
         Ok(files)
     }
 
-    /// Reads the text file `path`, which may have 4 MiB.
+    /// Reads the file `path` like [`Self::text_of`]. It may have 4 MiB.
     pub fn text(&self, path: &str) -> Result<String, PackageError> {
         self.text_of(&self.file(path)?)
     }
 
-    /// Reads `content` as text. Bytes that are neither UTF-8 nor UTF-16 are replaced.
+    /// Reads settings or a statement. A file that is neither UTF-8 nor marked is refused.
     pub fn text_of(&self, content: &Content) -> Result<String, PackageError> {
-        Ok(self.decode(content)?.0)
-    }
-
-    /// Like [`Self::text_of`], for a text that people will read. It warns of replaced bytes.
-    pub fn display_text_of(&self, content: &Content) -> Result<String, PackageError> {
-        let (text, fault) = self.decode(content)?;
-        if let Some(fault) = fault {
-            let message = format!("{fault}; some letters are lost");
-            self.warn_as(content.path(), LintRule::Encoding, message);
+        match text::decode(&self.text_bytes_of(content)?) {
+            Ok(text) => Ok(with_line_feeds(&text)),
+            Err(error) => Err(self.error(content.path(), error.to_string())),
         }
-        Ok(text)
     }
 
-    fn decode(
+    /// Reads a source in any encoding, to search it for ASCII. Other letters may be replaced.
+    pub fn searchable_text_of(&self, content: &Content) -> Result<String, PackageError> {
+        let (text, _) = text::decode_lossy(&self.text_bytes_of(content)?);
+        Ok(with_line_feeds(&text))
+    }
+
+    /// Changes the ASCII parts of a source in any encoding, and keeps its other bytes. Returns
+    /// `None` if `edit` does.
+    pub(crate) fn edit_source(
         &self,
         content: &Content,
-    ) -> Result<(String, Option<text::InvalidEncoding>), PackageError> {
+        edit: impl FnOnce(&str) -> Result<Option<String>, PackageError>,
+    ) -> Result<Option<Content>, PackageError> {
+        let bytes = self.text_bytes_of(content)?;
+        if let Ok(text) = text::decode(&bytes) {
+            return Ok(edit(&with_line_feeds(&text))?.map(Content::from_bytes));
+        }
+        // Each byte is edited as one character, and becomes the same byte again.
+        let bytes = text::strip_bom(&bytes).iter().copied();
+        let text = String::from_iter(bytes.map(char::from));
+        let Some(edited) = edit(&with_line_feeds(&text))? else {
+            return Ok(None);
+        };
+        let bytes = edited.chars().filter_map(|it| u8::try_from(it).ok());
+        Ok(Some(Content::from_bytes(Vec::from_iter(bytes))))
+    }
+
+    fn text_bytes_of(&self, content: &Content) -> Result<Vec<u8>, PackageError> {
         self.mark_used(content);
         let path = Path::new(content.path());
         let bytes = content.read_prefix(MAX_TEXT_BYTES + 1);
@@ -180,13 +197,12 @@ impl ProblemDir {
                 MAX_TOTAL_TEXT_BYTES,
             ));
         }
-        let (text, fault) = text::decode_lossy(&bytes);
-        Ok((text.replace("\r\n", "\n").replace('\r', "\n"), fault))
+        Ok(bytes)
     }
 
     /// Reads a YAML map. Convert its scalars with the functions of [`judging::yaml`].
     pub fn yaml(&self, path: &str) -> Result<Map<String, Value>, PackageError> {
-        let text = self.display_text_of(&self.file(path)?)?;
+        let text = self.text(path)?;
         yaml::parse_untrusted(&text).map_err(|reason| PackageError::Yaml {
             path: self.shown(path),
             reason,
@@ -195,7 +211,7 @@ impl ProblemDir {
 
     /// Reads a JSON object.
     pub fn json(&self, path: &str) -> Result<Map<String, Value>, PackageError> {
-        serde_json::from_str(&self.display_text_of(&self.file(path)?)?)
+        serde_json::from_str(&self.text(path)?)
             .map_err(|cause| self.error(path, format!("is not a valid JSON object: {cause}")))
     }
 
@@ -393,6 +409,10 @@ fn parts(path: &str) -> Result<Vec<&str>, &'static str> {
         }
     }
     Ok(parts)
+}
+
+fn with_line_feeds(text: &str) -> String {
+    text.replace("\r\n", "\n").replace('\r', "\n")
 }
 
 /// Shortens a message and removes the control characters that a terminal would obey.

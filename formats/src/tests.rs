@@ -134,6 +134,20 @@ fn links_out_of_the_problem_are_never_read() {
 }
 
 #[test]
+fn a_code_page_is_refused_in_settings_and_kept_in_sources() {
+    let dir = folder(&[]);
+    fs::write(dir.path().join("file"), b"a: 1\r\nb: \xe4\x80\r\n").unwrap();
+    let source = ProblemDir::open(dir.path(), &[]).unwrap();
+    let refused = source.yaml("file").unwrap_err().to_string();
+    let expected = "file: is not UTF-8 in line 2: save it as UTF-8";
+    assert!(refused.ends_with(expected), "{refused}");
+    let file = source.file("file").unwrap();
+    let edited = source.edit_source(&file, |text| Ok(Some(text.replace('1', "2"))));
+    let bytes = edited.unwrap().unwrap().read_prefix(100).unwrap();
+    assert_eq!(bytes, b"a: 2\nb: \xe4\x80\n");
+}
+
+#[test]
 fn an_inner_archive_is_bounded_by_what_it_declares() {
     let dir = folder(&[]);
     let source = ProblemDir::open(dir.path(), &[]).unwrap();

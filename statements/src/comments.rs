@@ -10,6 +10,8 @@ mod tex;
 use std::cell::Cell;
 use std::path::Path;
 
+use judging::text;
+
 use crate::directory::{self, MAX_SOURCE_BYTES};
 
 pub(crate) use self::markdown::strip as of_markdown;
@@ -55,18 +57,19 @@ fn without_comments(format: &str, text: &str) -> String {
     }
 }
 
-/// Removes the comments from an SVG file and keeps its encoding.
-pub(crate) fn of_svg(bytes: &[u8]) -> Vec<u8> {
-    type Decode = fn([u8; 2]) -> u16;
-    type Encode = fn(u16) -> [u8; 2];
-    let (decode, encode): (Decode, Encode) = match bytes {
-        [0xff, 0xfe, ..] | [b'<', 0, ..] => (u16::from_le_bytes, u16::to_le_bytes),
-        [0xfe, 0xff, ..] | [0, b'<', ..] => (u16::from_be_bytes, u16::to_be_bytes),
-        _ => return of_markup(bytes),
-    };
-    let units = Vec::from_iter(bytes.as_chunks().0.iter().copied().map(decode));
-    let text = without_comments("svg", &String::from_utf16_lossy(&units));
-    text.encode_utf16().flat_map(encode).collect()
+/// Removes the comments from an SVG file. It keeps the encoding that it declares, unless it is
+/// UTF-16.
+pub(crate) fn of_svg(bytes: &[u8]) -> Result<Vec<u8>, String> {
+    let converted = text::as_utf8(bytes);
+    // A browser could read it as UTF-16, in which no comment would have been found.
+    if converted.contains(&0) {
+        return Err("is not UTF-8: save it as UTF-8".to_owned());
+    }
+    if !text::is_utf16(bytes) {
+        return Ok(of_markup(bytes));
+    }
+    // A byte-order mark overrides the encoding in the XML declaration.
+    Ok(["\u{feff}".as_bytes(), &of_markup(&converted)].concat())
 }
 
 /// Removes the comments from HTML or XML in an encoding that extends ASCII.
@@ -111,13 +114,12 @@ mod tests {
     }
 
     #[test]
-    fn an_svg_in_utf_16_keeps_its_encoding() {
+    fn an_svg_in_utf_16_loses_its_comments_or_is_refused() {
         for encode in [u16::to_le_bytes, u16::to_be_bytes] {
             let bytes = |text: &str| Vec::from_iter(text.encode_utf16().flat_map(encode));
-            assert_eq!(
-                of_svg(&bytes("\u{feff}<svg><!-- x -->ä</svg>")),
-                bytes("\u{feff}<svg>ä</svg>")
-            );
+            let marked = of_svg(&bytes("\u{feff}<svg><!-- x -->ä</svg>"));
+            assert_eq!(marked.unwrap(), "\u{feff}<svg>ä</svg>".as_bytes());
+            assert!(of_svg(&bytes("<svg><!-- x --></svg>")).is_err());
         }
     }
 }

@@ -127,7 +127,7 @@ impl Directory<'_, '_> {
             let kind = KINDS.iter().find(|it| it.1 == media_type && it.1 != PDF)?;
             let bytes = from_base64(encoded).ok()?;
             let make = |_: &mut Jobs<'_>, bytes: Vec<u8>| match media_type {
-                SVG => Ok(LinkedFileContent::Made(comments::of_svg(&bytes).into())),
+                SVG => Ok(LinkedFileContent::Made(comments::of_svg(&bytes)?.into())),
                 _ => Ok(LinkedFileContent::Made(bytes.into())),
             };
             self.link(bytes, *kind, make).ok()
@@ -277,7 +277,7 @@ fn uncommented(
     path: &Path,
     svg: Vec<u8>,
 ) -> Result<LinkedFileContent, String> {
-    match comments::of_svg(&svg) {
+    match comments::of_svg(&svg)? {
         stripped if stripped == svg => kept(jobs, path, svg),
         stripped => Ok(LinkedFileContent::Made(stripped.into())),
     }

@@ -120,7 +120,7 @@ impl Files<'_> {
         let mut text = |endings: &[&str]| {
             let bytes = beginning(&self.first(endings)?.path, LONGEST as u64 + 1).ok()?;
             truncated |= bytes.len() > LONGEST;
-            Some(String::from_utf8_lossy(judging::text::strip_bom(&bytes)).into_owned())
+            Some(judging::text::decode_lossy(&bytes).0)
         };
         Sample {
             name: format!("sample/{name}"),

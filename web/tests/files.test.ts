@@ -27,7 +27,7 @@ test("typed testcases become text files, and stored ones keep their bytes", asyn
   await field(page, "Input", "Testcase 1").fill("3\n1 2 3");
   const chooser = page.getByRole("group", { name: "Testcase 1" }).locator("input[type=file]").last();
   await chooser.setInputFiles(file("1.out", Buffer.from([0xc4, 0xe0])));
-  await expect(page.getByRole("alert")).toContainText("1.out is not UTF-8");
+  await expect(page.getByRole("alert")).toContainText("1.out is not UTF-8 in line 1: save it as UTF-8");
   await chooser.setInputFiles(file("1.out", Buffer.from("\ufeffДа\r\n6", "utf16le")));
   await expect(field(page, "Expected output", "Testcase 1")).toHaveValue("Да\n6");
   await button(page, "Create problem").click();

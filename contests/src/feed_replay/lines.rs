@@ -66,7 +66,8 @@ fn read_lines(input: &mut dyn BufRead, skip_invalid: bool) -> Result<Feed, FeedE
         } else if total > MAX_BYTES {
             return Err(FeedError::TooLarge(MAX_BYTES >> 30, "GiB"));
         }
-        let text = String::from_utf8_lossy(text::strip_bom(&bytes).trim_ascii());
+        let (text, encoding_error) = text::decode_lossy(&bytes);
+        let text = text.trim_ascii();
         // Empty lines keep a connection alive, and saved feeds can have comments.
         if text.is_empty() || text.starts_with(['!', '#']) {
             continue;
@@ -74,9 +75,13 @@ fn read_lines(input: &mut dyn BufRead, skip_invalid: bool) -> Result<Feed, FeedE
         if let Some((line, reason)) = invalid {
             return Err(FeedError::Line { line, reason });
         }
-        match parse(&text).and_then(|event| feed.apply(&event).map_err(str::to_owned)) {
+        let event = match encoding_error {
+            Some(_) => Err("not UTF-8; save the feed as UTF-8".to_owned()),
+            None => parse(text),
+        };
+        match event.and_then(|event| feed.apply(&event).map_err(str::to_owned)) {
             Ok(()) => feed.check_size()?,
-            Err(reason) if skip_invalid || has_unscored_type(&text) => {
+            Err(reason) if skip_invalid || has_unscored_type(text) => {
                 feed.warnings
                     .add("skipped an invalid line", format!("line {line}: {reason}"));
             }

@@ -152,3 +152,12 @@ fn feed_with_crlf_utf16_or_gzip_gives_the_same_standings() {
         assert_eq!(summary(&score(bytes, "").unwrap()), EXPECTED_BOARD);
     }
 }
+
+#[test]
+fn feed_in_a_code_page_is_refused_with_its_line() {
+    let line = 1 + OLD.lines().position(|it| it.contains('Ö')).unwrap();
+    let bytes = Vec::from_iter(OLD.chars().filter_map(|it| u8::try_from(it).ok()));
+    let refused = score(bytes, "").err().unwrap().to_string();
+    assert!(refused.contains(&format!("line {line}")), "{refused}");
+    assert!(refused.contains("save the feed as UTF-8"), "{refused}");
+}

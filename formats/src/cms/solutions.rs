@@ -59,7 +59,7 @@ fn checks(
     subtasks: &[Subtask],
     steps: &mut usize,
 ) -> Result<Vec<ExpectedResult>> {
-    let text = source.text_of(&programs::source_file(source, path)?)?;
+    let text = source.searchable_text_of(&programs::source_file(source, path)?)?;
     let mut found = vec![Vec::new(); subtasks.len()];
     for (_, check) in text.lines().filter_map(|line| line.split_once("@check-")) {
         let (kind, patterns) = check.split_once(':').unwrap_or((check, ""));

@@ -122,7 +122,7 @@ fn program(data: &TestData<'_>, config: &Node<'_>, key: &str) -> Result<Program>
     };
     let language = language
         .ok_or_else(|| config.unsupported(key, &format!("\"{name}\" is in an unknown language")))?;
-    let text = data.source.text_of(&file.content)?;
+    let text = data.source.searchable_text_of(&file.content)?;
     let quotes = |start: &str| {
         ['"', '\'']
             .iter()

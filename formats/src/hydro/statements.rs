@@ -110,10 +110,8 @@ fn of_files(source: &ProblemDir, problem: &mut Problem) -> Result<BTreeMap<Strin
         let language = middle.strip_prefix(['_', '.']).and_then(language_code);
         match (extension, language) {
             (_, None) if !middle.is_empty() => {}
-            ("md", None) => texts.extend(by_language(source.display_text_of(&file.content)?)),
-            ("md", Some(language)) => {
-                _ = texts.insert(language, source.display_text_of(&file.content)?)
-            }
+            ("md", None) => texts.extend(by_language(source.text_of(&file.content)?)),
+            ("md", Some(language)) => _ = texts.insert(language, source.text_of(&file.content)?),
             ("pdf", language) => problem.statements.push(Statement {
                 language: language.unwrap_or_else(|| "en".to_owned()),
                 extension: "pdf",

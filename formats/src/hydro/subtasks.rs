@@ -221,7 +221,7 @@ impl Tests<'_> {
         }
         let mut name = match self.config.text("filename")? {
             Some(pattern) => pattern.replacen('#', &id.to_string(), 1),
-            None => self.data.source.text_of(input)?,
+            None => self.data.source.searchable_text_of(input)?,
         };
         name.retain(|it| it.is_ascii_alphanumeric() || "_.-".contains(it));
         if !(1..=100).contains(&name.len()) {

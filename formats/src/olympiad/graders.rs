@@ -25,13 +25,13 @@ pub(crate) fn read(
             continue;
         };
         let content = programs::source_file(source, &path)?;
-        let mut text = source.text_of(&content)?;
+        let mut text = source.searchable_text_of(&content)?;
         // A Pascal grader may reach the submission through its library.
         for file in files
             .iter()
             .filter(|it| language == "pascal" && is_library(&it.name, language))
         {
-            text = text + "\n" + &source.text_of(&file.content)?;
+            text = text + "\n" + &source.searchable_text_of(&file.content)?;
         }
         let words = || text.split(|letter: char| !letter.is_alphanumeric() && letter != '_');
         let name = names.iter().find(|name| words().any(|word| word == **name));

@@ -62,7 +62,7 @@ pub(crate) fn source_file(source: &ProblemDir, path: &str) -> Result<Content> {
     if content.size() > MAX_LINK_BYTES {
         return Ok(content);
     }
-    Ok(beside(source, path, source.text_of(&content)?.trim()).unwrap_or(content))
+    Ok(beside(source, path, source.searchable_text_of(&content)?.trim()).unwrap_or(content))
 }
 
 /// Reads the program `path` and the files that it includes or imports, except those in `provided`.
@@ -97,7 +97,7 @@ fn check_same(source: &ProblemDir, known: &NamedFile, other: &NamedFile) -> Resu
     let other = &other.content;
     let is_other_file =
         known.canonical_path().is_some() && known.canonical_path() != other.canonical_path();
-    if is_other_file && source.text_of(known)? != source.text_of(other)? {
+    if is_other_file && source.searchable_text_of(known)? != source.searchable_text_of(other)? {
         let reason = format!(
             "a program uses both it and {}; rename one of them",
             known.path()
@@ -113,7 +113,7 @@ fn main_name(source: &ProblemDir, path: &str, content: &Content) -> Result<Strin
     if language(name).is_some() {
         return Ok(name.replace(".c++", ".cpp"));
     }
-    let text = source.text_of(content).unwrap_or_default();
+    let text = source.searchable_text_of(content).unwrap_or_default();
     let line = text
         .lines()
         .next()
@@ -135,30 +135,32 @@ fn beside(source: &ProblemDir, path: &str, name: &str) -> Option<Content> {
 
 /// Returns the files that a C or C++ source includes, and rewrites the names that change.
 fn includes(source: &ProblemDir, file: &mut NamedFile) -> Result<Vec<NamedFile>> {
-    let text = source.text_of(&file.content)?;
-    let mut lines: Vec<String> = text.lines().map(str::to_owned).collect();
     let mut used = Vec::new();
-    let mut is_changed = false;
-    let references = lines
-        .iter_mut()
-        .filter_map(|line| Some((included(line)?, line)));
-    for (target, line) in references.take(MAX_REFERENCES) {
-        let Some(found) = beside(source, file.content.path(), &target) else {
-            continue;
-        };
-        let mut name = base_name(&target).to_owned();
-        // An included source must not be compiled a second time.
-        if language(&name).is_some() {
-            name.push_str(".h");
+    let changed = source.edit_source(&file.content, |text| {
+        let mut lines: Vec<String> = text.lines().map(str::to_owned).collect();
+        let mut is_changed = false;
+        let references = lines
+            .iter_mut()
+            .filter_map(|line| Some((included(line)?, line)));
+        for (target, line) in references.take(MAX_REFERENCES) {
+            let Some(found) = beside(source, file.content.path(), &target) else {
+                continue;
+            };
+            let mut name = base_name(&target).to_owned();
+            // An included source must not be compiled a second time.
+            if language(&name).is_some() {
+                name.push_str(".h");
+            }
+            if !line.contains(&format!("\"{name}\"")) {
+                let rest = line.splitn(3, ['"', '<', '>']).nth(2).unwrap_or_default();
+                (*line, is_changed) = (format!("#include \"{name}\"{rest}"), true);
+            }
+            used.push(NamedFile::new(name, source_file(source, found.path())?));
         }
-        if !line.contains(&format!("\"{name}\"")) {
-            let rest = line.splitn(3, ['"', '<', '>']).nth(2).unwrap_or_default();
-            (*line, is_changed) = (format!("#include \"{name}\"{rest}"), true);
-        }
-        used.push(NamedFile::new(name, source_file(source, found.path())?));
-    }
-    if is_changed {
-        file.content = Content::from_bytes(lines.join("\n") + "\n");
+        Ok(is_changed.then(|| lines.join("\n") + "\n"))
+    })?;
+    if let Some(changed) = changed {
+        file.content = changed;
     }
     Ok(used)
 }
@@ -179,7 +181,7 @@ fn included(line: &str) -> Option<String> {
 
 /// Returns the modules beside a Python source that it imports.
 fn imports(source: &ProblemDir, file: &NamedFile) -> Result<Vec<NamedFile>> {
-    let text = source.text_of(&file.content)?;
+    let text = source.searchable_text_of(&file.content)?;
     let lists = text
         .split(['\n', ';', ':'])
         .filter_map(|line| match split_word(line) {
@@ -202,7 +204,7 @@ fn imports(source: &ProblemDir, file: &NamedFile) -> Result<Vec<NamedFile>> {
 /// Returns a source in lower case, without comments and white space.
 pub(crate) fn bare_code(source: &ProblemDir, file: &NamedFile) -> Result<String> {
     let text = source
-        .text_of(&file.content)?
+        .searchable_text_of(&file.content)?
         .to_lowercase()
         .replace([' ', '\t'], "");
     let comment = if file.name.ends_with(".py") {
@@ -226,7 +228,10 @@ pub(crate) fn read_judge(source: &ProblemDir, path: &str) -> Result<Program> {
     if matches!(language(&program.main), Some("c" | "cpp")) {
         let mut is_needed = false;
         for file in &program.files {
-            is_needed |= source.text_of(&file.content)?.lines().any(tests_cms_macro);
+            is_needed |= source
+                .searchable_text_of(&file.content)?
+                .lines()
+                .any(tests_cms_macro);
         }
         program
             .compiler_args

@@ -48,7 +48,7 @@ pub(crate) fn statements(
         }
         let mut content = file.content;
         if extension != "pdf" {
-            let text = without_editorial(&source.display_text_of(&content)?);
+            let text = without_editorial(&source.text_of(&content)?);
             references.extend(references_in(&text, extension).map(str::to_owned));
             content = Content::from_bytes(text);
         }

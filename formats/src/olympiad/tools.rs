@@ -63,7 +63,7 @@ impl Tools {
         let read = |(path, mut text): (String, String)| {
             let mut program = programs::read(source, &path, &[])?;
             for file in program.files.iter().filter(|file| file.name != "testlib.h") {
-                text += &source.text_of(&file.content)?;
+                text += &source.searchable_text_of(&file.content)?;
             }
             let mut data = named_in(source, &format!("{path}/.."), &text)?;
             if let Some(task) = task {

@@ -165,7 +165,7 @@ fn gives_points(
     for checker in judging.checker.iter().chain(&judging.interactor) {
         let program = &checker.program;
         for file in program.files.iter().filter(|it| it.name == program.main) {
-            let text = package.source.text_of(&file.content)?;
+            let text = package.source.searchable_text_of(&file.content)?;
             let is_testlib = !are_enabled && text.contains("_TESTLIB_H_");
             if !is_testlib && words.iter().any(|word| uses(&text, word)) {
                 return Ok(true);

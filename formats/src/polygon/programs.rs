@@ -159,7 +159,7 @@ impl<'a> Resources<'a> {
             for name in lines.filter_map(|line| line.split(['"', '<', '>']).nth(1)) {
                 if let Some(index) = unused.iter().position(|it| it.file.name == name) {
                     let file = &unused.remove(index).file;
-                    pending.push(self.package.source.text_of(&file.content)?);
+                    pending.push(self.package.source.searchable_text_of(&file.content)?);
                     program = program.with_files(std::slice::from_ref(file));
                 }
             }
@@ -187,10 +187,12 @@ impl<'a> Resources<'a> {
             .unwrap_or(package.required(source, "path")?);
         let mut program = Program::new(names::valid(base_name(path)), package.source.file(path)?);
         program.language = source.get("type").and_then(language).map(str::to_owned);
-        let text = package.source.text(path)?;
+        let text = package
+            .source
+            .searchable_text_of(&program.files[0].content)?;
         let kind = source.get("type").unwrap_or_default();
-        if let Some(bytes) = self.portable(&program.files[0].content, kind, &text)? {
-            program.files[0].content = Content::from_bytes(bytes);
+        if let Some(changed) = self.portable(&program.files[0].content, kind, &text)? {
+            program.files[0].content = changed;
         }
         Ok((program, text))
     }
@@ -201,7 +203,7 @@ impl<'a> Resources<'a> {
         file: &Content,
         kind: &str,
         text: &str,
-    ) -> Result<Option<Vec<u8>>, PackageError> {
+    ) -> Result<Option<Content>, PackageError> {
         let source = self.package.source;
         let path = file.path();
         if language(kind) == Some("java") {
@@ -213,37 +215,20 @@ impl<'a> Resources<'a> {
                     .iter()
                     .any(|quote| it.split(*quote).skip(1).step_by(2).any(is_lost))
             });
-            return Ok((is_lost(text) && !is_needed).then(|| text.as_bytes().to_vec()));
+            return Ok((is_lost(text) && !is_needed).then(|| Content::from_bytes(text)));
         }
-        // A source in a code page is edited with one character for each byte, to keep its literals.
-        let unreadable = |cause| source.error(path, format!("cannot be read: {cause}"));
-        let bytes = file.read_prefix(file.size()).map_err(unreadable)?;
-        let is_unicode = judging::text::decode(&bytes).is_ok();
-        let text: String = match is_unicode {
-            true => text.to_owned(),
-            false => judging::text::strip_bom(&bytes)
-                .iter()
-                .copied()
-                .map(char::from)
-                .collect(),
-        };
         let is_delphi = kind.starts_with("pas.dpr") || kind.starts_with("delphi");
-        let changed = if matches!(language(kind), Some("c" | "cpp")) {
-            let message = "%I64 and __int64 work only on Windows, and become %ll and long long";
-            without_windows_integers(&text).inspect(|_| source.warn(path, message))
-        } else if is_delphi && !text.to_ascii_lowercase().contains("{$mode") {
-            // Free Pascal's default mode has no `Result`, and its `Integer` has 16 bits.
-            Some(format!("{{$mode delphi}}{text}"))
-        } else {
-            None
-        };
-        Ok(changed.map(|text| match is_unicode {
-            true => text.into_bytes(),
-            false => text
-                .chars()
-                .filter_map(|it| u8::try_from(it).ok())
-                .collect(),
-        }))
+        source.edit_source(file, |text| {
+            Ok(if matches!(language(kind), Some("c" | "cpp")) {
+                let message = "%I64 and __int64 work only on Windows, and become %ll and long long";
+                without_windows_integers(text).inspect(|_| source.warn(path, message))
+            } else if is_delphi && !text.to_ascii_lowercase().contains("{$mode") {
+                // Free Pascal's default mode has no `Result`, and its `Integer` has 16 bits.
+                Some(format!("{{$mode delphi}}{text}"))
+            } else {
+                None
+            })
+        })
     }
 
     fn graders(&self) -> Result<Vec<Grader>, PackageError> {

@@ -78,35 +78,32 @@ fn statements(
     let source = package.source;
     let code = code(language);
     let dir = format!("statement-sections/{language}");
-    if let Some(name) = source.find(&format!("{dir}/name.tex"))? {
-        let name = source.display_text_of(&name)?.trim().to_owned();
-        problem.names.entry(code.clone()).or_insert(name);
+    if let Some(name) = source.find(&format!("{dir}/name.tex"))?
+        && !problem.names.contains_key(&code)
+    {
+        let name = source.text_of(&name)?.trim().to_owned();
+        problem.names.insert(code.clone(), name);
     }
-    let mut texts = vec![("tex", sections(source, &dir)?, dir)];
+    let mut texts = vec![("tex", sections(source, &dir), dir)];
     for (extension, kind) in [("tex", "application/x-tex"), ("html", "text/html")] {
         if let Some(file) = declared(package, language, kind)? {
             let dir = file.path().rsplit_once('/').map_or(".", |it| it.0);
-            texts.push((extension, source.text_of(&file)?, dir.to_owned()));
+            texts.push((extension, source.text_of(&file), dir.to_owned()));
         }
     }
-    texts.retain(|(_, text, _)| !text.trim().is_empty());
+    texts.retain(|(_, text, _)| !text.as_ref().is_ok_and(|it| it.trim().is_empty()));
     // Old TeX files may be in a Windows code page, whereas the HTML is in UTF-8.
-    texts.sort_by_key(|(_, text, _)| text.contains(char::REPLACEMENT_CHARACTER));
+    texts.sort_by_key(|(_, text, _)| text.is_err());
     let mut contents = Vec::new();
-    if let Some((extension, text, dir)) = texts.first() {
-        if text.contains(char::REPLACEMENT_CHARACTER) {
-            source.warn(
-                dir,
-                "the statement is not in UTF-8, so some letters are lost",
-            );
-        }
-        let mut files = source.files(dir)?;
+    if let Some((extension, text, dir)) = texts.into_iter().next() {
+        let text = text?;
+        let mut files = source.files(&dir)?;
         files.extend(source.files(&format!("statements/{language}"))?);
         if files.len() > MAX_FILES {
-            return Err(source.limit_error(dir, "files", MAX_FILES as u64));
+            return Err(source.limit_error(&dir, "files", MAX_FILES as u64));
         }
-        let text = with_images(text, extension, &files, &mut problem.statement_files);
-        contents.push((*extension, Content::from_bytes(text)));
+        let text = with_images(&text, extension, &files, &mut problem.statement_files);
+        contents.push((extension, Content::from_bytes(text)));
     }
     contents.extend(declared(package, language, "application/pdf")?.map(|it| ("pdf", it)));
     for (extension, content) in contents {

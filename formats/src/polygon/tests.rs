@@ -274,6 +274,23 @@ fn sources_in_a_code_page_compile_and_keep_their_literals() {
 }
 
 #[test]
+fn a_statement_in_a_code_page_is_refused_unless_its_html_is_readable() {
+    let html = "<statements><statement language='english' type='text/html' path='s.html'/>\
+        </statements></problem>";
+    let xml = XML.replace("</problem>", html);
+    let legend = "statement-sections/english/legend.tex";
+    let dir = folder(&[files(&xml), vec![(legend, "")]].concat());
+    std::fs::write(dir.path().join(legend), b"a\r\n\xc4\xe0").unwrap();
+    let refused = import(dir.path()).err().unwrap().to_string();
+    let expected = "legend.tex: is not UTF-8 in line 2: save it as UTF-8";
+    assert!(refused.contains(expected), "{refused}");
+    std::fs::write(dir.path().join("s.html"), "<p>Да</p>").unwrap();
+    let package = import(dir.path()).unwrap();
+    let statement = &package.load().statements[0].path;
+    assert!(std::fs::read_to_string(statement).unwrap().contains("Да"));
+}
+
+#[test]
 fn a_rejected_solution_need_not_fail_if_only_the_checker_has_points() {
     let solutions = "<solutions><solution tag='rejected'><source path='check.py'/></solution>\
         </solutions></assets>";

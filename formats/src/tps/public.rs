@@ -117,9 +117,13 @@ fn public_grader(source: &ProblemDir, path: &str) -> Result<Option<Content>> {
     let Some(content) = source.find(path)? else {
         return Ok(None);
     };
+    source.edit_source(&content, |text| Ok(without_secret_sections(text)))
+}
+
+fn without_secret_sections(grader: &str) -> Option<String> {
     let mut kept = String::new();
     let mut is_secret = false;
-    for line in source.display_text_of(&content)?.split_inclusive('\n') {
+    for line in grader.split_inclusive('\n') {
         match (line.trim().trim_start_matches(['/', '#', ' ']), is_secret) {
             ("BEGIN SECRET", false) => is_secret = true,
             ("END SECRET", true) => is_secret = false,
@@ -128,5 +132,5 @@ fn public_grader(source: &ProblemDir, path: &str) -> Result<Option<Content>> {
         }
     }
     let is_safe = !is_secret && !kept.to_lowercase().contains("secret");
-    Ok(is_safe.then(|| Content::from_bytes(kept)))
+    is_safe.then_some(kept)
 }

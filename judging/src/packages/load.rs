@@ -102,6 +102,7 @@ pub fn load_with(
         about: metadata.about,
         leniency: leniency.clone(),
         misnamed: Vec::new(),
+        undecodable: None,
         warnings: Vec::new(),
     };
     let named = metadata.name.or(ini.name);
@@ -162,6 +163,7 @@ fn with_findings(tree: PackageTree, mut package: ProblemPackage) -> ProblemPacka
         let message = "sets no time limit, and there is no accepted submission to measure one from";
         tree.warn(Path::new("problem.yaml"), LintRule::TimeLimit, message);
     }
+    package.undecodable = tree.undecodable.get().cloned();
     let (warnings, misnamed) = tree.into_warnings_and_ignored_paths();
     package.warnings = warnings;
     package.misnamed = misnamed.into_iter().collect();

@@ -109,6 +109,9 @@ pub struct ProblemPackage {
     pub leniency: AllowedDeviations,
     /// Files and directories that are ignored because of their names, relative to the package.
     pub misnamed: Vec<PathBuf>,
+    /// The first settings file in an unknown encoding, relative to the package, with the line of
+    /// its first lost letter.
+    pub undecodable: Option<(PathBuf, usize)>,
     /// The warnings from loading.
     pub warnings: Vec<PackageWarning>,
 }

@@ -101,7 +101,7 @@ fn title_in(text: &str) -> Option<String> {
 }
 
 /// Returns a line of TeX without its comment, which is secret.
-fn before_comment(line: &str) -> &str {
+pub(super) fn before_comment(line: &str) -> &str {
     let mut is_escaped = false;
     let comment = line.find(|letter| {
         let starts = letter == '%' && !is_escaped;

@@ -4,7 +4,7 @@
 //! its owner allowed. Files with names that the format forbids are ignored (2025-09, "General
 //! requirements").
 
-use std::cell::{Cell, RefCell};
+use std::cell::{Cell, OnceCell, RefCell};
 use std::collections::BTreeSet;
 use std::fs;
 use std::io::{self, Read};
@@ -64,6 +64,8 @@ pub struct PackageTree {
     warnings: RefCell<Warnings>,
     /// The paths that are ignored because of their names, relative to the package.
     misnamed: RefCell<BTreeSet<PathBuf>>,
+    /// The first text that could not be decoded, with the line of its first lost letter.
+    pub(super) undecodable: OnceCell<(PathBuf, usize)>,
 }
 
 /// A directory of the package.
@@ -128,6 +130,7 @@ impl PackageTree {
             expanded_bytes: Cell::new(0),
             warnings: RefCell::default(),
             misnamed: RefCell::default(),
+            undecodable: OnceCell::new(),
         })
     }
 
@@ -373,7 +376,7 @@ impl PackageTree {
     }
 
     /// Reads a whole text file and removes a byte-order mark. UTF-16 is decoded with a warning.
-    /// Invalid bytes are replaced, also with a warning.
+    /// Invalid bytes are replaced, because a stored version must load. The gate refuses them.
     pub(crate) fn text(&self, file: &File) -> Result<String, PackageError> {
         let failed = |source| self.read_error("read", &file.path, source);
         let mut bytes = Vec::new();
@@ -387,7 +390,8 @@ impl PackageTree {
         }
         let (text, error) = text::decode_lossy(&bytes);
         if let Some(error) = error {
-            self.warn(&file.path, LintRule::Encoding, error.to_string());
+            let first = || (file.path.clone(), error.line);
+            self.undecodable.get_or_init(first);
         } else if text::is_utf16(&bytes) {
             let message = "is UTF-16, but the format requires UTF-8";
             self.warn(&file.path, LintRule::Encoding, message);

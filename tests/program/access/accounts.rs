@@ -90,7 +90,7 @@ fn a_disabled_account_loses_all_access_at_once() {
 #[test]
 fn account_import_skips_a_title_and_warns_of_unknown_types_and_teams() {
     let site = site();
-    let list = b"Accounts f\xfcr 2027;;\r\n\r\nUsername;Type;Team\r\none;team;otters\r\n\
+    let list = b"Accounts f\xc3\xbcr 2027;;\r\n\r\nUsername;Type;Team\r\none;team;otters\r\n\
         live;analyst;\r\n@two;team;=otters\r\n";
     let line = format!(
         "user import --tenant a {}",

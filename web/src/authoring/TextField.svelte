@@ -26,10 +26,7 @@
     chooser.value = "";
     if (!file) return;
     if (file.size > MAX_BYTES) throw new Error(`the file ${file.name} is larger than 1 MiB; upload it in an archive`);
-    const text = await readText(file);
-    if (text === undefined)
-      throw new Error(`the file ${file.name} is not UTF-8; save it as UTF-8, or upload it in an archive`);
-    value = text;
+    value = await readText(file);
   }
 </script>
 

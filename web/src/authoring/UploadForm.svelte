@@ -48,12 +48,6 @@
     ignoreLeftovers = false;
   }
 
-  async function readJsonText(file: File) {
-    const text = await readText(file);
-    if (text === undefined) throw new Error(`the file ${file.name} is not UTF-8; save it as UTF-8`);
-    return text;
-  }
-
   /** Returns nothing for invalid JSON, which the server then reports. */
   function readJson(text: string) {
     try {
@@ -80,7 +74,7 @@
       .catch(() => {
         throw new Error("the file has changed or cannot be read; choose it again");
       });
-    const json = isJson ? readJson(await readJsonText(content)) : undefined;
+    const json = isJson ? readJson(await readText(content)) : undefined;
     const target = existingId ?? (isJson ? json?.id : prefix + id.trim());
     const claim = !existingId && target ? await claimId(absoluteId(target, me.identity?.tenant)) : "new";
     if (claim === "declined") return;

@@ -1,7 +1,7 @@
 <!-- The editor with its language selector, file upload and keyboard shortcuts. -->
 <script lang="ts">
   import { tick, untrack } from "svelte";
-  import { readText, toBase64 } from "../parts/encoding";
+  import { NotUtf8, readText, toBase64 } from "../parts/encoding";
   import Failure from "../parts/Failure.svelte";
   import Libraries from "../parts/Libraries.svelte";
   import { api, unwrap } from "../server/api";
@@ -78,6 +78,16 @@
     if (starter && confirm("Replace your program with the starter code?")) draft.write(starter);
   }
 
+  /** Returns nothing for a source in a code page, which is submitted with its bytes. */
+  async function readSource(file: File) {
+    try {
+      return await readText(file);
+    } catch (error) {
+      if (error instanceof NotUtf8) return undefined;
+      throw error;
+    }
+  }
+
   async function open(files: File[]) {
     const [first] = files;
     const isText = files.length === 1 && !takesAnswers;
@@ -85,7 +95,7 @@
     if (files.reduce((sum, file) => sum + file.size, 0) > (isText ? 1 : 12) << 20)
       throw new Error("the selected files are too large to submit");
     const fitting = languageOf(files.map(({ name }) => name)) ?? draft.language;
-    const source = isText ? await readText(first) : undefined;
+    const source = isText ? await readSource(first) : undefined;
     if (source !== undefined) {
       const old = draft.sourceIn(fitting);
       const isLost = old.trim() && old !== starterCode?.[fitting] && old !== source.replace(/\r\n?/g, "\n");

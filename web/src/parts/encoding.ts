@@ -10,14 +10,19 @@ function decode(bytes: Uint8Array, fatal = false): string {
   return new TextDecoder(encoding, { fatal }).decode(bytes);
 }
 
-/** Reads a text file. Returns nothing if it has another encoding, whose letters would be lost. */
-export async function readText(file: File): Promise<string | undefined> {
+/** The error for a file in another encoding, whose letters would be lost. */
+export class NotUtf8 extends Error {}
+
+/** Reads a text file. */
+export async function readText(file: File): Promise<string> {
   const bytes = new Uint8Array(await file.arrayBuffer());
-  if (decode(bytes).includes("\0")) throw new Error(`not a text file: ${file.name}; if it has text, save it as UTF-8`);
+  const text = decode(bytes);
+  if (text.includes("\0")) throw new Error(`not a text file: ${file.name}; if it has text, save it as UTF-8`);
   try {
     return decode(bytes, true);
   } catch {
-    return undefined;
+    const line = text.slice(0, text.indexOf("\ufffd")).split("\n").length;
+    throw new NotUtf8(`the file ${file.name} is not UTF-8 in line ${line}: save it as UTF-8`);
   }
 }
 
