@@ -276,7 +276,15 @@ impl Roster {
             .unwrap_or_default()
             .to_lowercase();
         let is_minutes = heading.contains("min") || !heading.contains(['(', '[', '%']);
-        let minutes = text.parse::<u32>().ok().filter(|it| is_minutes || *it == 0);
+        // Data libraries write `30.0` in a column with gaps. `1.000` could mean a thousand.
+        let whole = match text.split_once(['.', ',']) {
+            Some((whole, "0" | "00")) => whole,
+            _ => text,
+        };
+        let minutes = whole
+            .parse::<u32>()
+            .ok()
+            .filter(|it| is_minutes || *it == 0);
         let length = minutes
             .map(|it| Duration::from_secs(60) * it)
             .or_else(|| parse_human_duration(text));

@@ -178,8 +178,13 @@ fn extra_time_column_is_read_and_invalid_cells_are_reported() {
         Vec::from_iter(minutes),
         [Some(30), Some(60), Some(15), None, None]
     );
+    for cell in ["30.0", "30,00"] {
+        let known = after(&format!("Team;Extra time\na;{cell}\n"));
+        assert_eq!(known.teams[0].extra_time.unwrap().as_secs(), 1800);
+    }
     for (text, expected) in [
         ("Team,Extra time\na,25%\n", "cell B2"),
+        ("Team,Extra time\na,1.000\n", "cell B2"),
         ("Team,Extra time (hours)\na,1\n", "cell B2"),
         (
             "Team,Login,Extra time\na,x,5\na,y,6\n",
