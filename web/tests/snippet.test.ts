@@ -45,3 +45,14 @@ test("unit tests and pictures are shown", async ({ page, server }) => {
   expect(download.suggestedFilename()).toBe("disc.svg");
   await look(page, "run-tests");
 });
+
+test("typed input ends with one line break, unless it is empty", async ({ page, server }) => {
+  await server.start();
+  await page.goto(`${server.url}/run`);
+  await write(page, "print(repr(open(0).read()))");
+  for (const [typed, received] of Object.entries({ "a\nb": "'a\\nb\\n'", "c\n": "'c\\n'", "": "''" })) {
+    await named(page, "Input").fill(typed);
+    await button(page, "Run").click();
+    await expect(named(page, "Output")).toContainText(received);
+  }
+});

@@ -9,6 +9,9 @@ export interface Trial {
   result?: Schemas["SnippetView"];
 }
 
+/** Nobody types the last line break, but many programs read up to it. */
+const withLastLineBreak = (text: string) => (text.endsWith("\n") ? text : `${text}\n`);
+
 async function run(body: Schemas["RunBody"]) {
   const query = { wait: 20 };
   let view = await unwrap(api.POST("/api/v1/runs", { body, params: { query } }));
@@ -41,7 +44,8 @@ export class Trials {
       this.#languages ??= (await unwrap(api.GET("/api/v1/languages"))).languages;
       const unbuffered = this.#languages.find((one) => one.id === program.language)?.supportsUnbuffered;
       for (const trial of this.all) {
-        trial.result = await run({ ...program, unbuffered, stdin: trial.input, returnFiles: trial.returnFiles });
+        const stdin = trial.input && withLastLineBreak(trial.input);
+        trial.result = await run({ ...program, unbuffered, stdin, returnFiles: trial.returnFiles });
         if (trial.result.outcome === "CE") break;
       }
     } finally {
