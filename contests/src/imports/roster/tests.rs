@@ -180,7 +180,8 @@ fn extra_time_column_is_read_and_invalid_cells_are_reported() {
     );
     for cell in ["30.0", "30,00"] {
         let known = after(&format!("Team;Extra time\na;{cell}\n"));
-        assert_eq!(known.teams[0].extra_time.unwrap().as_secs(), 1800);
+        let team = known.teams.iter().next().unwrap();
+        assert_eq!(team.extra_time.unwrap().as_secs(), 1800);
     }
     for (text, expected) in [
         ("Team,Extra time\na,25%\n", "cell B2"),
