@@ -21,8 +21,8 @@ mod testcases;
 mod tests;
 
 pub use body::{
-    Checker, CheckerConvention, Comparison, ExpectedVerdict, Group, GroupScoring, ProblemBody,
-    Solution, StatementImage, TestcaseBody, Visibility, parse, read_json,
+    Checker, Comparison, ExpectedVerdict, Group, GroupScoring, ProblemBody, Solution,
+    StatementImage, TestcaseBody, Visibility, parse, read_json,
 };
 pub use editor::{Edit, Editor, SourceNameLookup};
 pub use effects::RequestedSettings;

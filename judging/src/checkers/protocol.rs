@@ -1,9 +1,13 @@
 //! The calling conventions that a program can declare, with their names and arguments.
 
 use bincode::{Decode, Encode};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
 
 /// How a checker or interactor is called, and how it reports.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode)]
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Encode, Decode, Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "kebab-case")]
+#[schema(as = CheckerConvention)]
 pub enum Protocol {
     /// The package format's own convention.
     Kattis,

@@ -6,6 +6,7 @@ use serde_json::Value;
 use utoipa::ToSchema;
 
 use super::error::{DefinitionError, invalid};
+use crate::checkers::Protocol;
 use crate::functions::Signature;
 use crate::json::{self, JsonError, Parsed};
 
@@ -123,19 +124,7 @@ pub struct Checker {
     /// Its source code.
     pub source: String,
     /// How it is called. Without it, `testlib` is assumed, and the checker must print `ok`.
-    pub convention: Option<CheckerConvention>,
-}
-
-/// How a checker is called.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
-#[serde(rename_all = "lowercase")]
-pub enum CheckerConvention {
-    /// With the files `input output answer`. It prints `ok` and exits with 0, or exits with 1.
-    Testlib,
-    /// With `input answer feedback_dir`, and the output as its input. It exits with 42 or 43.
-    Kattis,
-    /// With the files `input answer output`. It prints a score from 0 to 1.
-    Cms,
+    pub convention: Option<Protocol>,
 }
 
 /// A group of testcases.
@@ -159,6 +148,8 @@ pub enum GroupScoring {
     All,
     /// Each testcase earns an equal share.
     Each,
+    /// The lowest fraction that the checker gives to one of its testcases.
+    Min,
 }
 
 /// One testcase.

@@ -2,10 +2,11 @@
 
 use serde_json::{Map, json};
 
-use super::body::{CheckerConvention, Comparison, ExpectedVerdict, ProblemBody, Solution};
+use super::body::{Comparison, ExpectedVerdict, ProblemBody, Solution};
 use super::comparison::flags;
 use super::editor::Editor;
 use super::error::{DefinitionError, invalid};
+use crate::checkers::Protocol;
 use crate::packages::{self, OutputValidation, ProblemPackage};
 
 pub(super) const MAX_SOLUTIONS: usize = 64;
@@ -68,7 +69,7 @@ impl Editor<'_> {
         }
         let (_, file) = self.source("checker", &checker.language)?;
         self.write(&format!("output_validator/{file}"), &checker.source)?;
-        let convention = convention.unwrap_or(CheckerConvention::Testlib);
+        let convention = convention.unwrap_or(Protocol::Testlib);
         self.metadata
             .insert("validator_convention".into(), json!(convention));
         if checker.convention.is_none() {

@@ -237,7 +237,8 @@ fn groups(package: &ProblemPackage) -> Vec<Group> {
             points: Some(group.config.range.1).filter(|it| it.is_finite())?,
             scoring: match group.config.aggregation? {
                 ScoreAggregation::Sum => Some(GroupScoring::Each),
-                ScoreAggregation::PassFail | ScoreAggregation::Min => Some(GroupScoring::All),
+                ScoreAggregation::Min => Some(GroupScoring::Min),
+                ScoreAggregation::PassFail => Some(GroupScoring::All),
             },
         })
     });

@@ -8,11 +8,12 @@ use serde::Serialize;
 use serde_json::json;
 use utoipa::ToSchema;
 
-use super::body::{CheckerConvention, ExpectedVerdict, Solution};
+use super::body::{ExpectedVerdict, Solution};
 use super::editor::{METADATA, read_yaml};
 use super::programs::{MAX_SOLUTION_BYTES, MAX_SOLUTIONS};
 use super::reading::source_text;
 use super::testcases::{SAMPLE, SECRET, SETTINGS};
+use crate::checkers::Protocol;
 use crate::packages::{JurySubmission, ProblemPackage, ProgramSource};
 
 /// A checker of one file.
@@ -20,7 +21,7 @@ use crate::packages::{JurySubmission, ProblemPackage, ProgramSource};
 pub(super) struct CheckerSource {
     source: String,
     /// Null if `testlib` is only assumed.
-    convention: Option<CheckerConvention>,
+    convention: Option<Protocol>,
 }
 
 pub(super) fn checker(
@@ -81,7 +82,7 @@ fn has_only_points(dir: &Path) -> bool {
             && settings.get("max_score").is_some_and(|it| it.is_number())
             && settings
                 .get("score_aggregation")
-                .is_some_and(|it| it == "sum" || it == "pass-fail")
+                .is_some_and(|it| it == "sum" || it == "min" || it == "pass-fail")
     })
 }
 

@@ -13,6 +13,7 @@ use super::editor::Editor;
 use super::error::{DefinitionError, invalid};
 use super::group_names::{self, group_name};
 use super::line_endings;
+use crate::grading::sum_of_points;
 use crate::packages::{FUNCTION_SPEC_FILE, Testcase};
 
 pub(super) const SAMPLE: &str = "data/sample";
@@ -199,16 +200,14 @@ impl Editor<'_> {
                     .or_insert_with(|| "pass-fail".into());
                 match group.scoring {
                     Some(GroupScoring::Each) => *aggregation = "sum".into(),
-                    // A definition shows `min` as `all`.
-                    Some(GroupScoring::All) if *aggregation != "min" => {
-                        *aggregation = "pass-fail".into()
-                    }
-                    _ => {}
+                    Some(GroupScoring::Min) => *aggregation = "min".into(),
+                    Some(GroupScoring::All) => *aggregation = "pass-fail".into(),
+                    None => {}
                 }
             })?;
         }
         self.update_yaml(&format!("{SECRET}/{SETTINGS}"), |settings| {
-            let total = score(groups.iter().map(|it| it.points).sum());
+            let total = score(sum_of_points(groups.iter().map(|it| it.points)));
             settings.remove("score_aggregation");
             settings.remove("max_score");
             settings.extend((!groups.is_empty()).then(|| ("max_score".into(), total)));

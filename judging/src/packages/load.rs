@@ -220,7 +220,7 @@ fn validation(tree: &PackageTree, metadata: &Metadata) -> Result<OutputValidatio
             let applied = declared.apply(&mut validators, metadata.kind.interactive);
             applied.map_err(|rule| PackageError::Rule {
                 path: tree.display_path(Path::new("problem.yaml")),
-                rule: rule.to_owned(),
+                rule,
             })?;
         }
         return Ok(OutputValidation::Custom {

@@ -117,19 +117,15 @@ fn read_scores(
     Ok(())
 }
 
-/// A whole number of at least 0, or `unbounded`.
+/// A number of at least 0, or `unbounded`.
 fn max_score(fields: &Fields<'_>, key: &'static str) -> Result<Option<f64>, PackageError> {
-    let wrong = || fields.wrong(key, "a whole number of at least 0, or unbounded");
+    let wrong = || fields.wrong(key, "a number of at least 0, or unbounded");
     match fields.value(key) {
         None => Ok(None),
         Some(Value::String(text)) if text == "unbounded" => Ok(Some(f64::INFINITY)),
         Some(value) => {
             let max = yaml::number(value).filter(|max| (0.0..1e15).contains(max));
-            let max = max.ok_or_else(wrong)?;
-            if max.fract() != 0.0 {
-                fields.warn(LintRule::Value, &format!("{key} is not a whole number"));
-            }
-            Ok(Some(max))
+            Ok(Some(max.ok_or_else(wrong)?))
         }
     }
 }

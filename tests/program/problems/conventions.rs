@@ -2,9 +2,11 @@
 
 use std::fs;
 
+use serde_json::json;
 use tempfile::TempDir;
 
 use super::formats::gavel;
+use crate::contests::ContestFixture;
 
 /// Reads the submission's number into `$n`, after checking the files `$i` and `$a`.
 const READ: &str = "[ $(<$i)$(<$a) = 34 ] || exit 9; read n <$o";
@@ -234,4 +236,30 @@ fn wrong_settings_are_refused_with_their_reason() {
     );
     let error = judging::packages::load(&problem.0.path().join("p")).unwrap_err();
     assert!(error.to_string().contains("2025-09-gavel.1"), "{error}");
+}
+
+#[test]
+fn json_problem_has_the_conventions_and_the_minimum_of_packages() {
+    let fixture = ContestFixture::open();
+    let testcases =
+        [1, 2].map(|n| json!({"input": format!("{n}\n"), "output": "4\n", "group": "g"}));
+    // The convention, its checker, and the score of the outputs 2 and 4.
+    for (convention, checker, score) in [
+        ("cms", "echo $((25 * $(<$3)))e-2", 20.25),
+        ("hustoj", "(($(<$3) > 0 && $(<$3) <= $(<$2)))", 40.5),
+    ] {
+        let problem = json!({
+            "id": convention, "timeLimitMs": 5000, "testcases": testcases,
+            "groups": [{"name": "g", "points": 40.5, "scoring": "min"}],
+            "checker": {"language": "bash", "source": checker, "convention": convention},
+        });
+        let created = fixture.ok(&fixture.organiser, "POST problems", &problem);
+        let warnings = created["warnings"].to_string();
+        assert!(!warnings.contains("max_score"), "{warnings}");
+        let entry = json!({"problem": convention, "source": "read n; echo $((2 * n))"});
+        let id = fixture.organiser.submit(fixture.url(), &entry);
+        fixture.organiser.follow(fixture.url(), &id);
+        let view = fixture.get(&fixture.organiser, &format!("submissions/{id}"));
+        assert_eq!(view["score"], score, "{view}");
+    }
 }

@@ -2,6 +2,7 @@
 <script lang="ts">
   import FieldError from "../parts/FieldError.svelte";
   import Input from "../parts/Input.svelte";
+  import type { Schemas } from "../server/api";
   import LanguageField from "./LanguageField.svelte";
   import { allowsTolerance, LABELS, type Settings } from "./settings";
   import TextField from "./TextField.svelte";
@@ -24,6 +25,22 @@
     exact: "The output must have the same bytes, including the line break at its end.",
     tolerance: "The output must have the same words, but numbers may have an absolute or relative error.",
     checker: "Your program decides whether the output is correct.",
+  };
+  const CONVENTIONS: Record<Schemas["CheckerConvention"], string> = {
+    testlib: "testlib, exit code only",
+    "testlib-percent": "testlib, points in percent",
+    kattis: "Kattis",
+    cms: "CMS",
+    dmoj: "DMOJ",
+    "dmoj-testlib": "DMOJ, testlib",
+    coci: "DMOJ, COCI",
+    peg: "DMOJ, PEG",
+    "hydro-testlib": "Hydro, testlib",
+    "hydro-kattis": "Hydro, Kattis",
+    hustoj: "HUSTOJ",
+    qduoj: "QDUOJ",
+    syzoj: "SYZOJ",
+    lemon: "Lemon",
   };
 </script>
 
@@ -60,8 +77,8 @@
     <div class="field">
       <label for="{id}-convention">Checker convention</label>
       <select id="{id}-convention" bind:value={settings.checker.convention}>
-        <option value={null}>testlib, printing "ok"</option><option value="testlib">testlib, exit code only</option>
-        <option value="kattis">Kattis</option><option value="cms">CMS</option>
+        <option value={null}>testlib, printing "ok"</option>
+        {#each Object.entries(CONVENTIONS) as [value, name] (value)}<option {value}>{name}</option>{/each}
       </select>
     </div>
   {/if}

@@ -43,6 +43,7 @@
         options={[
           ["all", "All or nothing"],
           ["each", "Per testcase"],
+          ["min", "Lowest score of a testcase"],
         ]}
         bind:value={group.scoring}
       />

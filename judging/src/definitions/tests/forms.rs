@@ -1,6 +1,7 @@
 //! What a form needs to edit everything that it can create.
 
 use super::*;
+use crate::checkers::Protocol;
 
 #[test]
 fn programs_and_the_signature_read_back_and_the_function_can_be_removed() {
@@ -24,6 +25,40 @@ fn programs_and_the_signature_read_back_and_the_function_can_be_removed() {
 }
 
 #[test]
+fn every_checker_convention_applies_and_reads_back() {
+    for protocol in Protocol::ALL {
+        let dir = tempfile::tempdir().unwrap();
+        let mut body = grouped();
+        let name = protocol.name();
+        body["tolerance"] = Value::Null;
+        body["checker"] = json!({"language": "python3", "source": "", "convention": name});
+        let package = create(&dir.path().join("sum"), body).unwrap();
+        let OutputValidation::Custom { validators, .. } = &package.validation else {
+            panic!("{name} has no checker");
+        };
+        assert_eq!(validators[0].convention.protocol(), protocol);
+        assert!(!validators[0].convention.is_interactor(), "{name}");
+        let found = json!(Definition::of(&package));
+        assert_eq!(found["checkerSource"]["convention"], name);
+    }
+}
+
+#[test]
+fn every_scoring_and_fractional_points_read_back_without_a_warning() {
+    let dir = tempfile::tempdir().unwrap();
+    let mut package = create(&dir.path().join("sum"), grouped()).unwrap();
+    for scoring in ["min", "all", "each"] {
+        let groups = json!([{"name": "small", "points": 40.1, "scoring": scoring},
+            {"name": "large", "points": 0.2, "scoring": "min"}]);
+        package = edit(&package, &fields(json!({"groups": groups}))).unwrap();
+        assert_eq!(package.warnings, []);
+        let found = json!(Definition::of(&package));
+        assert_eq!(found["groups"], groups);
+        assert_eq!(found["plainTestcases"], true);
+    }
+}
+
+#[test]
 fn definition_omits_package_parts_that_it_cannot_represent() {
     for (file, content, field, expected) in [
         (
@@ -34,7 +69,7 @@ fn definition_omits_package_parts_that_it_cannot_represent() {
         ),
         (
             "data/secret/01-small/test_group.yaml",
-            "max_score: 30\nscore_aggregation: min",
+            "max_score: 30\nscore_aggregation: sum\nfull_feedback: true",
             "plainTestcases",
             json!(false),
         ),
