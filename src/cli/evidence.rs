@@ -178,18 +178,26 @@ fn print_testcase(evidence: &TestcaseEvidence) {
     }
 }
 
-/// Prints the testcase that a submission failed, if its problem shows that. The verdict matters
-/// more, so an error prints nothing.
+/// Prints the testcase that a submission failed and a hint, if its problem shows them. The verdict
+/// matters more, so an error prints nothing.
 pub(super) fn print_failed_testcase(api: &Api, id: &str) {
     let response =
         api.get::<FailedTestcaseView>(&format!("/api/v1/submissions/{id}/failed-testcase"));
-    let Some(failed) = response.ok().flatten().and_then(|view| view.testcase) else {
+    let Ok(Some(view)) = response else {
         return;
     };
-    anstream::println!("testcase {}: {}", failed.ordinal, plain(&failed.name));
-    print_excerpt("input", &failed.input);
-    for (title, excerpt) in [("answer", &failed.answer), ("output", &failed.output)] {
-        excerpt.iter().for_each(|it| print_excerpt(title, it));
+    if let Some(failed) = view.testcase {
+        anstream::println!("testcase {}: {}", failed.ordinal, plain(&failed.name));
+        print_excerpt("input", &failed.input);
+        for (title, excerpt) in [("answer", &failed.answer), ("output", &failed.output)] {
+            excerpt.iter().for_each(|it| print_excerpt(title, it));
+        }
+    }
+    if let Some(hint) = view.hint {
+        anstream::println!("--- hint for testcase {}", hint.ordinal);
+        for line in hint.text.lines() {
+            anstream::println!("{}", plain(line));
+        }
     }
 }
 

@@ -122,3 +122,17 @@ test("a member of a team is not offered races and apps", async ({ page, server }
   await page.reload({ waitUntil: "networkidle" });
   await expect(named(page, "Site").getByRole("link")).toHaveText(["Contests", "Progress", "Run"]);
 });
+
+test("a package's hint and its testcase with full feedback are shown in practice", async ({ page, server }) => {
+  server.problem("greet");
+  server.write("testdata/problems/greet/data/secret/1.in", "Grace Hopper\n");
+  server.write("testdata/problems/greet/data/secret/1.ans", "Hello, Grace Hopper!\n");
+  server.write("testdata/problems/greet/data/secret/1.yaml", "full_feedback: true\nhint: Names have spaces.\n");
+  server.removeContest();
+  await server.start();
+  await page.goto(`${server.url}/problems/greet`);
+  await send(page, "Submit", "print(f'Hello, {input().split()[0]}!')");
+  await expect(page.getByText("Hint for testcase 2: Names have spaces.")).toBeVisible();
+  await expect(named(page, "Expected")).toContainText("Hello, Grace Hopper!");
+  await look(page, "hint");
+});

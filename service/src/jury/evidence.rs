@@ -84,10 +84,18 @@ impl Service {
 
     /// Returns the problem version with which a judgement was made, or `None` if it is gone.
     async fn package_of(&self, of: &Inspected) -> Result<Option<Arc<ProblemPackage>>, Refusal> {
+        self.package_with_hash(&of.submission, of.version()?).await
+    }
+
+    /// Returns a version of the submission's problem, unless it is gone.
+    async fn package_with_hash(
+        &self,
+        submission: &Submission,
+        hash: ContentHash,
+    ) -> Result<Option<Arc<ProblemPackage>>, Refusal> {
         let library = self.jury.library.clone();
-        let problem = of.submission.problem.clone();
-        let hash = of.version()?;
-        if !library.is_for_current_problem_with_id(&of.submission) {
+        let problem = submission.problem.clone();
+        if !library.is_for_current_problem_with_id(submission) {
             return Ok(None);
         }
         match self.await_version(&problem, hash).await {

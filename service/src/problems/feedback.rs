@@ -1,7 +1,8 @@
-//! The setting `showFailedTestcase` of a problem, and the decision whether it applies now.
+//! The setting `showFailedTestcase` of a problem, and the decision whether learners may see
+//! anything of a failed testcase now.
 //!
-//! It is a record like the visibility, so that changing it makes no version and affects earlier
-//! submissions too.
+//! The setting is a record like the visibility, so that changing it makes no version and affects
+//! earlier submissions too.
 //!
 //! **Invariant**: a new problem does not inherit the setting of a deleted one with its name.
 
@@ -19,7 +20,7 @@ const SHOWS_FAILED_TESTCASE: RecordType<bool, 1> =
 
 impl Service {
     /// Returns the setting of a problem.
-    pub(super) fn has_failed_testcase_setting(&self, id: &ProblemId) -> Result<bool, Refusal> {
+    pub(crate) fn has_failed_testcase_setting(&self, id: &ProblemId) -> Result<bool, Refusal> {
         let setting = self
             .problems
             .records
@@ -46,8 +47,9 @@ impl Service {
         Ok(true)
     }
 
-    /// Whether a caller who may read a submission may see the testcase that it failed, now.
-    pub(crate) fn shows_failed_testcase(
+    /// Whether a caller who may read a submission may see, now, what its problem offers about
+    /// failed testcases: by the setting, by `full_feedback` or by a hint.
+    pub(crate) fn allows_failure_feedback(
         &self,
         caller: &Caller,
         submission: &Submission,
@@ -59,7 +61,6 @@ impl Service {
             && !submission.extras.samples_only
             && !submission.tenant.is_for_reruns();
         let is_offered = is_practice
-            && self.has_failed_testcase_setting(id)?
             && self
                 .problems
                 .library

@@ -4,6 +4,8 @@
 use serde_json::{Value, json};
 
 use super::{ContestFixture, in_minutes};
+use crate::common::http::post_bytes;
+use crate::common::packages::zipped;
 use crate::common::people::{Caller, admin, gavel};
 
 const WRONG: &str = "read n; echo $((n == 1 ? 1 : 7))";
@@ -31,6 +33,65 @@ fn judged(fixture: &ContestFixture, who: &Caller, mut body: Value) -> String {
 
 fn failed(fixture: &ContestFixture, who: &Caller, id: &str) -> Value {
     fixture.get(who, &format!("submissions/{id}/failed-testcase"))["testcase"].take()
+}
+
+/// Uploads `own` with three testcases that are all judged, and these settings of each.
+fn upload(fixture: &ContestFixture, settings: [&str; 3]) {
+    let dir = tempfile::tempdir().unwrap();
+    let write = |name: &str, text: &str| std::fs::write(dir.path().join(name), text).unwrap();
+    std::fs::create_dir_all(dir.path().join("data/secret")).unwrap();
+    write(
+        "problem.yaml",
+        "problem_format_version: 2025-09\nname: Own\ntype: scoring\nlimits: {time_limit: 5}\n",
+    );
+    for (n, settings) in (1..).zip(settings) {
+        write(&format!("data/secret/{n}.in"), &format!("{n}\n"));
+        write(&format!("data/secret/{n}.ans"), &format!("{n}\n"));
+        write(&format!("data/secret/{n}.yaml"), settings);
+    }
+    let response = post_bytes(
+        fixture.url(),
+        "/api/v1/problems?id=own&visibility=tenant",
+        &zipped(dir.path(), ""),
+        "application/zip",
+        &fixture.organiser.headers(),
+    );
+    assert_eq!(response.status, 201, "{response:?}");
+}
+
+#[test]
+fn full_feedback_and_hints_need_no_setting_and_have_the_same_secrecy() {
+    let fixture = ContestFixture::open();
+    let full = "full_feedback: true";
+    upload(&fixture, ["hint: Passed.", "hint: Try 2.", full]);
+    let id = judged(&fixture, &fixture.guest, json!({"source": WRONG}));
+    let shown = || {
+        let view = fixture.get(&fixture.guest, &format!("submissions/{id}/failed-testcase"));
+        json!([view["testcase"]["input"]["text"], view["hint"]["text"]])
+    };
+    assert_eq!(shown(), json!(["3\n", "Try 2."]));
+    set(&fixture, true);
+    assert_eq!(shown(), json!(["2\n", "Try 2."]));
+    set(&fixture, false);
+
+    // A new version withdraws feedback, but reveals nothing of the version that judged.
+    upload(&fixture, ["{}", "{hint: Two., full_feedback: true}", "{}"]);
+    assert_eq!(shown(), json!([null, "Two."]));
+    upload(&fixture, ["{}", "{}", full]);
+    assert_eq!(shown(), json!(["3\n", null]));
+
+    upload(&fixture, ["{}", "hint: Again.", full]);
+    assert_eq!(shown(), json!(["3\n", "Again."]));
+    fixture.create(&json!({"startTime": in_minutes(-60), "problems": [{"id": "own"}]}));
+    assert_eq!(shown(), json!([null, null]));
+    let entry = json!({"source": WRONG, "contest": "final", "team": "otters"});
+    let in_contest = judged(&fixture, &fixture.otters, entry);
+    fixture.act("end");
+    let path = format!("submissions/{in_contest}/failed-testcase");
+    assert_eq!(
+        fixture.get(&fixture.otters, &path),
+        json!({"testcase": null})
+    );
 }
 
 #[test]

@@ -22,7 +22,8 @@
   <p class="muted">
     They see the first 2 KiB of its input, the expected output and their own, also for earlier submissions. In this way
     they can collect the secret testcases. Nothing is shown in a contest, or while a contest with this problem is
-    upcoming, running or frozen.
+    upcoming, running or frozen. The hints of a package, and its testcases with full feedback, are shown without this
+    setting.
   </p>
   <EditFailure action={saving} {problem} />
   <p><button class="primary" aria-disabled={saving.busy}>Save feedback</button></p>

@@ -105,6 +105,9 @@
   {#if view.compile?.message}<FirstError output={view.compile.message} {showLine} />{:else}<p>{view.message}</p>{/if}
 {/if}
 {#if !hasFewSquares && !isSampleFirst}{@render squares()}{/if}
+{#if failed.hint}{const name = $derived(testcaseName({ ordinal: failed.hint.ordinal, testcase: failed.hint.name }))}
+  <p class="note hint" dir="auto">{`Hint for ${name.toLowerCase()}: ${failed.hint.text}`}</p>
+{/if}
 {#if run}<Testcase
     run={secret?.run ?? run}
     {signature}
@@ -147,6 +150,10 @@
   }
   .note {
     padding-block: 0.25rem;
+  }
+  .hint {
+    white-space: pre-wrap;
+    overflow-wrap: anywhere;
   }
   .squares {
     gap: 4px;

@@ -1,11 +1,11 @@
-/** The secret testcase that a practice submission failed, if its problem shows that. */
+/** The secret testcase that a practice submission failed and a hint, if its problem shows them. */
 import { textOf } from "../parts/encoding";
 import { api, byId, unwrap, type Schemas } from "../server/api";
 import { Reading } from "../server/requests.svelte";
 import type { Progress } from "./followed.svelte";
 
 export class FailedTestcase {
-  readonly #reading: Reading<Schemas["FailedTestcase"] | null | undefined>;
+  readonly #reading: Reading<Schemas["FailedTestcaseView"] | undefined>;
 
   constructor(view: () => Progress) {
     const asked = $derived.by(() => {
@@ -17,17 +17,21 @@ export class FailedTestcase {
     this.#reading = new Reading(async () => {
       void generation;
       if (!asked) return undefined;
-      return (await unwrap(api.GET("/api/v1/submissions/{id}/failed-testcase", byId(asked)))).testcase;
+      return await unwrap(api.GET("/api/v1/submissions/{id}/failed-testcase", byId(asked)));
     });
   }
 
   get ordinal() {
-    return this.#reading.value?.ordinal;
+    return this.#reading.value?.testcase?.ordinal;
+  }
+
+  get hint() {
+    return this.#reading.value?.hint;
   }
 
   /** Returns a run with its output, and its testcase in the form of a sample, if this is that run. */
   complete(run: Schemas["RunView"], isCall: boolean) {
-    const failed = this.#reading.value;
+    const failed = this.#reading.value?.testcase;
     if (failed?.ordinal !== run.ordinal || failed.name !== run.testcase) return undefined;
     const { input, answer, output } = failed;
     const text = output && textOf(output.text, output.base64);

@@ -58,7 +58,7 @@ pub(crate) async fn testcase(
     Ok(web::Json(found.await?))
 }
 
-/// Returns the input, answer and output of the first failed testcase, if the problem shows it.
+/// Returns the data and the hint of a failed testcase, as far as the problem shows them.
 #[utoipa::path(get, path = "/api/v1/submissions/{id}/failed-testcase", operation_id = "read_failed_testcase", tag = "submissions",
     params(("id" = String, Path, description = "a submission's id")),
     responses((status = 200, body = FailedTestcaseView), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody)))]

@@ -44,9 +44,23 @@ pub struct TestcaseEvidence {
 pub struct FailedTestcaseView {
     /// Null if no testcase has failed, or if the problem does not show it now.
     pub testcase: Option<FailedTestcase>,
+    /// The hint of the first failed testcase that has one, if the problem shows it now.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub hint: Option<TestcaseHint>,
 }
 
-/// The first testcase that a submission failed. Each text has at most 2 KiB.
+/// The author's advice for those who fail a testcase.
+#[derive(Debug, Serialize, Deserialize, ToSchema)]
+pub struct TestcaseHint {
+    /// 1 for the first testcase in judging order.
+    pub ordinal: u32,
+    /// The testcase name, such as `secret/group1/03`.
+    pub name: String,
+    /// Plain text, cut to 2 KiB.
+    pub text: String,
+}
+
+/// The first failed testcase that the problem shows. Each text has at most 2 KiB.
 #[derive(Debug, Serialize, Deserialize, ToSchema)]
 pub struct FailedTestcase {
     /// 1 for the first testcase in judging order.
