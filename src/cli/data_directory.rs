@@ -4,8 +4,10 @@ use std::fs::{self, DirBuilder, DirEntry, Metadata, Permissions};
 use std::os::unix::fs::{DirBuilderExt, MetadataExt, PermissionsExt};
 use std::path::Path;
 
+use anyhow::Context;
 use gavel_config::model::Config;
 use rustix::fs::Mode;
+use tempfile::TempDir;
 
 const PRIVATE: u32 = 0o700;
 
@@ -49,6 +51,15 @@ pub(super) fn create_for_environments(config: &Config) {
     if config.environments_dir().starts_with(&config.paths.data) {
         create(config);
     }
+}
+
+/// Creates a private temporary directory, for a command that converts or judges problems.
+pub(super) fn scratch(prefix: &str) -> anyhow::Result<TempDir> {
+    tempfile::Builder::new()
+        .prefix(prefix)
+        .permissions(Permissions::from_mode(PRIVATE))
+        .tempdir()
+        .context("failed to create a temporary directory")
 }
 
 /// Makes a directory private if all users may access it. Access for only a group is the operator's

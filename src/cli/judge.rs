@@ -119,7 +119,7 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
         .iter()
         .map(|path| read(path))
         .collect::<anyhow::Result<Vec<_>>>()?;
-    let scratch = tempfile::tempdir().context("failed to create a temporary directory")?;
+    let scratch = super::data_directory::scratch("gavel-judge-")?;
     let mut config = config(args, scratch.path())?;
     let located = package(args, &config, scratch.path())?;
     config.paths.problems = match located.converted {

@@ -70,7 +70,7 @@ struct Linter<'a> {
 /// When a package cannot be read at all.
 pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     let mut clean = true;
-    let scratch = tempfile::tempdir().context("failed to create a temporary directory")?;
+    let scratch = super::data_directory::scratch("gavel-lint-")?;
     let linter = Linter::new(args)?;
     for problem in &args.problems {
         refuse_fps(problem).map_err(|refusal| anyhow!(refusal.message))?;
@@ -129,7 +129,7 @@ impl<'a> Linter<'a> {
             return self.directory(problem).with_context(failed);
         }
         std::fs::metadata(problem).with_context(failed)?;
-        let scratch = tempfile::tempdir().context("failed to create a temporary directory")?;
+        let scratch = super::data_directory::scratch("gavel-lint-")?;
         match unpack_file(problem, scratch.path(), ArchiveLimits::default()) {
             Ok(root) => self.directory(&root).with_context(failed),
             Err(error) => Ok(vec![Deviation {
@@ -156,7 +156,7 @@ impl<'a> Linter<'a> {
         }
         let mut deviations = Vec::new();
         for problem in problems {
-            let scratch = tempfile::tempdir().context("failed to create a temporary directory")?;
+            let scratch = super::data_directory::scratch("gavel-lint-")?;
             if let Err(OpenError { code, message }) = self.try_import(&problem, scratch.path()) {
                 deviations.push(Deviation {
                     file: name_of(&problem).into(),

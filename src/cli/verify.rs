@@ -137,10 +137,7 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
             json: args.json,
         });
     }
-    let scratch = tempfile::Builder::new()
-        .prefix("gavel-verify-")
-        .tempdir()
-        .context("failed to create a temporary directory")?;
+    let scratch = super::data_directory::scratch("gavel-verify-")?;
     let config = config(args, scratch.path())?;
     let cache = Cache::open(args.cache.as_deref(), scratch.path());
     let ended = actix::System::new().block_on(verify(args, &config, cache.path(), &scratch));

@@ -84,12 +84,16 @@ impl Directories {
         directory(&base).map_err(step("create the slot's directory"))?;
         let uid = self.first_uid.map(|first| first + slot.index);
         let isolation = (self.plan.isolation)(text(&base)?);
-        if matches!(isolation, Isolation::Restricted { .. }) {
+        // The sandboxes hold sources, which other users of the host must not read.
+        let (owner, mode) = match isolation {
             // Its shim runs as the programs' user.
-            std::fs::set_permissions(&base, Permissions::from_mode(0o700))
-                .and_then(|()| std::os::unix::fs::chown(&base, uid, uid))
-                .map_err(step("give the slot's directory to an unprivileged user"))?;
-        }
+            Isolation::Restricted { .. } => (uid, 0o700),
+            _ if uid.is_some() => (None, 0o750),
+            _ => (None, 0o700),
+        };
+        std::fs::set_permissions(&base, Permissions::from_mode(mode))
+            .and_then(|()| std::os::unix::fs::chown(&base, owner, uid))
+            .map_err(step("open the slot's directory only to the programs' user"))?;
         let setup = SlotSetup {
             cpu: slot.cpu,
             uid,

@@ -3,10 +3,11 @@
 use std::fs::{self, Permissions};
 use std::os::unix::fs::{MetadataExt, PermissionsExt};
 use std::path::Path;
+use std::process::Command;
 
 use crate::common::backends;
 use crate::common::people::admin;
-use crate::common::server::{Options, Server};
+use crate::common::server::{GAVEL, Options, Server};
 
 fn mode(path: &Path) -> u32 {
     path.metadata().unwrap().mode() & 0o7777
@@ -45,6 +46,31 @@ fn directory_that_others_need_stays_open_but_its_parts_are_closed() {
     let _server = Server::start(options);
     let modes = ["", "website", "packages", "store"].map(|name| mode(&data.join(name)));
     assert_eq!(modes, [0o755, 0o755, 0o700, 0o700]);
+}
+
+#[test]
+fn temporary_files_of_a_judgement_are_private() {
+    let dir = tempfile::tempdir().unwrap();
+    let temporary = dir.path().join("tmp");
+    create(dir.path(), 0o755);
+    create(&temporary, 0o755);
+    // The program's output is right if all users can reach none of the files that exist meanwhile.
+    let program = format!(
+        "read name; open=$(find {} -type d ! -perm -o=x -prune -o -type f -perm -o=r -print)\n\
+         echo \"Hello, $name!$open\"\n",
+        temporary.display()
+    );
+    fs::write(dir.path().join("look.sh"), program).unwrap();
+    let judged = Command::new("sh")
+        .args(["-c", "umask 022; exec \"$0\" \"$@\"", GAVEL])
+        .args(["judge", "--backend", "trusted", "hello", "look.sh"])
+        .env_clear()
+        .env("PATH", "/usr/bin:/bin")
+        .env("TMPDIR", &temporary)
+        .current_dir(&dir)
+        .output()
+        .unwrap();
+    assert!(judged.status.success(), "{judged:?}");
 }
 
 mod privileged {
