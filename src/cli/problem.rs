@@ -87,7 +87,7 @@ pub(crate) enum Args {
         /// Deletes only the version with this hash
         #[arg(long)]
         hash: Option<String>,
-        /// Deletes it even if a contest or a queued submission needs it
+        /// Deletes it even if an ended contest, an open rejudging or a queued submission uses it
         #[arg(long)]
         force: bool,
     },

@@ -3,6 +3,7 @@
 pub(crate) mod bad_packages;
 pub(crate) mod built_in;
 pub(crate) mod conventions;
+pub(crate) mod edits;
 pub(crate) mod evidence;
 pub(crate) mod formats;
 pub(crate) mod functions;

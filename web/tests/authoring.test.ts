@@ -269,7 +269,7 @@ test("a contest's new problems are private and return to it, and edits name the 
   await link(page, "Versions").click();
   const [question] = await Promise.all([page.waitForEvent("dialog"), button(page, "Delete problem").click()]);
   expect(question.message()).toContain(`used by: ${NAME} (upcoming)`);
-  await expect(page.getByRole("alert")).toContainText("used by the contest exam");
+  await expect(page.getByRole("alert")).toContainText("used by the contest exam, and cannot be deleted before");
   await look(page, "problem-uses");
 });
 

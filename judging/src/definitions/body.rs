@@ -1,5 +1,7 @@
 //! The JSON bodies that create and change problems.
 
+use std::collections::BTreeMap;
+
 use serde::de::{DeserializeOwned, Error};
 use serde::{Deserialize, Deserializer, Serialize};
 use serde_json::Value;
@@ -37,11 +39,14 @@ pub struct ProblemBody {
     /// The output limit of a run. Defaults to 8 MiB, and is raised to fit the largest answer.
     #[serde(default, deserialize_with = "whole_number")]
     pub output_limit_bytes: Option<u64>,
-    /// The statement in Markdown, with formulas between dollar signs.
+    /// The main statement in Markdown, with formulas between dollar signs. It is the English one,
+    /// unless the problem has statements only in other languages. Empty: no text.
     pub statement: Option<String>,
-    /// The statement as a PDF, in base64. Empty: no PDF. A PDF and a text replace each other,
-    /// unless both are given.
+    /// The main statement as a PDF, in base64. Empty: no PDF.
     pub statement_pdf: Option<String>,
+    /// Up to 64 statements in Markdown, by the codes of their languages. An empty text removes one,
+    /// and the languages that are not named stay.
+    pub translations: Option<BTreeMap<String, String>>,
     /// All images that the statements refer to, at most 64.
     pub statement_images: Option<Vec<StatementImage>>,
     /// How output is compared with the answer. Defaults to `tokens`.

@@ -89,14 +89,7 @@ impl<'a> Editor<'a> {
         source_name: SourceNameLookup<'a>,
     ) -> Result<(), DefinitionError> {
         check_scoring(package, edit)?;
-        let mut editor = Self {
-            root,
-            source_name,
-            metadata: read_yaml(&root.join(METADATA))?,
-            is_legacy: package.format.is_legacy(),
-            largest_answer: 0,
-            fixes_line_endings: false,
-        };
+        let mut editor = Self::open(root, package.format.is_legacy(), source_name)?;
         let testcase = |number: &usize| {
             let found = package.testcases.get(number.wrapping_sub(1));
             let found = found.filter(|it| it.static_validation.is_none());
@@ -127,14 +120,7 @@ impl<'a> Editor<'a> {
         if version.is_none() || !root.join(FUNCTION_SPEC_FILE).exists() {
             return Ok(());
         }
-        let mut editor = Self {
-            root,
-            source_name: &|_| None,
-            metadata: read_yaml(&root.join(METADATA))?,
-            is_legacy: false,
-            largest_answer: 0,
-            fixes_line_endings: false,
-        };
+        let mut editor = Self::open(root, false, &|_| None)?;
         if yaml::get_non_null(&editor.metadata, QUEUE_KEY).is_some() {
             return Ok(());
         }
@@ -164,6 +150,21 @@ impl<'a> Editor<'a> {
         Ok(())
     }
 
+    pub(super) fn open(
+        root: &'a Path,
+        is_legacy: bool,
+        source_name: SourceNameLookup<'a>,
+    ) -> io::Result<Self> {
+        Ok(Self {
+            root,
+            source_name,
+            metadata: read_yaml(&root.join(METADATA))?,
+            is_legacy,
+            largest_answer: 0,
+            fixes_line_endings: false,
+        })
+    }
+
     fn set_fields(
         &mut self,
         body: &ProblemBody,
@@ -183,8 +184,8 @@ impl<'a> Editor<'a> {
             }
             self.remove(FUNCTION_SPEC_FILE)?;
         }
-        self.set_settings(body)?;
-        self.set_statement(body)?;
+        self.set_settings(body, stored)?;
+        self.set_statements(body, stored)?;
         self.set_testcases_and_groups(body)?;
         self.set_validation(body, stored)?;
         body.solutions
@@ -192,7 +193,7 @@ impl<'a> Editor<'a> {
             .try_for_each(|all| self.set_solutions(all))
     }
 
-    fn finish(mut self) -> Result<(), DefinitionError> {
+    pub(super) fn finish(mut self) -> Result<(), DefinitionError> {
         self.fit_output_limit();
         // An unchanged file keeps its comments.
         if self.metadata != read_yaml(&self.path(METADATA))? {
@@ -236,9 +237,11 @@ impl<'a> Editor<'a> {
         name: &str,
         change: impl FnOnce(&mut Map<String, Value>),
     ) -> io::Result<()> {
-        let mut content = read_yaml(&self.path(name))?;
+        let before = read_yaml(&self.path(name))?;
+        let mut content = before.clone();
         change(&mut content);
         match content.is_empty() {
+            _ if content == before => Ok(()),
             true => self.remove(name),
             false => self.write_yaml(name, &content),
         }

@@ -3,7 +3,7 @@
 
 use super::body::{Comparison, ProblemBody, TestcaseBody};
 use super::editor::SourceNameLookup;
-use super::{line_endings, reading, statements};
+use super::{line_endings, reading};
 use crate::packages::{OutputValidation, ProblemPackage};
 use crate::validation::{Flags, Tolerance};
 
@@ -15,8 +15,6 @@ pub struct RequestedSettings {
     line_endings: Vec<String>,
     /// The names of the images that it adds.
     new_images: Vec<String>,
-    has_text: bool,
-    has_pdf: bool,
 }
 
 impl RequestedSettings {
@@ -41,8 +39,6 @@ impl RequestedSettings {
             },
             line_endings: line_endings::warnings(testcases, fixes_all, path),
             new_images: new_images.map(|image| image.name.clone()).collect(),
-            has_text: body.statement.is_some(),
-            has_pdf: body.statement_pdf.is_some(),
         }
     }
 
@@ -66,7 +62,7 @@ impl RequestedSettings {
     ) -> Vec<String> {
         let mut all = self.of_runs(new);
         all.extend(self.of_comparison(old, new));
-        all.extend(self.of_statement(old, new));
+        all.extend(self.of_images(new));
         // The testcases of a function are JSON, in which line endings mean nothing.
         if new.function.is_none() {
             all.extend_from_slice(&self.line_endings);
@@ -80,23 +76,9 @@ impl RequestedSettings {
         all
     }
 
-    fn of_statement(&self, old: Option<&ProblemPackage>, new: &ProblemPackage) -> Vec<String> {
-        let loses = |extensions: &[&str]| {
-            old.is_some_and(|old| statements::has_english(old, extensions))
-                && !statements::has_english(new, extensions)
-        };
-        let mut all = applying([
-            (
-                !self.has_pdf && loses(&["pdf"]),
-                "statement: replaces the PDF",
-            ),
-            (
-                !self.has_text && loses(&["md", "tex"]),
-                "statementPdf: replaces the text",
-            ),
-        ]);
+    fn of_images(&self, new: &ProblemPackage) -> Vec<String> {
         if self.new_images.is_empty() {
-            return all;
+            return Vec::new();
         }
         let mut unused = Vec::from_iter(&self.new_images);
         for text in new
@@ -108,8 +90,7 @@ impl RequestedSettings {
             unused.retain(|name| !text.contains(name.rsplit_once('.').unwrap_or_default().0));
         }
         let warning = |name| format!("statementImages: no statement refers to {name}");
-        all.extend(unused.into_iter().map(warning));
-        all
+        unused.into_iter().map(warning).collect()
     }
 
     fn of_runs(&self, new: &ProblemPackage) -> Vec<String> {

@@ -1,5 +1,6 @@
 //! Describes a package in the terms of a definition, for the people and programs that edit it.
 
+use std::collections::BTreeMap;
 use std::path::Path;
 
 use serde::Serialize;
@@ -30,9 +31,15 @@ pub struct Definition {
     time_limit_ms: Option<u64>,
     memory_limit_bytes: u64,
     output_limit_bytes: u64,
-    /// The English statement. Null unless it is in Markdown.
+    /// The main statement. Null unless it is in Markdown.
     statement: Option<String>,
-    /// Whether there is an English statement as a PDF.
+    /// Its language: `en`, unless the problem has statements only in other languages.
+    #[schema(required = false)]
+    statement_language: String,
+    /// The statements in the other languages. Each is null unless it is in Markdown.
+    #[schema(required = false)]
+    translations: BTreeMap<String, Option<String>>,
+    /// Whether the main statement is there as a PDF.
     #[schema(required = false)]
     has_statement_pdf: bool,
     /// The names of the images beside the statements.
@@ -123,9 +130,8 @@ impl Definition {
     /// Describes a package. Blocks.
     #[must_use]
     pub fn of(package: &ProblemPackage) -> Self {
-        let mut statements = package.statements.iter();
-        let markdown = statements
-            .find(|it| it.language == "en" && it.path.extension().is_some_and(|it| it == "md"));
+        let language = statements::main_language_of(package);
+        let mut texts = statements::texts_of(package);
         let (flags, validators) = match &package.validation {
             OutputValidation::Default(_) => {
                 (package.testcases.first().map(|it| &it.flags), &[][..])
@@ -136,16 +142,13 @@ impl Definition {
         Self {
             hash: package.hash.to_string(),
             name: package.name.clone(),
-            time_limit_ms: match package.time_limit {
-                TimeLimit::Given { limit, .. } => {
-                    Some((limit.as_secs_f64() * 1000.0).round() as u64)
-                }
-                TimeLimit::Infer(_) => None,
-            },
+            time_limit_ms: time_limit_ms(package),
             memory_limit_bytes: package.limits.memory_bytes,
             output_limit_bytes: package.limits.output_bytes,
-            statement: markdown.and_then(|it| source_text(&it.path)),
-            has_statement_pdf: statements::has_english(package, &["pdf"]),
+            statement: texts.remove(language).flatten(),
+            statement_language: language.to_owned(),
+            translations: texts,
+            has_statement_pdf: statements::find(package, language, "pdf").is_some(),
             statement_images: statements::images_of(package),
             comparison: flags.filter(|it| it.preset.is_none()).map(comparison),
             tolerance: flags.and_then(|it| {
@@ -186,6 +189,14 @@ impl TestcaseContent {
             input: exact_text(&testcase.input),
             output: exact_text(&testcase.answer),
         })
+    }
+}
+
+/// Returns the time limit that a package states.
+pub(super) fn time_limit_ms(package: &ProblemPackage) -> Option<u64> {
+    match package.time_limit {
+        TimeLimit::Given { limit, .. } => Some((limit.as_secs_f64() * 1000.0).round() as u64),
+        TimeLimit::Infer(_) => None,
     }
 }
 

@@ -5,8 +5,10 @@ use serde_json::{Map, Value, json};
 use super::body::ProblemBody;
 use super::editor::Editor;
 use super::error::{DefinitionError, invalid};
+use super::reading::time_limit_ms;
+use super::statements::main_language;
 use crate::one_line;
-use crate::packages::{FUNCTION_SPEC_FILE, QUEUE_KEY};
+use crate::packages::{FUNCTION_SPEC_FILE, ProblemPackage, QUEUE_KEY};
 use crate::yaml;
 
 const MIB: u64 = 1 << 20;
@@ -15,11 +17,19 @@ const OUTPUT_BYTES: u64 = 8 * MIB;
 const MAX_NAME_BYTES: usize = 200;
 
 impl Editor<'_> {
-    pub(super) fn set_settings(&mut self, body: &ProblemBody) -> Result<(), DefinitionError> {
-        if let Some(name) = &body.name {
-            self.set_name(name.trim())?;
+    pub(super) fn set_settings(
+        &mut self,
+        body: &ProblemBody,
+        stored: Option<&ProblemPackage>,
+    ) -> Result<(), DefinitionError> {
+        // A package can state these in other files or notations, which the same value must not
+        // change.
+        let is_new_name = |name: &&str| stored.is_none_or(|it| it.name != *name);
+        let is_new_limit = |ms: &u32| stored.and_then(time_limit_ms) != Some(u64::from(*ms));
+        if let Some(name) = body.name.as_deref().map(str::trim).filter(is_new_name) {
+            self.set_name(name)?;
         }
-        if let Some(ms) = body.time_limit_ms {
+        if let Some(ms) = body.time_limit_ms.filter(is_new_limit) {
             if !(1..=86_400_000).contains(&ms) {
                 return Err(invalid("timeLimitMs", "must be 1 to 86400000"));
             }
@@ -113,7 +123,10 @@ impl Editor<'_> {
         }
         one_line::check(name).map_err(|reason| invalid("name", reason))?;
         match self.metadata.get_mut("name") {
-            Some(Value::Object(translations)) => translations.insert("en".into(), name.into()),
+            Some(Value::Object(translations)) => {
+                let language = main_language(translations.keys().map(String::as_str)).to_owned();
+                translations.insert(language, name.into())
+            }
             _ => self.metadata.insert("name".into(), name.into()),
         };
         Ok(())

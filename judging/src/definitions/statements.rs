@@ -1,58 +1,130 @@
-//! Writes the English statement of a problem, as Markdown or PDF, and the images of its statements.
+//! Writes the statements of a problem, as Markdown or PDF, and their images.
+//!
+//! **Invariant**: a field changes one language in one form, text or PDF, and no other file.
 
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::Path;
 
 use super::body::{ProblemBody, StatementImage};
 use super::editor::Editor;
 use super::error::{DefinitionError, invalid};
+use super::reading::source_text;
 use crate::bytes::from_base64;
 use crate::packages::{ProblemPackage, is_valid_io_file_name};
 
 /// The size of the largest source that is converted to HTML.
 const MAX_TEXT_BYTES: usize = 256 << 10;
+const MAX_TRANSLATIONS: usize = 64;
+const ENGLISH: &str = "en";
 /// The limits of the images and PDFs that a package's statements can show.
 const MAX_IMAGES: usize = 64;
 const MAX_FILE_BYTES: usize = 32 << 20;
 const IMAGE_EXTENSIONS: [&str; 7] = ["png", "jpg", "jpeg", "gif", "webp", "svg", "pdf"];
 
 impl Editor<'_> {
-    /// Replaces the English statement, whatever its format, and the images. Translations stay.
-    pub(super) fn set_statement(&self, body: &ProblemBody) -> Result<(), DefinitionError> {
-        let dir = directory(&self.path(""), self.is_legacy);
-        let text = body.statement.as_deref();
-        if text.is_some_and(|text| text.len() > MAX_TEXT_BYTES) {
-            return Err(invalid("statement", "must be at most 256 KiB"));
+    /// Replaces the statements and images that `body` names.
+    pub(super) fn set_statements(
+        &mut self,
+        body: &ProblemBody,
+        stored: Option<&ProblemPackage>,
+    ) -> Result<(), DefinitionError> {
+        let main = stored.map_or(ENGLISH, main_language_of);
+        if let Some(text) = &body.statement {
+            self.set_text("statement", main, text, stored)?;
         }
-        let pdf = body.statement_pdf.as_deref();
-        let new_pdf = pdf.filter(|encoded| !encoded.is_empty());
-        if text.is_some() || new_pdf.is_some() {
-            self.remove_english("tex")?;
-            self.remove_english("md")?;
+        if let Some(encoded) = &body.statement_pdf {
+            self.set_pdf(main, encoded, stored)?;
         }
-        if text.is_some() || pdf.is_some() {
-            self.remove_english("pdf")?;
-            self.remove("problem.pdf")?;
-        }
-        if let Some(text) = text.filter(|text| !text.is_empty()) {
-            self.write(&format!("{dir}/problem.en.md"), text)?;
-        }
-        if let Some(encoded) = new_pdf {
-            let content = decode("statementPdf", encoded, "pdf")?;
-            self.write(&format!("{dir}/problem.en.pdf"), content)?;
+        for (index, (language, text)) in body.translations.iter().flatten().enumerate() {
+            if index == MAX_TRANSLATIONS {
+                let reason = format!("there can be at most {MAX_TRANSLATIONS}");
+                return Err(invalid("translations", reason));
+            }
+            let field = format!("translations.{language:.64}");
+            if !is_language_code(language) {
+                let reason = "must be the code of a language, such as de or pt-BR";
+                return Err(invalid(field, reason));
+            }
+            if language == main && body.statement.is_some() {
+                return Err(invalid(field, "is the language of statement"));
+            }
+            self.set_text(&field, language, text, stored)?;
         }
         match &body.statement_images {
-            Some(images) => self.set_images(dir, images),
+            Some(images) => self.set_images(self.statement_directory(), images),
             None => Ok(()),
         }
     }
 
-    fn remove_english(&self, extension: &str) -> Result<(), DefinitionError> {
-        for dir in ["statement", "problem_statement"] {
-            for stem in ["problem", "problem.en"] {
-                self.remove(&format!("{dir}/{stem}.{extension}"))?;
+    /// Replaces the text in one language, whatever its format. An empty text removes it.
+    fn set_text(
+        &mut self,
+        field: &str,
+        language: &str,
+        text: &str,
+        stored: Option<&ProblemPackage>,
+    ) -> Result<(), DefinitionError> {
+        if text.len() > MAX_TEXT_BYTES {
+            return Err(invalid(field, "must be at most 256 KiB"));
+        }
+        if let Some(stored) = stored {
+            let markdown = find(stored, language, "md");
+            if markdown.and_then(source_text).as_deref() == Some(text) {
+                return Ok(());
+            }
+            // A LaTeX statement may be the only file with the title.
+            if find(stored, language, "tex").is_some() && stored.name != stored.id.as_str() {
+                let title = self.metadata.entry("name");
+                title.or_insert_with(|| stored.name.as_str().into());
             }
         }
+        self.remove_statement(language, "tex")?;
+        self.remove_statement(language, "md")?;
+        if !text.is_empty() {
+            let dir = self.statement_directory();
+            self.write(&format!("{dir}/problem.{language}.md"), text)?;
+        }
         Ok(())
+    }
+
+    /// Replaces the PDF in one language. Empty content removes it.
+    fn set_pdf(
+        &self,
+        language: &str,
+        encoded: &str,
+        stored: Option<&ProblemPackage>,
+    ) -> Result<(), DefinitionError> {
+        if encoded.is_empty() {
+            return self.remove_statement(language, "pdf");
+        }
+        let content = decode("statementPdf", encoded, "pdf")?;
+        if let Some(old) = stored.and_then(|it| find(it, language, "pdf"))
+            && old.metadata()?.len() == content.len() as u64
+            && std::fs::read(old)? == content
+        {
+            return Ok(());
+        }
+        self.remove_statement(language, "pdf")?;
+        let dir = self.statement_directory();
+        Ok(self.write(&format!("{dir}/problem.{language}.pdf"), content)?)
+    }
+
+    fn remove_statement(&self, language: &str, extension: &str) -> Result<(), DefinitionError> {
+        for dir in ["statement", "problem_statement"] {
+            self.remove(&format!("{dir}/problem.{language}.{extension}"))?;
+            // A file without a language is English.
+            if language == ENGLISH {
+                self.remove(&format!("{dir}/problem.{extension}"))?;
+            }
+        }
+        if language == ENGLISH && extension == "pdf" {
+            self.remove("problem.pdf")?;
+        }
+        Ok(())
+    }
+
+    fn statement_directory(&self) -> &'static str {
+        directory(&self.path(""), self.is_legacy)
     }
 
     fn set_images(&self, dir: &str, images: &[StatementImage]) -> Result<(), DefinitionError> {
@@ -99,12 +171,44 @@ pub(super) fn images_of(package: &ProblemPackage) -> Vec<String> {
     images_in(&package.root.join(dir))
 }
 
-/// Returns whether a package has an English statement in one of these formats.
-pub(super) fn has_english(package: &ProblemPackage, extensions: &[&str]) -> bool {
-    let english = package.statements.iter().filter(|it| it.language == "en");
-    english
-        .filter_map(|statement| statement.path.extension()?.to_str())
-        .any(|extension| extensions.contains(&extension))
+/// Returns the language that readers get if they ask for none: English, or else the first.
+pub(super) fn main_language<'a>(languages: impl Iterator<Item = &'a str>) -> &'a str {
+    let main = languages.min_by_key(|language| (*language != ENGLISH, *language));
+    main.unwrap_or(ENGLISH)
+}
+
+/// Returns the language of a package's main statement.
+pub(super) fn main_language_of(package: &ProblemPackage) -> &str {
+    main_language(package.statements.iter().map(|it| it.language.as_str()))
+}
+
+/// Returns each language of a package's statements, with its text if that is Markdown. Blocks.
+pub(super) fn texts_of(package: &ProblemPackage) -> BTreeMap<String, Option<String>> {
+    let main = main_language_of(package);
+    let languages = package.statements.iter().map(|it| it.language.as_str());
+    let others = BTreeSet::from_iter(languages.filter(|language| *language != main));
+    let shown = others.into_iter().take(MAX_TRANSLATIONS).chain([main]);
+    let text = |language| find(package, language, "md").and_then(source_text);
+    shown.map(|it| (it.to_owned(), text(it))).collect()
+}
+
+/// Returns the file of the statement in one language and format.
+pub(super) fn find<'a>(
+    package: &'a ProblemPackage,
+    language: &str,
+    extension: &str,
+) -> Option<&'a Path> {
+    let own = package
+        .statements
+        .iter()
+        .filter(|it| it.language == language);
+    own.map(|statement| statement.path.as_path())
+        .find(|path| path.extension().is_some_and(|it| it == extension))
+}
+
+fn is_language_code(code: &str) -> bool {
+    let is_allowed = |byte: u8| byte.is_ascii_alphanumeric() || b"-_".contains(&byte);
+    (2..=35).contains(&code.len()) && code.bytes().all(is_allowed)
 }
 
 /// Returns the directory of the package's format, unless only that of the other format exists.

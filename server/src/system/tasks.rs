@@ -97,17 +97,19 @@ impl System {
         }
     }
 
-    /// Binds the contests of a single server before its first request. A gateway needs its broker
-    /// for that, and leaves it to the task `migrations`, as does a server whose disk is full.
+    /// Binds the contests of a single server and stores its changed problem directories before its
+    /// first request. A gateway needs its broker for that, and leaves it to the task `migrations`,
+    /// as does a server whose disk is full.
     pub(super) async fn prepare_identities(&self) {
-        if self
-            .storage
-            .as_ref()
-            .is_some_and(|it| it.store.has_disk_space())
-            && self.gateway().is_none()
-            && let Err(error) = self.service().prepare_identities().await
-        {
+        let storage = self.storage.as_ref();
+        if self.gateway().is_some() || !storage.is_some_and(|it| it.store.has_disk_space()) {
+            return;
+        }
+        if let Err(error) = self.service().prepare_identities().await {
             tracing::debug!(%error, "the contests are not bound yet");
+        }
+        if let Err(error) = self.service().adopt_changed_directories().await {
+            tracing::debug!(%error, "the changed problem directories are not stored yet");
         }
     }
 

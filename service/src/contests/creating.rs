@@ -81,6 +81,10 @@ impl Service {
                 });
             }
             let keeps_problems = copy.tenant == tenant && body.problems.is_none();
+            let deleted = match keeps_problems {
+                true => self.remove_deleted_problems(&mut copy),
+                false => Vec::new(),
+            };
             copy.bindings
                 .retain(|name, _| keeps_problems && copy.problems.iter().any(|it| it.id == *name));
             copy.teams.removed.retain(|_| false);
@@ -88,11 +92,33 @@ impl Service {
             (copy.tenant, copy.file) = (tenant, None);
             copy.settings.public = false;
             let contest = self.write_new(&mut tx, caller, copy, whole)?;
-            tx.set_response(|| Some(self.created_view(caller, &contest, &body)));
+            let view = || {
+                let mut view = self.created_view(caller, &contest, &body);
+                view.warnings.extend_from_slice(&deleted);
+                view
+            };
+            tx.set_response(|| Some(view()));
             tx.commit().await?;
-            Ok(self.created_view(caller, &contest, &body))
+            Ok(view())
         })
         .await
+    }
+
+    /// Takes the problems that were deleted out of a copy. Returns a warning for each.
+    fn remove_deleted_problems(&self, copy: &mut Contest) -> Vec<String> {
+        let library = &self.contests.library;
+        let (kept, deleted): (Vec<_>, Vec<_>) = copy.problems.iter().cloned().partition(|it| {
+            let id = library.contest_problem_id_unless_deleted(copy, &it.id);
+            id.is_some()
+        });
+        copy.problems = kept;
+        let warnings = deleted.iter().map(|it| {
+            format!(
+                "problem {} ({}) was deleted, so the copy lacks it",
+                it.label, it.id
+            )
+        });
+        warnings.collect()
     }
 
     /// Deletes a contest that is not running. Its submissions and its audit log are kept.

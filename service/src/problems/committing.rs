@@ -1,7 +1,8 @@
 //! Commits a staged version together with its visibility and its audit entry.
 //!
 //! **Invariant**: the files are durable before the commit, and on a second machine if one is
-//! reachable. Whatever depends on other changes is checked inside the transaction.
+//! reachable. Whatever depends on other changes is checked inside the transaction. A request that
+//! changes nothing writes nothing.
 
 use std::sync::Arc;
 
@@ -17,6 +18,7 @@ use judging::tenants::OPERATOR_TENANT;
 use store::records::Transaction;
 
 use super::quota::disk_bytes;
+use super::uploading::UploadOutcome;
 
 use super::{PendingVersion, ProblemError, UploadedView, blocking};
 use crate::commands::retrying;
@@ -76,12 +78,17 @@ impl Service {
                 None => RequestStep::default(),
             };
             step.check_input(&hash)?;
-            if let Some(created) = step.earlier_result() {
+            if let Some(result) = step.earlier_result() {
                 let shown = self.shown_visibility(id);
-                return Ok(self.uploaded_view(caller, &held, shown, created == "true"));
+                return Ok(self.uploaded_view(caller, &held, shown, recorded_outcome(result)));
             }
+            let outcome = self.outcome_of(&held, visibility)?;
             let view = self.write_held(&mut tx, caller, &held, visibility)?;
-            step.finish(&mut tx, &hash, &view.created.to_string());
+            if held.bytes.is_some() && !self.replaces_version(&held) {
+                // No new mark tells a job that a later upload has overtaken it.
+                self.cancel_jobs_of(&mut tx, id).await?;
+            }
+            step.finish(&mut tx, &hash, &serde_json::json!(outcome).to_string());
             self.claim_quota(&mut tx, std::slice::from_ref(&held))
                 .await?;
             tx.set_response(|| {
@@ -110,7 +117,9 @@ impl Service {
     ) -> Result<HeldVersion, Refusal> {
         self.prepare_identities().await?;
         self.check_unchanged(&pending)?;
-        let Some((incoming, staged)) = pending.files.take() else {
+        let base = pending.base.as_ref().map(|it| it.hash);
+        let files = pending.files.take();
+        let Some((incoming, staged)) = files.filter(|it| Some(it.1.package.hash) != base) else {
             let package = pending.base.clone().ok_or(Refusal::NoProblem)?;
             let bytes = None;
             return Ok(HeldVersion {
@@ -180,8 +189,17 @@ impl Service {
         let id = &held.pending.id;
         let package = &held.package;
         self.check_unchanged(&held.pending)?;
+        let outcome = self.outcome_of(held, visibility)?;
+        let replaces_version = self.replaces_version(held);
+        if !replaces_version {
+            let key = (id.clone(), package.hash);
+            self.problems.library.release_version_hold(&key);
+        }
+        if !outcome.changed {
+            return Ok(self.uploaded_view(caller, held, self.shown_visibility(id), outcome));
+        }
         let change = self.visibility_change(id, visibility);
-        let warnings = match self.problems.library.active_version(id) {
+        let mut warnings = match self.problems.library.active_version(id) {
             None => self.begin_identity(tx, id, visibility)?,
             Some(_) if change.is_some_and(|it| it != Visibility::Public) => {
                 self.end_loans(tx, id)?
@@ -191,7 +209,11 @@ impl Service {
         };
         self.write_visibility(tx, id, change);
         let entry = self.next_entry(id, package.hash, VersionState::Uploaded)?;
-        let record = held.bytes.map(|bytes| VersionRecord {
+        if replaces_version {
+            warnings.extend(self.record_directory(tx, id));
+        }
+        let bytes = held.bytes.filter(|_| replaces_version);
+        let record = bytes.map(|bytes| VersionRecord {
             entry,
             summary: Some(VersionSummary {
                 name: format!("{:.MAX_NAME_CHARS$}", package.name),
@@ -217,7 +239,7 @@ impl Service {
             detail += &format!(", showFailedTestcase: {is_on}");
         }
         self.audit_problem(tx, caller, id, "problem.change", &detail);
-        let mut view = self.uploaded_view(caller, held, shown, self.is_new_version(held));
+        let mut view = self.uploaded_view(caller, held, shown, outcome);
         view.warnings.extend(warnings);
         Ok(view)
     }
@@ -300,6 +322,32 @@ impl Service {
         self.check_expected(&pending.id, pending.expected)
     }
 
+    /// Whether a version needs a new mark. The upload of a configured directory's content does, so
+    /// that the problem outlives the directory.
+    fn replaces_version(&self, held: &HeldVersion) -> bool {
+        let library = &self.problems.library;
+        let id = &held.pending.id;
+        let is_in_use = library.active_version(id) == Some(held.package.hash);
+        held.bytes.is_some() && !(is_in_use && library.is_uploaded(id))
+    }
+
+    /// Says what committing a version with this visibility does.
+    fn outcome_of(
+        &self,
+        held: &HeldVersion,
+        visibility: Option<Visibility>,
+    ) -> Result<UploadOutcome, Refusal> {
+        let id = &held.pending.id;
+        let shows_testcase = self.has_failed_testcase_setting(id)?;
+        let changes_feedback = held.pending.show_failed_testcase == Some(!shows_testcase);
+        let changes_visibility = self.visibility_change(id, visibility).is_some();
+        Ok(UploadOutcome {
+            created: self.is_new_version(held),
+            changed: self.replaces_version(held) || changes_visibility || changes_feedback,
+            previous: self.problems.library.active_version(id),
+        })
+    }
+
     fn is_new_version(&self, held: &HeldVersion) -> bool {
         let id = &held.pending.id;
         let hash = held.package.hash;
@@ -316,4 +364,13 @@ impl Service {
         let wanted = asked.or(is_new.then_some(Visibility::Private));
         wanted.filter(|it| self.decided_visibility(id) != Some(*it))
     }
+}
+
+/// Reads the result of a request's step. A stored one may say only whether the version was new.
+fn recorded_outcome(result: &str) -> UploadOutcome {
+    serde_json::from_str(result).unwrap_or(UploadOutcome {
+        created: result == "true",
+        changed: true,
+        previous: None,
+    })
 }

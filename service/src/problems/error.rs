@@ -24,12 +24,21 @@ pub enum ProblemError {
     )]
     NotUploaded,
     /// `is_temporary` says that only unjudged submissions use it.
-    #[error("this {what} is used by {users}; add ?force=true to delete it anyway")]
+    #[error(
+        "this {what} is used by {users}; if you force the deletion, ended contests keep their \
+         results, and whatever still needs the {what} for a verdict gets a judge error"
+    )]
     InUse {
         what: &'static str,
         users: String,
         is_temporary: bool,
     },
+    /// Names the contests.
+    #[error(
+        "this problem is used by {0}, and cannot be deleted before the end; remove it from the \
+         contest's problems first"
+    )]
+    InUnfinishedContest(String),
     #[error(
         "this version needs {needed} bytes, and the tenant's problems already use {used} of \
          {quota}; delete problems or old versions, or ask for a higher access.problem_quota"
@@ -66,7 +75,7 @@ impl ProblemError {
             Self::Package { code, .. } => return (*code, INVALID_PACKAGE_STATUS),
             Self::NoVersion => Code::VersionNotFound,
             Self::NotUploaded => Code::ProblemNotUploaded,
-            Self::InUse { .. } => Code::ProblemInUse,
+            Self::InUse { .. } | Self::InUnfinishedContest(_) => Code::ProblemInUse,
             Self::OverQuota { .. } => Code::QuotaDisk,
             Self::Changed => Code::ProblemChanged,
             Self::Lost => Code::ProblemUnavailable,

@@ -6,10 +6,11 @@ use std::time::Duration;
 
 use actors::problems::StagingDir;
 use cluster::transfer::builds::PACKAGE_DIR;
-use formats::Options;
 use formats::plan::BuildPlan;
+use formats::{Options, SourceFormat};
 use judging::definitions::ProblemBody;
 use judging::ids::ProblemId;
+use judging::packages::TimeLimit;
 use judging::packages::report::ImportOrigin;
 
 use super::sources::{broken, stem};
@@ -160,11 +161,20 @@ impl Service {
         choices: &ProblemImportOptions,
         max_bytes: u64,
     ) -> Result<ConvertedProblem, Refusal> {
+        // DMOJ has no limits in its files, so a new version keeps those of the problem.
+        let has_no_limits = formats::detect(dir) == Some(SourceFormat::Dmoj);
+        let current = self.problems.library.get(&id).filter(|_| has_no_limits);
+        let kept_time = current.as_ref().and_then(|it| match it.time_limit {
+            TimeLimit::Given { limit, .. } => Some(limit),
+            TimeLimit::Infer(_) => None,
+        });
+        let kept_memory = current.filter(|it| it.limits.memory_given);
+        let kept_memory = kept_memory.map(|it| it.limits.memory_bytes);
+        let time_limit = settings.time_limit_ms;
+        let time_limit = time_limit.map(|it| Duration::from_millis(it.into()));
         let options = Options {
-            time_limit: settings
-                .time_limit_ms
-                .map(|it| Duration::from_millis(it.into())),
-            memory_bytes: settings.memory_limit_bytes,
+            time_limit: time_limit.or(kept_time),
+            memory_bytes: settings.memory_limit_bytes.or(kept_memory),
             max_bytes,
             linked: Vec::from_iter(top.canonicalize()),
             pass_fail: choices.pass_fail,

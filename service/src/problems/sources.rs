@@ -5,10 +5,10 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 
 use actors::problems::StagingDir;
-use judging::definitions::{Edit, Editor, ProblemBody, RequestedSettings, Visibility};
+use judging::definitions::{Edit, Editor, NewTests, ProblemBody, RequestedSettings, Visibility};
 use judging::ids::ProblemId;
 use judging::packages::report::ImportOrigin;
-use judging::packages::{self, AllowedDeviations, ProblemPackage, archives, plain};
+use judging::packages::{self, AllowedDeviations, PackageEntry, ProblemPackage, archives, plain};
 use judging::tenants::OPERATOR_TENANT;
 use tokio::sync::OwnedSemaphorePermit;
 
@@ -43,6 +43,14 @@ impl VersionSource {
             return false;
         };
         !plain::is_plain_test_folder(&archive.unpacked())
+    }
+
+    /// Whether it is an unpacked archive without settings.
+    pub(super) fn has_only_tests(&self) -> bool {
+        let Self::Archive { archive, .. } = self else {
+            return false;
+        };
+        !packages::has_problem_config_file(&archive.unpacked())
     }
 
     pub(super) fn source_format(&self) -> Option<String> {
@@ -238,13 +246,14 @@ impl Service {
         };
         let mut warnings = Vec::new();
         let mut origin = None;
+        let completed = current.filter(|_| source.has_only_tests());
+        let is_plain = completed.is_some() && !source.is_package();
         match source {
             VersionSource::Json(body) => Editor::create(root, *body, &source_name)?,
             VersionSource::Edit { edit, .. } => {
                 let current = current.ok_or(Refusal::NoProblem)?;
                 packages::check_attachments(&current.root, &current.leniency).map_err(broken)?;
-                let members = packages::list_package_entries(&current.root, &current.leniency)
-                    .map_err(broken)?;
+                let members = members(current)?;
                 let links = self.problems.library.is_uploaded(&current.id);
                 Editor::copy(&members, root, links).map_err(failed)?;
                 Editor::edit(root, current, &edit, &source_name)?;
@@ -260,22 +269,57 @@ impl Service {
                 std::fs::rename(archive.unpacked(), root).map_err(failed)?;
                 packages::check_attachments(root, &AllowedDeviations::for_imported())
                     .map_err(broken)?;
-                warnings.extend(default_time_limit(root, &mut settings)?);
+                if completed.is_none_or(ProblemPackage::lacks_time_limit) {
+                    warnings.extend(default_time_limit(root, &mut settings)?);
+                }
                 origin = Some(choices.examine(root)?);
+                if let Some(current) = completed {
+                    let copy = archive.unpacked();
+                    warnings.extend(self.keep_other_parts(current, is_plain, root, &copy)?);
+                }
                 apply(settings, archive.unpacked())?;
             }
             VersionSource::Converted(problem) => {
                 let package = problem.package();
                 std::fs::rename(&package, root).map_err(failed)?;
                 formats::finish_conversion(root).map_err(broken)?;
-                apply(problem.settings, package)?;
                 (warnings, origin) = (problem.warnings, problem.origin);
+                if let Some(current) = current {
+                    warnings.extend(Editor::keep_description(root, current, &members(current)?)?);
+                }
+                apply(problem.settings, package)?;
             }
         }
         Editor::pin_library_versions(root, current).map_err(failed)?;
         warnings.extend(origin.iter().flat_map(ImportOrigin::warnings));
         Ok((warnings, origin))
     }
+
+    /// Completes the folder of tests in `root` with the other parts of the `current` version, by way
+    /// of the new directory `copy`. Returns a warning. Blocks.
+    fn keep_other_parts(
+        &self,
+        current: &ProblemPackage,
+        is_plain: bool,
+        root: &Path,
+        copy: &Path,
+    ) -> Result<Option<String>, Refusal> {
+        let folder = packages::list_package_entries(root, &AllowedDeviations::default());
+        let tests = NewTests {
+            folder: folder.map_err(broken)?,
+            is_plain,
+            current,
+            current_members: members(current)?,
+        };
+        let warning = tests.write(copy, self.problems.library.is_uploaded(&current.id))?;
+        let replaced = std::fs::remove_dir_all(root).and_then(|()| std::fs::rename(copy, root));
+        replaced.map_err(|error| Refusal::internal("stage a package", &error))?;
+        Ok(warning)
+    }
+}
+
+pub(super) fn members(package: &ProblemPackage) -> Result<Vec<PackageEntry>, Refusal> {
+    packages::list_package_entries(&package.root, &package.leniency).map_err(broken)
 }
 
 /// Gives a folder without settings the default time limit if it has no other. Returns a warning.

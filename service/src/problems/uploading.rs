@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use actors::problems::{StagedPackage, StagingDir};
 use judging::definitions::{Edit, Visibility};
-use judging::ids::ProblemId;
+use judging::ids::{ContentHash, ProblemId};
 use judging::packages::report::{ImportOrigin, ProblemReport};
 use judging::packages::{Format, ProblemPackage};
 use serde::{Deserialize, Serialize};
@@ -72,10 +72,30 @@ pub struct UploadedView {
     submissions: usize,
     /// Whether this version is new.
     pub created: bool,
+    /// Whether the request changed anything. If not, nothing was stored or audited.
+    #[serde(default = "is_assumed")]
+    pub changed: bool,
+    /// The version that was in use before, unless the problem is new. If it differs from `hash`
+    /// and `created` is false, the problem has returned to an older version.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub previous_hash: Option<String>,
     /// What the import of an archive found.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub report: Option<ProblemReport>,
     pub warnings: Vec<String>,
+}
+
+/// What a request did to a problem.
+#[derive(Clone, Copy, Serialize, Deserialize)]
+pub(super) struct UploadOutcome {
+    pub(super) created: bool,
+    pub(super) changed: bool,
+    pub(super) previous: Option<ContentHash>,
+}
+
+/// The stored result of a job may lack `changed`.
+fn is_assumed() -> bool {
+    true
 }
 
 impl Service {
@@ -120,10 +140,13 @@ impl Service {
         {
             return Ok(pending);
         }
-        let current = pending
+        let mut current = pending
             .base
             .clone()
             .or_else(|| self.problems.library.get(&id));
+        if source.has_only_tests() || matches!(source, VersionSource::Converted(_)) {
+            current = self.version_to_complete(caller, &mut pending).await?;
+        }
         let service = Arc::clone(self);
         blocking(move || {
             let replacement = replacement_warning(&source, &id, current.as_deref());
@@ -150,13 +173,34 @@ impl Service {
         .await
     }
 
+    /// Returns the version whose other parts an upload may keep, and requires that it is still in
+    /// use at the commit. A version whose files are lost has nothing to keep.
+    async fn version_to_complete(
+        &self,
+        caller: &Caller,
+        pending: &mut PendingVersion,
+    ) -> Result<Option<Arc<ProblemPackage>>, Refusal> {
+        let current = match self.await_package(caller, &pending.id).await {
+            Err(Refusal::Problem(ProblemError::Lost)) => None,
+            found => found?,
+        };
+        // An import job has its own rule for changes in the meantime.
+        if let Some(current) = &current
+            && pending.source_format.is_none()
+            && !matches!(pending.expected, VersionPrecondition::Version(_))
+        {
+            pending.expected = VersionPrecondition::AbsentOr(current.hash);
+        }
+        Ok(current)
+    }
+
     /// Describes a version as it will be after its commit.
     pub(super) fn uploaded_view(
         &self,
         caller: &Caller,
         held: &HeldVersion,
         visibility: Visibility,
-        created: bool,
+        outcome: UploadOutcome,
     ) -> UploadedView {
         let id = &held.pending.id;
         let package = &held.package;
@@ -184,7 +228,9 @@ impl Service {
             testcases: package.testcases.len(),
             samples: package.testcases.iter().filter(|it| it.is_sample).count(),
             submissions: package.submissions.len(),
-            created,
+            created: outcome.created,
+            changed: outcome.changed,
+            previous_hash: outcome.previous.map(|hash| hash.to_string()),
             report: held.pending.report.as_deref().cloned(),
             warnings,
         }

@@ -12,6 +12,7 @@ use serde::Serialize;
 use store::records::Transaction;
 use utoipa::ToSchema;
 
+use super::ProblemError;
 use crate::{Caller, Refusal, Scope, Service};
 
 /// The most contests that a response lists.
@@ -96,6 +97,31 @@ impl Service {
             None => DeletableObject::Problem(id.clone()),
         };
         self.uses(object).await
+    }
+
+    /// Fails if an upcoming or running contest relies on a problem. The transaction conflicts with
+    /// any new use.
+    pub(super) fn check_in_no_unfinished_contest(
+        &self,
+        tx: &mut Transaction,
+        caller: &Caller,
+        id: &ProblemId,
+    ) -> Result<(), Refusal> {
+        for aggregate in Aggregate::all_problem_usage_shards(id) {
+            tx.add_read_dependency(aggregate)?;
+        }
+        let now = self.now();
+        let mut contests = self.contests_listing(id);
+        // The contest of another tenant may have lost the problem already.
+        contests.retain(|it| it.phase(now) != Phase::Over && self.is_guaranteed(it, id));
+        if contests.is_empty() {
+            return Ok(());
+        }
+        let uses = ObjectUses {
+            contests,
+            ..ObjectUses::default()
+        };
+        Err(ProblemError::InUnfinishedContest(self.describe_uses(caller, &uses)).into())
     }
 
     /// Lists the uses that prevent a deletion, as the end of a sentence.

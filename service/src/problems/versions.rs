@@ -49,6 +49,16 @@ struct VersionView {
     testcases: usize,
 }
 
+/// Which uses of a problem do not prevent its deletion.
+#[derive(Clone, Copy, PartialEq, Eq)]
+pub(crate) enum Force {
+    None,
+    /// All but the upcoming and running contests.
+    ExceptUnfinishedContests,
+    /// All, because its owner is deleted.
+    All,
+}
+
 impl Service {
     /// Returns the hash of the version in use, without checking who may know it.
     pub(crate) fn hash_in_use(&self, id: &ProblemId) -> Option<ContentHash> {
@@ -153,13 +163,28 @@ impl Service {
         .await
     }
 
-    /// Deletes one version of a problem, or all. Judgements in progress finish normally.
+    /// Deletes one version of a problem, or all. Judgements in progress finish normally. Even
+    /// `force` takes no problem from a contest that has not ended.
     pub async fn delete_problem(
         self: &Arc<Self>,
         caller: &Caller,
         name: &ProblemId,
         only: Option<ContentHash>,
         force: bool,
+    ) -> Result<(), Refusal> {
+        let force = match force {
+            true => Force::ExceptUnfinishedContests,
+            false => Force::None,
+        };
+        self.delete_versions(caller, name, only, force).await
+    }
+
+    pub(crate) async fn delete_versions(
+        self: &Arc<Self>,
+        caller: &Caller,
+        name: &ProblemId,
+        only: Option<ContentHash>,
+        force: Force,
     ) -> Result<(), Refusal> {
         let id = self.managed_id(caller, name, Scope::Upload)?;
         self.prepare_identities().await?;
@@ -181,7 +206,10 @@ impl Service {
                     false => ProblemError::NoVersion,
                 }));
             }
-            if !force {
+            if force != Force::All && kept.is_empty() && !library.is_in_configured_directory(&id) {
+                self.check_in_no_unfinished_contest(&mut tx, caller, &id)?;
+            }
+            if force == Force::None {
                 let version = only.filter(|_| !kept.is_empty());
                 let uses = self.uses_before_deletion(&mut tx, &id, version).await?;
                 if uses.is_deletion_blocked() {

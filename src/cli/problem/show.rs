@@ -88,10 +88,15 @@ pub(super) fn uploaded(response: &Value, json: bool) -> anyhow::Result<()> {
     let hash = text(&version.hash);
     let testcases = version.testcases;
     let visibility = text(&version.visibility);
-    let what = if version.created { "new" } else { "existing" };
-    println!(
-        "{id}: {what} version {hash:.12} is in use; testcases: {testcases}; visibility: {visibility}"
-    );
+    let what = match version.previous_hash.as_ref().map(text) {
+        _ if version.created => format!("new version {hash:.12} is in use"),
+        Some(previous) if previous != hash => {
+            format!("returned from version {previous:.12} to the older version {hash:.12}")
+        }
+        _ if version.changed => format!("version {hash:.12} is in use"),
+        _ => format!("nothing changed; version {hash:.12} stays in use"),
+    };
+    println!("{id}: {what}; testcases: {testcases}; visibility: {visibility}");
     let mut others = version.warnings;
     if let Some(report) = &version.report {
         crate::cli::reporting::print(&id, report);

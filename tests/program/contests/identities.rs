@@ -36,8 +36,17 @@ fn a_new_problem_has_no_contests_and_no_submissions() {
     fixture.upload_sum(&boss, "sum");
     fixture.create(&json!({}));
     let old = fixture.judged(&fixture.otters, "otters", RIGHT);
+    let refused = fixture.send(&boss, "DELETE problems/sum?force=true", &Value::Null);
+    refused.refused(409, "problem_in_use");
+    assert!(refused.text.contains("the contest final"), "{refused:?}");
+    fixture.act("end");
     fixture.ok(&boss, "DELETE problems/sum?force=true", &Value::Null);
     assert_eq!(fixture.solved_by_otter(), 1);
+    let next = json!({"name": "Next", "startTime": in_minutes(600)});
+    let clone = fixture.ok(&boss, "POST contests/final/clone", &next);
+    assert_eq!(clone["problems"], json!([]));
+    assert!(clone["warnings"].to_string().contains("(sum) was deleted"));
+    fixture.edit(&json!({"duration": "5h"}));
     // The operator has a problem with this name too.
     fixture
         .offer(&fixture.newts, "newts", RIGHT)

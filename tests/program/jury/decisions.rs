@@ -148,6 +148,7 @@ fn finalising_needs_an_override_for_a_judge_error_and_no_open_rejudging() {
         json!({"type": "pause", "contest": jury.contest, "problem": "own"}),
     );
     let id = jury.submit(url, "otters", RIGHT);
+    jury.end(url);
     let deleted = jury
         .who
         .send(url, "DELETE /api/v1/problems/own?force=true", &Value::Null);
@@ -158,7 +159,6 @@ fn finalising_needs_an_override_for_a_judge_error_and_no_open_rejudging() {
         "JE"
     );
     jury.correct(url);
-    expect(200, jury.act(url, &contest, "end"));
     let path = jury.start(url);
     let refusal = || text(&expect(409, jury.act(url, &contest, "finalise"))["message"]);
     assert!(refusal().contains(&id) && refusal().contains("open rejudgings"));

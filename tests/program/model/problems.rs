@@ -140,7 +140,7 @@ impl World {
         let versions = self.versions(problem);
         self.delete("delete version", problem, self.pick(&versions), false)?;
         if versions.len() == 1 {
-            self.note_deletion(problem, false);
+            self.note_deletion(problem);
         }
         Some(())
     }
@@ -154,11 +154,11 @@ impl World {
             "delete problem"
         };
         self.delete(what, problem, None, force)?;
-        self.note_deletion(problem, force);
+        self.note_deletion(problem);
         Some(())
     }
 
-    fn note_deletion(&mut self, problem: usize, force: bool) {
+    fn note_deletion(&mut self, problem: usize) {
         for contest in self
             .state
             .contests
@@ -169,7 +169,7 @@ impl World {
                 .listings
                 .iter()
                 .any(|it| it.problem == problem && it.right != Right::Lost);
-            assert!(force || !needs_it, "{} has lost a problem", contest.id);
+            assert!(!needs_it, "{} has lost a problem", contest.id);
         }
         self.state.problems[problem].is_deleted = true;
     }

@@ -15,9 +15,11 @@
   import { changedFields, hasChanges, LABELS, merge, settingsOf, type Settings } from "./settings";
   import SignatureFields from "./SignatureFields.svelte";
   import SolutionFields from "./SolutionFields.svelte";
+  import { statementLabel } from "./statement";
   import StatementFields from "./StatementFields.svelte";
   import TestcaseFields from "./TestcaseFields.svelte";
   import { bodiesOf, faultyFile, fitsInForm, located, readTestcases, type Testcase } from "./testcases";
+  import TextField from "./TextField.svelte";
 
   interface Props {
     problem: ManagedProblem;
@@ -100,15 +102,28 @@
   }
 </script>
 
+{#snippet notEditable(language?: string, text?: string | null)}
+  {#if text == null && view.statements?.some((one) => one.language === language && one.format !== "pdf")}
+    <small>
+      The current statement cannot be edited here. Leave this field empty to keep it, or enter a replacement.
+    </small>
+  {/if}
+{/snippet}
+
 <form class="stack" aria-label="Settings" onsubmit={(event) => saving.run(save, event)}>
   <div class="card stack">
     <LimitFields bind:settings {saved} />
-    <StatementFields bind:settings rows={12} />
-    {#if definition.statement == null && view.statements?.some((one) => one.language === "en" && one.format !== "pdf")}
-      <small>
-        The current statement cannot be edited here. Leave this field empty to keep it, or enter a replacement.
-      </small>
-    {/if}
+    <StatementFields bind:settings rows={12} language={definition.statementLanguage} />
+    {@render notEditable(definition.statementLanguage, definition.statement)}
+    {#each Object.keys(settings.translations) as language (language)}
+      <TextField
+        label={statementLabel(language)}
+        field="translations.{language}"
+        rows={8}
+        bind:value={() => settings.translations[language] ?? "", (text) => (settings.translations[language] = text)}
+      />
+      {@render notEditable(language, definition.translations?.[language])}
+    {/each}
     <ComparisonFields bind:settings checkerFiles={definition.checkerFiles} isFunction={Boolean(settings.signature)} />
   </div>
   <SignatureFields bind:signature={settings.signature} />

@@ -4,10 +4,10 @@
   import Failure from "../parts/Failure.svelte";
   import { Action } from "../server/requests.svelte";
   import { LABELS, type Settings } from "./settings";
-  import { checkRoom, imageName, isPdf } from "./statement";
+  import { checkRoom, imageName, isPdf, statementLabel } from "./statement";
   import TextField from "./TextField.svelte";
 
-  let { settings = $bindable(), rows }: { settings: Settings; rows: number } = $props();
+  let { settings = $bindable(), rows, language = "en" }: { settings: Settings; rows: number; language?: string } = $props();
   const adding = new Action();
   let box: HTMLElement;
   let imageChooser: HTMLInputElement;
@@ -71,7 +71,7 @@
   ondrop={(event) => addTransferred(event, event.dataTransfer)}
 >
   <TextField
-    label={LABELS.statement}
+    label={language === "en" ? LABELS.statement : statementLabel(language)}
     field="statement"
     {rows}
     placeholder="Write formulas between dollar signs: $a + b$"
@@ -112,7 +112,7 @@
     <p class="row">
       <code class="clip">{settings.pdf.name}</code>
       <button type="button" class="small" onclick={() => (settings.pdf = undefined)}>Remove the PDF</button>
-      {#if !settings.pdf.contentBase64}<small>Changing the text removes this PDF, unless you add it again.</small>{/if}
+      {#if settings.statement}<small>Readers get both the text and this PDF.</small>{/if}
     </p>
   {/if}
 </div>

@@ -122,7 +122,7 @@
     TPS, DMOJ or Hydro problem. If it has several of those, each is saved as ID-FOLDER and replaces any problem with
     that id.
     {existingId
-      ? "Otherwise it replaces this problem."
+      ? "Otherwise it replaces this problem. A folder of testcases keeps the settings and statements."
       : "A JSON file contains the whole problem, including its id. A visibility in it takes precedence."}
   </small>
   {#if !existingId}<VisibilityField bind:value={visibility} />{/if}

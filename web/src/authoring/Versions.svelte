@@ -4,26 +4,31 @@
   import { moment } from "../parts/format";
   import Table from "../parts/Table.svelte";
   import { PROBLEM_LIST } from "../problem/ids";
-  import { api, ApiError, byId, unwrap, type Schemas } from "../server/api";
+  import { api, byId, unwrap, type Schemas } from "../server/api";
   import { Action, Reading } from "../server/requests.svelte";
   import { go, path } from "../state/address.svelte";
   import { news } from "../state/news.svelte";
   import type { ManagedProblem } from "./managed.svelte";
   import UploadForm from "./UploadForm.svelte";
-  import { confirmWithUses } from "./uses";
+  import { confirmWithUses, describeUses } from "./uses";
 
   const { problem, view }: { problem: ManagedProblem; view: Schemas["ProblemView"] } = $props();
   const id = $derived(problem.id);
   const list = new Reading(() => unwrap(api.GET("/api/v1/problems/{id}/versions", byId(id))));
   const versions = $derived(list.value?.versions ?? []);
   const [deletingVersion, deletingProblem] = [new Action(), new Action()];
-  let isInUse = $state(false);
   let heading: HTMLElement;
 
   async function reload(message: string) {
     list.again();
     await problem.load();
     news.show(message, "good");
+  }
+
+  function outcomeOf({ created, hash, previousHash }: Schemas["UploadedView"]) {
+    if (created) return "Uploaded a new version";
+    if (previousHash === hash) return "Nothing changed: this version is in use already";
+    return `Returned to the older version ${hash.slice(0, 12)}`;
   }
 
   async function deleteVersion({ hash, active }: Schemas["VersionView"]) {
@@ -34,17 +39,14 @@
     await reload("Deleted the version");
   }
 
-  async function deleteProblem(force: boolean) {
-    const effect = force
-      ? "Its contests will lose it, and queued submissions will get a judge error."
-      : "This cannot be undone.";
-    if (!(await confirmWithUses(id, `Delete the problem ${view.id} with all its versions? ${effect}`))) return;
-    try {
-      await unwrap(api.DELETE("/api/v1/problems/{id}", { params: { path: { id }, query: { force } } }));
-    } catch (error) {
-      isInUse = error instanceof ApiError && error.status === 409;
-      throw error;
-    }
+  async function deleteProblem() {
+    const uses = await describeUses(id);
+    const effect =
+      " Ended contests keep their results, and unjudged submissions get a judge error." +
+      " While an upcoming or running contest has the problem, it is not deleted.";
+    const question = `Delete the problem ${view.id} with all its versions? This cannot be undone.`;
+    if (!confirm(uses ? question + uses + effect : question)) return;
+    await unwrap(api.DELETE("/api/v1/problems/{id}", { params: { path: { id }, query: { force: Boolean(uses) } } }));
     news.show(`Deleted the problem ${view.id}`, "good");
     await go(PROBLEM_LIST, { discardInput: true });
   }
@@ -89,18 +91,13 @@
 </section>
 <UploadForm
   existingId={id}
-  onsaved={({ created }) => reload(created ? "Uploaded a new version" : "This version exists and is now in use")}
+  onsaved={(saved) => reload(outcomeOf(saved))}
 />
 <section class="card stack">
   <h2>Delete the problem</h2>
   {#if view.uploaded}
     <Failure of={deletingProblem} />
-    <div class="row">
-      <button class="danger" onclick={() => deletingProblem.run(() => deleteProblem(false))}>Delete problem</button>
-      {#if isInUse}<button class="danger" onclick={() => deletingProblem.run(() => deleteProblem(true))}>
-          Delete anyway
-        </button>{/if}
-    </div>
+    <p><button class="danger" onclick={() => deletingProblem.run(deleteProblem)}>Delete problem</button></p>
   {:else}<p class="muted">
       This problem is in a configured directory of the server, so it cannot be deleted here.
     </p>{/if}

@@ -70,9 +70,10 @@ export class ManagedProblem {
   /** Sends an edit of the loaded version. Calls `onSaved` before it loads the new version. */
   async edit(send: (parameters: EditParameters) => Reply, onSaved?: () => void) {
     const header = { "If-Match": `"${this.loaded?.definition.hash}"` };
-    const { warnings } = remember(await save(send({ path: { id: this.id }, header })));
+    const { warnings, changed } = remember(await save(send({ path: { id: this.id }, header })));
     onSaved?.();
     await this.load();
+    if (changed === false) return news.show("Nothing changed", "wait");
     news.show(warnings.length ? "Saved with warnings" : "Saved", warnings.length ? "warn" : "good");
   }
 }

@@ -30,6 +30,8 @@ export interface Settings {
   outputFile: string;
   forkServer: boolean;
   statement: string;
+  /** The statements in other languages, by their codes. */
+  translations: Record<string, string>;
   images: StatementFile[];
   pdf: StatementFile | undefined;
   comparison: Schemas["Comparison"] | "checker" | "";
@@ -53,6 +55,7 @@ export const LABELS: Record<keyof Settings, string> = {
   outputFile: "Output file",
   forkServer: "Start Python once for all testcases in contests too, which judges faster",
   statement: "Statement (Markdown)",
+  translations: "Statements in other languages",
   images: "Images of the statement",
   pdf: "Statement (PDF)",
   comparison: "Comparison",
@@ -88,8 +91,11 @@ export function settingsOf(definition?: Schemas["Definition"]): Settings {
     outputFile: definition?.outputFile ?? "",
     forkServer: definition?.forkServer ?? false,
     statement: definition?.statement ?? "",
+    translations: Object.fromEntries(
+      Object.entries(definition?.translations ?? {}).map(([language, text]) => [language, text ?? ""]),
+    ),
     images: definition?.statementImages?.map((name) => ({ name })) ?? [],
-    pdf: definition?.hasStatementPdf ? { name: "problem.en.pdf" } : undefined,
+    pdf: definition?.hasStatementPdf ? { name: `problem.${definition.statementLanguage}.pdf` } : undefined,
     comparison: definition?.checkerFiles.length ? "checker" : (definition?.comparison ?? ""),
     tolerance: definition?.tolerance ?? null,
     checker: { language: "", source: "", convention: null, ...definition?.checkerSource },
@@ -126,11 +132,11 @@ export function changedFields(settings: Settings, saved = settingsOf()): Changed
     groups: changed("groups")?.map(({ name, points, scoring }) => ({ name, points, scoring })),
     solutions: changed("solutions"),
   };
-  if (!isEqual(settings, saved, "pdf")) {
-    body.statementPdf = settings.pdf?.contentBase64 ?? "";
-    // A PDF alone would replace the text.
-    if (settings.pdf && settings.statement) body.statement = settings.statement;
-  }
+  if (!isEqual(settings, saved, "pdf")) body.statementPdf = settings.pdf?.contentBase64 ?? "";
+  const translations = Object.entries(settings.translations).filter(
+    ([language, text]) => text !== saved.translations[language],
+  );
+  if (translations.length) body.translations = Object.fromEntries(translations);
   const { comparison, checker } = settings;
   const tolerance = allowsTolerance(settings) ? settings.tolerance : null;
   if (comparison === "checker") {
@@ -151,7 +157,14 @@ export const hasChanges = (settings: Settings, saved?: Settings) =>
  * that both the user and that version changed, which keep the user's value.
  */
 export function merge(settings: Settings, saved: Settings, newer: Settings): (keyof Settings)[] {
-  const edited = FIELDS.filter((key) => !isEqual(settings, saved, key));
+  // Each language is a field of its own.
+  const own = Object.entries(settings.translations).filter(([language, text]) => text !== saved.translations[language]);
+  const isTranslatedTwice = own.some(([language, text]) =>
+    [text, saved.translations[language]].every((one) => one !== newer.translations[language]),
+  );
+  const edited = FIELDS.filter((key) => key !== "translations" && !isEqual(settings, saved, key));
   for (const key of FIELDS) if (!edited.includes(key)) Object.assign(settings, { [key]: structuredClone(newer[key]) });
-  return edited.filter((key) => !isEqual(newer, saved, key) && !isEqual(newer, settings, key));
+  Object.assign(settings.translations, Object.fromEntries(own));
+  const conflicts = edited.filter((key) => !isEqual(newer, saved, key) && !isEqual(newer, settings, key));
+  return isTranslatedTwice ? [...conflicts, "translations"] : conflicts;
 }

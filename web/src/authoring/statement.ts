@@ -27,3 +27,12 @@ export function imageName(file: File, images: StatementFile[]) {
   for (let number = 2; images.some((image) => image.name === name); number++) name = `${stem}-${number}.${extension}`;
   return name;
 }
+
+/** Returns the label of the statement in a language, whose code a package may have made up. */
+export function statementLabel(code: string) {
+  try {
+    return `Statement in ${new Intl.DisplayNames("en", { type: "language" }).of(code)} (Markdown)`;
+  } catch {
+    return `Statement in ${code} (Markdown)`;
+  }
+}

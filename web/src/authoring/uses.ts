@@ -24,9 +24,12 @@ export function otherUses(uses: Uses): string[] {
   ].filter(Boolean);
 }
 
-/** Asks a question, and lists what uses the problem now. */
-export async function confirmWithUses(id: string, question: string) {
+/** Lists what uses the problem now. Empty if nothing does. */
+export async function describeUses(id: string) {
   const uses = await readUses(id);
   const all = [...uses.contests.slice(0, NAMED).map((one) => `${one.name} (${stateOf(one)})`), ...otherUses(uses)];
-  return confirm(all.length ? `${question}\n\nThe problem is used by: ${all.join(", ")}.` : question);
+  return all.length ? `\n\nThe problem is used by: ${all.join(", ")}.` : "";
 }
+
+/** Asks a question, and lists what uses the problem now. */
+export const confirmWithUses = async (id: string, question: string) => confirm(question + (await describeUses(id)));

@@ -108,7 +108,7 @@ impl From<UploadQuery> for ProblemBody {
         description = "the problem or an archive; application/zip and multipart/form-data work too"),
     responses(
         (status = 201, body = UploadStored, description = "a new version"),
-        (status = 200, body = UploadStored, description = "this version already exists"),
+        (status = 200, body = UploadStored, description = "this version already exists; see `changed` and `previousHash`"),
         (status = 202, body = UploadAccepted, description = "the job at `Location` is building the tests"),
         (status = 409, body = ErrorBody), (status = 412, body = ErrorBody),
         (status = 400, body = ErrorBody), (status = 413, body = ErrorBody),

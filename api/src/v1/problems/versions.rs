@@ -30,8 +30,8 @@ const PIECE_BYTES: u64 = 256 << 10;
 #[derive(Debug, Deserialize, IntoParams)]
 #[into_params(parameter_in = Query)]
 pub(crate) struct DeleteQuery {
-    /// Deletes it even if a contest, an open rejudging or a queued submission needs it. Judging
-    /// without it ends as JE.
+    /// Deletes it even if an ended contest, an open rejudging or a queued submission uses it.
+    /// Results stay, and judging without it ends as JE.
     #[serde(default)]
     force: bool,
 }
@@ -108,7 +108,8 @@ pub(crate) async fn download(
         .body(SizedStream::new(length, pieces(file, next_piece))))
 }
 
-/// Deletes an uploaded problem with all its versions. Judgements in progress finish normally.
+/// Deletes an uploaded problem with all its versions, unless an upcoming or running contest has it.
+/// Judgements in progress finish normally.
 #[utoipa::path(delete, path = "/api/v1/problems/{id}", tag = "problems", params(("id" = String, Path, description = "a problem's id"), DeleteQuery),
     responses((status = 204), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody), (status = 412, body = ErrorBody)))]
 pub(crate) async fn delete(

@@ -77,38 +77,79 @@ fn images_are_added_kept_and_removed() {
 }
 
 #[test]
-fn a_pdf_and_a_text_replace_each_other_with_a_warning() {
+fn a_pdf_and_a_text_keep_each_other() {
     let dir = tempfile::tempdir().unwrap();
     let mut package = create(&dir.path().join("p"), problem(json!({"statement": "A"}))).unwrap();
     let pdf = STANDARD.encode("%PDF-1.4");
-    for (body, text, has_pdf, warning) in [
+    for (body, text, has_pdf) in [
+        (json!({"statementPdf": pdf}), Some("A"), true),
+        (json!({"statement": "B"}), Some("B"), true),
+        (json!({"statement": ""}), None, true),
         (
-            json!({"statementPdf": pdf}),
-            None,
-            true,
-            "statementPdf: replaces the text",
-        ),
-        (
-            json!({"statement": "B"}),
-            Some("B"),
-            false,
-            "statement: replaces the PDF",
-        ),
-        (
-            json!({"statement": "C", "statementPdf": pdf}),
+            json!({"statement": "C", "statementPdf": ""}),
             Some("C"),
-            true,
-            "",
+            false,
         ),
-        (json!({"statementPdf": ""}), Some("C"), false, ""),
     ] {
-        let edited = edit(&package, &fields(body.clone())).unwrap();
-        let definition = json!(Definition::of(&edited));
+        package = edit(&package, &fields(body)).unwrap();
+        let definition = json!(Definition::of(&package));
         assert_eq!(definition["statement"], json!(text));
         assert_eq!(definition["hasStatementPdf"], has_pdf);
-        assert_eq!(warnings(&body, Some(&package), &edited).concat(), warning);
-        package = edited;
     }
+}
+
+#[test]
+fn a_statement_is_corrected_in_its_own_language() {
+    let dir = tempfile::tempdir().unwrap();
+    let body = problem(json!({"translations": {"de": "Tpyo", "sv": "Hej"}}));
+    let mut package = create(&dir.path().join("p"), body).unwrap();
+    for (body, expected) in [
+        (
+            json!({"statement": "Typo"}),
+            json!(["de", "Typo", {"sv": "Hej"}]),
+        ),
+        (
+            json!({"translations": {"sv": "Hallå"}}),
+            json!(["de", "Typo", {"sv": "Hallå"}]),
+        ),
+        (
+            json!({"translations": {"en": "Hi", "sv": ""}}),
+            json!(["en", "Hi", {"de": "Typo"}]),
+        ),
+    ] {
+        package = edit(&package, &fields(body)).unwrap();
+        let definition = json!(Definition::of(&package));
+        let found = ["statementLanguage", "statement", "translations"].map(|it| &definition[it]);
+        assert_eq!(json!(found), expected);
+    }
+    for (body, expected) in [
+        (
+            json!({"translations": {"../de": "A"}}),
+            "the code of a language",
+        ),
+        (
+            json!({"statement": "A", "translations": {"en": "B"}}),
+            "the language of statement",
+        ),
+    ] {
+        let refused = edit(&package, &fields(body)).unwrap_err();
+        assert!(refused.contains(expected), "{refused}");
+    }
+}
+
+#[test]
+fn replacing_a_latex_statement_keeps_its_title() {
+    let dir = tempfile::tempdir().unwrap();
+    let root = dir.path().join("p");
+    create(&root, problem(json!({"statement": "A"}))).unwrap();
+    std::fs::remove_file(root.join("statement/problem.en.md")).unwrap();
+    std::fs::write(root.join("statement/problem.tex"), "\\problemname{Fence}").unwrap();
+    let package = crate::packages::load(&root).unwrap();
+    let edited = edit(&package, &fields(json!({"statement": "B"}))).unwrap();
+    assert_eq!(
+        (edited.name.as_str(), edited.statements.len()),
+        ("Fence", 1)
+    );
 }
 
 #[test]

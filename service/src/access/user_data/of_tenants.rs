@@ -18,6 +18,7 @@ use crate::access::aggregates::{credentials, erasures};
 use crate::access::records::TENANT_DELETIONS;
 use crate::commands::retrying;
 use crate::operations::audit::{self, Subject};
+use crate::problems::Force;
 use crate::{Caller, Refusal, Scope, Service};
 
 const INTERVAL: Duration = Duration::from_secs(1);
@@ -96,7 +97,7 @@ impl Service {
             .with_inventory(|it| it.problems().cloned().collect());
         problems.retain(|id| self.owner_of(id) == name && self.users.library.is_uploaded(id));
         for id in &problems {
-            self.delete_problem(server, id, None, true).await?;
+            self.delete_versions(server, id, None, Force::All).await?;
         }
         retrying(|| async {
             let mut tx = self

@@ -101,6 +101,11 @@ impl ImportJob {
 }
 
 impl ImportJobs {
+    /// Returns the name of this gateway. It is empty on a single server.
+    pub(in crate::problems) fn gateway(&self) -> &str {
+        &self.gateway
+    }
+
     /// Reads the jobs that an earlier process left in `root`, and removes everything else. Blocks.
     ///
     /// # Errors

@@ -226,6 +226,23 @@ impl Service {
         self.problem_import(caller, id).await
     }
 
+    /// Adds the cancellation of a problem's open jobs to a transaction.
+    pub(in crate::problems) async fn cancel_jobs_of(
+        self: &Arc<Self>,
+        tx: &mut Transaction,
+        problem: &ProblemId,
+    ) -> Result<(), Refusal> {
+        let owner = self.owner_of(problem);
+        let mut open = self.job_records(Some(owner)).await?;
+        open.retain(|job| job.is_open() && job.problem == *problem);
+        for job in open {
+            tx.add_write_dependency(Aggregate::new("imports", owner))?;
+            let reason = "the problem was uploaded again while its tests were being built";
+            tx.set(&job.cancellation_key(), &reason.to_owned());
+        }
+        Ok(())
+    }
+
     /// Begins to change the jobs of an owner, or their cancellations.
     pub(super) async fn begin_jobs(&self, owner: &str) -> Result<Transaction, Refusal> {
         Ok(self

@@ -110,6 +110,27 @@ fn upload_to_one_gateway_is_visible_judged_and_deleted_at_all_gateways() {
 }
 
 #[test]
+fn changed_directory_of_one_gateway_replaces_an_upload_at_all() {
+    let fixture = Fixture::new();
+    let directory = Package::new(&fixture.dir.join("problems"), "adding", 64);
+    directory.testcase("secret/01", "20 22\n", "41\n");
+    let mut first = fixture.gateway("g1");
+    let second = fixture.gateway("g2");
+    let uploaded = upload(&fixture, &second, "adding", "43\n");
+    all_have(&[&first, &second], "adding", &[&uploaded]);
+
+    directory.testcase("secret/01", "20 22\n", "42\n");
+    let root = fixture.dir.join("problems/adding");
+    let corrected = judging::packages::content_hash(&root).unwrap().to_string();
+    first.terminate(WAIT_TIMEOUT);
+    first.start_again();
+    first.ready();
+    all_have(&[&first, &second], "adding", &[&corrected, &uploaded]);
+    let testcase = get(&second, &format!("{PROBLEMS}/adding/testcases/1"));
+    assert_eq!(testcase.json()["output"], "42\n");
+}
+
+#[test]
 fn uploaded_function_problem_is_judged_in_a_cluster() {
     let fixture = Fixture::new();
     let gateway = fixture.gateway("g1");
