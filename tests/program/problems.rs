@@ -16,3 +16,4 @@ pub(crate) mod texts;
 pub(crate) mod uploads;
 pub(crate) mod verify;
 pub(crate) mod versions;
+pub(crate) mod ways_in;
