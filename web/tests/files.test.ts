@@ -83,6 +83,27 @@ test("a statement takes pasted, dropped and chosen images, or a PDF", async ({ p
   await expect(link(page, "The statement as PDF")).toBeVisible();
 });
 
+test("a correction changes one language, and keeps the others and the PDF", async ({ page, server }) => {
+  await server.start();
+  const testcases = [{ input: "1\n", output: "1\n" }];
+  await server.ask("/api/v1/problems", { id: "fence", testcases, translations: { de: "Zuan", sv: "Stakte" } });
+  await server.ask("/api/v1/problems/fence", { statementPdf: btoa("%PDF-1.4") }, "PATCH");
+  await page.goto(`${server.url}/problems/fence?edit=settings`);
+  await expect(field(page, "Statement in German (Markdown)")).toHaveValue("Zuan");
+  await field(page, "Statement in German (Markdown)").fill("Zaun");
+  await field(page, "Statement in Swedish (Markdown)").fill("Staket");
+  await button(page, "Save settings").click();
+  await expect
+    .poll(() => server.ask("/api/v1/problems/fence/definition"))
+    .toMatchObject({
+      statementLanguage: "de",
+      statement: "Zaun",
+      translations: { sv: "Staket" },
+      hasStatementPdf: true,
+    });
+  await expect(page.getByText("There are unsaved changes")).toHaveCount(0);
+});
+
 test("opening a file loses no draft and no letter", async ({ page, server }) => {
   await server.start();
   const testcases = [{ input: "", output: "Да\n" }];

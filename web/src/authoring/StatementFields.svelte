@@ -7,7 +7,11 @@
   import { checkRoom, imageName, isPdf, statementLabel } from "./statement";
   import TextField from "./TextField.svelte";
 
-  let { settings = $bindable(), rows, language = "en" }: { settings: Settings; rows: number; language?: string } = $props();
+  let {
+    settings = $bindable(),
+    rows,
+    language = "en",
+  }: { settings: Settings; rows: number; language?: string } = $props();
   const adding = new Action();
   let box: HTMLElement;
   let imageChooser: HTMLInputElement;

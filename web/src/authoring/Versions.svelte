@@ -89,10 +89,7 @@
     {/each}
   </Table>
 </section>
-<UploadForm
-  existingId={id}
-  onsaved={(saved) => reload(outcomeOf(saved))}
-/>
+<UploadForm existingId={id} onsaved={(saved) => reload(outcomeOf(saved))} />
 <section class="card stack">
   <h2>Delete the problem</h2>
   {#if view.uploaded}
