@@ -5,6 +5,7 @@
 //! affects another package. Testcase data stays on disk, except for a bounded number of open files
 //! and small answers.
 
+mod directories;
 mod following;
 mod inventory;
 mod limits;
@@ -34,6 +35,7 @@ use sandboxes::sandbox::format_error_chain;
 use store::records::Records;
 use tokio::sync::watch;
 
+use self::directories::DirectoryReader;
 pub use self::following::{VersionRecord, VersionSummary};
 pub(crate) use self::inventory::MAX_DELETIONS;
 pub use self::inventory::{Entry, Inventory, VersionMark, VersionState};
@@ -109,6 +111,10 @@ struct Contents {
     uploaded: BTreeSet<ProblemId>,
     /// The versions in use that are not loaded. Their problems are not in `by_id`.
     awaited: BTreeMap<ProblemId, ContentHash>,
+    /// The packages as they are in their directories, if the gate has converted or refused them.
+    originals: BTreeMap<ProblemId, Arc<ProblemPackage>>,
+    /// What the gate has made of the originals that a running contest still uses.
+    after_contest: BTreeMap<ProblemId, Option<Arc<ProblemPackage>>>,
     broken: Vec<BrokenPackage>,
     /// Built on first use, and reset by every change to `by_id` or `covered`.
     index: OnceLock<Index>,
@@ -138,7 +144,8 @@ impl ProblemLibrary {
         data_dir: &Path,
     ) -> Self {
         let cache = PackageCache::new(data_dir.join("package-cache"));
-        let contents = read_all(&cache, &directories, &leniency);
+        let reader = DirectoryReader::new(&cache, &leniency, data_dir);
+        let contents = read_all(reader, &directories);
         Self {
             shared: Arc::new(Shared {
                 holders: Mutex::default(),
@@ -162,11 +169,10 @@ impl ProblemLibrary {
     #[cfg(feature = "system-tests")]
     #[cfg(test)]
     pub(crate) fn read_again(&self, directory: PathBuf) {
-        let contents = read_all(
-            &self.shared.cache,
-            &[directory],
-            &AllowedDeviations::default(),
-        );
+        let leniency = AllowedDeviations::default();
+        let data_dir = directory.parent().unwrap_or(&directory).to_owned();
+        let reader = DirectoryReader::new(&self.shared.cache, &leniency, &data_dir);
+        let contents = read_all(reader, &[directory]);
         *self.shared.packages.write() = contents;
     }
 
@@ -305,7 +311,8 @@ impl Contents {
     fn index(&self) -> &Index {
         self.index.get_or_init(|| {
             // Among packages with the same hash, the last one stays: the first active one.
-            let all = self.by_id.values().chain(self.covered.values()).rev();
+            let others = self.covered.values().chain(self.originals.values());
+            let all = self.by_id.values().chain(others).rev();
             let asked = self
                 .by_id
                 .values()
@@ -349,22 +356,20 @@ impl Contents {
     }
 }
 
-fn read_all(
-    cache: &PackageCache,
-    directories: &[PathBuf],
-    leniency: &AllowedDeviations,
-) -> Contents {
+fn read_all(mut reader: DirectoryReader<'_>, directories: &[PathBuf]) -> Contents {
     let mut contents = Contents::default();
     for root in directories
         .iter()
         .flat_map(|dir| package_roots(dir, &mut contents.broken))
         .collect::<BTreeSet<_>>()
     {
-        match cache.load(&root, leniency) {
+        match reader.read(&root) {
             Ok(package) => add(&mut contents, package),
             Err(error) => contents.broken.push(broken(&root, &error)),
         }
     }
+    reader.remove_unused_copies();
+    contents.originals = reader.originals;
     for package in &contents.broken {
         tracing::warn!(root = %package.root.display(), code = package.code, "{}", package.message);
     }
@@ -481,12 +486,6 @@ fn foreign_advice(dir: &Path) -> Option<String> {
     Some(format!(
         "{shown} is not read: it has the {format} format, so import it with `gavel problem upload`"
     ))
-}
-
-/// Checks the testcases of a function problem against its signature. Blocks.
-fn check_function_data(package: &ProblemPackage) -> Result<(), BrokenPackage> {
-    let checked = package.check_testcases_against_signature();
-    checked.map_err(|error| broken(&package.root, &error))
 }
 
 fn broken(root: &Path, error: &PackageError) -> BrokenPackage {

@@ -222,11 +222,10 @@ pub enum Answer {
     Clone, Copy, Debug, Default, PartialEq, Eq, Hash, serde::Serialize, serde::Deserialize,
 )]
 pub enum DataKind {
-    /// A byte-order mark is removed, and CRLF and CR become LF. A file with a NUL in its first
-    /// 64 KiB is left unchanged.
+    /// Text gets the normal form of test data before any program reads it.
     #[default]
     Text,
-    /// Like `Text` even with a NUL, and a file that is not empty gets a missing last newline.
+    /// Like `Text`, even with control characters.
     Lines,
     /// The bytes are left unchanged.
     Binary,

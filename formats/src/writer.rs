@@ -12,6 +12,7 @@ pub(crate) mod yaml;
 use std::path::Path;
 use std::time::Duration;
 
+use ::judging::packages::{EXCEPTIONS_FILE, KEEP_BYTES_KEY};
 use ::judging::packages::{
     EXTENDED_FORMAT_VERSION, IO_FILE_NAME_RULE, PackageError, is_valid_io_file_name,
 };
@@ -55,6 +56,9 @@ pub(crate) fn write(
     pending.removes_solutions = problem.submits_answers;
     if problem.submits_answers {
         pending.copies.extend(solutions::of_answers(&layout));
+    }
+    if problem.tests.iter().any(|it| it.data == DataKind::Binary) {
+        out.set(EXCEPTIONS_FILE, KEEP_BYTES_KEY, json!(["data"]));
     }
     out.text(PENDING_FILE, &json!(pending).to_string())?;
     out.close()?;

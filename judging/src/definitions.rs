@@ -11,7 +11,7 @@ mod effects;
 mod error;
 mod group_names;
 mod keeping;
-mod line_endings;
+mod kept_bytes;
 mod programs;
 mod reading;
 mod rewriting;

@@ -13,7 +13,8 @@ use actors::judge::building::{
 };
 use formats::Converted;
 use indicatif::ProgressBar;
-use judging::packages::{self, ProblemPackage};
+use judging::packages::report::WaivedImportFindings;
+use judging::packages::{self, Gate, Passed};
 
 use super::plain::{OpenError, PlainArgs, blocking};
 use super::table::plain;
@@ -29,6 +30,7 @@ const LINE_SECONDS: u64 = 10;
 pub(super) struct Importer {
     cache: PathBuf,
     limits: BuildLimits,
+    waiver: WaivedImportFindings,
     is_quiet: bool,
 }
 
@@ -42,18 +44,19 @@ impl Importer {
         Self {
             cache: cache.join("built-tests"),
             limits,
+            waiver: args.waiver(),
             is_quiet,
         }
     }
 
-    /// Builds, finishes and loads the package in `root`. The report has the warnings of the
-    /// conversion too.
+    /// Builds and finishes the package in `root`, and passes it through the gate. The report has the
+    /// warnings of the conversion too.
     pub(super) async fn complete(
         &self,
         env: &JudgeEnvironment,
         root: &Path,
         converted: &Converted,
-    ) -> Result<(ProblemPackage, BuildReport), OpenError> {
+    ) -> Result<(Passed, BuildReport), OpenError> {
         let name = root.file_name().unwrap_or_default().to_string_lossy();
         let display = Display::new(self.is_quiet);
         let request = BuildRequest {
@@ -75,9 +78,10 @@ impl Importer {
         let warnings = converted.warnings.iter().map(ToString::to_string);
         report.warnings.splice(..0, warnings);
         let root = root.to_owned();
+        let gate = Gate::waiving(self.waiver.clone());
         let loaded = blocking(move || {
             formats::finish_conversion(&root)?;
-            Ok(packages::load(&root)?)
+            Ok(gate.pass(packages::load(&root)?)?)
         });
         Ok((loaded.await?, report))
     }

@@ -23,13 +23,14 @@ use judging::drafts::{ParsedSubmissionBody, Source};
 use judging::events::Event;
 use judging::ids::ProblemId;
 use judging::packages::report::ProblemReport;
+use judging::packages::{PackageCache, Passed};
 use judging::submissions::SourceFile;
 use serde::Serialize;
 
 use super::cache::Cache;
 use super::commands::{INTERRUPTED, OWN_FAILURE};
 use super::importing::Importer;
-use super::plain::{Located, Opening, PlainArgs, Validating};
+use super::plain::{Located, OpenError, Opening, PlainArgs, Validating};
 use super::reporting::{self, PendingReport};
 use super::table::{self, Progress};
 use super::watch;
@@ -121,20 +122,17 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
         .collect::<anyhow::Result<Vec<_>>>()?;
     let scratch = super::data_directory::scratch("gavel-judge-")?;
     let mut config = config(args, scratch.path())?;
-    let located = package(args, &config, scratch.path())?;
-    config.paths.problems = match located.converted {
-        Some(_) => Vec::new(),
-        None => vec![located.root.clone()],
-    };
+    config.paths.problems = Vec::new();
     let cache = Cache::open(args.cache.as_deref(), scratch.path());
-    let judging = judge(args, &config, cache.path(), &located, files);
+    let opened = open(args, &config, cache.path(), scratch.path())?;
+    let judging = judge(args, &config, cache.path(), opened, files);
     let Some((done, report)) = actix::System::new().block_on(judging)? else {
         return Ok(ExitCode::from(INTERRUPTED));
     };
     if args.json {
         let code = exit_code(&done);
         let judged = Judged {
-            report,
+            report: Some(report),
             ..Judged::from(done)
         };
         anstream::println!("{}", serde_json::to_string(&judged)?);
@@ -179,8 +177,13 @@ fn read(path: &Path) -> anyhow::Result<SourceFile> {
     Ok(SourceFile { name, content })
 }
 
-/// Returns the directory of the problem's package.
-fn package(args: &Args, config: &Config, scratch: &Path) -> anyhow::Result<Located> {
+/// Finds the problem's package. One that has all its tests passes the gate now.
+fn open(
+    args: &Args,
+    config: &Config,
+    cache: &Path,
+    scratch: &Path,
+) -> anyhow::Result<(Located, Option<Passed>)> {
     let opening = Opening {
         args: args.plain.clone(),
         time_limit: args.time_limit.map(|limit| limit.0),
@@ -188,8 +191,17 @@ fn package(args: &Args, config: &Config, scratch: &Path) -> anyhow::Result<Locat
         linked: allow_symlinks_into(&config.paths.linked)?.linked,
         validating: Validating::WhileBuilding,
     };
-    let located = opening.locate(&args.problem, scratch);
-    located.map_err(|refusal| anyhow!(refusal.message))
+    let refused = |refusal: OpenError| anyhow!(refusal.message);
+    let located = opening.locate(&args.problem, scratch).map_err(refused)?;
+    if located.converted.is_some() {
+        return Ok((located, None));
+    }
+    let packages = PackageCache::new(cache.join("last-package"));
+    let loaded = packages.load(&located.root, &opening.leniency(&args.problem, &located));
+    packages.prune();
+    let package = loaded.map_err(|error| refused(error.into()))?;
+    let passed = opening.pass(package, scratch).map_err(refused)?;
+    Ok((located, Some(passed)))
 }
 
 fn config(args: &Args, data: &Path) -> anyhow::Result<Config> {
@@ -212,9 +224,9 @@ async fn judge(
     args: &Args,
     config: &Config,
     cache: &Path,
-    located: &Located,
+    (located, passed): (Located, Option<Passed>),
     files: Vec<SourceFile>,
-) -> anyhow::Result<Option<(SubmissionView, Option<ProblemReport>)>> {
+) -> anyhow::Result<Option<(SubmissionView, ProblemReport)>> {
     let mut signals = Signals::new().context("failed to install signal handlers")?;
     let launch = LaunchOptions {
         judge0_callback: gavel_api::compat::judge0::callback_body,
@@ -226,23 +238,24 @@ async fn judge(
     };
     let system = System::start(config, launch).await?;
     let judged = async {
-        let pending =
-            PendingReport::new(JuryTools::of(&system.expect_judging().environment), located);
-        if let Some(converted) = &located.converted {
-            let importer = Importer::new(cache, &args.plain, args.json);
-            let built = importer.complete(
-                &system.expect_judging().environment,
-                &located.root,
-                converted,
-            );
-            let (package, report) = built.await.map_err(|refusal| anyhow!(refusal.message))?;
-            for warning in &report.warnings {
-                anstream::eprintln!("warning: {}", table::plain(warning));
+        let environment = &system.expect_judging().environment;
+        let pending = PendingReport::new(JuryTools::of(environment), &located);
+        let passed = match &located.converted {
+            Some(converted) => {
+                let importer = Importer::new(cache, &args.plain, args.json);
+                let built = importer.complete(environment, &located.root, converted);
+                let (passed, report) = built.await.map_err(|refusal| anyhow!(refusal.message))?;
+                for warning in &report.warnings {
+                    anstream::eprintln!("warning: {}", table::plain(warning));
+                }
+                passed
             }
-            system.problems.insert(Arc::new(package));
-        }
-        let report = describe(&system, args, pending)?;
-        anyhow::Ok((through(&system, args, files).await?, report))
+            None => passed.context("the package was not read")?,
+        };
+        let report = describe(args, &passed, pending);
+        let problem = passed.package.id.clone();
+        system.problems.insert(Arc::new(passed.package));
+        anyhow::Ok((through(&system, args, files, problem).await?, report))
     };
     let (outcome, drain) = tokio::select! {
         outcome = judged => (outcome.map(Some), config.shutdown.drain.0),
@@ -253,44 +266,29 @@ async fn judge(
     outcome
 }
 
-/// Returns the report of the problem, if it could be loaded. A package without findings is judged
-/// as it is, so its report is only in the JSON.
-fn describe(
-    system: &System,
-    args: &Args,
-    pending: PendingReport,
-) -> anyhow::Result<Option<ProblemReport>> {
-    let packages = system.problems.list();
-    let Some(package) = packages.first() else {
-        return Ok(None);
-    };
-    let mut report = pending.finish(package)?;
+/// Returns the report of the problem. A package without findings is judged as it is, so its report
+/// is only in the JSON.
+fn describe(args: &Args, passed: &Passed, pending: PendingReport) -> ProblemReport {
+    let package = &passed.package;
+    let mut report = pending.finish(passed);
     if let Some(limit) = args.time_limit {
         let own = package.testcase_limits.iter();
         let times = own.map(|it| package.testcase_time_limit(*it, limit.0).as_millis() as u64);
         report.time_limits_ms = Vec::from_iter(BTreeSet::from_iter(times));
     }
-    if !args.json && (report.format != "kattis" || report.unused_count > 0) {
+    let has_findings = report.unused_count + report.normalised_count > 0;
+    if !args.json && (report.format != "kattis" || has_findings) {
         reporting::print(package.id.as_str(), &report);
     }
-    Ok(Some(report))
+    report
 }
 
 async fn through(
     system: &System,
     args: &Args,
     files: Vec<SourceFile>,
+    problem: ProblemId,
 ) -> anyhow::Result<SubmissionView> {
-    if let Some(broken) = system.problems.load_report().broken.first() {
-        bail!("{}", broken.message);
-    }
-    let problem = system
-        .problems
-        .list()
-        .first()
-        .map(|package| package.id.clone());
-    let problem =
-        problem.with_context(|| format!("{} contains no problem", args.problem.display()))?;
     let draft = draft(system, args, files, problem)?;
     let id = draft.id;
     let options = JudgingOptions {

@@ -1,9 +1,10 @@
-//! `gavel lint`: lists deviations from the problem package format. For a plain folder or a problem
-//! of another system, it lists what prevents the import.
+//! `gavel lint`: gives the gate's answer for a problem, as an upload would get it. For a package, it
+//! also lists the harmless deviations from its format.
 
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
+use actors::judge::preflight::{self, Unjudgeable};
 use actors::judge::tools::JuryTools;
 use anyhow::{Context, anyhow};
 use gavel_config::layers::{self, ConfigSources};
@@ -12,8 +13,8 @@ use gavel_server::system::{allow_symlinks_into, load_languages};
 use judging::packages::archives::{ArchiveLimits, is_archive, unpack_file};
 use judging::packages::report::{ImportOrigin, ProblemReport};
 use judging::packages::{
-    AllowedDeviations, Deviation, ProblemPackage, has_problem_config_file, is_package, lint,
-    load_with, plain,
+    AllowedDeviations, Deviation, Passed, ProblemPackage, check_attachments,
+    has_problem_config_file, is_package, lint, load_with, plain,
 };
 use sandboxes::root::HostFs;
 use serde::Serialize;
@@ -32,6 +33,9 @@ pub(crate) struct Args {
     /// directories, archives (.zip, .kpp) or ids of built-in problems
     #[arg(required = true, value_name = "PROBLEM")]
     problems: Vec<PathBuf>,
+    /// Also fails for harmless deviations from the package format
+    #[arg(long)]
+    strict: bool,
     /// Prints a JSON object per deviation and nothing else
     #[arg(long)]
     json: bool,
@@ -52,8 +56,28 @@ pub(crate) struct Args {
 #[derive(Serialize)]
 struct Line<'a> {
     problem: String,
+    /// Whether the problem is refused for it.
+    refused: bool,
     #[serde(flatten)]
     deviation: &'a Deviation,
+}
+
+/// What linting a problem has found.
+#[derive(Default)]
+struct Findings {
+    /// Why it is refused. An archive can have several problems.
+    refusals: Vec<Deviation>,
+    harmless: Vec<Deviation>,
+}
+
+impl Findings {
+    fn refuse(&mut self, file: PathBuf, refusal: OpenError) {
+        self.refusals.push(Deviation {
+            file,
+            rule: refusal.code,
+            message: table::plain(&refusal.message).into_owned(),
+        });
+    }
 }
 
 /// What all problems are linted with.
@@ -63,8 +87,8 @@ struct Linter<'a> {
     tools: JuryTools,
 }
 
-/// Lints the packages. The exit code is 0 if all conform, 1 if there are deviations and 2 if one
-/// cannot be read.
+/// Lints the packages. The exit code is 0 if all pass, 1 if one is refused and 2 if one cannot be
+/// read.
 ///
 /// # Errors
 /// When a package cannot be read at all.
@@ -74,12 +98,15 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
     let linter = Linter::new(args)?;
     for problem in &args.problems {
         refuse_fps(problem).map_err(|refusal| anyhow!(refusal.message))?;
-        let deviations = linter.deviations(&built_in::resolve(problem, scratch.path())?)?;
-        clean &= deviations.is_empty();
-        for deviation in &deviations {
+        let Findings { refusals, harmless } =
+            linter.findings(&built_in::resolve(problem, scratch.path())?)?;
+        clean &= refusals.is_empty() && (harmless.is_empty() || !args.strict);
+        let all = harmless.iter().map(|it| (it, false));
+        for (deviation, refused) in all.chain(refusals.iter().map(|it| (it, true))) {
             if args.json {
                 let line = Line {
                     problem: problem.display().to_string(),
+                    refused,
                     deviation,
                 };
                 anstream::println!("{}", serde_json::to_string(&line)?);
@@ -93,8 +120,13 @@ pub(crate) fn run(args: &Args) -> anyhow::Result<ExitCode> {
             }
         }
 
-        if deviations.is_empty() && !args.json {
-            anstream::println!("{}: no deviations", problem.display());
+        let summary = match (refusals.len(), harmless.len()) {
+            (0, 0) => "no deviations".to_owned(),
+            (0, count) => format!("accepted; harmless deviations from the format: {count}"),
+            _ => "refused".to_owned(),
+        };
+        if !args.json {
+            anstream::println!("{}: {summary}", problem.display());
         }
     }
     Ok(ExitCode::from(u8::from(!clean)))
@@ -122,8 +154,8 @@ impl<'a> Linter<'a> {
         })
     }
 
-    /// Lints a directory or an archive. An archive that cannot be unpacked safely is a deviation.
-    fn deviations(&self, problem: &Path) -> anyhow::Result<Vec<Deviation>> {
+    /// Lints a directory or an archive. An archive that cannot be unpacked safely is refused.
+    fn findings(&self, problem: &Path) -> anyhow::Result<Findings> {
         let failed = || format!("failed to read {}", problem.display());
         if !is_archive(problem) || problem.is_dir() {
             return self.directory(problem).with_context(failed);
@@ -132,15 +164,21 @@ impl<'a> Linter<'a> {
         let scratch = super::data_directory::scratch("gavel-lint-")?;
         match unpack_file(problem, scratch.path(), ArchiveLimits::default()) {
             Ok(root) => self.directory(&root).with_context(failed),
-            Err(error) => Ok(vec![Deviation {
-                file: problem.file_name().unwrap_or_default().into(),
-                rule: error.code(),
-                message: error.to_string(),
-            }]),
+            Err(error) => {
+                let refusal = Deviation {
+                    file: problem.file_name().unwrap_or_default().into(),
+                    rule: error.code(),
+                    message: error.to_string(),
+                };
+                Ok(Findings {
+                    refusals: vec![refusal],
+                    harmless: Vec::new(),
+                })
+            }
         }
     }
 
-    fn directory(&self, dir: &Path) -> anyhow::Result<Vec<Deviation>> {
+    fn directory(&self, dir: &Path) -> anyhow::Result<Findings> {
         let mut problems = Vec::from_iter(
             formats::find_foreign_problems(dir)
                 .into_iter()
@@ -154,61 +192,90 @@ impl<'a> Linter<'a> {
             }
             problems.push(dir.to_owned());
         }
-        let mut deviations = Vec::new();
+        let mut findings = Findings::default();
         for problem in problems {
             let scratch = super::data_directory::scratch("gavel-lint-")?;
-            if let Err(OpenError { code, message }) = self.try_import(&problem, scratch.path()) {
-                deviations.push(Deviation {
-                    file: name_of(&problem).into(),
-                    rule: code,
-                    message: table::plain(&message).into_owned(),
-                });
+            if let Err(refusal) = self.try_import(&problem, scratch.path()) {
+                findings.refuse(name_of(&problem).into(), refusal);
             }
         }
-        Ok(deviations)
+        Ok(findings)
     }
 
-    fn package(&self, dir: &Path) -> anyhow::Result<Vec<Deviation>> {
+    fn package(&self, dir: &Path) -> anyhow::Result<Findings> {
         anyhow::ensure!(
             !self.args.plain.sets_rules(),
             only_for_plain_folders(dir).message
         );
-        let mut deviations = lint(dir, &self.leniency)?;
-        if let Ok(package) = load_with(dir, &self.leniency) {
-            let origin = ImportOrigin::of_package(&package)?;
-            if let Err(error) =
-                origin.check_no_verdict_affecting_loss(&name_of(dir), &self.args.plain.waiver())
-            {
-                deviations.push(Deviation {
-                    file: name_of(dir).into(),
-                    rule: error.code(),
-                    message: error.to_string(),
-                });
-            }
-            let located = Located {
-                root: dir.to_owned(),
-                origin: Some(origin),
-                converted: None,
-            };
-            self.show(
-                &package,
-                &PendingReport::new(self.tools.clone(), &located).finish(&package)?,
-            );
+        let deviations = lint(dir, &self.leniency)?;
+        let Ok(package) = load_with(dir, &self.leniency) else {
+            return Ok(Findings {
+                refusals: deviations,
+                harmless: Vec::new(),
+            });
+        };
+        let mut findings = Findings {
+            refusals: Vec::new(),
+            harmless: deviations,
+        };
+        let scratch = super::data_directory::scratch("gavel-lint-")?;
+        let located = Located {
+            root: dir.to_owned(),
+            origin: None,
+            converted: None,
+        };
+        let pending = PendingReport::new(self.tools.clone(), &located);
+        let passed = check_attachments(dir, &self.leniency).map_err(OpenError::from);
+        let has_settings = has_problem_config_file(dir);
+        let passed = passed.and(self.pass(package, pending, scratch.path(), has_settings));
+        if let Err(refusal) = passed {
+            findings.refuse(name_of(dir).into(), refusal);
         }
-        Ok(deviations)
+        Ok(findings)
     }
 
-    /// Converts and loads a problem without building its tests, and prints its report.
-    fn try_import(&self, problem: &Path, scratch: &Path) -> Result<(), OpenError> {
-        let opening = Opening {
+    /// Passes a package through the gate and prints its report, also if it is refused. A folder
+    /// without settings gets a default time limit.
+    fn pass(
+        &self,
+        package: ProblemPackage,
+        pending: PendingReport,
+        scratch: &Path,
+        needs_time_limit: bool,
+    ) -> Result<(), OpenError> {
+        let (passed, answer) = match self.opening().pass(package.clone(), scratch) {
+            Ok(passed) => (passed, Ok(())),
+            Err(refusal) => {
+                let origin = ImportOrigin::of_package(&package)?;
+                (Passed { package, origin }, Err(refusal))
+            }
+        };
+        self.show(&passed.package, &pending.finish(&passed));
+        answer?;
+        match preflight::check_without_sandbox(&passed.package) {
+            Err(Unjudgeable { code, message })
+                if needs_time_limit || !passed.package.lacks_time_limit() =>
+            {
+                Err(OpenError { code, message })
+            }
+            _ => Ok(()),
+        }
+    }
+
+    fn opening(&self) -> Opening {
+        Opening {
             args: self.args.plain.clone(),
             time_limit: self.args.time_limit.map(|limit| limit.0),
             solutions: Vec::new(),
             linked: self.leniency.linked.clone(),
             validating: Validating::WhileBuilding,
-        };
+        }
+    }
+
+    /// Converts and loads a problem without building its tests, and prints its report.
+    fn try_import(&self, problem: &Path, scratch: &Path) -> Result<(), OpenError> {
         let name = name_of(problem);
-        let located = opening.locate_with_leftovers(problem, scratch)?;
+        let located = self.opening().locate_with_leftovers(problem, scratch)?;
         let pending = PendingReport::new(self.tools.clone(), &located);
         let missing = Vec::from_iter(pending.missing.iter().cloned()).join(", ");
         if let Some(converted) = &located.converted {
@@ -228,10 +295,11 @@ impl<'a> Linter<'a> {
             formats::finish_conversion(&located.root)?;
         }
         let package = load_with(&located.root, &AllowedDeviations::default())?;
-        self.show(&package, &pending.finish(&package)?);
+        let passed = self.pass(package, pending, scratch, true);
         if let Some(origin) = located.origin {
             origin.check_no_verdict_affecting_loss(&name, &self.args.plain.waiver())?;
         }
+        passed?;
         if missing.is_empty() {
             return Ok(());
         }

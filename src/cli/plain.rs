@@ -15,8 +15,8 @@ use judging::definitions::Editor;
 use judging::packages::plain::{self, PlainConversionOptions};
 use judging::packages::report::{ImportOrigin, WaivedImportFindings};
 use judging::packages::{
-    self, AllowedDeviations, IO_FILE_NAME_RULE, PackageError, archives, has_problem_config_file,
-    is_package, is_valid_io_file_name,
+    self, AllowedDeviations, Gate, IO_FILE_NAME_RULE, PackageError, Passed, ProblemPackage,
+    archives, has_problem_config_file, is_package, is_valid_io_file_name,
 };
 use judging::validation::Tolerance;
 use serde_json::json;
@@ -172,6 +172,35 @@ impl Opening {
             origin: None,
             converted: None,
         })
+    }
+
+    /// Passes a located package through the gate. A copy is written below `scratch` if necessary.
+    /// Blocks.
+    pub(super) fn pass(
+        &self,
+        package: ProblemPackage,
+        scratch: &Path,
+    ) -> Result<Passed, OpenError> {
+        let gate = Gate::waiving(self.args.waiver());
+        Ok(
+            match package
+                .root
+                .starts_with(scratch.canonicalize().as_deref().unwrap_or(scratch))
+            {
+                true => gate.pass(package)?,
+                false => gate.pass_unchanged(package, &scratch.join("converted"))?,
+            },
+        )
+    }
+
+    /// Returns how the package that was located for `problem` is loaded.
+    pub(super) fn leniency(&self, problem: &Path, located: &Located) -> AllowedDeviations {
+        let mut leniency = AllowedDeviations::default();
+        // Archives must be self-contained.
+        if located.root == problem {
+            leniency.linked.clone_from(&self.linked);
+        }
+        leniency
     }
 
     fn import(&self, dir: &Path, linked: &[PathBuf], scratch: &Path) -> Result<Located, OpenError> {

@@ -3,8 +3,8 @@
 use std::collections::BTreeSet;
 
 use actors::judge::tools::JuryTools;
+use judging::packages::Passed;
 use judging::packages::report::{ImportOrigin, ProblemReport};
-use judging::packages::{PackageError, ProblemPackage};
 
 use super::plain::Located;
 use super::table::plain;
@@ -32,15 +32,15 @@ impl PendingReport {
     }
 
     /// Blocks.
-    pub(super) fn finish(
-        mut self,
-        package: &ProblemPackage,
-    ) -> Result<ProblemReport, PackageError> {
-        let origin = self
-            .origin
-            .map_or_else(|| ImportOrigin::of_package(package), Ok)?;
-        self.missing.extend(self.tools.missing_for_package(package));
-        Ok(ProblemReport::new(package, &origin, self.missing))
+    pub(super) fn finish(mut self, passed: &Passed) -> ProblemReport {
+        let gated = passed.origin.clone();
+        let origin = match self.origin {
+            Some(original) => original.with_conversions_of(gated),
+            None => gated,
+        };
+        self.missing
+            .extend(self.tools.missing_for_package(&passed.package));
+        ProblemReport::new(&passed.package, &origin, self.missing)
     }
 }
 

@@ -9,7 +9,8 @@ use std::io;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
-use judging::ids::ProblemId;
+use judging::ids::{ContentHash, ProblemId};
+use judging::packages::KnownFiles;
 use walkdir::WalkDir;
 
 use super::ProblemLibrary;
@@ -43,6 +44,17 @@ impl SharedFiles {
     /// Replaces a file with a link to an equal one, and returns whether it is shared now. The link
     /// is created in the directory `scratch` first.
     pub fn link_duplicate(&mut self, path: &Path, file: &Metadata, scratch: &Path) -> bool {
+        self.link(path, file, None, scratch)
+    }
+
+    /// `content` is the hash of the file, if it has been read already.
+    fn link(
+        &mut self,
+        path: &Path,
+        file: &Metadata,
+        content: Option<ContentHash>,
+        scratch: &Path,
+    ) -> bool {
         if self.inodes.contains(&file.ino()) {
             return true;
         }
@@ -54,7 +66,8 @@ impl SharedFiles {
             .drain(..)
             .filter_map(|it| Some((hash(&it).ok()?, it)));
         group.by_hash.extend(read);
-        let Some(equal) = hash(path).ok().and_then(|it| group.by_hash.get(&it)) else {
+        let content = content.map(|it| it.0.into()).or_else(|| hash(path).ok());
+        let Some(equal) = content.and_then(|it| group.by_hash.get(&it)) else {
             return false;
         };
         let link = scratch.join(".link");
@@ -65,7 +78,13 @@ impl SharedFiles {
 
 impl ProblemLibrary {
     /// Makes the staged package in `root` share its files with the problem's newest versions.
-    pub fn link_duplicate_files(&self, id: &ProblemId, root: &Path) {
+    /// Returns the inodes of those versions.
+    pub fn link_duplicate_files(
+        &self,
+        id: &ProblemId,
+        root: &Path,
+        known: &KnownFiles,
+    ) -> HashSet<u64> {
         let mut shared = SharedFiles::default();
         let scratch = root.parent().unwrap_or(root);
         let versions = self.with_inventory(|it| it.versions(id)).into_iter();
@@ -74,8 +93,13 @@ impl ProblemLibrary {
             walk_tree(&dir, &mut |path, file| shared.register(path, file));
         }
         walk_tree(root, &mut |path, file| {
-            shared.link_duplicate(path, file, scratch);
+            let content = path
+                .strip_prefix(root)
+                .ok()
+                .and_then(|it| known.hash_of(it));
+            shared.link(path, file, content, scratch);
         });
+        shared.inodes
     }
 }
 

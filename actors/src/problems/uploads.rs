@@ -2,13 +2,14 @@
 //!
 //! **Invariant**: a version that is held is durable, and matches its hash.
 
-use std::path::{Path, PathBuf};
+use std::io;
+use std::path::Path;
 use std::sync::Arc;
-use std::{fs, io};
 
 use judging::ids::ProblemId;
+use judging::packages::report::ImportOrigin;
 use judging::packages::{
-    self, AllowedDeviations, MAX_SUBMISSION_BYTES, PackageError, PackageWarning, ProblemPackage,
+    AllowedDeviations, Gate, KnownFiles, PackageError, PackageWarning, Passed, ProblemPackage,
 };
 use parking_lot::Mutex;
 use supervision::clock::wall_now;
@@ -16,7 +17,7 @@ use tokio::sync::watch;
 
 use super::inventory::Inventory;
 use super::state::VersionKey;
-use super::versions::{StagingDir, Versions, fsync_tree};
+use super::versions::{StagingDir, Versions, fsync_tree_except};
 use super::{BrokenPackage, ProblemLibrary, broken};
 
 /// The directory of uploaded versions.
@@ -36,26 +37,42 @@ pub struct StagedPackage {
     pub package: Arc<ProblemPackage>,
     /// The warnings from reading it.
     pub warnings: Vec<PackageWarning>,
+    /// What it does not use, and what the gate has converted.
+    pub origin: ImportOrigin,
 }
 
 impl StagedPackage {
-    /// Reads the package in the directory `id` of `incoming`. Blocks: reads every byte.
+    /// Reads the package in the directory `id` of `incoming`, and passes it through the gate without
+    /// a waiver. Blocks: reads every byte.
     ///
     /// # Errors
     /// [`UploadError`].
     pub fn read(incoming: &StagingDir, id: &ProblemId) -> Result<Self, UploadError> {
-        let mut package = staged(incoming, id, &AllowedDeviations::default())?;
-        check_limits(&package)?;
-        super::check_function_data(&package).map_err(UploadError::Package)?;
-        let warnings = std::mem::take(&mut package.warnings);
-        if !package.misnamed.is_empty() {
-            // Remove the misnamed files, so that every program that reads the package later sees
-            // the same content.
-            remove_all(&package.root, &package.misnamed).map_err(UploadError::Disk)?;
-            package = staged(incoming, id, &AllowedDeviations::for_imported())?;
-        }
-        let package = Arc::new(package);
-        Ok(Self { package, warnings })
+        let root = incoming.path().join(id.as_str());
+        let staged = Self::through(&Gate::default(), &root, &mut KnownFiles::default());
+        staged.map_err(|error| UploadError::Package(broken(&root, &error)))
+    }
+
+    /// Reads the staged package in `root` except for its `known` files, and passes it through a
+    /// gate. Blocks.
+    ///
+    /// # Errors
+    /// [`PackageError`] if it is invalid, or the gate refuses it.
+    pub fn through(
+        gate: &Gate<'_>,
+        root: &Path,
+        known: &mut KnownFiles,
+    ) -> Result<Self, PackageError> {
+        let loaded = known.load(root, &AllowedDeviations::default())?;
+        let Passed {
+            mut package,
+            origin,
+        } = gate.pass(loaded)?;
+        Ok(Self {
+            warnings: std::mem::take(&mut package.warnings),
+            package: Arc::new(package),
+            origin,
+        })
     }
 }
 
@@ -125,12 +142,40 @@ impl ProblemLibrary {
         incoming: &StagingDir,
         key: &VersionKey,
     ) -> Result<Arc<ProblemPackage>, UploadError> {
-        self.link_duplicate_files(&key.0, &incoming.path().join(key.0.as_str()));
-        fsync_tree(incoming.path()).map_err(UploadError::Disk)?;
-        match self.place(incoming, key, false) {
+        self.store(incoming, key, &KnownFiles::default())
+    }
+
+    /// Like [`ProblemLibrary::store_and_hold`] for a package that was read in `incoming`. Its test
+    /// data is not read again.
+    ///
+    /// # Errors
+    /// [`UploadError`].
+    pub fn store_staged(
+        &self,
+        incoming: &StagingDir,
+        package: &ProblemPackage,
+    ) -> Result<Arc<ProblemPackage>, UploadError> {
+        self.store(
+            incoming,
+            &(package.id.clone(), package.hash),
+            &package.known_files,
+        )
+    }
+
+    fn store(
+        &self,
+        incoming: &StagingDir,
+        key: &VersionKey,
+        known: &KnownFiles,
+    ) -> Result<Arc<ProblemPackage>, UploadError> {
+        let root = incoming.path().join(key.0.as_str());
+        let durable = self.link_duplicate_files(&key.0, &root, known);
+        fsync_tree_except(incoming.path(), &durable).map_err(UploadError::Disk)?;
+        let known = known.for_equal_files_in(&root);
+        match self.place(incoming, key, &known, false) {
             // Its files were there already, and are damaged.
             Err(UploadError::Package(_)) if incoming.path().exists() => {
-                self.place(incoming, key, true)
+                self.place(incoming, key, &known, true)
             }
             placed => placed,
         }
@@ -168,6 +213,7 @@ impl ProblemLibrary {
         &self,
         incoming: &StagingDir,
         key: &VersionKey,
+        known: &KnownFiles,
         replaces: bool,
     ) -> Result<Arc<ProblemPackage>, UploadError> {
         let uploads = self.uploads()?;
@@ -190,63 +236,8 @@ impl ProblemLibrary {
         let loaded = self
             .shared
             .cache
-            .reload(&dir, &AllowedDeviations::for_imported());
+            .reload(&dir, &AllowedDeviations::for_imported(), known);
         self.register(key, loaded)?.ok_or(UploadError::NoVersion)
-    }
-}
-
-/// Rejects a package whose size limits (2025-09, "Limits") exceed the maximum submission size.
-fn check_limits(package: &ProblemPackage) -> Result<(), UploadError> {
-    let limits = &package.limits;
-    let (key, bytes) = match package.kind.submit_answer {
-        true => ("output", limits.output_bytes),
-        false if limits.code_given => ("code", limits.code_bytes),
-        false => return Ok(()),
-    };
-    if bytes <= MAX_SUBMISSION_BYTES {
-        return Ok(());
-    }
-    Err(UploadError::Package(BrokenPackage {
-        root: package.root.clone(),
-        code: "package_limits",
-        message: format!(
-            "{}/problem.yaml: limits.{key} asks for {bytes} bytes, and at most {MAX_SUBMISSION_BYTES} can be submitted",
-            package.id
-        ),
-    }))
-}
-
-fn load_with(root: &Path, leniency: &AllowedDeviations) -> Result<ProblemPackage, UploadError> {
-    packages::load_with(root, leniency)
-        .map_err(|error: PackageError| UploadError::Package(broken(root, &error)))
-}
-
-/// Removes files and directories of a package.
-fn remove_all(root: &Path, paths: &[PathBuf]) -> io::Result<()> {
-    for path in paths.iter().map(|path| root.join(path)) {
-        if path.symlink_metadata()?.is_dir() {
-            fs::remove_dir_all(path)?;
-        } else {
-            fs::remove_file(path)?;
-        }
-    }
-    Ok(())
-}
-
-/// Loads the package in the directory `id` of `incoming`, and checks that it is supported.
-fn staged(
-    incoming: &StagingDir,
-    id: &ProblemId,
-    leniency: &AllowedDeviations,
-) -> Result<ProblemPackage, UploadError> {
-    let staged = load_with(&incoming.path().join(id.as_str()), leniency)?;
-    match staged.unsupported_features().first() {
-        Some(missing) => Err(UploadError::Package(BrokenPackage {
-            root: staged.root.clone(),
-            code: "package_unsupported",
-            message: format!("{id}: {missing}"),
-        })),
-        None => Ok(staged),
     }
 }
 

@@ -4,8 +4,10 @@
 //! **Invariant**: a version is stored atomically. It is staged in `.incoming`, synced, and renamed
 //! into place.
 
+use std::collections::HashSet;
 use std::fs::{self, File};
 use std::io;
+use std::os::unix::fs::MetadataExt;
 use std::os::unix::fs::MetadataExt;
 use std::path::{Path, PathBuf};
 
@@ -321,9 +323,16 @@ fn sync(dir: &Path) -> io::Result<()> {
 /// # Errors
 /// If the disk fails.
 pub fn fsync_tree(dir: &Path) -> io::Result<()> {
+    fsync_tree_except(dir, &HashSet::new())
+}
+
+/// Like [`fsync_tree`], but skips the files whose inodes are `durable` already.
+pub(super) fn fsync_tree_except(dir: &Path, durable: &HashSet<u64>) -> io::Result<()> {
     for entry in WalkDir::new(dir).contents_first(true) {
         let entry = entry?;
-        if entry.depth() == 0 || entry.file_type().is_dir() || entry.file_type().is_file() {
+        let is_new_file =
+            entry.file_type().is_file() && !durable.contains(&entry.metadata()?.ino());
+        if entry.depth() == 0 || entry.file_type().is_dir() || is_new_file {
             sync(entry.path())?;
         }
     }

@@ -3,7 +3,7 @@
 use std::collections::HashSet;
 
 use judging::packages::LintRule;
-use judging::packages::plain::copying::copy_normalizing_text;
+use judging::packages::normalising::copy_normalizing_text;
 
 use super::gen_data;
 use super::outline::{Case, Outline, SUBTASKS};
@@ -108,8 +108,9 @@ impl Inputs<'_> {
         }
         self.source.mark_used(&content);
         let mut bytes = self.header.clone();
-        let read = content
-            .read_with(|from| copy_normalizing_text(from, &mut bytes, |start| start.contains(&0)));
+        let read = content.read_with(|from| {
+            copy_normalizing_text(from, &mut bytes, |start| start.contains(&0)).map(drop)
+        });
         read.map_err(|cause| self.source.error(path, format!("cannot be read: {cause}")))?;
         bytes.extend(&self.footer);
         Ok(Input::Given(Content::from_bytes(bytes)))

@@ -10,9 +10,8 @@ use std::io::{self, BufWriter, Write};
 use std::path::{Path, PathBuf};
 
 use judging::packages::archives::ArchiveLimits;
-use judging::packages::plain::copying::{
-    copy_normalizing_text, create_package_file, create_parent,
-};
+use judging::packages::normalising::{copy_normalizing_text, copy_test_data};
+use judging::packages::plain::copying::{create_package_file, create_parent};
 use judging::packages::{IO_FILE_NAME_RULE, PackageError, is_valid_io_file_name};
 use serde_json::{Map, Value};
 
@@ -179,7 +178,7 @@ fn store(content: &Content, target: &Path, kind: Option<DataKind>) -> io::Result
     let mut to = BufWriter::new(create_package_file(target, is_script)?);
     content.read_with(|from| match kind {
         Some(kind) => kind.copy(from, &mut to),
-        None => copy_normalizing_text(from, &mut to, is_binary),
+        None => copy_normalizing_text(from, &mut to, is_binary).map(drop),
     })?;
     to.flush()
 }
@@ -190,41 +189,18 @@ impl DataKind {
     /// # Errors
     /// If reading or writing fails.
     pub fn copy(self, from: &mut dyn io::Read, to: &mut impl Write) -> io::Result<()> {
-        let mut to = LastByte {
-            inner: to,
-            last: b'\n',
-        };
         match self {
-            Self::Binary => io::copy(from, &mut to).map(drop),
-            Self::Text => copy_normalizing_text(from, &mut to, |start| start.contains(&0)),
-            Self::Lines => copy_normalizing_text(from, &mut to, |_| false),
-        }?;
-        if self == Self::Lines && to.last != b'\n' {
-            to.write_all(b"\n")?;
+            Self::Binary => io::copy(from, to).map(drop),
+            Self::Text => copy_test_data(from, to),
+            Self::Lines => match copy_normalizing_text(from, to, |_| false)? {
+                true => to.write_all(b"\n"),
+                false => Ok(()),
+            },
         }
-        Ok(())
     }
 }
 
 /// PDF and PostScript may begin like text, but contain offsets and binary data.
 fn is_binary(start: &[u8]) -> bool {
     start.starts_with(b"%PDF") || start.starts_with(b"%!") || start.iter().any(|byte| *byte < 7)
-}
-
-/// A writer that remembers the last byte.
-struct LastByte<W> {
-    inner: W,
-    last: u8,
-}
-
-impl<W: Write> Write for LastByte<W> {
-    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        let count = self.inner.write(bytes)?;
-        self.last = bytes[..count].last().copied().unwrap_or(self.last);
-        Ok(count)
-    }
-
-    fn flush(&mut self) -> io::Result<()> {
-        self.inner.flush()
-    }
 }

@@ -77,7 +77,8 @@ pub struct ProblemBody {
     pub groups: Option<Vec<Group>>,
     /// All testcases. Samples are judged first, and the others in this order within their groups.
     pub testcases: Option<Vec<TestcaseBody>>,
-    /// Turns CRLF and CR in these `testcases` into LF, and adds a missing last line break.
+    /// `false` keeps the bytes of these `testcases`. By default, CRLF and CR become LF, and a missing
+    /// last line break is added.
     pub fix_line_endings: Option<bool>,
     /// Reference solutions, which verifying the problem judges.
     pub solutions: Option<Vec<Solution>>,
@@ -176,7 +177,8 @@ pub struct TestcaseBody {
     pub sample: Option<bool>,
     /// The name of its group, if the problem has groups.
     pub group: Option<String>,
-    /// Turns CRLF and CR into LF, and adds a missing last line break.
+    /// `false` keeps its bytes. By default, CRLF and CR become LF, and a missing last line break is
+    /// added.
     pub fix_line_endings: Option<bool>,
 }
 

@@ -1,5 +1,6 @@
 //! Applies a definition or an edit to a package directory.
 
+use std::collections::BTreeSet;
 use std::io::Write;
 use std::path::{Path, PathBuf};
 use std::{fs, io};
@@ -45,6 +46,8 @@ pub struct Editor<'a> {
     pub(super) largest_answer: u64,
     /// The default of each testcase's `fixLineEndings`.
     pub(super) fixes_line_endings: bool,
+    /// The test data that is not normalised. The list is written last.
+    pub(super) kept_bytes: BTreeSet<String>,
 }
 
 impl<'a> Editor<'a> {
@@ -72,7 +75,8 @@ impl<'a> Editor<'a> {
             metadata: Map::from_iter([("problem_format_version".into(), "2025-09".into())]),
             is_legacy: false,
             largest_answer: 0,
-            fixes_line_endings: false,
+            fixes_line_endings: true,
+            kept_bytes: BTreeSet::new(),
         };
         editor.set_fields(&body, None)?;
         editor.finish()
@@ -161,7 +165,8 @@ impl<'a> Editor<'a> {
             metadata: read_yaml(&root.join(METADATA))?,
             is_legacy,
             largest_answer: 0,
-            fixes_line_endings: false,
+            fixes_line_endings: true,
+            kept_bytes: super::kept_bytes::read(root)?,
         })
     }
 
@@ -195,6 +200,7 @@ impl<'a> Editor<'a> {
 
     pub(super) fn finish(mut self) -> Result<(), DefinitionError> {
         self.fit_output_limit();
+        self.write_kept_bytes()?;
         // An unchanged file keeps its comments.
         if self.metadata != read_yaml(&self.path(METADATA))? {
             self.write_yaml(METADATA, &self.metadata)?;

@@ -1,9 +1,9 @@
 //! Compares the settings of a request with the package that it made, and warns of those that have
 //! no effect or that changed something else.
 
-use super::body::{Comparison, ProblemBody, TestcaseBody};
+use super::body::{Comparison, ProblemBody};
 use super::editor::SourceNameLookup;
-use super::{line_endings, reading};
+use super::reading;
 use crate::packages::{OutputValidation, ProblemPackage};
 use crate::validation::{Flags, Tolerance};
 
@@ -11,8 +11,6 @@ use crate::validation::{Flags, Tolerance};
 #[derive(Default)]
 pub struct RequestedSettings {
     settings: ProblemBody,
-    /// The warnings about the line endings of its testcases.
-    line_endings: Vec<String>,
     /// The names of the images that it adds.
     new_images: Vec<String>,
 }
@@ -21,9 +19,6 @@ impl RequestedSettings {
     /// Copies the settings of a body.
     #[must_use]
     pub fn of(body: &ProblemBody) -> Self {
-        let testcases = body.testcases.as_deref().unwrap_or_default();
-        let fixes_all = body.fix_line_endings == Some(true);
-        let path = |index| format!("testcases[{index}].");
         let images = body.statement_images.iter().flatten();
         let new_images = images.filter(|image| image.content_base64.is_some());
         Self {
@@ -37,18 +32,7 @@ impl RequestedSettings {
                 fork_server: body.fork_server,
                 ..ProblemBody::default()
             },
-            line_endings: line_endings::warnings(testcases, fixes_all, path),
             new_images: new_images.map(|image| image.name.clone()).collect(),
-        }
-    }
-
-    /// Describes a request that adds or changes one testcase.
-    #[must_use]
-    pub fn of_testcase(body: &TestcaseBody) -> Self {
-        let testcases = std::slice::from_ref(body);
-        Self {
-            line_endings: line_endings::warnings(testcases, false, |_| String::new()),
-            ..Self::default()
         }
     }
 
@@ -63,10 +47,6 @@ impl RequestedSettings {
         let mut all = self.of_runs(new);
         all.extend(self.of_comparison(old, new));
         all.extend(self.of_images(new));
-        // The testcases of a function are JSON, in which line endings mean nothing.
-        if new.function.is_none() {
-            all.extend_from_slice(&self.line_endings);
-        }
         let drivers = new.function.iter().flat_map(|it| it.drivers.keys());
         let unknown = drivers.filter(|it| source_name(it).is_none());
         all.extend(unknown.map(|it| format!("function.drivers: this server does not know {it}")));

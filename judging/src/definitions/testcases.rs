@@ -3,7 +3,6 @@
 //! Packages are judged in lexicographic order, so testcases are named `0001`, `0002` and so on, and
 //! the directory of a group is its number and its name: `01-small`.
 
-use std::borrow::Cow;
 use std::collections::BTreeMap;
 
 use serde_json::{Value, json};
@@ -12,7 +11,6 @@ use super::body::{Group, GroupScoring, ProblemBody, TestcaseBody};
 use super::editor::Editor;
 use super::error::{DefinitionError, invalid};
 use super::group_names::{self, group_name};
-use super::line_endings;
 use crate::grading::sum_of_points;
 use crate::packages::{FUNCTION_SPEC_FILE, Testcase};
 
@@ -62,7 +60,7 @@ impl Editor<'_> {
             ));
         }
         self.clear(body.groups.as_deref())?;
-        self.fixes_line_endings = body.fix_line_endings == Some(true);
+        self.fixes_line_endings = body.fix_line_endings != Some(false);
         let groups = self.groups()?;
         let mut counts = BTreeMap::<String, usize>::new();
         for (index, testcase) in testcases.iter().enumerate() {
@@ -135,6 +133,9 @@ impl Editor<'_> {
             let [from, to] = [&old, &new].map(|stem| self.path(&format!("{stem}.{extension}")));
             if from.exists() {
                 std::fs::rename(from, to)?;
+            }
+            if self.kept_bytes.remove(&format!("{old}.{extension}")) {
+                self.kept_bytes.insert(format!("{new}.{extension}"));
             }
         }
         let left = self.names(old.rsplit_once('/').unwrap_or_default().0)?;
@@ -270,20 +271,17 @@ impl Editor<'_> {
             args.as_ref().or(body.input.as_ref()),
             expected.as_ref().or(body.output.as_ref()),
         ];
-        let fixes_line_endings = body.fix_line_endings.unwrap_or(self.fixes_line_endings);
-        let contents = contents.map(|content| match fixes_line_endings {
-            true => content.map(|text| line_endings::fixed(text)),
-            false => content.map(Cow::from),
-        });
-        let answer_bytes = contents[1].as_ref().map_or(0, |it| it.len() as u64);
+        let fixes = body.fix_line_endings.unwrap_or(self.fixes_line_endings);
         for ((name, extension), content) in names.into_iter().zip(["in", "ans"]).zip(contents) {
-            match content {
-                Some(content) => self.write(&format!("{stem}.{extension}"), &*content)?,
+            let bytes = match content {
+                Some(text) => self.write_typed(&format!("{stem}.{extension}"), text, fixes)?,
                 None if is_new => return Err(invalid(format!("{at}{name}"), "is missing")),
-                None => {}
+                None => 0,
+            };
+            if extension == "ans" {
+                self.largest_answer = self.largest_answer.max(bytes);
             }
         }
-        self.largest_answer = self.largest_answer.max(answer_bytes);
         Ok(())
     }
 }

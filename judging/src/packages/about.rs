@@ -34,7 +34,7 @@ pub(super) fn read(
         about.version = text("version");
     }
     about.embargo_until = text("embargo_until");
-    if about.embargo_end() == Some(NEVER) {
+    if !about.has_valid_embargo() {
         fields.warn(
             LintRule::Value,
             "embargo_until is neither YYYY-MM-DD nor YYYY-MM-DDThh:mm:ssZ, so it never ends",
@@ -77,5 +77,10 @@ impl DescriptiveMetadata {
         let text = self.embargo_until.as_deref()?;
         let end = parse_time(text).or_else(|| parse_time(&format!("{text}T00:00:00Z")));
         Some(end.unwrap_or(NEVER))
+    }
+
+    /// Whether there is no embargo, or one with a valid date.
+    pub(super) fn has_valid_embargo(&self) -> bool {
+        self.embargo_end() != Some(NEVER)
     }
 }

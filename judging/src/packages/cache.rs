@@ -16,9 +16,10 @@ use std::sync::{Mutex, PoisonError};
 
 use bincode::config::{self, Configuration, Fixint, LittleEndian};
 
+use super::contents::KnownFiles;
 use super::error::PackageError;
 use super::fingerprint::Fingerprint;
-use super::load::load_with;
+use super::load::{load_knowing, load_with};
 use super::package::ProblemPackage;
 use super::tree::AllowedDeviations;
 
@@ -60,15 +61,32 @@ impl PackageCache {
         root: &Path,
         leniency: &AllowedDeviations,
     ) -> Result<ProblemPackage, PackageError> {
-        let entry = self.entry(root);
-        let fingerprint = Fingerprint::take(root, leniency).ok();
-        match fingerprint.as_ref().and_then(|it| self.read(&entry, it)) {
-            Some(package) => Ok(package),
-            None => self.renew(&entry, fingerprint, || load_with(root, leniency)),
-        }
+        self.load_checked(root, leniency, |_| Ok(()))
     }
 
-    /// Reads every byte of a package, and replaces its entry.
+    /// Like [`PackageCache::load`], but a package is only remembered if `check` accepts it. That is
+    /// not repeated until the package changes.
+    ///
+    /// # Errors
+    /// [`PackageError`] naming the file and the rule it breaks.
+    pub fn load_checked(
+        &self,
+        root: &Path,
+        leniency: &AllowedDeviations,
+        check: impl FnOnce(&ProblemPackage) -> Result<(), PackageError>,
+    ) -> Result<ProblemPackage, PackageError> {
+        let entry = self.entry(root);
+        let fingerprint = Fingerprint::take(root, leniency).ok();
+        if let Some(package) = fingerprint.as_ref().and_then(|it| self.read(&entry, it)) {
+            return Ok(package);
+        }
+        self.renew(&entry, fingerprint, || {
+            let package = load_with(root, leniency)?;
+            check(&package).map(|()| package)
+        })
+    }
+
+    /// Reads a package except for the `known` files, and replaces its entry.
     ///
     /// # Errors
     /// [`PackageError`] naming the file and the rule it breaks.
@@ -76,9 +94,12 @@ impl PackageCache {
         &self,
         root: &Path,
         leniency: &AllowedDeviations,
+        known: &KnownFiles,
     ) -> Result<ProblemPackage, PackageError> {
         let fingerprint = Fingerprint::take(root, leniency).ok();
-        self.renew(&self.entry(root), fingerprint, || load_with(root, leniency))
+        self.renew(&self.entry(root), fingerprint, || {
+            load_knowing(root, leniency, known)
+        })
     }
 
     /// Removes the entry of a package.

@@ -7,6 +7,7 @@ use std::path::{Path, PathBuf};
 use bincode::{Decode, Encode};
 
 use super::lint_rules::LintRule;
+use super::package::MAX_SUBMISSION_BYTES;
 
 /// An error that makes a problem package unusable. Paths start with the package name, as in
 /// `hello/data/secret/01.in`.
@@ -137,6 +138,16 @@ pub enum PackageError {
         /// The feature by its name, and what to do instead.
         reason: String,
     },
+    /// A size limit of the package exceeds what can be submitted.
+    #[error("{path}: limits.{key} asks for {bytes} bytes, and at most {MAX_SUBMISSION_BYTES} can be submitted", path = .path.display())]
+    SubmissionSize {
+        /// The settings file.
+        path: PathBuf,
+        /// The key in `limits`.
+        key: &'static str,
+        /// Its value.
+        bytes: u64,
+    },
 }
 
 impl PackageError {
@@ -159,6 +170,7 @@ impl PackageError {
             Self::TooMany { .. } => "package_too_large",
             Self::ValidatorFlags { .. } => "package_validator_flags",
             Self::NoValidator { .. } => "package_no_validator",
+            Self::SubmissionSize { .. } => "package_limits",
             Self::Rule { .. } => "package_rule",
             Self::Unsupported { .. } => "package_unsupported",
         }
@@ -183,6 +195,7 @@ impl PackageError {
             | Self::ValidatorFlags { path, .. }
             | Self::NoValidator { path }
             | Self::Unsupported { path, .. }
+            | Self::SubmissionSize { path, .. }
             | Self::Rule { path, .. } => path,
         }
     }
@@ -218,12 +231,10 @@ impl PackageWarning {
     #[must_use]
     pub fn may_change_verdicts(&self) -> bool {
         let rules = [
-            LintRule::ByteOrderMark,
             LintRule::DanglingLink,
             LintRule::DuplicateKey,
             LintRule::Encoding,
             LintRule::FileName,
-            LintRule::LineEndings,
             LintRule::MissingInput,
         ];
         rules.contains(&self.rule)

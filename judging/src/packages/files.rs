@@ -3,6 +3,7 @@
 
 use std::path::{Path, PathBuf};
 
+use super::contents::KnownFiles;
 use super::error::PackageError;
 use super::hash::{self, DOT_TIMELIMIT};
 use super::tree::{AllowedDeviations, Dir, Entry, File, PackageTree};
@@ -58,11 +59,8 @@ pub fn list_package_entries(
 /// # Errors
 /// [`PackageError`] if the directory cannot be read or is not a valid package tree.
 pub fn content_hash(root: &Path) -> Result<ContentHash, PackageError> {
-    Ok(hash::package(&PackageTree::open(
-        root,
-        &AllowedDeviations::for_imported(),
-    )?)?
-    .0)
+    let tree = PackageTree::open(root, &AllowedDeviations::for_imported())?;
+    Ok(hash::package(&tree, &KnownFiles::default())?.package)
 }
 
 fn walk(tree: &PackageTree, dir: &Dir, found: &mut Vec<PackageEntry>) -> Result<(), PackageError> {

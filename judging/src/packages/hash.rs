@@ -7,6 +7,7 @@
 use std::fs;
 use std::path::Path;
 
+use super::contents::KnownFiles;
 use super::error::PackageError;
 use super::package::{OutputValidation, ProblemPackage, ProgramSource};
 use super::time_limits::TimeLimit;
@@ -40,10 +41,20 @@ pub(super) fn file(tree: &PackageTree, file: &File) -> Result<ContentHash, Packa
     Ok(ContentHash(*hasher.finalize().as_bytes()))
 }
 
-/// Returns the hash of the whole package, and that of its test data.
-pub(super) fn package(tree: &PackageTree) -> Result<(ContentHash, ContentHash), PackageError> {
+/// The hashes of a package.
+pub(super) struct Hashes {
+    pub(super) package: ContentHash,
+    /// That of its test data.
+    pub(super) data: ContentHash,
+    pub(super) files: KnownFiles,
+}
+
+/// Hashes a package, without reading the test data that is `known`.
+pub(super) fn package(tree: &PackageTree, known: &KnownFiles) -> Result<Hashes, PackageError> {
     let mut walk = Walk {
         tree,
+        known,
+        files: KnownFiles::default(),
         hasher: Paths::new(),
         data: Paths::new(),
         bytes: 0,
@@ -53,7 +64,11 @@ pub(super) fn package(tree: &PackageTree) -> Result<(ContentHash, ContentHash), 
         walk.file(&file)?;
     }
     walk.dir(&top)?;
-    Ok((walk.hasher.finish(), walk.data.finish()))
+    Ok(Hashes {
+        package: walk.hasher.finish(),
+        data: walk.data.finish(),
+        files: walk.files,
+    })
 }
 
 impl ProblemPackage {
@@ -132,6 +147,8 @@ impl Paths {
 
 struct Walk<'a> {
     tree: &'a PackageTree,
+    known: &'a KnownFiles,
+    files: KnownFiles,
     hasher: Paths,
     data: Paths,
     bytes: u64,
@@ -153,11 +170,14 @@ impl Walk<'_> {
         if self.bytes > MAX_BYTES {
             return Err(self.tree.limit_error(&file.path, "bytes", MAX_BYTES));
         }
-        let content = self::file(self.tree, file)?;
-        self.hasher.add(&file.path, content);
-        if is_test_data(&file.path) {
-            self.data.add(&file.path, content);
+        if !is_test_data(&file.path) {
+            self.hasher.add(&file.path, self::file(self.tree, file)?);
+            return Ok(());
         }
+        let added = self.files.add(self.tree.root(), &file.real, self.known);
+        let contents = added.map_err(|source| self.tree.read_error("read", &file.path, source))?;
+        self.hasher.add(&file.path, contents.hash);
+        self.data.add(&file.path, contents.hash);
         Ok(())
     }
 }

@@ -8,8 +8,6 @@ use serde::{Serialize, Serializer};
 /// The rule of a warning. The code that creates the warning chooses it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Encode, Decode)]
 pub enum LintRule {
-    /// Test data begins with a byte-order mark.
-    ByteOrderMark,
     /// A constant has an invalid name.
     ConstantName,
     /// A symbolic link has no target.
@@ -26,8 +24,6 @@ pub enum LintRule {
     IgnoreSample,
     /// An included file is not in a language directory.
     Include,
-    /// An input has Windows line endings.
-    LineEndings,
     /// An expected file or directory is missing.
     Missing,
     /// An answer has no input.
@@ -71,7 +67,6 @@ impl LintRule {
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
-            Self::ByteOrderMark => "byte_order_mark",
             Self::ConstantName => "constant_name",
             Self::DanglingLink => "dangling_link",
             Self::DuplicateKey => "duplicate_key",
@@ -80,7 +75,6 @@ impl LintRule {
             Self::ForeignProgram => "foreign_program",
             Self::IgnoreSample => "ignore_sample",
             Self::Include => "include",
-            Self::LineEndings => "line_endings",
             Self::Missing => "missing",
             Self::MissingInput => "missing_input",
             Self::MissingStatement => "missing_statement",

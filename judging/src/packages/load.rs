@@ -3,8 +3,10 @@
 use std::collections::HashSet;
 use std::path::Path;
 
+use super::contents::KnownFiles;
 use super::context::Context;
 use super::error::PackageError;
+use super::exceptions::Exceptions;
 use super::groups::Grader;
 use super::ini::Ini;
 use super::lint_rules::LintRule;
@@ -16,8 +18,7 @@ use super::testdata::{self, parse_flags};
 use super::time_limits::{TimeLimit, TimeLimitSource, parse_seconds};
 use super::tree::{AllowedDeviations, Dir, Entry, PackageTree};
 use super::{
-    communication, encodings, function, hash, jury, named_files, program_settings, scoring,
-    statements,
+    communication, function, hash, jury, named_files, program_settings, scoring, statements,
 };
 use crate::ids::ProblemId;
 use crate::one_line;
@@ -39,6 +40,15 @@ pub fn load_with(
     root: &Path,
     leniency: &AllowedDeviations,
 ) -> Result<ProblemPackage, PackageError> {
+    load_knowing(root, leniency, &KnownFiles::default())
+}
+
+/// Like [`load_with`], but does not read the test data that is `known`.
+pub(super) fn load_knowing(
+    root: &Path,
+    leniency: &AllowedDeviations,
+    known: &KnownFiles,
+) -> Result<ProblemPackage, PackageError> {
     let tree = PackageTree::open(root, leniency)?;
     let top = tree.root_dir();
     let problem_yaml = tree.find_file(&top, "problem.yaml")?;
@@ -57,20 +67,21 @@ pub fn load_with(
         has_static_validator: static_validator.is_some(),
     };
     let (mut groups, mut testcases) = testdata::read(&context)?;
-    encodings::warn(&tree, &testcases);
     let scoring = scoring::read(&context, &mut groups, &mut testcases)?;
     let uses_grader = groups
         .iter()
         .any(|group| matches!(group.config.grader, Grader::Custom { .. }));
     let statements = statements::read(&tree)?;
     let (input_validators, unsupported_input_validators) = programs::read_input_validators(&tree)?;
-    let (hash, data_hash) = hash::package(&tree)?;
+    let hashes = hash::package(&tree, known)?;
     let mut package = ProblemPackage {
         id: ProblemId(tree.name.clone()),
         name: String::new(),
         names: metadata.names,
-        hash,
-        data_hash,
+        hash: hashes.package,
+        data_hash: hashes.data,
+        known_files: hashes.files.into(),
+        exceptions: Exceptions::read(&tree),
         root: tree.root().to_owned(),
         format: metadata.format,
         kind: metadata.kind,

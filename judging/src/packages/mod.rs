@@ -3,7 +3,7 @@
 //! The supported versions of the Kattis/ICPC problem package format are `legacy`, `legacy-icpc`,
 //! `2025-09` and its drafts. Loading is lenient. A deviation that does not affect judging becomes a
 //! [`PackageWarning`]. One that would change a verdict is a [`PackageError`] that names the file
-//! and the rule.
+//! and the rule. A new version must also pass the [`Gate`].
 
 mod about;
 pub mod archives;
@@ -11,17 +11,19 @@ mod attachments;
 mod cache;
 mod communication;
 pub mod constants;
+mod contents;
 mod context;
 mod conventions;
 mod default_grader;
-mod encodings;
 mod error;
+mod exceptions;
 mod expectations;
 mod extended;
 mod fields;
 mod files;
 mod fingerprint;
 mod function;
+mod gate;
 mod group_settings;
 mod groups;
 mod hash;
@@ -35,6 +37,7 @@ mod load;
 mod metadata;
 mod named_files;
 mod newer_groups;
+pub mod normalising;
 mod package;
 mod packing;
 pub mod plain;
@@ -59,11 +62,14 @@ mod warnings;
 pub use attachments::check_attachments;
 pub use cache::PackageCache;
 pub use communication::{Communication, ProcessIo};
+pub use contents::KnownFiles;
 pub use error::{PackageError, PackageWarning};
+pub use exceptions::{EXCEPTIONS_FILE, Exceptions, KEEP_BYTES_KEY};
 pub use extended::EXTENDED_FORMAT_VERSION;
 pub use files::{PackageEntry, PackageEntryKind, content_hash, list_package_entries};
 pub(crate) use function::QUEUE_KEY;
 pub use function::{FUNCTION_SPEC_FILE, TestcaseSignatureCheck};
+pub use gate::{Gate, Passed};
 pub use groups::{
     DefaultGrader, Grader, GroupConfig, GroupItem, OnReject, ScoreAggregation, ScoreMode,
     StaticValidation, TestGroup, VerdictMode,

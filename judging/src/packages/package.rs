@@ -10,7 +10,9 @@ use bincode::{Decode, Encode};
 use serde::Serialize;
 
 use super::communication::Communication;
+use super::contents::KnownFiles;
 use super::error::PackageWarning;
+use super::exceptions::Exceptions;
 use super::groups::TestGroup;
 use super::program_settings::ProgramSettings;
 use super::run_limits::{LimitFactors, TestcaseLimits};
@@ -40,6 +42,10 @@ pub struct ProblemPackage {
     pub hash: ContentHash,
     /// Hash of the paths and contents of its inputs and answers.
     pub data_hash: ContentHash,
+    /// What reading its test data has found.
+    pub known_files: Arc<KnownFiles>,
+    /// What it asks the gate to accept.
+    pub exceptions: Exceptions,
     /// The absolute path of its directory.
     pub root: PathBuf,
     /// The version of the package format.

@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
+use bincode::{Decode, Encode};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -52,8 +53,17 @@ pub struct Absent {
     pub reason: String,
 }
 
+/// A file of test data that was converted to plain text.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+pub struct Normalised {
+    /// The path in the package.
+    pub path: String,
+    /// What it had: UTF-16, a byte-order mark, CRLF or CR, or no last line break.
+    pub changes: String,
+}
+
 /// The findings that the user accepts, although they could change verdicts.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize, Encode, Decode)]
 pub struct WaivedImportFindings {
     /// Whether all are accepted.
     pub all: bool,
@@ -73,7 +83,15 @@ impl WaivedImportFindings {
         }
     }
 
-    fn covers(&self, problem: &str, path: &str) -> bool {
+    /// Also accepts what another waiver does.
+    pub fn extend(&mut self, other: &Self) {
+        self.all |= other.all;
+        self.paths.extend_from_slice(&other.paths);
+    }
+
+    /// Whether the findings about a path of a problem are accepted.
+    #[must_use]
+    pub fn covers(&self, problem: &str, path: &str) -> bool {
         let name = problem.rsplit('~').next().unwrap_or(problem);
         let short = Path::new(path);
         let long = Path::new(name).join(path);
@@ -100,6 +118,15 @@ pub struct ImportOrigin {
     pub joined: Vec<String>,
     /// Whether those directories are named like problems instead of groups of tests.
     pub may_be_several: bool,
+    /// The test data that was converted.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub normalised: Vec<Normalised>,
+    /// The test data that keeps Windows text, because the problem compares bytes.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub unconverted: Vec<String>,
+    /// The findings that were accepted.
+    #[serde(default)]
+    pub waiver: WaivedImportFindings,
 }
 
 /// What an import found, and how the problem is judged. Each list has at most 1000 entries.
@@ -129,6 +156,12 @@ pub struct ProblemReport {
     /// The parts that are declared and missing. An upload needs a waiver for each.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub absent: Vec<Absent>,
+    /// The test data that was converted to plain text.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    pub normalised: Vec<Normalised>,
+    /// The number of these files, including those that the list has no room for.
+    #[serde(default)]
+    pub normalised_count: usize,
     /// The languages, modules and headers that the jury's programs need and the machine lacks.
     pub missing_tools: Vec<String>,
 }
@@ -247,7 +280,27 @@ impl ImportOrigin {
             .iter()
             .filter(|it| it.key.is_none() || it.looks_like.is_some());
         let files = Vec::from_iter(files.map(Unused::describe));
-        findings(&self.absent, &files, files.len(), &self.joined)
+        let mut all = findings(&self.absent, &files, files.len(), &self.joined);
+        all.extend(conversions(&self.normalised, self.normalised.len()));
+        if !self.unconverted.is_empty() {
+            all.push(format!(
+                "the problem compares bytes, so these files keep their CRLF, byte-order mark or \
+                 UTF-16: {}",
+                list(&self.unconverted, self.unconverted.len())
+            ));
+        }
+        all
+    }
+
+    /// Adds what the gate has done to the package that was made from this original.
+    #[must_use]
+    pub fn with_conversions_of(self, package: Self) -> Self {
+        Self {
+            normalised: package.normalised,
+            unconverted: package.unconverted,
+            waiver: package.waiver,
+            ..self
+        }
     }
 }
 
@@ -281,6 +334,8 @@ impl ProblemReport {
             unused: origin.unused.iter().take(MAX_LISTED).cloned().collect(),
             unused_count: origin.unused.len(),
             absent: origin.absent.iter().take(MAX_LISTED).cloned().collect(),
+            normalised: origin.normalised.iter().take(MAX_LISTED).cloned().collect(),
+            normalised_count: origin.normalised.len(),
             missing_tools: distinct(missing_tools.into_iter()),
         }
     }
@@ -292,6 +347,7 @@ impl ProblemReport {
             max /= 2;
             self.unused.truncate(max);
             self.absent.truncate(max);
+            self.normalised.truncate(max);
             self.comparisons.truncate(max);
             self.missing_tools.truncate(max);
             self.time_limits_ms.truncate(max);
@@ -323,6 +379,7 @@ impl ProblemReport {
             self.unused_count,
             &self.joined_folders,
         ));
+        lines.extend(conversions(&self.normalised, self.normalised_count));
         if !self.missing_tools.is_empty() {
             lines.push(format!("not installed: {}", self.missing_tools.join(", ")));
         }
@@ -341,6 +398,12 @@ fn findings(absent: &[Absent], unused: &[String], count: usize, joined: &[String
     found
         .map(|(title, names, count)| format!("{title}: {}", list(names, count)))
         .collect()
+}
+
+fn conversions(files: &[Normalised], count: usize) -> Option<String> {
+    let named = files.iter().take(MAX_NAMED);
+    let named = Vec::from_iter(named.map(|it| format!("{} ({})", it.path, it.changes)));
+    (count > 0).then(|| format!("converted to plain text: {}", list(&named, count)))
 }
 
 fn comparison(package: &ProblemPackage, testcase: &Testcase) -> String {

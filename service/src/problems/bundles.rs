@@ -3,14 +3,13 @@
 use std::fs::File;
 use std::path::{Path, PathBuf};
 
-use actors::problems::StagedPackage;
-use judging::definitions::{Editor, ProblemBody, Visibility};
+use judging::definitions::{Editor, ProblemBody};
 use judging::ids::ProblemId;
 use judging::packages::report::ImportOrigin;
 use judging::packages::{self, AllowedDeviations, archives};
 
 use super::quota::disk_bytes;
-use super::sources::broken;
+use super::sources::{BuiltVersion, broken};
 use super::uploading::Turn;
 use super::{
     ConvertedProblem, PendingVersion, ProblemImportOptions, ReceivedArchive, VersionPrecondition,
@@ -76,12 +75,9 @@ impl Service {
         (id, path): (&ProblemId, &Path),
         time_limit_ms: Option<u32>,
     ) -> Result<Option<BundledProblem>, Refusal> {
-        // Even the operator's problem stays secret until its contest starts.
         let in_use = self.problems.library.active_version(id);
-        let visibility = in_use.is_none().then_some(Visibility::Private);
         let settings = Box::new(ProblemBody {
             time_limit_ms,
-            visibility,
             ..ProblemBody::default()
         });
         let source = match self.source_in_bundle(bundle, (id, path), settings)? {
@@ -100,12 +96,12 @@ impl Service {
         let incoming = self.problems.library.create_staging_dir()?;
         let is_package = source.is_package();
         let current = self.problems.library.get(id);
-        let (warnings, origin) = self.write_version(
-            source,
-            current.as_deref(),
-            &incoming.path().join(id.as_str()),
-        )?;
-        let staged = StagedPackage::read(&incoming, id)?;
+        let root = incoming.path().join(id.as_str());
+        let BuiltVersion {
+            staged,
+            warnings,
+            origin,
+        } = self.build_version(source, current.as_deref(), &root)?;
         if current
             .as_ref()
             .is_some_and(|it| it.hash == staged.package.hash)
@@ -122,7 +118,7 @@ impl Service {
             expected: in_use.map_or(VersionPrecondition::AbsentOr(hash), |_| {
                 VersionPrecondition::Anything
             }),
-            visibility,
+            visibility: None,
             show_failed_testcase: None,
             is_package,
             source_format,

@@ -130,9 +130,9 @@ impl Service {
         };
         self.preserve_scores(&pending.id).await?;
         let library = self.problems.library.clone();
-        let key = (pending.id.clone(), staged.package.hash);
+        let staged_package = Arc::clone(&staged.package);
         let (bytes, package) = blocking(move || {
-            let package = library.store_and_hold(&incoming, &key)?;
+            let package = library.store_staged(&incoming, &staged_package)?;
             Ok((Some(disk_bytes(&package.root)), package))
         })
         .await?;

@@ -181,9 +181,10 @@ impl Service {
             ..Options::default()
         };
         let target = self.problems.library.create_staging_dir()?;
-        let converted =
+        let mut converted =
             formats::convert(dir, &target.path().join(PACKAGE_DIR), &options).map_err(broken)?;
         choices.check(&converted.origin, dir)?;
+        converted.origin.waiver = choices.waiver.clone();
         Ok(ConvertedProblem {
             origin: Some(converted.origin),
             id,

@@ -116,7 +116,7 @@ impl Service {
         if library.with_inventory(|it| it.has_version(&package.id, package.hash)) {
             return Ok(0);
         }
-        library.link_duplicate_files(&package.id, &package.root);
+        library.link_duplicate_files(&package.id, &package.root, &package.known_files);
         self.check_quota(owner, [package], pending_bytes)
     }
 

@@ -6,8 +6,8 @@ use std::sync::Arc;
 
 use actors::judge::JudgeEnvironment;
 use actors::judge::tools::{self, JuryTools};
-use judging::packages::plain;
 use judging::packages::report::{ImportOrigin, ProblemReport, WaivedImportFindings};
+use judging::packages::{AllowedDeviations, KnownFiles, plain};
 
 use super::sources::broken;
 use super::{PendingVersion, ProblemError, blocking};
@@ -31,12 +31,21 @@ impl ProblemImportOptions {
             .map_err(broken)
     }
 
-    /// Examines the package in `root`, or converts the plain folder there. Blocks.
-    pub(super) fn examine(&self, root: &Path) -> Result<ImportOrigin, Refusal> {
+    /// Examines the package in `root`, or converts the plain folder there. This comes before any
+    /// copy, which would lose the files that are not used. Blocks.
+    pub(super) fn examine(
+        &self,
+        root: &Path,
+        known: &mut KnownFiles,
+    ) -> Result<ImportOrigin, Refusal> {
+        let mut choices = self.clone();
         let origin = if plain::is_plain_test_folder(root) {
             plain::convert_to_package(root, plain::DEFAULT_TIME_LIMIT)
         } else {
-            let package = judging::packages::load(root).map_err(broken)?;
+            let package = known
+                .load(root, &AllowedDeviations::default())
+                .map_err(broken)?;
+            choices.waiver.extend(&package.exceptions.waiver);
             if self.pass_fail && package.kind.scoring {
                 let message = "passFail is for the problems of other systems; change the type in \
                     problem.yaml instead";
@@ -46,8 +55,9 @@ impl ProblemImportOptions {
             }
             ImportOrigin::of_package(&package)
         };
-        let origin = origin.map_err(broken)?;
-        self.check(&origin, root)?;
+        let mut origin = origin.map_err(broken)?;
+        choices.check(&origin, root)?;
+        origin.waiver = choices.waiver;
         Ok(origin)
     }
 }

@@ -4,11 +4,13 @@ use std::fs::File;
 use std::io::Read;
 use std::path::{Path, PathBuf};
 
-use actors::problems::StagingDir;
+use actors::problems::{StagedPackage, StagingDir};
 use judging::definitions::{Edit, Editor, NewTests, ProblemBody, RequestedSettings, Visibility};
 use judging::ids::ProblemId;
 use judging::packages::report::ImportOrigin;
-use judging::packages::{self, AllowedDeviations, PackageEntry, ProblemPackage, archives, plain};
+use judging::packages::{
+    self, AllowedDeviations, Gate, KnownFiles, PackageEntry, ProblemPackage, archives, plain,
+};
 use judging::tenants::OPERATOR_TENANT;
 use tokio::sync::OwnedSemaphorePermit;
 
@@ -66,13 +68,7 @@ impl VersionSource {
 
     /// Returns what is compared with the new version, to warn of unintended effects.
     pub(super) fn requested(&self) -> Option<RequestedSettings> {
-        match self {
-            Self::Edit {
-                edit: Edit::AddTestcase(body) | Edit::ReplaceTestcase(_, body),
-                ..
-            } => Some(RequestedSettings::of_testcase(body)),
-            _ => self.settings().map(RequestedSettings::of),
-        }
+        self.settings().map(RequestedSettings::of)
     }
 
     pub(super) fn settings(&self) -> Option<&ProblemBody> {
@@ -87,6 +83,14 @@ impl VersionSource {
             Self::Edit { .. } => None,
         }
     }
+}
+
+/// A new version that has passed the gate.
+pub(super) struct BuiltVersion {
+    pub(super) staged: StagedPackage,
+    pub(super) warnings: Vec<String>,
+    /// Set if it was imported, and so gets a report.
+    pub(super) origin: Option<ImportOrigin>,
 }
 
 /// A place on disk for an archive. Dropping it removes the archive.
@@ -219,23 +223,57 @@ impl Service {
         bounds
     }
 
-    /// Writes the files of the new version to `root`. Returns warnings, and the origin of an
-    /// imported problem. Blocks.
-    pub(super) fn write_version(
+    /// Writes the new version to `root`, and passes it through the gate. Blocks.
+    pub(super) fn build_version(
         &self,
         source: VersionSource,
         current: Option<&ProblemPackage>,
         root: &Path,
+    ) -> Result<BuiltVersion, Refusal> {
+        let edited = current.filter(|_| matches!(source, VersionSource::Edit { .. }));
+        let stored = edited.filter(|it| self.problems.library.is_uploaded(&it.id));
+        let mut known =
+            stored.map_or_else(KnownFiles::default, |it| KnownFiles::clone(&it.known_files));
+        let (mut warnings, origin) = self.write_version(source, current, root, &mut known)?;
+        let gate = Gate {
+            waiver: origin
+                .as_ref()
+                .map(|it| it.waiver.clone())
+                .unwrap_or_default(),
+            edited,
+        };
+        let staged = StagedPackage::through(&gate, root, &mut known).map_err(broken)?;
+        let told = origin
+            .clone()
+            .unwrap_or_default()
+            .with_conversions_of(staged.origin.clone());
+        warnings.extend(told.warnings());
+        Ok(BuiltVersion {
+            staged,
+            warnings,
+            origin: origin.map(|_| told),
+        })
+    }
+
+    /// Writes the files of the new version to `root`. Returns warnings, and the origin of an
+    /// imported problem. Blocks.
+    fn write_version(
+        &self,
+        source: VersionSource,
+        current: Option<&ProblemPackage>,
+        root: &Path,
+        known: &mut KnownFiles,
     ) -> Result<(Vec<String>, Option<ImportOrigin>), Refusal> {
         let source_name = |language: &str| self.source_name(language);
         let failed = |error| Refusal::internal("stage a package", &error);
         // Editing a copy follows no link of the archive.
-        let apply = |settings: Box<ProblemBody>, copy: PathBuf| -> Result<(), Refusal> {
+        let apply = |settings: Box<ProblemBody>, copy: PathBuf, known: &mut KnownFiles| {
             if !changes_files(&settings) {
                 return Ok(());
             }
-            let package =
-                packages::load_with(root, &AllowedDeviations::default()).map_err(broken)?;
+            let package = known
+                .load(root, &AllowedDeviations::default())
+                .map_err(broken)?;
             let members =
                 packages::list_package_entries(root, &package.leniency).map_err(broken)?;
             Editor::copy(&members, &copy, true).map_err(failed)?;
@@ -270,14 +308,14 @@ impl Service {
                 packages::check_attachments(root, &AllowedDeviations::for_imported())
                     .map_err(broken)?;
                 if completed.is_none_or(ProblemPackage::lacks_time_limit) {
-                    warnings.extend(default_time_limit(root, &mut settings)?);
+                    warnings.extend(default_time_limit(root, &mut settings, known)?);
                 }
-                origin = Some(choices.examine(root)?);
+                origin = Some(choices.examine(root, known)?);
                 if let Some(current) = completed {
                     let copy = archive.unpacked();
                     warnings.extend(self.keep_other_parts(current, is_plain, root, &copy)?);
                 }
-                apply(settings, archive.unpacked())?;
+                apply(settings, archive.unpacked(), known)?;
             }
             VersionSource::Converted(problem) => {
                 let package = problem.package();
@@ -287,11 +325,10 @@ impl Service {
                 if let Some(current) = current {
                     warnings.extend(Editor::keep_description(root, current, &members(current)?)?);
                 }
-                apply(problem.settings, package)?;
+                apply(problem.settings, package, known)?;
             }
         }
         Editor::pin_library_versions(root, current).map_err(failed)?;
-        warnings.extend(origin.iter().flat_map(ImportOrigin::warnings));
         Ok((warnings, origin))
     }
 
@@ -323,12 +360,17 @@ pub(super) fn members(package: &ProblemPackage) -> Result<Vec<PackageEntry>, Ref
 }
 
 /// Gives a folder without settings the default time limit if it has no other. Returns a warning.
-fn default_time_limit(root: &Path, settings: &mut ProblemBody) -> Result<Option<String>, Refusal> {
+fn default_time_limit(
+    root: &Path,
+    settings: &mut ProblemBody,
+    known: &mut KnownFiles,
+) -> Result<Option<String>, Refusal> {
     if settings.time_limit_ms.is_some() || packages::has_problem_config_file(root) {
         return Ok(None);
     }
     if !plain::is_plain_test_folder(root) {
-        if !packages::load(root).map_err(broken)?.lacks_time_limit() {
+        let package = known.load(root, &AllowedDeviations::default());
+        if !package.map_err(broken)?.lacks_time_limit() {
             return Ok(None);
         }
         settings.time_limit_ms = Some(plain::DEFAULT_TIME_LIMIT.as_millis() as u32);

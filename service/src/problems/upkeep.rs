@@ -31,6 +31,10 @@ impl Service {
         // This may wait for the broker, which must not delay the loading of a version.
         let releasing = async {
             loop {
+                let contests = self.problems.registry.current();
+                let library = &self.problems.library;
+                library.release_problems_of_ended_contests(&contests, self.now());
+                drop(contests);
                 if let Err(error) = self.release_expired_holds().await {
                     tracing::debug!(%error, "failed to release the unused versions");
                 }

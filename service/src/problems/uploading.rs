@@ -154,9 +154,10 @@ impl Service {
             let incoming = service.problems.library.create_staging_dir()?;
             let root = incoming.path().join(id.as_str());
             pending.is_package = source.is_package();
-            (pending.warnings, pending.origin) =
-                service.write_version(source, current.as_deref(), &root)?;
-            let staged = StagedPackage::read(&incoming, &id)?;
+            let built = service.build_version(source, current.as_deref(), &root)?;
+            let staged = built.staged;
+            pending.warnings = built.warnings;
+            pending.origin = built.origin;
             service.check_allowance(&owner, &staged.package, 0)?;
             if let Some(requested) = requested {
                 let source_name = |language: &str| service.source_name(language);

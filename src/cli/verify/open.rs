@@ -10,7 +10,7 @@ use actors::judge::building::BuildReport;
 use actors::judge::tools::JuryTools;
 use judging::ids::ProblemId;
 use judging::packages::report::ProblemReport;
-use judging::packages::{self, AllowedDeviations, ProblemPackage};
+use judging::packages::{self, ProblemPackage};
 use tokio::sync::Notify;
 
 use crate::cli::importing::Importer;
@@ -73,10 +73,6 @@ impl Opener {
             }
         };
         self.first_opened.notify_one();
-        if let Some(unsupported) = package.unsupported_features().first() {
-            let message = format!("{}: {unsupported}", path.display());
-            return Err(broken(path, "package_unsupported", message));
-        }
         let shown = package.id.to_string();
         package.id = self.own_id(&shown);
         Ok(Opened {
@@ -95,16 +91,16 @@ impl Opener {
         into: &Path,
     ) -> Result<(ProblemPackage, BuildReport, ProblemReport), OpenError> {
         let given = path.to_owned();
-        let into = into.to_owned();
+        let scratch = into.to_owned();
         let opening = self.opening.clone();
         let tools = JuryTools::of(env);
         let (pending, located) = blocking(move || {
-            let located = opening.locate(&given, &into)?;
+            let located = opening.locate(&given, &scratch)?;
             Ok((PendingReport::new(tools, &located), located))
         })
         .await?;
         let is_converted = located.origin.is_some();
-        let (package, built) = match &located.converted {
+        let (passed, built) = match &located.converted {
             Some(converted) => {
                 self.importer
                     .complete(env, &located.root, converted)
@@ -113,11 +109,12 @@ impl Opener {
             None => {
                 let given = path.to_owned();
                 let opening = self.opening.clone();
-                let package = blocking(move || load(&given, &located, &opening)).await?;
-                (package, BuildReport::default())
+                let scratch = into.to_owned();
+                let loading = move || opening.pass(load(&given, &located, &opening)?, &scratch);
+                (blocking(loading).await?, BuildReport::default())
             }
         };
-        if is_converted && package.submissions.is_empty() {
+        if is_converted && passed.package.submissions.is_empty() {
             let shown = path.display();
             return Err(OpenError {
                 code: "package_rule",
@@ -125,8 +122,8 @@ impl Opener {
             });
         }
         blocking(move || {
-            let report = pending.finish(&package)?;
-            Ok((package, built, report))
+            let report = pending.finish(&passed);
+            Ok((passed.package, built, report))
         })
         .await
     }
@@ -148,12 +145,10 @@ fn load(path: &Path, located: &Located, opening: &Opening) -> Result<ProblemPack
     if located.origin.is_none() && opening.time_limit.is_some() {
         return Err(only_for_plain_folders(path));
     }
-    let mut leniency = AllowedDeviations::default();
-    // Archives must be self-contained.
-    if located.root == path {
-        leniency.linked.clone_from(&opening.linked);
-    }
-    Ok(packages::load_with(&located.root, &leniency)?)
+    Ok(packages::load_with(
+        &located.root,
+        &opening.leniency(path, located),
+    )?)
 }
 
 fn broken(path: &Path, code: &str, message: String) -> BrokenPackageResult {

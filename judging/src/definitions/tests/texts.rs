@@ -24,36 +24,34 @@ fn image(name: &str, content: &[u8]) -> Value {
 }
 
 #[test]
-fn testcases_keep_their_bytes_with_a_warning_unless_a_fix_is_asked_for() {
+fn typed_testcases_are_normalised_under_every_comparison() {
     let dir = tempfile::tempdir().unwrap();
-    let mut body = json!({"testcases": [
-        {"input": "", "output": "0\n"}, {"input": "3\r\n1 2 3", "output": "6"}]});
-    let kept = create(&dir.path().join("kept"), body.clone()).unwrap();
-    assert_eq!(inputs(&kept), ["", "3\r\n1 2 3"]);
-    let found = warnings(&body, None, &kept);
-    assert_eq!(found.len(), 2);
-    assert!(found[0].starts_with("testcases[1].input and 1 more: does not end with a line break"));
-    assert!(found[1].starts_with("testcases[1].input: has CRLF"));
-
-    body["fixLineEndings"] = json!(true);
-    let fixed = create(&dir.path().join("fixed"), body.clone()).unwrap();
-    assert_eq!(inputs(&fixed), ["", "3\n1 2 3\n"]);
-    assert_eq!(std::fs::read(&fixed.testcases[1].answer).unwrap(), b"6\n");
-    assert_eq!(warnings(&body, None, &fixed), [""; 0]);
+    for comparison in ["tokens", "exact"] {
+        let body = json!({"comparison": comparison, "testcases": [
+            {"input": "", "output": "0\n"}, {"input": "\u{feff}3\r\n1 2 3", "output": "6"}]});
+        let fixed = create(&dir.path().join(comparison), body).unwrap();
+        assert_eq!(inputs(&fixed), ["", "3\n1 2 3\n"]);
+        assert_eq!(std::fs::read(&fixed.testcases[1].answer).unwrap(), b"6\n");
+    }
 }
 
 #[test]
-fn replacing_one_testcase_fixes_its_line_endings_or_warns() {
+fn a_testcase_keeps_its_bytes_through_the_gate_and_a_move_if_it_asks_for_that() {
     let dir = tempfile::tempdir().unwrap();
-    let package = create(&dir.path().join("p"), problem(json!({}))).unwrap();
-    for (fixes, stored, count) in [(false, "a\rb", 2), (true, "a\nb\n", 0)] {
-        let body = parse(json!({"input": "a\rb", "fixLineEndings": fixes})).unwrap();
-        let requested = RequestedSettings::of_testcase(&body);
-        let edited = edit(&package, &Edit::ReplaceTestcase(1, body)).unwrap();
-        assert_eq!(inputs(&edited), [stored]);
-        let found = requested.warnings(Some(&package), &edited, &source_name);
-        assert_eq!(found.len(), count, "{found:?}");
-    }
+    let body = json!({"fixLineEndings": false, "testcases": [
+        {"input": "a\rb", "output": "1"}, {"input": "2\n", "output": "2\n"}]});
+    let kept = create(&dir.path().join("p"), body).unwrap();
+    assert_eq!(inputs(&kept), ["a\rb", "2\n"]);
+    assert!(!kept.needs_normalising());
+
+    let replace = |package, body| edit(package, &Edit::ReplaceTestcase(1, parse(body).unwrap()));
+    let moved = replace(&kept, json!({"sample": true})).unwrap();
+    assert_eq!(inputs(&moved), ["a\rb", "2\n"]);
+    assert!(!moved.needs_normalising());
+
+    let retyped = replace(&moved, json!({"input": "a\rb", "output": "1"})).unwrap();
+    assert_eq!(inputs(&retyped), ["a\nb\n", "2\n"]);
+    assert!(!retyped.root.join("gavel.yaml").exists());
 }
 
 #[test]

@@ -12,7 +12,7 @@ use crate::packages::{
 };
 
 /// The parts of the format that are read as a whole, or that only the jury's own tools need.
-const KNOWN: &str = "problem.yaml domjudge-problem.ini .timelimit function.json submissions.json \
+const KNOWN: &str = "problem.yaml domjudge-problem.ini .timelimit function.json gavel.yaml submissions.json \
     submissions/submissions.yaml submissions/submissions.json problem.pdf statement \
     problem_statement attachments solution problem_slide generators answer_validators \
     input_visualizer output_visualizer data/invalid_input data/invalid_inputs data/invalid_answer \

@@ -11,6 +11,7 @@ use super::Lint;
 const COMMON: &[&str] = &[
     "problem.yaml",
     "function.json",
+    "gavel.yaml",
     "attachments",
     "data",
     "submissions",

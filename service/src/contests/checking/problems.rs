@@ -7,7 +7,7 @@ use contests::{Contest, ContestProblem, Phase, Scoring};
 use futures_util::future::join_all;
 use judging::definitions::Visibility;
 use judging::ids::{ProblemId, TenantId};
-use judging::packages::ProblemPackage;
+use judging::packages::{Gate, ProblemPackage};
 
 use super::Severity::{Error, Warning};
 use super::{Check, Finding, Severity};
@@ -135,6 +135,9 @@ impl Check<'_> {
         let mut add = |holds: bool, severity, code, what: &str| {
             faults.extend(holds.then(|| (severity, code, what.to_owned())));
         };
+        if let Some(what) = self.gate_fault(package) {
+            add(true, Warning, "problem_fails_gate", &what);
+        }
         let kind = package.kind;
         let is_icpc = self.contest.settings.scoring == Scoring::Icpc;
         if package.lacks_time_limit() {
@@ -186,6 +189,21 @@ impl Check<'_> {
             what,
         );
         faults
+    }
+
+    /// Says what the gate would do to a version that was stored without passing it. Blocks.
+    fn gate_fault(&self, package: &ProblemPackage) -> Option<String> {
+        let is_staff = self.service.is_problem_staff(self.caller, &package.id);
+        match Gate::default().check(package) {
+            // The details name secret files.
+            Err(error) if is_staff => Some(format!("would be refused without a waiver: {error}")),
+            Err(_) => Some("would be refused without a waiver".to_owned()),
+            Ok(_) => package.needs_normalising().then(|| {
+                "has test data with CRLF, a byte-order mark or no last line break, on which \
+                 right programs can fail; upload it again to convert it"
+                    .to_owned()
+            }),
+        }
     }
 
     fn secrecy(&self, id: &ProblemId) -> Vec<Fault> {
