@@ -12,10 +12,11 @@ use tempfile::TempDir;
 const PRIVATE: u32 = 0o700;
 
 /// The parts of a data directory that hold sources, answers or keys, by their name up to a dot.
-const SECRET_PARTS: [&str; 10] = [
+const SECRET_PARTS: [&str; 11] = [
     "artifacts",
     "builds",
     "compiled",
+    "converted-packages",
     "fetched",
     "outbox",
     "package-cache",

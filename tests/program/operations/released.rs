@@ -1,6 +1,7 @@
 //! Data directories of released versions open without loss and give the same responses as in those
 //! versions. `testdata/released/make` creates the archives.
 
+mod defaults;
 mod lookup_tables;
 mod reused_names;
 
