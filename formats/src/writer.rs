@@ -21,7 +21,7 @@ use serde_json::json;
 pub(crate) use self::output::{Output, is_path};
 use self::scoring::Layout;
 use super::finishing::{MIB, PENDING_FILE};
-use super::model::{Answer, Input, Problem};
+use super::model::{Answer, DataKind, Input, Problem};
 use super::plan::BuildPlan;
 use super::source::ProblemDir;
 

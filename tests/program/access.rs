@@ -12,6 +12,7 @@ mod managing;
 mod nginx;
 mod opening;
 mod progress;
+mod publishing;
 mod routes;
 mod runs;
 mod socket_tokens;

@@ -7,6 +7,7 @@ pub(crate) mod edits;
 pub(crate) mod evidence;
 pub(crate) mod formats;
 pub(crate) mod functions;
+pub(crate) mod gate;
 pub(crate) mod of_tenants;
 pub(crate) mod plain_folders;
 pub(crate) mod problem_imports;

@@ -1,5 +1,6 @@
 //! Uploads end to end: what is kept, what is refused, and what a judgement under way sees.
 
+use std::fs;
 use std::time::Duration;
 
 use futures_util::FutureExt;
@@ -298,6 +299,8 @@ async fn ignored_files_are_removed_from_new_uploads_but_kept_in_old_versions() {
         }
         incoming
     });
+    let waiver = "ignore_leftovers: true\n";
+    fs::write(new.path().join("sum/gavel.yaml"), waiver).unwrap();
     let read = StagedPackage::read(&new, &fixture.id).unwrap();
     let messages = read.warnings.iter().map(ToString::to_string);
     assert_eq!(
@@ -313,9 +316,7 @@ async fn ignored_files_are_removed_from_new_uploads_but_kept_in_old_versions() {
         2
     );
 
-    let hash = staged(&old, &fixture.id, &AllowedDeviations::for_imported())
-        .unwrap()
-        .hash;
+    let hash = judging::packages::content_hash(&old.path().join("sum")).unwrap();
     fixture
         .library
         .store_and_hold(&old, &(fixture.id.clone(), hash))

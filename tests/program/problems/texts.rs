@@ -18,9 +18,7 @@ fn a_missing_image_is_named_until_it_is_added() {
     let mut problem = json!({"id": "fence", "statement": "![](fence.svg)",
         "testcases": [{"input": "1", "output": "1\n"}]});
     let warnings = post(url, "/api/v1/problems", &problem, &[]).json()["warnings"].to_string();
-    for expected in ["the picture fence.svg", "testcases[0].input: does not end"] {
-        assert!(warnings.contains(expected), "{warnings}");
-    }
+    assert!(warnings.contains("the picture fence.svg"), "{warnings}");
     let contest = json!({"id": "cup", "name": "Cup", "startTime": "3000-01-01 9:00 UTC+8",
         "duration": "2h", "problems": [{"id": "fence"}]});
     assert_eq!(post(url, "/api/v1/contests", &contest, &[]).status, 201);

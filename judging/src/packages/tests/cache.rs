@@ -62,7 +62,11 @@ fn test_data_is_read_again_only_without_a_valid_entry() {
     let cache = cache_of(&draft);
     let before = bytes_read();
     cache
-        .reload(&draft.root(), &AllowedDeviations::default(), &Default::default())
+        .reload(
+            &draft.root(),
+            &AllowedDeviations::default(),
+            &KnownFiles::default(),
+        )
         .unwrap();
     assert!(bytes_read() - before >= SIZE);
     cache.prune();

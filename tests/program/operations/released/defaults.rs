@@ -36,7 +36,10 @@ impl Upgraded {
     /// `line` is `CALLER METHOD PATH`. A caller without a key is anonymous.
     fn send(&self, line: &str, body: &Value) -> Response {
         let (who, request) = line.split_once(' ').unwrap();
-        let who = self.keys[who].as_str().map(Caller::bearer).unwrap_or_default();
+        let who = self.keys[who]
+            .as_str()
+            .map(Caller::bearer)
+            .unwrap_or_default();
         who.send(self.server.url(), &request.replace(' ', " /api/v1/"), body)
     }
 
@@ -72,11 +75,15 @@ fn problems_stay_as_visible_as_they_were_unless_they_were_meant_to_be_private() 
 #[test]
 fn a_contest_stays_public_until_a_request_or_its_file_says_otherwise() {
     let mut site = Upgraded::start();
-    let is_public = |site: &Upgraded, id| site.get("anybody", &format!("contests/{id}")).status == 200;
+    let is_public =
+        |site: &Upgraded, id| site.get("anybody", &format!("contests/{id}")).status == 200;
     let renamed = site.send("operator PATCH contests/open", &json!({"name": "Renamed"}));
     assert_eq!(renamed.status, 200, "{renamed:?}");
     let all = ["open", "weekly", "filed", "exam"];
-    assert_eq!(all.map(|id| is_public(&site, id)), [true, true, true, false]);
+    assert_eq!(
+        all.map(|id| is_public(&site, id)),
+        [true, true, true, false]
+    );
 
     let file = site.dir.path().join("contests/filed.yaml");
     for (line, expected) in [("max_tries: 3\n", true), ("public: false\n", false)] {
@@ -90,7 +97,8 @@ fn a_contest_stays_public_until_a_request_or_its_file_says_otherwise() {
 #[test]
 fn the_gate_applies_to_a_directory_when_its_running_contest_has_ended() {
     let mut site = Upgraded::start();
-    let is_served = |site: &Upgraded, id| site.get("operator", &format!("problems/{id}")).status == 200;
+    let is_served =
+        |site: &Upgraded, id| site.get("operator", &format!("problems/{id}")).status == 200;
     for _ in 0..2 {
         assert_eq!(site.verdict("windows"), "WA");
         assert_eq!(site.verdict("windows-in-use"), "AC");
@@ -101,11 +109,16 @@ fn the_gate_applies_to_a_directory_when_its_running_contest_has_ended() {
     assert_eq!(check.matches("problem_fails_gate").count(), 2, "{check}");
 
     for action in ["resume", "end"] {
-        let done = site.send(&format!("operator POST contests/running/{action}"), &Value::Null);
+        let done = site.send(
+            &format!("operator POST contests/running/{action}"),
+            &Value::Null,
+        );
         assert_eq!(done.status, 200, "{done:?}");
     }
     until("the gate applies", || !is_served(&site, "skipping-in-use"));
-    until("the copy is served", || site.verdict("windows-in-use") == "WA");
+    until("the copy is served", || {
+        site.verdict("windows-in-use") == "WA"
+    });
 }
 
 #[test]
@@ -113,9 +126,15 @@ fn a_stored_version_keeps_its_bytes_until_its_tests_are_edited() {
     let site = Upgraded::start();
     let input = || site.get("operator", "problems/unlisted/testcases/1").json()["input"].take();
     let edit = |line, body| assert_eq!(site.send(line, &body).status / 100, 2, "{line}");
-    edit("operator PATCH problems/unlisted", json!({"name": "Renamed"}));
+    edit(
+        "operator PATCH problems/unlisted",
+        json!({"name": "Renamed"}),
+    );
     assert_eq!(input(), "abc\r\n");
     assert_eq!(site.verdict("unlisted"), "AC");
-    edit("operator POST problems/unlisted/testcases", json!({"input": "a", "output": "1"}));
+    edit(
+        "operator POST problems/unlisted/testcases",
+        json!({"input": "a", "output": "1"}),
+    );
     assert_eq!(input(), "abc\n");
 }
