@@ -7,7 +7,7 @@ use std::sync::Arc;
 
 use actors::judge::tools::JuryTools;
 use actors::judge::{JudgingOptions, TranscriptMode};
-use anyhow::{Context, anyhow, bail};
+use anyhow::{Context, anyhow};
 use gavel_config::layers;
 use gavel_config::layers::ConfigSources;
 use gavel_config::model::{Config, Log, LogFormat};

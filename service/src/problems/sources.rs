@@ -18,6 +18,7 @@ use super::{ConvertedProblem, ProblemError, ProblemImportOptions};
 use crate::{Caller, Refusal, Scope, Service};
 
 /// What a new version of a problem is made from.
+#[expect(clippy::large_enum_variant, reason = "each upload has one")]
 pub enum VersionSource {
     /// A whole problem in JSON.
     Json(Box<ProblemBody>),
