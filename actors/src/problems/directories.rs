@@ -11,7 +11,7 @@ use std::os::unix::fs::DirBuilderExt;
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
 
-use judging::ids::{ProblemId, Timestamp};
+use judging::ids::{ContentHash, ProblemId, Timestamp};
 use judging::packages::{
     AllowedDeviations, Gate, PackageCache, PackageError, ProblemPackage, load_with,
 };
@@ -139,6 +139,16 @@ impl ProblemLibrary {
                 self.insert(original);
                 self.shared.packages.write().after_contest.insert(id, gated);
             }
+        }
+    }
+
+    /// Returns the version that is in use, or would be if no running contest kept its original.
+    #[must_use]
+    pub fn gated_version(&self, id: &ProblemId) -> Option<ContentHash> {
+        let waiting = self.contents().after_contest.get(id).cloned();
+        match waiting {
+            Some(gated) => gated.map(|it| it.hash),
+            None => self.active_version(id),
         }
     }
 

@@ -6,7 +6,7 @@
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 use std::fs::File;
-use std::io::{self, Write};
+use std::io;
 use std::path::{Path, PathBuf};
 
 use serde_json::{Value, json};
@@ -14,7 +14,8 @@ use serde_json::{Value, json};
 use super::editor::{Editor, METADATA, read_yaml};
 use super::error::{DefinitionError, invalid};
 use super::testcases::{SAMPLE, SECRET, SETTINGS};
-use crate::packages::plain::copying::{copy_normalizing_text, create_parent};
+use crate::packages::normalising::copy_test_data;
+use crate::packages::plain::copying::create_parent;
 use crate::packages::{PackageEntry, PackageEntryKind, ProblemPackage};
 use crate::reserve;
 
@@ -322,38 +323,10 @@ fn fingerprints(
         if let Some(PackageEntryKind::File { real, bytes, .. }) = entries.get(path)
             && *bytes <= max_bytes
         {
-            let mut text = TextHasher::default();
-            copy_normalizing_text(File::open(real)?, &mut text, |start| start.contains(&0))?;
-            all.insert(path.to_owned(), text.finish());
+            let mut text = blake3::Hasher::new();
+            copy_test_data(File::open(real)?, &mut text)?;
+            all.insert(path.to_owned(), text.finalize());
         }
     }
     Ok(all)
-}
-
-/// Hashes a text as if it ended with a line break.
-#[derive(Default)]
-struct TextHasher {
-    hasher: blake3::Hasher,
-    last: Option<u8>,
-}
-
-impl TextHasher {
-    fn finish(mut self) -> blake3::Hash {
-        if self.last != Some(b'\n') {
-            self.hasher.update(b"\n");
-        }
-        self.hasher.finalize()
-    }
-}
-
-impl Write for TextHasher {
-    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
-        self.last = bytes.last().copied().or(self.last);
-        self.hasher.update(bytes);
-        Ok(bytes.len())
-    }
-
-    fn flush(&mut self) -> io::Result<()> {
-        Ok(())
-    }
 }

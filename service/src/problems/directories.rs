@@ -97,7 +97,7 @@ impl Service {
         if library.is_uploaded(id) || self.owner_of(id) != OPERATOR_TENANT {
             return None;
         }
-        let hash = library.active_version(id);
+        let hash = library.gated_version(id);
         let history = DirectoryHistory::starting_with(self.problems.imports.gateway(), hash);
         tx.set(&DIRECTORIES.key([id]), &history);
         hash.map(|_| OVERRIDE_WARNING.to_owned())
