@@ -118,7 +118,7 @@ impl<'a> Editor<'a> {
     pub fn pin_library_versions(
         root: &'a Path,
         current: Option<&ProblemPackage>,
-    ) -> io::Result<()> {
+    ) -> Result<(), DefinitionError> {
         let current = current.filter(|it| it.function.is_some());
         let version = current.map_or(Some(6), |it| it.priority_queue_version);
         if version.is_none() || !root.join(FUNCTION_SPEC_FILE).exists() {
@@ -129,7 +129,7 @@ impl<'a> Editor<'a> {
             return Ok(());
         }
         editor.metadata.insert(QUEUE_KEY.into(), version.into());
-        editor.write_yaml(METADATA, &editor.metadata)
+        Ok(editor.write_yaml(METADATA, &editor.metadata)?)
     }
 
     /// Copies the members of a package into the new directory `root`. With `links`, files are hard
@@ -301,6 +301,10 @@ fn check_scoring(package: &ProblemPackage, edit: &Edit) -> Result<(), Definition
 pub(super) fn read_yaml(path: &Path) -> io::Result<Map<String, Value>> {
     match text::read(path) {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(Map::new()),
+        Err(error) if error.kind() == io::ErrorKind::InvalidData => {
+            let name = path.file_name().unwrap_or_default().to_string_lossy();
+            Err(io::Error::other(invalid(name, error.to_string())))
+        }
         content => yaml::parse_untrusted(&content?).map_err(io::Error::other),
     }
 }

@@ -18,7 +18,14 @@ pub enum DefinitionError {
     NoTestcase,
     /// The files of the package cannot be read or written.
     #[error("failed to write a problem package")]
-    Disk(#[from] io::Error),
+    Disk(#[source] io::Error),
+}
+
+impl From<io::Error> for DefinitionError {
+    /// An error that wraps a `DefinitionError` is a fault of the package, and not of the disk.
+    fn from(error: io::Error) -> Self {
+        error.downcast().unwrap_or_else(Self::Disk)
+    }
 }
 
 pub(super) fn invalid(field: impl Into<String>, reason: impl Into<String>) -> DefinitionError {

@@ -329,7 +329,7 @@ impl Service {
                 apply(problem.settings, package, known)?;
             }
         }
-        Editor::pin_library_versions(root, current).map_err(failed)?;
+        Editor::pin_library_versions(root, current)?;
         Ok((warnings, origin))
     }
 

@@ -4,9 +4,9 @@ use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use serde_json::{Value, json};
 
-use super::{create, edit, fields, inputs, source_name};
+use super::{create, edit, fields, grouped, inputs, source_name};
 use crate::definitions::{Definition, Edit, RequestedSettings, parse, read_json};
-use crate::packages::ProblemPackage;
+use crate::packages::{self, ProblemPackage};
 
 const PNG: &[u8] = b"\x89PNG\r\n\x1a\n";
 
@@ -191,4 +191,23 @@ fn a_body_and_a_stored_statement_may_be_utf16() {
     let package = create(&dir.path().join("p"), problem(body)).unwrap();
     std::fs::write(&package.statements[0].path, utf16("Нет")).unwrap();
     assert_eq!(json!(Definition::of(&package))["statement"], "Нет");
+}
+
+#[test]
+fn an_edit_of_settings_in_a_code_page_is_refused_with_the_line() {
+    let dir = tempfile::tempdir().unwrap();
+    let root = dir.path().join("sum");
+    create(&root, grouped()).unwrap();
+    let stored = std::fs::read(root.join("problem.yaml")).unwrap();
+    std::fs::write(
+        root.join("problem.yaml"),
+        [b"# \xe4\n", &stored[..]].concat(),
+    )
+    .unwrap();
+    let package = packages::load(&root).unwrap();
+    let refused = edit(&package, &fields(json!({"timeLimitMs": 5})));
+    assert_eq!(
+        refused.unwrap_err(),
+        "problem.yaml: is not UTF-8 in line 1: save it as UTF-8"
+    );
 }
