@@ -1,10 +1,11 @@
-//! Finds accounts, their changed rights, API keys and the members of teams by a field instead of
+//! Finds accounts, their changed rights, API keys, teams and their members by a field instead of
 //! their key. Each value of a field has a row whose key ends with that of the record.
 
 use std::collections::BTreeSet;
 
-use contests::records::{account_id_of_member_key, split_key};
-use judging::ids::ContestId;
+use contests::Team;
+use contests::records::{account_id_of_member_key, parse_team_record, split_key};
+use judging::ids::{ContestId, TeamId};
 use judging::records::{CONTEST, TypedKeyPrefix};
 use serde::Deserialize;
 use serde::de::DeserializeOwned;
@@ -39,6 +40,10 @@ pub enum RecordLookupField {
     TenantWithTeam,
     /// Each contest in which rights make a judge.
     JudgeOf,
+    /// Each [search key](contests::Team::search_keys) of a team.
+    TeamSearchKey,
+    /// The contest and the team of a member.
+    MemberOf,
 }
 
 /// What is needed of an account, of rights, or of a key.
@@ -55,11 +60,7 @@ struct Fields {
 
 fn fields_of(record: &RecordRow) -> Vec<(RecordLookupField, String)> {
     if record.kind == CONTEST {
-        let member =
-            account_id_of_member_key(split_key(&record.key).1).filter(|_| !record.value.is_empty());
-        return Vec::from_iter(
-            member.map(|account| (RecordLookupField::Account, account.to_owned())),
-        );
+        return fields_of_contest_part(record);
     }
     let Ok(fields) = serde_json::from_str::<Fields>(&record.value) else {
         return Vec::new();
@@ -85,6 +86,28 @@ fn fields_of(record: &RecordRow) -> Vec<(RecordLookupField, String)> {
         .into_iter()
         .map(|contest| (RecordLookupField::JudgeOf, contest));
     present.chain(contests).collect()
+}
+
+fn fields_of_contest_part(record: &RecordRow) -> Vec<(RecordLookupField, String)> {
+    let (contest, part) = split_key(&record.key);
+    if let Some(team) = parse_team_record(part, &record.value) {
+        let keys = team.search_keys().into_iter();
+        return Vec::from_iter(keys.map(|key| (RecordLookupField::TeamSearchKey, key)));
+    }
+    let Some(account) = account_id_of_member_key(part) else {
+        return Vec::new();
+    };
+    let Ok(team) = serde_json::from_str::<TeamId>(&record.value) else {
+        return Vec::new();
+    };
+    vec![
+        (RecordLookupField::Account, account.to_owned()),
+        (RecordLookupField::MemberOf, member_of(&contest, &team)),
+    ]
+}
+
+fn member_of(contest: &ContestId, team: &TeamId) -> String {
+    format!("{contest}/{team}")
 }
 
 fn row_key(source: Source, field: RecordLookupField, value: &str, record_key: &str) -> Vec<u8> {
@@ -122,9 +145,20 @@ struct Lookup<'a> {
 
 impl Lookup<'_> {
     fn run(&self, database: &Database) -> Result<Vec<RecordRow>, StoreError> {
+        self.run_among(database, |_| true)
+    }
+
+    /// Reads only the records whose key `is_wanted` accepts.
+    fn run_among(
+        &self,
+        database: &Database,
+        is_wanted: impl Fn(&str) -> bool,
+    ) -> Result<Vec<RecordRow>, StoreError> {
         let state = State::read(database)?;
         let Some(source) = Source::of_kind(self.kind).filter(|source| state.has(*source)) else {
-            return self.scan(database);
+            let mut found = self.scan(database)?;
+            found.retain(|record| is_wanted(&record.key));
+            return Ok(found);
         };
         let mut found = Vec::new();
         for value in &self.values {
@@ -132,7 +166,12 @@ impl Lookup<'_> {
             let from = row_key(source, self.field, value, self.from);
             let end = [&prefix[..], &[u8::MAX]].concat();
             let records = database.range(Table::Derived, &from, &end).map(|row| {
-                let key = [&keys::record(self.kind, "")[..], &row?.0[prefix.len()..]].concat();
+                let row_key = row?.0;
+                let record_key = &row_key[prefix.len()..];
+                if !is_wanted(&String::from_utf8_lossy(record_key)) {
+                    return Ok(None);
+                }
+                let key = [&keys::record(self.kind, "")[..], record_key].concat();
                 read::<RecordRow>(database, Table::Records, &key)
             });
             found.extend(self.first_matches(records)?);
@@ -237,6 +276,55 @@ impl Records {
 }
 
 impl Store {
+    /// Returns the teams that have one of some [search keys](Team::search_keys), in the contests
+    /// that `is_wanted` accepts.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub fn teams_with_search_keys(
+        &self,
+        keys: &BTreeSet<&str>,
+        is_wanted: impl Fn(&ContestId) -> bool,
+    ) -> Result<Vec<(ContestId, Team)>, StoreError> {
+        let lookup = Lookup {
+            kind: CONTEST,
+            field: RecordLookupField::TeamSearchKey,
+            values: keys.clone(),
+            from: "",
+            limit: usize::MAX,
+        };
+        let is_wanted = |key: &str| is_wanted(&split_key(key).0);
+        let found = self.shared.with(|db| lookup.run_among(db, is_wanted))?;
+        let parse = |record: RecordRow| {
+            let (contest, part) = split_key(&record.key);
+            Some((contest, parse_team_record(part, &record.value)?))
+        };
+        Ok(found.into_iter().filter_map(parse).collect())
+    }
+
+    /// Returns the ids of the accounts that are members of a team.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub fn members_of_team(
+        &self,
+        contest: &ContestId,
+        team: &TeamId,
+    ) -> Result<Vec<String>, StoreError> {
+        let value = member_of(contest, team);
+        let lookup = Lookup {
+            kind: CONTEST,
+            field: RecordLookupField::MemberOf,
+            values: BTreeSet::from([value.as_str()]),
+            from: "",
+            limit: usize::MAX,
+        };
+        let found = self.shared.with(|db| lookup.run(db))?;
+        let parts = found.iter().map(|record| split_key(&record.key).1);
+        let ids = parts.filter_map(account_id_of_member_key);
+        Ok(ids.map(str::to_owned).collect())
+    }
+
     /// Returns the contests in which an account is a member of a team, or `None` if any may be.
     ///
     /// # Errors

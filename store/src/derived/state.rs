@@ -32,7 +32,7 @@ pub(crate) struct State {
 }
 
 impl Record for State {
-    const VERSION: u8 = 1;
+    const VERSION: u8 = 2;
 }
 
 /// Values of which one changes with every write that concerns derived rows.

@@ -184,6 +184,17 @@ fn check_records(store: &Store) {
                 .extend((part == "member/i0" && !record.value.is_empty()).then(|| contest.clone()));
         }
         assert_eq!(store.team_counts(&contest).unwrap(), expected);
+        let named = store.teams_with_search_keys(&["t"].into(), |it| *it == contest);
+        let prefix = format!("{contest}/team/");
+        let mut teams = store.records(Some((CONTEST, &prefix))).unwrap();
+        teams.retain(|record| !record.value.is_empty());
+        assert_eq!(named.unwrap().len(), teams.len());
+        let prefix = format!("{contest}/member/");
+        let mut members = store.records(Some((CONTEST, &prefix))).unwrap();
+        members.retain(|record| !record.value.is_empty());
+        let members = members.iter().map(|record| &record.key[prefix.len()..]);
+        let found = store.members_of_team(&contest, &"t0".into()).unwrap();
+        assert_eq!(found, Vec::from_iter(members));
     }
     if let Some(found) = store.contests_with_member("i0").unwrap() {
         assert_eq!(found, with_member);
