@@ -1,4 +1,5 @@
-import { button, expect, look, named, pasted, test, write } from "./fixtures";
+import type { Page } from "@playwright/test";
+import { button, expect, link, look, named, pasted, signIn, signOut, test, write } from "./fixtures";
 
 test("a snippet runs, and its address brings it to somebody else", async ({ page, server, browser }) => {
   await server.start();
@@ -21,6 +22,60 @@ test("a snippet runs, and its address brings it to somebody else", async ({ page
   await write(page, "import os\nprint('before the end')\nos.abort()");
   await button(page, "Run").click();
   await expect(named(page, "Output")).toContainText("before the end");
+});
+
+const source = (page: Page) => named(page, "Source");
+const traces = (page: Page) => page.evaluate(() => JSON.stringify([localStorage, sessionStorage, location.href]));
+
+test("a link only fills the editor, and leaves nothing for the next person", async ({ page, server, visitor }) => {
+  await server.start();
+  server.close();
+  await page.goto(`${server.url}/run`);
+  await signIn(page, "otters");
+  await write(page, "print('shared')");
+  await button(page, "Share").click();
+  await expect(named(page, "Notifications")).toContainText("Link copied");
+  const shared = await pasted(page);
+  await write(page, "print('secret')");
+  await named(page, "Input").fill("secret input");
+  await page.reload();
+  await expect(source(page)).toHaveText("print('secret')");
+
+  // Neither a second link nor a reload loses the user's own program.
+  await page.goto(shared);
+  await expect(source(page)).toHaveText("print('shared')");
+  await look(page, "run-link", { isBrief: true });
+  await page.goto(shared.slice(0, -9));
+  await expect(page.getByRole("alert")).toContainText("damaged");
+  await expect(source(page)).toContainText("Type a program");
+  await page.reload();
+  await button(page, "Bring it back").click();
+  await expect(source(page)).toHaveText("print('secret')");
+  await expect(named(page, "Input")).toHaveValue("secret input");
+  await expect(button(page, "Bring it back")).toBeHidden();
+
+  await signOut(page);
+  for (let count = 0; count < 2; count++) {
+    await page.goBack();
+    await expect(source(page)).toContainText("Type a program");
+    await expect(page).toHaveURL(/run$/);
+    expect(await traces(page)).not.toContain("secret");
+  }
+
+  const guest = await visitor();
+  await guest.goto(shared);
+  await write(guest, "print('edited')");
+  await guest.reload();
+  await expect(source(guest)).toHaveText("print('edited')");
+  await expect(link(guest, "Sign in to run it")).toHaveAttribute("href", "/sign-in?next=%2Frun");
+  await signIn(guest, "herons");
+  await expect(source(guest)).toHaveText("print('edited')");
+  expect(await traces(guest)).not.toContain("edited");
+  await guest.goto(shared);
+  await expect(source(guest)).toHaveText("print('shared')");
+  await named(guest, "Input").fill("x".repeat(70_000));
+  await button(guest, "Share").click();
+  await expect(guest.getByRole("alert")).toContainText("64 KiB");
 });
 
 const UNIT_TESTS = `def test_draws():

@@ -4,16 +4,18 @@
  */
 import { untrack } from "svelte";
 import type { Schemas } from "../server/api";
-import { Kept, PREFIX } from "../state/kept.svelte";
+import { Kept, PREFIX, type KeptOptions } from "../state/kept.svelte";
 import { me } from "../state/me.svelte";
 import { encryption, isEncrypted } from "./encryption";
 
 const lastLanguage = new Kept("language", "python3");
+const VISITOR = "visitor";
 
 interface Options {
   /** Returns the code to start from, by language id. */
   starterCode?: () => Record<string, string> | undefined;
-  isPerTab?: boolean;
+  /** Whether its author is not signed in. There is no key then, so it lasts only as long as the tab. */
+  isOfVisitor?: boolean;
 }
 
 export class Draft {
@@ -25,14 +27,24 @@ export class Draft {
   /** One value, so that another tab never sees a language without its source. */
   readonly #saved: Kept<{ language: string; sources: Record<string, string> }>;
   readonly #starterCode: Options["starterCode"];
+  readonly #prefix: string;
+  readonly #options: KeptOptions;
 
-  constructor(name: string, { starterCode, isPerTab }: Options = {}) {
+  constructor(name: string, { starterCode, isOfVisitor }: Options = {}) {
     const key = untrack(() => me.identity?.draftKey);
-    const options = { codec: key ? encryption(key) : undefined, isPerTab };
+    this.#prefix = `${isOfVisitor ? VISITOR : me.key}:${name}`;
+    this.#options = isOfVisitor
+      ? { storage: "sessionStorage", isPerTab: true }
+      : { codec: key ? encryption(key) : undefined };
     const language = untrack(() => lastLanguage.value);
-    this.#saved = new Kept(`${me.key}:${name}:sources`, { language, sources: {} }, options);
-    this.input = new Kept(`${me.key}:${name}:input`, "", options);
+    this.#saved = this.keep("sources", { language, sources: {} });
+    this.input = this.keep("input", "");
     this.#starterCode = starterCode;
+  }
+
+  /** Returns a value that is stored with the draft, and is as private. */
+  keep<T>(part: string, usual: T) {
+    return new Kept(`${this.#prefix}:${part}`, usual, this.#options);
   }
 
   get language() {
@@ -92,11 +104,23 @@ export class Draft {
   }
 }
 
+/** Deletes the drafts that this tab has from somebody who was not signed in. */
+export function forgetVisitor() {
+  try {
+    for (const key of Object.keys(sessionStorage))
+      if (key.startsWith(`${PREFIX}${VISITOR}:`)) sessionStorage.removeItem(key);
+  } catch {
+    // Without storage, nothing was kept.
+  }
+}
+
 /** Encrypts the user's plain drafts, and converts those that have a single source. */
 export function upgradeDrafts() {
   const prefix = `${PREFIX}${me.key}:`;
   const stored = (name: string) => JSON.parse(localStorage.getItem(prefix + name) ?? "null") as string | null;
   try {
+    // A visitor's stored copy of a shared program can have the work of somebody who has signed out.
+    for (const key of Object.keys(localStorage)) if (/^gavel:[^:]*\/:shared:/.test(key)) localStorage.removeItem(key);
     for (const key of Object.keys(localStorage).filter((key) => key.startsWith(prefix))) {
       const [, name, part] = /^(run|shared|problem\/.+):(source|sources|input)$/.exec(key.slice(prefix.length)) ?? [];
       const text = localStorage.getItem(key);

@@ -1,13 +1,11 @@
 <!--
-  Runs a snippet with custom input. A shared snippet is stored in the URL fragment, which is not
-  sent to the server, and never runs automatically.
+  Runs a snippet with custom input. A link only puts its program into the editor, and runs nothing.
+  The address never has what the user writes, because the next person can read the browser's history.
 -->
 <script lang="ts">
   import { untrack } from "svelte";
-  import { Draft } from "../editor/draft.svelte";
   import Editor from "../editor/Editor.svelte";
   import { copy } from "../parts/clipboard";
-  import { textOf, toBase64 } from "../parts/encoding";
   import Failure from "../parts/Failure.svelte";
   import SignInLink from "../parts/SignInLink.svelte";
   import Title from "../parts/Title.svelte";
@@ -15,38 +13,37 @@
   import { address } from "../state/address.svelte";
   import { me } from "../state/me.svelte";
   import { news } from "../state/news.svelte";
+  import { linkTo, snippetIn } from "./links";
   import Results from "./Results.svelte";
+  import { Scratch } from "./scratch.svelte";
   import { Trials } from "./trials.svelte";
 
-  const [trials, action] = [new Trials(), new Action()];
-  const draft = $derived(address.hash ? new Draft("shared", { isPerTab: true }) : new Draft("run"));
+  const [trials, action, sharing] = [new Trials(), new Action(), new Action()];
+  const scratch = new Scratch();
+  const { draft } = scratch;
   let editor = $state<{ showLine: (line: number) => void }>();
 
   function open(hash: string) {
-    try {
-      const [language, source, input] = (JSON.parse(textOf(null, hash.slice(1))) as unknown[]).map(String);
-      draft.write(source ?? "", language);
-      draft.input.value = input ?? "";
-    } catch {
-      action.error = "This link is incomplete or damaged, so the snippet cannot be loaded";
-    }
-  }
-
-  function writeAddress() {
-    const all = JSON.stringify([draft.language, draft.source, draft.input.value]);
-    history.replaceState(null, "", `/run#${toBase64(new TextEncoder().encode(all))}`);
+    const snippet = snippetIn(hash);
+    sharing.error = snippet ? "" : "This link is incomplete or damaged, so the snippet cannot be loaded";
+    scratch.seed(snippet ?? { language: draft.language, source: "", input: "" });
+    // A reload must keep the edits, and not open the link again.
+    history.replaceState(null, "", "/run");
+    address.href = location.href;
   }
 
   async function share() {
     if (draft.files.length) throw new Error("only the text of the editor can be shared");
-    writeAddress();
-    await copy(location.href);
+    await copy(linkTo(scratch.snippet));
     news.show("Link copied", "good");
   }
 
+  function restore() {
+    if (!scratch.hasOwnWork || confirm("Replace the program in the editor with your earlier one?")) scratch.restore();
+  }
+
   function run() {
-    // The next person at this computer can read the browser's history.
-    if (!me.hasAccount) writeAddress();
+    sharing.error = "";
     void action.run(() => trials.run(draft, [{ name: "Result", input: draft.input.value, returnFiles: ["*"] }]));
   }
 
@@ -54,19 +51,20 @@
     const { hash } = address;
     if (hash) untrack(() => open(hash));
   });
-  // Keep the URL up to date, so that a reload does not restore older text.
-  $effect(() => {
-    void [draft.language, draft.source, draft.input.value];
-    const timer = setTimeout(() => location.hash && writeAddress(), 400);
-    return () => clearTimeout(timer);
-  });
 </script>
 
 <Title of={action.busy ? "Running…" : "Run"} />
 <h1>Run a program</h1>
+{#if scratch.hasReplaced}
+  <p class="note row">
+    Your earlier program was put aside.
+    <button class="small" onclick={restore}>Bring it back</button>
+    <button class="small" onclick={() => scratch.discard()}>Discard it</button>
+  </p>
+{/if}
 <div class="halves">
   <div class="card stack source">
-    {#key draft}<Editor bind:this={editor} {draft} diagnostics={trials.diagnostics} {run} offersTestFrameworks />{/key}
+    <Editor bind:this={editor} {draft} diagnostics={trials.diagnostics} {run} offersTestFrameworks />
   </div>
   <div class="card stack">
     <label class="above">Input <textarea rows="5" spellcheck="false" bind:value={draft.input.value}></textarea></label>
@@ -74,9 +72,9 @@
       {#if me.may("submit")}<button class="primary" aria-disabled={action.busy} onclick={run}>
           Run
         </button>{:else}<SignInLink text="Sign in to run it" />{/if}
-      <button onclick={() => action.run(share)}>Share</button>
+      <button onclick={() => sharing.run(share)}>Share</button>
     </div>
-    <Failure of={action} /><Results trials={trials.all} showLine={editor?.showLine} />
+    <Failure of={sharing} /><Failure of={action} /><Results trials={trials.all} showLine={editor?.showLine} />
   </div>
 </div>
 

@@ -12,18 +12,31 @@ export interface Codec {
 
 export const PREFIX = "gavel:";
 
+type StorageName = "localStorage" | "sessionStorage";
+
+export interface KeptOptions {
+  codec?: Codec;
+  /** Whether the value does not follow the changes of other tabs. */
+  isPerTab?: boolean;
+  /** With `sessionStorage`, the value ends with its tab. */
+  storage?: StorageName;
+}
+
 class Entry {
   text = $state<string | null>(null);
   isSaved = $state(true);
 
-  constructor(readonly key: string) {
+  constructor(
+    readonly key: string,
+    readonly storage: StorageName = "localStorage",
+  ) {
     this.load();
   }
 
   load() {
     try {
       // Text that could not be saved is newer than the stored one.
-      if (untrack(() => this.isSaved)) this.text = localStorage.getItem(this.key);
+      if (untrack(() => this.isSaved)) this.text = window[this.storage].getItem(this.key);
     } catch {
       this.isSaved = false;
     }
@@ -32,7 +45,7 @@ class Entry {
   save(text: string) {
     this.text = text;
     try {
-      localStorage.setItem(this.key, text);
+      window[this.storage].setItem(this.key, text);
       this.isSaved = true;
     } catch {
       this.isSaved = false;
@@ -52,10 +65,9 @@ export class Kept<T> {
   readonly #codec?: Codec;
   #decoded?: { text: string | null; value: T };
 
-  /** With `isPerTab`, the value does not follow the changes of other tabs. */
-  constructor(key: string, usual: T, { codec, isPerTab }: { codec?: Codec; isPerTab?: boolean } = {}) {
+  constructor(key: string, usual: T, { codec, isPerTab, storage }: KeptOptions = {}) {
     const name = PREFIX + key;
-    this.#entry = isPerTab ? new Entry(name) : (entries[name] ??= new Entry(name));
+    this.#entry = isPerTab ? new Entry(name, storage) : (entries[name] ??= new Entry(name, storage));
     this.#usual = usual;
     this.#codec = codec;
   }

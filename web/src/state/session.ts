@@ -1,6 +1,6 @@
 /** Keeps the page in step with the session, which can expire, or change in another tab. */
 import { flushSync } from "svelte";
-import { upgradeDrafts } from "../editor/draft.svelte";
+import { forgetVisitor, upgradeDrafts } from "../editor/draft.svelte";
 import { api, sentence, unwrap, type Schemas } from "../server/api";
 import { live } from "../server/live.svelte";
 import { mayLeave } from "./address.svelte";
@@ -15,6 +15,7 @@ let pendingCheck: number | undefined;
 /** Empties the page first, because the browser may keep it for its Back button. */
 function leave(href?: string) {
   hasLeft = true;
+  if (me.hasAccount) forgetVisitor();
   flushSync(() => (me.identity = undefined));
   if (href) location.assign(href);
   else location.reload();
