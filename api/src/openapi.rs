@@ -132,6 +132,7 @@ use crate::v1::{contests, problems, runs, submissions, webhooks, workspaces};
         contest_imports::past_submission,
         contest_imports::columns,
         team_members::list,
+        team_members::create,
         team_members::add,
         team_members::remove,
         clocks::start,

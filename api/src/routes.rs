@@ -230,6 +230,10 @@ fn of_contest_setup(all: &mut Routes) {
         team_members::list,
     );
     all.add(
+        "POST /api/v1/contests/{id}/teams/{team}/members",
+        team_members::create,
+    );
+    all.add(
         "POST /api/v1/contests/{id}/teams/{team}/members/{name}",
         team_members::add,
     );

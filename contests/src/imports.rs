@@ -7,21 +7,24 @@
 pub mod accounts;
 mod contest_yaml;
 mod entries;
+mod existing;
 mod lists;
 mod package;
 mod roster;
+mod takeovers;
 #[cfg(test)]
 mod tests;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashSet};
 use std::path::PathBuf;
 
 pub use self::contest_yaml::Overrides;
+pub use self::existing::{AccountDirectory, AccountOwner, ExistingRoster, Logins, OtherTeam};
 pub use self::lists::is_unsupported_account_type;
 pub use self::roster::columns::{Field, SheetColumn, SheetLayout, SheetPreview};
-pub use self::roster::matching::{ExistingRoster, LoginsByTeam};
+pub use self::takeovers::Takeover;
 use crate::logos::Logo;
-use crate::{Affiliation, ContestBody, ProblemEntry, TeamBody};
+use crate::{Affiliation, ContestBody, Holder, ProblemEntry, TeamBody};
 
 /// The most messages of one kind that are kept.
 const MAX_NOTES: usize = 200;
@@ -65,6 +68,8 @@ pub struct ListedTeam {
     pub place: String,
     /// Its fields. `logo` is a key of [`Import::logos`].
     pub body: TeamBody,
+    /// Whether an id or a login that is more than a row number says which team it is.
+    is_identified: bool,
 }
 
 /// An account of an import.
@@ -78,6 +83,8 @@ pub struct ListedAccount {
     pub password: Option<String>,
     /// Identifies its person outside Gavel, such as a student number.
     pub person_id: Option<String>,
+    /// Whose it will be. [`Import::compare_people`] sets this.
+    pub holder: Option<Holder>,
     /// What the account is for.
     pub kind: AccountKind,
 }
@@ -101,6 +108,9 @@ pub struct ImportDiagnostics {
     errors: Vec<String>,
     /// What the organiser should know.
     pub warnings: Vec<String>,
+    /// What the organiser must confirm.
+    pub takeovers: Vec<Takeover>,
+    places_with_takeover: HashSet<String>,
 }
 
 impl ImportDiagnostics {
@@ -112,6 +122,35 @@ impl ImportDiagnostics {
     /// Notes something that does not stop the import.
     pub fn warn(&mut self, message: impl AsRef<str>) {
         add(&mut self.warnings, message.as_ref());
+    }
+
+    /// Keeps one takeover for each place.
+    fn add_takeover(&mut self, takeover: Option<Takeover>) {
+        let is_first = |it: &Takeover| self.places_with_takeover.insert(it.place.clone());
+        let takeover = takeover.filter(is_first);
+        self.takeovers.extend(takeover);
+    }
+
+    /// Checks that no team or account would go to another person.
+    ///
+    /// # Errors
+    /// Returns a message with one line for each of the first takeovers, and what to do.
+    pub fn check_takeovers(&self) -> Result<(), String> {
+        if self.takeovers.is_empty() {
+            return Ok(());
+        }
+        let shown = self.takeovers.iter().take(SHOWN_ERRORS);
+        let mut lines = Vec::from_iter(shown.map(|it| one_short_line(&it.to_string())));
+        if self.takeovers.len() > SHOWN_ERRORS {
+            let rest = self.takeovers.len() - SHOWN_ERRORS;
+            lines.push(format!("and {rest} more, which a dry run lists"));
+        }
+        Err(format!(
+            "nothing was imported:\n{}\nIf these are other people, give them ids and logins of \
+             their own, or use a contest without these teams. If they are the same, confirm that \
+             with --same-people (samePeople=true).",
+            lines.join("\n")
+        ))
     }
 
     /// Checks that there was no error.
@@ -128,9 +167,13 @@ impl ImportDiagnostics {
     }
 }
 
+fn one_short_line(message: &str) -> String {
+    judging::one_line::cleaned(&format!("{message:.600}"))
+}
+
 fn add(all: &mut Vec<String>, message: &str) {
     let message = match all.len() < MAX_NOTES {
-        true => judging::one_line::cleaned(&format!("{message:.600}")),
+        true => one_short_line(message),
         false => "further messages are left out".to_owned(),
     };
     if !all.contains(&message) {

@@ -49,7 +49,7 @@ pub use self::search::Search;
 pub use self::settings::{Medals, MedalsBody, ScoreboardVisibility, Scoring, Settings};
 pub use self::shared_map::SharedMap;
 pub use self::teams::{
-    Affiliation, AffiliationDirectory, AffiliationListing, Figure, IdMap, JURY_TEAM,
+    Affiliation, AffiliationDirectory, AffiliationListing, Figure, Holder, IdMap, JURY_TEAM,
     MAX_AFFILIATIONS, MAX_TEAMS, Team, TeamCounts, TeamSet, TeamSource, TeamStatus, Teams,
     TeamsUnavailable,
 };

@@ -4,6 +4,7 @@
 
 mod affiliations;
 mod figures;
+mod holder;
 mod keyed;
 mod stored;
 
@@ -20,6 +21,8 @@ pub use self::affiliations::{
     Affiliation, AffiliationDirectory, AffiliationListing, MAX_AFFILIATIONS,
 };
 pub use self::figures::{Figure, TeamCounts};
+pub use self::holder::Holder;
+pub(crate) use self::holder::{ANONYMOUS_NAME, folded_groups, groups_conflict};
 pub use self::keyed::IdMap;
 pub use self::stored::{TeamSource, Teams, TeamsUnavailable};
 use crate::clocks::fields;
@@ -287,17 +290,16 @@ impl TeamSet {
     /// # Errors
     /// Names the removed team.
     pub fn check_id_reuse(&self, team: &Team) -> Result<(), EditError> {
+        let is_other = |old: &Team| {
+            !old.has_same_name_and_organization(team) || groups_conflict(&old.groups, &team.groups)
+        };
         match self.removed.get(team.id.as_str()) {
-            Some(old)
-                if self.get(&team.id).is_none() && !old.has_same_name_and_organization(team) =>
-            {
-                let of = old.organization.as_ref().map(|it| format!(" of {it}"));
+            Some(old) if self.get(&team.id).is_none() && is_other(old) => {
                 Err(EditError::Conflict(format!(
-                    "the id {} belongs to the removed team {}{}, which has submissions, questions \
+                    "the id {} belongs to the removed team {}, which has submissions, questions \
                      or penalties; choose another id, or add that team again and then rename it",
                     old.id,
-                    old.name,
-                    of.unwrap_or_default()
+                    old.holder()
                 )))
             }
             _ => Ok(()),

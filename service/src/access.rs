@@ -13,6 +13,7 @@ pub(crate) mod aggregates;
 mod authentication;
 pub mod bulk_accounts;
 pub(crate) mod caller;
+mod directory;
 pub mod feeds;
 pub mod importing;
 mod in_contests;

@@ -122,6 +122,9 @@ pub(crate) enum Team {
         /// An account that leaves the team
         #[arg(long, value_name = "NAME")]
         remove: Vec<String>,
+        /// Creates an account for the team, and prints its login and password
+        #[arg(long, conflicts_with_all = ["add", "remove"])]
+        create: bool,
     },
     /// Removes a team; its submissions count again if it is added again
     Remove {
@@ -355,8 +358,12 @@ impl Team {
                 team,
                 add,
                 remove,
+                create,
             } => {
                 let members = path(&team) + "/members";
+                if create {
+                    return target.run(("POST", &members), None, show::new_member);
+                }
                 for (method, names) in [("DELETE", remove), ("POST", add)] {
                     for name in names {
                         let changed =

@@ -15,6 +15,7 @@ pub(crate) mod importing;
 mod large;
 mod lists;
 mod own_row;
+mod people;
 mod previews;
 mod results;
 mod rosters;

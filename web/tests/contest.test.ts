@@ -265,6 +265,7 @@ async function tidy({ organiser, spectator }: People) {
   await link(organiser, "Clone").click();
   await named(organiser, "Name").fill("Harbour Cup II");
   await named(organiser, "Start").fill("2099-01-09T09:00");
+  await organiser.getByLabel("Copy its 3 teams").check();
   await button(organiser, "Clone contest").click();
   await manage(organiser, "Teams");
   await expect(organiser.getByRole("heading", { name: "3 teams" })).toBeVisible();

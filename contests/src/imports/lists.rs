@@ -7,6 +7,7 @@ use serde_json::Value;
 
 use super::accounts::role_name;
 use super::entries::Entry;
+use super::takeovers::is_numbering;
 use super::{AccountKind, ImportDiagnostics, ListedAccount, ListedProblem, ListedTeam};
 use crate::body::{MAX_NAME, check_line};
 use crate::contest_api::to_api_identifier;
@@ -277,6 +278,7 @@ pub(super) fn team(
         location.and_then(|it| yaml::scalar_as_string(it.get("description").unwrap_or(&it)));
     let statuses = "ranked, unranked, hidden or disqualified";
     let status = entry.typed(&["status"], statuses, notes, as_in_json);
+    let is_identified = !is_numbering(&id);
     let body = TeamBody {
         id: Some(id),
         name: entry.text(&["display_name"], notes).or(name.clone()),
@@ -292,7 +294,12 @@ pub(super) fn team(
         ..TeamBody::default()
     };
     entry.finish(&IGNORED_STANDARD_KEYS, notes);
-    (ListedTeam { place, body }, organization_id)
+    let team = ListedTeam {
+        place,
+        body,
+        is_identified,
+    };
+    (team, organization_id)
 }
 
 /// Reads an account, unless its type is unsupported. `by_number` has the teams with numeric ids.
@@ -345,6 +352,7 @@ pub(super) fn account(
         login: Some(login),
         password,
         person_id: None,
+        holder: None,
         kind,
     })
 }

@@ -2,22 +2,29 @@
 //! Otherwise each row is a person, who plays alone unless rows share a team's id.
 
 pub(super) mod columns;
+mod elsewhere;
 pub(super) mod ids;
-pub(super) mod matching;
+mod matching;
 #[cfg(test)]
 mod tests;
 
-use std::collections::{BTreeMap, HashMap, HashSet};
+use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};
 
+use judging::ids::TeamId;
 use judging::times::format_reltime;
 
 use self::columns::{ADVICE, Field, Roster, SheetLayout};
-use self::matching::{ExistingRoster, Matcher};
+use self::elsewhere::Elsewhere;
+use self::matching::Matcher;
 use super::accounts::role_name;
-use super::{AccountKind, Import, ListedAccount, ListedTeam, is_unsupported_account_type};
+use super::takeovers::{has_long_number, is_numbering};
+use super::{
+    AccountKind, ExistingRoster, Import, ListedAccount, ListedTeam, Takeover,
+    is_unsupported_account_type,
+};
 use crate::sheets::{Row, normalize_heading};
-use crate::teams::folded;
-use crate::{TeamBody, TeamStatus};
+use crate::teams::{folded, folded_groups};
+use crate::{Holder, Team, TeamBody, TeamStatus};
 
 const PLAYING_ROLES: &str = "team user contestant participant competitor player student pupil \
     learner member teammember captain teamcaptain leader teamleader teilnehmer teilnehmerin";
@@ -32,8 +39,8 @@ enum Key {
     IcpcId(String),
     Person(String),
     Login(String),
-    /// With the organisation.
-    Name(String, Option<String>),
+    /// With the organisation, and the groups of a person.
+    Name(String, Option<String>, BTreeSet<String>),
 }
 
 /// The rows of one team.
@@ -64,6 +71,8 @@ impl Entry {
         let login = account.login.as_ref().filter(|_| is_person);
         let name = folded(body.name.as_ref().or(body.id.as_ref()).or(login)?);
         let organization = body.organization.as_deref().map(folded);
+        let class = body.groups.as_deref().filter(|_| is_person);
+        let class = folded_groups(class.unwrap_or_default());
         let key = body
             .id
             .clone()
@@ -71,7 +80,7 @@ impl Entry {
             .or(body.icpc_id.clone().map(Key::IcpcId))
             .or(of_person(Field::PersonId).map(Key::Person))
             .or(of_person(Field::Login).map(Key::Login))
-            .unwrap_or_else(|| Key::Name(name.clone(), organization.clone()));
+            .unwrap_or_else(|| Key::Name(name.clone(), organization.clone(), class));
         Some(Self {
             key,
             row: row.number,
@@ -90,12 +99,65 @@ impl Entry {
     fn logins(&self) -> impl Iterator<Item = &str> {
         self.accounts.iter().filter_map(|it| it.login.as_deref())
     }
+
+    fn team_id(&self) -> TeamId {
+        TeamId(self.body.id.clone().unwrap_or_default())
+    }
+
+    fn groups(&self) -> BTreeSet<String> {
+        folded_groups(self.body.groups.as_deref().unwrap_or_default())
+    }
+
+    fn holder(&self) -> Holder {
+        Holder {
+            name: self.body.name.clone(),
+            organization: self.body.organization.clone(),
+            groups: self.body.groups.clone().unwrap_or_default(),
+        }
+    }
+
+    /// Whether a person's id or a login tells it from its namesakes.
+    fn has_personal_key(&self) -> bool {
+        matches!(self.key, Key::Person(_) | Key::Login(_))
+    }
+
+    /// Whether it has no name, and its login may give a student number away.
+    fn is_anonymous(&self) -> bool {
+        let has_number = self.accounts[0].person_id.is_some() || has_long_number(&self.name);
+        self.body.name.is_none() && !matches!(self.key, Key::Id(_)) && has_number
+    }
+
+    /// Whether more than a row number or a name leads to its team.
+    fn is_identified(&self, known: &ExistingRoster<'_>) -> bool {
+        let members = known.accounts.logins_of(&self.team_id());
+        let mut logins = self.logins();
+        matches!(&self.key, Key::Id(id) if !is_numbering(id))
+            || logins.any(|it| !is_numbering(it) && members.contains(it))
+    }
+
+    /// A person with a new login would join the accounts that the team of this id already has.
+    fn takeover_by_new_login(&self, team: &Team, known: &ExistingRoster<'_>) -> Option<Takeover> {
+        let is_numbered_or_named = is_numbering(team.id.as_str()) || self.body.name.is_some();
+        if !self.is_person || !matches!(self.key, Key::Id(_)) || !is_numbered_or_named {
+            return None;
+        }
+        let members = known.accounts.logins_of(&team.id);
+        let member = members.first()?;
+        let login = self.logins().next()?;
+        let is_stranger = !self.logins().any(|it| members.contains(it));
+        is_stranger.then(|| Takeover {
+            place: self.place(),
+            subject: format!("team {}", team.id),
+            from: format!("{} with the login {member}", team.holder()),
+            to: format!("{} with the login {login}", self.holder()),
+        })
+    }
 }
 
 impl Import {
     /// Reads a spreadsheet.
     #[must_use]
-    pub fn of_sheet(bytes: &[u8], layout: &SheetLayout, known: &ExistingRoster) -> Self {
+    pub fn of_sheet(bytes: &[u8], layout: &SheetLayout, known: &ExistingRoster<'_>) -> Self {
         let mut import = Self::default();
         let read = layout.read(bytes);
         if let Err(reason) = read.and_then(|it| import.read_roster(&it, known)) {
@@ -104,7 +166,7 @@ impl Import {
         import
     }
 
-    fn read_roster(&mut self, roster: &Roster, known: &ExistingRoster) -> Result<(), String> {
+    fn read_roster(&mut self, roster: &Roster, known: &ExistingRoster<'_>) -> Result<(), String> {
         use Field::{FirstName, Id, LastName, Login, Name, PersonId, Team};
         let naming = [Team, Name, FirstName, LastName, Id, PersonId, Login];
         if !roster.sheet.rows.is_empty() && !naming.iter().any(|it| roster.has(*it)) {
@@ -119,18 +181,14 @@ impl Import {
         let matcher = Matcher::new(known);
         let judges = std::mem::take(&mut self.accounts);
         matcher.assign_ids(&mut entries, &mut self.notes);
-        let logins = entries.iter().flat_map(Entry::logins);
-        let listed: HashSet<_> = logins.map(str::to_owned).collect();
         entries.sort_by_key(|it| it.row);
-        for mut entry in entries {
-            if entry.logins().next().is_none() && !known.without_accounts {
-                let logins = matcher.logins(&entry, &listed, &mut self.notes);
-                for login in logins.into_iter().map(Some) {
-                    let first = entry.accounts[0].clone();
-                    entry.accounts.push(ListedAccount { login, ..first });
-                }
-            }
-            self.add_entry(entry, known);
+        // Only the logins in the sheet are evidence, not those that are added below.
+        let identified = Vec::from_iter(entries.iter().map(|it| it.is_identified(known)));
+        if !known.without_accounts {
+            self.add_existing_logins(&mut entries, &matcher, known);
+        }
+        for (entry, is_identified) in entries.into_iter().zip(identified) {
+            self.add_entry(entry, is_identified, known);
         }
         self.accounts.extend(judges);
         if self.accounts.is_empty() && self.notes.check().is_ok() {
@@ -143,6 +201,38 @@ impl Import {
             return Err(format!("it has no team below its header{warnings}"));
         }
         Ok(())
+    }
+
+    /// Gives each entry without a login the accounts that its team has here, or else in the
+    /// tenant's other contests.
+    fn add_existing_logins(
+        &mut self,
+        entries: &mut [Entry],
+        matcher: &Matcher<'_>,
+        known: &ExistingRoster<'_>,
+    ) {
+        let logins = entries.iter().flat_map(Entry::logins);
+        let listed: HashSet<_> = logins.map(str::to_owned).collect();
+        let plays_here = |login: &str| matcher.team_with_login(login).is_some();
+        let mut elsewhere = None;
+        for at in 0..entries.len() {
+            let entry = &entries[at];
+            if entry.logins().next().is_some() {
+                continue;
+            }
+            let own = known.accounts.logins_of(&entry.team_id());
+            let logins = match own.is_empty() {
+                false => Vec::from_iter(own.iter().cloned()),
+                true => elsewhere
+                    .get_or_insert_with(|| Elsewhere::new(known.accounts, entries))
+                    .logins(entry, &listed, plays_here, &mut self.notes),
+            };
+            let accounts = &mut entries[at].accounts;
+            for login in logins.into_iter().map(Some) {
+                let first = accounts[0].clone();
+                accounts.push(ListedAccount { login, ..first });
+            }
+        }
     }
 
     /// Returns the teams, sorted by their keys.
@@ -215,7 +305,7 @@ impl Import {
                 .notes
                 .error(&place, format!("row {row} has the same login"));
         }
-        if differs {
+        if differs || more.is_person && first.holder().has_other_affiliation(&more.holder()) {
             return self
                 .notes
                 .error(&place, format!("row {row} has the same id"));
@@ -266,7 +356,7 @@ impl Import {
         }
         for entry in entries
             .iter()
-            .filter(|it| matches!(it.key, Key::Name(_, None)))
+            .filter(|it| matches!(&it.key, Key::Name(_, None, class) if class.is_empty()))
         {
             if let Some(row) = rows[&entry.name].iter().find(|it| **it != entry.row) {
                 let reason = format!("row {row} has the same name; add an organisation or an id");
@@ -276,32 +366,41 @@ impl Import {
         Ok(())
     }
 
-    fn add_entry(&mut self, mut entry: Entry, known: &ExistingRoster) {
-        let id = entry.body.id.clone().unwrap_or_default();
+    fn add_entry(&mut self, mut entry: Entry, is_identified: bool, known: &ExistingRoster<'_>) {
+        let id = entry.team_id();
         let place = entry.place();
         let login = entry.logins().next().map(str::to_owned);
         entry
             .accounts
             .retain(|it| it.login.is_some() == login.is_some());
-        match (known.teams.get(&id.as_str().into()), &entry.body.name) {
+        let old = known.teams.get(&id);
+        if let Some(old) = old.filter(|_| !known.without_accounts) {
+            self.notes
+                .add_takeover(entry.takeover_by_new_login(old, known));
+        }
+        match (old, &entry.body.name) {
             (Some(old), Some(name)) if old.registered_name.as_ref() == Some(name) => {
                 entry.body.name = None;
             }
-            (Some(old), Some(name)) if folded(&old.name) != entry.name => {
+            // The renaming of a team that is in use is a takeover.
+            (Some(old), Some(name)) if folded(&old.name) != entry.name && !known.is_in_use(old) => {
                 self.notes
                     .warn(format!("{place} renames the team {} to {name}", old.name));
             }
             // In a plain list of logins, each is also a team.
-            (None, None) if !matches!(entry.key, Key::Id(_)) => entry.body.name = login,
+            (None, None) if !matches!(entry.key, Key::Id(_)) && !entry.is_anonymous() => {
+                entry.body.name = login;
+            }
             _ => {}
         }
         for account in entry.accounts {
-            let kind = AccountKind::Team(id.clone());
+            let kind = AccountKind::Team(id.0.clone());
             self.accounts.push(ListedAccount { kind, ..account });
         }
         self.teams.push(ListedTeam {
             place,
             body: entry.body,
+            is_identified,
         });
     }
 
@@ -365,6 +464,7 @@ fn account(roster: &Roster, row: &Row) -> ListedAccount {
         login: text(Field::Login).or(of_person),
         password: text(Field::Password),
         person_id: roster.cell(row, Field::PersonId).map(one_line),
+        holder: None,
         kind: AccountKind::Judge,
     }
 }

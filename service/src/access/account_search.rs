@@ -24,9 +24,10 @@ pub(crate) struct EnabledAccount {
 type Candidates = BTreeSet<String>;
 
 impl Access {
-    /// Lists all accounts of a tenant. Blocks.
-    pub(super) fn accounts_of(&self, tenant: &str) -> Result<Vec<Account>, Refusal> {
-        self.read_accounts(self.created_with(RecordLookupField::Tenant, [tenant])?)
+    /// Reads one account of a tenant. Blocks.
+    pub(super) fn account_of(&self, tenant: &str, name: &str) -> Result<Option<Account>, Refusal> {
+        let key = Account::key_of(tenant, name);
+        self.records.read_consistently(|| self.account(&key))
     }
 
     pub(super) fn has_accounts(&self, tenant: &str) -> Result<bool, Refusal> {
@@ -51,6 +52,22 @@ impl Access {
         Ok(found)
     }
 
+    /// Like [`Access::players_in`] for one team, if the ids of its members are known. Blocks.
+    pub(super) fn players_among<'a>(
+        &self,
+        contest: &Contest,
+        team: &TeamId,
+        members: impl Iterator<Item = &'a str>,
+    ) -> Result<Vec<Account>, Refusal> {
+        let mut candidates = self.created_with(RecordLookupField::Id, members)?;
+        candidates.extend(self.with_rights(RecordLookupField::Team, &[team.as_str()])?);
+        let mut found = self.read_accounts(candidates)?;
+        found.retain(|account| {
+            account.tenant == contest.tenant && account.team_in(contest).as_ref() == Some(team)
+        });
+        Ok(found)
+    }
+
     /// Lists the accounts of its tenant that name a contest as one that they judge. Blocks.
     pub(super) fn judges_of(&self, contest: &Contest) -> Result<Vec<Account>, Refusal> {
         let candidates = self.with_rights(RecordLookupField::JudgeOf, &[contest.id.as_str()])?;
@@ -59,14 +76,6 @@ impl Access {
             account.tenant == contest.tenant && account.rights.judge_of.contains(&contest.id.0)
         });
         Ok(found)
-    }
-
-    /// Lists the enabled accounts of a tenant that have a tenant-wide team. Blocks.
-    pub(crate) fn accounts_with_team(&self, tenant: &str) -> Result<Vec<EnabledAccount>, Refusal> {
-        let candidates = self.with_rights(RecordLookupField::TenantWithTeam, &[tenant, ""])?;
-        let mut found = self.read_accounts(candidates)?;
-        found.retain(|account| account.tenant == tenant && account.rights.team.is_some());
-        self.enabled(found)
     }
 
     /// Lists the enabled accounts that the caller manages and that may play in a contest or judge

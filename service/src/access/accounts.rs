@@ -3,6 +3,7 @@
 //! **Invariant**: an account's record is written only once. Later rights and passwords are separate
 //! records.
 
+use contests::Holder;
 use judging::ids::Timestamp;
 use judging::records::Aggregate;
 use judging::submissions::{USER_NAME_RULE, is_user_name};
@@ -37,6 +38,9 @@ pub(super) struct Account {
     /// it is erased with the account.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub(super) person_id: Option<String>,
+    /// Whose it is, according to the last import. This outlasts the account's contests.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) imported_as: Option<Holder>,
     /// This is a record of its own.
     #[serde(skip)]
     pub(super) disabled: bool,
@@ -86,6 +90,9 @@ pub struct UserView {
     /// The id that an imported sheet gave its person, such as a student number.
     #[serde(skip_serializing_if = "Option::is_none")]
     person_id: Option<String>,
+    /// The name, organisation and groups under which it was last imported.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    imported_as: Option<Holder>,
     /// Names the rights that have no effect with this role.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub warnings: Vec<String>,
@@ -426,6 +433,7 @@ impl Access {
             tenant: account.tenant,
             name: account.name,
             person_id: account.person_id,
+            imported_as: account.imported_as,
             rights: account.rights,
             participations,
             created_at: times::iso(account.created_at),
@@ -480,6 +488,7 @@ pub(super) fn blank(
         password: String::new(),
         created_at: now,
         person_id: None,
+        imported_as: None,
         disabled: false,
     })
 }

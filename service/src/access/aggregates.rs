@@ -11,7 +11,7 @@ use super::accounts::Account;
 use super::secrets::Hash;
 
 /// Which accounts and keys exist. Short logins and tokens are unique across tenants.
-pub(super) fn credentials() -> Aggregate {
+pub(crate) fn credentials() -> Aggregate {
     Aggregate::new("credentials", "")
 }
 

@@ -7,8 +7,8 @@
 use std::collections::{BTreeSet, HashMap, HashSet};
 
 use contests::imports::{AccountKind, ImportDiagnostics, ListedAccount};
-use contests::{Contest, Teams, check_id};
-use judging::ids::{ContestId, TeamId, Timestamp};
+use contests::{Contest, Team, Teams, check_id};
+use judging::ids::{ContestId, TeamId, TenantId};
 use judging::one_line;
 use judging::records::{Aggregate, Write};
 use serde::{Deserialize, Serialize};
@@ -66,6 +66,9 @@ pub struct ImportedAccount {
     pub team_name: Option<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub organization: Option<String>,
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(required = false)]
+    pub groups: Vec<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub location: Option<String>,
 }
@@ -82,6 +85,11 @@ pub(crate) struct PlannedAccount {
 }
 
 impl PlannedAccount {
+    /// Returns the permanent id of the account.
+    pub(crate) fn id(&self) -> &str {
+        &self.account.id
+    }
+
     /// Makes the account a member of its team.
     pub(crate) fn join(&self, teams: &mut Teams) -> Result<(), Refusal> {
         let (Some(team), Account { id, name, .. }) = (&self.joins, &self.account) else {
@@ -101,23 +109,38 @@ impl PlannedAccount {
     }
 }
 
+impl Account {
+    /// Keeps the stored id and name if the import has none.
+    fn take_person_from(&mut self, listed: &ListedAccount) {
+        if listed.person_id.is_some() {
+            self.person_id.clone_from(&listed.person_id);
+        }
+        let has_name = listed.holder.as_ref().is_some_and(|it| it.name.is_some());
+        if has_name || self.imported_as.is_none() {
+            self.imported_as.clone_from(&listed.holder);
+        }
+    }
+}
+
 /// Returns the role that an import reports. Its users are members of teams.
 fn reported(role: Role) -> Role {
     if role == Role::User { Role::Team } else { role }
 }
 
-/// The accounts that a tenant has.
+/// The accounts that a tenant has. Its methods block.
 struct Existing<'a> {
+    access: &'a Access,
     tenant: &'a str,
     /// The contest before the import.
     contest: Option<&'a Contest>,
-    by_name: HashMap<&'a str, &'a Account>,
-    now: Timestamp,
 }
 
 impl Existing<'_> {
     /// Returns an unused login for each team whose account has none.
-    fn new_logins<'a>(&self, listed: &'a [ListedAccount]) -> HashMap<&'a String, String> {
+    fn new_logins<'a>(
+        &self,
+        listed: &'a [ListedAccount],
+    ) -> Result<HashMap<&'a String, String>, Refusal> {
         let mut taken: HashSet<_> = listed.iter().filter_map(|it| it.login.clone()).collect();
         let teams = listed.iter().filter_map(|it| match (&it.login, &it.kind) {
             (None, AccountKind::Team(team)) => Some(team),
@@ -125,25 +148,37 @@ impl Existing<'_> {
         });
         let mut logins = HashMap::new();
         for team in BTreeSet::from_iter(teams) {
-            let has_letters = team.contains(|it: char| it.is_ascii_alphabetic());
-            let stem = if has_letters {
-                team.clone()
-            } else {
-                format!("team{team}")
-            };
-            let mut name = stem.clone();
-            let mut number = 1;
-            while self.by_name.contains_key(name.as_str()) || !taken.insert(name.clone()) {
-                name = if number == 1 {
-                    format!("team-{team}")
-                } else {
-                    format!("{stem}-{number}")
-                };
-                number += 1;
-            }
-            logins.insert(team, name);
+            let login = self.new_login(team, &taken)?;
+            taken.insert(login.clone());
+            logins.insert(team, login);
         }
-        logins
+        Ok(logins)
+    }
+
+    /// Makes a login from the id of a team: `otters`, `team5`, or `team5-2` if that is in use.
+    fn new_login(&self, team: &str, taken: &HashSet<String>) -> Result<String, Refusal> {
+        let stem = match team.contains(|it: char| it.is_ascii_alphabetic()) {
+            true => team.to_owned(),
+            false => format!("team{team}"),
+        };
+        let mut name = stem.clone();
+        let mut number = 1;
+        while taken.contains(&name) || self.is_in_use(&name)? {
+            number += 1;
+            name = format!("{stem}-{number}");
+        }
+        Ok(name)
+    }
+
+    /// Tokens and services name users too, and an account would get the work of its namesake.
+    fn is_in_use(&self, name: &str) -> Result<bool, Refusal> {
+        if self.access.account_of(self.tenant, name)?.is_some() {
+            return Ok(true);
+        }
+        let store = self.access.records.store();
+        let tenants = vec![TenantId::named(self.tenant)];
+        let with_data = store.tenants_with_user_data(&name.into(), tenants)?;
+        Ok(!with_data.is_empty())
     }
 
     fn plan(&self, name: &str, kind: &AccountKind) -> Result<PlannedAccount, Refusal> {
@@ -156,9 +191,10 @@ impl Existing<'_> {
             AccountKind::Judge => (Role::Judge.into(), None),
             AccountKind::Admin => (Role::Admin.into(), None),
         };
-        let Some(&known) = self.by_name.get(name) else {
+        let Some(known) = self.access.account_of(self.tenant, name)? else {
+            let now = self.access.now();
             return Ok(PlannedAccount {
-                account: blank(self.tenant.to_owned(), name.to_owned(), rights, self.now)?,
+                account: blank(self.tenant.to_owned(), name.to_owned(), rights, now)?,
                 before: None,
                 state: AccountState::Created,
                 password: None,
@@ -211,16 +247,14 @@ impl Access {
             return Err(caller.may_not("create accounts; ask an admin, or import without accounts"));
         }
         self.managed(caller, Some(tenant), Role::Admin)?;
-        let all = self.accounts_of(tenant)?;
         let existing = Existing {
-            now: self.now(),
+            access: self,
             tenant,
             contest,
-            by_name: all.iter().map(|it| (&*it.name, it)).collect(),
         };
         let mut plan = Vec::new();
         let mut seen = HashSet::new();
-        let logins = existing.new_logins(listed);
+        let logins = existing.new_logins(listed)?;
         for entry in listed {
             let given = entry.password.clone().map(Secret);
             let name = match (&entry.login, &entry.kind) {
@@ -229,7 +263,12 @@ impl Access {
             };
             let planned = check_password(given.as_ref());
             match planned.and_then(|()| existing.plan(&name, &entry.kind)) {
+                Err(refusal) if refusal.status() >= 500 => return Err(refusal),
                 Err(refusal) => notes.error(&entry.place, format!("the account: {refusal}")),
+                // Another request has created it since the login was chosen.
+                Ok(one) if entry.login.is_none() && one.state != AccountState::Created => {
+                    return Err(Refusal::Contended);
+                }
                 Ok(_) if !seen.insert(name.clone()) => {
                     notes.error(&entry.place, format!("the login {name} is listed twice"));
                 }
@@ -242,7 +281,7 @@ impl Access {
                     notes.error(&entry.place, rule);
                 }
                 Ok(mut one) => {
-                    one.account.person_id.clone_from(&entry.person_id);
+                    one.account.take_person_from(entry);
                     plan.push(self.with_password(one, &given, passwords, notes)?);
                 }
             }
@@ -254,48 +293,31 @@ impl Access {
         Ok(plan)
     }
 
-    /// Warns of accounts that join a team, and play for a different one elsewhere. Two packages may
-    /// use a login such as `team1` for different people.
-    pub(crate) fn shared_logins(
+    /// Plans a new account for a team of a contest. Blocks.
+    pub(crate) fn plan_member(
         &self,
-        plan: &[PlannedAccount],
+        caller: &Caller,
         contest: &Contest,
-    ) -> Result<Option<String>, Refusal> {
-        let contests = self.registry.current();
-        let mut shared = Vec::new();
-        for one in plan.iter().filter(|one| one.state != AccountState::Created) {
-            let account = &one.account;
-            let ours = one.joins.as_ref().and_then(|team| contest.teams.get(team));
-            let Some(ours) = ours.filter(|_| !contest.teams.members.contains_key(&account.id))
-            else {
-                continue;
-            };
-            let mut others = match account.rights.team {
-                Some(_) => Vec::from_iter(contests.of_tenant(&contest.tenant).cloned()),
-                None => {
-                    let memberships = self.registry.memberships(&account.id)?;
-                    Vec::from_iter(memberships.into_iter().map(|(other, _)| other))
-                }
-            };
-            others.sort_by(|one, other| one.id.cmp(&other.id));
-            let mut teams = others
-                .iter()
-                .filter_map(|other| other.teams.find(&account.team_in(other)?));
-            shared.extend(
-                teams
-                    .find(|team| !team.has_same_name_and_organization(ours))
-                    .map(|team| (account, team)),
-            );
+        team: &Team,
+    ) -> Result<PlannedAccount, Refusal> {
+        if self.is_authentication_disabled()? {
+            let message = "the server has no accounts yet; run gavel admin init with its --data";
+            return Err(Refusal::Conflict(message.to_owned()));
         }
-        Ok(shared.first().map(|(account, team)| {
-            format!(
-                "check that these logins mean the same people as in other contests: {} (there {}) \
-                 and {} more",
-                account.name,
-                team.name,
-                shared.len() - 1
-            )
-        }))
+        self.managed(caller, Some(&contest.tenant), Role::Admin)?;
+        let existing = Existing {
+            access: self,
+            tenant: &contest.tenant,
+            contest: Some(contest),
+        };
+        let login = existing.new_login(team.id.as_str(), &HashSet::new())?;
+        let mut planned = existing.plan(&login, &AccountKind::Team(team.id.0.clone()))?;
+        if planned.state != AccountState::Created {
+            return Err(Refusal::Contended);
+        }
+        let mut holders = team.holders_of(&login).into_iter();
+        planned.account.imported_as = holders.find(|it| !it.is_empty());
+        Ok(planned)
     }
 
     /// Holds back this server's other changes to accounts and keys until the result is dropped. A
@@ -326,7 +348,7 @@ impl Access {
         let mut rights = Vec::new();
         let mut passwords = Vec::new();
         let mut changed = Vec::new();
-        let mut accounts_with_new_ids = Vec::new();
+        let mut changed_people = Vec::new();
         for one in plan {
             let mut account = one.account.clone();
             let current = self.account(&account.key())?;
@@ -343,7 +365,7 @@ impl Access {
             if has_new_rights {
                 rights.push(CHANGED_RIGHTS.key([&account.id]).to_write(&account.rights));
             }
-            accounts_with_new_ids.extend(self.change_of_person_id(&account)?);
+            changed_people.extend(self.change_of_person(&account)?);
             match one.state {
                 AccountState::Created => {
                     account = self.after_namesakes(account)?;
@@ -376,49 +398,48 @@ impl Access {
         }
         tx.write_all(rights);
         tx.write_all(accounts);
-        tx.write_all(accounts_with_new_ids);
+        tx.write_all(changed_people);
         tx.write_all(passwords);
         Ok(())
     }
 
-    /// Returns the write that gives an existing account the person's id of an import. An import
-    /// without one leaves the stored id.
-    fn change_of_person_id(&self, imported: &Account) -> Result<Option<Write>, Refusal> {
+    /// Returns the write that gives an existing account what an import says about its person.
+    fn change_of_person(&self, imported: &Account) -> Result<Option<Write>, Refusal> {
         let key = ACCOUNTS.key_from_stored(imported.key());
         let stored = self.records.get(&key)?;
-        let outdated =
-            stored.filter(|it| imported.person_id.is_some() && it.person_id != imported.person_id);
+        let outdated = stored.filter(|it| {
+            it.person_id != imported.person_id || it.imported_as != imported.imported_as
+        });
         Ok(outdated.map(|stored| {
             key.to_write(&Account {
                 person_id: imported.person_id.clone(),
+                imported_as: imported.imported_as.clone(),
                 ..stored
             })
         }))
     }
 
-    /// Describes the accounts of a plan. Blocks.
-    pub(crate) fn describe_accounts(
+    /// Describes an account of a plan. Blocks.
+    pub(crate) fn describe_account(
         &self,
-        plan: Vec<PlannedAccount>,
+        planned: &PlannedAccount,
         teams: &Teams,
-        with_passwords: bool,
-    ) -> Result<Vec<ImportedAccount>, Refusal> {
-        let describe = |planned: PlannedAccount| {
-            let Account { rights, .. } = &planned.account;
-            let id = planned.joins.map(|it| it.0).or(rights.team.clone());
-            let team = id.as_deref().and_then(|id| teams.get(&id.into()));
-            Ok(ImportedAccount {
-                login: self.login_of(&planned.account)?,
-                role: reported(rights.role),
-                state: planned.state,
-                password: planned.password.filter(|_| with_passwords),
-                team: id,
-                team_name: team.map(|it| it.name.clone()),
-                organization: team.and_then(|it| it.organization.clone()),
-                location: team.and_then(|it| it.location.clone()),
-            })
-        };
-        plan.into_iter().map(describe).collect()
+        with_password: bool,
+    ) -> Result<ImportedAccount, Refusal> {
+        let Account { rights, .. } = &planned.account;
+        let id = planned.joins.clone().map(|it| it.0).or(rights.team.clone());
+        let team = id.as_deref().and_then(|id| teams.get(&id.into()));
+        Ok(ImportedAccount {
+            login: self.login_of(&planned.account)?,
+            role: reported(rights.role),
+            state: planned.state,
+            password: planned.password.clone().filter(|_| with_password),
+            team: id,
+            team_name: team.map(|it| it.name.clone()),
+            organization: team.and_then(|it| it.organization.clone()),
+            groups: team.map(|it| it.groups.clone()).unwrap_or_default(),
+            location: team.and_then(|it| it.location.clone()),
+        })
     }
 
     fn with_password(

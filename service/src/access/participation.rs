@@ -7,9 +7,8 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use actors::contests::{Contests, Registry};
-use contests::imports::{ExistingRoster, LoginsByTeam};
 use contests::records::TEAM_MEMBER_RECORDS;
-use contests::{Contest, Phase, TeamSet};
+use contests::{Contest, Phase};
 use judging::ids::{ContestId, TeamId};
 use judging::submissions::Submission;
 use serde::{Deserialize, Serialize};
@@ -199,43 +198,6 @@ impl Access {
             },
         )
     }
-
-    /// Returns what the rows of a sheet are matched with. Blocks.
-    pub(crate) fn known_people(&self, contest: &Contest) -> Result<ExistingRoster, Refusal> {
-        let mut accounts = self.accounts_of(&contest.tenant)?;
-        accounts.retain(|it| it.rights.role <= Role::Team);
-        let by_id: HashMap<_, _> = accounts.iter().map(|it| (it.id.as_str(), it)).collect();
-        let mut tenant_wide = HashMap::<_, Vec<_>>::new();
-        for account in &accounts {
-            tenant_wide
-                .entry(account.rights.team.as_deref())
-                .or_default()
-                .push(account);
-        }
-        let mut known = ExistingRoster {
-            teams: contest.teams.clone(),
-            used: self.records.store().teams_with_history(&contest.id)?,
-            logins: logins(&contest.teams, accounts.iter()),
-            ..ExistingRoster::default()
-        };
-        let contests = self.registry.current();
-        let mut others = Vec::from_iter(contests.of_tenant(&contest.tenant));
-        others.retain(|other| other.id != contest.id && !accounts.is_empty());
-        others.sort_by(|one, other| one.id.cmp(&other.id));
-        for other in others {
-            let teams = other.teams.read_uncached()?;
-            let members = teams.members.keys().filter_map(|id| by_id.get(id.as_str()));
-            let rest = teams
-                .ids()
-                .filter_map(|id| tenant_wide.get(&Some(id.as_str())));
-            for (id, names) in logins(&teams, members.chain(rest.flatten()).copied()) {
-                known
-                    .elsewhere
-                    .extend(teams.get(&id).map(|team| (Arc::clone(team), names)));
-            }
-        }
-        Ok(known)
-    }
 }
 
 impl Account {
@@ -243,17 +205,4 @@ impl Account {
     pub(super) fn team_in(&self, contest: &Contest) -> Option<TeamId> {
         self.rights.team_for(Some(&self.id), contest)
     }
-}
-
-fn logins<'a>(teams: &TeamSet, accounts: impl Iterator<Item = &'a Account>) -> LoginsByTeam {
-    let mut all = LoginsByTeam::new();
-    for account in accounts {
-        let own = teams.members.get(&account.id).map(TeamId::as_str);
-        if let Some(team) = own.or(account.rights.team.as_deref()) {
-            all.entry(team.into())
-                .or_default()
-                .insert(account.name.clone());
-        }
-    }
-    all
 }

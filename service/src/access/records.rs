@@ -22,7 +22,7 @@ pub(super) const TENANT_DELETIONS: RecordType<bool, 1> =
     RecordType::new(RETENTION, "~deleting/tenant/{name}");
 /// The name of the tenant that a broker user belongs to.
 pub(super) const PRODUCERS: RecordType<String, 1> = RecordType::new(PRODUCER, "{broker user}");
-/// Each account as it was created, apart from the id of its person.
+/// Each account as it was created, apart from what imports say about its person.
 pub(super) const ACCOUNTS: RecordType<Account, 2> = RecordType::new(ACCOUNT, "{name}/{tenant}");
 /// Replaces the rights that an account was created with.
 pub(super) const CHANGED_RIGHTS: RecordType<Rights, 1> = RecordType::new(RIGHTS, "{account id}");

@@ -12,7 +12,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
-use contests::imports::{ExistingRoster, Import, ImportDiagnostics, Overrides, SheetLayout};
+use contests::imports::{Import, ImportDiagnostics, Overrides, SheetLayout};
 use contests::{Contest, ContestBody};
 use futures_util::future::{join_all, try_join_all};
 use judging::ids::ContestId;
@@ -54,6 +54,8 @@ pub struct ImportOptions {
     pub dry_run: bool,
     pub without_accounts: bool,
     pub passwords: Passwords,
+    /// Whether teams and accounts may go to people with other names.
+    pub same_people: bool,
     /// Whether a package may replace a problem that is not in the contest yet.
     pub replace_problems: bool,
     pub problems: crate::problems::ProblemImportOptions,
@@ -171,6 +173,10 @@ impl Service {
         mut prepared: PreparedImport,
     ) -> Result<ImportReport, Refusal> {
         prepared.import.notes.check().map_err(Refusal::invalid)?;
+        if !prepared.options.dry_run && !prepared.options.same_people {
+            let notes = &prepared.import.notes;
+            notes.check_takeovers().map_err(Refusal::Conflict)?;
+        }
         let mut jobs = Vec::new();
         for (place, problem) in std::mem::take(&mut prepared.unbuilt) {
             if prepared.options.dry_run {
@@ -228,11 +234,12 @@ impl Service {
         let bytes = match source {
             ImportSource::Sheet(id, bytes, layout) => {
                 let contest = self.organised(caller, &id)?;
-                let known = ExistingRoster {
-                    without_accounts: options.without_accounts,
-                    ..self.access().known_people(&contest)?
-                };
-                return Ok((Import::of_sheet(&bytes, &layout, &known), None));
+                let import =
+                    self.access()
+                        .with_roster(&contest, options.without_accounts, |known| {
+                            Import::of_sheet(&bytes, &layout, known)
+                        })?;
+                return Ok((import, None));
             }
             ImportSource::File(bytes) => bytes,
             ImportSource::Upload(upload) => match upload.head(contests::sheets::MAX_BYTES + 1)? {

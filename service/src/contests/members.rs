@@ -10,6 +10,8 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
 use super::aggregates::Part;
+use crate::access::aggregates::credentials;
+use crate::access::importing::ImportedAccount;
 use crate::commands::retrying;
 use crate::operations::audit::{self, Subject};
 use crate::paging::PageQuery;
@@ -71,6 +73,39 @@ impl Service {
             members: page.items,
             next_cursor: page.next_cursor,
         })
+    }
+
+    /// Creates an account that plays for a team. Its login is made from the team's id, as in an
+    /// import, and has never been in use.
+    pub async fn create_member(
+        &self,
+        caller: &Caller,
+        (id, team): (&ContestId, &TeamId),
+    ) -> Result<ImportedAccount, Refusal> {
+        self.organised(caller, id)?;
+        caller.require_scope(Scope::Admin)?;
+        self.store_file(id).await?;
+        let access = self.access();
+        retrying(|| async {
+            let accounts = Aggregate::accounts_of(&self.organised(caller, id)?.tenant);
+            let aggregates = [accounts, credentials(), Part::Teams.of(id)];
+            let mut tx = self.contests.records.begin(aggregates).await?;
+            tx.add_read_dependency(Aggregate::contest(id))?;
+            let contest = self.organised(caller, id)?;
+            let found = contest.teams.get(team).ok_or(Refusal::NoSuch("team"))?;
+            let mut plan = [access.plan_member(caller, &contest, found)?];
+            access.hash_passwords(&mut plan).await?;
+            access.create_accounts(&mut tx, caller, id, &plan)?;
+            let [member] = plan;
+            tx.set(&TEAM_MEMBER_RECORDS.key([id, &member.id()]), team);
+            let created = access.describe_account(&member, &contest.teams, true)?;
+            let detail = format!("{}, team {team}", created.login);
+            audit::add(&mut tx, caller, Subject::Contest(id), "team.join", &detail);
+            tx.set_response(|| Some(&created));
+            tx.commit().await?;
+            Ok(created)
+        })
+        .await
     }
 
     /// Adds or removes a member. This changes no result, so it works in a final contest too.

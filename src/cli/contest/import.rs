@@ -86,6 +86,9 @@ struct Options {
     /// Which existing accounts get a new password: none, those that never signed in, or all
     #[arg(long, value_parser = ["keep", "unused", "all"])]
     passwords: Option<String>,
+    /// Confirms that teams and accounts whose name or class changes stay with the same people
+    #[arg(long)]
+    same_people: bool,
     /// A new .html or .csv file for the passwords [default: passwords.html; none with --json]
     #[arg(long, value_name = "FILE")]
     slips: Option<PathBuf>,
@@ -152,6 +155,7 @@ impl Options {
             ("dryRun", Some(self.dry_run.to_string())),
             ("accounts", Some((!self.no_accounts).to_string())),
             ("passwords", self.passwords.clone()),
+            ("samePeople", self.same_people.then(|| true.to_string())),
         ]);
         let api = connection.server.api()?;
         let path = format!("{path}{query}");

@@ -5,7 +5,7 @@ use anstream::{eprintln, println};
 use comfy_table::Table;
 use contests::imports::SheetPreview;
 use contests::{Phase, Team, TeamStatus};
-use gavel_service::access::importing::AccountState;
+use gavel_service::access::importing::{AccountState, ImportedAccount};
 use gavel_service::contests::ImportReport;
 use gavel_service::contests::TeamMembers;
 use gavel_service::contests::views::{ContestList, ContestView};
@@ -110,6 +110,13 @@ pub(super) fn members(all: &TeamMembers) {
     });
 }
 
+pub(super) fn new_member(account: &ImportedAccount) {
+    table(std::slice::from_ref(account), |it| {
+        [("login", text(&it.login)), ("password", text(&it.password))]
+    });
+    eprintln!("the password cannot be shown again");
+}
+
 pub(super) fn columns(sheet: &SheetPreview) {
     table(&sheet.columns, |it| {
         [
@@ -176,6 +183,12 @@ pub(super) fn check(check: &Value) {
 pub(super) fn imported(report: &ImportReport) {
     for warning in &report.warnings {
         eprintln!("warning: {}", text(warning));
+    }
+    for takeover in &report.takeovers {
+        eprintln!("warning: {}", text(&takeover.to_string()));
+    }
+    if report.dry_run && !report.takeovers.is_empty() {
+        eprintln!("the import needs --same-people; add it only if these are the same people");
     }
     if report.dry_run {
         table(&report.problems, |it| {

@@ -123,7 +123,8 @@ fn html(accounts: &[&ImportedAccount], report: &ImportReport, url: &str) -> Stri
         let password = escape(password(account));
         let role = text(&account.role);
         let title = escape(account.team_name.as_ref().unwrap_or(&role));
-        let place = account.organization.iter().chain(&account.location);
+        let place = account.organization.iter().chain(&account.groups);
+        let place = place.chain(&account.location);
         let place = Vec::from_iter(place.map(escape)).join(" · ");
         format!(
             "<section><p>{contest}</p><h2 dir=\"auto\">{title}</h2><p>{place}</p><dl>\

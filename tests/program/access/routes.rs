@@ -92,6 +92,7 @@ GET /api/v1/contests/{id}/readers                    404  403  403  200  200  20
 POST /api/v1/contests/{id}/past-submissions          401  403  403  403  403  403  403  403  400
 POST /api/v1/contests/{id}/import-columns            401  403  403  403  200  200  404  403  200
 GET /api/v1/contests/{id}/teams/{team}/members       404  403  403  404  404  404  404  404  404
+POST /api/v1/contests/{id}/teams/{team}/members      401  403  403  403  403  404  404  403  404
 POST /api/v1/contests/{id}/teams/{team}/members/{name}  401  403  403  403  403  404  404  403  404
 DELETE /api/v1/contests/{id}/teams/{team}/members/{name}  401  403  403  403  403  404  404  403  404
 POST /api/v1/contests/{id}/clock                     401  403  409  403  409  409  404  403  409

@@ -372,6 +372,10 @@ fn a_contest_is_run_from_the_command_line() {
     assert!(run("check ID").contains("2 of 3 teams have not signed in"));
     it.site.admin("user add a/ada");
     assert!(run("team members ID late --add ada").contains("ada"));
+    assert!(run("team members ID late --create").contains("password"));
+    it.site.file("late.csv", "ID,Team\nlate,Others\n");
+    it.command(&format!("import-teams {id} late.csv"), 2);
+    run("import-teams ID late.csv --same-people");
     assert!(run("import-teams ID teams.csv --dry-run --columns ,label").contains("label"));
     run("team remove ID late");
     run("edit ID --freeze 1h --medals 1,1,1");

@@ -96,6 +96,7 @@ GET /api/v1/contests/{id}/check
 POST /api/v1/contests/{id}/past-submissions ?at=2001-01-01T00:00Z
 POST /api/v1/contests/{id}/import-columns
 GET /api/v1/contests/{id}/teams/{team}/members
+POST /api/v1/contests/{id}/teams/{team}/members
 POST /api/v1/contests/{id}/teams/{team}/members/{name}
 DELETE /api/v1/contests/{id}/teams/{team}/members/{name}
 POST /api/v1/contests/{id}/clock

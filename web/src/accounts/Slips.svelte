@@ -38,7 +38,9 @@
         <li>
           {#if title}<bdi class="eyebrow clip">{title}</bdi>{/if}
           <b dir="auto">{slip.teamName ?? slip.login}</b>
-          <small dir="auto">{[slip.organization, slip.location].filter(Boolean).join(" · ")}</small>
+          <small dir="auto">
+            {[slip.organization, ...(slip.groups ?? []), slip.location].filter(Boolean).join(" · ")}
+          </small>
           <dl>
             <dt>Address</dt>
             <dd>{location.origin}</dd>

@@ -6,6 +6,7 @@ export interface Slip {
   password?: string | null;
   teamName?: string | null;
   organization?: string | null;
+  groups?: string[];
   location?: string | null;
 }
 

@@ -22,7 +22,8 @@
     Math.min(allowance(contest), isVirtual ? Infinity : Date.parse(end) - clockOf(contest, live.now)),
   );
   const starting = new Action();
-  let name = $state(me.name ?? "");
+  // A login with digits may be a student number, which must not become public.
+  let name = $state(/\d/.test(me.name) ? "" : me.name);
 
   async function start() {
     if (!confirm(`Start now? You have ${length(time)}, and cannot stop the clock.`)) return;

@@ -11,7 +11,7 @@
   const { id }: { id: string } = $props();
   const original = new Reading(() => unwrap(requestContest(id)));
   const cloning = new Action();
-  const values = $state({ name: "", startTime: "", teams: true });
+  const values = $state({ name: "", startTime: "", teams: false });
 
   async function clone() {
     if (!mayStartAt(values.startTime)) return;
@@ -44,6 +44,7 @@
     <label class="check">
       <input type="checkbox" bind:checked={values.teams} /> Copy its {count(original.value.teamCount, "team")}
     </label>
+    <small>Teams come with their accounts and extra time. For another class, import its list into the clone.</small>
     <Failure of={cloning} />
     <p><button class="primary" aria-disabled={cloning.busy}>Clone contest</button></p>
   </form>

@@ -4,6 +4,7 @@
     dryRun: boolean;
     accounts: boolean;
     passwords: "keep" | "unused" | "all";
+    samePeople: boolean;
   }
 </script>
 
@@ -41,20 +42,24 @@
     all: "New passwords for all",
   });
   const mayAddAccounts = me.may("admin") && !me.isOpen;
-  const options = $state<Omit<ImportOptions, "dryRun">>({ accounts: mayAddAccounts, passwords: "keep" });
+  const options = $state<Omit<ImportOptions, "dryRun" | "samePeople">>({ accounts: mayAddAccounts, passwords: "keep" });
   const [action, passwords] = [new Action(), new Passwords()];
   let file = $state.raw<File>();
   let contestName = $state("");
   let report = $state.raw<Schemas["ImportReport"]>();
+  /** Whether the organiser has confirmed the takeovers of the preview. */
+  let samePeople = $state(false);
 
   confirmLeaving(() => action.busy);
 
   async function run(dryRun: boolean) {
     if (!file) return;
     if (!dryRun && hasTimes && report && !mayStartAt(report.startTime)) return;
+    if (dryRun) samePeople = false;
     await checkReadable(file);
     try {
-      report = await send(file, { ...options, passwords: options.accounts ? options.passwords : "keep", dryRun });
+      const chosen = options.accounts ? options.passwords : "keep";
+      report = await send(file, { ...options, passwords: chosen, dryRun, samePeople });
     } catch (error) {
       report = undefined;
       throw error instanceof ApiError && error.status ? new Error(`not imported:\n${error.message}`) : error;
@@ -95,9 +100,16 @@
   {#if action.error}<p class="note bad prose" role="alert">{action.error}</p>{/if}
 </form>
 {#if report}
-  <Report {report}>
+  {const isBlocked = $derived(Boolean(report.takeovers?.length) && !samePeople)}
+  <Report {report} bind:samePeople>
     {#if report.dryRun}
-      <button class="primary" aria-disabled={action.busy} onclick={() => action.run(() => run(false))}>Import</button>
+      <button
+        class="primary"
+        aria-disabled={action.busy || isBlocked}
+        onclick={() => isBlocked || action.run(() => run(false))}
+      >
+        Import
+      </button>
     {/if}
   </Report>
 {/if}

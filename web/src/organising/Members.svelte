@@ -5,7 +5,13 @@
   import { Action, Reading } from "../server/requests.svelte";
   import { me } from "../state/me.svelte";
 
-  const { contestId, team }: { contestId: string; team: string } = $props();
+  interface Props {
+    contestId: string;
+    team: string;
+    createAccount: () => Promise<void>;
+  }
+
+  const { contestId, team, createAccount }: Props = $props();
   const ROUTE = "/api/v1/contests/{id}/teams/{team}/members/{name}";
   const list = new Reading(() =>
     unwrap(api.GET("/api/v1/contests/{id}/teams/{team}/members", { params: { path: { id: contestId, team } } })),
@@ -52,6 +58,7 @@
       <button aria-disabled={action.busy}>Add member</button>
       <small>It leaves any other team of this contest at once.</small>
     </form>
+    <p><button aria-disabled={action.busy} onclick={() => action.run(createAccount)}>Create an account</button></p>
   {/if}
   <Failure of={list} />
   <Failure of={action} />

@@ -6,8 +6,16 @@
   import Table from "../parts/Table.svelte";
   import type { Schemas } from "../server/api";
   import { path } from "../state/address.svelte";
+  import Takeovers from "./Takeovers.svelte";
 
-  const { report, children }: { report: Schemas["ImportReport"]; children: Snippet } = $props();
+  interface Props {
+    report: Schemas["ImportReport"];
+    /** Whether the organiser confirms the takeovers. */
+    samePeople: boolean;
+    children: Snippet;
+  }
+
+  let { report, samePeople = $bindable(), children }: Props = $props();
   const MAX_ROWS = 500;
   const TONES: Record<string, string> = { created: "good", updated: "wait", reset: "warn", missing: "bad" };
   /** An unused column or key does not change who takes part. */
@@ -35,6 +43,7 @@
     <b><bdi>{report.name}</bdi></b>{report.created ? ", a new contest" : ""}, from {dateAndTime(report.startTime)} to
     {dateAndTime(report.endTime)}{report.logos ? `, with ${count(report.logos, "logo")}` : ""}
   </p>
+  {#if report.dryRun && report.takeovers?.length}<Takeovers takeovers={report.takeovers} bind:samePeople />{/if}
   {#each report.warnings.filter((one) => !isMinor(one)) as warning, at (at)}<p class="note warn">
       {readable(warning)}
     </p>{/each}
@@ -45,7 +54,7 @@
         .join(", ")}
     </small>{/if}
   {#each lists as { kind, rows } (kind)}
-    <details open={report.dryRun && kind !== "account" && rows.length <= 20}>
+    <details open={report.dryRun && kind !== "account" && rows.length <= 20 && !report.takeovers?.length}>
       <summary><b>{count(rows.length, kind)}:</b> {statesOf(rows).join(", ")}</summary>
       <Table
         name="{kind}s"

@@ -84,25 +84,22 @@
         ? api.PATCH("/api/v1/contests/{id}/teams/{team}", { params: ofTeam(params), body })
         : api.POST("/api/v1/contests/{id}/teams", { params, body }),
     );
-    if (isSaved && wantsAccount) await addAccount(body);
+    if (isSaved && wantsAccount)
+      await addAccount(body.id ?? "").catch((error) => {
+        passwords.error = `The team has no account yet, so open it and choose “Create an account”. ${sentence(error)}`;
+      });
     if (isSaved) onclose();
   }
 
-  async function addAccount({
-    id: team = "",
-    name,
-    organization,
-    location,
-  }: Partial<Record<"id" | "name" | "organization" | "location", string>>) {
-    try {
-      const body = { name: team, tenant: context.view.tenant };
-      const { login, password } = await unwrap(api.POST("/api/v1/admin/users", { body }));
-      passwords.add([{ login, password, teamName: name, organization, location }]);
-      const params = { path: { id: context.id, team, name: team } };
-      await unwrap(api.POST("/api/v1/contests/{id}/teams/{team}/members/{name}", { params }));
-    } catch (error) {
-      passwords.error = `The team was added, but it has no member. ${sentence(error)}`;
-    }
+  async function addAccount(team: string) {
+    const params = { path: { id: context.id, team } };
+    passwords.add([await unwrap(api.POST("/api/v1/contests/{id}/teams/{team}/members", { params }))]);
+  }
+
+  /** The slip is on the page behind the dialog. */
+  async function createAccount() {
+    await addAccount(id);
+    onclose();
   }
 
   async function setLogo(input: HTMLInputElement) {
@@ -185,13 +182,13 @@
     </div>
     {#if mayAddAccount}
       <label class="check">
-        <input type="checkbox" bind:checked={wantsAccount} /> Create an account with the id as its name
+        <input type="checkbox" bind:checked={wantsAccount} /> Create an account for it
       </label>
     {/if}
     <Save {form} labels={LABELS} />
   </form>
   {#if team}
-    {#if !me.isOpen}<Members contestId={context.id} team={id} />{/if}
+    {#if !me.isOpen}<Members contestId={context.id} team={id} {createAccount} />{/if}
     <fieldset class="row">
       <legend>Logo</legend>
       <Logo contestId={context.id} team={id} name={team.name} logo={team.logo} />

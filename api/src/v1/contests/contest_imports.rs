@@ -43,6 +43,8 @@ pub(crate) struct ContestQuery {
     /// Which existing accounts get a new password.
     #[param(inline)]
     passwords: Option<Passwords>,
+    /// Confirms that the `takeovers` of a dry run are the same people under other names.
+    same_people: Option<bool>,
     /// Replaces the id in the file.
     id: Option<String>,
     /// Replaces the start in the file.
@@ -71,6 +73,8 @@ pub(crate) struct TeamsQuery {
     /// Which existing accounts get a new password.
     #[param(inline)]
     passwords: Option<Passwords>,
+    /// Confirms that the `takeovers` of a dry run are the same people under other names.
+    same_people: Option<bool>,
     /// The meanings of the columns, such as `team,ignore,login`. An empty one follows its heading.
     columns: Option<String>,
     /// The number of the row with the headings, or 0 if there is none.
@@ -117,6 +121,7 @@ pub(crate) async fn contest(
         dry_run: query.dry_run == Some(true),
         without_accounts: query.accounts == Some(false),
         passwords: query.passwords.unwrap_or_default(),
+        same_people: query.same_people == Some(true),
         problems: ProblemImportOptions {
             waiver: WaivedImportFindings::new(
                 query.ignore_leftovers == Some(true),
@@ -170,6 +175,7 @@ pub(crate) async fn teams(
         dry_run: query.dry_run == Some(true),
         without_accounts: query.accounts == Some(false),
         passwords: query.passwords.unwrap_or_default(),
+        same_people: query.same_people == Some(true),
         ..ImportOptions::default()
     };
     let body = read_file(&request, body, MAX_BYTES).await?;

@@ -2,6 +2,7 @@
 
 use actix_web::{HttpResponse, web};
 use gavel_service::Service;
+use gavel_service::access::importing::ImportedAccount;
 use gavel_service::contests::{MemberChange, TeamMembers};
 use gavel_service::paging::PageQuery;
 use judging::ids::{ContestId, TeamId};
@@ -24,6 +25,21 @@ pub(crate) async fn list(
         .team_members(&caller, (&path.0, &path.1), &page)
         .await?;
     Ok(HttpResponse::Ok().json(members))
+}
+
+/// Creates an account that plays for a team in this contest.
+///
+/// Its login is made from the team's id, and is new. The password is shown only once.
+#[utoipa::path(post, path = "/api/v1/contests/{id}/teams/{team}/members", operation_id = "create_team_member", tag = "contests",
+    params(("id" = String, Path, description = "a contest's id"), ("team" = String, Path, description = "a team's id")),
+    responses((status = 201, body = ImportedAccount), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody)))]
+pub(crate) async fn create(
+    service: web::Data<Service>,
+    Authenticated(caller): Authenticated,
+    path: web::Path<(ContestId, TeamId)>,
+) -> ApiResult {
+    let account = service.create_member(&caller, (&path.0, &path.1)).await?;
+    Ok(HttpResponse::Created().json(account))
 }
 
 /// Lets an account play for a team in this contest, in place of any other team.

@@ -1,120 +1,275 @@
 //! Tests of how rows are matched with teams and accounts.
 
-use std::sync::Arc;
+mod tenant;
 
+use self::tenant::Tenant;
 use super::*;
 
-/// Imports a sheet, and returns `id=login` for each account. A new login is the team's id.
-fn load(known: &mut ExistingRoster, text: &str) -> Result<Vec<String>, String> {
-    let import = Import::of_sheet(text.as_bytes(), &SheetLayout::default(), known);
-    import.notes.check()?;
-    let bodies = import.teams.into_iter().map(|it| it.body).collect();
-    TeamBody::apply_all(bodies, &mut known.teams).map_err(|it| it.to_string())?;
-    let mut all = Vec::new();
-    for account in import.accounts {
-        if let AccountKind::Team(id) = account.kind {
-            let login = account.login.unwrap_or(id.clone());
-            all.push(format!("{id}={login}"));
-            if !known.without_accounts {
-                known
-                    .logins
-                    .entry(id.as_str().into())
-                    .or_default()
-                    .insert(login);
-            }
-        }
-    }
-    all.sort();
-    Ok(all)
-}
-
-fn after(text: &str) -> ExistingRoster {
-    let mut known = ExistingRoster::default();
-    load(&mut known, text).unwrap();
+fn after(text: &str) -> Tenant {
+    let mut known = Tenant::default();
+    known.load(text).unwrap();
     known
 }
 
 /// Returns an empty contest whose tenant has another one with this sheet.
-fn beside(text: &str) -> ExistingRoster {
-    let other = after(text);
-    let teams = other
-        .teams
-        .iter()
-        .map(|it| (Arc::clone(it), other.logins[&it.id].clone()));
-    ExistingRoster {
-        elsewhere: teams.collect(),
-        ..ExistingRoster::default()
+fn beside(text: &str) -> Tenant {
+    after(text).with_new_contest()
+}
+
+fn confirming(known: Tenant) -> Tenant {
+    Tenant {
+        same_people: true,
+        ..known
     }
 }
 
-fn check(mut known: ExistingRoster, text: &str, expected: &str) {
-    let found = load(&mut known, text).map_or_else(|error| error, |it| it.join(" "));
-    assert!(found.contains(expected), "{text:?}: {found}");
+fn without_accounts() -> Tenant {
+    Tenant {
+        without_accounts: true,
+        ..Tenant::default()
+    }
+}
+
+/// `expected` is all the accounts, or a part of the refusal.
+#[track_caller]
+fn check(mut known: Tenant, text: &str, expected: &str) {
+    match known.load(text) {
+        Ok(accounts) => assert_eq!(accounts.join(" "), expected, "{text:?}"),
+        Err(error) => assert!(error.contains(expected), "{text:?}: {error}"),
+    }
+}
+
+/// Checks that the only row becomes a team whose id has a suffix, with a new account.
+#[track_caller]
+fn check_other_owls(mut known: Tenant, text: &str) {
+    let accounts = known.load(text).unwrap();
+    let (id, login) = accounts[0].split_once('=').unwrap();
+    assert!(id.starts_with("owls-") && login == id, "{accounts:?}");
+}
+
+fn reversed(text: &str) -> String {
+    let mut lines = Vec::from_iter(text.lines());
+    lines[1..].reverse();
+    lines.join("\n")
 }
 
 #[test]
 fn the_order_of_rows_changes_nothing() {
     for text in [
         "Team,School\nC++,\nC#,\n火,\n水,\nOwls,Kessel\nOwls,Miramar",
-        "Student,Login\nSam,s1\nKim,s2\nSam,s3",
         "Name;Vorname\nMeier;Ada\nMeier;Bob",
-        "First name,Last name,ID number\nSam,Lee,1\nSam,Lee,27/2",
+        "Name,Class\nSam,7a\nSam,7b",
+        "Name,Student ID,School\nSam,1,South\nSam,2,North",
         "Team,ICPC ID\nOwls,1\nOwls,2",
     ] {
-        let mut lines = Vec::from_iter(text.lines());
-        lines[1..].reverse();
-        for without_accounts in [false, true] {
-            let mut known = ExistingRoster {
-                without_accounts,
-                ..ExistingRoster::default()
-            };
-            let first = load(&mut known, text).unwrap();
-            for mut known in [known, ExistingRoster::default(), beside(text)] {
-                assert_eq!(load(&mut known, &lines.join("\n")).unwrap(), first);
-                assert_eq!(known.teams.len(), lines.len() - 1, "{text}");
+        for mut known in [Tenant::default(), without_accounts()] {
+            let first = known.load(text).unwrap();
+            for mut known in [known, Tenant::default(), beside(text)] {
+                assert_eq!(known.load(&reversed(text)).unwrap(), first);
+                assert_eq!(known.teams.len(), text.lines().count() - 1, "{text}");
             }
         }
     }
 }
 
 #[test]
+fn namesakes_are_numbered_and_then_keep_their_teams() {
+    let text = "Student,Student ID\nSam,4711\nSam 2,4712\nSam,27/2";
+    let expected = "sam-2=4712 sam-3=27-2 sam=4711";
+    check(Tenant::default(), text, expected);
+    check(after(text), &reversed(text), expected);
+    let mut known = without_accounts();
+    for _ in 0..2 {
+        assert_eq!(known.load(text).unwrap().join(" "), expected);
+    }
+    known.used.insert("sam".into());
+    check(known, text, "it fits the teams sam and sam-3");
+}
+
+#[test]
 fn people_are_matched_by_login_or_by_name_and_organisation() {
     let sam = "Name,Login\nSam,s1";
     let owls = "Team,School,Login\nOwls,North,n";
-    check(after(sam), "Name,Login\nSamuel,s1", "sam=s1");
-    check(after(sam), "Name,Login\nSam,s2", "sam-");
+    check(confirming(after(sam)), "Name,Login\nSamuel,s1", "sam=s1");
+    check(after(sam), "Name,Login\nSam,s2", "sam-2=s2");
     check(after("Team,Login\nBär,b"), "Team\nＢa\u{308}r", "bar=b");
     check(after(owls), "Team\nOWLS", "owls=n");
-    check(after(owls), "Team,School\nOwls,South", "=owls-");
+    check_other_owls(after(owls), "Team,School\nOwls,South");
     check(after(owls), "Team,School,Login\nOwls,Nord,n", "owls=n");
     check(beside(owls), "ID,Team,School\n7,Owls,North", "7=n");
     check(beside(owls), "Team,School\nOwls,South", "owls=owls");
     let mut tenant_wide = beside(owls);
-    tenant_wide.logins = after(owls).logins;
-    check(tenant_wide, "Team,School\nOwls,South", "=owls-");
-    let coached = load(
-        &mut ExistingRoster::default(),
-        "Team,Login,Role\nA,c,Coach\nA,m,Contestant",
+    tenant_wide.tenant_wide.insert("n".into(), "owls".into());
+    check_other_owls(tenant_wide.clone(), "Team,School\nOwls,South");
+    check(
+        tenant_wide,
+        "ID,Team\nowls,Larks",
+        "account n belongs to Owls",
     );
-    assert_eq!(coached.unwrap(), ["a=m"]);
+    let coached = "Team,Login,Role\nA,c,Coach\nA,m,Contestant";
+    check(Tenant::default(), coached, "a=m");
+}
+
+#[test]
+fn a_name_or_a_row_number_from_another_list_gets_a_new_account() {
+    for (first, second, expected) in [
+        ("Name,Class\nPaul,8a", "Name,Class\nPaul,8b", "paul=paul'"),
+        (
+            "ID,Name,Class\n1,Paul,8a",
+            "ID,Name,Class\n1,Paul,8b",
+            "1=1'",
+        ),
+        ("Name\nPaul\nAda", "Name\nPaul\nBob", "bob=bob paul=paul'"),
+        ("Name\nPaul\nAda", "Name\nPaul", "paul=paul'"),
+        (
+            "ID,Name\n1,Paul\n2,Ada",
+            "ID,Name\n1,Paul\n2,Bob",
+            "1=1' 2=2'",
+        ),
+        (
+            "Name,School\nPaul,N\nAda,N",
+            "Name,School\nPaul,N",
+            "paul=paul'",
+        ),
+        ("ID\n1\n2", "ID\n1\n2", "1=1' 2=2'"),
+        ("Team\nTeam 1", "Team\nTeam 1", "team-1=team-1'"),
+        ("Team,Class\nOwls,8a", "Team,Class\nOwls,8b", "owls=owls'"),
+    ] {
+        check(beside(first), second, expected);
+    }
+}
+
+#[test]
+fn the_same_class_school_or_list_keeps_its_accounts() {
+    for (first, second, expected) in [
+        (
+            "Name,Class\nPaul,8a\nAda,8a",
+            "Name,Class\nPaul,8a",
+            "paul=paul",
+        ),
+        (
+            "Team,School\nOwls,N\nJays,N",
+            "Team,School\nOwls,N",
+            "owls=owls",
+        ),
+        (
+            "Name\nPaul\nAda",
+            "Name\nAda\nPaul\nBob",
+            "ada=ada bob=bob paul=paul",
+        ),
+        (
+            "Team,School\nTeam 1,N",
+            "Team,School\nTeam 1,N",
+            "team-1=team-1",
+        ),
+        (
+            "Name,Login,Class\nPaul,pm,8a",
+            "Name,Login,Class\nPaul,pm,9a",
+            "paul=pm",
+        ),
+        ("Login\npm", "Name,Login\nPaul,pm", "paul=pm"),
+    ] {
+        check(beside(first), second, expected);
+    }
+    let both_classes = "Name,Class\nPaul,8a\nPaul,8b";
+    check(
+        after("Name,Class\nPaul,8a"),
+        both_classes,
+        "paul-2=paul-2 paul=paul",
+    );
+}
+
+#[test]
+fn another_person_gets_no_team_or_account_without_a_confirmation() {
+    let numbered = "ID,Name,Login,Class\n1,Paul,p1,8a";
+    let student = "Name,Login,Student ID\nPaul,pm,4711";
+    for (known, text, expected) in [
+        (
+            after(numbered),
+            "ID,Name\n1,Ada",
+            "team 1 belongs to Paul (8a), and would go to Ada",
+        ),
+        (
+            after(numbered),
+            "ID,Name,Class\n1,Paul,8b",
+            "would go to Paul (8b)",
+        ),
+        (
+            after(numbered),
+            "ID,Name,Login\n1,Paul,p2",
+            "Paul with the login p2",
+        ),
+        (after(numbered), "Name,Login\nAda,p1", "would go to Ada"),
+        (
+            beside(numbered),
+            "Name,Login\nada,p1",
+            "account p1 belongs to Paul (8a)",
+        ),
+        (
+            beside(numbered),
+            "Name,Login,Class\nPaul,p1,8b",
+            "would go to Paul (8b)",
+        ),
+        (
+            after(student),
+            "Name,Login,Student ID\nPaul,pm,4712",
+            "Paul with the id 4712",
+        ),
+        (
+            beside(student),
+            "Name,Login,Student ID\nPaul,pm,4712",
+            "Paul with the id 4712",
+        ),
+        (
+            beside("Student ID,Class\n1,8a"),
+            "Student ID,Class\n1,8b",
+            "to somebody (8b)",
+        ),
+        (
+            after("Name\nPaul\nAda"),
+            "Name\nPaul\nBob",
+            "to Paul of another list",
+        ),
+        (
+            after("Team,Class\nOwls,8a"),
+            "Team,Class\nOwls,8b",
+            "would go to Owls (8b)",
+        ),
+        (
+            beside("Team,ICPC ID\nOwls,5"),
+            "Team,ICPC ID\nJays,5",
+            "would go to Jays",
+        ),
+    ] {
+        check(known.clone(), text, expected);
+        confirming(known).load(text).unwrap();
+    }
+    let mut unused = without_accounts();
+    unused
+        .load("ID,Name,Extra time\n1,Paul,\n2,Ada,10")
+        .unwrap();
+    check(unused.clone(), "ID,Name\n1,Bob", "1=1");
+    check(unused, "ID,Name\n2,Bob", "team 2 belongs to Ada");
+    let two_classes = "ID,Name,Class\n1,Paul,8a\n1,Paul,8b";
+    check(Tenant::default(), two_classes, "row 2 has the same id");
 }
 
 #[test]
 fn ambiguous_rows_are_refused() {
     let two = "Team,School\nOwls,North\nOwls,South";
     check(
-        ExistingRoster::default(),
+        Tenant::default(),
         "Name\nSam\nSam",
         "row 2 has the same name",
     );
     check(
-        ExistingRoster::default(),
+        Tenant::default(),
         "Team,School\nA,North\nA,",
         "row 2 has the same name",
     );
     for id in ["1.001E+03", "1,001", "1001.0", "-", "N/A", "#DIV/0!"] {
         check(
-            ExistingRoster::default(),
+            Tenant::default(),
             &format!("Name;Student ID\nSam;{id}"),
             "enter it as plain text",
         );
@@ -122,33 +277,31 @@ fn ambiguous_rows_are_refused() {
     check(after(two), "Team\nOwls", "it fits the teams");
     check(after("Team\nOwls"), two, "fits the team owls too");
     check(
-        beside("Name,Login\nSam,s1\nSam,s2"),
-        "Name\nSam",
+        beside("Name,Login,Class\nSam,s1,7a\nSam,s2,7a"),
+        "Name,Class\nSam,7a",
         "different accounts",
     );
 }
 
 #[test]
 fn id_of_a_removed_team_is_reused_only_for_the_same_team() {
-    let used = || ExistingRoster {
+    let used = || Tenant {
         used: ["owls".into()].into(),
-        ..ExistingRoster::default()
+        ..Tenant::default()
     };
     let removed = || {
         let mut known = used();
-        known
-            .teams
-            .record_removals(&after("Team,School\nOwls,North").teams, &known.used);
+        let old = after("Team,School,Class\nOwls,North,8a");
+        known.teams.record_removals(&old.teams, &known.used);
         known
     };
-    check(removed(), "Team,School\nOwls,North", "owls=");
-    check(removed(), "Team,School\nOwls,South", "owls-");
-    check(
-        removed(),
-        "ID,Team\nowls,Larks",
-        "the removed team Owls of North",
-    );
-    check(used(), "Team\nOwls", "owls-");
+    check(removed(), "Team,School\nOwls,North", "owls=owls");
+    check_other_owls(removed(), "Team,School\nOwls,South");
+    check_other_owls(removed(), "Team,School,Class\nOwls,North,8b");
+    for text in ["ID,Team\nowls,Larks", "ID,Team,Class\nowls,Owls,8b"] {
+        check(removed(), text, "the removed team Owls (North, 8a)");
+    }
+    check_other_owls(used(), "Team\nOwls");
 }
 
 #[test]
@@ -194,7 +347,7 @@ fn extra_time_column_is_read_and_invalid_cells_are_reported() {
         ("Team,Login\n#N/A,x\n", "cell A2"),
         ("Team,Status\na,#REF!\n", "cell B2"),
     ] {
-        let error = load(&mut ExistingRoster::default(), text).unwrap_err();
+        let error = Tenant::default().load(text).unwrap_err();
         assert!(error.contains(expected), "{error}");
     }
     let accounts = crate::imports::accounts::AccountList::of_sheet(b"Name,Password\na,#VALUE!\n");
@@ -204,20 +357,42 @@ fn extra_time_column_is_read_and_invalid_cells_are_reported() {
 #[test]
 fn a_student_number_is_a_login_and_no_public_id() {
     let sam = "Name,Student ID\nSam,4711";
-    check(ExistingRoster::default(), sam, "sam=4711");
-    check(after(sam), "Name,Student ID\nSamuel,4711", "sam=4711");
+    check(Tenant::default(), sam, "sam=4711");
+    let renamed = "Name,Student ID\nSamuel,4711";
+    check(confirming(after(sam)), renamed, "sam=4711");
     check(after(sam), "Name,Student ID,Login\nSam,4711,s", "sam=s");
-    check(after(sam), "Name,Student ID\nSam,4712", "sam-");
-    let mut released = after("ID,Name\n4711,Sam");
-    released.logins.clear();
-    check(released, sam, "4711=4711");
+    check(after(sam), "Name,Student ID\nSam,4712", "sam-2=4712");
+    for heading in ["Student ID", "Login"] {
+        let numbers = format!("{heading}\n4712\n4711");
+        let expected = "participant-1=4712 participant-2=4711";
+        check(Tenant::default(), &numbers, expected);
+        check(after(&numbers), &reversed(&numbers), expected);
+        check(without_accounts(), &numbers, "add a column Name or Team ID");
+        let known = after(&numbers);
+        let names = Vec::from_iter(known.teams.iter().map(|it| it.name.as_str()));
+        assert_eq!(names, ["Participant 1", "Participant 2"]);
+    }
+}
+
+#[test]
+fn stored_ids_that_were_made_from_a_student_number_stay() {
+    let hashed = ids::with_hash("sam", "4711");
+    for (id, name, text) in [
+        ("4711", "Sam", "Name,Student ID\nSam,4711"),
+        (&hashed, "Sam", "Name,Student ID\nSam,4711"),
+        ("4711", "4711", "Student ID\n4711"),
+    ] {
+        let mut stored = without_accounts();
+        stored.load(&format!("ID,Name\n{id},{name}")).unwrap();
+        check(stored, text, &format!("{id}=4711"));
+    }
 }
 
 #[test]
 fn a_team_that_may_have_been_renamed_gets_a_warning() {
     let known = after("Team\nOwls\nLraks");
     let warnings = |text: &str| {
-        let import = Import::of_sheet(text.as_bytes(), &SheetLayout::default(), &known);
+        let import = Import::of_sheet(text.as_bytes(), &SheetLayout::default(), &known.roster());
         String::from_iter(import.notes.warnings)
     };
     assert!(warnings("Team\nOwls\nLarks").contains("row 3 is a new team, and the team lraks"));

@@ -51,7 +51,7 @@ impl Service {
 
     /// Describes the first teams whose id has another name in another contest of the tenant, and
     /// is the tenant-wide team of an account. That account can play for both.
-    pub(in crate::contests) fn reused_team_ids(
+    fn reused_team_ids(
         &self,
         contest: &Contest,
         accounts: &[&EnabledAccount],

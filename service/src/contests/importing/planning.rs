@@ -38,6 +38,12 @@ impl Service {
                 import.notes.warn(warning);
             }
         }
+        let blank = Contest::blank(&new.tenant);
+        self.access().with_roster(
+            prepared.old.as_deref().unwrap_or(&blank),
+            prepared.options.without_accounts,
+            |known| import.compare_people(known, &new.teams),
+        )?;
         if !prepared.options.without_accounts && !import.accounts.is_empty() {
             let whose = (caller, &*new.tenant, prepared.old.as_deref());
             let passwords = prepared.options.passwords;
@@ -54,15 +60,6 @@ impl Service {
                         notes.error(&account.place, format!("the team {team} was removed"));
                     }
                     notes.warn(format!("{}: the contest has no team {team}", account.place));
-                }
-            }
-            if let Some(warning) = self.access().shared_logins(&prepared.accounts, new)? {
-                notes.warn(warning);
-            }
-            if !prepared.accounts.is_empty() {
-                let accounts = self.access().accounts_with_team(&new.tenant)?;
-                for warning in self.reused_team_ids(new, &Vec::from_iter(&accounts))? {
-                    notes.warn(warning);
                 }
             }
         }

@@ -1,5 +1,6 @@
 //! The response to an import.
 
+use contests::imports::Takeover;
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
@@ -28,6 +29,11 @@ pub struct ImportReport {
     /// The number of different logos.
     logos: usize,
     pub accounts: Vec<ImportedAccount>,
+    /// The rows that give an existing team or account to somebody who may be another person. Only
+    /// a dry run, or an import with `samePeople=true`, can have any.
+    #[serde(default, skip_serializing_if = "Vec::is_empty")]
+    #[schema(required = false)]
+    pub takeovers: Vec<Takeover>,
     pub warnings: Vec<String>,
 }
 
@@ -82,6 +88,8 @@ impl ImportReport {
                 },
             })
         });
+        let accounts = prepared.accounts.iter();
+        let accounts = accounts.map(|it| access.describe_account(it, &new.teams, !dry_run));
         Ok(Self {
             dry_run,
             contest: Some(new.id.to_string()).filter(|it| !it.is_empty()),
@@ -92,7 +100,8 @@ impl ImportReport {
             problems: problems.collect(),
             teams: teams.collect(),
             logos: prepared.import.logos.len(),
-            accounts: access.describe_accounts(prepared.accounts, &new.teams, !dry_run)?,
+            accounts: accounts.collect::<Result<_, _>>()?,
+            takeovers: prepared.import.notes.takeovers,
             warnings: prepared.import.notes.warnings,
         })
     }
