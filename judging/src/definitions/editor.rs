@@ -9,7 +9,7 @@ use serde_json::{Map, Value, json};
 
 use super::body::{ProblemBody, TestcaseBody};
 use super::error::{DefinitionError, invalid};
-use super::testcases::moves;
+use super::testcases::{group_of, moves};
 use crate::packages::{
     FUNCTION_SPEC_FILE, PackageEntry, PackageEntryKind, ProblemPackage, QUEUE_KEY,
 };
@@ -93,6 +93,7 @@ impl<'a> Editor<'a> {
         source_name: SourceNameLookup<'a>,
     ) -> Result<(), DefinitionError> {
         check_scoring(package, edit)?;
+        check_subtask_keeps_a_testcase(package, edit)?;
         let mut editor = Self::open(root, package.format.is_legacy(), source_name)?;
         let testcase = |number: &usize| {
             let found = package.testcases.get(number.wrapping_sub(1));
@@ -295,6 +296,28 @@ fn check_scoring(package: &ProblemPackage, edit: &Edit) -> Result<(), Definition
             }
         }
         _ => Err(invalid("testcases", REASON)),
+    }
+}
+
+/// Refuses to remove the only testcase that gives the points of a subtask.
+fn check_subtask_keeps_a_testcase(
+    package: &ProblemPackage,
+    edit: &Edit,
+) -> Result<(), DefinitionError> {
+    let Edit::RemoveTestcase(number) = edit else {
+        return Ok(());
+    };
+    let testcase = package.testcases.get(number.wrapping_sub(1));
+    let last = testcase.filter(|it| package.groups[it.group].items.len() == 1);
+    match last.and_then(group_of).filter(|_| package.kind.scoring) {
+        Some(subtask) => Err(invalid(
+            "testcases",
+            format!(
+                "this is the last testcase of the subtask {subtask}, so nobody could earn its \
+                 points; add another testcase to it first, or remove the subtask"
+            ),
+        )),
+        None => Ok(()),
     }
 }
 

@@ -30,7 +30,13 @@
   ] as const;
   const saving = new EditAction();
   const existing = $derived(definition.testcases.find((testcase) => testcase.name === name));
-  const groups = $derived([...new Set(definition.testcases.flatMap(({ group }) => group ?? []))]);
+  // A subtask may have no testcase, and a group may have no points.
+  const groups = $derived([
+    ...new Set([
+      ...definition.groups.map(({ name }) => name),
+      ...definition.testcases.flatMap(({ group }) => group ?? []),
+    ]),
+  ]);
   const stored = new Reading(async () => {
     if (!existing) return undefined;
     const path = { id: problem.id, number: existing.number };

@@ -105,3 +105,18 @@ fn a_testcase_moves_between_samples_and_groups() {
         "group: small would have no testcase left"
     );
 }
+
+#[test]
+fn the_last_testcase_of_a_subtask_cannot_be_removed() {
+    let dir = tempfile::tempdir().unwrap();
+    let package = create(&dir.path().join("sum"), grouped()).unwrap();
+    let refusal = edit(&package, &Edit::RemoveTestcase(2)).unwrap_err();
+    assert!(
+        refusal.contains("the last testcase of the subtask small"),
+        "{refusal}"
+    );
+    let second = parse(json!({"input": "t", "output": "", "group": "small"})).unwrap();
+    let larger = edit(&package, &Edit::AddTestcase(second)).unwrap();
+    let replaced = edit(&larger, &Edit::RemoveTestcase(2)).unwrap();
+    assert_eq!(inputs(&replaced)[1], "t");
+}
