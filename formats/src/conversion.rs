@@ -85,13 +85,15 @@ pub fn convert(dir: &Path, target: &Path, options: &Options) -> Result<Converted
     }
     problem.time_limit.get_or_insert(DEFAULT_TIME_LIMIT);
     let possible = leftovers::possible_losses(&source, format, &problem);
-    let absent = leftovers::lfs_pointers(&problem);
+    let mut absent = source.absent.take();
+    absent.extend(leftovers::lfs_pointers(&problem));
     let mut plan = writer::write(problem, &source, target, options.max_bytes)?;
     if !plan.needs_generation() && !options.validates_given_tests {
         plan = BuildPlan::default();
     }
     let unused = leftovers::find(&source, format, &possible)?;
-    let warnings = source.into_warnings();
+    let mut warnings = source.into_warnings();
+    leftovers::accept_replaced_limits(&mut warnings, options);
     Ok(Converted {
         format,
         plan,

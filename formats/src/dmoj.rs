@@ -109,9 +109,10 @@ fn output_limit(cases: &[Levels<'_>]) -> Result<u64> {
 fn warn_about_omissions(root: &Node<'_>) -> Result<()> {
     for key in ["time_limit", "memory_limit"] {
         if root.mentions(key) {
-            root.warn(
+            root.warn_ignored(
                 key,
                 "is ignored, as in DMOJ; give the limit when you import the problem",
+                "give the limits when you import the problem",
             );
         }
     }

@@ -1,16 +1,58 @@
 //! Decides which unused files of a problem are reported, and which of them need a waiver.
 
-use judging::packages::PackageError;
 use judging::packages::leftovers::UnusedFile;
+use judging::packages::leftovers::names::{KnownNames, misread_file};
 use judging::packages::report::{Absent, Resemblance, Unused};
+use judging::packages::{PackageError, PackageWarning};
 
-use crate::SourceFormat;
 use crate::model::{Answer, Input, Problem};
 use crate::source::ProblemDir;
+use crate::{Options, SourceFormat};
 
 /// The places of statements, solutions and generators. Their leftovers need no waiver.
 const MATERIALS: &str = "statement statements statement-sections testo att attachments public \
     editorial solution solutions std gen validator";
+
+/// Returns the paths that a format reads although no setting names them.
+fn known_names(format: SourceFormat) -> &'static KnownNames {
+    use Resemblance::{Checker, Part, Settings, Tests};
+    match format {
+        SourceFormat::Polygon => &[(Part, "statements/|statement-sections/")],
+        SourceFormat::Cms => &[
+            (Settings, "task.yaml task.yaml.orig gen/GEN|gen/cases.gen"),
+            (Tests, "input/"),
+            (
+                Checker,
+                "check/checker.* check/manager.* cor/correttore.* cor/manager.* sol/grader.* \
+                sol/stub.* check/|cor/",
+            ),
+            (Part, "output/ gen/ sol/ att/ statement/|testo/"),
+        ],
+        SourceFormat::Tps => &[
+            (
+                Settings,
+                "subtasks.json|subtasks/ gen/data tests/mapping solutions.json",
+            ),
+            (Tests, "tests/"),
+            (
+                Checker,
+                "checker/checker.* checker/ grader/|graders/ grader/manager.* graders/manager.*",
+            ),
+            (
+                Part,
+                "solution/|solutions/ statement/|statements/ public/|attachments/ public/files \
+                validator/ gen/",
+            ),
+        ],
+        SourceFormat::Dmoj => &[(Settings, "init.yml")],
+        SourceFormat::Hydro => &[
+            (Settings, "problem.yaml config.yaml|testdata/config.yaml"),
+            (Tests, "testdata/"),
+            (Part, "std/ additional_file/"),
+        ],
+        SourceFormat::Fps | SourceFormat::Qduoj | SourceFormat::Pcms => &[],
+    }
+}
 
 /// Returns what a leftover of this problem could be a missing part of. Explicit settings outrank
 /// the name of a file.
@@ -44,14 +86,34 @@ pub(crate) fn find(
 ) -> Result<Vec<Unused>, PackageError> {
     let mut found = source.leftovers()?;
     found.retain(|file| !is_tooling(format, file));
+    let known = known_names(format);
     let reported = found.iter().map(|file| {
         let is_suspect = !is_explained(format, file) && !source.is_excused(&file.path);
-        file.to_report_entry(
-            file.likely_role()
-                .filter(|it| is_suspect && possible.contains(it)),
-        )
+        let role = file.likely_role();
+        let role = role.filter(|it| is_suspect && possible.contains(it));
+        file.to_report_entry_among(role, known, source.path())
     });
-    Ok(reported.collect())
+    let mut reported = Vec::from_iter(reported);
+    if format == SourceFormat::Cms {
+        // A misnamed grader is taken for a solution.
+        let paths = source.files("sol")?.into_iter();
+        let paths = paths.map(|it| format!("sol/{}", it.name));
+        let used = paths.filter(|path| found.iter().all(|it| it.path != *path));
+        reported.extend(used.filter_map(|path| misread_file(path, known, source.path())));
+    }
+    Ok(reported)
+}
+
+/// Lets a limit that the import replaces be ignored without a waiver.
+pub(crate) fn accept_replaced_limits(warnings: &mut [PackageWarning], options: &Options) {
+    for warning in warnings {
+        let is_replaced = match warning.name.as_deref() {
+            Some("time_limit") => options.time_limit.is_some(),
+            Some("memory_limit") => options.memory_bytes.is_some(),
+            _ => false,
+        };
+        warning.remedy.take_if(|_| is_replaced);
+    }
 }
 
 /// Returns whether the original system puts a file into every problem for its own use.

@@ -5,7 +5,8 @@
 
 use std::cell::Cell;
 
-use judging::packages::{LintRule, PackageError};
+use judging::packages::PackageError;
+use judging::packages::leftovers::keys::MapContent;
 use judging::yaml;
 use serde_json::{Map, Value};
 
@@ -152,19 +153,30 @@ impl<'a> Node<'a> {
 
     /// Warns about the keys that are in none of `known`, which are lists of words.
     pub(crate) fn warn_unknown(&self, known: &[&str]) {
+        let content = match self.place.is_empty() {
+            true => MapContent::Mixed,
+            false => MapContent::Rules,
+        };
         self.source()
-            .warn_unknown(&self.document.path, self.keys(), known);
+            .warn_unknown(&self.document.path, self.keys(), known, content);
+    }
+
+    /// Warns about a key that is ignored although it could change a verdict.
+    pub(crate) fn warn_ignored(&self, key: &str, message: &str, remedy: &str) {
+        let message = self.about(key, message);
+        self.source()
+            .warn_ignored(&self.document.path, key, &message, remedy);
+    }
+
+    /// Records that this file gives points to a `subtask` without tests.
+    pub(crate) fn note_unreachable_points(&self, subtask: &str) {
+        self.source()
+            .note_unreachable_points(&self.document.path, subtask);
     }
 
     pub(crate) fn warn(&self, key: &str, message: &str) {
         self.source()
             .warn(&self.document.path, self.about(key, message));
-    }
-
-    /// Like [`Self::warn`], for a warning that has a more specific rule.
-    pub(crate) fn warn_as(&self, key: &str, rule: LintRule, message: &str) {
-        let message = self.about(key, message);
-        self.source().warn_as(&self.document.path, rule, message);
     }
 
     pub(crate) fn error(&self, key: &str, message: &str) -> PackageError {

@@ -12,6 +12,7 @@ mod xml;
 use std::time::Duration;
 
 use judging::packages::PackageError;
+use judging::packages::leftovers::keys::MapContent;
 
 use self::programs::Resources;
 use self::xml::Element;
@@ -132,7 +133,8 @@ impl Package<'_> {
                 .iter()
                 .flat_map(|it| &it.children)
                 .map(|it| it.name.as_str());
-            self.source.warn_unknown(self.descriptor, names, &[known]);
+            self.source
+                .warn_unknown(self.descriptor, names, &[known], MapContent::Mixed);
         }
     }
 

@@ -11,8 +11,9 @@ use std::collections::HashSet;
 use std::path::{Path, PathBuf};
 
 use judging::packages::archives::foreign::{is_echo_generator_link, is_safe_to_omit};
+use judging::packages::leftovers::keys::{MapContent, remedy_for_unknown_key};
 use judging::packages::leftovers::{self, UnusedFile};
-use judging::packages::report::Resemblance;
+use judging::packages::report::{Absent, Resemblance};
 use judging::packages::tree::{Dir, Entry, PackageTree};
 use judging::packages::{AllowedDeviations, LintRule, PackageError, PackageWarning};
 use judging::{one_line, text, yaml};
@@ -44,6 +45,8 @@ pub struct ProblemDir {
     excused: RefCell<HashSet<String>>,
     /// What the problem's settings decide, so that no unused file can be a missing part of it.
     pub(crate) explicit: RefCell<Vec<Resemblance>>,
+    /// The subtasks that have points and no tests.
+    pub(crate) absent: RefCell<Vec<Absent>>,
 }
 
 impl ProblemDir {
@@ -62,7 +65,13 @@ impl ProblemDir {
             members: RefCell::default(),
             excused: RefCell::default(),
             explicit: RefCell::default(),
+            absent: RefCell::default(),
         })
+    }
+
+    /// Returns the directory.
+    pub(crate) fn path(&self) -> &Path {
+        &self.dir
     }
 
     /// Returns the base name of the directory.
@@ -321,17 +330,37 @@ impl ProblemDir {
         path: &str,
         keys: impl Iterator<Item = &'k str>,
         known: &[&str],
+        content: MapContent,
     ) {
-        for key in keys {
-            let mut words = known.iter().flat_map(|list| list.split(' '));
-            if !words.any(|word| word == key) {
-                let key = printable(&format!("{key:.200}"));
-                let message = format!("the unknown key \"{key}\" is ignored");
-                let path = printable(path);
-                self.tree
-                    .warn_of_name(path.as_ref(), LintRule::UnknownKey, &key, message);
-            }
+        let known = Vec::from_iter(known.iter().flat_map(|list| list.split_whitespace()));
+        for key in keys.filter(|key| !known.contains(key)) {
+            let key = printable(&format!("{key:.200}"));
+            let message = format!("the unknown key \"{key}\" is ignored");
+            let remedy = remedy_for_unknown_key(&key, &known, content);
+            let path = printable(path);
+            self.tree
+                .warn_of_name(path.as_ref(), LintRule::UnknownKey, &key, message, remedy);
         }
+    }
+
+    /// Warns about a key of the file `path` that is ignored although it could change a verdict.
+    pub(crate) fn warn_ignored(&self, path: &str, key: &str, message: &str, remedy: &str) {
+        self.tree.warn_of_name(
+            printable(path).as_ref(),
+            LintRule::UnusedKey,
+            key,
+            printable(message),
+            Some(printable(remedy)),
+        );
+    }
+
+    /// Records that the file `path` gives points to a `subtask` without tests.
+    pub(crate) fn note_unreachable_points(&self, path: &str, subtask: &str) {
+        let reason = format!("{subtask} has no testcase, so nobody can earn its points");
+        self.absent.borrow_mut().push(Absent {
+            path: path.to_owned(),
+            reason: printable(&reason),
+        });
     }
 
     /// Returns the warnings.

@@ -1,6 +1,7 @@
 //! Tests of what all importers share: detection, access to files, the writer and finishing.
 
 mod absences;
+mod losses;
 mod reports;
 mod variants;
 

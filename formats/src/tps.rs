@@ -35,9 +35,11 @@ pub(crate) fn read(source: &ProblemDir) -> Result<Problem> {
         .text("score_type")?
         .filter(|kind| kind != "GroupMin")
     {
-        settings.warn(format!(
-            "the score_type {kind} is ignored, as it is by TPS and CMS"
-        ));
+        settings.warn_ignored(
+            "score_type",
+            &format!("the score_type {kind} is ignored, as it is by TPS and CMS"),
+            "remove score_type, because a subtask always earns its lowest score",
+        );
     }
     let mut problem = olympiad::problem();
     let title = settings.text("title")?.or(settings.text("name")?);

@@ -40,6 +40,7 @@ pub mod rules;
 pub mod run_spec;
 pub mod shell;
 pub mod sorting;
+pub mod spelling;
 pub mod submissions;
 pub mod tenants;
 pub mod test_reports;

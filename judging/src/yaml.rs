@@ -214,6 +214,17 @@ pub fn check_no_duplicate_keys(text: &str) -> Result<(), String> {
     }
 }
 
+/// Returns the keys of the top level in which a repeated key replaces a different value.
+#[must_use]
+pub fn keys_with_replaced_values(text: &str) -> Vec<String> {
+    let mut first_wins = options(text.len());
+    first_wins.duplicate_keys = serde_saphyr::DuplicateKeyPolicy::FirstWins;
+    let first = parse_with(text, first_wins, Scalars::AsSpelled).unwrap_or_default();
+    let last = parse(text).unwrap_or_default();
+    let replaced = first.iter().filter(|(key, it)| last.get(*key) != Some(it));
+    replaced.map(|(key, _)| key.clone()).collect()
+}
+
 /// An alias copies its anchor, so the limits count a document with its aliases expanded. They rise
 /// by what `plain_bytes` of YAML without aliases can hold.
 fn options(plain_bytes: usize) -> serde_saphyr::Options {

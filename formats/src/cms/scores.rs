@@ -1,6 +1,7 @@
 //! Derives the subtasks from `score_type_parameters`, or else from the list of tests.
 
 use fancy_regex::RegexBuilder;
+use judging::packages::leftovers::keys::MapContent;
 use judging::yaml;
 use serde_json::Value;
 
@@ -48,9 +49,11 @@ fn listed(task: &Settings<'_>, kind: Option<&str>, outline: &Outline) -> Result<
         (Some(kind), true) => return unknown_type(task, kind),
         _ => {
             if kind.is_some() || task.get(PARAMETERS).is_some() {
-                task.warn(format!(
-                    "score_type counts only together with {PARAMETERS} and n_input"
-                ));
+                task.warn_ignored(
+                    "score_type",
+                    &format!("score_type counts only together with {PARAMETERS} and n_input"),
+                    &format!("give all of score_type, {PARAMETERS} and n_input, or remove it"),
+                );
             }
             match (outline.groups.len(), is_task_maker) {
                 (0, _) | (1, true) => Aggregation::Sum,
@@ -185,7 +188,8 @@ fn declared(task: &Settings<'_>, kind: &str, outline: &Outline) -> Result<Vec<Su
             .into_iter()
             .flatten()
             .map(|(key, _)| key.as_str());
-        task.source.warn_unknown(task.path, keys, &FIELDS);
+        task.source
+            .warn_unknown(task.path, keys, &FIELDS, MapContent::Rules);
         let number = |index: usize| yaml::number(field(index)).filter(is_points);
         let points =
             number(0).ok_or_else(|| wrong("must begin with its points, or have max_score"))?;

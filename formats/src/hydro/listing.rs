@@ -44,7 +44,11 @@ pub(super) fn read(data: &TestData<'_>, config: &Node<'_>) -> Result<Vec<Group>>
         subtasks.iter().map(group).collect::<Result<Vec<_>>>()?
     } else {
         if !subtasks.is_empty() {
-            config.warn("subtasks", "is ignored because of cases, as in Hydro");
+            config.warn_ignored(
+                "subtasks",
+                "is ignored because of cases, as in Hydro",
+                "remove either cases or subtasks",
+            );
         }
         vec![Group {
             aggregation: Aggregation::Sum,
@@ -118,9 +122,10 @@ fn with_found_cases(
     for group in declared {
         match group.settings.id {
             Some(id @ 1..) => _ = groups.insert(id, group),
-            _ => config.warn(
+            _ => config.warn_ignored(
                 "subtasks",
                 "without cases need an id above 0, or they are ignored",
+                "give each subtask its cases, or an id above 0",
             ),
         }
     }

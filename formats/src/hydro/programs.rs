@@ -71,7 +71,10 @@ fn checker(data: &TestData<'_>, config: &Node<'_>, judging: &mut Judging) -> Res
         built_in @ ("default" | "strict") => {
             if name.is_some() {
                 let message = format!("is ignored, as in Hydro: checker_type is {built_in}");
-                config.warn("checker", &message);
+                match config.value("checker_type") {
+                    Some(_) => config.warn("checker", &message),
+                    None => config.warn_ignored("checker", &message, "set checker_type"),
+                }
             }
             let is_strict = built_in == "strict";
             judging.comparison = Some(if is_strict {

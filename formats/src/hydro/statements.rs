@@ -30,7 +30,11 @@ pub(super) fn read(source: &ProblemDir, kind: Kind, problem: &mut Problem) -> Re
     let title = about.text("title")?.map(|it| it.trim().to_owned());
     problem.keywords = about.texts("tag")?;
     if about.mentions("limits") {
-        about.warn("limits", "is ignored; the limits are those of config.yaml");
+        about.warn_ignored(
+            "limits",
+            "is ignored; the limits are those of config.yaml",
+            "set time and memory in config.yaml, and remove limits",
+        );
     }
     let mut texts = of_files(source, problem)?;
     if texts.is_empty()

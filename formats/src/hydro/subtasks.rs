@@ -3,8 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
-use judging::packages::LintRule;
-
 use super::config::TestData;
 use super::listing::{Case, Group};
 use crate::model::judging::Protocol;
@@ -72,10 +70,10 @@ pub(super) fn add(
     }
     for id in groups.iter().flat_map(|it| &it.requires) {
         if !requirements.contains_key(id) {
-            config.warn_as(
+            config.warn_ignored(
                 "if",
-                LintRule::UnusedKey,
                 &format!("names the unknown subtask {id}, which has no effect"),
+                &format!("correct the id {id} in if"),
             );
         }
     }
@@ -114,6 +112,9 @@ fn is_judged(config: &Node<'_>, group: &Group, id: u64, score: f64) -> Result<bo
     }
     if group.cases.is_empty() {
         config.warn(&subject, "has no cases and is left out");
+        if score > 0.0 {
+            config.note_unreachable_points(&subject);
+        }
     } else if score == 0.0 && group.aggregation != Aggregation::Sum {
         config.warn(
             &subject,

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use judging::packages::leftovers::keys::MapContent;
 use judging::packages::{Communication, LintRule, PackageError, ProcessIo};
 use judging::yaml;
 use serde_json::{Map, Value};
@@ -131,8 +132,14 @@ impl<'a> Settings<'a> {
     pub(crate) fn warn_unknown(&self, known: &str) {
         let keys = self.map.keys().map(String::as_str);
         let keys = keys.filter(|key| self.get(key).is_some() && !key.starts_with("token_"));
+        let known = [known, CONTEST_RULES, OF_THE_SITE];
         self.source
-            .warn_unknown(self.path, keys, &[known, CONTEST_RULES, OF_THE_SITE]);
+            .warn_unknown(self.path, keys, &known, MapContent::Mixed);
+    }
+
+    /// Warns about a key that is ignored although it could change a verdict.
+    pub(crate) fn warn_ignored(&self, key: &str, message: &str, remedy: &str) {
+        self.source.warn_ignored(self.path, key, message, remedy);
     }
 
     pub(crate) fn warn(&self, message: impl Into<String>) {

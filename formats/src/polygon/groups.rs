@@ -87,6 +87,11 @@ fn subtasks(package: &Package<'_>, testset: &Element) -> Result<Vec<Subtask>, Pa
         }
         let Some(subtask) = subtasks.iter_mut().find(|it| it.name == name) else {
             package.warn(format!("group {name} has no tests and is left out"));
+            if points(package, group)?.is_some_and(|it| it > 0.0) {
+                let subtask = format!("group {name}");
+                let source = package.source;
+                source.note_unreachable_points(package.descriptor, &subtask);
+            }
             continue;
         };
         apply_policy(package, group, subtask)?;

@@ -14,9 +14,9 @@ use super::variants::files;
 use crate::testing::{assert_refused, example, folder, import};
 use crate::{Options, convert, finish_conversion};
 
-type Files<'a> = &'a [(&'a str, &'a str)];
+pub(super) type Files<'a> = &'a [(&'a str, &'a str)];
 
-const PAIRS: Files<'_> = &[("1.in", ""), ("1.out", ""), ("2.in", ""), ("2.out", "")];
+pub(super) const PAIRS: Files<'_> = &[("1.in", ""), ("1.out", ""), ("2.in", ""), ("2.out", "")];
 const CMS: Files<'_> = &[
     ("task.yaml", "name: a"),
     ("input/input0.txt", ""),
@@ -27,7 +27,7 @@ const POLYGON: &str = "<problem short-name='a'><judging><testset name='tests'>\
     <tests><test/></tests></testset></judging><assets><checker name='std::wcmp.cpp'/></assets>\
     </problem>";
 /// What makes [`PAIRS`] a problem of each format.
-const FORMATS: [Files<'_>; 7] = [
+pub(super) const FORMATS: [Files<'_>; 7] = [
     &[],
     &[
         ("problem.yaml", "name: a"),
@@ -61,7 +61,9 @@ const ENDINGS: [&[&str]; 8] = [
 ];
 
 /// Returns the origin of a problem, and the contents of the files that its package uses.
-fn imported(all: Files<'_>) -> Result<(ImportOrigin, Vec<Vec<u8>>), packages::PackageError> {
+pub(super) fn imported(
+    all: Files<'_>,
+) -> Result<(ImportOrigin, Vec<Vec<u8>>), packages::PackageError> {
     let dir = folder(all);
     if crate::detect(dir.path()).is_some() {
         let done = import(dir.path())?;

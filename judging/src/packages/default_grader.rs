@@ -29,9 +29,11 @@ pub(super) fn read(fields: &Fields<'_>, flags: &[String], dir: &Path) -> Default
                 }
             }
             "accept_if_any_accepted" => grader.accept_if_any_accepted = true,
-            unknown => fields.warn(
+            unknown => fields.warn_ignored(
                 LintRule::UnknownWord,
+                "grader_flags",
                 &format!("grader_flags has the unknown word \"{unknown}\""),
+                &format!("correct the word \"{unknown:.100}\" in grader_flags"),
             ),
         }
     }

@@ -73,12 +73,14 @@ pub enum PackageError {
         is_input: bool,
     },
     /// There is no testcase under `data/secret` or `data/sample`.
-    #[error("{path} contains no testcase: a package needs at least one .in and .ans under data/secret{}", misnamed_note(.misnamed.as_deref()), path = .path.display())]
+    #[error("{path} contains no testcase: a package needs at least one .in and .ans under data/secret{}", misnamed_note(.misnamed.as_deref(), .remedy.as_deref()), path = .path.display())]
     NoTestcases {
         /// The data directory.
         path: PathBuf,
         /// A file or directory in it that is ignored because of its name.
         misnamed: Option<PathBuf>,
+        /// How to correct a name that is a near miss of one that a format reads.
+        remedy: Option<String>,
     },
     /// A symbolic link that leads out of the package.
     #[error("{path} is a symbolic link out of the package; to allow it, pass its target directory with --linked DIR, or add it to paths.linked on a server", path = .path.display())]
@@ -201,10 +203,12 @@ impl PackageError {
     }
 }
 
-fn misnamed_note(misnamed: Option<&Path>) -> String {
-    misnamed.map_or_else(String::new, |path| {
-        format!("; {} is ignored because of its name", path.display())
-    })
+fn misnamed_note(misnamed: Option<&Path>, remedy: Option<&str>) -> String {
+    match (misnamed, remedy) {
+        (Some(path), _) => format!("; {} is ignored because of its name", path.display()),
+        (None, Some(remedy)) => format!("; {}", crate::one_line::cleaned(remedy)),
+        (None, None) => String::new(),
+    }
 }
 
 /// A deviation from the package format that does not prevent judging.
@@ -214,10 +218,13 @@ pub struct PackageWarning {
     pub path: PathBuf,
     /// The rule that the package breaks.
     pub rule: LintRule,
-    /// The unknown name, for [`LintRule::UnknownKey`] and [`LintRule::UnknownValidator`].
+    /// The key that is ignored, or the name for [`LintRule::UnknownValidator`].
     pub name: Option<String>,
     /// The description, such as `unknown key "langs"`.
     pub message: String,
+    /// What the author should do, if ignoring the key `name` could change a verdict or reveal a
+    /// secret. An import then needs a waiver.
+    pub remedy: Option<String>,
 }
 
 impl PackageWarning {

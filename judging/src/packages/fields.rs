@@ -11,6 +11,7 @@ use serde_json::{Map, Value};
 
 use super::constants::substitute;
 use super::error::PackageError;
+use super::leftovers::keys::{self, MapContent};
 use super::lint_rules::LintRule;
 use super::tree::{File, PackageTree};
 use crate::yaml;
@@ -47,11 +48,39 @@ impl<'a> Fields<'a> {
             path: tree.display_path(&file.path),
             reason,
         })?;
-        if let Err(reason) = yaml::check_no_duplicate_keys(&text) {
-            let message = format!("gives a key twice; the last value is used: {reason}");
-            tree.warn(&file.path, LintRule::DuplicateKey, &message);
+        let fields = Self::of(tree, file.path.clone(), map);
+        fields.warn_of_duplicates(&text);
+        Ok((fields, text))
+    }
+
+    fn warn_of_duplicates(&self, text: &str) {
+        let Err(reason) = yaml::check_no_duplicate_keys(text) else {
+            return;
+        };
+        let message = format!("gives a key twice; the last value is used: {reason}");
+        let is_rule = |key: &String| {
+            let content = self.content();
+            content.is_some_and(|it| keys::is_rule(key, &Value::Bool(true), it))
+        };
+        let mut replaced = yaml::keys_with_replaced_values(text).into_iter();
+        match replaced.find(is_rule) {
+            Some(key) => {
+                let remedy = format!("give {key:.200} and each of its keys only once");
+                self.warn_ignored(LintRule::DuplicateKey, &key, &message, &remedy);
+            }
+            None => self.warn(LintRule::DuplicateKey, &message),
         }
-        Ok((Self::of(tree, file.path.clone(), map), text))
+    }
+
+    /// Returns what the map holds, or `None` if it is only for the jury's own checks.
+    fn content(&self) -> Option<MapContent> {
+        let top = self.path.iter().next()?.to_str()?;
+        match top {
+            "submissions" => None,
+            _ if top.starts_with("input_") => None,
+            "problem.yaml" if self.above.is_empty() => Some(MapContent::Mixed),
+            _ => Some(MapContent::Rules),
+        }
     }
 
     /// Wraps a map that is already parsed. `path` is relative to the package.
@@ -125,9 +154,14 @@ impl<'a> Fields<'a> {
     /// Warns about every key that was neither read nor known.
     pub(super) fn warn_unknown(&self) {
         let read = self.read.borrow();
-        for key in self.map.keys().filter(|key| !read.contains(key.as_str())) {
+        let known = Vec::from_iter(read.iter().copied());
+        for (key, value) in self.map.iter().filter(|it| !read.contains(it.0.as_str())) {
+            let content = self.content();
+            let remedy = content.and_then(|it| keys::remedy_in_package(key, value, &known, it));
             let key = format!("{}{key}", self.above);
-            self.warn_of_name(LintRule::UnknownKey, &key, format!("unknown key \"{key}\""));
+            let message = format!("unknown key \"{key}\"");
+            self.tree
+                .warn_of_name(&self.path, LintRule::UnknownKey, &key, message, remedy);
         }
     }
 
@@ -145,7 +179,16 @@ impl<'a> Fields<'a> {
     }
 
     pub(super) fn warn_of_name(&self, rule: LintRule, name: &str, message: String) {
-        self.tree.warn_of_name(&self.path, rule, name, message);
+        self.tree
+            .warn_of_name(&self.path, rule, name, message, None);
+    }
+
+    /// Warns about a key that is ignored although it could change a verdict.
+    pub(super) fn warn_ignored(&self, rule: LintRule, key: &str, message: &str, remedy: &str) {
+        let key = format!("{}{key}", self.above);
+        let remedy = Some(remedy.to_owned());
+        self.tree
+            .warn_of_name(&self.path, rule, &key, message.to_owned(), remedy);
     }
 
     pub(super) fn wrong(&self, key: &str, expected: &'static str) -> PackageError {

@@ -65,6 +65,7 @@ impl Settings {
                 LintRule::OtherFormat,
                 "is not below sample or secret; only arguments are taken from it",
             );
+            fields.warn_unknown();
         }
         Ok(root)
     }

@@ -5,6 +5,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use super::error::PackageError;
+use super::leftovers::keys::{MapContent, remedy_for_unknown_key};
 use super::lint_rules::LintRule;
 use super::time_limits::parse_seconds;
 use super::tree::PackageTree;
@@ -87,6 +88,7 @@ impl Ini {
                     LintRule::UnknownKey,
                     key,
                     format!("unknown key \"{key}\""),
+                    remedy_for_unknown_key(key, &["timelimit"], MapContent::Mixed),
                 ),
             }
         }

@@ -4,7 +4,11 @@
 //! and its linked directories is read.
 
 mod declared;
+mod group_files;
 mod kattis;
+pub mod keys;
+pub mod names;
+mod points;
 
 use std::collections::HashSet;
 use std::fs;
@@ -17,6 +21,7 @@ use super::plain::is_input;
 use super::programs::is_source;
 use super::report::{Resemblance, Unused};
 use super::tree::MAX_ENTRIES;
+use crate::spelling::is_near_file_name;
 
 /// What operating systems and build tools leave behind, and the documents of a repository.
 const HARMLESS: &str = "__macosx __pycache__ thumbs.db desktop.ini makefile readme readme.md \
@@ -107,7 +112,8 @@ pub fn find_unused_files(
 /// Returns whether a file or directory with this name never has a part of a problem.
 #[must_use]
 pub fn is_ignorable_name(name: &str) -> bool {
-    name.starts_with('.') && name != DOT_TIMELIMIT || has(HARMLESS, &name.to_ascii_lowercase())
+    let is_hidden = name.starts_with('.') && !is_near_file_name(name, DOT_TIMELIMIT);
+    is_hidden || has(HARMLESS, &name.to_ascii_lowercase())
 }
 
 impl UnusedFile {
@@ -129,7 +135,7 @@ impl UnusedFile {
         let extension = self.extension();
         // Running a solution by hand leaves an `input.txt` behind.
         let is_test = is_input(&self.path) && self.name() != "input.txt";
-        if is_test || extension == "a" && self.has_number() {
+        if is_test || has("a inp", &extension) && self.has_number() {
             Some(Resemblance::Tests)
         } else if has(SETTINGS, &extension) {
             Some(Resemblance::Settings)
@@ -160,6 +166,7 @@ impl UnusedFile {
             path: self.path.clone(),
             key: None,
             looks_like,
+            remedy: None,
         }
     }
 

@@ -62,9 +62,11 @@ fn passes(fields: &Fields<'_>, kind: ProblemKind) -> Result<u32, PackageError> {
     match fields.number("validation_passes")? {
         None => Ok(2),
         Some(_) if !kind.multi_pass => {
-            fields.warn(
+            fields.warn_ignored(
                 LintRule::UnusedKey,
+                "validation_passes",
                 "validation_passes has no effect, as the problem is not multi-pass",
+                "validation_passes needs \"type: multi-pass\"",
             );
             Ok(2)
         }

@@ -248,9 +248,11 @@ fn validation(
     };
     for word in rest {
         if !custom || !custom_word(word, kind) {
-            fields.warn(
+            fields.warn_ignored(
                 LintRule::UnknownWord,
+                "validation",
                 &format!("validation has the unknown word \"{word}\""),
+                "validation is default, or custom followed by interactive, multi-pass or score",
             );
         }
     }

@@ -48,15 +48,20 @@ pub(super) fn read(
 ) -> Result<(), PackageError> {
     let scoring = context.metadata.kind.scoring;
     for key in SCORING_KEYS {
-        if fields.value(key).is_some() && (!scoring || name == "sample") {
-            let whose = if scoring {
-                "samples"
-            } else {
-                "pass-fail problems"
-            };
+        if fields.value(key).is_none() {
+            continue;
+        }
+        if !scoring {
+            fields.warn_ignored(
+                LintRule::UnusedKey,
+                key,
+                &format!("{key} does not apply to pass-fail problems; it is ignored"),
+                &format!("{key} needs \"type: scoring\" in problem.yaml"),
+            );
+        } else if name == "sample" {
             fields.warn(
                 LintRule::UnusedKey,
-                &format!("{key} does not apply to {whose}; it is ignored"),
+                &format!("{key} does not apply to samples; it is ignored"),
             );
         }
     }

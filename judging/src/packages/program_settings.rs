@@ -42,7 +42,7 @@ pub struct ProgramSettings {
     /// For included files: text that is put before the submitted source.
     pub submission_prefix: Option<String>,
     /// The file with these settings, relative to the package.
-    path: Option<PathBuf>,
+    pub(super) path: Option<PathBuf>,
 }
 
 impl ProgramSettings {

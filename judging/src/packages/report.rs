@@ -16,7 +16,9 @@ use crate::one_line;
 const MAX_LISTED: usize = 1000;
 /// The number of names in a message.
 const MAX_NAMED: usize = 20;
-const WAIVE_ALL: &str = "--ignore-leftovers (ignoreLeftovers=true)";
+/// The ways to accept every finding.
+pub const WAIVE_ALL: &str =
+    "--ignore-leftovers (ignoreLeftovers=true, or \"Ignore leftovers\" in the web UI)";
 
 /// What an unused file looks like, if judging without it could give wrong verdicts.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -28,6 +30,8 @@ pub enum Resemblance {
     Settings,
     /// A checker, interactor or grader.
     Checker,
+    /// Another part of the problem, such as its statement or the jury's solutions.
+    Part,
 }
 
 /// A file, or a key of a settings file, that has no effect.
@@ -42,6 +46,9 @@ pub struct Unused {
     /// Set if an upload with this file needs `waive` or `ignoreLeftovers`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub looks_like: Option<Resemblance>,
+    /// How to give it an effect, such as its right name.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub remedy: Option<String>,
 }
 
 /// A part of the judging that a problem declares and does not contain.
@@ -168,12 +175,14 @@ pub struct ProblemReport {
 
 impl Unused {
     fn of_warning(warning: &PackageWarning) -> Option<Self> {
-        let key = warning.name_for(LintRule::UnknownKey)?;
+        let is_ignored = warning.rule == LintRule::UnknownKey || warning.remedy.is_some();
+        let key = warning.name.as_ref().filter(|_| is_ignored)?;
         let path: PathBuf = warning.path.components().skip(1).collect();
         Some(Self {
             path: path.to_string_lossy().into_owned(),
             key: Some(format!("{key:.200}")),
-            looks_like: None,
+            looks_like: warning.remedy.as_ref().map(|_| Resemblance::Settings),
+            remedy: warning.remedy.clone(),
         })
     }
 
@@ -185,6 +194,7 @@ impl Unused {
             (None, Some(Resemblance::Tests)) => format!("{path} (looks like a test)"),
             (None, Some(Resemblance::Settings)) => format!("{path} (looks like settings)"),
             (None, Some(Resemblance::Checker)) => format!("{path} (looks like a checker)"),
+            (None, Some(Resemblance::Part)) => format!("{path} (looks like a part of the problem)"),
         }
     }
 }
@@ -211,7 +221,7 @@ impl Absent {
 }
 
 impl ImportOrigin {
-    /// Combines unused files with the unknown keys that `warnings` name.
+    /// Combines unused files with the ignored keys that `warnings` name.
     #[must_use]
     pub fn new(format: &str, mut unused: Vec<Unused>, warnings: &[PackageWarning]) -> Self {
         unused.extend(warnings.iter().filter_map(Unused::of_warning));
@@ -238,6 +248,8 @@ impl ImportOrigin {
             .unused
             .iter()
             .filter(|it| it.looks_like.is_some() && counts(&it.path));
+        let (keys, files): (Vec<&Unused>, Vec<&Unused>) =
+            suspects.clone().partition(|it| it.key.is_some());
         let causes = [
             (
                 "these parts are missing",
@@ -245,7 +257,11 @@ impl ImportOrigin {
             ),
             (
                 "these files would not be used",
-                Vec::from_iter(suspects.map(Unused::describe)),
+                Vec::from_iter(files.into_iter().map(Unused::describe)),
+            ),
+            (
+                "these settings would be ignored",
+                Vec::from_iter(keys.into_iter().map(Unused::describe)),
             ),
         ];
         let causes = causes.iter().filter(|(_, all)| !all.is_empty());
@@ -253,9 +269,10 @@ impl ImportOrigin {
             Vec::from_iter(causes.map(|(what, all)| format!("{what}: {}", list(all, all.len()))));
         let rule = if !causes.is_empty() {
             format!(
-                "verdicts could be wrong, because {}; correct the problem, accept a path with \
-                 --waive PATH (waive=PATH), or accept all with {WAIVE_ALL}",
-                causes.join(", and ")
+                "verdicts could be wrong, because {}; {}; if this is intended, accept a path with \
+                 --waive PATH (waive=PATH), or all with {WAIVE_ALL}",
+                causes.join(", and "),
+                remedies(suspects)
             )
         } else if self.may_be_several && self.joined.iter().any(|it| counts(it)) {
             format!(
@@ -384,6 +401,16 @@ impl ProblemReport {
             lines.push(format!("not installed: {}", self.missing_tools.join(", ")));
         }
         lines
+    }
+}
+
+/// Names the first different remedies.
+fn remedies<'a>(suspects: impl Iterator<Item = &'a Unused>) -> String {
+    let all = BTreeSet::from_iter(suspects.filter_map(|it| it.remedy.as_deref()));
+    let named = Vec::from_iter(all.into_iter().take(MAX_NAMED));
+    match named.is_empty() {
+        true => "correct the problem".to_owned(),
+        false => one_line::cleaned(&named.join("; ")),
     }
 }
 

@@ -44,12 +44,14 @@ impl TestcaseLimits {
     ) -> Result<(), PackageError> {
         if !metadata.is_extended {
             if fields.value("limits").is_some() {
-                fields.warn(
+                fields.warn_ignored(
                     LintRule::UnusedKey,
+                    "limits",
                     &format!(
                         "limits has no effect unless problem_format_version is \
                          {EXTENDED_FORMAT_VERSION}"
                     ),
+                    &format!("limits needs \"problem_format_version: {EXTENDED_FORMAT_VERSION}\""),
                 );
             }
             return Ok(());

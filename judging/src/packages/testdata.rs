@@ -7,6 +7,7 @@ use super::error::PackageError;
 use super::fields::Fields;
 use super::group_settings::Settings;
 use super::groups::{GroupItem, StaticValidation, TestGroup};
+use super::leftovers::names::remedy_for_missing_tests;
 use super::lint_rules::LintRule;
 use super::metadata::Metadata;
 use super::package::{Format, InputValidatorArgs, Testcase};
@@ -30,6 +31,7 @@ pub(super) fn read(context: &Context<'_>) -> Result<(Vec<TestGroup>, Vec<Testcas
     let no_testcases = |misnamed| PackageError::NoTestcases {
         path: tree.display_path(Path::new("data")),
         misnamed,
+        remedy: remedy_for_missing_tests(tree.root()),
     };
     let dir = tree
         .find_dir(&tree.root_dir(), "data")?

@@ -150,16 +150,26 @@ impl PackageTree {
             rule,
             name: None,
             message: message.into(),
+            remedy: None,
         });
     }
 
-    /// Records a warning about an unknown name.
-    pub fn warn_of_name(&self, path: &Path, rule: LintRule, name: &str, message: String) {
+    /// Records a warning about a name that is unknown or ignored. With a `remedy`, it is a key that
+    /// could change a verdict or reveal a secret.
+    pub fn warn_of_name(
+        &self,
+        path: &Path,
+        rule: LintRule,
+        name: &str,
+        message: String,
+        remedy: Option<String>,
+    ) {
         self.add_warning(PackageWarning {
             path: self.display_path(path),
             rule,
             name: Some(name.to_owned()),
             message,
+            remedy,
         });
     }
 

@@ -1,6 +1,7 @@
 //! Collects the warnings about a package.
 //!
 //! **Invariant**: every rule that a package breaks keeps a warning, however many others there are.
+//! Harmless warnings never take the room of those that have a remedy.
 
 use std::collections::{HashMap, HashSet};
 use std::path::PathBuf;
@@ -15,7 +16,7 @@ const MAX_PER_RULE: usize = 200;
 #[derive(Debug, Default)]
 pub(super) struct Warnings {
     pub(super) all: Vec<PackageWarning>,
-    by_rule: HashMap<LintRule, HashSet<PackageWarning>>,
+    by_rule: HashMap<(LintRule, bool), HashSet<PackageWarning>>,
 }
 
 impl Warnings {
@@ -23,7 +24,8 @@ impl Warnings {
     /// paths of warnings begin with.
     pub(super) fn add(&mut self, package: &str, mut warning: PackageWarning) {
         let rule = warning.rule;
-        let known = self.by_rule.entry(rule).or_default();
+        let has_remedy = warning.remedy.is_some();
+        let known = self.by_rule.entry((rule, has_remedy)).or_default();
         if known.len() > MAX_PER_RULE || known.contains(&warning) {
             return;
         }
@@ -33,6 +35,7 @@ impl Warnings {
                 rule,
                 name: None,
                 message: format!("further warnings of the rule {} are omitted", rule.name()),
+                remedy: None,
             };
         }
         known.insert(warning.clone());

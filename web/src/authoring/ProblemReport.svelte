@@ -3,7 +3,7 @@
   import type { Schemas } from "../server/api";
 
   const { report, open = false }: { report: Schemas["ProblemReport"]; open?: boolean } = $props();
-  const KINDS = { tests: "a test", settings: "settings", checker: "a checker" };
+  const KINDS = { tests: "a test", settings: "settings", checker: "a checker", part: "a part of the problem" };
   const limits = (values: number[], divisor: number, unit: string) =>
     values.map((value) => `${value / divisor} ${unit}`).join(", ") || "not set";
   const omitted = $derived(report.unusedCount - report.unused.length);

@@ -7,11 +7,14 @@ use std::fs;
 
 use serde_json::{Map, Value};
 
-use super::UnusedFile;
+use super::keys::{self, MapContent};
+use super::{UnusedFile, points};
 use crate::packages::ini::{INI_FILE, Ini};
 use crate::packages::report::{Absent, Resemblance, Unused};
-use crate::packages::tree::{Dir, PackageTree};
-use crate::packages::{LintRule, OutputValidation, PackageError, ProblemPackage};
+use crate::packages::tree::{Dir, File, PackageTree};
+use crate::packages::{
+    LintRule, OutputValidation, PackageError, ProblemPackage, metadata, testdata,
+};
 use crate::yaml;
 
 const SECRET: &str = "data/secret";
@@ -22,13 +25,18 @@ pub(super) struct Declarations<'a> {
     tree: PackageTree,
     metadata: Value,
     ini: BTreeMap<String, String>,
+    /// Whether its groups are graded as in the legacy format.
+    pub(super) has_legacy_groups: bool,
 }
 
 impl<'a> Declarations<'a> {
     pub(super) fn read(package: &'a ProblemPackage) -> Result<Self, PackageError> {
         let tree = PackageTree::open(&package.root, &package.leniency)?;
+        let problem_yaml = tree.find_file(&tree.root_dir(), "problem.yaml")?;
+        let settings = metadata::read(&tree, problem_yaml.as_ref())?;
         Ok(Self {
             package,
+            has_legacy_groups: testdata::grades_like_legacy(&tree, &settings)?,
             metadata: read_yaml(&tree, &tree.root_dir(), "problem.yaml")?,
             ini: Ini::read(&tree)?.unapplied,
             tree,
@@ -38,6 +46,27 @@ impl<'a> Declarations<'a> {
     /// Whether it has an output validator, or says that it needs none.
     pub(super) fn decides_validation(&self) -> bool {
         self.has_validator() || self.validation() == "default"
+    }
+
+    /// Returns whether an unused YAML file has a key that could change a verdict. A file that cannot
+    /// be parsed may have one.
+    pub(super) fn has_rules(&self, file: &UnusedFile, content: MapContent) -> bool {
+        let found = self.find_file(&file.path).ok().flatten();
+        let text = found.and_then(|it| self.tree.text(&it).ok());
+        let map = text.and_then(|it| yaml::parse_untrusted(&it).ok());
+        map.is_none_or(|map| map.iter().any(|it| keys::is_rule(it.0, it.1, content)))
+    }
+
+    fn find_file(&self, path: &str) -> Result<Option<File>, PackageError> {
+        let (dirs, name) = path.rsplit_once('/').unwrap_or(("", path));
+        let mut dir = self.tree.root_dir();
+        for name in dirs.split_terminator('/') {
+            let Some(inner) = self.tree.find_dir(&dir, name)? else {
+                return Ok(None);
+            };
+            dir = inner;
+        }
+        self.tree.find_file(&dir, name)
     }
 
     /// Returns the keys of DOMjudge's file that would change how the problem is judged.
@@ -61,6 +90,7 @@ impl<'a> Declarations<'a> {
             path: INI_FILE.to_owned(),
             key: Some(key.clone()),
             looks_like: Some(Resemblance::Settings),
+            remedy: Some("set limits and validator flags in problem.yaml".to_owned()),
         })
     }
 
@@ -78,8 +108,16 @@ impl<'a> Declarations<'a> {
                 && group.items.is_empty()
                 && self.has_group_settings(&path)
             {
-                all.push(absent(&path, "the group has settings, but no testcase"));
+                let reason = match self.package.kind.scoring {
+                    true => "the subtask has no testcase, so nobody can earn its points",
+                    false => "the group has settings, but no testcase",
+                };
+                all.push(absent(&path, reason));
             }
+        }
+        // A missing part explains missing points.
+        if all.is_empty() {
+            all.extend(points::unreachable(self.package));
         }
         for it in &self.package.testcases {
             for (file, bytes, extension) in [

@@ -6,7 +6,8 @@ use std::path::{Path, PathBuf};
 use super::names::{self, Role};
 use crate::packages::error::PackageError;
 use crate::packages::leftovers;
-use crate::packages::report::{Absent, ImportOrigin};
+use crate::packages::leftovers::names::{KnownNames, OF_ALL_FORMATS};
+use crate::packages::report::{Absent, ImportOrigin, Resemblance};
 use crate::packages::tree::{Dir, Entry, File, PackageTree};
 use crate::sorting::natural_key;
 
@@ -19,6 +20,11 @@ pub const COPIED_DIRECTORIES: [&str; 4] = [
     "statement",
     "submissions",
 ];
+/// [`COPIED_DIRECTORIES`], to recognise their near misses.
+const COPIED_NAMES: &KnownNames = &[(
+    Resemblance::Part,
+    "attachments/ input_validators/ statement/ submissions/",
+)];
 /// The files that mark a Kattis package.
 const PACKAGES: [&str; 2] = ["problem.yaml", "domjudge-problem.ini"];
 
@@ -147,12 +153,15 @@ impl Folder {
         let tests = pairs.iter().flat_map(|pair| [pair.input, pair.answer]);
         let files = tests.chain(self.kept().map(|(_, file)| file));
         let used: HashSet<_> = files.map(|file| file.real.as_path()).collect();
+        let root = tree.root().join(&self.top);
+        let known = [OF_ALL_FORMATS, COPIED_NAMES].concat();
         let mut unused = Vec::new();
         for mut file in leftovers::find_unused_files(tree.root(), linked, |it| used.contains(it))? {
             if let Ok(path) = Path::new(&file.path).strip_prefix(&self.top) {
                 file.path = path.to_string_lossy().into_owned();
             }
-            unused.push(file.to_report_entry(file.resemblance_in_plain_folder()));
+            let role = file.resemblance_in_plain_folder();
+            unused.push(file.to_report_entry_among(role, &known, &root));
         }
         let nested = pairs.iter().filter_map(|pair| pair.key.split_once('/'));
         let nested = nested.filter(|(dir, _)| !names::is_sample(dir));

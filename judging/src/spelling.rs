@@ -1,0 +1,106 @@
+//! Decides whether a key or a file name is a near miss of one that Gavel reads.
+
+/// The most typing errors in a word.
+const MAX_ERRORS: usize = 2;
+
+/// Returns whether `found` is `known`, apart from letter case, separators, a plural and typing
+/// errors. The longer a word is, the more errors it may have.
+#[must_use]
+pub fn is_near_word(found: &str, known: &str) -> bool {
+    let found = singular_letters(found);
+    let known = singular_letters(known);
+    if found == known {
+        return true;
+    }
+    if found.len().abs_diff(known.len()) > MAX_ERRORS {
+        return false;
+    }
+    let errors = strsim::osa_distance(&found, &known);
+    // Another letter turns a short word into a different one, such as `type` into `typo`. So does
+    // a missing end, as in `grade` for `grader`.
+    match known.len() {
+        ..=4 => errors == 1 && strsim::levenshtein(&found, &known) == 2,
+        5..=6 => errors == 1 && !known.starts_with(&found),
+        7..=9 => errors == 1,
+        _ => errors <= MAX_ERRORS,
+    }
+}
+
+/// Like [`is_near_word`], for the name of a file. Also disregards `.yml` for `.yaml`, a repeated
+/// extension, an appended `.txt` and a leading dot.
+#[must_use]
+pub fn is_near_file_name(found: &str, known: &str) -> bool {
+    let (found_stem, found_extension) = stem_and_extension(found);
+    let (known_stem, known_extension) = stem_and_extension(known);
+    is_near_word(&found_extension, &known_extension) && is_near_word(&found_stem, &known_stem)
+}
+
+/// Returns whether `key` contains one of `parts`, which are separated by spaces. Letter case and
+/// separators in the key are disregarded.
+#[must_use]
+pub fn contains_any(key: &str, parts: &str) -> bool {
+    let key = letters(key);
+    parts.split_whitespace().any(|part| key.contains(part))
+}
+
+fn letters(word: &str) -> String {
+    let kept = word.chars().filter(|it| it.is_alphanumeric());
+    kept.flat_map(char::to_lowercase).collect()
+}
+
+fn singular_letters(word: &str) -> String {
+    let mut letters = letters(word);
+    if letters.len() > 1 && letters.ends_with('s') {
+        letters.pop();
+    }
+    letters
+}
+
+fn stem_and_extension(name: &str) -> (String, String) {
+    let name = name.to_lowercase();
+    let name = name.trim_start_matches('.').trim_end_matches(".txt");
+    let parts = name.split('.');
+    let mut parts = Vec::from_iter(parts.map(|it| if it == "yml" { "yaml" } else { it }));
+    parts.dedup();
+    let extension = if parts.len() > 1 { parts.pop() } else { None };
+    (parts.concat(), extension.unwrap_or_default().to_owned())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn words_are_near_despite_case_separators_plurals_and_typing_errors() {
+        for (found, known, expected) in [
+            ("timeLimit", "time_limit", true),
+            ("secrets", "secret", true),
+            ("secert", "secret", true),
+            ("limts", "limits", true),
+            ("tpye", "type", true),
+            ("valdator_flgs", "validator_flags", true),
+            ("typo", "type", false),
+            ("tests", "testo", false),
+            ("example", "sample", false),
+            ("input_validators", "output_validators", false),
+        ] {
+            assert_eq!(is_near_word(found, known), expected, "{found}");
+        }
+    }
+
+    #[test]
+    fn file_names_are_near_despite_what_editors_append() {
+        for (found, known, expected) in [
+            ("Problem.YML.txt", "problem.yaml", true),
+            ("problem.yaml.yaml", "problem.yaml", true),
+            ("init.yaml", "init.yml", true),
+            ("timelimit.txt", ".timelimit", true),
+            ("problem.xml", "problem.yaml", false),
+            ("problem.txt", "problem.yaml", false),
+            ("problem.yaml.bak", "problem.yaml", false),
+            ("gen.py", "GEN", false),
+        ] {
+            assert_eq!(is_near_file_name(found, known), expected, "{found}");
+        }
+    }
+}
