@@ -14,9 +14,12 @@ mod roster;
 mod takeovers;
 #[cfg(test)]
 mod tests;
+mod unknown_keys;
 
 use std::collections::{BTreeMap, HashSet};
 use std::path::PathBuf;
+
+use judging::packages::report::WAIVE_ALL;
 
 pub use self::contest_yaml::Overrides;
 pub use self::existing::{AccountDirectory, AccountOwner, ExistingRoster, Logins, OtherTeam};
@@ -106,6 +109,8 @@ pub enum AccountKind {
 #[derive(Debug, Default)]
 pub struct ImportDiagnostics {
     errors: Vec<String>,
+    /// The errors that a waiver turns into warnings.
+    ignored: Vec<String>,
     /// What the organiser should know.
     pub warnings: Vec<String>,
     /// What the organiser must confirm.
@@ -117,6 +122,19 @@ impl ImportDiagnostics {
     /// Notes a reason why nothing may be imported.
     pub fn error(&mut self, place: &str, what: impl std::fmt::Display) {
         add(&mut self.errors, &format!("{place}: {what}"));
+    }
+
+    /// Notes a key or file that is ignored although it could change results or reveal a secret.
+    fn ignored(&mut self, place: &str, what: &str, remedy: &str) {
+        let message = format!("{place}: {what} is ignored; {remedy}");
+        add(&mut self.ignored, &message);
+    }
+
+    /// Accepts the keys and files that are ignored, and warns about them.
+    pub fn waive_ignored(&mut self) {
+        for message in std::mem::take(&mut self.ignored) {
+            self.warn(message);
+        }
     }
 
     /// Notes something that does not stop the import.
@@ -158,8 +176,11 @@ impl ImportDiagnostics {
     /// # Errors
     /// Returns a message with one line for each of the first errors.
     pub fn check(&self) -> Result<(), String> {
-        let mut lines = Vec::from_iter(self.errors.iter().take(SHOWN_ERRORS).map(String::as_str));
-        lines.extend((self.errors.len() > SHOWN_ERRORS).then_some("and more"));
+        let mut all = self.errors.iter().chain(&self.ignored);
+        let mut lines = Vec::from_iter(all.by_ref().take(SHOWN_ERRORS).map(String::as_str));
+        lines.extend(all.next().map(|_| "and more"));
+        let advice = format!("if what is ignored does not matter, accept it with {WAIVE_ALL}");
+        lines.extend((!self.ignored.is_empty()).then_some(advice.as_str()));
         match lines.is_empty() {
             true => Ok(()),
             false => Err(format!("nothing was imported:\n{}", lines.join("\n"))),

@@ -99,6 +99,14 @@ impl Contest {
         Ok(contest)
     }
 
+    /// Returns the keys of a file in which a repeated key replaces a value that could matter.
+    #[must_use]
+    pub fn replaced_rules(text: &str) -> Vec<String> {
+        let mut keys = yaml::keys_with_replaced_values(text);
+        keys.retain(|key| !["name", "formal_name"].contains(&key.as_str()));
+        keys
+    }
+
     /// Returns the warnings about a file, or its errors.
     #[must_use]
     pub fn diagnostics(text: &str) -> Vec<String> {

@@ -11,7 +11,7 @@ use super::entries::{self, Entry};
 use super::lists::{self, Names};
 use super::{Import, ImportDiagnostics};
 use crate::setting_keys::{self, Keys, as_in_json, length, minutes};
-use crate::{ContestBody, Medals, check_id};
+use crate::{Contest, ContestBody, Medals, check_id};
 
 const FREEZE_LENGTH: [&str; 2] = ["scoreboard_freeze_duration", "scoreboard_freeze_length"];
 const FREEZE_TIME: [&str; 4] = [
@@ -49,7 +49,12 @@ impl Import {
         if judging::text::strip_bom(bytes).starts_with(b"<?xml") {
             return notes.error(file, foreign_advice(formats::SourceFormat::Polygon));
         }
-        let mut entry = match entries::decode(bytes).and_then(|it| entries::parse(file, &it)) {
+        let text = entries::decode(bytes);
+        for key in text.iter().flat_map(|it| Contest::replaced_rules(it)) {
+            let what = format!("the first value of {key:.60}");
+            notes.ignored(file, &what, "give each key only once");
+        }
+        let mut entry = match text.and_then(|it| entries::parse(file, &it)) {
             Ok(Value::Object(map)) if map.contains_key("tasks") || map.contains_key("problemi") => {
                 return notes.error(file, foreign_advice(formats::SourceFormat::Cms));
             }
@@ -112,7 +117,10 @@ fn settings(
 
     let languages = entry.take(&["languages"]).and_then(|value| {
         let names = yaml::list_as_strings(&value);
-        if names.is_none() {
+        // The older ICPC format describes compilers in a list of maps.
+        if !value.is_array() {
+            notes.ignored(&entry.place, "languages", "write it as a list of ids");
+        } else if names.is_none() {
             notes.warn(format!(
                 "{}: languages is no list of ids, and is ignored",
                 entry.place

@@ -5,7 +5,7 @@ use judging::json::{self, JsonError};
 use judging::{text, yaml};
 use serde_json::{Map, Value};
 
-use super::ImportDiagnostics;
+use super::{ImportDiagnostics, unknown_keys};
 use crate::sheets::{MAX_BYTES, MAX_ROWS};
 
 /// What the values of a JSON file may take in memory. A full list of teams with photos, logos and
@@ -18,6 +18,8 @@ pub(super) struct Entry {
     /// The file and the position in it.
     pub(super) place: String,
     map: Map<String, Value>,
+    /// The keys that were asked for in vain.
+    lacking: Vec<String>,
 }
 
 impl Entry {
@@ -27,12 +29,17 @@ impl Entry {
             file: file.to_owned(),
             place,
             map: map.into_iter().map(plain).collect(),
+            lacking: Vec::new(),
         }
     }
 
     /// Returns the value of the first of these synonyms that has one.
     pub(super) fn take(&mut self, keys: &[&str]) -> Option<Value> {
         let all = Vec::from_iter(keys.iter().filter_map(|key| self.map.remove(*key)));
+        if all.is_empty() {
+            self.lacking
+                .extend(keys.iter().map(|key| (*key).to_owned()));
+        }
         all.into_iter().find(|it| !it.is_null() && *it != "")
     }
 
@@ -71,11 +78,16 @@ impl Entry {
         })
     }
 
-    /// Warns about the keys that were not read. `default` are standard keys that need no warning.
+    /// Reports the keys that were not read. `default` are standard keys that need no warning.
     pub(super) fn finish(self, default: &[&str], notes: &mut ImportDiagnostics) {
         for (key, value) in &self.map {
-            if !value.is_null() && !default.contains(&key.as_str()) {
-                notes.warn(format!("{}: the key \"{key:.60}\" is ignored", self.file));
+            if value.is_null() || default.contains(&key.as_str()) {
+                continue;
+            }
+            let what = format!("the key \"{key:.60}\"");
+            match unknown_keys::remedy(key, value, &self.lacking) {
+                Some(remedy) => notes.ignored(&self.file, &what, &remedy),
+                None => notes.warn(format!("{}: {what} is ignored", self.file)),
             }
         }
     }

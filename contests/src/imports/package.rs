@@ -8,6 +8,7 @@ use std::io::Read;
 use std::path::{Path, PathBuf};
 
 use judging::packages::{archives, is_package, plain};
+use judging::spelling::{is_near_file_name, is_near_word};
 
 use super::entries::{self, Entry};
 use super::lists::{self, Names};
@@ -65,6 +66,10 @@ impl Import {
         if !listed.is_empty() {
             self.problems = lists::problems(listed, &mut self.notes);
         }
+        if let Some(name) = package.misnamed_problems_directory() {
+            self.notes
+                .ignored(&name, "the directory", "rename it to problems");
+        }
         let present = package.problem_ids();
         if self.problems.is_empty() {
             self.problems.extend(present.iter().map(|id| ListedProblem {
@@ -82,9 +87,20 @@ impl Import {
         }
         for id in present {
             let path = package.problem(&id);
-            if !self.problems.iter().any(|it| it.package == path) {
-                self.notes
-                    .warn(format!("the package {id} is not in the list of problems"));
+            if self.problems.iter().any(|it| it.package == path) {
+                continue;
+            }
+            // Without a package, the entry would mean a problem on the server.
+            let unmatched = self.problems.iter().filter(|it| it.package.is_none());
+            let mut ids = unmatched.map(|it| &it.entry.id);
+            match ids.find(|it| is_near_word(&id, it)) {
+                Some(right) => {
+                    let remedy = format!("rename it to {right}");
+                    self.notes.ignored(&id, "the package", &remedy);
+                }
+                None => self
+                    .notes
+                    .warn(format!("the package {id} is not in the list of problems")),
             }
         }
     }
@@ -151,6 +167,7 @@ impl Package {
             root: root.clone(),
         };
         let mut roots = vec![top.clone()];
+        let mut misnamed = None;
         for _ in 0..=MAX_DEPTH {
             let packages = roots.iter().map(at);
             let mut found = packages.filter(|it| it.named(&["contest"], false).is_some());
@@ -162,15 +179,19 @@ impl Package {
                 let file = package.file(&["contest"], false, notes)?;
                 return Some((package, file));
             }
+            let mut packages = roots.iter().map(at);
+            misnamed =
+                misnamed.or_else(|| packages.find_map(|it| it.misnamed(&["contest"], false)));
             let below = roots.iter().flat_map(|root| at(root).children(root));
             roots = below.map(|it| it.1).filter(|it| it.is_dir()).collect();
             // Links can lead to one directory many times.
             roots.sort();
             roots.dedup();
         }
-        let advice = match formats::find_foreign_problems(&top).first() {
-            Some((_, format)) => format!("; {}", super::contest_yaml::foreign_advice(*format)),
-            None => String::new(),
+        let advice = match (misnamed, formats::find_foreign_problems(&top).first()) {
+            (Some((found, right)), _) => format!("; rename {found} to {right}"),
+            (_, Some((_, format))) => format!("; {}", super::contest_yaml::foreign_advice(*format)),
+            (None, None) => String::new(),
         };
         notes.error(
             "the archive",
@@ -202,10 +223,33 @@ impl Package {
 
     /// Returns the first file with one of these base names.
     fn named(&self, stems: &[&str], may_be_tsv: bool) -> Option<(String, PathBuf)> {
-        let extensions = EXTENSIONS.into_iter().chain(may_be_tsv.then_some("tsv"));
-        let names = |extension| stems.iter().map(move |stem| format!("{stem}.{extension}"));
-        let mut names = extensions.flat_map(names);
+        let mut names = file_names(stems, may_be_tsv).into_iter();
         names.find_map(|name| self.find(&name).map(|path| (name, path)))
+    }
+
+    /// Returns the names and resolved paths of the top level and of `config/`.
+    fn top_level(&self) -> Vec<(String, PathBuf)> {
+        let dirs = [".", "config"].into_iter().filter_map(|it| self.find(it));
+        dirs.flat_map(|dir| self.children(&dir)).collect()
+    }
+
+    /// Returns a file whose name is a near miss of one with these base names, and that name.
+    fn misnamed(&self, stems: &[&str], may_be_tsv: bool) -> Option<(String, String)> {
+        let names = file_names(stems, may_be_tsv);
+        self.top_level().into_iter().find_map(|(found, _)| {
+            let right = names.iter().find(|it| is_near_file_name(&found, it))?;
+            (found != *right).then(|| (found, right.clone()))
+        })
+    }
+
+    /// Returns a directory of packages whose name is a near miss of `problems`.
+    fn misnamed_problems_directory(&self) -> Option<String> {
+        let mut all = self.top_level().into_iter();
+        let found = all.find(|(name, path)| {
+            path.is_dir() && is_near_word(name, "problems") && !is_problem(path)
+        });
+        let is_missing = self.find("problems").is_none();
+        found.filter(|_| is_missing).map(|(name, _)| name)
     }
 
     fn file(
@@ -221,7 +265,11 @@ impl Package {
 
     /// Reads a list, if the package has it. `columns` are those of its TSV form.
     fn list(&self, stems: &[&str], columns: &[&str], notes: &mut ImportDiagnostics) -> Vec<Entry> {
-        let Some((file, bytes)) = self.file(stems, !columns.is_empty(), notes) else {
+        let may_be_tsv = !columns.is_empty();
+        let Some((file, bytes)) = self.file(stems, may_be_tsv, notes) else {
+            if let Some((found, right)) = self.misnamed(stems, may_be_tsv) {
+                notes.ignored(&found, "the file", &format!("rename it to {right}"));
+            }
             return Vec::new();
         };
         let all = entries::decode(&bytes).and_then(|text| match file.ends_with(".tsv") {
@@ -259,7 +307,7 @@ impl Package {
     /// with the settings file of a problem count.
     fn problem_ids(&self) -> Vec<String> {
         let below = |dir: &str| self.find(dir).map(|it| self.children(&it));
-        let beside = [".", "config"].into_iter().filter_map(below).flatten();
+        let beside = self.top_level().into_iter();
         let beside = beside.filter(|(_, path)| is_problem(path));
         let all = beside.chain(below("problems").unwrap_or_default());
         let all = all.map(|(name, _)| {
@@ -272,6 +320,13 @@ impl Package {
         let present = all.into_iter().filter(|id| self.problem(id).is_some());
         present.take(crate::MAX_PROBLEMS + 1).collect()
     }
+}
+
+/// Returns the names that a file with one of these base names may have, in order of preference.
+fn file_names(stems: &[&str], may_be_tsv: bool) -> Vec<String> {
+    let extensions = EXTENSIONS.into_iter().chain(may_be_tsv.then_some("tsv"));
+    let names = |extension| stems.iter().map(move |stem| format!("{stem}.{extension}"));
+    extensions.flat_map(names).collect()
 }
 
 fn is_problem(dir: &Path) -> bool {

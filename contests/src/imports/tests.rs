@@ -229,3 +229,60 @@ fn team_name_with_a_direction_override_is_refused() {
     let error = TeamBody::apply_all(bodies, &mut crate::Teams::default()).unwrap_err();
     assert!(error.to_string().contains("U+202E"), "{error}");
 }
+
+#[test]
+fn ignored_keys_that_could_change_results_or_secrecy_need_a_waiver() {
+    for (line, expected) in [
+        ("freeze_duration: 1h", "such as scoreboard_freeze_duration"),
+        ("private: true", "such as public"),
+        ("show_scoreboard: false", "\"show_scoreboard\" is ignored"),
+        ("penalty_minutes: 0", "such as penalty_time"),
+        ("maxTries: 3", "write max_tries"),
+        ("allow_submit: false", "cannot turn it off"),
+        ("languages: cpp, java", "write it as a list"),
+        ("duration: 1h", "the first value of duration"),
+        ("teams: [{id: a, hiden: true}]", "write hidden"),
+        ("problems: [{id: a, memory_limit: 64}]", "\"memory_limit\""),
+    ] {
+        let text = [CONTEST, b"\n", line.as_bytes()].concat();
+        let mut import = Import::of_contest_file(&text, &Overrides::default());
+        let message = import.notes.check().unwrap_err();
+        assert!(message.contains(expected), "{message}");
+        import.notes.waive_ignored();
+        assert_eq!(import.notes.check(), Ok(()));
+        assert!(import.notes.warnings.concat().contains(expected));
+    }
+}
+
+#[test]
+fn harmless_keys_of_other_systems_are_only_warnings() {
+    let more =
+        b"\nallow_submit: true\nruntime_as_score_tiebreaker: false\nprint_time_limit: true\n\
+        deactivate_time: '+9:00:00'\nwarning_message: x\nyear: 2027\n\
+        teams: [{id: a, public_description: x, nationality: NLD}]";
+    let import = Import::of_contest_file(&[CONTEST, more].concat(), &Overrides::default());
+    assert_eq!(import.notes.check(), Ok(()));
+    assert_eq!(import.notes.warnings.len(), 8, "{:?}", import.notes);
+}
+
+#[test]
+fn misnamed_files_of_a_contest_package_are_refused_with_the_right_name() {
+    let listed = [CONTEST, b"\nproblems: [{id: sum}]"].concat();
+    for (name, right) in [
+        ("Teams.json", "teams.json"),
+        ("config/groups.tsv.txt", "groups.tsv"),
+        ("account.yml", "accounts.yaml"),
+        ("organisations.json", "organizations.json"),
+        ("problem_set.yaml", "problemset.yaml"),
+        ("Problems/sum/problem.yaml", "problems"),
+        ("problems/Sum/problem.yaml", "sum"),
+    ] {
+        let import = package(&[("contest.yaml", &listed), (name, b"")]);
+        let message = import.notes.check().unwrap_err();
+        let expected = format!("rename it to {right}\n");
+        assert!(message.contains(&expected), "{message}");
+    }
+    let import = package(&[("wf/Contest.yaml.txt", CONTEST)]);
+    let message = import.notes.check().unwrap_err();
+    assert!(message.ends_with("to contest.yaml"), "{message}");
+}

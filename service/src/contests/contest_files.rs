@@ -12,6 +12,7 @@ use actors::checksummed;
 use actors::contests::{BrokenFile, LoadedContestFiles};
 use contests::{Contest, ContestFile, FileChangeSinceLastStart, guess_problem_and_tenant_ids};
 use judging::ids::{ContentHash, ContestId, Timestamp};
+use judging::spelling::is_near_file_name;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
@@ -132,6 +133,10 @@ fn read(
     // Parsing at time 0 yields the offset of a relative start. Only a different id or start
     // restarts the contest.
     let plain = Contest::parse(&text, Timestamp(0)).map_err(|errors| errors.to_string())?;
+    // A text that was applied earlier is parsed again without this rule.
+    if let Some(key) = Contest::replaced_rules(&text).first() {
+        return Err(format!("{key:.60} or one of its keys is given twice"));
+    }
     let name = format!("{} {}", plain.id, plain.schedule.start.0);
     // A stored entry can have the hash of the whole file as its key.
     let hash = ContentHash::of(text.as_bytes()).to_string();
@@ -178,7 +183,14 @@ fn files(directory: &Path, passed_over: &mut Vec<(PathBuf, String)>) -> Vec<Path
                         .file_stem()
                         .is_some_and(|stem| stem.eq_ignore_ascii_case("contest"))
             };
-            files.extend(inside.filter(contest).take(1));
+            let (found, others): (Vec<_>, Vec<_>) = inside.partition(contest);
+            let misnamed = others.into_iter().filter(|path| {
+                let name = path.file_name().unwrap_or_default().to_string_lossy();
+                found.is_empty() && is_near_file_name(&name, "contest.yaml")
+            });
+            let reason = "is not read: rename it to contest.yaml";
+            passed_over.extend(misnamed.map(|path| (path, reason.to_owned())));
+            files.extend(found.into_iter().take(1));
         } else if is_yaml(&path) {
             files.push(path);
         } else if looks_like_one(&path) {
@@ -312,6 +324,9 @@ mod tests {
             "e.yaml",
             format!("{}name: one\nname: two\n", named("twice")).as_bytes(),
         );
+        write("f/contest.yaml.txt", named("misnamed").as_bytes());
+        let replaced = format!("{}teams: [{{id: b}}]\n", named("replaced"));
+        write("g.yaml", replaced.as_bytes());
         write("final.yaml.txt", named("hidden").as_bytes());
         write("latin.yaml", b"id: latin\nname: M\xfcller\n");
         write("notes.txt", b"nothing");
@@ -327,7 +342,9 @@ mod tests {
         assert_eq!(
             broken,
             [
+                "contest.yaml.txt: is not read: rename it to contest.yaml",
                 "final.yaml.txt: is not read: the name of a contest file must end in .yaml",
+                "g.yaml: teams or one of its keys is given twice",
                 "latin.yaml: the file is not UTF-8 in line 2: save it as UTF-8",
             ]
         );

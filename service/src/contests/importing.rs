@@ -126,7 +126,10 @@ impl Service {
             ImportSource::Sheet(id, ..) => Some(self.organised(caller, id)?),
             _ => None,
         };
-        let (import, bundle) = blocking(move || service.read_import(&by, source, &how)).await?;
+        let (mut import, bundle) = blocking(move || service.read_import(&by, source, &how)).await?;
+        if options.problems.waiver.all {
+            import.notes.waive_ignored();
+        }
         import.notes.check().map_err(Refusal::invalid)?;
         let named = options.tenant.as_ref().or(import.contest.tenant.as_ref());
         let named = target.as_ref().map(|it| &it.tenant).or(named);

@@ -43,7 +43,7 @@ pub(crate) struct ContestArgs {
     /// Lets packages replace different problems with the same ids
     #[arg(long)]
     replace_problems: bool,
-    /// Accepts all unused and missing files of a problem
+    /// Accepts all unused and missing files and all ignored keys, of the contest and its problems
     #[arg(long)]
     ignore_leftovers: bool,
     /// Accepts this unused or missing file or directory of a problem; may be repeated

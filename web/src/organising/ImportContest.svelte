@@ -36,7 +36,7 @@
     <label class="check">
       <input type="checkbox" bind:checked={replaceProblems} /> Replace other problems that have the same id
     </label>
-    <label><input type="checkbox" bind:checked={ignoreLeftovers} /> Ignore leftovers in the problems</label>
+    <label><input type="checkbox" bind:checked={ignoreLeftovers} /> Ignore leftovers and unknown settings</label>
   {/snippet}
 </Import>
 

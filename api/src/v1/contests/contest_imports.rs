@@ -55,7 +55,7 @@ pub(crate) struct ContestQuery {
     tenant: Option<String>,
     /// Whether a package may replace a different problem that is not in this contest.
     replace_problems: Option<bool>,
-    /// Accepts all unused and missing files of a problem.
+    /// Accepts all unused and missing files and all ignored keys, of the contest and its problems.
     ignore_leftovers: Option<bool>,
     /// Accepts only these unused or missing files and directories, separated by commas.
     waive: Option<String>,
