@@ -312,3 +312,30 @@ test("a design problem with a group is created in the form, and run on custom ar
   await button(page, "Submit").click();
   await expect(named(page, "Last submission")).toContainText("Subtask 1 (small): 30 / 30");
 });
+
+test("a subtask without a testcase can get one, and keeps its last one", async ({ page, server }) => {
+  await server.start();
+  server.write("sum/problem.yaml", "problem_format_version: 2025-09\ntype: scoring\nlimits: {time_limit: 1}\n");
+  server.write("sum/data/secret/01-small/test_group.yaml", "max_score: 30\n");
+  server.write("sum/data/secret/01-small/1.in", "1 2\n");
+  server.write("sum/data/secret/01-small/1.ans", "3\n");
+  server.write("sum/data/secret/02-large/test_group.yaml", "max_score: 70\n");
+  execFileSync("python3", ["-m", "zipfile", "-c", "sum.zip", "sum"], { cwd: server.dir });
+  await page.goto(`${server.url}/problems/@new`);
+  await link(page, "Upload a file").click();
+  await page.getByLabel("Archive").filter({ visible: true }).setInputFiles(join(server.dir, "sum.zip"));
+  await button(page, "Upload").click();
+  await expect(page.getByRole("alert")).toContainText("nobody can earn its points");
+  await page.getByLabel("Ignore leftovers").filter({ visible: true }).check();
+  await button(page, "Upload").click();
+
+  await link(page, "Testcases").click();
+  await button(page, "Add a testcase").click();
+  await field(page, "Input").fill("20 30");
+  await field(page, "Expected output").fill("50");
+  await field(page, "Subtask").selectOption({ label: "large" });
+  await button(page, "Save testcase").click();
+  await button(page, "Delete secret/02-large/0001").click();
+  await expect(page.getByRole("alert")).toContainText("the last testcase of the subtask large");
+  await expect(page.getByRole("heading", { name: "2 testcases" })).toBeVisible();
+});
