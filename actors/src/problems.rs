@@ -84,6 +84,8 @@ struct Shared {
     packages: RwLock<Contents>,
     cache: PackageCache,
     limits: MeasuredLimitsCache,
+    /// The full scores that follow from stored scoring schemes, by the hash of the scheme.
+    derived_scores: Mutex<HashMap<ContentHash, Option<f64>>>,
     testcases: OpenTestcaseCache,
     imposed: OnceLock<Duration>,
     /// How many times slower than the jury's this machine is: given limits are multiplied by it.
@@ -105,7 +107,8 @@ struct Shared {
 struct Contents {
     /// The active package of each problem.
     by_id: BTreeMap<ProblemId, Arc<ProblemPackage>>,
-    /// Packages from the configured directories that an uploaded version overrides.
+    /// Packages from the configured directories that an uploaded version overrides, or that have
+    /// failed their trial.
     covered: BTreeMap<ProblemId, Arc<ProblemPackage>>,
     /// The problems whose package was uploaded.
     uploaded: BTreeSet<ProblemId>,
@@ -152,6 +155,7 @@ impl ProblemLibrary {
                 packages: RwLock::new(contents),
                 cache,
                 limits: MeasuredLimitsCache::open(&data_dir.join("time-limits.json")),
+                derived_scores: Mutex::default(),
                 testcases: OpenTestcaseCache::default(),
                 imposed: OnceLock::new(),
                 factor: OnceLock::new(),
@@ -231,7 +235,7 @@ impl ProblemLibrary {
                 let factor = self.shared.factor.get().copied().unwrap_or(1.0);
                 Some(MeasuredLimits::for_all_languages(limit.mul_f64(factor)))
             }
-            TimeLimit::Infer(_) => self.shared.limits.get(package.hash),
+            TimeLimit::Infer(_) => self.shared.limits.get(package),
         }
     }
 
@@ -259,6 +263,26 @@ impl ProblemLibrary {
         let mut contents = self.shared.packages.write();
         contents.index.take();
         contents.by_id.remove(id);
+    }
+
+    /// Stops serving a package of a configured directory, and lists it as broken. Submissions that
+    /// were accepted for it are still judged.
+    pub fn mark_directory_broken(&self, package: &ProblemPackage, code: &'static str, why: &str) {
+        let mut contents = self.shared.packages.write();
+        if !contents.uploaded.contains(&package.id) {
+            let served = contents.by_id.remove_entry(&package.id);
+            contents.covered.extend(served);
+            contents.index.take();
+        }
+        contents.broken.retain(|it| it.root != package.root);
+        contents.broken.push(BrokenPackage {
+            root: package.root.clone(),
+            code,
+            message: why.to_owned(),
+        });
+        drop(contents);
+        tracing::warn!(root = %package.root.display(), code, "{why}");
+        self.shared.changed.send_replace(());
     }
 
     /// Whether the problem's package was uploaded instead of coming from a configured directory.

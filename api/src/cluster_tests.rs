@@ -36,7 +36,7 @@ impl Fixture {
     fn new() -> Self {
         let dir = tempfile::tempdir().unwrap();
         let bundled = concat!(env!("CARGO_MANIFEST_DIR"), "/../testdata/problems");
-        let problems = ["hello", "quiz"].map(|name| Path::new(bundled).join(name));
+        let problems = ["hello", "quiz", "signpost"].map(|name| Path::new(bundled).join(name));
         let problems = ProblemLibrary::load(problems.to_vec(), dir.path());
         let uploads = dir.path().join("packages");
         problems.enable_uploads(&uploads).unwrap();
@@ -199,17 +199,15 @@ async fn members_can_fetch_packages_artifacts_and_snapshots() {
     let log = fixture.state.store.event_log();
     log.append(vec![accepted]).await.unwrap();
     let server = start(listener(), fixture.state.clone(), 1024, None).unwrap();
-    let quiz = fixture.state.problems.get(&"quiz".into()).unwrap();
+    let signpost = fixture.state.problems.get(&"signpost".into()).unwrap();
     let hello = fixture.state.problems.get(&"hello".into()).unwrap();
     let limits = fixture.state.problems.measured_limits();
     let limit = Duration::from_millis(2500);
-    let limits_of_quiz = MeasuredLimits::for_all_languages(limit);
-    limits
-        .insert_and_save(quiz.hash, limits_of_quiz.clone())
-        .unwrap();
+    let measured = MeasuredLimits::for_all_languages(limit);
+    limits.insert_and_save(&signpost, measured.clone()).unwrap();
 
     let transfer = fixture.transfer(server.address, secret(SECRET));
-    for (package, limit) in [(&quiz, Some(&limits_of_quiz)), (&hello, None)] {
+    for (package, limit) in [(&signpost, Some(&measured)), (&hello, None)] {
         let fetched = transfer.package(&package.id, package.hash).await.unwrap();
         let loaded = packages::load(fetched.path()).unwrap();
         assert_eq!((&loaded.id, loaded.hash), (&package.id, package.hash));

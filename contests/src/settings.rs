@@ -25,6 +25,7 @@ pub struct Settings {
     /// The version of those rules. Version 1 adds the subtasks of differently scored versions of a
     /// problem, drops those of an override, and takes some partial scores for ICPC solves.
     /// Versions 1 and 2 round the score of each problem before they add it to the total.
+    /// Versions 1 to 3 know only the full scores that problems state.
     #[serde(default = "first_version")]
     pub scoring_version: u32,
     /// The penalty for a rejected submission. `None` is the default of the scoring rules.
@@ -169,7 +170,7 @@ impl Settings {
     pub const MAX_TRIES: u32 = 1000;
 
     /// The version of the scoring rules that new contests get.
-    pub const SCORING_VERSION: u32 = 3;
+    pub const SCORING_VERSION: u32 = 4;
 
     /// Whether the contest keeps version 1 of the scoring rules.
     #[must_use]
@@ -181,6 +182,12 @@ impl Settings {
     #[must_use]
     pub fn rounds_only_totals(&self) -> bool {
         self.scoring_version >= 3
+    }
+
+    /// Whether a full score counts that follows from the groups of a problem.
+    #[must_use]
+    pub fn uses_derived_full_scores(&self) -> bool {
+        self.scoring_version >= 4
     }
 
     /// Returns the penalty for a rejected submission, in minutes.

@@ -6,7 +6,9 @@ use std::path::Path;
 use std::{fs, io};
 
 use judging::packages::plain::copying::create_parent;
-use judging::packages::{MAX_IO_FILES_BYTES, MAX_SUBMISSION_BYTES, PackageError};
+use judging::packages::{
+    MAX_IO_FILES_BYTES, MAX_SUBMISSION_BYTES, PackageError, output_mib_for_answer,
+};
 use judging::yaml;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -108,8 +110,7 @@ fn with_output_limit(source: &ProblemDir) -> Result<String, PackageError> {
     let given = limits.get("output").and_then(yaml::number);
     let given = given.map(|mib| (mib * MIB as f64) as u64);
     if !given.is_some_and(|given| (answer.max(1)..=max).contains(&given)) {
-        // A correct output may have more white space or more digits than the answer.
-        let wanted = answer.saturating_mul(2).max(DEFAULT_OUTPUT_BYTES);
+        let wanted = (output_mib_for_answer(answer) * MIB).max(DEFAULT_OUTPUT_BYTES);
         let mib = (wanted.min(max) / MIB).max(1);
         limits.insert("output".to_owned(), json!(mib));
     }

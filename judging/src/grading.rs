@@ -10,6 +10,7 @@ mod achieved;
 mod comparison;
 mod custom;
 mod exact;
+mod full_score;
 mod graders;
 mod groups;
 #[cfg(test)]

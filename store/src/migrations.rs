@@ -28,21 +28,24 @@ pub enum Migration {
     ReplyCursor,
     /// Stores the scoring rules of all problems that have submissions.
     ScoringRules,
-    /// Moves the contests that have not started to version 3 of the scoring rules.
+    /// Moves the contests that have not started to the newest scoring rules.
     UpcomingContests,
     /// Records a visibility for the operator's uploads that have none.
     UploadVisibilities,
+    /// Repeats that for version 4 of the rules, in which a derived full score counts.
+    DerivedFullScores,
 }
 
 impl Migration {
     /// All steps, in the order in which they are taken.
-    pub const ALL: [Self; 6] = [
+    pub const ALL: [Self; 7] = [
         Self::SkippedMessages,
         Self::ProblemIdentities,
         Self::ReplyCursor,
         Self::ScoringRules,
         Self::UpcomingContests,
         Self::UploadVisibilities,
+        Self::DerivedFullScores,
     ];
 
     /// The row that says that this step and all earlier ones are complete.

@@ -46,7 +46,9 @@ pub(super) async fn time_limits(
     if let Some(limits) = env.library.time_limits(package) {
         return Ok(limits);
     }
-    let lock = env.measuring.lock(package.hash);
+    let lock = env
+        .measuring
+        .lock(package.timing_hash().unwrap_or(package.hash));
     let _guard = match lock.try_lock() {
         Ok(guard) => guard,
         // Another judgement is measuring and may need a slot of this pool to compile, so release
@@ -73,10 +75,10 @@ pub(super) async fn time_limits(
     };
     tracing::info!(name: "routine", problem = %package.id, slowest = ?slowest.all, ?limits, "measured a time limit");
     let library = env.library.clone();
-    let hash = package.hash;
+    let own = Arc::clone(package);
     let measured = limits.clone();
     let stored =
-        supervision::blocking(move || library.measured_limits().insert_and_save(hash, measured));
+        supervision::blocking(move || library.measured_limits().insert_and_save(&own, measured));
     if let Ok(Err(error)) = stored.await {
         tracing::warn!(problem = %package.id, %error, "failed to store a time limit");
     }

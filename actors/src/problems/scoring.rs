@@ -23,16 +23,21 @@ const SUBSTITUTES: RecordType<Substitute, 2> =
 
 /// Keeps a record near 4 kB.
 const PIECE_BYTES: usize = 4000;
+/// The number of derived full scores that are kept in memory.
+const MAX_DERIVED_SCORES: usize = 4096;
 
 #[derive(Serialize, Deserialize)]
 #[serde(rename_all = "camelCase")]
 struct RulesRecord {
     is_scored: bool,
     minimises: bool,
-    /// As text, because the JSON parser may change the last digit of a number.
+    /// The stated one. As text, because the JSON parser may change the last digit of a number.
     max_score: Option<String>,
     needs_full_score: bool,
     tests: ContentHash,
+    /// The [`ProblemPackage::timing_hash`], unless the version was stored before its rules.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    timing: Option<ContentHash>,
     /// The hash of the scheme's text and the number of its pieces, if scores count as points.
     scheme: Option<(ContentHash, usize)>,
 }
@@ -102,7 +107,16 @@ pub struct ScoringRuleWrites {
 impl ScoringRuleWrites {
     /// Adds the rules of a version.
     pub fn add(&mut self, problem: &ProblemId, package: &ProblemPackage) {
-        let scale = package.score_scale();
+        self.add_with_timing(problem, package, package.timing_hash());
+    }
+
+    fn add_with_timing(
+        &mut self,
+        problem: &ProblemId,
+        package: &ProblemPackage,
+        timing: Option<ContentHash>,
+    ) {
+        let scale = package.score_scale().without_derived_max();
         let [schemes, rules, _] = &mut self.steps;
         let scheme = (scale.is_scored && !scale.minimises).then(|| {
             let text = ScoringScheme::of(package).to_text().into_bytes();
@@ -119,6 +133,7 @@ impl ScoringRuleWrites {
             max_score: scale.max_score.map(|it| it.to_string()),
             needs_full_score: scale.needs_full_score,
             tests: package.tests_hash(),
+            timing,
             scheme,
         }));
     }
@@ -178,10 +193,14 @@ impl ProblemLibrary {
     ) -> Option<ScoringRules> {
         let (scale, tests) =
             if let Some(record) = self.scoring_record(&RULES.key([problem, &version])) {
+                let stated = record.max_score.and_then(|it| it.parse().ok());
+                let scheme = record.scheme.filter(|_| stated.is_none());
+                let derived = scheme.and_then(|it| self.derived_max_score(problem, it));
                 let scale = ScoreScale {
                     is_scored: record.is_scored,
                     minimises: record.minimises,
-                    max_score: record.max_score.and_then(|it| it.parse().ok()),
+                    max_score: stated.or(derived),
+                    is_max_derived: derived.is_some(),
                     needs_full_score: record.needs_full_score,
                 };
                 (scale, record.tests)
@@ -208,12 +227,8 @@ impl ProblemLibrary {
             .version
             .filter(|_| rules.scale.is_scored && !rules.scale.minimises)?;
         let stored = || {
-            let (hash, pieces) = self
-                .scoring_record(&RULES.key([problem, &version]))?
-                .scheme?;
-            let piece =
-                |number: usize| self.scoring_record(&SCHEMES.key([problem, &hash, &number]));
-            ScoringScheme::from_text(&(0..pieces).map(piece).collect::<Option<String>>()?)
+            let record = self.scoring_record(&RULES.key([problem, &version]))?;
+            self.stored_scheme(problem, record.scheme?)
         };
         stored().or_else(|| {
             self.version(problem, version)
@@ -221,6 +236,34 @@ impl ProblemLibrary {
                 .as_deref()
                 .map(ScoringScheme::of)
         })
+    }
+
+    /// Whether the version in use has another measured time limit than the version `judged`. A
+    /// limit that is not known here counts as different if it comes from other tests or solutions.
+    /// Blocks.
+    #[must_use]
+    pub fn has_other_measured_limit(
+        &self,
+        problem: &ProblemId,
+        judged: ContentHash,
+        in_use: ContentHash,
+    ) -> bool {
+        let recorded = |version: ContentHash| {
+            let record = self.scoring_record(&RULES.key([problem, &version]));
+            record?.timing
+        };
+        let Some(new) = recorded(in_use) else {
+            return false;
+        };
+        let loaded = || self.version(problem, judged).ok()??.timing_hash();
+        let Some(old) = recorded(judged).or_else(loaded) else {
+            return false;
+        };
+        let limits = self.measured_limits();
+        match (limits.find(judged, old), limits.find(in_use, new)) {
+            (Some(before), Some(now)) => before != now,
+            _ => old != new,
+        }
     }
 
     /// Whether the store has the rules of a version, or a substitute.
@@ -267,7 +310,9 @@ impl ProblemLibrary {
                 .with_inventory(|it| it.last_operation(problem, version))
                 .is_some();
             if let Ok(Some(package)) = self.version(problem, version) {
-                writes.add(problem, &package);
+                // Storing the rules of an earlier upload must not make verdicts outdated.
+                let timing = package.timing_hash().filter(|_| !is_marked);
+                writes.add_with_timing(problem, &package, timing);
             } else if self.with_inventory(|it| it.has_version(problem, version)) {
                 is_complete &=
                     self.check_files(problem, version) != Err(PackageUnavailable::Arriving);
@@ -283,6 +328,28 @@ impl ProblemLibrary {
             }
         }
         Ok(is_complete)
+    }
+
+    fn derived_max_score(&self, problem: &ProblemId, scheme: (ContentHash, usize)) -> Option<f64> {
+        if let Some(known) = self.shared.derived_scores.lock().get(&scheme.0) {
+            return *known;
+        }
+        let derived = self.stored_scheme(problem, scheme)?.derived_max_score();
+        let mut known = self.shared.derived_scores.lock();
+        if known.len() >= MAX_DERIVED_SCORES {
+            known.clear();
+        }
+        known.insert(scheme.0, derived);
+        derived
+    }
+
+    fn stored_scheme(
+        &self,
+        problem: &ProblemId,
+        (hash, pieces): (ContentHash, usize),
+    ) -> Option<ScoringScheme> {
+        let piece = |number: usize| self.scoring_record(&SCHEMES.key([problem, &hash, &number]));
+        ScoringScheme::from_text(&(0..pieces).map(piece).collect::<Option<String>>()?)
     }
 
     fn scoring_record<T: DeserializeOwned>(&self, key: &TypedKey<T>) -> Option<T> {

@@ -116,6 +116,9 @@ impl ProblemLibrary {
             inventory: watch::Sender::new(Arc::new(inventory)),
         });
         self.load_awaited();
+        for package in self.list() {
+            self.shared.limits.adopt(&package, None);
+        }
         self.shared.cache.prune();
         Ok(())
     }

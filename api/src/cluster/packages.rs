@@ -20,13 +20,12 @@ pub(super) async fn package(
     state: web::Data<ClusterState>,
     hash: web::Path<String>,
 ) -> Result<HttpResponse, ApiError> {
-    let hash = parse(&hash)?;
-    let limits = state.problems.measured_limits().get(hash);
+    let (held, members) = open(state.clone(), parse(&hash)?).await?;
+    let limits = state.problems.measured_limits().get(&held);
     let mut response = HttpResponse::Ok();
     if let Some(Ok(limits)) = limits.as_ref().map(serde_json::to_string) {
         response.insert_header((wire::TIME_LIMITS_HEADER, limits));
     }
-    let (held, members) = open(state, hash).await?;
     let manifest = ManifestStream::new(members);
     let body = pieces((held, manifest), |(_, manifest)| manifest.next_chunk());
     Ok(response

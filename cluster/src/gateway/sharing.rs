@@ -145,12 +145,10 @@ pub(super) async fn fetch(
     let held = supervision::blocking(move || {
         let incoming = library.create_staging_dir()?;
         link(package.path(), &incoming.path().join(key.0.as_str())).map_err(UploadError::Disk)?;
-        if let Some(limits) = package.measured_limits() {
-            library
-                .measured_limits()
-                .insert_if_absent(key.1, limits.clone());
-        }
-        library.store_and_hold(&incoming, &key).map(drop)
+        let stored = library.store_and_hold(&incoming, &key)?;
+        let limits = library.measured_limits();
+        limits.adopt(&stored, package.measured_limits());
+        Ok::<_, UploadError>(())
     });
     Ok(held.await??)
 }

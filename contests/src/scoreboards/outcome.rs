@@ -17,8 +17,11 @@ pub struct Outcome {
     pub verdict: Verdict,
     /// The score, if the problem has scores and higher ones are better.
     pub score: Option<f64>,
-    /// The highest possible score, if the package states it.
+    /// The highest possible score, if there is one.
     pub max_score: Option<f64>,
+    /// See [`ScoreScale::is_max_derived`].
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub is_max_derived: bool,
     /// The name and score of each subtask. Unless their sum is `score`, groups are left out, and
     /// the subtasks of `scoring.yaml` have the score 0.
     pub subtasks: Vec<(String, f64)>,
@@ -38,6 +41,7 @@ impl From<Verdict> for Outcome {
             verdict,
             score: None,
             max_score: None,
+            is_max_derived: false,
             subtasks: Vec::new(),
             is_overridden: false,
             scheme: None,
@@ -58,6 +62,7 @@ impl Outcome {
         Self {
             score: score.filter(|_| !scale.minimises),
             max_score: scale.max_score,
+            is_max_derived: scale.is_max_derived,
             is_overridden,
             ..verdict.into()
         }
@@ -122,6 +127,7 @@ impl Outcome {
             is_scored: self.score.is_some(),
             minimises: false,
             max_score: self.max_score,
+            is_max_derived: self.is_max_derived,
             needs_full_score: self.needs_full_score(),
         })
     }

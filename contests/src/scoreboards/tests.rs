@@ -48,6 +48,7 @@ pub(super) fn scored(subtasks: &[u8]) -> Outcome {
         verdict: Verdict::Ac,
         score: Some(subtasks.iter().map(|it| f64::from(*it)).sum()),
         max_score: Some(100.0),
+        is_max_derived: false,
         is_overridden: false,
         scheme: None,
         earned: Vec::new(),

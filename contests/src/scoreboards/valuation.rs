@@ -22,6 +22,8 @@ pub struct ProblemValuation {
     pub(super) is_legacy: bool,
     /// Whether scores stay unrounded until the total is known.
     pub(super) is_exact: bool,
+    /// Whether a full score counts that the problem does not state.
+    uses_derived_max: bool,
 }
 
 impl ProblemValuation {
@@ -35,6 +37,7 @@ impl ProblemValuation {
             converts: contest.settings.scoring != Scoring::Icpc && !is_older,
             is_legacy: contest.settings.has_legacy_scoring(),
             is_exact: contest.settings.rounds_only_totals(),
+            uses_derived_max: contest.settings.uses_derived_full_scores(),
         }
     }
 
@@ -43,6 +46,15 @@ impl ProblemValuation {
         Self {
             is_given: false,
             ..self
+        }
+    }
+
+    /// Returns the scale of a problem under the contest's version of the rules.
+    #[must_use]
+    pub fn scale(self, scale: ScoreScale) -> ScoreScale {
+        match self.uses_derived_max {
+            true => scale,
+            false => scale.without_derived_max(),
         }
     }
 
@@ -67,7 +79,11 @@ impl ProblemValuation {
     #[must_use]
     pub fn convert_to_contest_points(self, outcome: &Outcome) -> Cow<'_, Outcome> {
         let mut valued = Cow::Borrowed(outcome);
-        let max = outcome.max_score.filter(|it| *it > 0.0);
+        if outcome.is_max_derived && !self.uses_derived_max {
+            valued.to_mut().max_score = None;
+            valued.to_mut().is_max_derived = false;
+        }
+        let max = valued.max_score.filter(|it| *it > 0.0);
         if outcome.verdict != Verdict::Ac {
             return valued;
         }
@@ -112,6 +128,30 @@ mod tests {
 
     use super::*;
     use crate::scoreboards::tests::contest;
+
+    #[test]
+    fn derived_full_score_counts_from_version_4_of_the_rules() {
+        let outcome = Outcome {
+            score: Some(30.0),
+            max_score: Some(100.0),
+            is_max_derived: true,
+            ..Verdict::Ac.into()
+        };
+        for (version, scoring, expected) in [
+            (3, Scoring::Icpc, (Some(30.0), None)),
+            (4, Scoring::Icpc, (Some(30.0), Some(100.0))),
+            (3, Scoring::Ioi, (Some(30.0), None)),
+            (4, Scoring::Ioi, (Some(3.0), Some(10.0))),
+        ] {
+            let mut contest = contest();
+            contest.settings.scoring_version = version;
+            contest.settings.scoring = scoring;
+            contest.problems[0].points = Some(10);
+            let valuation = ProblemValuation::of(&contest, &contest.problems[0]);
+            let valued = valuation.convert_to_contest_points(&outcome);
+            assert_eq!((valued.score, valued.max_score), expected, "{version}");
+        }
+    }
 
     #[test]
     fn problem_points_scale_scores_and_cap_overrides_unless_finalised_by_old_version() {

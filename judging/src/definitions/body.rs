@@ -58,6 +58,9 @@ pub struct ProblemBody {
     pub tolerance: Option<Option<f64>>,
     /// A program that judges the output, in place of a comparison.
     pub checker: Option<Checker>,
+    /// The paths whose findings are accepted, at most 100, such as `output_validator` for a checker
+    /// that fails its trial. The problem keeps them. Empty: none.
+    pub waive: Option<Vec<String>>,
     /// The file that programs read in place of standard input. Empty: standard input.
     pub input_file: Option<String>,
     /// The file that programs write in place of standard output. Empty: standard output.

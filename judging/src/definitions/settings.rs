@@ -8,12 +8,10 @@ use super::error::{DefinitionError, invalid};
 use super::reading::time_limit_ms;
 use super::statements::main_language;
 use crate::one_line;
-use crate::packages::{FUNCTION_SPEC_FILE, ProblemPackage, QUEUE_KEY};
+use crate::packages::{EXCEPTIONS_FILE, FUNCTION_SPEC_FILE, ProblemPackage, QUEUE_KEY};
 use crate::yaml;
 
 const MIB: u64 = 1 << 20;
-/// The default output limit of the package format.
-const OUTPUT_BYTES: u64 = 8 * MIB;
 const MAX_NAME_BYTES: usize = 200;
 
 impl Editor<'_> {
@@ -61,6 +59,9 @@ impl Editor<'_> {
         if let Some(languages) = &body.languages {
             self.set_languages(languages)?;
         }
+        if let Some(paths) = &body.waive {
+            self.set_waiver(paths)?;
+        }
         match body.fork_server {
             Some(true) => drop(self.metadata.insert("fork_server".into(), true.into())),
             Some(false) => drop(self.metadata.remove("fork_server")),
@@ -81,15 +82,15 @@ impl Editor<'_> {
         Ok(())
     }
 
-    /// Raises the output limit to twice the largest answer that was written.
+    /// Raises a stated output limit that is below twice the largest answer that was written. The
+    /// loader derives a missing one from all answers.
     pub(super) fn fit_output_limit(&mut self) {
-        let limit = self
+        let stated_mib = self
             .metadata
             .get("limits")
             .and_then(|it| yaml::number(it.get("output")?));
-        let limit = limit.map_or(OUTPUT_BYTES, |mib| (mib * MIB as f64) as u64);
-        if self.largest_answer * 2 > limit {
-            let mib = (self.largest_answer * 2).div_ceil(MIB);
+        if stated_mib.is_some_and(|mib| self.largest_answer * 2 > (mib * MIB as f64) as u64) {
+            let mib = crate::packages::output_mib_for_answer(self.largest_answer);
             self.limits().insert("output".into(), json!(mib));
         }
     }
@@ -100,6 +101,18 @@ impl Editor<'_> {
             *limits = json!({});
         }
         limits.as_object_mut().expect("it was just made an object")
+    }
+
+    fn set_waiver(&self, paths: &[String]) -> Result<(), DefinitionError> {
+        let is_path = |it: &String| (1..=1000).contains(&it.len());
+        if paths.len() > 100 || !paths.iter().all(is_path) {
+            return Err(invalid("waive", "must be at most 100 paths"));
+        }
+        self.update_yaml(EXCEPTIONS_FILE, |exceptions| {
+            exceptions.remove("waive");
+            exceptions.extend((!paths.is_empty()).then(|| ("waive".into(), json!(paths))));
+        })?;
+        Ok(())
     }
 
     fn set_languages(&mut self, languages: &[String]) -> Result<(), DefinitionError> {

@@ -11,7 +11,7 @@ use flate2::Compression;
 use flate2::read::{ZlibDecoder, ZlibEncoder};
 
 use super::subtasks::SubtaskGrading;
-use super::{Grading, Rules, TestcaseResult};
+use super::{Grading, Rules, TestcaseResult, full_score};
 use crate::ids::ContentHash;
 use crate::judgements::RunReport;
 use crate::packages::{ProblemKind, ProblemPackage, Scoring, Subtask, TestGroup};
@@ -99,6 +99,12 @@ impl ScoringScheme {
         let packed = STANDARD.decode(text).ok()?;
         let mut plain = BufReader::new(ZlibDecoder::new(&packed[..]));
         bincode::decode_from_std_read(&mut plain, config::standard().with_limit::<MAX_BYTES>()).ok()
+    }
+
+    /// Returns the full score that follows from the groups, unless `scoring.yaml` replaces them.
+    #[must_use]
+    pub fn derived_max_score(&self) -> Option<f64> {
+        full_score::of_groups(&self.groups, self.kind).filter(|_| self.scoring.is_none())
     }
 
     /// Returns the subtasks of `scoring.yaml`.
@@ -227,9 +233,17 @@ fn max_score(group: &TestGroup) -> Option<f64> {
 }
 
 impl ProblemPackage {
-    /// Returns the highest score of the problem, if the package states it.
+    /// Returns the highest score of the problem, if the package states it or it follows from the
+    /// groups.
     #[must_use]
     pub fn max_score(&self) -> Option<f64> {
+        let is_derivable = self.kind.scoring && !self.kind.minimise && self.scoring.is_none();
+        let derived = || full_score::of_groups(&self.groups, self.kind);
+        let stated = self.stated_max_score();
+        stated.or_else(|| is_derivable.then(derived)?)
+    }
+
+    pub(super) fn stated_max_score(&self) -> Option<f64> {
         if let Some(scoring) = &self.scoring {
             return scoring.max_score();
         }

@@ -13,13 +13,25 @@ pub struct ScoreScale {
     pub is_scored: bool,
     /// Whether a lower score is better.
     pub minimises: bool,
-    /// The full score, if the package states it and higher scores are better.
+    /// The full score, if scores are bounded and higher ones are better.
     pub max_score: Option<f64>,
+    /// Whether the package does not state `max_score`, which follows from its groups.
+    pub is_max_derived: bool,
     /// Whether only the full score solves the problem under version 1 of the ICPC rules.
     pub needs_full_score: bool,
 }
 
 impl ScoreScale {
+    /// Returns the scale as the package states it.
+    #[must_use]
+    pub fn without_derived_max(self) -> Self {
+        Self {
+            max_score: self.max_score.filter(|_| !self.is_max_derived),
+            is_max_derived: false,
+            ..self
+        }
+    }
+
     /// Returns whether a judgement with this verdict and score solves the problem.
     #[must_use]
     pub fn counts_as_solved(self, verdict: Verdict, score: Option<f64>) -> bool {
@@ -34,10 +46,12 @@ impl ProblemPackage {
     pub fn score_scale(&self) -> ScoreScale {
         let is_scored = self.kind.scoring;
         let minimises = self.kind.minimise;
+        let max_score = self.max_score().filter(|_| is_scored && !minimises);
         ScoreScale {
             is_scored,
             minimises,
-            max_score: self.max_score().filter(|_| is_scored && !minimises),
+            max_score,
+            is_max_derived: max_score.is_some() && self.stated_max_score().is_none(),
             needs_full_score: self.scoring.is_some(),
         }
     }

@@ -95,9 +95,14 @@ impl ProblemPackage {
             TimeLimit::Given { limit, .. } => Some(limit),
             TimeLimit::Infer(_) => None,
         };
+        // A derived limit follows from the test data.
+        let output_bytes = match self.limits.output_given {
+            true => self.limits.output_bytes,
+            false => super::limits::DEFAULT_OUTPUT_MIB << 20,
+        };
         let all = (
             (self.data_hash, ScoringScheme::of(self), testcases, programs),
-            (time, self.limits.memory_bytes, self.limits.output_bytes),
+            (time, self.limits.memory_bytes, output_bytes),
             (self.limits.validation_passes, &self.language_factors),
             (
                 self.function.as_ref().map(Signature::basic_fields),

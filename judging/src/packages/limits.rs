@@ -8,11 +8,13 @@ use serde_json::Value;
 use super::error::PackageError;
 use super::fields::Fields;
 use super::lint_rules::LintRule;
-use super::package::{Format, PackageLimits, ProblemKind};
+use super::named_files::MAX_IO_FILES_BYTES;
+use super::package::{Format, PackageLimits, ProblemKind, ProblemPackage};
 use super::time_limits::TimeLimitInference;
 use super::tree::PackageTree;
 
 const MIB: f64 = 1_048_576.0;
+pub(super) const DEFAULT_OUTPUT_MIB: u64 = 8;
 
 /// Gavel's extension for problems of judges that do not limit standard error.
 pub(super) const STDERR_KEY: &str = "output_includes_stderr";
@@ -40,7 +42,8 @@ pub(super) fn read(
     let package_limits = PackageLimits {
         memory_bytes: bytes("memory", MIB, 2048.0)?,
         memory_given: fields.value("memory").is_some(),
-        output_bytes: bytes("output", MIB, 8.0)?,
+        output_bytes: bytes("output", MIB, DEFAULT_OUTPUT_MIB as f64)?,
+        output_given: fields.value("output").is_some(),
         output_includes_stderr: fields.flag(STDERR_KEY)?.unwrap_or(!format.is_legacy()),
         code_bytes: bytes("code", 1024.0, 128.0)?,
         code_given: fields.value("code").is_some(),
@@ -55,6 +58,30 @@ pub(super) fn read(
     let inference = inference(fields, format, seconds("time_resolution")?)?;
     fields.warn_unknown();
     Ok((package_limits, time_limit, inference))
+}
+
+/// Returns the output limit in MiB that suits a problem whose largest answer has this many bytes.
+/// A correct output may have more white space or more digits than the answer.
+#[must_use]
+pub fn output_mib_for_answer(answer_bytes: u64) -> u64 {
+    let doubled = answer_bytes.saturating_mul(2);
+    doubled.div_ceil(1 << 20).max(DEFAULT_OUTPUT_MIB)
+}
+
+/// Raises an output limit that the package does not state, so that it suits the answers.
+pub(super) fn derive_output_limit(package: &mut ProblemPackage) {
+    if package.limits.output_given {
+        return;
+    }
+    let testcases = || package.testcases.iter();
+    let answer_bytes = testcases().map(|it| it.answer_bytes).max().unwrap_or(0);
+    let mut bytes = output_mib_for_answer(answer_bytes).saturating_mul(1 << 20);
+    if package.output_file.is_some() {
+        let inputs = testcases().filter(|_| package.input_file.is_some());
+        let input_bytes = inputs.map(|it| it.input_bytes).max().unwrap_or(0);
+        bytes = bytes.min(MAX_IO_FILES_BYTES.saturating_sub(input_bytes));
+    }
+    package.limits.output_bytes = package.limits.output_bytes.max(bytes);
 }
 
 /// Reads `validation_passes`, which must be at least 2 and applies only to multi-pass problems.

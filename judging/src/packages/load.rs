@@ -143,6 +143,7 @@ fn complete(
     is_extended: bool,
 ) -> Result<ProblemPackage, PackageError> {
     communication::declare_manager(&tree, &mut package)?;
+    super::limits::derive_output_limit(&mut package);
     program_settings::check(&tree, &package, is_extended)?;
     named_files::check(&tree, &package)?;
     Ok(with_findings(tree, package))

@@ -15,6 +15,7 @@ mod contents;
 mod context;
 mod conventions;
 mod default_grader;
+mod dependencies;
 mod error;
 mod exceptions;
 mod expectations;
@@ -74,6 +75,7 @@ pub use groups::{
     DefaultGrader, Grader, GroupConfig, GroupItem, OnReject, ScoreAggregation, ScoreMode,
     StaticValidation, TestGroup, VerdictMode,
 };
+pub use limits::output_mib_for_answer;
 pub use lint::{Deviation, lint};
 pub use lint_rules::LintRule;
 pub use load::{has_problem_config_file, has_test_group_dirs, is_package, load, load_with};

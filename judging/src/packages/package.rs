@@ -255,8 +255,10 @@ pub struct PackageLimits {
     pub memory_bytes: u64,
     /// Whether the package sets the memory limit explicitly.
     pub memory_given: bool,
-    /// Output of a run, bytes. Default 8 MiB.
+    /// Output of a run, bytes. Default twice the largest answer, and at least 8 MiB.
     pub output_bytes: u64,
+    /// Whether the package sets the output limit explicitly.
+    pub output_given: bool,
     /// Whether standard error counts towards `output_bytes`. Default true in 2025-09.
     pub output_includes_stderr: bool,
     /// All source files of a submission together, bytes. Default 128 KiB.

@@ -32,8 +32,6 @@ use super::tree::{AllowedDeviations, PackageTree};
 pub const DEFAULT_TIME_LIMIT: Duration = Duration::from_secs(1);
 
 const MIB: u64 = 1 << 20;
-/// The format's default output limit.
-const MIN_OUTPUT_MIB: u64 = 8;
 /// The directory in which [`convert_to_package`] builds the package. Names with a leading dot are
 /// never read.
 const STAGING: &str = ".converting";
@@ -184,8 +182,7 @@ fn problem_yaml(options: &PlainConversionOptions, largest_answer: u64) -> String
         }
     }
     let seconds = options.time_limit.as_secs_f64();
-    // A correct output may have more white space or more digits than the answer.
-    let output = (2 * largest_answer).div_ceil(MIB).max(MIN_OUTPUT_MIB);
+    let output = super::output_mib_for_answer(largest_answer);
     yaml +=
         &format!("limits:\n  time_limit: {seconds}\n  output: {output}\n  {STDERR_KEY}: false\n");
     if let Some(bytes) = options.memory_bytes {

@@ -89,11 +89,8 @@ impl LocalContent for LocalContentStore {
                 loaded.id
             ));
         }
-        if let Some(limits) = package.measured_limits() {
-            self.problems
-                .measured_limits()
-                .insert_if_absent(loaded.hash, limits.clone());
-        }
+        let limits = self.problems.measured_limits();
+        limits.adopt(&loaded, package.measured_limits());
         let mut open = self.open.lock();
         open.push_back((Arc::new(loaded), package));
         if open.len() > MAX_OPEN {

@@ -121,7 +121,7 @@ impl<'a> PackageVerifier<'a> {
             let limit = limits::infer_limit(*inference, slowest).unwrap_or(limits::FALLBACK);
             let remembered = self.context.system.problems.measured_limits();
             remembered
-                .insert_and_save(self.package.hash, MeasuredLimits::for_all_languages(limit))
+                .insert_and_save(&self.package, MeasuredLimits::for_all_languages(limit))
                 .context("failed to store a time limit")?;
             for (jury, done) in judged {
                 match within(done, limit).filter(|_| !must_be_slow(jury)) {

@@ -38,7 +38,8 @@ impl<'a> FullScores<'a> {
         package: Option<&ProblemPackage>,
     ) -> Option<ScoreScale> {
         let judged = self.judged.get(&listed.id).copied();
-        let current = package.map(ProblemPackage::score_scale);
+        let valuation = ProblemValuation::of(self.contest, listed);
+        let current = package.map(|it| valuation.scale(it.score_scale()));
         match self.contest.schedule.finalised {
             Some(_) => judged.or(current),
             None => current.or(judged),

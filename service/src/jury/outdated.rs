@@ -1,7 +1,7 @@
 //! Finds the verdicts that came from other test data than their problem has now. Limits,
 //! validators and scoring rules count as test data, and statements do not.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
 use actors::problems::ProblemLibrary;
@@ -61,7 +61,10 @@ impl Service {
         let warnings = blocking(move || {
             let library = &service.jury.library;
             let tests = |version| tests_of(library, &id, version);
-            if replaced.is_none() || tests(replaced) == tests(library.active_version(&id)) {
+            let in_use = library.active_version(&id);
+            let is_same = tests(replaced) == tests(in_use)
+                && !has_other_limit(library, &id, replaced, in_use);
+            if replaced.is_none() || is_same {
                 return Ok(Vec::new());
             }
             let found = service.count_outdated(&caller, &id, 1)?;
@@ -174,6 +177,17 @@ fn tests_of(
     library.exact_scoring_rules(problem, version?)?.tests
 }
 
+/// Blocks.
+fn has_other_limit(
+    library: &ProblemLibrary,
+    problem: &ProblemId,
+    judged: Option<ContentHash>,
+    in_use: Option<ContentHash>,
+) -> bool {
+    let both = judged.zip(in_use);
+    both.is_some_and(|(judged, in_use)| library.has_other_measured_limit(problem, judged, in_use))
+}
+
 /// Visits the results of a problem that count, newest first, unless none can be doubtful. Returns
 /// false if there are more than `pages`. Blocks.
 fn scan(
@@ -186,10 +200,17 @@ fn scan(
     let in_use = library.active_version(problem);
     let mut outcomes = OutcomeReader::new(library);
     let tests = tests_of(library, problem, in_use);
+    let mut other_limits = HashMap::new();
     // Returns whether a judgement is outdated, and whether its rules are estimated.
     let mut compare = |basis: ScoringSchemeKey| {
         let rules = outcomes.scoring_rules(problem, Some(basis));
-        let differs = Some(basis.version) != in_use && (rules.is_estimated || rules.tests != tests);
+        let version = Some(basis.version);
+        let mut limit_differs = || {
+            let known = other_limits.entry(basis.version);
+            *known.or_insert_with(|| has_other_limit(library, problem, version, in_use))
+        };
+        let differs =
+            version != in_use && (rules.is_estimated || rules.tests != tests || limit_differs());
         (differs && tests.is_some(), rules.is_estimated)
     };
     let mut versions = store.judged_versions(problem)?.into_iter().flatten();

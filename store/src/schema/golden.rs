@@ -353,11 +353,14 @@ fn kept_results_keep_their_layout() {
         is_overridden: false,
         scheme: None,
         earned: Vec::new(),
+        is_max_derived: false,
     };
     assert_eq!(read::<ResultRecord>("result", 1), result);
     result.is_overridden = true;
     result.scheme = Some(70_000);
     result.earned = vec![("secret/small".to_owned(), 12.5)];
+    assert_eq!(read::<ResultRecord>("result", 2), result);
+    result.is_max_derived = true;
     check("result", &result);
     let tally = AttemptTally {
         problem: "hello".to_owned(),

@@ -501,14 +501,20 @@ pub(crate) struct ResultRecord {
     pub(crate) is_overridden: bool,
     pub(crate) scheme: Option<u64>,
     pub(crate) earned: Vec<(String, f64)>,
+    pub(crate) is_max_derived: bool,
 }
 
 impl Record for ResultRecord {
-    const VERSION: u8 = 2;
+    const VERSION: u8 = 3;
 
-    /// Version 1 ends with `subtasks`. A last one without a name marks an override, and the one
-    /// before it can have `scheme` and `earned` as a JSON array in its name.
+    /// Version 2 ends with `earned`. Version 1 ends with `subtasks`. A last one without a name
+    /// marks an override, and the one before it can have `scheme` and `earned` as a JSON array in
+    /// its name.
     fn upcast(version: u8, payload: &[u8]) -> Result<Self, CodecError> {
+        if version == 2 {
+            let is_max_derived = [u8::from(false)];
+            return decode_payload(&[payload, &is_max_derived].concat());
+        }
         if version != 1 {
             return Err(CodecError::Version(version));
         }
@@ -532,6 +538,7 @@ impl Record for ResultRecord {
             is_overridden,
             scheme,
             earned,
+            is_max_derived: false,
         })
     }
 }

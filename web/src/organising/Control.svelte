@@ -16,7 +16,7 @@
 
   const { contest, context }: TabProps = $props();
   /** The newest version of the scoring rules. */
-  const SCORING_VERSION = 3;
+  const SCORING_VERSION = 4;
   const [acting, deleting] = [new Action(), new Action()];
   let minutes = $state(15);
   const isOver = $derived(contest.phase === "over");

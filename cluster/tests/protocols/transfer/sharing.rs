@@ -67,7 +67,8 @@ async fn unavailable_package_blocks_no_other_and_is_fetched_once_a_peer_has_it()
     };
     let sharing = tokio::spawn(sharing.run(fixture.gateways.subscribe()));
     comes(&library, "good").await;
-    let limit = library.measured_limits().get(good.hash);
+    let package = library.get(&"good".into()).unwrap();
+    let limit = library.measured_limits().get(&package);
     assert_eq!(limit.unwrap().limit.as_millis(), 1500, "it came along");
     for problem in ["slow", "forged"] {
         assert!(library.get(&problem.into()).is_none(), "{problem}");

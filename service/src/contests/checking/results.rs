@@ -1,5 +1,6 @@
 //! Checks whether the results of a contest may be wrong or incomplete.
 
+use contests::scoreboards::ProblemValuation;
 use contests::{Scoring, Settings};
 
 use super::Severity::{Error, Warning};
@@ -65,6 +66,7 @@ impl Check<'_> {
             }
             let package = service.listed_package(self.caller, contest, &listed.id);
             let scale = package.map(|it| it.score_scale()).unwrap_or_default();
+            let scale = ProblemValuation::of(contest, listed).scale(scale);
             let is_unbounded = scale.is_scored && !scale.minimises && scale.max_score <= Some(0.0);
             if is_unbounded && listed.points.is_some() && contest.settings.scoring != Scoring::Icpc
             {

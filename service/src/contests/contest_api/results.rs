@@ -261,9 +261,9 @@ impl Rules {
         judgement: &Judgement<'_>,
         points: ProblemValuation,
     ) -> (Verdict, Option<f64>) {
-        let score = points.convert_to_contest_points(judgement.outcome).score;
-        let required =
-            points.required_score(judgement.outcome.max_score, judgement.needs_full_score);
+        let valued = points.convert_to_contest_points(judgement.outcome);
+        let score = valued.score;
+        let required = points.required_score(valued.max_score, judgement.needs_full_score);
         match (self.scoring, judgement.outcome.verdict) {
             (Scoring::Icpc, Verdict::Ac) if !Outcome::is_solving_score(score, required) => {
                 (Verdict::Wa, None)
