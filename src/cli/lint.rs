@@ -1,10 +1,12 @@
 //! `gavel lint`: gives the gate's answer for a problem, as an upload would get it. For a package, it
 //! also lists the harmless deviations from its format.
 
+mod trial;
+
 use std::path::{Path, PathBuf};
 use std::process::ExitCode;
 
-use actors::judge::preflight::{self, Unjudgeable};
+use actors::judge::preflight::{self, TrialResult, Unjudgeable};
 use actors::judge::tools::JuryTools;
 use anyhow::{Context, anyhow};
 use gavel_config::layers::{self, ConfigSources};
@@ -228,6 +230,7 @@ impl<'a> Linter<'a> {
         let passed = check_attachments(dir, &self.leniency).map_err(OpenError::from);
         let has_settings = has_problem_config_file(dir);
         let passed = passed.and(self.pass(package, pending, scratch.path(), has_settings));
+        let passed = passed.and_then(|it| self.try_programs(&it));
         if let Err(refusal) = passed {
             findings.refuse(name_of(dir).into(), refusal);
         }
@@ -242,7 +245,7 @@ impl<'a> Linter<'a> {
         pending: PendingReport,
         scratch: &Path,
         needs_time_limit: bool,
-    ) -> Result<(), OpenError> {
+    ) -> Result<ProblemPackage, OpenError> {
         let (passed, answer) = match self.opening().pass(package.clone(), scratch) {
             Ok(passed) => (passed, Ok(())),
             Err(refusal) => {
@@ -258,8 +261,32 @@ impl<'a> Linter<'a> {
             {
                 Err(OpenError { code, message })
             }
-            _ => Ok(()),
+            _ => Ok(passed.package),
         }
+    }
+
+    /// Gives the answer of a trial, or a note if this machine cannot run one.
+    fn try_programs(&self, package: &ProblemPackage) -> Result<(), OpenError> {
+        if !trial::is_needed(package) {
+            return Ok(());
+        }
+        let result = match super::data_directory::scratch("gavel-lint-") {
+            Ok(scratch) => trial::run(package.clone(), scratch.path()),
+            Err(error) => TrialResult::Interrupted(format!("{error:#}")),
+        };
+        let warning = match result {
+            TrialResult::Unable(why) | TrialResult::Interrupted(why) => Some(format!(
+                "{}: its programs were not tried: {why}",
+                package.id
+            )),
+            // It gets the default time limit.
+            TrialResult::NoTimeLimit(_) if package.lacks_time_limit() => None,
+            result => result
+                .conclude(package, Some(&self.args.plain.waiver()))
+                .map_err(|Unjudgeable { code, message }| OpenError { code, message })?,
+        };
+        warning.as_deref().into_iter().for_each(note);
+        Ok(())
     }
 
     fn opening(&self) -> Opening {
@@ -299,8 +326,17 @@ impl<'a> Linter<'a> {
         if let Some(origin) = located.origin {
             origin.check_no_verdict_affecting_loss(&name, &self.args.plain.waiver())?;
         }
-        passed?;
+        let package = passed?;
         if missing.is_empty() {
+            let has_tests = located.converted.is_none_or(|it| it.plan.is_empty());
+            if has_tests {
+                return self.try_programs(&package);
+            }
+            if trial::is_needed(&package) {
+                note(&format!(
+                    "{name}: its programs were not tried, because its tests are not built"
+                ));
+            }
             return Ok(());
         }
         let message = format!("building its tests needs what is not installed: {missing}");
@@ -311,7 +347,7 @@ impl<'a> Linter<'a> {
     }
 
     /// Prints the report, and notes about a statement that does not convert fully to HTML. This
-    /// command has no sandbox, so it runs no converter.
+    /// command runs no converter.
     fn show(&self, package: &ProblemPackage, report: &ProblemReport) {
         let id = package.id.as_str();
         if self.args.report {

@@ -30,7 +30,7 @@ pub(crate) enum Args {
     },
     /// Uploads a package, a plain folder, a JSON file, or Polygon, CMS, TPS, DMOJ or Hydro problems
     Upload(upload::Args),
-    /// Lists or cancels the jobs that build the tests of uploaded problems
+    /// Lists or cancels the jobs that build the tests of new versions, or try their programs
     Imports(imports::Args),
     /// Lists problems
     List {

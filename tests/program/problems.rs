@@ -3,6 +3,7 @@
 pub(crate) mod bad_packages;
 pub(crate) mod built_in;
 pub(crate) mod conventions;
+pub(crate) mod derived;
 pub(crate) mod edits;
 pub(crate) mod evidence;
 pub(crate) mod formats;
@@ -14,6 +15,7 @@ pub(crate) mod problem_imports;
 pub(crate) mod statements;
 pub(crate) mod subtasks;
 pub(crate) mod texts;
+pub(crate) mod trials;
 pub(crate) mod uploads;
 pub(crate) mod verify;
 pub(crate) mod versions;

@@ -1,8 +1,5 @@
 //! Tries the output validators of a new package with the jury's answer, an empty output and
 //! nonsense.
-//!
-//! The findings are warnings: an answer file need not be a valid output, and a problem may allow
-//! any output.
 
 use std::time::Duration;
 
@@ -29,6 +26,16 @@ const WRONG_OUTPUTS: [(&str, &str); 2] = [
 /// The CPU time of one try. Three must fit into the time that an upload waits.
 const MAX_CPU: Duration = Duration::from_secs(4);
 
+/// What is wrong with the validators, with a message for the author.
+pub(super) enum Finding {
+    /// Wrong programs may get AC.
+    AcceptsWrongOutput(String),
+    /// They reject the jury's answer or fail for it. An answer file need not be a valid output.
+    RefusesAnswer(String),
+    /// Some wrong programs get JE, which the jury sees.
+    FailsForWrongOutput(String),
+}
+
 /// What the validators made of one output.
 struct Tried {
     decision: Decision,
@@ -51,12 +58,12 @@ impl Tried {
     }
 }
 
-/// Returns a warning if the validators seem unable to tell a right output from a wrong one.
-pub(super) async fn warning(
+/// Returns a finding if the validators seem unable to tell a right output from a wrong one.
+pub(super) async fn run(
     env: &JudgeEnvironment,
     package: &ProblemPackage,
     lease: &SlotLease,
-) -> Result<Option<String>, JudgingFailure> {
+) -> Result<Option<Finding>, JudgingFailure> {
     let programs = jury::output_validators(env, package, lease).await?;
     let Some((mut programs, (index, testcase))) = programs.zip(choose_testcase(package)) else {
         return Ok(None);
@@ -91,8 +98,9 @@ pub(super) async fn warning(
         }
         wrong.push((name, tried));
     }
-    let finding = if kind.interactive {
-        Some("the interactor accepts an empty output and nonsense".to_owned())
+    let mut finding = if kind.interactive {
+        let text = "the interactor accepts an empty output and nonsense";
+        Some(Finding::AcceptsWrongOutput(text.to_owned()))
     } else {
         let answer = answer_of(&files).map_err(AttemptError::Package)?;
         let judged = validators.judge(&turn, &answer).await;
@@ -101,7 +109,15 @@ pub(super) async fn warning(
             matches!(&files.answer, AnswerContent::Bytes(it) if it.trim_ascii().is_empty());
         describe(&right, &wrong, is_blank, package.function.is_some())
     };
-    Ok(finding.map(|it| format!("on {}, {}", testcase.name, text_excerpt(&it, 1000))))
+    if let Some(
+        Finding::AcceptsWrongOutput(text)
+        | Finding::RefusesAnswer(text)
+        | Finding::FailsForWrongOutput(text),
+    ) = &mut finding
+    {
+        *text = format!("on {}, {}", testcase.name, text_excerpt(text, 1000));
+    }
+    Ok(finding)
 }
 
 /// Prefers a small secret testcase whose answer is more than a line break.
@@ -131,16 +147,16 @@ fn describe(
     wrong: &[(&str, Tried)],
     is_blank: bool,
     is_function: bool,
-) -> Option<String> {
+) -> Option<Finding> {
     let accepted = wrong
         .iter()
         .filter(|(_, it)| it.points > 0.0 && it.points >= right.points);
     let accepted = Vec::from_iter(accepted.map(|(name, _)| *name));
     if accepted.len() == wrong.len() || !(accepted.is_empty() || is_blank || is_function) {
-        return Some(format!(
+        return Some(Finding::AcceptsWrongOutput(format!(
             "the checker accepts {}, so wrong programs may get AC; check it and its convention",
             accepted.join(" and ")
-        ));
+        )));
     }
     let failure = |name: &str, tried: &Tried| match &tried.decision {
         Decision::JudgeError(reason) => Some(format!(
@@ -149,11 +165,15 @@ fn describe(
         Decision::Accept | Decision::Reject => None,
     };
     if right.decision == Decision::Reject && !is_blank {
-        let text = "the checker rejects the jury's answer; if that is a correct output, check the \
-            checker and its convention";
-        return Some(text.to_owned());
+        let text = "the checker rejects the jury's answer, so right programs may get WA; check it \
+            and its convention";
+        return Some(Finding::RefusesAnswer(text.to_owned()));
     }
+    let always_fails = wrong.iter().all(|(name, it)| failure(name, it).is_some());
+    let of_answer = failure("the jury's answer", right).filter(|_| !is_blank || always_fails);
     let mut possible = wrong.iter().filter(|_| !is_function);
-    failure("the jury's answer", right)
-        .or_else(|| possible.find_map(|(name, it)| failure(name, it)))
+    let of_wrong = possible.find_map(|(name, it)| failure(name, it));
+    of_answer
+        .map(Finding::RefusesAnswer)
+        .or(of_wrong.map(Finding::FailsForWrongOutput))
 }

@@ -25,7 +25,7 @@ use super::evidence::validator_limits;
 use super::included::data_among;
 use super::program::Program;
 use crate::compile_cache::{CompileOutcome, FailedCompilation, JURY_SCOPE};
-use crate::pool::{Pools, SlotLease};
+use crate::pool::{PoolHandle, Pools, SlotLease};
 use crate::toolchains::{NoToolchain, ToolchainState};
 
 /// The single header that testlib consists of.
@@ -248,11 +248,12 @@ pub(super) fn first_missing(
     Some(format!("{language} of the package's {name}"))
 }
 
-/// Whether `source` needs a language or testlib, which this machine lacks and another may have.
+/// Whether `source` needs a language or testlib, which `pool` lacks and another machine may have.
 pub(super) async fn may_work_elsewhere(
     env: &JudgeEnvironment,
     package: &ProblemPackage,
     source: &ProgramSource,
+    pool: &PoolHandle,
 ) -> bool {
     let Ok(mut sources) = read(package, source).await else {
         return false;
@@ -261,11 +262,7 @@ pub(super) async fn may_work_elsewhere(
         // Another machine may have a definition for it.
         return true;
     };
-    let state = env
-        .pools
-        .internal_work_pool()
-        .toolchains()
-        .state(&language.id);
+    let state = pool.toolchains().state(&language.id);
     !matches!(state, Some((_, ToolchainState::On { .. })))
         || (source.includes_testlib && !matches!(supply_testlib(env, &mut sources).await, Ok(None)))
 }

@@ -1,26 +1,106 @@
-//! Checks that a package is usable before it is served. Its own programs must compile, and it needs
-//! a time limit or a submission from which to measure one.
+//! Checks that a package is usable before it is served. Its own programs must compile, its checker
+//! must pass a trial, and it needs a time limit or a submission from which to measure one.
 
 use std::sync::Arc;
 
+use judging::packages::report::WaivedImportFindings;
 use judging::packages::{ProblemPackage, TimeLimit};
+use serde::{Deserialize, Serialize};
 
+use super::checker_trial::{self, Finding};
 use super::communication;
 use super::environment::JudgeEnvironment;
 use super::errors::{AttemptError, JudgingFailure};
-use super::{checker_trial, jury, measure};
-use crate::pool::Urgency;
+use super::tools::JuryTools;
+use super::{jury, measure};
+use crate::pool::{PoolHandle, SlotLease, Urgency};
 use crate::problems::ProblemLibrary;
 
+/// The directories whose programs a trial runs. A waiver names the first that a package has.
+const TRIED_DIRS: [&str; 5] = [
+    "output_validators",
+    "output_validator",
+    "graders",
+    "static_validator",
+    "submissions",
+];
 const TIME_LIMIT_ADVICE: &str = "set limits.time_limit in problem.yaml";
 
-/// Why every submission to a package would end as a judge error.
+/// Why a package cannot be used for judging.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Unjudgeable {
     /// A stable code for clients.
     pub code: &'static str,
     /// What is wrong, for the package's author.
     pub message: String,
+}
+
+/// The result of a trial on one machine, with a message for the author.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "camelCase")]
+pub enum TrialResult {
+    /// The package can be used for judging. There may be a warning.
+    Passed(Option<String>),
+    /// The checker cannot tell a right output from a wrong one.
+    FailedChecker(String),
+    /// A program of the package does not compile.
+    BrokenProgram(String),
+    /// No accepted submission could be measured.
+    NoTimeLimit(String),
+    /// The machine lacks a language, testlib or a suitable pool.
+    Unable(String),
+    /// The machine failed, so another attempt may succeed.
+    Interrupted(String),
+}
+
+impl TrialResult {
+    /// Takes this result as the last word on `package`. Returns a warning if the package or the
+    /// `requested` waiver accepts a finding.
+    ///
+    /// # Errors
+    /// The reason to refuse the package.
+    pub fn conclude(
+        self,
+        package: &ProblemPackage,
+        requested: Option<&WaivedImportFindings>,
+    ) -> Result<Option<String>, Unjudgeable> {
+        let named = |text: String| format!("{}: {text}", package.id);
+        let (code, finding) = match self {
+            Self::Passed(warning) => return Ok(warning.map(named)),
+            Self::BrokenProgram(why) => return Err(unjudgeable(package, "package_program", &why)),
+            Self::NoTimeLimit(why) => {
+                return Err(unjudgeable(package, "package_no_time_limit", &why));
+            }
+            Self::FailedChecker(finding) => ("package_rule", finding),
+            Self::Unable(why) | Self::Interrupted(why) => (
+                "package_unsupported",
+                format!("its programs were not tried: {why}"),
+            ),
+        };
+        let has = |name: &&str| package.root.join(name).is_dir();
+        let path = TRIED_DIRS.into_iter().find(has).unwrap_or(TRIED_DIRS[0]);
+        let mut waivers = requested.into_iter().chain([&package.exceptions.waiver]);
+        if waivers.any(|it| it.covers(package.id.as_str(), path)) {
+            return Ok(Some(named(finding)));
+        }
+        let why = format!(
+            "{finding}; correct that, or accept it with --waive {path} (waive in the query, \
+            in JSON or in gavel.yaml)"
+        );
+        Err(unjudgeable(package, code, &why))
+    }
+
+    /// Returns its message, for example to shorten it.
+    pub fn message_mut(&mut self) -> Option<&mut String> {
+        match self {
+            Self::Passed(warning) => warning.as_mut(),
+            Self::FailedChecker(text)
+            | Self::BrokenProgram(text)
+            | Self::NoTimeLimit(text)
+            | Self::Unable(text)
+            | Self::Interrupted(text) => Some(text),
+        }
+    }
 }
 
 /// Runs the checks that need no sandbox.
@@ -53,69 +133,87 @@ fn needs_limit(library: &ProblemLibrary, package: &ProblemPackage) -> bool {
         && library.time_limits(package).is_none()
 }
 
-/// Compiles the package's programs and, if it has no time limit, judges an accepted submission.
-/// Leases a slot when no submission needs one. Returns a warning if this machine cannot complete
-/// the check, or if the checker fails its trial.
-///
-/// # Errors
-/// The reason if the package cannot be used for judging.
-pub async fn run_preflight(
+/// Compiles the package's programs, tries its checker and, if it has no time limit, judges an
+/// accepted submission. Leases a slot when no submission needs one.
+pub async fn run_preflight(env: &JudgeEnvironment, package: &Arc<ProblemPackage>) -> TrialResult {
+    if !needs_preflight(&env.library, package) {
+        return TrialResult::Passed(None);
+    }
+    let pool = suitable_pool(env, package).await;
+    let tried = match pool.lease(Urgency::Background).await {
+        Ok(lease) => Box::pin(try_programs(env, package, &lease)).await,
+        Err(_) => Err(AttemptError::Closed.into()),
+    };
+    tried.unwrap_or_else(|failure| match failure {
+        JudgingFailure::Attempt(error) => TrialResult::Interrupted(error.to_string()),
+        JudgingFailure::Permanent(why) => TrialResult::BrokenProgram(why),
+    })
+}
+
+/// Returns the first pool that can run the package's programs, or else the first of all.
+async fn suitable_pool<'a>(env: &'a JudgeEnvironment, package: &ProblemPackage) -> &'a PoolHandle {
+    let languages = jury::language_ids(&env.pools, package).await;
+    let suits = |pool: &&PoolHandle| {
+        let has = |id: &&str| pool.language_works_or_is_being_tested(id);
+        languages.iter().all(has) && communication::obstacle(package, pool).is_none()
+    };
+    let found = env.pools.all().iter().find(suits);
+    found.unwrap_or(env.pools.internal_work_pool())
+}
+
+async fn try_programs(
     env: &JudgeEnvironment,
     package: &Arc<ProblemPackage>,
-) -> Result<Option<String>, Unjudgeable> {
-    if !needs_preflight(&env.library, package) {
-        return Ok(None);
-    }
-    let not_checked =
-        |error: AttemptError| Ok(Some(format!("its programs were not checked: {error}")));
-    let Ok(lease) = env
-        .pools
-        .internal_work_pool()
-        .lease(Urgency::Background)
-        .await
-    else {
-        return not_checked(AttemptError::Closed);
-    };
-    for source in jury::sources(package) {
-        match jury::program(env, package, "its program", source, &lease).await {
+    lease: &SlotLease,
+) -> Result<TrialResult, JudgingFailure> {
+    for source in Vec::from_iter(jury::sources(package)) {
+        match jury::program(env, package, "its program", source, lease).await {
             Ok(_) => {}
-            Err(JudgingFailure::Attempt(error)) => return not_checked(error),
             Err(JudgingFailure::Permanent(why))
-                if jury::may_work_elsewhere(env, package, source).await =>
+                if jury::may_work_elsewhere(env, package, source, lease.pool()).await =>
             {
-                return Ok(Some(format!(
-                    "this machine cannot judge with it yet: {why}"
-                )));
+                return Ok(TrialResult::Unable(why));
             }
-            Err(JudgingFailure::Permanent(why)) => {
-                return Err(unjudgeable(package, "package_program", &why));
-            }
+            Err(failure) => return Err(failure),
         }
     }
     if let Some(why) = communication::obstacle(package, lease.pool()) {
-        let pool = lease.pool().kind().name();
-        return Ok(Some(format!(
-            "the {pool} pool of this machine cannot judge it: {why}"
-        )));
+        return Ok(TrialResult::Unable(why));
     }
-    if needs_limit(&env.library, package) {
-        match measure::why_unmeasurable(env, package, &lease).await {
-            Ok(None) => {}
-            Err(error) => return not_checked(error),
-            Ok(Some(reasons)) => {
-                let why = format!(
-                    "there is no time limit, and no accepted submission could be measured \
-                     ({reasons}); {TIME_LIMIT_ADVICE}"
-                );
-                return Err(unjudgeable(package, "package_no_time_limit", &why));
-            }
-        }
+    let finding = checker_trial::run(env, package, lease).await?;
+    let doubts_answer = matches!(finding, Some(Finding::RefusesAnswer(_)));
+    let needs_limit = needs_limit(&env.library, package);
+    let mut why_none_passes = None;
+    if needs_limit || doubts_answer {
+        why_none_passes = measure::why_unmeasurable(env, package, lease).await?;
     }
-    match Box::pin(checker_trial::warning(env, package, &lease)).await {
-        Ok(warning) => Ok(warning),
-        Err(JudgingFailure::Attempt(error)) => not_checked(error),
-        Err(JudgingFailure::Permanent(why)) => Err(unjudgeable(package, "package_program", &why)),
+    if doubts_answer
+        && why_none_passes.is_some()
+        && let Some(missing) = missing_modules(env, package).await
+    {
+        let why = format!("the checker needs what is not installed: {missing}");
+        return Ok(TrialResult::Unable(why));
     }
+    Ok(match (finding, why_none_passes) {
+        (Some(Finding::AcceptsWrongOutput(text)), _)
+        | (Some(Finding::RefusesAnswer(text)), Some(_)) => TrialResult::FailedChecker(text),
+        (_, Some(reasons)) => TrialResult::NoTimeLimit(format!(
+            "there is no time limit, and no accepted submission could be measured ({reasons}); \
+             {TIME_LIMIT_ADVICE}"
+        )),
+        (Some(Finding::FailsForWrongOutput(text)), None) => TrialResult::Passed(Some(text)),
+        // The checker accepts a solution, so its answer files are just no outputs.
+        (Some(Finding::RefusesAnswer(_)) | None, None) => TrialResult::Passed(None),
+    })
+}
+
+/// Lists the modules that the checker imports, and that only another machine may have.
+async fn missing_modules(env: &JudgeEnvironment, package: &Arc<ProblemPackage>) -> Option<String> {
+    let tools = JuryTools::of(env);
+    let package = Arc::clone(package);
+    let missing = supervision::blocking(move || tools.missing_for_judging(&package));
+    let missing = Vec::from_iter(missing.await.ok()?);
+    (!missing.is_empty()).then(|| missing.join(", "))
 }
 
 fn unjudgeable(package: &ProblemPackage, code: &'static str, why: &str) -> Unjudgeable {

@@ -55,6 +55,13 @@ impl JuryTools {
             .collect()
     }
 
+    /// Returns what the programs lack that judging needs. Blocks.
+    pub(super) fn missing_for_judging(&self, package: &ProblemPackage) -> BTreeSet<String> {
+        // They come first.
+        let needed = programs(&self.catalogue, package).take(jury::sources(package).count());
+        needed.flat_map(|it| self.missing(it)).collect()
+    }
+
     /// Returns what the generators and validators in the directory `work` lack. Blocks.
     #[must_use]
     pub fn missing_for_plan(&self, plan: &BuildPlan, work: &Path) -> BTreeSet<String> {

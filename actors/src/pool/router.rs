@@ -270,8 +270,8 @@ impl Pools {
             || self.internal_work_pool().lacks_memory()
     }
 
-    /// Returns as soon as [a job waits](Self::has_waiting_jobs).
-    pub(crate) async fn until_wanted(&self) {
+    /// Returns as soon as a job waits for a slot.
+    pub async fn until_wanted(&self) {
         loop {
             let asked = self.host().asked().notified();
             if self.has_waiting_jobs() {

@@ -101,7 +101,8 @@ impl ProblemLibrary {
         let ids = roots.filter_map(|root| Some(ProblemId::from(root.file_name()?.to_str()?)));
         let broken = ids.filter(|id| contents.uploaded.contains(id));
         let mut all = BTreeMap::from_iter(broken.map(|id| (id, None)));
-        for (id, package) in &contents.covered {
+        let covered = contents.covered.iter();
+        for (id, package) in covered.filter(|(id, _)| contents.uploaded.contains(*id)) {
             all.insert(id.clone(), Some(Arc::clone(package)));
         }
         all

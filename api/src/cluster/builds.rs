@@ -76,7 +76,7 @@ pub(super) async fn claim_trial(
     Ok(web::Json(state.builds.trials.claim(parse(&body)?)))
 }
 
-/// Records the result of a trial, and says whether it was still wanted.
+/// Records the result of a trial, which is null while it runs. Says whether it is still wanted.
 pub(super) async fn report_trial(
     state: web::Data<ClusterState>,
     token: web::Path<Uuid>,

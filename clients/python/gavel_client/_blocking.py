@@ -28,6 +28,7 @@ PAGE_SIZE = 100
 WAIT_SECONDS = 20
 # A server that is stopping does not wait.
 POLL_PAUSE_SECONDS = 0.2
+IMPORT_PAUSE_SECONDS = 1
 # The time for the response to a request that waits until its deadline.
 GRACE_SECONDS = 0.5
 MAX_MESSAGE_BYTES = 256 << 20
@@ -68,7 +69,7 @@ class Gavel:
 
     def create_problem(self, body: t.ProblemBody, **options: Unpack[Options]) -> t.UploadedView:
         """Creates a problem, or a new version of it."""
-        return cast(t.UploadedView, self.request("POST", "problems", body, **options))
+        return self._save_problem("POST", "problems", body, options)
 
     def get_problem(self, id: str, **options: Unpack[Options]) -> t.ProblemView:
         return cast(t.ProblemView, self.request("GET", f"problems/{segment(id)}", **options))
@@ -76,17 +77,12 @@ class Gavel:
     def edit_problem(
         self, id: str, body: t.ProblemBody, **options: Unpack[Options]
     ) -> t.UploadedView:
-        return cast(
-            t.UploadedView, self.request("PATCH", f"problems/{segment(id)}", body, **options)
-        )
+        return self._save_problem("PATCH", f"problems/{segment(id)}", body, options)
 
     def add_testcase(
         self, id: str, body: t.TestcaseBody, **options: Unpack[Options]
     ) -> t.UploadedView:
-        return cast(
-            t.UploadedView,
-            self.request("POST", f"problems/{segment(id)}/testcases", body, **options),
-        )
+        return self._save_problem("POST", f"problems/{segment(id)}/testcases", body, options)
 
     def delete_problem(self, id: str, **options: Unpack[Options]) -> None:
         self.request("DELETE", f"problems/{segment(id)}", **options)
@@ -245,6 +241,18 @@ class Gavel:
             yield page
             if not query["cursor"]:
                 return
+
+    def _save_problem(
+        self, method: str, path: str, body: object, options: Options
+    ) -> t.UploadedView:
+        """Sends a problem or an edit, and waits for the job that may have to try its programs."""
+        view = self.request(method, path, body, **options)
+        while view.get("status") in ("queued", "running"):
+            sleep(IMPORT_PAUSE_SECONDS)
+            view = self.request("GET", f"problem-imports/{view['id']}")
+        if error := view.get("error"):
+            raise ApiError(409 if view["status"] == "cancelled" else 422, error)
+        return cast(t.UploadedView, view.get("result", view))
 
     def _until_done(self, path: str, body: object, timeout: float, options: Options) -> Any:
         """Creates something at `path` if there is a body, and reads it until it is done."""

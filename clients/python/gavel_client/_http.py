@@ -98,7 +98,7 @@ def arguments(method: str, url: str, body: object, options: Options) -> dict[str
         "Content-Type": "application/octet-stream" if is_file else "application/json",
         "Idempotency-Key": None if method in ("GET", "HEAD") else key,
         "If-Match": options.get("if_match"),
-        "Prefer": "handling=strict",
+        "Prefer": "handling=strict" if is_file else "handling=strict, respond-async",
         "traceparent": options.get("traceparent"),
         "X-Gavel-User": options.get("user"),
     }

@@ -35,6 +35,7 @@ const PAGE_SIZE = 100;
 const WAIT_SECONDS = 20;
 /** A server that is stopping does not wait. */
 const POLL_PAUSE_MS = 200;
+const IMPORT_PAUSE_MS = 1000;
 
 export class Gavel {
   readonly #url: string;
@@ -58,7 +59,7 @@ export class Gavel {
 
   /** Creates a problem, or a new version of it. */
   createProblem(body: T.ProblemBody, options?: RequestOptions): Promise<T.UploadedView> {
-    return this.request("POST", "problems", body, options);
+    return this.#saveProblem("POST", "problems", body, options);
   }
 
   getProblem(id: string, options?: RequestOptions): Promise<T.ProblemView> {
@@ -66,11 +67,11 @@ export class Gavel {
   }
 
   editProblem(id: string, body: T.ProblemBody, options?: RequestOptions): Promise<T.UploadedView> {
-    return this.request("PATCH", `problems/${segment(id)}`, body, options);
+    return this.#saveProblem("PATCH", `problems/${segment(id)}`, body, options);
   }
 
   addTestcase(id: string, body: T.TestcaseBody, options?: RequestOptions): Promise<T.UploadedView> {
-    return this.request("POST", `problems/${segment(id)}/testcases`, body, options);
+    return this.#saveProblem("POST", `problems/${segment(id)}/testcases`, body, options);
   }
 
   deleteProblem(id: string, options?: RequestOptions): Promise<void> {
@@ -210,7 +211,7 @@ export class Gavel {
       "Content-Type": isFile ? "application/octet-stream" : "application/json",
       "Idempotency-Key": options.idempotencyKey,
       "If-Match": options.ifMatch,
-      Prefer: "handling=strict",
+      Prefer: isFile ? "handling=strict" : "handling=strict, respond-async",
       traceparent: options.traceparent,
       "X-Gavel-User": options.user,
     });
@@ -218,6 +219,23 @@ export class Gavel {
     const response = await this.#transport.fetch(new Request(url, init));
     if (!response.ok) throw ApiError.of(response, await response.json().catch(() => undefined));
     return response;
+  }
+
+  /** Sends a problem or an edit, and waits for the job that may have to try its programs. */
+  async #saveProblem(method: string, path: string, body: unknown, options?: RequestOptions): Promise<T.UploadedView> {
+    const response = await this.request<T.UploadedView | T.ProblemImport>(method, path, body, options);
+    if ("hash" in response) return response;
+    const signal = options?.signal;
+    let job = response;
+    while (!job.result) {
+      if (job.error) {
+        const error = new ApiError(job.error.message, job.status === "cancelled" ? 409 : 422);
+        throw Object.assign(error, { code: job.error.code });
+      }
+      await sleep(IMPORT_PAUSE_MS, signal);
+      job = await this.request<T.ProblemImport>("GET", `problem-imports/${job.id}`, undefined, { signal });
+    }
+    return job.result;
   }
 
   async #createAndWait<View extends { id: string; status: string }>(

@@ -22,7 +22,7 @@ use tokio::sync::watch;
 use uuid::Uuid;
 
 pub use self::queue::{BuildQueue, unpack_tests};
-pub use self::trials::{TrialClaim, UPLOAD_CHECK_TIMEOUT, UploadCheckQueue, UploadTrialReport};
+pub use self::trials::{TrialClaim, UploadCheckQueue};
 pub use self::worker::BuildWorker;
 
 /// The name of an unfinished package in the directory of a job or an attempt.

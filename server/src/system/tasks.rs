@@ -311,6 +311,14 @@ impl System {
                 .spawn_thread("builds", worker, BuildWorker::run)?;
         }
         if let Some(service) = self.service.clone() {
+            let state = (Arc::clone(&service), environment.clone());
+            self.tasks.early.spawn_actor(
+                "directory-trials",
+                state,
+                |(service, environment)| async move {
+                    service.try_directories(environment.as_deref()).await;
+                },
+            );
             let runner = ImportRunner {
                 service,
                 environment,

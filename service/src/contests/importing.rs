@@ -1,5 +1,5 @@
 //! Imports a contest package, a `contest.yaml` or a spreadsheet, in two steps. The first checks all
-//! of it and changes nothing. Between them, a server that judges tries the packages' programs.
+//! of it and changes nothing. Between them, the programs of the packages are tried.
 //!
 //! **Invariants**: the second step stores the problems, the contest and its accounts in one commit.
 //! The imports of a tenant take turns at a gateway.
@@ -12,11 +12,11 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 use std::time::Duration;
 
+use actors::judge::JudgeEnvironment;
 use contests::imports::{Import, ImportDiagnostics, Overrides, SheetLayout};
 use contests::{Contest, ContestBody};
 use futures_util::future::{join_all, try_join_all};
 use judging::ids::ContestId;
-use judging::packages::ProblemPackage;
 
 pub use self::report::ImportReport;
 use self::report::State;
@@ -29,12 +29,12 @@ use crate::access::importing::{Passwords, PlannedAccount};
 use crate::commands::retrying;
 use crate::identities::Requested;
 use crate::problems::{
-    Bundle, ConvertedProblem, HeldVersion, PendingVersion, ReceivedArchive, StartedImport, Turn,
-    UploadedView, VersionPrecondition, blocking,
+    Bundle, ConvertedProblem, HeldVersion, PendingVersion, ReceivedArchive, StartedImport,
+    TRIAL_WAIT, Trial, Turn, UploadedView, VersionPrecondition, blocking,
 };
 use crate::{Caller, Refusal, Service};
 
-/// How long an import waits for tests to be built. Its response has the only copy of new passwords,
+/// How long an import waits for its jobs. Its response has the only copy of new passwords,
 /// so it must arrive before a proxy gives up.
 const BUILD_WAIT: Duration = Duration::from_secs(30);
 
@@ -72,6 +72,8 @@ pub struct PreparedImport {
     /// The contest as it will be.
     new: Contest,
     versions: Vec<PendingVersion>,
+    /// The versions whose trial must continue as a job, each with its name in messages.
+    untried: Vec<(String, PendingVersion)>,
     /// The problems whose tests must be built, each with its name in messages.
     unbuilt: Vec<(String, ConvertedProblem)>,
     /// The problems that it creates or updates.
@@ -90,22 +92,9 @@ struct Committed {
 }
 
 impl PreparedImport {
-    /// Returns the new versions of problems.
-    pub fn packages(&self) -> Vec<Arc<ProblemPackage>> {
-        let all = self.versions.iter();
-        all.filter_map(|it| it.package().cloned()).collect()
-    }
-
-    /// Notes the result of trying a package: a warning, or the reason why it cannot be used.
-    pub fn record_package_check(&mut self, result: Result<Option<String>, String>) {
-        match result {
-            Ok(None) => {}
-            Ok(Some(warning)) => self.import.notes.warn(warning),
-            Err(reason) => self
-                .import
-                .notes
-                .error("a problem cannot be judged", reason),
-        }
+    /// Whether it has new versions of problems.
+    pub fn has_versions(&self) -> bool {
+        !self.versions.is_empty()
     }
 }
 
@@ -153,6 +142,7 @@ impl Service {
             options,
             old,
             versions: Vec::new(),
+            untried: Vec::new(),
             unbuilt: Vec::new(),
             brought: Vec::new(),
             problem_states: BTreeMap::new(),
@@ -167,6 +157,31 @@ impl Service {
             Ok(prepared)
         })
         .await
+    }
+
+    /// Tries the programs of the new versions, in `environment` or else on judgehosts. A failure
+    /// refuses the import. A version whose trial does not end in time is left to a job.
+    pub async fn try_imported_versions(
+        &self,
+        environment: Option<&JudgeEnvironment>,
+        prepared: &mut PreparedImport,
+    ) {
+        let mut versions = std::mem::take(&mut prepared.versions);
+        let each = versions.iter_mut();
+        let trials = join_all(each.map(|it| self.try_version(environment, it, TRIAL_WAIT))).await;
+        for (version, trial) in versions.into_iter().zip(trials) {
+            match trial {
+                Ok(Trial::Passed) => prepared.versions.push(version),
+                Ok(Trial::Unfinished(_)) => {
+                    let name = version.id().name_seen_by_tenant(&prepared.new.tenant);
+                    prepared.untried.push((format!("problem {name}"), version));
+                }
+                Err(refusal) => {
+                    let notes = &mut prepared.import.notes;
+                    notes.error("a problem cannot be judged", refusal);
+                }
+            }
+        }
     }
 
     /// Carries out an import, unless it is a dry run.
@@ -194,6 +209,15 @@ impl Service {
                     self.start_import_in_turn(caller, problem, VersionPrecondition::Anything, turn)
                         .await?,
                 ));
+            }
+        }
+        for (place, version) in std::mem::take(&mut prepared.untried) {
+            if prepared.options.dry_run {
+                let warning =
+                    format!("{place}: a dry run does not wait for the trial of its programs");
+                prepared.import.notes.warn(warning);
+            } else {
+                jobs.push((place, self.continue_trial_as_job(caller, version).await?));
             }
         }
         if !prepared.options.dry_run {
@@ -357,7 +381,7 @@ async fn warnings_of(place: &str, job: &StartedImport) -> Vec<String> {
         Ok(Ok(version)) => version.warnings,
         Ok(Err(refusal)) => vec![format!("it was not imported: {refusal}")],
         Err(_) => vec![format!(
-            "the import job {} is still building its tests",
+            "the import job {} is still building its tests or trying its programs",
             job.id()
         )],
     };

@@ -125,7 +125,7 @@ impl Service {
             warnings,
             origin,
             report: None,
-            _turn: turn.clone(),
+            turn: Some(turn.clone()),
         })))
     }
 

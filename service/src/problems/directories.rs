@@ -8,6 +8,7 @@
 
 use std::sync::Arc;
 
+use actors::judge::has_jury_programs;
 use actors::problems::StagedPackage;
 use judging::definitions::Editor;
 use judging::ids::{ContentHash, ProblemId};
@@ -75,19 +76,36 @@ impl DirectoryHistory {
 }
 
 impl Service {
-    /// Stores the directories that have changed since an upload or an edit overrode them.
+    /// Stores the directories that have changed since an upload or an edit overrode them. One whose
+    /// programs need a trial is stored when it has passed that.
     pub async fn adopt_changed_directories(&self) -> Result<(), Refusal> {
         self.access().wait_for_cluster_changes().await?;
-        for (id, directory) in self.problems.library.overridden_directories() {
-            match retrying(|| self.adopt_directory(&id, directory.as_ref())).await {
-                // The directory has changed again since it was read. The next start reads it anew.
-                Err(Refusal::Problem(error @ ProblemError::Package { .. })) => {
-                    tracing::error!(problem = %id, %error, "a changed directory cannot be stored");
-                }
-                result => result?,
-            }
+        let library = &self.problems.library;
+        for (id, directory) in library.overridden_directories() {
+            let in_use = library.get(&id).map(|it| it.trial_hash());
+            let needs_trial = directory
+                .as_ref()
+                .is_some_and(|it| has_jury_programs(it) && Some(it.trial_hash()) != in_use);
+            self.adopt_if_changed(&id, directory.as_ref(), needs_trial)
+                .await?;
         }
         Ok(())
+    }
+
+    pub(super) async fn adopt_if_changed(
+        &self,
+        id: &ProblemId,
+        directory: Option<&Arc<ProblemPackage>>,
+        needs_trial: bool,
+    ) -> Result<(), Refusal> {
+        match retrying(|| self.adopt_directory(id, directory, needs_trial)).await {
+            // The directory has changed again since it was read. The next start reads it anew.
+            Err(Refusal::Problem(error @ ProblemError::Package { .. })) => {
+                tracing::error!(problem = %id, %error, "a changed directory cannot be stored");
+                Ok(())
+            }
+            result => result,
+        }
     }
 
     /// Records the directory that the first uploaded version of a problem overrides, or that there
@@ -108,6 +126,7 @@ impl Service {
         &self,
         id: &ProblemId,
         directory: Option<&Arc<ProblemPackage>>,
+        needs_trial: bool,
     ) -> Result<(), Refusal> {
         let records = &self.problems.records;
         let key = DIRECTORIES.key([id]);
@@ -119,7 +138,7 @@ impl Service {
             None => DirectoryHistory::starting_with(gateway, hash),
         };
         let changed = directory.filter(|it| history.note(gateway, it.hash));
-        if before.as_ref() == Some(&history) {
+        if before.as_ref() == Some(&history) || changed.is_some() && needs_trial {
             return Ok(());
         }
         let held = match changed {
@@ -175,7 +194,7 @@ impl Service {
             origin: None,
             report: None,
             warnings: Vec::new(),
-            _turn: turn,
+            turn: Some(turn),
         };
         self.hold_version(pending).await
     }

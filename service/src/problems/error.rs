@@ -57,7 +57,9 @@ pub enum ProblemError {
     /// Another version came into use while an edit was applied.
     #[error("other requests keep changing this problem; retry")]
     Outdated,
-    #[error("too many problems wait for their tests to be built; wait, or cancel some imports")]
+    #[error("an earlier edit is still being tried; wait for the import job {0}, or cancel it")]
+    EditIsBeingTried(String),
+    #[error("too many problems wait to be built or tried; wait, or cancel some imports")]
     TooManyImports,
     #[error("the server's disk has no room for the tests of this problem")]
     NoSpace,
@@ -83,6 +85,7 @@ impl ProblemError {
             | Self::Exporting
             | Self::Outdated
             | Self::Arriving
+            | Self::EditIsBeingTried(_)
             | Self::TooManyImports => Code::Busy,
             Self::ImportCancelled(_) => Code::ImportCancelled,
             Self::NoSpace | Self::ImportLost(_) => Code::ImportFailed,
@@ -96,6 +99,7 @@ impl ProblemError {
                 is_temporary: true, ..
             }
             | Self::Busy
+            | Self::EditIsBeingTried(_)
             | Self::Exporting => Some(Duration::from_secs(5)),
             Self::Arriving | Self::Outdated => Some(Duration::from_secs(1)),
             Self::TooManyImports | Self::Lost => Some(Duration::from_secs(30)),

@@ -1,4 +1,5 @@
-//! Import jobs, which build the tests of a converted problem and then store it like an upload.
+//! Import jobs, which build the tests of a converted problem, try the programs of a version, and
+//! then store it like an upload.
 //!
 //! A job's files are in a directory of the gateway that received it, and only that gateway runs
 //! it. Its status is a record, so every gateway can show it. A cancellation is a second record.
@@ -11,6 +12,7 @@ mod files;
 mod running;
 mod starting;
 mod status;
+mod untried;
 mod waiting;
 
 use files::ImportJob;

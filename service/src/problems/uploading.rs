@@ -39,10 +39,15 @@ pub struct PendingVersion {
     pub(super) report: Option<Box<ProblemReport>>,
     /// What the uploader should know. The caller may add to it.
     pub warnings: Vec<String>,
-    pub(super) _turn: Turn,
+    /// An import job gives it up during a trial.
+    pub(super) turn: Option<Turn>,
 }
 
 impl PendingVersion {
+    pub(crate) fn id(&self) -> &ProblemId {
+        &self.id
+    }
+
     /// The new package, unless only the visibility changes.
     pub fn package(&self) -> Option<&Arc<ProblemPackage>> {
         self.files.as_ref().map(|(_, staged)| &staged.package)
@@ -118,7 +123,7 @@ impl Service {
         let (id, source) = blocking(move || Ok((service.target(&by, &source)?, source))).await?;
         let owner = self.owner_of(&id).to_owned();
         let mut pending = PendingVersion {
-            _turn: self.problems_turn(&owner).await?,
+            turn: Some(self.problems_turn(&owner).await?),
             id: id.clone(),
             files: None,
             base: None,
@@ -139,6 +144,9 @@ impl Service {
         if matches!(&source, VersionSource::Edit { edit: Edit::Fields(body), .. } if !changes_files(body))
         {
             return Ok(pending);
+        }
+        if pending.base.is_some() {
+            self.check_no_edit_is_being_tried(&id).await?;
         }
         let mut current = pending
             .base
@@ -270,8 +278,8 @@ impl Service {
 /// Without a full score, a partial score cannot be told from a solution.
 fn full_score_warning(package: &ProblemPackage) -> Option<String> {
     let scale = package.score_scale();
-    let text = "the problem states no full score, so any score above 0 counts as solved; set \
-        max_score, or range in a legacy package";
+    let text = "nothing bounds the scores that its programs give, so there is no full score and any \
+        score above 0 counts as solved; set max_score, or range in a legacy package";
     (scale.is_scored && !scale.minimises && scale.max_score.is_none()).then(|| text.to_owned())
 }
 

@@ -1,4 +1,4 @@
-//! Follows and lists the jobs that build the tests of uploaded problems.
+//! Follows and lists the jobs that build the tests of new versions, or try their programs.
 
 use std::time::{Duration, Instant};
 
@@ -112,6 +112,7 @@ fn follow(api: &Api, mut body: Value) -> anyhow::Result<Value> {
     let path = format!("{IMPORTS}/{}", escaped(&text(&job.id)));
     let mut answered = Instant::now();
     let mut shown = 0;
+    let mut last_step = String::new();
     while matches!(job.status, ImportStatus::Queued | ImportStatus::Running) {
         std::thread::sleep(POLL_INTERVAL);
         match api.ask("GET", &path, None, &[]) {
@@ -131,6 +132,11 @@ fn follow(api: &Api, mut body: Value) -> anyhow::Result<Value> {
         let tenths = done.saturating_mul(10) / total.max(1);
         if std::mem::replace(&mut shown, tenths) != tenths {
             eprintln!("{}: {done} of {total} tests", text(&job.problem));
+        }
+        // The step of a trial says what it waits for.
+        if done == total && job.step != last_step && !job.step.is_empty() {
+            eprintln!("{}: {}", text(&job.problem), text(&job.step));
+            last_step.clone_from(&job.step);
         }
     }
     Ok(body)
@@ -165,11 +171,11 @@ fn cancel(api: &Api, job: &str) -> anyhow::Result<()> {
 }
 
 fn started(job: &ImportView) -> String {
-    format!(
-        "{}: job {} is building the tests",
-        text(&job.problem),
-        text(&job.id)
-    )
+    let work = match job.total {
+        0 => "trying the programs",
+        _ => "building the tests",
+    };
+    format!("{}: job {} is {work}", text(&job.problem), text(&job.id))
 }
 
 fn reason(error: &JobError) -> String {

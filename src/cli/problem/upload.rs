@@ -60,7 +60,7 @@ pub(crate) struct Args {
     /// A directory outside the package into which its links may lead
     #[arg(long, value_name = "DIR")]
     linked: Vec<PathBuf>,
-    /// Does not wait until the tests are built
+    /// Does not wait for a job that builds the tests or tries the programs
     #[arg(long)]
     no_wait: bool,
     /// Prints JSON
@@ -150,8 +150,12 @@ pub(super) fn run(args: &Args) -> anyhow::Result<()> {
         let mut body: Map<_, _> =
             serde_json::from_str(&text).with_context(|| format!("{shown} is not a JSON object"))?;
         body.extend(settings);
+        if !args.waive.is_empty() {
+            body.insert("waive".to_owned(), json!(args.waive));
+        }
         body.entry("id").or_insert(json!(name));
-        api.ask("POST", PROBLEMS, Some(&body.into()), &[])?
+        let headers = [("Prefer", "respond-async")];
+        api.ask("POST", PROBLEMS, Some(&body.into()), &headers)?
     } else {
         let mut head = Vec::new();
         File::open(&path)?.take(4096).read_to_end(&mut head)?;

@@ -183,6 +183,7 @@ fn the_owner_of_a_problem_sees_all_that_its_validator_wrote() {
     .unwrap();
     std::fs::create_dir(root.join("output_validators")).unwrap();
     std::fs::write(root.join("output_validators/check.py"), validator).unwrap();
+    std::fs::write(root.join("gavel.yaml"), "waive: [output_validators]\n").unwrap();
     let site = Site::of(dir, &[]).closed();
     let operator = site.admin("key add --role operator");
     let tenant = site.who("key add --tenant b");

@@ -12,30 +12,35 @@ fn a_checker_is_tried_at_upload() {
     let site = Site::open(&[]).closed();
     let url = site.url();
     let key = uploader(&site.server.data(), "a");
-    for (convention, source, expected) in [
-        (None, "cmp -s $2 $3 && echo ok >&2", "[]"),
-        (Some("cms"), "cmp -s $2 $3 && echo 1 || echo 0", "[]"),
+    for (convention, source, status, expected) in [
+        (None, "cmp -s $2 $3 && echo ok >&2", 201, "\"warnings\":[]"),
+        (
+            Some("cms"),
+            "cmp -s $2 $3 && echo 1 || echo 0",
+            201,
+            "\"warnings\":[]",
+        ),
         (
             Some("kattis"),
             "exit 42",
+            422,
             "accepts an empty output and nonsense",
         ),
         (
             Some("testlib"),
             "! grep -qv '^7$' $2",
+            422,
             "accepts an empty output,",
         ),
-        (Some("cms"), "echo 0", "rejects the jury's answer"),
-        (None, "true", "fails for the jury's answer"),
-        (None, PRINTS, "fails for an empty output"),
+        (Some("cms"), "echo 0", 422, "rejects the jury's answer"),
+        (None, "true", 422, "fails for the jury's answer"),
+        (None, PRINTS, 201, "fails for an empty output"),
     ] {
         let body = json!({"id": "own", "testcases": [{"input": "", "output": "7\n"}],
             "checker": {"language": "bash", "source": source, "convention": convention}});
-        let made = key.send(url, "POST /api/v1/problems", &body).json();
-        assert!(
-            made["warnings"].to_string().contains(expected),
-            "{source}: {made}"
-        );
+        let made = key.send(url, "POST /api/v1/problems", &body);
+        assert_eq!(made.status, status, "{source}: {made:?}");
+        assert!(made.text.contains(expected), "{source}: {made:?}");
     }
     let (view, _) = judged(&key, url, &json!({"problem": "own", "source": "echo 8"}));
     assert_eq!(view["verdict"], "JE");

@@ -9,8 +9,10 @@
   import FormFailure from "./FormFailure.svelte";
   import GroupFields from "./GroupFields.svelte";
   import IdField from "./IdField.svelte";
+  import { FollowedImport, RESPOND_ASYNC } from "./imports.svelte";
   import LimitFields from "./LimitFields.svelte";
   import { claimId, remember, save } from "./managed.svelte";
+  import OpenImport from "./OpenImport.svelte";
   import { changedFields, hasChanges, settingsOf, type Settings } from "./settings";
   import SignatureFields from "./SignatureFields.svelte";
   import SolutionFields from "./SolutionFields.svelte";
@@ -22,6 +24,7 @@
   const { onsaved }: { onsaved: (problem: Schemas["UploadedView"]) => Promise<void> } = $props();
   const initial = (): Settings => ({ ...settingsOf(), comparison: "tokens" });
   const creating = new Action();
+  const trying = new FollowedImport();
   let testcases = $state([newTestcase(true), newTestcase(false)]);
   let id = $state("");
   let prefix = $state("");
@@ -39,10 +42,11 @@
       testcases: bodiesOf(testcases, settings.groups),
       visibility: claim === "new" ? visibility : undefined,
     };
-    const saved = await save(api.POST("/api/v1/problems", { body })).catch((error) =>
+    const saved = await save(api.POST("/api/v1/problems", { params: { header: RESPOND_ASYNC }, body })).catch((error) =>
       Promise.reject(located(error, testcases, settings.groups)),
     );
-    if ("hash" in saved) await onsaved(remember(saved));
+    const version = await trying.stored(saved);
+    if (version) await onsaved(remember(version));
   }
 </script>
 
@@ -59,5 +63,6 @@
   <TestcaseFields bind:testcases {settings} />
   <SolutionFields bind:solutions={settings.solutions} />
   <FormFailure of={creating} />
+  <OpenImport of={trying} />
   <p><button class="primary" aria-disabled={creating.busy}>{creating.busy ? "Creating…" : "Create problem"}</button></p>
 </form>

@@ -1,7 +1,8 @@
-<!-- Shows why an edit failed. After a conflict, it offers to load the latest version. -->
+<!-- Shows the job of an edit, or why the edit failed. After a conflict, it offers to load the latest version. -->
 <script lang="ts">
   import FormFailure from "./FormFailure.svelte";
   import type { EditAction, ManagedProblem } from "./managed.svelte";
+  import OpenImport from "./OpenImport.svelte";
 
   const { action, problem }: { action: EditAction; problem: ManagedProblem } = $props();
 
@@ -12,6 +13,7 @@
 </script>
 
 <FormFailure of={action} />
+{#if action.busy}<OpenImport of={problem.trying} />{/if}
 {#if action.conflict === "found"}
   <p class="note warn row" role="alert" {@attach (note) => note.scrollIntoView({ block: "nearest" })}>
     Not saved: someone else has changed this problem. Your input is kept when you load their version.

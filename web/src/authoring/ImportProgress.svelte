@@ -11,9 +11,12 @@
 </script>
 
 <div class="row">
-  <progress aria-label="Tests built" max={Math.max(1, job.total)} value={job.done}></progress>
+  {#if job.total}
+    <progress aria-label="Tests built" max={job.total} value={job.done}></progress>
+  {:else}<progress aria-label="Trial of the programs"></progress>{/if}
   <button type="button" class="small" onclick={() => cancelling.run(cancel)}>Cancel import</button>
-  <span>{job.status === "running" ? `${job.done} of ${job.total} tests` : "Waiting for a sandbox"}</span>
+  {#if job.status !== "running"}<span>Waiting for a sandbox</span>
+  {:else if job.total}<span>{job.done} of {job.total} tests</span>{/if}
   <small>{job.step}</small>
 </div>
 <Failure of={cancelling} />

@@ -10,10 +10,10 @@
   import ComparisonFields from "./ComparisonFields.svelte";
   import FormFailure from "./FormFailure.svelte";
   import IdField from "./IdField.svelte";
-  import ImportProgress from "./ImportProgress.svelte";
-  import { FollowedImport } from "./imports.svelte";
+  import { FollowedImport, RESPOND_ASYNC } from "./imports.svelte";
   import LimitFields from "./LimitFields.svelte";
   import { claimId, remember, save } from "./managed.svelte";
+  import OpenImport from "./OpenImport.svelte";
   import { changedFields, settingsOf } from "./settings";
   import VisibilityField from "./VisibilityField.svelte";
 
@@ -90,7 +90,7 @@
           ignoreLeftovers,
         };
     const request = api.POST("/api/v1/problems", {
-      params: { query, header: { Prefer: "respond-async" } },
+      params: { query, header: RESPOND_ASYNC },
       headers: { "Content-Type": isJson ? "application/json" : "application/zip" },
       body: {},
       // The file is not encoded again, because JavaScript would round the 64-bit integers in JSON.
@@ -99,10 +99,8 @@
     const saved = await save(request);
     collection = saved.collection;
     if (collection) return oncollection?.(collection);
-    if ("hash" in saved) return onsaved(remember(saved));
-    const job = await building.follow(saved);
-    if (job?.error) throw new Error(`not saved: ${job.error.message}`);
-    if (job?.result) await onsaved(remember(job.result));
+    const version = await building.stored(saved);
+    if (version) await onsaved(remember(version));
   }
 </script>
 
@@ -140,10 +138,7 @@
     </label>
   {/if}
   <FormFailure of={uploading} />
-  {#if building.job}
-    <p role="status">The server is building the tests. It continues if you leave this page.</p>
-    <ImportProgress job={building.job} />
-  {/if}
+  <OpenImport of={building} />
   {#if collection}<CollectionResult {collection} />{/if}
   <p>
     <button class="primary" aria-disabled={uploading.busy}>

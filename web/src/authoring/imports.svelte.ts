@@ -1,7 +1,12 @@
-/** Follows the jobs that build the tests of uploaded problems. */
+/** Follows the jobs that build the tests of new versions, or try their programs. */
 import { api, ApiError, byId, isRetryable, unwrap, type Schemas } from "../server/api";
 
 export type ImportJob = Schemas["ProblemImport"];
+
+type Uploaded = Schemas["UploadedView"];
+
+/** Has the server return a job at once, so that the page can show its progress. */
+export const RESPOND_ASYNC = { Prefer: "respond-async" };
 
 const POLL_MS = 700;
 /** Another gateway may not know a new job yet. */
@@ -16,6 +21,14 @@ export class FollowedImport {
 
   constructor() {
     $effect(() => () => (this.#isGone = true));
+  }
+
+  /** Returns the version that a request has stored, after its job if it has one. Nothing if the page was left. */
+  async stored(response: Uploaded | ImportJob): Promise<Uploaded | undefined> {
+    if ("hash" in response) return response;
+    const job = await this.follow(response);
+    if (job?.error) throw new Error(`not saved: ${job.error.message}`);
+    return job?.result ?? undefined;
   }
 
   /** Returns the job when it has ended, or nothing if the page was left before. */

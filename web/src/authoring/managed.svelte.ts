@@ -2,10 +2,11 @@
 import { api, ApiError, byId, prefixed, sentence, unwrap, type Schemas } from "../server/api";
 import { Action } from "../server/requests.svelte";
 import { news } from "../state/news.svelte";
+import { FollowedImport, RESPOND_ASYNC, type ImportJob } from "./imports.svelte";
 import { confirmWithUses } from "./uses";
 
 type Uploaded = Schemas["UploadedView"];
-type Reply<T = Uploaded> = Parameters<typeof unwrap<T>>[0];
+type Reply<T = Uploaded | ImportJob> = Parameters<typeof unwrap<T>>[0];
 type EditParameters = { path: { id: string }; header: { "If-Match": string } };
 
 /** A problem from a form may lack these parts. The upload of a package has reported them. */
@@ -46,6 +47,8 @@ export class ManagedProblem {
   error = $state("");
   warnings = $state.raw<string[]>([]);
   report = $state.raw<Uploaded["report"]>();
+  /** The job of an edit whose programs are still being tried. */
+  readonly trying = new FollowedImport();
 
   constructor(readonly id: string) {}
 
@@ -69,8 +72,10 @@ export class ManagedProblem {
 
   /** Sends an edit of the loaded version. Calls `onSaved` before it loads the new version. */
   async edit(send: (parameters: EditParameters) => Reply, onSaved?: () => void) {
-    const header = { "If-Match": `"${this.loaded?.definition.hash}"` };
-    const { warnings, changed } = remember(await save(send({ path: { id: this.id }, header })));
+    const header = { "If-Match": `"${this.loaded?.definition.hash}"`, ...RESPOND_ASYNC };
+    const version = await this.trying.stored(await save(send({ path: { id: this.id }, header })));
+    if (!version) return;
+    const { warnings, changed } = remember(version);
     onSaved?.();
     await this.load();
     if (changed === false) return news.show("Nothing changed", "wait");

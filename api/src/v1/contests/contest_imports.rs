@@ -8,13 +8,12 @@
 use actix_web::{HttpMessage, HttpRequest, HttpResponse, web};
 use contests::imports::{Overrides, SheetLayout, SheetPreview};
 use contests::sheets::MAX_BYTES;
-use futures_util::future::join_all;
 use gavel_server::system::System;
 use gavel_service::access::importing::Passwords;
 use gavel_service::contests::ContestReaders;
 use gavel_service::contests::{ContestCheck, ImportOptions, ImportReport, ImportSource};
 use gavel_service::paging::PageQuery;
-use gavel_service::problems::{ProblemImportOptions, trial};
+use gavel_service::problems::ProblemImportOptions;
 use gavel_service::{Caller, Scope};
 use judging::ids::ContestId;
 use judging::packages::report::WaivedImportFindings;
@@ -285,15 +284,12 @@ async fn import(
     uploads::refuse_while_draining(system)?;
     let service = system.service();
     let mut prepared = service.prepare_import(caller, source, options).await?;
-    let packages = prepared.packages();
-    let trials = packages
-        .iter()
-        .map(|it| trial::check_package_is_judgeable(service, system.judge_environment(), it));
-    for result in join_all(trials).await {
-        prepared.record_package_check(result.map_err(|why| why.message));
-    }
+    let has_versions = prepared.has_versions();
+    service
+        .try_imported_versions(system.judge_environment(), &mut prepared)
+        .await;
     let report = service.finish_import(caller, prepared).await;
-    if !packages.is_empty() {
+    if has_versions {
         system.start_measuring_time_limits();
     }
     Ok(HttpResponse::Ok().json(report?))

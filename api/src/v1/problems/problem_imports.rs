@@ -1,4 +1,4 @@
-//! Imports the problems of other systems, and serves the jobs that build their tests.
+//! Imports the problems of other systems, and serves the jobs that build tests and try programs.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use gavel_server::system::System;
 use gavel_service::Caller;
 use gavel_service::paging::PageQuery;
 use gavel_service::problems::{
-    ForeignFormatProblem, ImportList, ImportView, StartedImport, UploadedView, VersionPrecondition,
+    ForeignFormatProblem, ImportList, ImportView, StartedImport, TRIAL_WAIT, UploadedView,
     VersionSource,
 };
 use serde::Serialize;
@@ -34,7 +34,7 @@ pub(crate) struct UploadStored {
     collection: Option<Collection>,
 }
 
-/// The job that builds the tests of an upload.
+/// The job that builds the tests of an upload, or tries its programs.
 #[derive(Serialize, ToSchema)]
 pub(crate) struct UploadAccepted {
     #[serde(flatten)]
@@ -62,12 +62,12 @@ struct RefusedProblem {
 }
 
 #[expect(clippy::large_enum_variant, reason = "each uploaded problem has one")]
-enum Stage {
+pub(super) enum Stage {
     Stored(UploadedView),
     Building(StartedImport),
 }
 
-/// Lists the jobs that build the tests of uploaded problems.
+/// Lists the jobs that build the tests of new versions, or try their programs.
 #[utoipa::path(get, path = "/api/v1/problem-imports", operation_id = "list_problem_imports", tag = "problems", params(PageQuery),
     responses((status = 200, body = ImportList)))]
 pub(crate) async fn list(
@@ -120,22 +120,11 @@ pub(crate) async fn import(
     for problem in problems {
         stages.push((
             problem.name.clone(),
-            begin(system, caller, problem, expected(request)).await,
+            begin(system, caller, request, problem).await,
         ));
     }
-    let jobs = stages.iter().filter_map(|(_, stage)| match stage {
-        Ok(Stage::Building(job)) => Some(job.wait()),
-        _ => None,
-    });
-    let preferences = request
-        .headers()
-        .get_all("prefer")
-        .filter_map(|it| it.to_str().ok());
-    tokio::select! {
-        _ = tokio::time::timeout(preferred_wait(preferences), join_all(jobs)) => {}
-        () = system.wait_until_draining() => {}
-        () = connections::closed(request) => {}
-    }
+    let begun = stages.iter().filter_map(|(_, stage)| stage.as_ref().ok());
+    wait_for_jobs(system, request, begun).await;
     let mut all = Collection::default();
     let mut first_error = None;
     let has_several = stages.len() > 1;
@@ -158,21 +147,70 @@ pub(crate) async fn import(
     let version = all.stored.first().cloned();
     let collection = has_several.then_some(all);
     match (job, version) {
-        (Some(first), _) => Ok(HttpResponse::Accepted()
-            .insert_header((LOCATION, format!("/api/v1/problem-imports/{}", first.id)))
-            .insert_header((RETRY_AFTER, "1"))
-            .json(UploadAccepted { first, collection })),
+        (Some(first), _) => Ok(accepted(first, collection)),
         (None, Some(first)) => Ok(stored(&first).json(UploadStored { first, collection })),
         (None, None) => Err(first_error.expect("there is at least one problem")),
     }
 }
 
+/// Waits for the job of one version, if it has a job. `respond` describes a stored version.
+pub(super) async fn finish(
+    system: &System,
+    caller: &Caller,
+    request: &HttpRequest,
+    stage: Stage,
+    respond: impl FnOnce(UploadedView) -> HttpResponse,
+) -> Result<HttpResponse, ApiError> {
+    wait_for_jobs(system, request, std::iter::once(&stage)).await;
+    Ok(match refresh(stage)? {
+        Stage::Stored(version) => respond(version),
+        Stage::Building(job) => {
+            let job = system.service().problem_import(caller, job.id()).await?;
+            accepted(job, None)
+        }
+    })
+}
+
+/// Returns how long a trial may take before it continues as a job.
+pub(super) fn trial_wait(request: &HttpRequest) -> Duration {
+    let mut all = preferences(request).flat_map(|line| line.split(','));
+    let given = all.find_map(wait_of);
+    given.map_or(TRIAL_WAIT, |it| it.min(TRIAL_WAIT))
+}
+
+async fn wait_for_jobs<'a>(
+    system: &System,
+    request: &HttpRequest,
+    stages: impl Iterator<Item = &'a Stage>,
+) {
+    let jobs = Vec::from_iter(stages.filter_map(|stage| match stage {
+        Stage::Building(job) => Some(job.wait()),
+        Stage::Stored(_) => None,
+    }));
+    if jobs.is_empty() {
+        return;
+    }
+    tokio::select! {
+        _ = tokio::time::timeout(preferred_wait(preferences(request)), join_all(jobs)) => {}
+        () = system.wait_until_draining() => {}
+        () = connections::closed(request) => {}
+    }
+}
+
+fn accepted(first: ImportView, collection: Option<Collection>) -> HttpResponse {
+    HttpResponse::Accepted()
+        .insert_header((LOCATION, format!("/api/v1/problem-imports/{}", first.id)))
+        .insert_header((RETRY_AFTER, "1"))
+        .json(UploadAccepted { first, collection })
+}
+
 async fn begin(
     system: &System,
     caller: &Caller,
+    request: &HttpRequest,
     problem: ForeignFormatProblem,
-    expected: VersionPrecondition,
 ) -> Result<Stage, ApiError> {
+    let expected = expected(request);
     refuse_while_draining(system)?;
     let problem = system.service().convert_problem(caller, problem).await?;
     Ok(match problem.needs_build() {
@@ -182,9 +220,10 @@ async fn begin(
                 .start_import(caller, problem, expected)
                 .await?,
         ),
-        false => Stage::Stored(
-            put_in_use(system, caller, VersionSource::Converted(problem), expected).await?,
-        ),
+        false => {
+            let source = VersionSource::Converted(problem);
+            put_in_use(system, caller, request, source, expected).await?
+        }
     })
 }
 
@@ -202,21 +241,36 @@ fn refresh(stage: Stage) -> Result<Stage, ApiError> {
     }
 }
 
+fn preferences(request: &HttpRequest) -> impl Iterator<Item = &str> {
+    let lines = request.headers().get_all("prefer");
+    lines.filter_map(|it| it.to_str().ok())
+}
+
 /// Reads `respond-async` and `wait=SECONDS` (RFC 7240, 4.1 and 4.3).
 fn preferred_wait<'a>(lines: impl Iterator<Item = &'a str>) -> Duration {
     let mut given = None;
     let mut default = MAX_WAIT;
     for preference in lines.flat_map(|line| line.split(',')) {
-        let mut words = preference
-            .split(['=', ';'])
-            .map(|it| it.trim().trim_matches('"'));
-        match words.next().map(str::to_ascii_lowercase).as_deref() {
-            Some("respond-async") => default = Duration::ZERO,
-            Some("wait") => given = given.or(words.next().and_then(|it| it.parse().ok())),
-            _ => {}
+        given = given.or(wait_of(preference));
+        if words(preference)
+            .next()
+            .is_some_and(|it| it.eq_ignore_ascii_case("respond-async"))
+        {
+            default = Duration::ZERO;
         }
     }
-    given.map_or(default, Duration::from_secs).min(MAX_WAIT)
+    given.unwrap_or(default).min(MAX_WAIT)
+}
+
+fn wait_of(preference: &str) -> Option<Duration> {
+    let mut words = words(preference);
+    words.next().filter(|it| it.eq_ignore_ascii_case("wait"))?;
+    words.next()?.parse().ok().map(Duration::from_secs)
+}
+
+fn words(preference: &str) -> impl Iterator<Item = &str> {
+    let words = preference.split(['=', ';']);
+    words.map(|it| it.trim().trim_matches('"'))
 }
 
 #[cfg(test)]

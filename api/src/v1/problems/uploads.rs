@@ -19,8 +19,8 @@ use actix_web::{HttpMessage, HttpRequest, HttpResponse, HttpResponseBuilder, web
 use futures_util::{Stream, StreamExt};
 use gavel_server::system::System;
 use gavel_service::problems::{
-    ArchiveContents, PendingVersion, ProblemImportOptions, UploadedView, VersionPrecondition,
-    VersionSource, reject_free_problem_set_xml, trial,
+    ArchiveContents, ProblemImportOptions, Trial, UploadedView, VersionPrecondition, VersionSource,
+    reject_free_problem_set_xml,
 };
 use gavel_service::{Caller, Refusal};
 use judging::definitions::{self, Comparison, ProblemBody, Visibility};
@@ -33,7 +33,7 @@ use tokio::sync::mpsc;
 use utoipa::IntoParams;
 
 use super::editing::expected;
-use super::problem_imports::{self, UploadAccepted, UploadStored};
+use super::problem_imports::{self, Stage, UploadAccepted, UploadStored};
 use crate::error::{ApiError, Code, ErrorBody};
 use crate::middleware::bodies::{self, Reservation};
 use crate::middleware::identity::Authenticated;
@@ -101,7 +101,8 @@ impl From<UploadQuery> for ProblemBody {
 /// the body or as a file of a multipart form. It becomes the active version of the problem.
 ///
 /// An archive may also have Polygon, CMS, TPS, DMOJ or Hydro problems. If their tests must be
-/// built, the request waits for that job for up to five minutes.
+/// built, or if the trial of a problem's programs is slow, the request waits for that job for up to
+/// five minutes.
 #[utoipa::path(post, path = "/api/v1/problems", tag = "problems", params(UploadQuery,
         ("Prefer" = Option<String>, Header, description = "`respond-async` or `wait=SECONDS` shortens the wait for a job")),
     request_body(content((ProblemBody = "application/json"), (inline(Archive) = "application/octet-stream")),
@@ -109,7 +110,7 @@ impl From<UploadQuery> for ProblemBody {
     responses(
         (status = 201, body = UploadStored, description = "a new version"),
         (status = 200, body = UploadStored, description = "this version already exists; see `changed` and `previousHash`"),
-        (status = 202, body = UploadAccepted, description = "the job at `Location` is building the tests"),
+        (status = 202, body = UploadAccepted, description = "the job at `Location` is building the tests or trying the programs"),
         (status = 409, body = ErrorBody), (status = 412, body = ErrorBody),
         (status = 400, body = ErrorBody), (status = 413, body = ErrorBody),
         (status = 415, body = ErrorBody), (status = 422, body = ErrorBody),
@@ -130,19 +131,14 @@ pub(crate) async fn upload(
     };
     let service = system.service();
     let settings = ProblemBody::from(query.into_inner());
-    let view = if bodies::is_of_type(&request, "application/json") {
+    let stage = if bodies::is_of_type(&request, "application/json") {
         let (problem, _reservation) = read_json(&system, &caller, &request, body).await?;
         if settings != ProblemBody::default() || choices != ProblemImportOptions::default() {
             let message = "the query is only for archives; put these settings into the JSON body";
             return Err(ApiError::new(Code::InvalidRequest, message));
         }
-        put_in_use(
-            &system,
-            &caller,
-            VersionSource::Json(problem),
-            expected(&request),
-        )
-        .await?
+        let source = VersionSource::Json(problem);
+        put_in_use(&system, &caller, &request, source, expected(&request)).await?
     } else {
         let archive = service.prepare_archive_upload(&caller).await?;
         refuse_while_draining(&system)?;
@@ -155,7 +151,7 @@ pub(crate) async fn upload(
             .await?
         {
             ArchiveContents::Native(source) => {
-                put_in_use(&system, &caller, source, expected(&request)).await?
+                put_in_use(&system, &caller, &request, source, expected(&request)).await?
             }
             ArchiveContents::Foreign(problems) if problems.len() == 1 => {
                 // Its commit claims the key. If it needs a job, a retry joins that job instead.
@@ -169,7 +165,8 @@ pub(crate) async fn upload(
             }
         }
     };
-    Ok(stored(&view).json(view))
+    let respond = |view: UploadedView| stored(&view).json(view);
+    problem_imports::finish(&system, &caller, &request, stage, respond).await
 }
 
 /// Begins the response for a version that is now in use.
@@ -205,47 +202,41 @@ pub(crate) async fn read_json<T: DeserializeOwned>(
     ))
 }
 
-/// Builds a new version, checks it and makes it the active one.
-pub(crate) async fn put_in_use(
+/// Builds a new version, checks it and makes it the active one. If the trial of its programs does
+/// not end in time, a job does the rest.
+pub(super) async fn put_in_use(
     system: &System,
     caller: &Caller,
+    request: &HttpRequest,
     source: VersionSource,
     expected: VersionPrecondition,
-) -> Result<UploadedView, ApiError> {
-    let pending = stage_and_try(system, caller, source, expected).await?;
-    let stored = system.service().store_version(caller, pending).await;
-    system.start_measuring_time_limits();
-    Ok(stored?)
+) -> Result<Stage, ApiError> {
+    refuse_while_draining(system)?;
+    Ok(stage_and_store(system, caller, request, source, expected).await?)
 }
 
-/// Builds a new version and checks it.
-pub(super) async fn stage_and_try(
+/// Like [`put_in_use`], for a caller that handles refusals.
+pub(super) async fn stage_and_store(
     system: &System,
     caller: &Caller,
+    request: &HttpRequest,
     source: VersionSource,
     expected: VersionPrecondition,
-) -> Result<PendingVersion, ApiError> {
-    refuse_while_draining(system)?;
-    let mut pending = system
-        .service()
-        .stage_version(caller, source, expected)
-        .await?;
-    if let Some(package) = pending.package() {
-        let warning = trial::check_package_is_judgeable(
-            system.service(),
-            system.judge_environment(),
-            package,
-        )
-        .await;
-        let warning = warning.map_err(|why| ApiError::invalid_package(why.code, why.message))?;
-        pending.warnings.extend(warning);
-    }
+) -> Result<Stage, Refusal> {
     let service = system.service();
     let here = system.judge_environment();
+    let mut pending = service.stage_version(caller, source, expected).await?;
+    let wait = problem_imports::trial_wait(request);
+    if service.try_version(here, &mut pending, wait).await? != Trial::Passed {
+        let job = service.continue_trial_as_job(caller, pending).await?;
+        return Ok(Stage::Building(job));
+    }
     service
         .attach_import_report(here, &mut pending, BTreeSet::new())
         .await?;
-    Ok(pending)
+    let stored = service.store_version(caller, pending).await;
+    system.start_measuring_time_limits();
+    stored.map(Stage::Stored)
 }
 
 pub(crate) fn refuse_while_draining(system: &System) -> Result<(), ApiError> {

@@ -1,21 +1,21 @@
-//! The uploads that a gateway offers to judgehosts for a trial of their programs. A client waits
-//! for each, so trials do not queue behind builds. The number of uploads bounds the queue.
+//! The uploads that a gateway offers to judgehosts for a trial of their programs. A client usually
+//! waits for each, so trials do not queue behind builds. The number of uploads and import jobs
+//! bounds the queue.
 
 use std::sync::{Arc, OnceLock};
-use std::time::Duration;
 
+use actors::judge::preflight::TrialResult;
 use judging::ids::{ContentHash, ProblemId};
 use judging::packages::ProblemPackage;
 use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use tokio::sync::{Notify, oneshot};
+use tokio::time::Instant;
 use uuid::Uuid;
 
-use super::INTERVAL;
+use super::{INTERVAL, REPORT_TIMEOUT};
 use crate::gateway::Members;
 
-/// How long an upload waits for a free slot and for its programs. Clients commonly wait for 30 s.
-pub const UPLOAD_CHECK_TIMEOUT: Duration = Duration::from_secs(20);
 /// An upload does not wait for a judgehost that has missed three announcements.
 const MAX_SILENCE_MS: u64 = 7000;
 
@@ -30,20 +30,6 @@ pub struct TrialClaim {
     pub hash: ContentHash,
 }
 
-/// The result of a trial, with a message for the author.
-#[derive(Debug, PartialEq, Eq, Serialize, Deserialize)]
-#[serde(rename_all = "camelCase")]
-pub enum UploadTrialReport {
-    /// The package can be used for judging.
-    Passed,
-    /// The judgehost could not complete the trial, or found the checker doubtful.
-    Incomplete(String),
-    /// A program of the package does not compile.
-    BrokenProgram(String),
-    /// The judgehost could measure no accepted submission.
-    NoTimeLimit(String),
-}
-
 /// The trials that wait for a judgehost or are running on one.
 #[derive(Default)]
 pub struct UploadCheckQueue {
@@ -56,7 +42,9 @@ struct Offer {
     package: Arc<ProblemPackage>,
     excluded: Vec<String>,
     claimed_by: Option<String>,
-    result: Option<oneshot::Sender<UploadTrialReport>>,
+    /// When the judgehost last said that it is working.
+    reported_at: Instant,
+    result: Option<oneshot::Sender<TrialResult>>,
 }
 
 /// Withdraws an offer when it is dropped.
@@ -80,31 +68,29 @@ impl UploadCheckQueue {
         self.cluster.get_or_init(|| (members, announce));
     }
 
+    /// Whether judgehosts can reach this gateway.
+    pub fn is_enabled(&self) -> bool {
+        self.cluster.get().is_some()
+    }
+
     /// Has judgehosts try a package until one has a result that does not depend on its languages.
-    /// Returns `None` if no judgehost is available. The caller sets the timeout.
-    pub async fn check_on_judgehosts(
-        &self,
-        package: &Arc<ProblemPackage>,
-    ) -> Option<UploadTrialReport> {
+    /// Returns `None` if no judgehost is available. Dropping the future stops the judgehost.
+    pub async fn check_on_judgehosts(&self, package: &Arc<ProblemPackage>) -> Option<TrialResult> {
         let mut tried = Vec::new();
-        let mut last = None;
-        let mut warnings = Vec::new();
-        while let Some((host, report)) = self.offer(package, &tried).await {
-            match report {
-                Some(UploadTrialReport::Passed | UploadTrialReport::BrokenProgram(_)) => {
-                    return report;
-                }
-                Some(UploadTrialReport::NoTimeLimit(_)) => last = report,
-                // A host that lacks a language must not hide what another says about the checker.
-                Some(UploadTrialReport::Incomplete(it)) if !warnings.contains(&it) => {
-                    warnings.push(it)
-                }
-                Some(UploadTrialReport::Incomplete(_)) | None => {}
+        let mut interrupted = None;
+        let mut unmeasured = None;
+        let mut unable = None;
+        while let Some((host, result)) = self.offer(package, &tried).await {
+            let silence = || TrialResult::Interrupted("a judgehost stopped responding".to_owned());
+            match result.unwrap_or_else(silence) {
+                result @ TrialResult::Interrupted(_) => interrupted = Some(result),
+                result @ TrialResult::NoTimeLimit(_) => unmeasured = Some(result),
+                result @ TrialResult::Unable(_) => unable = Some(result),
+                result => return Some(result),
             }
             tried.push(host);
         }
-        let text = warnings.join("; on another judgehost: ");
-        last.or((!text.is_empty()).then_some(UploadTrialReport::Incomplete(text)))
+        interrupted.or(unmeasured).or(unable)
     }
 
     /// Waits for one attempt. Returns its judgehost, with a report unless that host went away.
@@ -112,7 +98,7 @@ impl UploadCheckQueue {
         &self,
         package: &Arc<ProblemPackage>,
         excluded: &[String],
-    ) -> Option<(String, Option<UploadTrialReport>)> {
+    ) -> Option<(String, Option<TrialResult>)> {
         let (_, announce) = self.cluster.get()?;
         let token = Uuid::new_v4();
         let (result, mut ended) = oneshot::channel();
@@ -121,6 +107,7 @@ impl UploadCheckQueue {
             package: Arc::clone(package),
             excluded: excluded.to_vec(),
             claimed_by: None,
+            reported_at: Instant::now(),
             result: Some(result),
         });
         let _offered = Offered { queue: self, token };
@@ -128,8 +115,9 @@ impl UploadCheckQueue {
         let claimed_by = || self.with(token, |offer| offer.claimed_by.clone()).flatten();
         loop {
             let hosts = self.hosts();
+            let is_silent = self.with(token, |it| it.reported_at.elapsed() > REPORT_TIMEOUT)?;
             match claimed_by() {
-                Some(host) if !hosts.contains(&host) => return Some((host, None)),
+                Some(host) if is_silent || !hosts.contains(&host) => return Some((host, None)),
                 None if hosts.iter().all(|host| excluded.contains(host)) => return None,
                 _ => {}
             }
@@ -174,6 +162,7 @@ impl UploadCheckQueue {
             |offer: &&mut Offer| offer.claimed_by.is_none() && !offer.excluded.contains(&host);
         let offer = offers.iter_mut().find(is_free)?;
         offer.claimed_by = Some(host);
+        offer.reported_at = Instant::now();
         Some(TrialClaim {
             token: offer.token,
             problem: offer.package.id.clone(),
@@ -188,10 +177,15 @@ impl UploadCheckQueue {
         Some(Arc::clone(&offer.package))
     }
 
-    /// Ends an attempt. Returns false if it is no longer wanted.
-    pub fn report(&self, token: Uuid, report: UploadTrialReport) -> bool {
-        let result = self.with(token, |offer| offer.result.take()).flatten();
-        result.is_some_and(|sender| sender.send(report).is_ok())
+    /// Ends an attempt, or without a result notes that it goes on. Returns false if it is no longer
+    /// wanted.
+    pub fn report(&self, token: Uuid, result: Option<TrialResult>) -> bool {
+        let Some(result) = result else {
+            let noted = self.with(token, |offer| offer.reported_at = Instant::now());
+            return noted.is_some();
+        };
+        let sender = self.with(token, |offer| offer.result.take()).flatten();
+        sender.is_some_and(|sender| sender.send(result).is_ok())
     }
 
     fn with<T>(&self, token: Uuid, work: impl FnOnce(&mut Offer) -> T) -> Option<T> {

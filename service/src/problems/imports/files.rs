@@ -17,6 +17,7 @@ use serde_json::Value;
 use tokio::sync::{Notify, Semaphore, watch};
 
 use super::status::JobRecord;
+use super::untried::Untried;
 use crate::Refusal;
 use crate::problems::UploadedView;
 
@@ -52,6 +53,9 @@ pub(super) struct Description {
     pub(super) warnings: Vec<String>,
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) origin: Option<ImportOrigin>,
+    /// Set if the package is a complete version that only lacks its trial.
+    #[serde(default, skip_serializing_if = "Option::is_none")]
+    pub(super) untried: Option<Untried>,
     /// The disk space of the unfinished package.
     pub(super) bytes: u64,
     /// The state of the problem at the start, by which later changes are detected.
@@ -89,7 +93,7 @@ impl ImportJob {
     }
 
     pub(super) fn is_built(&self) -> bool {
-        self.dir.join(BUILT).exists()
+        self.description.untried.is_some() || self.dir.join(BUILT).exists()
     }
 
     /// Makes the tests durable. Blocks.

@@ -7,7 +7,7 @@ use std::time::Duration;
 
 use actors::judge::JudgeEnvironment;
 use actors::judge::tools::JuryTools;
-use cluster::transfer::builds::{self, PACKAGE_DIR, ProgressSender};
+use cluster::transfer::builds::{self, PACKAGE_DIR, Progress, ProgressSender};
 use formats::plan::BuildPlan;
 use futures_util::stream::FuturesUnordered;
 use futures_util::{FutureExt, StreamExt};
@@ -20,13 +20,15 @@ use super::status::JobRecord;
 use crate::commands::retrying;
 use crate::problems::sources::broken;
 use crate::problems::{
-    ConvertedProblem, HeldVersion, ProblemError, UploadedView, VersionPrecondition, VersionSource,
-    blocking, trial,
+    ConvertedProblem, HeldVersion, PendingVersion, ProblemError, Trial, UploadedView,
+    VersionPrecondition, VersionSource, blocking,
 };
 use crate::{Caller, Refusal, Role, Service};
 
 /// How often a job records its progress and looks for a cancellation.
 const INTERVAL: Duration = Duration::from_millis(500);
+/// The delay before a trial is repeated that no machine could complete.
+const TRIAL_RETRY_DELAY: Duration = Duration::from_secs(2);
 /// How often records are compared with the jobs on disk. It is longer than starting a job takes.
 const SWEEP_INTERVAL: Duration = Duration::from_secs(300);
 
@@ -143,7 +145,7 @@ impl ImportRunner {
             built?;
         }
         loop {
-            let stored = self.store(job).await;
+            let stored = self.store(job, record).await;
             let Some(delay) = stored.as_ref().err().and_then(Refusal::retry_after) else {
                 return stored;
             };
@@ -151,7 +153,7 @@ impl ImportRunner {
         }
     }
 
-    /// Records the progress of a build until there is a reason to stop it.
+    /// Records the progress of a build or a trial until there is a reason to stop it.
     async fn follow(
         &self,
         job: &ImportJob,
@@ -173,8 +175,50 @@ impl ImportRunner {
         }
     }
 
+    /// Tries a version until a machine has a result.
+    async fn complete_trial(
+        &self,
+        pending: &mut PendingVersion,
+        done: usize,
+        progress: &ProgressSender,
+    ) -> Result<(), Refusal> {
+        let service = &self.service;
+        let is_in_cluster = service.problems.availability.members.is_some();
+        let mut step = "trying the programs".to_owned();
+        loop {
+            let total = done;
+            progress.send_replace(Some(Progress { done, total, step }));
+            let tried = service.try_once(self.environment.as_deref(), pending, is_in_cluster);
+            match tried.await? {
+                Trial::Passed => return Ok(()),
+                Trial::Unfinished(why) => step = format!("waiting to try the programs: {why}"),
+            }
+            tokio::time::sleep(TRIAL_RETRY_DELAY).await;
+        }
+    }
+
+    async fn stage(
+        &self,
+        job: &Arc<ImportJob>,
+        caller: &Caller,
+    ) -> Result<PendingVersion, Refusal> {
+        let service = Arc::clone(&self.service);
+        let job = Arc::clone(job);
+        if let Some(untried) = job.description.untried.clone() {
+            return blocking(move || service.stage_untried(&job, &untried)).await;
+        }
+        let source = VersionSource::Converted(blocking(move || copy(&service, &job)).await?);
+        self.service
+            .stage_version(caller, source, VersionPrecondition::Anything)
+            .await
+    }
+
     /// Checks and stores the built problem like an upload.
-    async fn store(&self, job: &Arc<ImportJob>) -> Result<UploadedView, Refusal> {
+    async fn store(
+        &self,
+        job: &Arc<ImportJob>,
+        record: &mut JobRecord,
+    ) -> Result<UploadedView, Refusal> {
         let service = &self.service;
         let description = &job.description;
         // The request was authorised when the job started.
@@ -183,20 +227,17 @@ impl ImportRunner {
             description.user.clone(),
             Role::Operator.into(),
         );
-        let own = Arc::clone(service);
-        let copied = Arc::clone(job);
-        let source = VersionSource::Converted(blocking(move || copy(&own, &copied)).await?);
-        let mut pending = service
-            .stage_version(&caller, source, VersionPrecondition::Anything)
-            .await?;
-        let package = Arc::clone(pending.package().ok_or(Refusal::Failed)?);
-        let warning =
-            trial::check_package_is_judgeable(service, self.environment.as_deref(), &package).await;
-        let warning = warning.map_err(|why| ProblemError::Package {
-            code: why.code,
-            message: why.message,
-        })?;
-        pending.warnings.extend(warning);
+        let mut pending = self.stage(job, &caller).await?;
+        // A trial may take long, and must not delay the owner's other changes.
+        pending.turn = None;
+        let progress = ProgressSender::default();
+        let tests = description.record.progress.total;
+        tokio::select! {
+            biased;
+            tried = self.complete_trial(&mut pending, tests, &progress) => tried?,
+            reason = self.follow(job, record, &progress) => return Err(reason.into()),
+        }
+        pending.turn = Some(service.problems_turn(&record.owner).await?);
         let here = self.environment.as_deref();
         let built = Arc::clone(job);
         let tools = here.map(JuryTools::of);
@@ -264,7 +305,7 @@ impl ImportRunner {
             .problems
             .library
             .last_change(&job.description.record.problem);
-        let reason = "the problem was changed or deleted while its tests were being built";
+        let reason = "the problem was changed or deleted during the import";
         (last_change != job.description.last_change)
             .then(|| ProblemError::ImportCancelled(reason.to_owned()))
     }

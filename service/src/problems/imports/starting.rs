@@ -1,4 +1,4 @@
-//! Admits a converted problem as a job.
+//! Admits a converted problem or an untried version as a job.
 
 use std::sync::Arc;
 
@@ -14,6 +14,7 @@ use store::records::without_hook;
 use super::StartedImport;
 use super::files::Description;
 use super::status::{HISTORY, JobRecord, Status};
+use super::untried::Untried;
 use crate::commands::retrying;
 use crate::operations::audit;
 use crate::problems::quota::disk_bytes;
@@ -63,10 +64,21 @@ impl Service {
         expected: VersionPrecondition,
         turn: Turn,
     ) -> Result<StartedImport, Refusal> {
+        self.start_job(caller, (problem, None), expected, turn)
+            .await
+    }
+
+    pub(super) async fn start_job(
+        self: &Arc<Self>,
+        caller: &Caller,
+        (problem, untried): (ConvertedProblem, Option<Untried>),
+        expected: VersionPrecondition,
+        turn: Turn,
+    ) -> Result<StartedImport, Refusal> {
         let service = Arc::clone(self);
         let by = caller.clone();
         let (mut new, problem) =
-            blocking(move || Ok((service.describe(&by, &problem)?, problem))).await?;
+            blocking(move || Ok((service.describe(&by, &problem, untried)?, problem))).await?;
         // Any change after `describe` cancels the job.
         self.check_expected(&problem.id, expected)?;
         match retrying(|| self.record_job(&new)).await? {
@@ -130,7 +142,12 @@ impl Service {
                 &"the problem was uploaded again".to_owned(),
             );
         }
-        without_hook(tx.commit()).await?;
+        // A repeated upload finds its job, but a repeated edit could be applied twice. This commit
+        // therefore claims the idempotency key of an edit, and checks its `If-Match`.
+        match new.record.is_edit {
+            true => tx.commit().await?,
+            false => without_hook(tx.commit()).await?,
+        };
         Ok(Recorded::New { max_bytes })
     }
 
@@ -155,7 +172,7 @@ impl Service {
     }
 
     /// Returns an open job, unless its files or its gateway are gone.
-    fn running_job(self: &Arc<Self>, record: &JobRecord) -> Option<StartedImport> {
+    pub(super) fn running_job(self: &Arc<Self>, record: &JobRecord) -> Option<StartedImport> {
         let imports = &self.problems.imports;
         let local = imports.jobs().into_iter().find(|it| it.id() == record.id);
         let mut runs = local.is_some();
@@ -240,6 +257,7 @@ impl Service {
         &self,
         caller: &Caller,
         problem: &ConvertedProblem,
+        untried: Option<Untried>,
     ) -> Result<Description, Refusal> {
         let mut settings = stored_settings(&problem.settings);
         settings["visibility"] = json!(problem.settings.visibility);
@@ -251,7 +269,9 @@ impl Service {
             settings,
             caller.tenant,
             last_change,
-            visibility
+            visibility,
+            problem.origin.as_ref().map(|it| &it.waiver),
+            untried
         ]);
         Ok(Description {
             record: JobRecord {
@@ -260,6 +280,7 @@ impl Service {
                 owner: self.owner_of(&problem.id).to_owned(),
                 gateway: self.problems.imports.gateway.clone(),
                 source_format: problem.source_format.clone(),
+                is_edit: untried.as_ref().is_some_and(|it| it.is_edit),
                 fingerprint,
                 request: ContentHash::of(request.to_string().as_bytes()).to_string(),
                 created_at: self.now(),
@@ -280,6 +301,7 @@ impl Service {
             settings,
             warnings: problem.warnings.clone(),
             origin: problem.origin.clone(),
+            untried,
             bytes: disk_bytes(problem.dir.path()),
             last_change,
             visibility,

@@ -60,6 +60,9 @@ pub(super) struct JobRecord {
     pub(super) owner: String,
     pub(super) gateway: String,
     pub(super) source_format: String,
+    /// Whether the version is an edit of the one in use.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub(super) is_edit: bool,
     /// The hash of the unfinished package, the plan and the settings that change files.
     pub(super) fingerprint: String,
     /// The hash of the whole request and of the problem's state, by which a repetition is known.
@@ -72,7 +75,7 @@ pub(super) struct JobRecord {
     pub(super) error: Option<JobError>,
 }
 
-/// A job that builds the tests of an uploaded problem.
+/// A job that builds the tests of a new version, or tries its programs.
 #[derive(Clone, Serialize, Deserialize, ToSchema)]
 #[serde(rename_all = "camelCase")]
 #[schema(as = ProblemImport)]
@@ -82,13 +85,13 @@ pub struct ImportView {
     pub problem: String,
     /// The tenant that owns the problem.
     owner: String,
-    /// `polygon`, `cms`, `tps`, `dmoj` or `hydro`.
+    /// `polygon`, `cms`, `tps`, `dmoj`, `hydro`, `kattis` or `plain`. An edit has `json`.
     source_format: String,
     pub created_at: String,
     pub status: Status,
     /// The number of complete tests.
     pub done: usize,
-    /// The number of tests to build.
+    /// The number of tests to build. It is 0 if the job only tries programs.
     pub total: usize,
     /// Describes the latest step.
     pub step: String,

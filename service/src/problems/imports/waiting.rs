@@ -10,8 +10,14 @@ use crate::{Refusal, Service};
 
 /// How often the record of another gateway's job is read.
 const POLL_INTERVAL: Duration = Duration::from_millis(250);
-/// The errors of a build. Others reach a request at another gateway as `import_failed`.
-const BUILD_CODES: [&str; 2] = ["package_build", "package_unsupported"];
+/// The errors of a build or a trial. Others reach a request at another gateway as `import_failed`.
+const BUILD_CODES: [&str; 5] = [
+    "package_build",
+    "package_no_time_limit",
+    "package_program",
+    "package_rule",
+    "package_unsupported",
+];
 
 /// A job that a request has started or repeated. It continues when this value is dropped.
 pub struct StartedImport {

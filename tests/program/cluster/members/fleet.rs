@@ -71,7 +71,7 @@ fn the_first_submission_of_a_contest_waits_for_no_package_and_no_checker() {
     std::fs::create_dir(root.join("output_validators")).unwrap();
     std::fs::write(
         root.join("output_validators/any.c"),
-        "int main() { return 42; }",
+        "#include <stdio.h>\nint main() { int n; return scanf(\"%d\", &n) == 1 ? 42 : 43; }",
     )
     .unwrap();
     std::fs::write(root.join("problem.yaml"), "name: Any\nvalidation: custom\n").unwrap();

@@ -13,6 +13,7 @@ use tokio::sync::watch;
 use crate::cluster::fixture::client::{self, Program};
 use crate::cluster::fixture::member::Member;
 use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT, verdict};
+use crate::common::http::Response;
 use crate::common::packages::{Package, zipped};
 use crate::common::people::Caller;
 use crate::common::waiting::within;
@@ -136,13 +137,24 @@ fn an_upload_is_tried_on_a_judgehost_that_has_its_language() {
     let fixture = Fixture::new();
     let anyone = Caller::default();
     let gateway = fixture.gateway("g1");
-    let create = |id: &str, checker: Option<&str>| {
+    let create_as = |who: &Caller, id: &str, checker: Option<&str>| {
         let testcases = json!([{"input": "1\n", "output": "1\n"}]);
         let mut body = json!({"id": id, "name": id, "timeLimitMs": 1000, "testcases": testcases});
         if let Some(source) = checker {
             body["checker"] = json!({"language": "c", "source": source});
         }
-        anyone.send(gateway.url(), "POST /api/v1/problems", &body)
+        who.send(gateway.url(), "POST /api/v1/problems", &body)
+    };
+    let create = |id, checker| create_as(&anyone, id, checker);
+    let hurried = anyone.with("prefer", "respond-async");
+    let job_of = |response: Response| {
+        assert_eq!(response.status, 202, "{response:?}");
+        response.header("location").unwrap().replace("/api/v1/", "")
+    };
+    let await_step = |job: &str, text: &str| {
+        within(text, WAIT_TIMEOUT, || {
+            anyone.get(gateway.url(), job).text.contains(text)
+        });
     };
     let warnings = |id, checker| -> Value {
         let made = create(id, checker);
@@ -159,26 +171,59 @@ fn an_upload_is_tried_on_a_judgehost_that_has_its_language() {
         host
     };
     let broken = Some("int main(");
+    let good = Some(
+        "#include <stdio.h>\nint main(int n, char **v) {\n\
+        return fgetc(fopen(v[2], \"r\")) != '1' || fputs(\"ok\", stderr) < 0; }",
+    );
     let began = Instant::now();
     assert_eq!(warnings("plain", None), json!([]));
-    let alone = warnings("alone", broken).to_string();
-    assert!(alone.contains("no judgehost can try them"), "{alone}");
+    let failing = job_of(create_as(&hurried, "failing", broken));
+    let passing = job_of(create_as(&hurried, "passing", good));
     assert!(began.elapsed() < Duration::from_secs(15));
+    await_step(&passing, "no judgehost can try them");
+
+    // A later edit would cancel the one that waits.
+    let second = fixture.gateway("g2");
+    let checker = json!({"checker": {"language": "c", "source": good}});
+    let edit = job_of(hurried.send(gateway.url(), "PATCH /api/v1/problems/plain", &checker));
+    let rename = || {
+        anyone.send(
+            second.url(),
+            "PATCH /api/v1/problems/plain",
+            &json!({"name": "New"}),
+        )
+    };
+    within("the other gateway knows the job", WAIT_TIMEOUT, || {
+        anyone.get(second.url(), &edit).status == 200
+    });
+    rename().refused(503, "busy");
 
     let _without = start_host("without-c", "python3");
-    let unable = warnings("unable", broken).to_string();
-    assert!(unable.contains("cannot judge with it yet"), "{unable}");
+    await_step(&passing, "cannot be compiled");
+    assert_eq!(anyone.get(gateway.url(), "problems/passing").status, 404);
 
     let _with = start_host("with-c", "c");
+    let failed = anyone.await_import(gateway.url(), &failing, "status", "failed");
+    assert_eq!(failed["error"]["code"], "package_program");
+    for job in [&passing, &edit] {
+        anyone.await_import(second.url(), job, "status", "succeeded");
+    }
+    assert_eq!(anyone.get(gateway.url(), "problems/passing").status, 200);
+    within("the other gateway takes edits", WAIT_TIMEOUT, || {
+        rename().status == 200
+    });
+
     let refused = create("broken", broken);
     refused.refused(422, "package_program");
     assert!(refused.text.contains("does not compile"), "{refused:?}");
     assert_eq!(anyone.get(gateway.url(), "problems/broken").status, 404);
-    let good = "#include <stdio.h>\nint main(int n, char **v) {\n\
-        return fgetc(fopen(v[2], \"r\")) != '1' || fputs(\"ok\", stderr) < 0; }";
-    assert_eq!(warnings("good", Some(good)), json!([]));
-    let strict = warnings("strict", Some("int main() { return 1; }")).to_string();
-    assert!(strict.contains("rejects the jury's answer"), "{strict}");
+    assert_eq!(warnings("good", good), json!([]));
+    let strict = create("strict", Some("int main() { return 1; }"));
+    strict.refused(422, "package_rule");
+    assert!(
+        strict.text.contains("rejects the jury's answer"),
+        "{strict:?}"
+    );
 
     // The accepted submission fails, so no time limit can be measured.
     let root = big(&fixture, "uploads");

@@ -4,15 +4,15 @@
 use std::collections::HashSet;
 use std::io;
 use std::sync::Arc;
-use std::time::Duration;
+use std::time::{Duration, Instant};
 
-use actors::judge::preflight;
+use actors::judge::preflight::{self, TrialResult};
 use futures_util::StreamExt;
 use futures_util::stream::FuturesUnordered;
 use judging::packages::{self, AllowedDeviations};
 
 use super::BuildWorker;
-use crate::transfer::builds::{TrialClaim, UPLOAD_CHECK_TIMEOUT, UploadTrialReport};
+use crate::transfer::builds::{REPORT_TIMEOUT, TrialClaim};
 use crate::transfer::wire;
 
 /// How often the received announcements are checked for waiting trials.
@@ -36,11 +36,10 @@ impl BuildWorker {
                 Some((gateway, claim)) = claims.next() => {
                     asked.remove(&gateway);
                     if let Some(claim) = claim {
-                        let trial = self.try_and_report(gateway, claim);
-                        trials.push(tokio::time::timeout(UPLOAD_CHECK_TIMEOUT, trial));
+                        trials.push(self.try_and_report(gateway, claim));
                     }
                 }
-                Some(_) = trials.next() => {}
+                Some(()) = trials.next() => {}
                 () = tokio::time::sleep(POLL_INTERVAL) => {}
             }
         }
@@ -62,18 +61,37 @@ impl BuildWorker {
 
     async fn try_and_report(&self, gateway: String, claim: TrialClaim) {
         let _building = self.members.count_own_build_until_dropped();
-        let report = self.try_out(&gateway, &claim).await.unwrap_or_else(|error| {
+        let tried = tokio::select! {
+            tried = self.try_out(&gateway, &claim) => tried,
+            () = self.report_while_wanted(&gateway, &claim) => return,
+        };
+        let mut result = tried.unwrap_or_else(|error| {
             tracing::warn!(gateway, problem = %claim.problem, %error, "failed to try an upload");
-            let why = "its programs were not checked: a judgehost could not fetch them";
-            UploadTrialReport::Incomplete(why.to_owned())
+            TrialResult::Interrupted("a judgehost could not fetch them".to_owned())
         });
+        if let Some(text) = result.message_mut() {
+            *text = format!("{text:.MAX_MESSAGE_CHARS$}");
+        }
         let path = wire::upload_check_report_path(claim.token);
-        if let Err(error) = self.ask::<bool>(&gateway, path, &report).await {
+        if let Err(error) = self.ask::<bool>(&gateway, path, &result).await {
             tracing::warn!(gateway, %error, "failed to report a trial");
         }
     }
 
-    async fn try_out(&self, gateway: &str, claim: &TrialClaim) -> io::Result<UploadTrialReport> {
+    async fn report_while_wanted(&self, gateway: &str, claim: &TrialClaim) {
+        let mut confirmed = Instant::now();
+        while confirmed.elapsed() < REPORT_TIMEOUT {
+            tokio::time::sleep(super::INTERVAL).await;
+            let path = wire::upload_check_report_path(claim.token);
+            match self.ask::<bool>(gateway, path, &None::<TrialResult>).await {
+                Ok(true) => confirmed = Instant::now(),
+                Ok(false) => return,
+                Err(error) => tracing::debug!(gateway, %error, "failed to report on a trial"),
+            }
+        }
+    }
+
+    async fn try_out(&self, gateway: &str, claim: &TrialClaim) -> io::Result<TrialResult> {
         let pinned = self
             .transfer
             .package_from_gateway(gateway, &claim.problem, claim.hash);
@@ -83,14 +101,6 @@ impl BuildWorker {
             packages::load_with(&root, &AllowedDeviations::for_imported())
         });
         let package = Arc::new(loaded.await?.map_err(io::Error::other)?);
-        let cut = |text: String| String::from_iter(text.chars().take(MAX_MESSAGE_CHARS));
-        Ok(match preflight::run_preflight(&self.env, &package).await {
-            Ok(None) => UploadTrialReport::Passed,
-            Ok(Some(warning)) => UploadTrialReport::Incomplete(cut(warning)),
-            Err(why) if why.code == "package_no_time_limit" => {
-                UploadTrialReport::NoTimeLimit(cut(why.message))
-            }
-            Err(why) => UploadTrialReport::BrokenProgram(cut(why.message)),
-        })
+        Ok(preflight::run_preflight(&self.env, &package).await)
     }
 }
