@@ -5,7 +5,7 @@ mod atomic;
 mod balloons;
 mod clarifications;
 mod clocks;
-mod contest_api;
+pub(crate) mod contest_api;
 pub(crate) mod demo;
 mod failed_testcases;
 mod files;

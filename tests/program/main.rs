@@ -16,6 +16,7 @@ mod model;
 mod operations;
 mod problems;
 mod runs;
+mod silence;
 mod submissions;
 mod webhooks;
 mod workspaces;

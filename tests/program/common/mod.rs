@@ -17,6 +17,7 @@ pub(crate) mod random;
 pub(crate) mod receiver;
 pub(crate) mod rejudging;
 pub(crate) mod rosters;
+pub(crate) mod routes;
 pub(crate) mod seaweed;
 pub(crate) mod server;
 pub(crate) mod tasks;

@@ -18,7 +18,7 @@ use crate::common::http::Response;
 use crate::common::people::Caller;
 
 pub(super) const BASES: [&str; 2] = ["/api", "/api/2026-01"];
-pub(super) const COLLECTIONS: [&str; 11] = [
+pub(crate) const COLLECTIONS: [&str; 11] = [
     "judgement-types",
     "languages",
     "problems",
