@@ -51,12 +51,18 @@ impl Site {
         std::fs::create_dir(&contests).unwrap();
         std::fs::create_dir(dir.path().join("none")).unwrap();
         for (id, start, problem, more) in [
-            ("open", "-1", "sum", "sample_outputs: true"),
-            ("frozen", "-1", "sum", "scoreboard_freeze_duration: 4:30:00"),
-            ("private", "-1", "sum", "public: false"),
-            ("later", "+1", "unseen", ""),
-            ("test", "-1", "exam", "public: false"),
-            ("past", "-9", "exam", "public: false"),
+            ("open", "-1", "sum", "public: true\nsample_outputs: true"),
+            (
+                "frozen",
+                "-1",
+                "sum",
+                "public: true\nscoreboard_freeze_duration: 4:30:00",
+            ),
+            // Every account of the tenant may join this one, and therefore sees it.
+            ("private", "-1", "sum", "virtual_participation: true"),
+            ("later", "+1", "unseen", "public: true"),
+            ("test", "-1", "exam", ""),
+            ("past", "-9", "exam", ""),
         ] {
             let text = format!(
                 "id: {id}\ntenant: a\nstart_time: now{start}:00:00\nduration: 5:00:00\nproblems: [{{id: {problem}}}]\nteams: [{{id: otters, name: O}}, {{id: newts, name: N}}]\n{more}"

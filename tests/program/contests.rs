@@ -118,11 +118,11 @@ impl ContestFixture {
         self.ok(who, &format!("GET {path}"), &Value::Null)
     }
 
-    /// Lets the operator create the contest `final` of the tenant, which started an hour ago.
+    /// Lets the operator create the tenant's public contest `final`, which started an hour ago.
     pub(crate) fn create(&self, more: &Value) -> Value {
         let body = json!({
             "id": "final", "tenant": "a", "name": "Final", "startTime": in_minutes(-60), "duration": "5h",
-            "problems": [{"id": "sum"}], "teams": [{"id": "otters"}, {"id": "newts"}],
+            "public": true, "problems": [{"id": "sum"}], "teams": [{"id": "otters"}, {"id": "newts"}],
         });
         self.ok(&self.operator, "POST contests", &merged(body, more))
     }

@@ -241,7 +241,10 @@ fn outsiders_find_nothing_that_was_created_with_default_settings() {
 #[test]
 fn a_public_contest_shows_its_scoreboard_and_none_of_its_private_problems() {
     let scene = Scene::play(true);
-    scene.require_no_sighting(|class| class == Class::Secret, "during or after the contests");
+    scene.require_no_sighting(
+        |class| class == Class::Secret,
+        "during or after the contests",
+    );
 
     let marks = scene.inventory.marks();
     let published = Vec::from_iter(marks.filter(|(_, mark)| mark.class == Class::Published));

@@ -71,7 +71,7 @@ export class Server {
     writeFileSync(join(this.dir, name), text);
   }
 
-  /** The contest `cup` of the built-in problems, with these changes. */
+  /** The public contest `cup` of the built-in problems, with these changes. */
   contest(changes: object = {}) {
     const teams = ["Otters", "Herons", "Badgers", "Moths", "Newts"].map((name, at) => ({
       id: name.toLowerCase(),
@@ -86,6 +86,7 @@ export class Server {
     const contest = {
       id: "cup",
       name: "Winter Cup",
+      public: true,
       start_time: "now-0:56:00",
       duration: "5:00:00",
       problems,

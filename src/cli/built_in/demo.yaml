@@ -3,6 +3,7 @@
 id: demo
 name: Gavel Demo Contest
 formal_name: The Gavel Demonstration Contest
+public: true
 start_time: now-0:30:00
 duration: 168:00:00
 scoreboard_freeze_duration: 1:00:00

@@ -75,7 +75,7 @@ pub(super) fn contest(start: Timestamp, problems: &[Value], player: &str) -> Val
     let is_new = TEAMS.iter().all(|(id, _)| *id != player);
     json!({
         "name": NAME, "startTime": format_time(start), "duration": "5h", "freezeDuration": "1h",
-        "medals": {"gold": 2, "silver": 2, "bronze": 2},
+        "public": true, "medals": {"gold": 2, "silver": 2, "bronze": 2},
         "rules": "The teams of this contest are simulated. Their programs are really judged.",
         "problems": problems,
         "teams": Vec::from_iter(teams.chain(is_new.then(|| json!({"id": player})))),

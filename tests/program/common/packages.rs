@@ -77,9 +77,9 @@ pub(crate) fn zipped(root: &Path, prefix: &str) -> Vec<u8> {
     archive.finish().unwrap().into_inner()
 }
 
-/// Writes the contest `demo`: two teams, the problem `sum`, begun an hour ago.
+/// Writes the public contest `demo`: two teams, the problem `sum`, begun an hour ago.
 pub(crate) fn contest(dir: &Path) {
-    let yaml = "id: demo\nname: Demo Contest\nstart_time: now-1:00:00\nduration: 5:00:00\npenalty_time: 20\n\
+    let yaml = "id: demo\nname: Demo Contest\npublic: true\nstart_time: now-1:00:00\nduration: 5:00:00\npenalty_time: 20\n\
         problems:\n  - {id: sum, label: A}\nteams:\n  - {id: \"1\", name: Alpha}\n  - {id: \"2\", name: Beta}\n";
     fs::create_dir_all(dir).unwrap();
     fs::write(dir.join("demo.yaml"), yaml).unwrap();

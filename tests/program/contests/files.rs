@@ -8,7 +8,7 @@ use crate::common::tasks::panic_after_start;
 
 fn text(start_minutes: i64) -> String {
     format!(
-        "id: final\ntenant: a\nname: First\nstart_time: {}\nduration: 5h\n\
+        "id: final\ntenant: a\nname: First\npublic: true\nstart_time: {}\nduration: 5h\n\
          scoreboard_freeze_duration: 1h\nproblems: [{{id: sum}}]\nteams: [{{id: otters}}]\n",
         in_minutes(start_minutes)
     )

@@ -137,6 +137,7 @@ fn a_scoreboard_snapshot_and_its_delta_match_the_documented_examples() {
         "id": "final",
         "name": "The Final",
         "startTime": "2047-01-09T09:00:00Z",
+        "public": true,
         "duration": "5h",
         "problems": [{"id": "hello"}],
         "teams": [{"id": "newts", "name": "Newts"}, {"id": "otters", "name": "Otters"}],

@@ -110,7 +110,7 @@ impl Game {
             )
             .unwrap();
         let request = json!({
-            "id": "exam", "name": "Exam", "tenant": "acme", "scoring": "ioi-best",
+            "id": "exam", "name": "Exam", "tenant": "acme", "scoring": "ioi-best", "public": true,
             "startTime": ago(180), "duration": "8h", "window": has_window.then_some("1h"),
             "pauses": [{"from": ago(120), "until": ago(100)}], "maxTries": MAX_TRIES,
             "problems": [{"id": "p"}], "teams": TEAMS.map(|id| json!({"id": id})),

@@ -75,6 +75,7 @@ impl World {
         self.add_contest(Contest {
             id,
             phase,
+            is_public: false,
             listings,
             ..original
         });

@@ -51,10 +51,7 @@ impl World {
             self.state.problems[problem].hashes.push(hash);
             return Some(());
         }
-        let mut visibility = match owner {
-            OPERATOR => namesake.map_or("public", |it| self.state.problems[it].visibility),
-            _ => "private",
-        };
+        let mut visibility = "private";
         if !self.one_in(3) {
             visibility = self.pick(&VISIBILITIES)?;
             request["visibility"] = json!(visibility);

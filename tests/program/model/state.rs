@@ -182,10 +182,7 @@ impl State {
     }
 
     pub(super) fn sees_contest(&self, who: usize, contest: usize) -> bool {
-        let Contest {
-            is_public, tenant, ..
-        } = self.contests[contest];
-        is_public || self.people[who].tenant == tenant || manages(who, tenant)
+        self.contests[contest].is_public || self.is_staff(who, contest) || self.plays(who, contest)
     }
 
     /// The team may have been removed from the contest.
@@ -219,15 +216,14 @@ impl State {
         let earliest = contests.iter().map(|it| self.contests[*it].phase).min();
         let earliest = earliest.unwrap_or(Phase::Over);
         contests.retain(|it| earliest >= Phase::Over || self.contests[*it].phase < Phase::Over);
-        let by_contest = contests.iter().any(|it| match visibility {
-            "private" if !self.contests[*it].is_public => self.plays(who, *it),
-            _ => self.sees_contest(who, *it),
-        });
         let by_owner = match visibility {
             "public" => self.people[who].token.is_some(),
             "tenant" => self.people[who].tenant == owner,
             _ => false,
         };
+        let by_contest = contests
+            .iter()
+            .any(|it| self.plays(who, *it) || by_owner && self.sees_contest(who, *it));
         manages(who, owner)
             || contests.iter().any(|it| self.is_staff(who, *it))
             || by_contest && earliest >= Phase::Running
@@ -237,6 +233,7 @@ impl State {
     pub(super) fn sees_source(&self, who: usize, submission: &Submission) -> bool {
         let by_contest = submission.entry.is_some_and(|(contest, team)| {
             self.contests[contest].phase != Phase::Deleted
+                && self.sees_contest(who, contest)
                 && (self.is_staff(who, contest) || self.team_of(who, contest) == Some(team))
         });
         let is_admin = manages(who, self.people[submission.author].tenant);

@@ -37,7 +37,10 @@ pub(super) struct Owner {
 impl Contest {
     fn new(inventory: &mut Inventory, tenant: &str, way: &str, problem: &Problem) -> Self {
         let mut mark = |class, part| {
-            inventory.add_mark(class, format!("the {part} of {tenant}'s contest from {way}"))
+            inventory.add_mark(
+                class,
+                format!("the {part} of {tenant}'s contest from {way}"),
+            )
         };
         Self {
             id: mark(Class::Named, "id"),

@@ -105,7 +105,10 @@ impl<'a> Walk<'a> {
         let Request { line, body, .. } = request;
         let response = self.client.ask(line, &who.headers(), body);
         let response = response.unwrap_or_else(|error| panic!("{line}: {error}"));
-        assert!(![429, 500].contains(&response.status), "{line}: {response:?}");
+        assert!(
+            ![429, 500].contains(&response.status),
+            "{line}: {response:?}"
+        );
         let whole = format!("{:?} {}", response.headers, response.text);
         self.inventory
             .search(&whole, &format!("{line} {body}"), sightings);
@@ -202,8 +205,7 @@ impl<'a> Walk<'a> {
             "problems": [{"id": "{}"}]});
         let file = json!({"name": "Copy", "start_time": "2999-01-09T09:00:00Z", "duration": "1h",
             "problems": [{"id": "{}"}]});
-        let penalty =
-            json!({"type": "penalty", "contest": "{}", "team": "{team}", "minutes": 1, "reason": "r"});
+        let penalty = json!({"type": "penalty", "contest": "{}", "team": "{team}", "minutes": 1, "reason": "r"});
         let ignore = json!({"type": "ignore", "submission": "{}", "reason": "r"});
         for (collection, path, body) in [
             ("problems", "submissions/batch", json!({"items": [attempt]})),
@@ -249,6 +251,8 @@ fn body_of(route: &str) -> Value {
     match route.rsplit('/').next().unwrap() {
         "clone" => json!({"name": "Copy", "startTime": "2999-01-09T09:00:00Z"}),
         "preview" => json!({"contest": {}}),
+        // An empty body would start a workspace.
+        "workspaces" => json!({"profile": ""}),
         "clarifications" | "announcements" | "answer" => json!({"text": "Hello"}),
         "undo" | "admit" => json!({"reason": "r"}),
         _ => json!({}),

@@ -101,7 +101,7 @@ fn a_contest_goes_on_when_a_gateway_is_killed() {
     let start =
         judging::times::format_time(Timestamp(supervision::clock::wall_now().0 + 3_600_000));
     let body = json!({
-        "name": "Final", "startTime": start, "duration": "5h",
+        "name": "Final", "startTime": start, "duration": "5h", "public": true,
         "problems": [{"id": "sum"}], "teams": [{"id": "otters"}, {"id": "newts"}],
     });
     let created = organiser.send(first.url(), "POST /api/v1/contests", &body);
