@@ -52,6 +52,7 @@ async function create({ organiser }: People) {
   await link(organiser, "New contest").click();
   await named(organiser, "Name").fill("Harbour Cup");
   await named(organiser, "Rules").fill("One computer for each team.");
+  await named(organiser, "Anybody can watch").check();
   await named(organiser, "Start").fill(new Date(Date.now() + 3 * 86_400_000).toISOString().slice(0, 16));
   await named(organiser, "Length").fill("five hours");
   await organiser.getByRole("checkbox", { name: "Python 3" }).check();

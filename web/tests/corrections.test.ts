@@ -21,6 +21,7 @@ test("corrections and second answers reach a team, and a runner brings its ballo
   await server.ask("/api/v1/contests", {
     id: "cup",
     name: "Winter Cup",
+    public: true,
     startTime: new Date(Date.now() - 600_000).toISOString(),
     duration: "2h",
     scoring: "ioi",

@@ -75,7 +75,11 @@ test("the signature, groups, checker and solutions of a problem are edited", asy
 test("the defaults suit a short contest, and the form says what becomes public", async ({ page, server }) => {
   await server.start();
   await page.goto(`${server.url}/contests/@new`);
-  await expect(named(page, "Anybody can watch")).toHaveAccessibleDescription(/even private ones, from the start/);
+  const isPublic = named(page, "Anybody can watch");
+  await expect(isPublic).not.toBeChecked();
+  await expect(isPublic).toHaveAccessibleDescription(/is private. Only its teams and staff see it/);
+  await isPublic.check();
+  await expect(isPublic).toHaveAccessibleDescription(/names and results of the teams. Private problems stay with/);
   await named(page, "Name").fill("Quiz");
   await named(page, "Start").fill("2099-01-09T09:00");
   await expect(named(page, "Freeze")).toHaveValue("1h");

@@ -30,7 +30,15 @@ test("the scoreboard of 30,000 teams opens, scrolls, finds a team and stays live
     organization: `School ${at % 2000}`,
   }));
   const startTime = new Date(Date.now() - 600_000).toISOString();
-  await server.ask("/api/v1/contests", { id: "cup", name: "Open Round", startTime, duration: "2h", problems, teams });
+  await server.ask("/api/v1/contests", {
+    id: "cup",
+    name: "Open Round",
+    public: true,
+    startTime,
+    duration: "2h",
+    problems,
+    teams,
+  });
   server.close();
   const names = page.locator(".board tbody .team bdi");
   const received = await meter(page);

@@ -13,6 +13,7 @@
   import Outdated from "./Outdated.svelte";
   import ProblemReport from "./ProblemReport.svelte";
   import Publish from "./Publish.svelte";
+  import SeenBy from "./SeenBy.svelte";
   import SettingsForm from "./SettingsForm.svelte";
   import Testcases from "./Testcases.svelte";
   import Uses from "./Uses.svelte";
@@ -39,6 +40,7 @@
       <span class="badge">{view.visibility}</span>
       <small>{view.id} · owned by {view.owner} · version {definition.hash.slice(0, 12)}</small>
     </div>
+    <SeenBy {view} />
     <nav class="tabs" aria-label="Problem">
       {#each TABS as name (name)}
         <a href={editPath(id, name.toLowerCase())} aria-current={name === tab ? "page" : undefined}>{name}</a>

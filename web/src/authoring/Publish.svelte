@@ -7,7 +7,11 @@
   const { problem, view }: { problem: ManagedProblem; view: Schemas["ProblemView"] } = $props();
   const saving = new EditAction();
   const choices = $derived([
-    ["private", "Private", `Only the admins and services of ${view.owner} can read and solve the problem.`],
+    [
+      "private",
+      "Private",
+      `Only the admins and services of ${view.owner}, and the judges and teams of its contests, can read and solve the problem.`,
+    ],
     ["tenant", "Tenant", `Every account of ${view.owner} can read and solve the problem.`],
     [
       "public",
@@ -32,8 +36,8 @@
     {/each}
   </fieldset>
   <p class="muted">
-    This publishes no secret testcase or reference solution. A contest that lists the problem takes precedence: it hides
-    the problem until it starts, and then shows it to those who may view the contest.
+    This publishes no secret testcase or reference solution. A contest that lists the problem hides it until the start.
+    While it runs, only those who may view the contest can read the problem.
   </p>
   <EditFailure action={saving} {problem} />
   <p><button class="primary" aria-disabled={saving.busy}>Save visibility</button></p>

@@ -5,8 +5,7 @@
 
   let { value = $bindable() }: { value: Schemas["ProblemVisibility"] } = $props();
   const HINTS = {
-    private:
-      "Only staff can read it, until a contest with it starts. If anybody can watch that contest, anybody can then read it.",
+    private: "Only staff can read it. A contest with it shows it to its own teams, from its start.",
     tenant: "Every account of the tenant can read its statement and samples as soon as you save it.",
     public:
       "Every account can read its statement and samples as soon as you save it, and visitors if the server allows that.",

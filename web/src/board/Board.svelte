@@ -127,7 +127,7 @@
         {#each problems as problem (problem.id)}
           {const name = $derived(context.summary(problem.id)?.name)}
           <th scope="col" class="cell">
-            <a href={context.path("problems", problem.label)} title={name}>
+            <a href={context.mayRead(problem.id) ? context.path("problems", problem.label) : undefined} title={name}>
               <Letter of={problem} /><small class="clip" dir="auto">{name}</small>
             </a>
           </th>

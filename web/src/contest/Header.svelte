@@ -57,7 +57,7 @@
         {/each}
       </div>
       <div class="tabs problems">
-        {#each contest.problems as one (one.id)}
+        {#each contest.problems.filter((one) => context.mayRead(one.id)) as one (one.id)}
           {const state = $derived(stateOf(context.own.cell(one.id)))}
           <a
             href={context.path("problems", one.label)}

@@ -3,6 +3,8 @@
   import { untrack } from "svelte";
   import Failure from "../parts/Failure.svelte";
   import { bytes, count, millis, points } from "../parts/format";
+  import SignInLink from "../parts/SignInLink.svelte";
+  import { me } from "../state/me.svelte";
   import { colourOf } from "./colours";
   import type { ContestContext } from "./context.svelte";
   import Letter from "./Letter.svelte";
@@ -14,6 +16,7 @@
   const REFRESH = 15_000;
   const contest = $derived(context.view);
   const ranked = $derived(Math.max(1, contest.rankedTeamCount));
+  const closed = $derived(context.problems.value?.filter((one) => !context.mayRead(one.id)) ?? []);
 
   $effect(() => {
     untrack(() => context.problems.again());
@@ -26,6 +29,10 @@
   <div class="row">
     <h2>Problems</h2>
     {#if contest.phase === "before"}<small>Only staff see them before the start.</small>
+    {:else if closed.length}
+      {const labels = $derived(closed.map((one) => one.label).join(", "))}
+      <small>{context.whyClosed} {closed.length === contest.problems.length ? "the problems" : labels}.</small>
+      {#if !me.name}<SignInLink />{/if}
     {:else if isPractising(contest)}<small>The contest is over. The problems are open for practice.</small>{/if}
     {#if !contest.seesScoreboard && context.own.row}
       {const { score, numSolved } = $derived(context.own.row)}
@@ -44,7 +51,7 @@
           <span class="label"><Letter of={problem} /></span>
           <div>
             <h3>
-              <a href={context.path("problems", problem.label)}>
+              <a href={context.mayRead(problem.id) ? context.path("problems", problem.label) : undefined}>
                 <bdi>{summary?.name ?? `Problem ${problem.label}`}</bdi>
               </a>
             </h3>
@@ -97,7 +104,7 @@
     gap: 0.45rem;
     padding: 0.85rem;
   }
-  li:hover {
+  li:has([href]):hover {
     border-color: var(--accent);
   }
   .head {

@@ -80,7 +80,7 @@ export class ContestContext {
     this.teams = new Teams(this.id);
     this.version = $state.raw(first);
     if (created?.id === this.id) [this.warnings, created] = [created.warnings ?? [], undefined];
-    const listed = $derived(JSON.stringify([this.view.problems, this.view.scoring, this.view.thawed]));
+    const listed = $derived(JSON.stringify([this.view.problems, this.view.scoring, this.view.thawed, this.view.role]));
     this.problems = new Reading(async () => {
       void [listed, this.problemChanges];
       return (await unwrap(api.GET("/api/v1/contests/{id}/problems", byId(this.id)))).problems;
@@ -123,6 +123,16 @@ export class ContestContext {
 
   summary(id: string) {
     return this.problems.value?.find((one) => one.id === id);
+  }
+
+  /** Whether the user can open a problem. A spectator gets no title of one that is not for them. */
+  mayRead(id: string) {
+    return this.isStaff || this.view.role === "team" || this.summary(id)?.name != null;
+  }
+
+  /** Why a spectator cannot open a problem. */
+  get whyClosed() {
+    return me.name ? "Only the teams of this contest can read" : "Visitors cannot read";
   }
 
   async refresh() {

@@ -7,6 +7,7 @@
   import Table from "../parts/Table.svelte";
   import { api, unwrap, type Schemas } from "../server/api";
   import Finding from "./Finding.svelte";
+  import Readers from "./Readers.svelte";
 
   const { context }: TabProps = $props();
   const PAGE = 100;
@@ -33,6 +34,7 @@
       The check runs no programs. To judge the jury's solutions, open a problem under “Problems”, and verify it.
     </small>
   </section>
+  <Readers {context} />
   {#if latest.teamCount}
     <section class="card stack">
       <div class="row">

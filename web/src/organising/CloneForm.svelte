@@ -27,8 +27,8 @@
   <form class="card stack" onsubmit={(event) => cloning.run(clone, event)}>
     <h2>Clone <bdi>{original.value.name}</bdi></h2>
     <p>
-      The new contest has the same settings, length and problems. Until it starts, only staff and the teams of running
-      contests see those problems.
+      The new contest has the same settings, length and problems, and is private. Until it starts, only staff and the
+      teams of running contests see those problems.
     </p>
     <div class="columns">
       <Input label="Name" field="name" required maxlength={200} bind:value={values.name} />

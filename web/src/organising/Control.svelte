@@ -13,6 +13,7 @@
   import { actionsOf, type ContestAction } from "./actions";
   import Finding from "./Finding.svelte";
   import Pauses from "./Pauses.svelte";
+  import Readers from "./Readers.svelte";
 
   const { contest, context }: TabProps = $props();
   /** The newest version of the scoring rules. */
@@ -134,6 +135,7 @@
   {/if}
 </section>
 {#if contest.phase !== "before"}<Pauses {context} />{/if}
+<Readers {context} />
 <section class="card stack">
   <h2>More</h2>
   {#if me.may("admin") && !me.isOpen}
@@ -143,7 +145,7 @@
   {/if}
   <div class="action">
     <a class="button" href="/contests/@new?from={encodeURIComponent(contest.id)}">Clone</a>
-    <span class="muted">Creates a contest with the same settings and problems.</span>
+    <span class="muted">Creates a private contest with the same settings and problems.</span>
   </div>
   {#if (isOver && !contest.finalisedAt) || contest.phase === "before"}
     <div class="action">

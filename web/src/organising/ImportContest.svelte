@@ -21,7 +21,8 @@
 <Import title="Import a contest" label="Package or contest.yaml" accept=".zip,.yaml,.yml,.json" hasTimes {send}>
   <p>
     Choose an ICPC contest package as a zip archive, or DOMjudge's <code>contest.yaml</code>. A package can bring
-    problems, teams, logos and accounts. Importing it again updates the same contest.
+    problems, teams, logos and accounts. Importing it again updates the same contest. A new contest is private unless
+    its file says <code>public: true</code>.
   </p>
   {#snippet fields()}
     <div class="columns">

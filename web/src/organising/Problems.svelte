@@ -15,6 +15,7 @@
   import { me } from "../state/me.svelte";
   import { ContestForm } from "./form.svelte";
   import { listedOf, newRow } from "./problems";
+  import Readers from "./Readers.svelte";
   import Save from "./Save.svelte";
 
   const { contest, context }: TabProps = $props();
@@ -151,6 +152,7 @@
     {#if candidates.length > MAX_FOUND || found.value?.nextCursor}<p class="muted">Search to find more.</p>{/if}
   {:else if found.value}<p class="muted">No other problems found.</p>{/if}
 </section>
+<Readers {context} />
 
 <style>
   .label {

@@ -22,7 +22,7 @@ export function local(at?: string | null) {
 export const valuesOf = (contest?: Contest) => ({
   name: contest?.name ?? "",
   formalName: contest?.formalName ?? "",
-  public: contest?.public ?? true,
+  public: contest?.public ?? false,
   startTime: local(contest?.startTime),
   duration: contest ? length(lengthOf(contest)) : "5h",
   freezeDuration: contest?.freezeTime
@@ -81,13 +81,16 @@ export function suggestions({ duration, window, scoring }: Values): Pick<Values,
   };
 }
 
-/** Says what becomes public, and when. */
+/** Says who will see the contest and its problems. */
 export function publicity(values: Values) {
-  if (!values.public)
-    return "Visitors without an account see nothing. Only teams and staff can read its private problems, also after the end.";
-  const when = values.window ? "after the end" : "from the start, and after the end";
-  const board = values.scoreboardVisibility === "everyone" ? " They also see the names and results of the teams." : "";
-  return `Visitors without an account see its name, times and rules at once. They can read its problems, even private ones, ${when}.${board}`;
+  if (values.public) {
+    const board =
+      values.scoreboardVisibility === "everyone" ? " They also see the names and results of the teams." : "";
+    return `Everybody sees its name, times and rules at once, also without signing in.${board} Private problems stay with its teams and staff, also after the end.`;
+  }
+  if (values.openRegistration || values.virtualParticipation)
+    return "The contest is private, but every account of its tenant sees it and may join. Only its teams and staff can read its private problems.";
+  return "The contest is private. Only its teams and staff see it and its private problems, also after the end.";
 }
 
 /** Returns the request that sets `changed`. A new start also moves the end and the freeze. */

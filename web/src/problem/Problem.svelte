@@ -75,6 +75,9 @@
         <span class="badge">Memory {bytes(problem.value.memoryLimitBytes)}</span>
         {#if problem.value.inputFile}<span class="badge clip">Input file {problem.value.inputFile}</span>{/if}
         {#if problem.value.outputFile}<span class="badge clip">Output file {problem.value.outputFile}</span>{/if}
+        {#if problem.value.embargoUntil}<span class="badge warn clip">
+            Embargo until {problem.value.embargoUntil}
+          </span>{/if}
         {#if entry?.context.team}
           <a href="{entry.context.path('clarifications')}?problem={encodeURIComponent(entry.problem)}">
             Ask a question
