@@ -124,7 +124,7 @@ impl<'a> Walk<'a> {
     /// does not exist.
     fn targets(&self, collection: &str) -> Vec<Target> {
         let kinds: &[&str] = match collection {
-            "submissions" | "runs" => &["submissions", "runs"],
+            "submissions" | "submission" | "runs" => &["submissions", "runs"],
             "workspaces" | "status" | "jobs" => &["workspaces"],
             _ => &[collection],
         };
