@@ -55,6 +55,7 @@ fn near_misses_in_a_kattis_package_are_refused_with_the_right_name() {
         ("Problem.YAML", "merge Problem.YAML into problem.yaml"),
         ("Scoring.yml", "to scoring.yaml"),
         ("scoring.yaml", "2025-09-gavel.1"),
+        ("Gavel.yml", "to gavel.yaml"),
         ("functions.json", "to function.json"),
         (".timelimit.txt", "to .timelimit"),
         ("domjudge_problem.ini", "to domjudge-problem.ini"),

@@ -133,7 +133,9 @@ impl Gate<'_> {
         let earlier = ImportOrigin::of_package(old)?;
         let mut added = origin.clone();
         added.unused.retain(|it| !earlier.unused.contains(it));
-        added.absent.retain(|it| !earlier.absent.contains(it));
+        // Adding one of several missing testcases changes the reason, and must be possible.
+        let was_absent = |path: &str| earlier.absent.iter().any(|it| it.path == path);
+        added.absent.retain(|it| !was_absent(&it.path));
         added.check_no_verdict_affecting_loss(name, waiver)
     }
 

@@ -16,9 +16,9 @@ use crate::packages::{
 use crate::spelling::{is_near_file_name, is_near_word};
 
 /// The parts of the format that are read as a whole, or that only the jury's own tools need.
-const KNOWN: &str = "problem.yaml domjudge-problem.ini .timelimit function.json gavel.yaml submissions.json \
-    submissions/submissions.yaml submissions/submissions.json problem.pdf statement \
-    problem_statement attachments solution problem_slide generators answer_validators \
+const KNOWN: &str = "problem.yaml domjudge-problem.ini .timelimit function.json gavel.yaml \
+    submissions.json submissions/submissions.yaml submissions/submissions.json problem.pdf \
+    statement problem_statement attachments solution problem_slide generators answer_validators \
     input_visualizer output_visualizer data/invalid_input data/invalid_inputs data/invalid_answer \
     data/invalid_answers data/invalid_output data/invalid_outputs data/valid_output \
     data/valid_outputs data/bad data/testing_tool_test";
@@ -26,7 +26,7 @@ const KNOWN: &str = "problem.yaml domjudge-problem.ini .timelimit function.json 
 const NAMES: &KnownNames = &[
     (
         Resemblance::Settings,
-        "problem.yaml domjudge-problem.ini .timelimit function.json scoring.yaml \
+        "problem.yaml domjudge-problem.ini .timelimit function.json scoring.yaml gavel.yaml \
         submissions/submissions.yaml submissions/submissions.json",
     ),
     (Resemblance::Tests, "data/secret/ data/sample/"),
