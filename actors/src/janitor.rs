@@ -16,7 +16,6 @@ mod tests;
 use std::time::Duration;
 
 use actix::prelude::*;
-use store::ErasureStage;
 use store::event_log::LogError;
 use store::retention::policy::RetentionConfig;
 use supervision::impl_supervision_handlers;
@@ -88,13 +87,7 @@ impl Supervised for Janitor {
 impl Janitor {
     fn erase(&mut self, ctx: &mut Context<Self>) {
         let cleaner = self.cleaner.clone();
-        if self.erasing
-            || cleaner
-                .store
-                .erasures_in_stage(ErasureStage::Submissions)
-                .unwrap_or_default()
-                .is_empty()
-        {
+        if self.erasing || !cleaner.has_erasures().unwrap_or(false) {
             return;
         }
         self.erasing = true;
@@ -102,7 +95,7 @@ impl Janitor {
         ctx.spawn(erasing.into_actor(self).map(|outcome, janitor, _| {
             janitor.erasing = false;
             if let Err(error) = outcome {
-                tracing::warn!(%error, "failed to erase a user's data; retrying");
+                tracing::warn!(%error, "failed to delete erased data; retrying");
             }
         }));
     }

@@ -73,7 +73,7 @@ pub async fn metrics(
         metrics::gauge!("gavel_store_bytes").set(store.bytes_on_disk() as f64);
         metrics::counter!("gavel_store_rows_read_total").absolute(store::rows_read());
         metrics::gauge!("gavel_store_stalled").set(u8::from(store.shortage().is_some()));
-        resources::sample_data_directory(store.directory());
+        resources::sample_data_directory(store);
     }
     metrics::gauge!("gavel_http_body_bytes").set(BUDGET.used_bytes() as f64);
     Ok(render(handle, system).await)

@@ -224,6 +224,21 @@ tests:
 
   - interval: 1m
     input_series:
+      - series: gavel_disk_free_bytes{job="gavel",instance="a"}
+        values: 600x101
+      - series: gavel_data_daily_growth_bytes{job="gavel",instance="a"}
+        values: 20x10 21x90
+    alert_rule_test:
+      - {eval_time: 70m, alertname: GavelDiskFilling, exp_alerts: []}
+      - eval_time: 72m
+        alertname: GavelDiskFilling
+        exp_alerts:
+          - exp_labels: {job: gavel, instance: a, severity: warning}
+            exp_annotations:
+              summary: At its current growth, the data directory fills its disk within 30 days.
+
+  - interval: 1m
+    input_series:
       - series: gavel_retention_held{job="gavel",instance="a"}
         values: 0x10 1x90
     alert_rule_test:

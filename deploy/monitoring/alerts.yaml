@@ -152,6 +152,13 @@ groups:
         annotations:
           summary: Less than 15% of the disk is free.
 
+      - alert: GavelDiskFilling
+        expr: gavel_disk_free_bytes < 30 * gavel_data_daily_growth_bytes
+        for: 1h
+        labels: {severity: warning}
+        annotations:
+          summary: At its current growth, the data directory fills its disk within 30 days.
+
       - alert: GavelRetentionHeld
         expr: gavel_retention_held == 1
         for: 1h

@@ -7,4 +7,5 @@ mod kept;
 pub(crate) mod outdated;
 pub(crate) mod parts;
 pub(crate) mod rejudgings;
+mod unreachable;
 pub mod views;

@@ -38,6 +38,8 @@ pub enum Refusal {
     /// A resource such as a tenant, an account or a key was not found.
     #[error("there is no such {0}")]
     NoSuch(&'static str),
+    #[error("the tenant {tenant} has no account and no data of a user named {user:?}")]
+    NoUser { tenant: String, user: String },
     #[error("{0}")]
     Conflict(String),
     #[error("the contest was changed since you read it; read it again")]
@@ -93,7 +95,7 @@ impl Refusal {
             Self::Unauthorized(_) | Self::InvalidToken(_) => Code::Unauthorized,
             Self::IssuerUnavailable(_) => Code::IssuerUnavailable,
             Self::TooManyLogins(_) => Code::TooManyLogins,
-            Self::NoSuch(_) => Code::NotFound,
+            Self::NoSuch(_) | Self::NoUser { .. } => Code::NotFound,
             Self::Conflict(_) => Code::Conflict,
             Self::Changed => Code::ContestChanged,
             Self::PreconditionFailed => Code::PreconditionFailed,

@@ -7,6 +7,7 @@ mod backup;
 mod check;
 pub(super) mod client;
 mod compact;
+pub(super) mod disk;
 mod first_account;
 mod invalid;
 mod lists;
@@ -80,6 +81,8 @@ enum Command {
     Check(check::Check),
     /// Salvages a damaged store into a new one and lists what is lost; deletes nothing
     Recover(ServerOptions),
+    /// Shows the size and the growth of the data directory, and the free space on its disk
+    Disk(ServerOptions),
     /// Returns the disk space of deleted data to the system, also while the server runs
     Compact(ServerOptions),
 }
@@ -229,6 +232,7 @@ pub(crate) fn run(args: Args) -> anyhow::Result<ExitCode> {
             place,
             AdminRequest::SetPassword(login, secret(password.password_file)?),
         ),
+        Command::Disk(place) => (place, AdminRequest::Disk),
         Command::Tenant(at) => (at.place, at.command.request()),
         Command::Key(at) => (at.place, at.command.request()?),
         Command::Feed(at) => (at.place, at.command.request()),

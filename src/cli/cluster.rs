@@ -140,6 +140,11 @@ fn status(options: &Options) -> anyhow::Result<()> {
         ),
         None => println!("Gateways: not compared yet"),
     }
+    for MemberView { says, .. } in &status.members {
+        if let Some(disk) = &says.status.disk {
+            super::admin::disk::print(&format!("Data of gateway {}", plain(&says.name)), disk);
+        }
+    }
     if response.get("reason").is_some() {
         println!("warning: the broker cannot be used: {}", text("reason"));
     }

@@ -274,6 +274,12 @@ fn print_status(view: &RejudgingView, json: bool) {
             view.without_source
         );
     }
+    if view.deleted_attempts > 0 {
+        anstream::println!(
+            "of these, attempts outside of contests, which stay in their users' progress: {}",
+            view.deleted_attempts
+        );
+    }
 }
 
 /// Prints a table of untrusted texts, unless it has no rows.

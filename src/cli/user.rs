@@ -238,7 +238,12 @@ impl Place {
             .api()?
             .ask("POST", &self.path(name, "erase")?, None, &[])?;
         let done: ErasureView = response.read()?;
-        println!("{}/{} is erased", plain(&done.tenant), plain(&done.user));
+        let again = if done.erased_before { " again" } else { "" };
+        println!(
+            "{}/{} is erased{again}",
+            plain(&done.tenant),
+            plain(&done.user)
+        );
         println!(
             "accounts: {}, submissions and runs: {}, questions: {}, workspaces: {}",
             u8::from(done.account),
@@ -246,9 +251,20 @@ impl Place {
             done.questions,
             done.workspaces
         );
+        if done.attempts_without_source > 0 {
+            println!(
+                "earlier attempts in their progress: {}",
+                done.attempts_without_source
+            );
+        }
         if !done.finished {
             println!("The server is still deleting, and continues by itself.");
         }
+        println!(
+            "The text leaves the database's files by {:.10}. Backups keep it, and scoreboards keep \
+             their team's results.",
+            &*plain(&done.leaves_files_by)
+        );
         Ok(())
     }
 }

@@ -8,6 +8,7 @@ pub(crate) mod attempts;
 pub(crate) mod lookups;
 mod sources;
 pub(crate) mod state;
+pub(crate) mod tallies;
 pub(crate) mod teams;
 #[cfg(test)]
 mod tests;
@@ -42,6 +43,7 @@ enum Section {
     SharedTenants = 3,
     Times = 4,
     Attempts = 5,
+    Tallies = 6,
     /// It is the last row, so that an interrupted clearing of the table is noticed.
     State = u8::MAX,
 }

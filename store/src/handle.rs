@@ -16,6 +16,7 @@ use tokio::sync::{Notify, watch};
 use crate::artifacts::{Artifacts, ObjectStoreTier};
 use crate::database::Database;
 use crate::disk_space;
+use crate::disk_usage::Measurement;
 use crate::error::StoreError;
 use crate::event_log::recent::Recent;
 use crate::records::recent_changes;
@@ -107,6 +108,8 @@ pub(crate) struct Shared {
     pub(crate) begun: AtomicU64,
     /// Whether the disk has room for more submissions.
     pub(crate) has_disk_space: AtomicBool,
+    /// The last measurement of the data directory.
+    pub(crate) disk_measurement: Mutex<Option<Measurement>>,
     /// Whether the store was closed because the disk was full.
     pub(crate) ran_full: AtomicBool,
     /// Whether the store has failed for lack of descriptors, and waits for some.

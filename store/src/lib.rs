@@ -15,6 +15,7 @@ pub mod bucket;
 mod database;
 mod derived;
 pub mod disk_space;
+mod disk_usage;
 mod error;
 pub mod event_log;
 mod handle;
@@ -46,7 +47,9 @@ pub use database::rows::rows_read;
 pub use derived::attempts::{
     AttemptGroup, AttemptResult, AttemptSummary, TimestampRange, UserAttempts,
 };
+pub use derived::tallies::DeletedAttempts;
 pub use derived::teams::ContestsWithoutTeams;
+pub use disk_usage::DiskUsage;
 pub use error::StoreError;
 pub use migrations::Migration;
 pub use queries::bodies::OutputDownloadScope;
@@ -63,6 +66,7 @@ pub use recovery::damage::ensure_no_interrupted_restore_or_recovery;
 pub use recovery::{IntegrityReport, Losses, RevokeAccessFn, StoppedStore};
 pub use replica::history::{Digest, HistoryOrigin, ReplicaHistory, ReplicaState};
 pub use retention::decisions::{Accepted, Basis, Deletion, Expiry, ExpiryStart, Removal};
+pub use retention::erased_text::{ERASED_TEXT_DEADLINE_MS, MAX_KEPT_COMMIT_MS};
 pub use retention::erasures::ErasureStage;
 pub use retention::expiry::ExpiryIndexRange;
 pub use retention::tally::AttemptTally;

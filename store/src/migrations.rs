@@ -34,11 +34,13 @@ pub enum Migration {
     UploadVisibilities,
     /// Repeats that for version 4 of the rules, in which a derived full score counts.
     DerivedFullScores,
+    /// Notes that the database's files may hold the text of earlier erasures.
+    ErasedText,
 }
 
 impl Migration {
     /// All steps, in the order in which they are taken.
-    pub const ALL: [Self; 7] = [
+    pub const ALL: [Self; 8] = [
         Self::SkippedMessages,
         Self::ProblemIdentities,
         Self::ReplyCursor,
@@ -46,6 +48,7 @@ impl Migration {
         Self::UpcomingContests,
         Self::UploadVisibilities,
         Self::DerivedFullScores,
+        Self::ErasedText,
     ];
 
     /// The row that says that this step and all earlier ones are complete.

@@ -1,6 +1,7 @@
 //! Applies the steps of a cleanup, and deletes submissions with all their data.
 
 pub(crate) mod decisions;
+pub(crate) mod erased_text;
 pub(crate) mod erasures;
 pub(crate) mod expiry;
 pub mod guard;
@@ -8,6 +9,7 @@ pub mod policy;
 pub(crate) mod purge;
 pub(crate) mod results;
 pub(crate) mod tally;
+mod withdrawals;
 
 use judging::ids::{JudgementId, SubmissionId};
 use judging::submissions::Submission;
@@ -53,6 +55,8 @@ pub(crate) fn clean(batch: &mut Batch<'_>, steps: Vec<CleanupStep>) -> Result<us
                 }
             }
             CleanupStep::FinishErasure(key, erasure) => batch.finish_erasure(&key, erasure)?,
+            CleanupStep::NoteErasedText => batch.note_erased_text()?,
+            CleanupStep::ForgetWithdrawnPrograms(last) => batch.forget_withdrawn_programs(last)?,
         }
     }
     Ok(deleted)
@@ -167,9 +171,15 @@ fn retire(batch: &mut Batch<'_>, deletion: &Deletion) -> Result<bool, StoreError
     {
         batch.keep_attempt(&submission, attempt)?;
     }
+    let is_withdrawn = batch.is_withdrawn(&submission)?;
+    let is_requested = is_erased || is_withdrawn;
     delete(batch, id, &record)?;
-    batch.note_deleted(&submission, !is_erased)?;
-    if is_erased {
+    batch.note_deleted(&submission, !is_requested)?;
+    if is_withdrawn {
+        batch.note_withdrawn_program(id);
+    }
+    if is_requested {
+        batch.note_erased_text()?;
         for hash in batch.orphans.clone() {
             batch.put_empty(Table::Cursors, keys::erased_file(&hash));
         }

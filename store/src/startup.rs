@@ -94,6 +94,7 @@ impl Shared {
             supervision: supervision.clone(),
             begun: AtomicU64::new(0),
             has_disk_space: AtomicBool::new(true),
+            disk_measurement: Mutex::default(),
             ran_full: AtomicBool::new(false),
             lacks_descriptors: AtomicBool::new(false),
             beat: Default::default(),

@@ -7,7 +7,7 @@
 
 mod broker;
 mod chaos;
-mod fixture;
+pub(crate) mod fixture;
 mod guides;
 mod linearizability;
 mod machines;

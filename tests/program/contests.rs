@@ -17,7 +17,7 @@ mod lists;
 mod own_row;
 mod people;
 mod previews;
-mod results;
+pub(crate) mod results;
 mod rosters;
 mod running;
 pub(crate) mod scoreboards;

@@ -38,6 +38,10 @@ test("progress outlives a shorter retention period, until the user is erased", a
   await link(admin, "bob").click();
   await expect(admin.getByText("1 of 1 problem solved")).toBeVisible();
   await button(admin, "Erase user").click();
-  await expect(admin.getByText("Erased the account")).toBeVisible();
+  await expect(admin.getByText("Erased the account and 1 earlier attempt of bob in the tenant acme")).toBeVisible();
   await expect(admin.getByText("No problem has been tried yet")).toBeVisible();
+  await admin.goto(`${server.url}/progress?user=bob`);
+  await button(admin, "Erase user").click();
+  await expect(admin.getByText(/the tenant operator has no account and no data/i)).toBeVisible();
+  await expect(admin.getByText("Erased")).toBeHidden();
 });

@@ -1,10 +1,11 @@
-//! Deletes the submissions and the progress of erased users. That depends on no period and no
-//! clock, so a hold does not stop it.
+//! Deletes the submissions and the progress of erased users, and the runs that clients have
+//! withdrawn. That depends on no period and no clock, so a hold does not stop it.
 //!
 //! The server that decides deletes them. Every server notes when they are gone from its own store.
 
 use judging::erasures::Erasure;
 use judging::ids::{TenantId, UserId};
+use judging::records::{RecordSet, WITHDRAWN};
 use store::event_log::LogError;
 use store::{
     CleanupStep, CleanupTarget, ErasureStage, Expiry, Removal, StoreError, SubmissionHead,
@@ -13,8 +14,18 @@ use store::{
 use super::cleaner::Cleaner;
 use super::scan::Chunk;
 
+/// Withdrawn runs per read.
+const CHUNK: usize = 256;
+
 impl Cleaner {
-    /// Advances the erasures whose submissions may still be stored.
+    /// Whether [`Cleaner::advance_erasures`] may have anything to do.
+    pub(super) fn has_erasures(&self) -> Result<bool, StoreError> {
+        let erasures = self.store.erasures_in_stage(ErasureStage::Submissions)?;
+        let withdrawn = self.store.records_after(Some(WITHDRAWN), None, 1)?;
+        Ok(!erasures.is_empty() || !withdrawn.is_empty())
+    }
+
+    /// Advances the erasures whose submissions may still be stored, and deletes withdrawn runs.
     ///
     /// # Errors
     /// [`LogError`] when the store or the stream fails.
@@ -44,7 +55,45 @@ impl Cleaner {
                 self.store.apply_cleanup(vec![step]).await?;
             }
         }
+        self.delete_withdrawn_runs().await
+    }
+
+    async fn delete_withdrawn_runs(&self) -> Result<(), LogError> {
+        let mut after = None;
+        while self.decides() {
+            let read = self.blocking(move |this| this.withdrawn_runs(after.as_ref()));
+            let (heads, last) = read.await?;
+            if last.is_none() {
+                break;
+            }
+            after = last;
+            self.delete_at_once(heads).await?;
+        }
         Ok(())
+    }
+
+    /// Returns the stored runs of the next withdrawals, and the last of those records.
+    fn withdrawn_runs(
+        &self,
+        after: Option<&RecordSet>,
+    ) -> Result<(Vec<SubmissionHead>, Option<RecordSet>), StoreError> {
+        let mut records = self.store.records_after(Some(WITHDRAWN), after, CHUNK)?;
+        let mut heads = Vec::new();
+        for id in records.iter().filter_map(|record| record.key.parse().ok()) {
+            let head = self.store.submission_head(id)?;
+            heads.extend(head.filter(|head| head.submission.is_standalone_run()));
+        }
+        Ok((heads, records.pop()))
+    }
+
+    /// Deletes submissions whatever their age. Returns the number of those that are gone.
+    async fn delete_at_once(&self, heads: Vec<SubmissionHead>) -> Result<usize, LogError> {
+        let chunk = Chunk {
+            heads,
+            cursor: None,
+        };
+        let plan = self.blocking(|this| this.plan(CleanupTarget::Submissions, chunk, |_| true));
+        self.carry_out(plan.await?).await
     }
 
     /// Returns the values that the tenant field has in the data of an owner's user.
@@ -103,12 +152,7 @@ impl Cleaner {
             if !self.decides() {
                 return Ok(false);
             }
-            let chunk = Chunk {
-                heads,
-                cursor: None,
-            };
-            let plan = self.blocking(|this| this.plan(CleanupTarget::Submissions, chunk, |_| true));
-            are_gone &= self.carry_out(plan.await?).await? == found;
+            are_gone &= self.delete_at_once(heads).await? == found;
         }
         Ok(are_gone)
     }

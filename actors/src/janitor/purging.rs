@@ -10,8 +10,8 @@ use super::obsolete::{DAY_MS, ObsoleteRecordChecker};
 
 /// How long a gateway can hand over a commit that its stream has lost.
 const KEEP_COMMITS_MS: i64 = DAY_MS;
-/// How long a gateway that runs alone can hand over its commits. They may contain erased text.
-const KEEP_COMMITS_ALONE_MS: i64 = 30 * DAY_MS;
+/// How long a gateway that runs alone can hand over its commits.
+const KEEP_COMMITS_ALONE_MS: i64 = store::MAX_KEPT_COMMIT_MS;
 /// Far longer than a repeated submission's job can wait in a queue.
 const KEEP_REPETITIONS_MS: i64 = 30 * DAY_MS;
 /// Records per read. Each may have 64 KiB.

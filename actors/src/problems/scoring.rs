@@ -12,8 +12,9 @@ use judging::records::{RecordType, SCORING, TypedKey, Write};
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use store::records::{RecordError, Records};
+use store::{Store, StoreError};
 
-use super::{PackageUnavailable, ProblemLibrary};
+use super::{PackageUnavailable, ProblemLibrary, VersionState};
 
 const RULES: RecordType<RulesRecord, 2> = RecordType::new(SCORING, "{problem}/{version}");
 /// The text of a [`ScoringScheme`] in pieces. Versions with the same scheme share them.
@@ -214,6 +215,45 @@ impl ProblemLibrary {
             tests: Some(tests),
             is_estimated: false,
         })
+    }
+
+    /// Returns since when a problem has had its current test data, or `None` if it never had
+    /// others. Blocks.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub fn tests_changed_at(
+        &self,
+        store: &Store,
+        problem: &ProblemId,
+    ) -> Result<Option<Timestamp>, StoreError> {
+        let in_use = self.active_version(problem);
+        let rules = in_use.and_then(|version| self.exact_scoring_rules(problem, version));
+        let Some((in_use, tests)) = in_use.zip(rules.and_then(|rules| rules.tests)) else {
+            return Ok(None);
+        };
+        let prefix = RULES.with_prefix([problem]).text;
+        let mut same = Vec::new();
+        let mut last_other = None;
+        for set in store.records(Some((SCORING, &prefix)))? {
+            let version = set.key[prefix.len()..].parse::<ContentHash>();
+            let record = serde_json::from_str::<RulesRecord>(&set.value);
+            let (Ok(version), Ok(record)) = (version, record) else {
+                continue;
+            };
+            // A version that is uploaded again keeps its rules, and a directory has no mark.
+            let mark = self.with_inventory(|it| it.last_operation(problem, version));
+            let upload = mark.filter(|mark| mark.fate == VersionState::Uploaded);
+            let since = upload.map_or(set.written_at(), |mark| mark.at);
+            if record.tests == tests && !self.has_other_measured_limit(problem, version, in_use) {
+                same.push(since);
+            } else {
+                last_other = last_other.max(Some(since));
+            }
+        }
+        // Nothing records when a problem has returned to an earlier version.
+        let first_after = |other: Timestamp| same.into_iter().filter(|at| *at >= other).min();
+        Ok(last_other.map(|other| first_after(other).unwrap_or(store.clock().now())))
     }
 
     /// Returns what computes the scores of subtasks, if scores count as points. Blocks.

@@ -9,6 +9,7 @@ use actors::pool::resources::open_files_limit;
 use gavel_service::operations::backup::last_backup;
 use metrics::{counter, gauge};
 use rustix::time::{ClockId, clock_gettime};
+use store::Store;
 
 pub(super) fn sample_process() {
     let cpu = clock_gettime(ClockId::ProcessCPUTime);
@@ -27,11 +28,17 @@ pub(super) fn sample_process() {
     }
 }
 
-pub(super) fn sample_data_directory(data: &Path) {
-    if let Ok(disk) = rustix::fs::statvfs(data) {
-        gauge!("gavel_disk_free_bytes").set(disk.f_bavail as f64 * disk.f_frsize as f64);
-        gauge!("gavel_disk_size_bytes").set(disk.f_blocks as f64 * disk.f_frsize as f64);
+pub(super) fn sample_data_directory(store: &Store) {
+    let disk = store.disk_usage();
+    if disk.size_bytes > 0 {
+        gauge!("gavel_disk_free_bytes").set(disk.free_bytes as f64);
+        gauge!("gavel_disk_size_bytes").set(disk.size_bytes as f64);
     }
+    if let Some(bytes) = disk.data_bytes {
+        gauge!("gavel_data_bytes").set(bytes as f64);
+    }
+    gauge!("gavel_data_daily_growth_bytes").set(disk.daily_growth_bytes.unwrap_or(0) as f64);
+    let data = store.directory();
     let backup = last_backup::time(data).and_then(|time| time.duration_since(UNIX_EPOCH).ok());
     gauge!("gavel_last_backup_timestamp_seconds").set(backup.unwrap_or_default());
 }

@@ -85,6 +85,9 @@ pub struct MemberStatus {
     /// How long copies of submitted programs may be kept, such as `7d` or `forever`.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub keep_programs: Option<String>,
+    /// Gateways only: the disk space of its data directory.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub disk: Option<store::DiskUsage>,
 }
 
 /// The results of this process's [`super::SelfCheck`].

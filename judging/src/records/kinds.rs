@@ -66,7 +66,7 @@ kinds! {
     WEBHOOK = "webhook" [HandedOver];
     /// The progress of webhooks, replies and feeds, and dead letters.
     DELIVERY = "delivery" [Quiet, Expiring, Journaled, HandedOver];
-    /// Marks a run as no longer visible.
+    /// Hides a run until the janitor has deleted it.
     WITHDRAWN = "withdrawn" [Expiring, HandedOver];
     /// The files that were uploaded for runs.
     RUN_FILE = "run-file" [Quiet, Expiring, HandedOver];

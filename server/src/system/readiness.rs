@@ -67,6 +67,7 @@ impl Readiness {
             status.token_hash = Some(link.members.own_token_hash());
             status.agreement = Some(gateway.log.agreement());
             status.keep_programs = self.programs.max_age().map(String::from);
+            status.disk = self.records.as_ref().map(|it| it.store().disk_usage());
             status.lag_ms = gateway
                 .log
                 .lag()

@@ -79,6 +79,10 @@ impl System {
                     store,
                     Store::maintain_derived_rows,
                 );
+                let store = storage.store.clone();
+                self.tasks
+                    .service
+                    .spawn_actor("disk-usage", store, Store::watch_disk_usage);
                 self.start_bucket_tasks(config, storage)?;
             }
             self.start_erasure_tasks();

@@ -32,6 +32,7 @@ pub enum AdminRequest {
     },
     Adopt(String),
     Retention(RetentionRequest),
+    Disk,
     Users,
     /// Validates like `AddUser` but creates nothing.
     CheckUser(NewUser),
@@ -96,6 +97,7 @@ impl Access {
             }
             AdminRequest::Adopt(name) => json!(self.adopt_unowned_data(by, &name).await?),
             AdminRequest::Retention(request) => self.administer_retention(by, request).await?,
+            AdminRequest::Disk => json!(self.records.store().measured_disk_usage().await),
             AdminRequest::Users => {
                 let all = self.read_users(by, &AccountQuery::default(), &PageQuery::default())?;
                 json!(all.items)

@@ -14,6 +14,7 @@ use judging::submissions::Submission;
 use judging::verdicts::Verdict;
 use store::{Store, StoreError, SubmissionFilter, SubmissionState};
 
+use super::unreachable::count_for_tenant_staff;
 use super::views::rejudgings::{OutdatedGroup, OutdatedVerdicts, RejudgingSelection};
 use crate::problems::blocking;
 use crate::{Caller, Refusal, Scope, Service};
@@ -69,7 +70,8 @@ impl Service {
             }
             let found = service.count_outdated(&caller, &id, 1)?;
             let groups = found.groups.iter().take(MAX_WARNINGS);
-            Ok(groups.map(|it| it.warning(found.incomplete)).collect())
+            let warnings = groups.map(|it| it.warning(found.incomplete));
+            Ok(warnings.chain(found.deleted_attempts_warning()).collect())
         });
         warnings.await.unwrap_or_default()
     }
@@ -131,9 +133,54 @@ impl Service {
             };
             OutdatedGroup::new(contest.as_ref(), &problem, submissions)
         };
+        let (deleted_attempts, has_all_deleted) = self.count_deleted(caller, id, pages * PAGE)?;
         Ok(OutdatedVerdicts {
             groups: counts.into_iter().map(group).collect(),
-            incomplete: !is_complete,
+            deleted_attempts,
+            incomplete: !is_complete || !has_all_deleted,
+        })
+    }
+
+    /// Counts the deleted attempts from before the last change of the test data. Also returns
+    /// whether `limit` tallies were enough. Blocks.
+    fn count_deleted(
+        &self,
+        caller: &Caller,
+        id: &ProblemId,
+        limit: usize,
+    ) -> Result<(u64, bool), StoreError> {
+        let store = &self.jury.store;
+        let library = &self.jury.library;
+        // Without a period there is no tally, and the versions need not be compared.
+        let mut has_any = false;
+        store.for_each_deleted_attempts(Some(id), Timestamp(i64::MIN), 1, |_| has_any = true)?;
+        if !has_any {
+            return Ok((0, true));
+        }
+        let Some(changed_at) = library.tests_changed_at(store, id)? else {
+            return Ok((0, true));
+        };
+        let times = Timestamp(i64::MIN)..changed_at;
+        let mut count = 0;
+        let is_complete =
+            store.for_each_deleted_attempts(Some(id), times.start, limit, |found| {
+                if self.are_provisional(&found) {
+                    count += count_for_tenant_staff(library, caller, &found, &times);
+                }
+            })?;
+        Ok((count, is_complete))
+    }
+}
+
+impl OutdatedVerdicts {
+    fn deleted_attempts_warning(&self) -> Option<String> {
+        (self.deleted_attempts > 0).then(|| {
+            format!(
+                "verdicts from outdated test data that no rejudging can reach, because retention \
+                 has deleted their submissions: {}{}",
+                self.deleted_attempts,
+                if self.incomplete { " or more" } else { "" },
+            )
         })
     }
 }

@@ -1,5 +1,5 @@
 //! Periodic maintenance of what retention does not delete: obsolete records, unused versions of
-//! problems, and the unused space in the database.
+//! problems, and the unused space and erased text in the database's files.
 
 use std::time::Duration;
 
@@ -35,6 +35,7 @@ impl Service {
             {
                 results.push(self.prune_versions(settings).await);
             }
+            results.push(self.blocking(compact_if_erased_text_is_due).await);
             if settings.auto_compact {
                 let next = self
                     .blocking(move |it| compact_if_worthwhile(it, due_bytes))
@@ -98,6 +99,15 @@ impl Service {
         }
         Ok(tx.commit().await?)
     }
+}
+
+/// `store.auto_compact` does not apply, because an erasure has promised a date.
+fn compact_if_erased_text_is_due(store: &Store) -> Result<(), StoreError> {
+    if store.is_erased_text_due()? {
+        tracing::info!("compacting the store to remove erased text from its files");
+        store.compact(&())?;
+    }
+    Ok(())
 }
 
 /// Looks for unused space once the database has `due_bytes`. Returns the size for the next look.

@@ -2,6 +2,7 @@
 
 use actors::admission::GateStatus;
 use serde::Serialize;
+use store::DiskUsage;
 use utoipa::ToSchema;
 
 use crate::{Caller, Refusal, Scope, Service};
@@ -11,7 +12,10 @@ use crate::{Caller, Refusal, Scope, Service};
 #[serde(rename_all = "camelCase")]
 pub struct StoreView {
     last_seq: u64,
+    /// The size of the database's file.
     pub bytes_on_disk: u64,
+    /// The size and the growth of the whole data directory.
+    disk: DiskUsage,
     waiting_appends: usize,
     /// A digest of the records. It is equal on gateways that have the same records.
     records: String,
@@ -28,6 +32,7 @@ impl Service {
         let view = StoreView {
             last_seq: self.operations.log.last_seq(),
             bytes_on_disk: store.bytes_on_disk(),
+            disk: store.disk_usage(),
             waiting_appends: store.queued_request_count(),
             records: store.records_digest().unwrap_or_default(),
         };

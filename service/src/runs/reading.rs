@@ -17,7 +17,7 @@ use super::Runs;
 use crate::submissions::views::shapes::{CompileView, Status};
 use crate::{Caller, Refusal, Scope};
 
-/// The runs that are no longer visible.
+/// The runs that are hidden and wait for their deletion.
 const WITHDRAWN_RUNS: RecordType<bool, 1> = RecordType::new(WITHDRAWN, "{id}");
 
 const NO_RUN: Refusal = Refusal::NoSuch("run");
@@ -135,8 +135,8 @@ impl Runs<'_> {
         }
     }
 
-    /// Hides a run from all callers. Its data is deleted when the retention period ends.
-    pub async fn hide_run(&self, caller: &Caller, id: SubmissionId) -> Result<(), Refusal> {
+    /// Hides a run from all callers at once, and has the janitor delete it.
+    pub async fn delete_run(&self, caller: &Caller, id: SubmissionId) -> Result<(), Refusal> {
         caller.require_scope(Scope::Admin)?;
         self.find_run(caller, id)?;
         Ok(self

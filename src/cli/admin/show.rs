@@ -81,6 +81,7 @@ pub(super) fn answer(
             println!("{name} is removed")
         }
         AdminRequest::Retention(request) => super::retention::show(request, answer)?,
+        AdminRequest::Disk => super::disk::print("Data directory", &parse(answer)?),
         AdminRequest::RevokeKey(id) => println!("{id} is revoked"),
         AdminRequest::Feeds | AdminRequest::AddFeed(_) => table(
             answer,

@@ -1,5 +1,5 @@
-//! Deletes the artifacts of erased submissions. Unlike the queues of other deletions, their list
-//! survives a crash, and says when they are gone.
+//! Deletes the artifacts of erased submissions and withdrawn runs. Unlike the queues of other
+//! deletions, their list survives a crash, and says when they are gone.
 //!
 //! **Invariant**: the commit that drops the last reference lists the artifact. It stays listed
 //! until it has neither a file nor an object, or has a new reference.
@@ -21,6 +21,14 @@ const BATCH_SIZE: usize = 256;
 const EVENT_DELAY: Duration = Duration::from_secs(60);
 
 impl Store {
+    /// Whether [`Store::remove_erased_files`] has anything to do.
+    ///
+    /// # Errors
+    /// [`StoreError`] when the store cannot be read.
+    pub fn has_erased_files(&self) -> Result<bool, StoreError> {
+        Ok(!self.erased_files()?.is_empty())
+    }
+
     /// Removes some files of erased submissions, and returns whether no file or object is left. A
     /// replica must have caught up, because an unread event may refer to the same content.
     ///

@@ -21,6 +21,7 @@ use crate::database::checkpoint::Commit;
 use crate::database::tables::{Table, Writes};
 use crate::disk_space;
 use crate::index::IndexedRecord;
+use crate::retention::erased_text::ErasedTextAtStart;
 use crate::schema::codec::encode;
 use crate::schema::keys;
 use crate::{Progress, Shared, Store, StoreError};
@@ -95,7 +96,9 @@ impl Store {
         let only = shared.compacting.try_lock();
         let _only = only.ok_or(StoreError::Compaction("another compaction is running"))?;
         let bytes_before = shared.with(|_| files::clean_up(data).map(|()| files::bytes(data)))?;
-        let replaced = Duplicate::of(shared, progress).and_then(Duplicate::replace_original);
+        let erased_text = ErasedTextAtStart::read(self)?;
+        let copy = Duplicate::of(shared, progress);
+        let replaced = copy.and_then(|copy| copy.replace_original(&erased_text));
         let cleaned = files::clean_up(data);
         replaced.and(cleaned)?;
         let bytes_after = files::bytes(data);
@@ -195,7 +198,7 @@ impl<'a> Duplicate<'a> {
         self.flush().map(|()| self.copied_bytes - before)
     }
 
-    fn replace_original(mut self) -> Result<(), StoreError> {
+    fn replace_original(mut self, erased_text: &ErasedTextAtStart) -> Result<(), StoreError> {
         let shared = self.shared;
         let mut setbacks = 0;
         let mut shortest = u64::MAX;
@@ -215,7 +218,7 @@ impl<'a> Duplicate<'a> {
                 && !slot.as_ref().is_some_and(Database::is_exporting)
             {
                 let _pause = shared.supervision.pause_watchdog_until_dropped();
-                return self.take_place(&mut slot);
+                return self.take_place(&mut slot, erased_text);
             }
             std::thread::sleep(LOCK_TIMEOUT);
         }
@@ -225,12 +228,18 @@ impl<'a> Duplicate<'a> {
     }
 
     /// If this fails and leaves `slot` empty, the store thread opens the database that counts.
-    fn take_place(mut self, slot: &mut Option<Database>) -> Result<(), StoreError> {
+    fn take_place(
+        mut self,
+        slot: &mut Option<Database>,
+        erased_text: &ErasedTextAtStart,
+    ) -> Result<(), StoreError> {
         let changes = self.take_changes(slot.as_ref().ok_or(StoreError::NotOpen)?)?;
         self.apply(&changes)?;
         let mut counts = IndexedRecord::read(&self.database)?;
         counts.peak = counts.submissions;
         self.put(&Table::Meta.key(keys::INDEXED), Some(&encode(&counts)?))?;
+        let (key, note) = erased_text.row_in(&self.database)?;
+        self.put(&key, note.as_deref())?;
         self.flush()?;
         let config = &self.shared.config;
         let faults = self.shared.supervision.faults();

@@ -30,11 +30,12 @@ pub(super) enum Source {
     Results,
     Tallies,
     UserLists,
+    TalliesByProblem,
 }
 
 impl Source {
     /// In the order in which they are built.
-    pub(super) const ALL: [Self; 7] = [
+    pub(super) const ALL: [Self; 8] = [
         Self::Keys,
         Self::Rights,
         Self::Accounts,
@@ -42,6 +43,7 @@ impl Source {
         Self::Results,
         Self::Tallies,
         Self::UserLists,
+        Self::TalliesByProblem,
     ];
 
     /// Returns the source that consists of the records of a kind.
@@ -62,7 +64,7 @@ impl Source {
             Self::Accounts => (Table::Records, keys::record(ACCOUNT, "")),
             Self::Contests => (Table::Records, keys::record(CONTEST, "")),
             Self::Results => (Table::Results, Vec::new()),
-            Self::Tallies => (Table::Tallies, keys::all_users().0),
+            Self::Tallies | Self::TalliesByProblem => (Table::Tallies, keys::all_users().0),
             Self::UserLists => (Table::Arrivals, keys::all_users().0),
         };
         // Neither a text nor a length begins with this byte.
@@ -104,8 +106,8 @@ impl Batch<'_> {
                 .map(|(key, value)| (key[1..].to_vec(), value.clone()))
                 .filter(|(key, _)| state.has_row(source, key));
             for (key, value) in Vec::from_iter(written) {
-                // What follows from the other tables may list too much, and is never taken back.
-                if table == Table::Records
+                // What follows from the other sources may list too much, and is never taken back.
+                if (table == Table::Records || source == Source::TalliesByProblem)
                     && let Some(old) = self.database.get(table, &key)?
                 {
                     self.reflect(source, &key, &old, false)?;
@@ -145,6 +147,10 @@ impl Batch<'_> {
                 }
             }
             Source::Tallies | Source::UserLists => self.reflect_user(key),
+            Source::TalliesByProblem => {
+                self.reflect_tally(key, value, is_added);
+                Ok(())
+            }
         }
     }
 

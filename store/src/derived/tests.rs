@@ -483,3 +483,55 @@ async fn derived_rows_keep_their_layout() {
         &decode::<AttemptSummary>(&first_of(Section::Attempts)).unwrap(),
     );
 }
+
+/// Returns the attempts of each tally that a search finds.
+fn deleted_attempts(store: &Store, problem: Option<&str>, since: i64) -> Vec<u64> {
+    let problem = problem.map(judging::ids::ProblemId::from);
+    let times = Timestamp(since)..Timestamp(i64::MAX);
+    let mut found = Vec::new();
+    let is_complete = store.for_each_deleted_attempts(problem.as_ref(), times.start, 99, |one| {
+        found.push(one.tally.attempts_within(&times));
+    });
+    assert!(is_complete.unwrap());
+    found.sort_unstable();
+    found
+}
+
+#[tokio::test]
+async fn tallies_are_found_by_problem_and_time_with_and_without_derived_rows() {
+    let (dir, store) = temporary();
+    let attempts = [
+        ("a", "ada"),
+        ("b", "ada"),
+        ("a", "bob"),
+        ("a", "ada"),
+        ("a", "cy"),
+    ];
+    for (number, (problem, user)) in (0..).zip(attempts) {
+        let mut one = submission(number, user);
+        one.problem = problem.into();
+        one.received_at = Timestamp(number.cast_signed());
+        let tally = crate::AttemptTally::from_unsolved_attempt(&one);
+        let deletion = crate::Deletion::new(&one, 1, None, Some(tally)).unwrap();
+        let accepted = Event::SubmissionAccepted(Box::new(one));
+        let events = vec![accepted, judged_event(number, Verdict::Wa)];
+        store.event_log().append(events).await.unwrap();
+        assert_eq!(
+            store
+                .expire(vec![crate::Removal::Submission(deletion)])
+                .await,
+            1
+        );
+    }
+    let check = |store: &Store| {
+        assert_eq!(deleted_attempts(store, None, i64::MIN), [1, 1, 1, 2]);
+        assert_eq!(deleted_attempts(store, Some("a"), i64::MIN), [1, 1, 2]);
+        assert_eq!(deleted_attempts(store, None, 3), [1, 1]);
+        assert_eq!(deleted_attempts(store, Some("b"), 2), [0_u64; 0]);
+    };
+    check(&store);
+    let store = with_derived_rows(&store, dir.path(), Writes::new());
+    check(&store);
+    store.build_missing_derived_rows().await.unwrap();
+    check(&store);
+}

@@ -48,7 +48,7 @@ pub(crate) fn fold(batch: &mut Batch<'_>, set: RecordSet) -> Result<bool, StoreE
         .writes
         .insert(Table::Meta.key(keys::RECORDS), Some(all.to_vec()));
     if set.kind == ERASURE {
-        batch.begin_erasure(&set.key);
+        batch.begin_erasure(&set.key)?;
     }
     let row = RecordRow::from(set);
     batch.put(Table::Records, key, &row)?;

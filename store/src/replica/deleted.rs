@@ -19,10 +19,16 @@ fn expired_key(submission: &Submission) -> Vec<u8> {
         .contest
         .as_ref()
         .map_or("", |contest| contest.as_str());
+    // These runs expire long before the other submissions of their tenant.
+    let kind: &[u8] = match submission.extras.is_unfetchable {
+        true => &[0],
+        false => &[],
+    };
     [
         b"expired/",
         &keys::text(submission.tenant.owning_tenant_name())[..],
         contest.as_bytes(),
+        kind,
     ]
     .concat()
 }
@@ -99,6 +105,61 @@ impl Store {
                     < policy.cutoff(CleanupTarget::Submissions, submission, now))
             }
             (None, _) => Ok(false),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use judging::records::{RecordType, WITHDRAWN};
+    use judging::verdicts::Verdict;
+
+    use super::*;
+    use crate::event_log::EventLog;
+    use crate::records::Records;
+    use crate::replica::position::PositionRecord;
+    use crate::samples::{deletion, judged_event, submission};
+    use crate::schema::codec::encode;
+    use crate::tests::temporary;
+
+    /// A handover would drop a submission that counts as expired.
+    #[tokio::test]
+    async fn a_run_that_goes_early_does_not_make_older_submissions_count_as_expired() {
+        let (_dir, store) = temporary();
+        let position = PositionRecord {
+            offset: 1,
+            anchor: String::new(),
+        };
+        let row = (
+            Table::Meta.key(keys::POSITION),
+            Some(encode(&position).unwrap()),
+        );
+        store.shared.with(|db| db.commit([row].into())).unwrap();
+        let records = Records::new(&store, store.clone());
+        let cases = [
+            (2, true, false, false),
+            (3, false, true, false),
+            (4, false, false, true),
+        ];
+        for (number, is_unfetchable, is_withdrawn, has_expired) in cases {
+            let mut run = submission(number, "user");
+            run.problem = "".into();
+            run.extras.is_unfetchable = is_unfetchable;
+            let accepted = Event::SubmissionAccepted(Box::new(run.clone()));
+            let events = vec![accepted, judged_event(number, Verdict::Ac)];
+            store.event_log().append(events).await.unwrap();
+            if is_withdrawn {
+                let key = RecordType::new(WITHDRAWN, "{id}").key([&run.id]);
+                records.set(&key, &true).await.unwrap();
+            }
+            assert_eq!(
+                store.apply_cleanup(vec![deletion(run, 1)]).await.unwrap(),
+                1
+            );
+            assert_eq!(
+                store.has_purged(&submission(1, "user")).unwrap(),
+                has_expired
+            );
         }
     }
 }

@@ -47,8 +47,9 @@ fn is_covered(erasure: Option<Erasure>, submission: &Submission) -> bool {
 
 impl Batch<'_> {
     /// Notes that the erasure with this record key is unfinished.
-    pub(crate) fn begin_erasure(&mut self, key: &str) {
+    pub(crate) fn begin_erasure(&mut self, key: &str) -> Result<(), StoreError> {
         self.put_empty(Table::Cursors, unfinished(key));
+        self.note_erased_text()
     }
 
     /// Notes that the submissions of an erasure are deleted, unless another one has replaced it.
@@ -65,6 +66,7 @@ impl Batch<'_> {
         let stage = self.value(Table::Cursors, &unfinished(key))?;
         if self.erasure(key)? == Some(done) && stage.as_deref() == Some(WITHOUT_SUBMISSIONS) {
             self.remove(Table::Cursors, unfinished(key));
+            self.note_erased_text()?;
         }
         Ok(())
     }

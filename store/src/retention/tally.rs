@@ -1,7 +1,9 @@
 //! The sum of a user's deleted attempts at a problem. `results.rs` writes and reads it.
 
+use std::ops::Range;
+
 use bincode::{Decode, Encode};
-use judging::ids::SubmissionId;
+use judging::ids::{SubmissionId, Timestamp};
 use judging::submissions::Submission;
 
 use crate::schema::codec::Record;
@@ -68,6 +70,18 @@ impl AttemptTally {
                     .newest
                     .iter()
                     .all(|attempt| self.newest.contains(attempt)))
+    }
+
+    /// Returns how many of the attempts may have been received within these times. Of those beyond
+    /// the newest 64, it is only known that they are older.
+    pub fn attempts_within(&self, times: &Range<Timestamp>) -> u64 {
+        let remembered = self.newest.iter().map(|(at, _)| Timestamp(*at));
+        let known = remembered.clone().filter(|at| times.contains(at)).count() as u64;
+        let forgotten = self.attempts.saturating_sub(self.newest.len() as u64);
+        match remembered.min().is_none_or(|oldest| times.start <= oldest) {
+            true => known + forgotten,
+            false => known,
+        }
     }
 
     /// Adds other attempts at the same problem.

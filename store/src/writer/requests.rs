@@ -212,6 +212,10 @@ pub enum CleanupStep {
     ForgetErasedFiles(Vec<ContentHash>),
     /// Note that the erasure with this record key is finished.
     FinishErasure(String, Erasure),
+    /// Note that the database's files may hold erased text.
+    NoteErasedText,
+    /// Note that the compiled programs of the withdrawn runs up to this one are deleted.
+    ForgetWithdrawnPrograms(SubmissionId),
 }
 
 /// The reply channel of a snapshot request.

@@ -240,7 +240,10 @@ fn request(site: &Site, route: &str, submission: &str, run: &str, job: &Value) -
         ["rejudgings" | "decisions", ..] => jury_request(site, route, submission),
         ["cluster", ..] => (route.replace("{name}", "g1"), Value::Null),
         ["system", ..] => (at(""), json!({"actor": "nobody", "place": "handler"})),
-        ["users", _, "erase"] => (route.replace("{user}", &name) + "?tenant=a", Value::Null),
+        ["users", _, "erase"] => {
+            site.admin(&format!("user add a/{name}"));
+            (route.replace("{user}", &name) + "?tenant=a", Value::Null)
+        }
         ["users" | "progress", ..] => (route.replace("{user}", "user") + "?tenant=a", Value::Null),
         [_, "retention", ..] => (at(""), json!({})),
         [.., "retention"] => (route.replace("{name}", "a"), json!({"practice": "9d"})),

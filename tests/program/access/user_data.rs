@@ -159,10 +159,8 @@ fn data_from_before_the_first_account_belongs_to_the_tenant_that_adopts_it() {
     let site = site.closed();
     site.admin("tenant adopt a");
     let [a, b] = ["a", "b"].map(|it| site.who(&format!("user add {it}/boss --role admin")));
-    assert_eq!(
-        post(&site, &b, "users/ada/erase", &Value::Null)["submissions"],
-        0
-    );
+    b.send(site.url(), "POST /api/v1/users/ada/erase", &Value::Null)
+        .refused(404, "not_found");
     for samples_only in [false, true] {
         site.judged_for(
             &a.with("x-gavel-user", "ada"),

@@ -116,6 +116,7 @@ fn idempotency_key_executes_once_and_replays_only_to_its_caller() {
     site.server.start_again();
     assert_eq!(ok(&site, &once, ADD_KEY), made);
 
+    site.admin("user add a/somebody");
     ok(&site, &admin, "POST users/somebody/erase");
     send(&site, &once, ADD_KEY).refused(409, "already_executed");
     assert_eq!(

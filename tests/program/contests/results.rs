@@ -88,7 +88,7 @@ pub(super) fn export_command(fixture: &ContestFixture, key: &str, arguments: &st
     command.current_dir(fixture.dir.path()).output().unwrap()
 }
 
-pub(super) fn unzipped(bytes: &[u8]) -> BTreeMap<String, Vec<u8>> {
+pub(crate) fn unzipped(bytes: &[u8]) -> BTreeMap<String, Vec<u8>> {
     let mut zip = zip::ZipArchive::new(Cursor::new(bytes)).unwrap();
     let files = (0..zip.len()).map(|index| {
         let mut file = zip.by_index(index).unwrap();

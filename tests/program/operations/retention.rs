@@ -3,8 +3,8 @@
 use serde_json::{Value, json};
 
 use crate::access::{NO_CONTESTS, Site};
-use crate::common::people::{Caller, try_admin};
-use crate::common::rejudging::{Jury, LUCKY, RIGHT, expect};
+use crate::common::people::{Caller, gavel, try_admin};
+use crate::common::rejudging::{Jury, LUCKY, RIGHT, expect, text};
 use crate::common::waiting::until;
 
 const OFTEN: &str = "retention.every_seconds=1";
@@ -172,4 +172,67 @@ fn the_scores_of_subtasks_outlive_the_submissions() {
         json!([own["problem"], own["bestScore"], own["solved"]]),
         json!(["own", 100.0, true])
     );
+}
+
+#[test]
+fn a_rejudging_and_the_outdated_verdicts_count_the_attempts_that_retention_has_deleted() {
+    let site = Site::open(&[NO_CONTESTS, OFTEN]).closed();
+    let url = site.url();
+    let key = site.admin("key add --tenant a --role admin");
+    let jury = Jury::new(Caller::of(&key), url);
+    jury.end(url);
+    site.admin("retention set a --practice 1s");
+    let attempt = |user: &str, source: &str| {
+        let who = jury.who.with("x-gavel-user", user);
+        let id = who.submit(url, &json!({"problem": "own", "source": source}));
+        until("it is deleted", || !site.shows_submission(&jury.who, &id));
+    };
+    for (user, source) in [("ada", RIGHT), ("ada", "echo 0"), ("bob", LUCKY)] {
+        attempt(user, source);
+    }
+    let outdated = || jury.get(url, "problems/own/outdated")["deletedAttempts"].take();
+    assert_eq!(outdated(), 0);
+
+    let testcases = json!([{"input": "20 22\n", "output": "42\n"}]);
+    let corrected = json!({"id": "own", "timeLimitMs": 5000, "testcases": testcases});
+    let warnings = expect(201, jury.post(url, "problems", &corrected))["warnings"].to_string();
+    assert!(
+        warnings.contains("retention has deleted their submissions: 3"),
+        "{warnings}"
+    );
+    attempt("ada", "echo 1");
+    assert_eq!(outdated(), 3);
+
+    let stranger = site.who("key add --tenant b --role admin");
+    for (who, selection, expected) in [
+        (&jury.who, json!({"problem": "own"}), 4),
+        (&jury.who, json!({"language": "bash"}), 4),
+        (&jury.who, json!({"problem": "own", "verdict": "WA"}), 3),
+        (&jury.who, json!({"problem": "own", "verdict": "AC"}), 1),
+        (
+            &jury.who,
+            json!({"problem": "own", "from": "2099-01-01T00:00:00Z"}),
+            0,
+        ),
+        (&jury.who, json!({"problem": "sum"}), 0),
+        (&jury.who, json!({"contest": jury.contest}), 0),
+        (&stranger, json!({"language": "bash"}), 0),
+    ] {
+        let found = expect(202, who.send(url, "POST /api/v1/rejudgings", &selection));
+        let counts = ["skipped", "withoutSource", "deletedAttempts"].map(|field| &found[field]);
+        assert_eq!(counts, [expected; 3], "{selection}");
+    }
+    let mut command = gavel(&format!("rejudge start --problem own --url {url}"));
+    let output = command
+        .env("GAVEL_KEY", text(&key["token"]))
+        .output()
+        .unwrap();
+    let printed = String::from_utf8_lossy(&output.stdout);
+    assert!(
+        printed.contains("in their users' progress: 4"),
+        "{output:?}"
+    );
+
+    expect(200, jury.post(url, "users/ada/erase", &Value::Null));
+    until("erased attempts do not count", || outdated() == 1);
 }

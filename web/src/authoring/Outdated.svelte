@@ -31,7 +31,8 @@
     if (action === "apply") {
       const { changes } = await unwrap(api.GET("/api/v1/rejudgings/{id}/preview", byId(view.id)));
       const contests = view.contests.length ? ` It covers these contests: ${view.contests.join(", ")}.` : "";
-      if (!confirm(`Apply this rejudging? It changes ${count(changes.length, "result")}.${contests}`)) return;
+      const missed = view.withoutSource ? ` It cannot reach ${count(view.withoutSource, "deleted submission")}.` : "";
+      if (!confirm(`Apply this rejudging? It changes ${count(changes.length, "result")}.${contests}${missed}`)) return;
     }
     await unwrap(api.POST(`/api/v1/rejudgings/{id}/${action}`, byId(view.id)));
     outdated.again();
@@ -69,4 +70,11 @@
     {/each}
     <Failure of={acting} />
   </section>
+{/if}
+{#if outdated.value?.deletedAttempts}
+  <p class="note warn">
+    {outdated.value.incomplete ? "At least" : ""}
+    {count(outdated.value.deletedAttempts, "attempt")} from before the last change of the test data cannot be rejudged, because
+    retention has deleted the source. Such attempts count as they were judged.
+  </p>
 {/if}

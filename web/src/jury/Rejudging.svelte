@@ -104,10 +104,17 @@
         </div>{/if}
     </dl>
     {#if !view.total}<p class="note warn">No submission with a verdict matches this selection.</p>{/if}
-    {#if view.withoutSource}
+    {const deletedResults = $derived((view.withoutSource ?? 0) - (view.deletedAttempts ?? 0))}
+    {#if view.deletedAttempts}
+      <p class="note warn">
+        {count(view.deletedAttempts, "attempt")} outside of contests cannot be rejudged, because retention has deleted the
+        source. Such attempts stay in their users’ progress.
+      </p>
+    {/if}
+    {#if deletedResults}
       <div class="note warn">
         <p>
-          {count(view.withoutSource, "result")} cannot be rejudged, because the source was deleted. You can override or ignore
+          {count(deletedResults, "result")} cannot be rejudged, because the source was deleted. You can override or ignore
           such a result under “Decisions”.
         </p>
         {#each preview.deleted ?? [] as id (id)}<p><code>{id}</code></p>{/each}

@@ -20,13 +20,29 @@
   const download = $derived(
     `${path("api", "v1", "users", user, "export")}?${new URLSearchParams(tenant ? { tenant } : {})}`,
   );
+  /** A server without accounts has only one tenant. */
+  const ofTenant = $derived(me.isOpen ? "" : ` in the tenant ${tenant ?? me.identity?.tenant ?? "operator"}`);
   const action = new Action();
   let erased = $state.raw<Schemas["ErasureView"]>();
 
   async function erase() {
-    if (!confirm(`Erase the account, submissions and progress of ${user}? This cannot be undone.`)) return;
+    if (!confirm(`Erase the account, submissions and progress of ${user}${ofTenant}? This cannot be undone.`)) return;
+    erased = undefined;
     erased = await unwrap(api.POST("/api/v1/users/{user}/erase", { params }));
     progress.again();
+  }
+
+  function describe(done: Schemas["ErasureView"]) {
+    const counts = [
+      [done.submissions, "submission"],
+      [done.attemptsWithoutSource, "earlier attempt"],
+      [done.questions, "question"],
+      [done.workspaces, "workspace"],
+    ] as const;
+    const parts = counts.filter(([number]) => number).map(([number, name]) => count(number, name));
+    if (done.account) parts.unshift("the account");
+    if (parts.length) return `Erased ${new Intl.ListFormat("en").format(parts)} of ${done.user}${ofTenant}.`;
+    return `${done.user}${ofTenant} ${done.erasedBefore ? "was already erased" : "had nothing left to erase"}.`;
   }
 </script>
 
@@ -34,13 +50,15 @@
   <h1 class="clip">
     {#if isOwn}Your progress{:else}Progress of <bdi>{user}</bdi>{/if}
   </h1>
+  {#if me.may("admin")}<span class="muted">{ofTenant}</span>{/if}
   {#if me.may("admin")}<a class="push" href={progressPath({ tenant })}>All users</a>{/if}
 </div>
 <Failure of={progress} /><Failure of={action} />
 {#if erased}<p class="note good" role="status">
-    Erased {erased.account ? "the account and" : ""}
-    {count(erased.submissions, "submission")}.
+    {describe(erased)}
     {erased.finished ? "" : "The server is still deleting."}
+    The text leaves the database’s files by {moment(erased.leavesFilesBy)}. Backups keep it, and scoreboards keep their
+    team’s results.
   </p>{/if}
 {#if progress.value}
   <section class="card stack">

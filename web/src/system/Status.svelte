@@ -3,12 +3,12 @@
   import { bytes, span } from "../parts/format";
   import Pair from "../parts/Pair.svelte";
   import Table from "../parts/Table.svelte";
-  import { healthOf, isHealthy, type SystemStatus } from "./attention";
+  import { disksOf, healthOf, isHealthy, type SystemStatus } from "./attention";
   import Chart from "./Chart.svelte";
 
-  /** `past` has the states of the last two minutes. */
-  const { status, past }: { status: SystemStatus; past: SystemStatus[] } = $props();
-  const { version, uptimeMs, store, draining, admission, cluster, pools, queue, running, actors } = $derived(status);
+  /** `past` has the states of the last two minutes. With `isStale`, the server has stopped answering. */
+  const { status, past, isStale }: { status: SystemStatus; past: SystemStatus[]; isStale: boolean } = $props();
+  const { version, uptimeMs, draining, admission, cluster, pools, queue, running, actors } = $derived(status);
   const ailing = $derived(actors.filter((one) => !isHealthy(one)).length);
   const verdictRates = $derived(
     past.map((one, at) => {
@@ -19,6 +19,8 @@
       return verdicts > 0 && seconds > 0 ? verdicts / seconds : 0;
     }),
   );
+  const growthOf = (daily?: number | null) =>
+    daily == null ? "known after a day" : `${daily < 0 ? "−" : ""}${bytes(Math.abs(daily))}`;
 </script>
 
 {#snippet table(name: string, heads: string[], rows: unknown[][])}
@@ -34,14 +36,14 @@
 
 <div class="row">
   <h2>Server</h2>
-  <span class={["badge", draining || admission.shedding ? "warn" : "good"]}>
-    {draining ? "Stopping" : admission.shedding ? "Shedding load" : "Serving"}
-  </span>
-  <small>
-    Version {version} · up {span(uptimeMs)} · store {bytes(store.bytesOnDisk)}{cluster
-      ? ` · broker ${cluster.broker}`
-      : ""}
-  </small>
+  {#if isStale}
+    <span class="badge bad">Not answering</span><small>These figures are from its last answer.</small>
+  {:else}
+    <span class={["badge", draining || admission.shedding ? "warn" : "good"]}>
+      {draining ? "Stopping" : admission.shedding ? "Shedding load" : "Serving"}
+    </span>
+    <small>Version {version} · up {span(uptimeMs)}{cluster ? ` · broker ${cluster.broker}` : ""}</small>
+  {/if}
 </div>
 <Pair>
   <Chart name="Awaiting a verdict" values={past.map((one) => one.admission.outstanding)} />
@@ -50,6 +52,16 @@
   <Chart name="Connections" values={past.map((one) => one.sessions)} />
 </Pair>
 <div class="halves">
+  {@render table(
+    "Disk",
+    ["Data directory", "Size", "Growth in a day", "Free"],
+    disksOf(status).map(({ name, disk }) => [
+      name,
+      bytes(disk.dataBytes) || "being measured",
+      growthOf(disk.dailyGrowthBytes),
+      `${bytes(disk.freeBytes)} of ${bytes(disk.sizeBytes)}`,
+    ]),
+  )}
   {@render table(
     "Pools",
     ["Pool", "Sandbox backend", "Busy", "Spares", "Memory", "Breaker"],

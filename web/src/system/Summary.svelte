@@ -6,6 +6,7 @@
   import Table from "../parts/Table.svelte";
   import { NEW_PROBLEM, PROBLEM_LIST } from "../problem/ids";
   import { api, unwrap } from "../server/api";
+  import { live } from "../server/live.svelte";
   import { Reading } from "../server/requests.svelte";
   import { path } from "../state/address.svelte";
   import { me } from "../state/me.svelte";
@@ -30,6 +31,8 @@
     past = [...past.slice(-59), now];
     return now;
   }, 2000);
+  /** A request to a server that hangs takes long to fail, so a lost connection counts too. */
+  const isStale = $derived(!!status.error || !!live.behind);
   const concerns = $derived([
     ...(status.value ? ofSystem(status.value) : []),
     ...(retention.value?.holds ?? []).map((message) => ({
@@ -62,7 +65,9 @@
       </b>
       {message}
     </p>
-  {:else}{#if contests.value && problems.value}<p class="note good">✓ No contest or package is broken.</p>{/if}{/each}
+  {:else}{#if contests.value && problems.value && !isStale}<p class="note good">
+        ✓ No contest or package is broken.
+      </p>{/if}{/each}
   {#if off.length}
     <details>
       <summary>{count(off.length, "language is", "languages are")} off</summary>
@@ -88,9 +93,14 @@
     </section>
   {/if}
   <section class="card">
-    <h2><b>{problems.value?.problems.length ?? 0}{problems.value?.nextCursor ? "+" : ""}</b> problems</h2>
+    <h2>
+      <b>{problems.value?.problems.length ?? "–"}{problems.value?.nextCursor ? "+" : ""}</b>
+      {problems.value?.problems.length === 1 ? "problem" : "problems"}
+    </h2>
     <p class="muted">
-      {uploaded.length} uploaded · {uploaded.filter((one) => one.visibility === "private").length} private
+      {#if problems.value}
+        {uploaded.length} uploaded · {uploaded.filter((one) => one.visibility === "private").length} private
+      {/if}
     </p>
     <p class="row">
       {#if me.mayCreateProblems}<a class="button" href="{NEW_PROBLEM}?upload">Upload</a>{/if}<a href={PROBLEM_LIST}>
@@ -99,7 +109,10 @@
     </p>
   </section>
   <section class="card">
-    <h2><b>{own.length}{contests.value?.nextCursor ? "+" : ""}</b> {own.length === 1 ? "contest" : "contests"}</h2>
+    <h2>
+      <b>{contests.value ? own.length : "–"}{contests.value?.nextCursor ? "+" : ""}</b>
+      {own.length === 1 ? "contest" : "contests"}
+    </h2>
     <div>
       {#each current.slice(0, MAX_LISTED) as one (one.id)}
         <p class="contest">
@@ -108,7 +121,7 @@
             {one.phase === "before" ? "upcoming" : one.phase}
           </span>
         </p>
-      {:else}<p class="muted">None is running or upcoming.</p>{/each}
+      {:else}{#if contests.value}<p class="muted">None is running or upcoming.</p>{/if}{/each}
     </div>
     <p class="row">
       {#if me.mayCreateContests}<a class="button" href="/contests/@new">New contest</a>{/if}<a href="/">All contests</a>
@@ -116,7 +129,7 @@
   </section>
 </div>
 {#if status.value?.cluster}<Cluster cluster={status.value.cluster} changed={() => status.again()} />{/if}
-{#if status.value}<Status status={status.value} {past} />{/if}
+{#if status.value}<Status status={status.value} {past} {isStale} />{/if}
 
 <style>
   .note a {

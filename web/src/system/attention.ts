@@ -26,7 +26,17 @@ export const ofContests = ({ broken, warnings }: Schemas["ContestList"]): Concer
 export const ofProblems = ({ broken }: Schemas["Problems"]): Concern[] =>
   broken.map((one) => ({ tone: "bad", subject: `Package ${one.package}`, message: one.message }));
 
-export function ofSystem({ actors, admission, cluster, pools }: SystemStatus): Concern[] {
+/** Returns the data directory of this server, and those of the other gateways. */
+export function disksOf({ store, cluster }: SystemStatus) {
+  const others = (cluster?.members ?? []).filter((one) => one.name !== cluster?.name);
+  return [
+    { name: cluster?.name ?? "This server", disk: store.disk },
+    ...others.flatMap(({ name, status }) => (status?.disk ? [{ name, disk: status.disk }] : [])),
+  ];
+}
+
+export function ofSystem(status: SystemStatus): Concern[] {
+  const { actors, admission, cluster, pools } = status;
   const bad = (subject: string, message: string): Concern => ({ tone: "bad", subject, message });
   const breakers = [...admission.breakers, ...pools.map((pool) => [`of the pool ${pool.kind}`, pool.breaker] as const)];
   return [
@@ -36,6 +46,9 @@ export function ofSystem({ actors, admission, cluster, pools }: SystemStatus): C
       .map(([name, state]) => bad(`Circuit breaker ${name}`, healthOf(state))),
     ...(cluster?.reason ? [bad("Broker", cluster.reason)] : []),
     ...(cluster?.warnings ?? []).map((warning) => bad("Cluster", warning)),
+    ...disksOf(status).flatMap(({ name, disk }): Concern[] =>
+      disk.warning ? [{ tone: "warn", subject: cluster ? `Disk of ${name}` : "Disk", message: disk.warning }] : [],
+    ),
     ...actors
       .filter((one) => !isHealthy(one))
       .map((one): Concern => ({

@@ -12,7 +12,7 @@ use serde::Serialize;
 use store::records::Records;
 use store::retention::guard::GUARD_FILE;
 use store::retention::policy::Policy;
-use store::{CleanupTarget, Position, ReplicatedEntry, RetentionCategory};
+use store::{CleanupTarget, ErasureStage, Position, ReplicatedEntry, RetentionCategory};
 
 use super::*;
 use crate::contests::Registry;

@@ -95,7 +95,7 @@ pub(super) async fn delete(call: Call, token: web::Path<String>) -> CompatResult
     call.foreign
         .service()
         .runs()
-        .hide_run(&call.caller, ran.id)
+        .delete_run(&call.caller, ran.id)
         .await
         .map_err(refused)?;
     Ok(HttpResponse::Ok().json(shown))

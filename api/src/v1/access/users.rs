@@ -79,6 +79,8 @@ fn download(lines: impl Stream<Item = Result<String, Refusal>> + 'static) -> Htt
 }
 
 /// Erases a user's account, submissions, progress, questions and workspaces. It cannot be undone.
+///
+/// A name of which the tenant has neither an account nor data gives 404.
 #[utoipa::path(post, path = "/api/v1/users/{user}/erase", operation_id = "erase_user", tag = "users",
     params(("user" = String, Path, description = "a user's name"), TenantQuery),
     responses((status = 200, body = ErasureView), (status = 404, body = ErrorBody), (status = 409, body = ErrorBody)))]

@@ -6,17 +6,20 @@ use std::time::Duration;
 
 use judging::erasures::{ERASURES, Erasure};
 use judging::ids::{TenantId, Timestamp};
-use judging::records::{Aggregate, RETENTION, RecordType};
+use judging::records::{ACCOUNT, Aggregate, RETENTION, RecordType};
 use serde::{Deserialize, Serialize};
 use store::records::Transaction;
+use store::{ERASED_TEXT_DEADLINE_MS, Store, StoreError};
 use tokio::time::Instant;
 use utoipa::ToSchema;
 
 use super::{Owner, Person, TenantQuery};
+use crate::access::accounts::Account;
 use crate::access::aggregates::{credentials, erasures};
 use crate::commands::retrying;
 use crate::operations::audit;
 use crate::operations::audit::Subject;
+use crate::views::times;
 use crate::{Caller, Refusal, Scope, Service};
 
 /// How long a request waits for the deletions.
@@ -59,6 +62,7 @@ pub(in crate::access) fn schedule_follow_up(tx: &mut Transaction, key: &str, at:
 
 /// What an erasure covers.
 #[derive(Serialize, Deserialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
 pub struct ErasureView {
     pub tenant: String,
     pub user: String,
@@ -66,15 +70,63 @@ pub struct ErasureView {
     pub account: bool,
     /// The number of submissions and runs.
     pub submissions: usize,
+    /// The number of attempts in their progress whose submissions retention had deleted.
+    pub attempts_without_source: u64,
     /// The number of questions to a jury.
     pub questions: usize,
     pub workspaces: usize,
     /// Whether this server and the live judgehosts have deleted everything. If not, they continue.
     pub finished: bool,
+    /// Whether the user was erased before.
+    pub erased_before: bool,
+    /// The time by which the erased text has also left the unused space of the database's files.
+    pub leaves_files_by: String,
+}
+
+/// What the store has of a user, apart from their account and questions.
+struct StoredData {
+    submissions: usize,
+    attempts_without_source: u64,
+    was_erased: bool,
+    /// Whether the name has had an account, or the jury holds submissions under it.
+    has_other_traces: bool,
+}
+
+impl StoredData {
+    /// Blocks.
+    fn of(person: &Person, store: &Store) -> Result<Self, StoreError> {
+        let Person { owner, user } = person;
+        let own = TenantId::named(&owner.name);
+        let mut attempts_without_source = 0;
+        for tenant in person.tenants(store)? {
+            for (_, tally) in store.deleted_attempt_tallies(&tenant, user)? {
+                if owner.owns(&tenant, Timestamp(tally.last_at)) {
+                    attempts_without_source += tally.attempts;
+                }
+            }
+        }
+        let with_jury = store.tenants_with_user_data(user, vec![own.for_reruns()])?;
+        let account = store.record(ACCOUNT, &Account::key_of(&owner.name, user.as_str()))?;
+        Ok(Self {
+            submissions: person.submissions(store)?.len(),
+            attempts_without_source,
+            was_erased: store.erasure(&Erasure::key(&own, user))?.is_some(),
+            has_other_traces: account.is_some() || !with_jury.is_empty(),
+        })
+    }
+
+    /// An earlier erasure counts, so that the request can be repeated.
+    fn knows_user(&self) -> bool {
+        let has_data = self.submissions > 0 || self.attempts_without_source > 0;
+        has_data || self.was_erased || self.has_other_traces
+    }
 }
 
 impl Service {
     /// Erases what a user has created until now. Scoreboards keep the results of their team.
+    ///
+    /// A name that the tenant does not know is refused, because it is likely a typo or the user of
+    /// another tenant.
     pub async fn erase_user(
         &self,
         caller: &Caller,
@@ -84,10 +136,10 @@ impl Service {
         let person = self.person(caller, Scope::Admin, user, query)?;
         let tenant = &person.owner.name;
         let counted = person.clone();
-        let submissions = self
-            .blocking(move |store| counted.submissions(store))
-            .await?
-            .len();
+        self.access().wait_for_cluster_changes().await?;
+        let stored = self
+            .blocking(move |store| StoredData::of(&counted, store))
+            .await?;
         let workspaces = self.workspaces_of(&person).len();
         let records = &self.users.records;
         let key = Erasure::key(&TenantId::named(tenant), &person.user);
@@ -106,6 +158,12 @@ impl Service {
             let questions = self
                 .erase_questions(&mut tx, tenant, user, Timestamp(i64::MAX))
                 .await?;
+            if !stored.knows_user() && account.is_none() && questions == 0 && workspaces == 0 {
+                return Err(Refusal::NoUser {
+                    tenant: tenant.clone(),
+                    user: user.to_owned(),
+                });
+            }
             tx.commit().await?;
             Ok((keys, account, questions))
         })
@@ -117,14 +175,18 @@ impl Service {
         };
         retrying(|| self.follow_up_erasure(&key, extent)).await?;
         let finished = self.await_erasures(&keys).await?;
+        let deadline = Timestamp(self.now().0.saturating_add(ERASED_TEXT_DEADLINE_MS));
         Ok(ErasureView {
             tenant: tenant.clone(),
             user: user.to_owned(),
             account: account.is_some(),
-            submissions,
+            submissions: stored.submissions,
+            attempts_without_source: stored.attempts_without_source,
             questions,
             workspaces,
             finished,
+            erased_before: stored.was_erased,
+            leaves_files_by: times::iso(deadline),
         })
     }
 

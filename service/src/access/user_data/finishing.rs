@@ -1,4 +1,5 @@
-//! The task that finishes erasures, also after a crash or an outage. Every gateway runs it.
+//! The task that finishes erasures, also after a crash or an outage. Every gateway runs it. It also
+//! deletes the files and the compiled programs of withdrawn runs.
 //!
 //! **Invariant**: an erasure counts as finished only when its records, submissions, files, objects,
 //! workspaces and compiled programs are all deleted.
@@ -12,6 +13,7 @@ use cluster::operating::erasures::announced_erasure_rounds;
 use cluster::rules::presence::Role;
 use judging::erasures::Erasure;
 use store::{CleanupStep, ErasureStage};
+use tokio::time::Instant;
 
 use super::erasing::{COMMIT_MS, Extent, FOLLOW_UPS};
 use crate::commands::retrying;
@@ -19,6 +21,8 @@ use crate::{Refusal, Service};
 
 const INTERVAL: Duration = Duration::from_millis(250);
 const RETRY_DELAY: Duration = Duration::from_secs(2);
+/// A round empties the compile cache, and some clients withdraw every run.
+const WITHDRAWAL_ROUND_INTERVAL: Duration = Duration::from_secs(600);
 
 /// The erasures whose submissions are gone, each with the round that deletes its programs.
 type Rounds = HashMap<String, (Erasure, i64)>;
@@ -28,11 +32,15 @@ impl Service {
     pub async fn run_erasure_loop(&self, programs: &Arc<CompiledProgramEraser>) {
         let mut begun = Rounds::new();
         let mut asked = Vec::new();
+        let mut withdrawal_round_at = Instant::now();
         loop {
-            if let Err(error) = self
+            let erasures = self
                 .advance_erasures(programs, &mut begun, &mut asked)
-                .await
-            {
+                .await;
+            let withdrawals = self
+                .finish_withdrawals(programs, &mut withdrawal_round_at)
+                .await;
+            if let Err(error) = erasures.and(withdrawals) {
                 tracing::debug!(%error, "an erasure has to wait");
                 tokio::time::sleep(RETRY_DELAY).await;
             }
@@ -89,6 +97,29 @@ impl Service {
         Ok(())
     }
 
+    /// Deletes what withdrawn runs have left outside the database. `round_at` is the earliest time
+    /// for the next round.
+    async fn finish_withdrawals(
+        &self,
+        programs: &Arc<CompiledProgramEraser>,
+        round_at: &mut Instant,
+    ) -> Result<(), Refusal> {
+        let store = &self.users.store;
+        if Instant::now() >= *round_at
+            && let Some(last) = store.last_withdrawn_program()?
+        {
+            delete_programs(programs, self.next_round(programs)).await?;
+            let step = CleanupStep::ForgetWithdrawnPrograms(last);
+            store.apply_cleanup(vec![step]).await?;
+            *round_at = Instant::now() + WITHDRAWAL_ROUND_INTERVAL;
+        }
+        if store.has_erased_files()? {
+            self.access().wait_for_cluster_changes().await?;
+            store.remove_erased_files().await?;
+        }
+        Ok(())
+    }
+
     /// Starts one round for all erasures that have lost their last submission since the last call.
     async fn begin_rounds(
         &self,
@@ -102,20 +133,24 @@ impl Service {
             erasures.extend(store.erasure(&key)?.map(|it| (key, it)));
         }
         let ready = store.erasures_in_stage(ErasureStage::Files)?;
-        let members = self.users.members.iter();
-        let highest = members
-            .flat_map(|it| announced_erasure_rounds(it, Role::Gateway))
-            .fold(programs.last_erasure_round(), i64::max);
-        let next = self.now().0.max(highest.saturating_add(1));
+        let next = self.next_round(programs);
         let mut all = Rounds::new();
         for (key, erasure) in ready.iter().filter_map(|key| erasures.remove_entry(key)) {
             let known = begun.get(&key).filter(|it| it.0 == erasure);
             all.insert(key, (erasure, known.map_or(next, |it| it.1)));
         }
         let due = all.values().map(|it| it.1).max().unwrap_or(0);
-        let deleted = programs.erase_for_round(due).await;
-        deleted.map_err(|error| Refusal::internal("delete compiled programs", &error))?;
+        delete_programs(programs, due).await?;
         Ok(all)
+    }
+
+    /// Returns a round that no member has completed.
+    fn next_round(&self, programs: &CompiledProgramEraser) -> i64 {
+        let members = self.users.members.iter();
+        let highest = members
+            .flat_map(|it| announced_erasure_rounds(it, Role::Gateway))
+            .fold(programs.last_erasure_round(), i64::max);
+        self.now().0.max(highest.saturating_add(1))
     }
 
     /// Returns the round that all live judgehosts have completed.
@@ -137,4 +172,9 @@ impl Service {
         });
         !left.is_empty()
     }
+}
+
+async fn delete_programs(programs: &Arc<CompiledProgramEraser>, round: i64) -> Result<(), Refusal> {
+    let deleted = programs.erase_for_round(round).await;
+    deleted.map_err(|error| Refusal::internal("delete compiled programs", &error))
 }

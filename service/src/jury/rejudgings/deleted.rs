@@ -2,10 +2,13 @@
 
 use contests::kept::KeptResult;
 use judging::ids::SubmissionId;
+use judging::verdicts::Verdict;
+use store::AttemptTally;
 
 use super::selecting::{Criteria, MAX_NAMED};
 use super::stored::{Reader, Rejudging};
 use crate::contests::check_provisional;
+use crate::jury::unreachable::count_for_tenant_staff;
 use crate::{Caller, Refusal, Service};
 
 impl Service {
@@ -33,6 +36,38 @@ impl Service {
             found.extend(matching.map(|it| it.judgement.submission));
         }
         Ok(found)
+    }
+
+    /// Counts the deleted attempts outside of contests that may match.
+    pub(super) async fn count_deleted_attempts(
+        &self,
+        caller: &Caller,
+        criteria: &Criteria,
+    ) -> Result<usize, Refusal> {
+        if criteria.named.is_some() || criteria.filter.contest.is_some() {
+            return Ok(0);
+        }
+        let library = self.jury.library.clone();
+        let caller = caller.clone();
+        let problem = criteria.filter.problem.clone();
+        let times = criteria.received.clone();
+        let verdicts = criteria.verdicts.clone();
+        let counted = self.blocking(move |store| {
+            let mut count = 0;
+            store.for_each_deleted_attempts(
+                problem.as_ref(),
+                times.start,
+                usize::MAX,
+                |found| {
+                    if found.tally.contest.is_none() {
+                        let within = count_for_tenant_staff(&library, &caller, &found, &times);
+                        count += within.min(most_with_verdict(&found.tally, verdicts.as_deref()));
+                    }
+                },
+            )?;
+            Ok(count)
+        });
+        Ok(usize::try_from(counted.await?).unwrap_or(usize::MAX))
     }
 }
 
@@ -67,5 +102,20 @@ impl Criteria {
             && self.filter.problem.iter().all(|it| *it == result.problem)
             && self.verdicts.iter().all(|it| it.contains(&outcome.verdict))
             && self.received.contains(&result.received_at)
+    }
+}
+
+/// Returns how many attempts of a tally can have one of these verdicts. It only records whether
+/// any was accepted.
+fn most_with_verdict(tally: &AttemptTally, verdicts: Option<&[Verdict]>) -> u64 {
+    let Some(verdicts) = verdicts else {
+        return tally.attempts;
+    };
+    let has_accepted = tally.solved_at.is_some() || tally.best_score.is_some();
+    let wants_rejected = verdicts.iter().any(|verdict| *verdict != Verdict::Ac);
+    match (has_accepted, verdicts.contains(&Verdict::Ac)) {
+        (true, true) => tally.attempts,
+        _ if wants_rejected => tally.attempts.saturating_sub(u64::from(has_accepted)),
+        _ => 0,
     }
 }

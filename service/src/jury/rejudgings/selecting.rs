@@ -38,7 +38,7 @@ const PAGE: usize = 200;
 /// A selection that has been checked.
 pub(super) struct Criteria {
     pub(super) filter: SubmissionFilter,
-    named: Option<BTreeSet<SubmissionId>>,
+    pub(super) named: Option<BTreeSet<SubmissionId>>,
     pub(super) verdicts: Option<Vec<Verdict>>,
     judgehost: Option<String>,
     pub(super) received: std::ops::Range<Timestamp>,
@@ -85,6 +85,8 @@ impl Service {
     ) -> Result<RejudgingView, Refusal> {
         let criteria = self.criteria(caller, &selection).await?;
         let mut selected = self.select(caller, &criteria).await?;
+        let deleted_attempts = self.count_deleted_attempts(caller, &criteria).await?;
+        let without_source = selected.deleted.len() + deleted_attempts;
         let contest = criteria
             .filter
             .contest
@@ -104,8 +106,9 @@ impl Service {
             contests: selected.contests.iter().cloned().collect(),
             has_others: selected.has_others,
             total: selected.total,
-            skipped: selected.skipped + selected.deleted.len(),
-            without_source: selected.deleted.len(),
+            skipped: selected.skipped + without_source,
+            without_source,
+            deleted_attempts,
             deleted: selected.deleted.iter().take(MAX_NAMED).copied().collect(),
             at: self.now(),
             by: caller.user.clone(),

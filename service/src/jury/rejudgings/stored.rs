@@ -47,6 +47,9 @@ pub(super) struct RejudgingHead {
     pub(super) without_source: usize,
     #[serde(default)]
     pub(super) deleted: Vec<SubmissionId>,
+    /// How many of those without a source are attempts outside of contests.
+    #[serde(default)]
+    pub(super) deleted_attempts: usize,
     pub(super) at: Timestamp,
     pub(super) by: UserId,
 }
@@ -251,6 +254,7 @@ impl From<Rejudging> for RejudgingView {
             done: rejudging.done,
             skipped: head.skipped + rejudging.lost,
             without_source: head.without_source + rejudging.lost,
+            deleted_attempts: head.deleted_attempts,
             created_at: times::iso(head.at),
             created_by: head.by.0,
             ended_at: end.as_ref().map(|it| times::iso(it.at)),

@@ -52,10 +52,15 @@ pub struct RejudgingSelection {
 /// The verdicts that came from other test data, limits, validators or scoring rules than the
 /// problem has now. Final results are left out.
 #[derive(Debug, Serialize, ToSchema)]
+#[serde(rename_all = "camelCase")]
 pub struct OutdatedVerdicts {
     /// One for the submissions outside of contests, and one for each contest.
     pub groups: Vec<OutdatedGroup>,
-    /// True if only the newest submissions were examined, at most 20,000.
+    /// The number of attempts from before the last change of the test data whose submissions
+    /// retention has deleted. They still count, and no rejudging can reach them.
+    pub deleted_attempts: u64,
+    /// True if only 20,000 submissions, the newest, or the deleted attempts of 20,000 users were
+    /// examined.
     pub incomplete: bool,
 }
 
@@ -119,6 +124,10 @@ pub struct RejudgingView {
     /// How many of those were deleted or erased. Their results stay as they are.
     #[serde(default)]
     pub without_source: usize,
+    /// How many of `withoutSource` are attempts outside of contests. Only their users' progress
+    /// has them, so they have no ids.
+    #[serde(default)]
+    pub deleted_attempts: usize,
     pub created_at: String,
     pub created_by: String,
     /// When it was applied or discarded.

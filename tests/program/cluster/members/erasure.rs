@@ -3,12 +3,14 @@
 
 use serde_json::{Value, json};
 
+use crate::cluster::fixture::clock::Clock;
 use crate::cluster::fixture::member::Member;
 use crate::cluster::fixture::{Fixture, WAIT_TIMEOUT};
 use crate::common::people::{Caller, admin};
 use crate::common::rejudging::{Jury, LUCKY, expect};
 use crate::common::waiting::within;
 use crate::operations::deleting::has_text;
+use crate::operations::erased_text::{marked_judge0_run, new_mark};
 
 #[test]
 fn an_erased_user_stays_erased_at_new_and_returning_gateways() {
@@ -143,4 +145,94 @@ fn the_retention_period_of_the_gateways_reaches_the_copies_on_a_judgehost() {
     };
     within("both copies exist", WAIT_TIMEOUT, || copies() == [true; 2]);
     within("both are deleted", WAIT_TIMEOUT, || copies() == [false; 2]);
+}
+
+#[test]
+fn deleted_and_erased_text_leaves_the_files_of_every_member() {
+    let fixture = Fixture::new();
+    let [(mut leader, leader_clock), (mut follower, follower_clock)] = ["g1", "g2"].map(|name| {
+        let mut start = fixture
+            .member("gateway", name)
+            .set("judge0.settings=ENABLE_SUBMISSION_DELETE=true")
+            .set("store.maintenance_interval=1s")
+            .set("retention.max_clock_jump_days=0");
+        let clock = Clock::install(&mut start);
+        let gateway = fixture.start(start);
+        gateway.ready();
+        (gateway, clock)
+    });
+    leader.logs("this gateway now leads", WAIT_TIMEOUT);
+    let host = fixture.judgehost("j1");
+    let jury = Jury::new(Caller::default(), leader.url());
+    let [in_run, in_question] = [(); 2].map(|()| new_mark());
+    let kept = marked_judge0_run(leader.url(), &jury.who, &new_mark());
+    let deleted = marked_judge0_run(leader.url(), &jury.who, &in_run);
+    let status =
+        |gateway: &Member, line: String| jury.who.send(gateway.url(), &line, &Value::Null).status;
+    assert!(has_text(&host.start.data, &in_run));
+    assert_eq!(status(&follower, format!("DELETE {deleted}")), 200);
+    for gateway in [&leader, &follower] {
+        let statuses = [&deleted, &kept].map(|path| status(gateway, format!("GET {path}")));
+        assert_eq!(statuses, [404, 200]);
+    }
+    within("the judgehost has no copy", WAIT_TIMEOUT, || {
+        !has_text(&host.start.data, &in_run)
+    });
+    // A gateway keeps new content for a minute, because an unread event may refer to it.
+    within("the gateways have no file", 2 * WAIT_TIMEOUT, || {
+        [&leader, &follower]
+            .iter()
+            .all(|it| !has_text(&it.start.data.join("artifacts"), &in_run))
+    });
+
+    let ask = format!("POST /api/v1/contests/{}/clarifications", jury.contest);
+    let question = json!({"text": in_question, "team": "otters"});
+    expect(
+        201,
+        jury.who
+            .with("x-gavel-user", "ada")
+            .send(leader.url(), &ask, &question),
+    );
+    let erased = expect(
+        200,
+        jury.post(follower.url(), "users/ada/erase", &Value::Null),
+    );
+    assert_eq!(erased["questions"], 1);
+    let gateways = [&leader, &follower];
+    within("the erasure is finished", WAIT_TIMEOUT, || {
+        let unfinished =
+            |it: &Member| jury.get(it.url(), "admin/retention")["unfinishedErasures"].take();
+        gateways.iter().all(|it| unfinished(it) == json!([]))
+    });
+    assert!(
+        gateways
+            .iter()
+            .all(|it| has_text(&it.start.data, &in_question))
+    );
+    let members = jury.get(follower.url(), "system")["cluster"]["members"].to_string();
+    assert_eq!(members.matches("dataBytes").count(), 2, "{members}");
+
+    // A jump of the clock can start a compaction before the leader has purged the kept commits.
+    // Another one then follows four days later.
+    let day = 86_400;
+    let is_clean = |it: &Member| {
+        [&in_run, &in_question]
+            .iter()
+            .all(|mark| !has_text(&it.start.data, mark))
+    };
+    leader_clock.set(26 * day);
+    leader.logs("the store was compacted", WAIT_TIMEOUT);
+    leader_clock.set(30 * day);
+    within("the leader lacks the text", WAIT_TIMEOUT, || {
+        is_clean(&leader)
+    });
+    jury.get(follower.url(), "problems");
+    follower_clock.set(29 * day);
+    within("the follower lacks it too", WAIT_TIMEOUT, || {
+        is_clean(&follower)
+    });
+    for gateway in [&mut follower, &mut leader] {
+        assert!(gateway.terminate(WAIT_TIMEOUT).success());
+        assert_eq!(admin(&gateway.start.data, "check")["submissions"], 1);
+    }
 }

@@ -1,0 +1,76 @@
+//! Adds up the disk blocks of a directory tree, like `du -x`.
+
+use std::collections::HashSet;
+use std::os::unix::fs::MetadataExt;
+use std::path::Path;
+
+use walkdir::WalkDir;
+
+/// The entries that one blocking step reads. A shutdown waits for at most one step.
+const STEP_ENTRIES: usize = 1000;
+/// The unit of `st_blocks`.
+const BLOCK_BYTES: u64 = 512;
+
+struct Walk {
+    entries: walkdir::IntoIter,
+    /// The inodes with several names. Versions of a problem share their files.
+    linked: HashSet<u64>,
+    bytes: u64,
+}
+
+impl Walk {
+    /// Returns whether entries are left. One that has gone or cannot be read counts as empty.
+    fn step(&mut self) -> bool {
+        for _ in 0..STEP_ENTRIES {
+            let Some(entry) = self.entries.next() else {
+                return false;
+            };
+            let Ok(metadata) = entry.and_then(|entry| entry.metadata()) else {
+                continue;
+            };
+            let has_one_name = metadata.is_dir() || metadata.nlink() < 2;
+            if has_one_name || self.linked.insert(metadata.ino()) {
+                self.bytes += metadata.blocks() * BLOCK_BYTES;
+            }
+        }
+        true
+    }
+}
+
+/// Returns the space of everything below a directory, or `None` if the runtime is shutting down.
+pub(super) async fn bytes_below(dir: &Path) -> Option<u64> {
+    let mut walk = Walk {
+        entries: WalkDir::new(dir).same_file_system(true).into_iter(),
+        linked: HashSet::new(),
+        bytes: 0,
+    };
+    loop {
+        let stepped = supervision::blocking(move || (walk.step(), walk));
+        let (has_more, rest) = stepped.await.ok()?;
+        if !has_more {
+            return Some(rest.bytes);
+        }
+        walk = rest;
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn a_file_counts_once_whatever_its_links() {
+        let dir = tempfile::tempdir().unwrap();
+        let at = |name: &str| dir.path().join(name);
+        std::fs::create_dir_all(at("a/b")).unwrap();
+        let mut noise = vec![0; 1 << 20];
+        blake3::Hasher::new().finalize_xof().fill(&mut noise);
+        std::fs::write(at("a/b/file"), noise).unwrap();
+        for number in 0..STEP_ENTRIES + 10 {
+            std::fs::hard_link(at("a/b/file"), at(&number.to_string())).unwrap();
+        }
+        std::os::unix::fs::symlink("/usr", at("outside")).unwrap();
+        let bytes = bytes_below(dir.path()).await.unwrap();
+        assert!((1 << 20..2 << 20).contains(&bytes), "{bytes}");
+    }
+}
