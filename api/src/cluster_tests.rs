@@ -228,7 +228,7 @@ async fn members_can_fetch_packages_artifacts_and_snapshots() {
     let snapshot = std::fs::read(&to).unwrap();
     assert!(snapshot.windows(source.len()).any(|it| it == source));
     let other = ContentHash::of(b"another");
-    let nowhere = transfer.package(&quiz.id, other).await.unwrap_err();
+    let nowhere = transfer.package(&signpost.id, other).await.unwrap_err();
     assert!(matches!(nowhere, TransferError::NotFound(_)), "{nowhere:?}");
     drop(transfer);
 

@@ -47,9 +47,10 @@ impl Service {
                 }
                 match state {
                     State::Passed if is_overridden => {
-                        if self.adopt_tried_directory(&package).await.is_ok() {
-                            *state = State::Settled;
-                        }
+                        let Ok(()) = self.adopt_tried_directory(&package).await else {
+                            continue;
+                        };
+                        *state = State::Settled;
                     }
                     State::Failed(why) if is_overridden => {
                         library.mark_directory_broken(&package, why.code, &why.message);

@@ -142,7 +142,7 @@ fn replacing_a_latex_statement_keeps_its_title() {
     create(&root, problem(json!({"statement": "A"}))).unwrap();
     std::fs::remove_file(root.join("statement/problem.en.md")).unwrap();
     std::fs::write(root.join("statement/problem.tex"), "\\problemname{Fence}").unwrap();
-    let package = crate::packages::load(&root).unwrap();
+    let package = packages::load(&root).unwrap();
     let edited = edit(&package, &fields(json!({"statement": "B"}))).unwrap();
     assert_eq!(
         (edited.name.as_str(), edited.statements.len()),
