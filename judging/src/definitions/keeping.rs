@@ -118,10 +118,12 @@ impl Editor<'_> {
         }
         let statement = Path::new("statement");
         let mut kept = BTreeSet::new();
-        if editor.names("statement")?.is_empty() {
+        let files = editor.names("statement")?;
+        if !files.iter().any(|name| name.starts_with("problem.")) {
             for member in current_members {
                 if let PackageEntryKind::File { real, bytes, .. } = &member.kind
                     && part_of(&member.path) == statement
+                    && !root.join(&member.path).exists()
                 {
                     let target = root.join(&member.path);
                     reserve::require_disk_space(root, *bytes)?;

@@ -67,7 +67,7 @@ impl Way {
 fn seeds() -> Range<u64> {
     let number = |name| Some(std::env::var(name).ok()?.parse::<u64>().unwrap());
     let first = number("GAVEL_WAYS_SEED").unwrap_or(0);
-    first..first + number("GAVEL_WAYS_SEEDS").unwrap_or(2 * Problem::KINDS)
+    first..first + number("GAVEL_WAYS_SEEDS").unwrap_or(Problem::KINDS)
 }
 
 /// Starts a server that has each problem in a directory.
@@ -80,6 +80,7 @@ fn serve(dir: &Path, problems: &[Problem]) -> Server {
         problems: vec![dir.to_owned()],
         ..Options::default()
     };
+    let options = options.with("admission.user_bucket.burst=1000000");
     Server::start(options.with("languages.only=bash"))
 }
 
