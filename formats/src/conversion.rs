@@ -92,6 +92,7 @@ pub fn convert(dir: &Path, target: &Path, options: &Options) -> Result<Converted
         plan = BuildPlan::default();
     }
     let unused = leftovers::find(&source, format, &possible)?;
+    let original_paths = source.original_paths.take();
     let mut warnings = source.into_warnings();
     leftovers::accept_replaced_limits(&mut warnings, options);
     Ok(Converted {
@@ -99,6 +100,7 @@ pub fn convert(dir: &Path, target: &Path, options: &Options) -> Result<Converted
         plan,
         origin: ImportOrigin {
             absent,
+            original_paths,
             ..ImportOrigin::new(format.name(), unused, &warnings)
         },
         warnings,

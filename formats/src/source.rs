@@ -7,7 +7,7 @@ mod archive;
 mod content;
 
 use std::cell::{Cell, RefCell};
-use std::collections::HashSet;
+use std::collections::{BTreeMap, HashSet};
 use std::path::{Path, PathBuf};
 
 use judging::packages::archives::foreign::{is_echo_generator_link, is_safe_to_omit};
@@ -47,6 +47,8 @@ pub struct ProblemDir {
     pub(crate) explicit: RefCell<Vec<Resemblance>>,
     /// The subtasks that have points and no tests.
     pub(crate) absent: RefCell<Vec<Absent>>,
+    /// The inputs and answers that were copied, by their paths in the package.
+    pub(crate) original_paths: RefCell<BTreeMap<String, String>>,
 }
 
 impl ProblemDir {
@@ -66,6 +68,7 @@ impl ProblemDir {
             excused: RefCell::default(),
             explicit: RefCell::default(),
             absent: RefCell::default(),
+            original_paths: RefCell::default(),
         })
     }
 

@@ -78,7 +78,7 @@ impl Importer {
         let warnings = converted.warnings.iter().map(ToString::to_string);
         report.warnings.splice(..0, warnings);
         let root = root.to_owned();
-        let gate = Gate::waiving(self.waiver.clone());
+        let gate = Gate::waiving(self.waiver.clone(), Some(&converted.origin));
         let loaded = blocking(move || {
             formats::finish_conversion(&root)?;
             Ok(gate.pass(packages::load(&root)?)?)

@@ -200,7 +200,8 @@ fn open(
     let loaded = packages.load(&located.root, &opening.leniency(&args.problem, &located));
     packages.prune();
     let package = loaded.map_err(|error| refused(error.into()))?;
-    let passed = opening.pass(package, scratch).map_err(refused)?;
+    let origin = located.origin.as_ref();
+    let passed = opening.pass(package, origin, scratch).map_err(refused)?;
     Ok((located, Some(passed)))
 }
 

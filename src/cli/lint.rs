@@ -229,7 +229,7 @@ impl<'a> Linter<'a> {
         let pending = PendingReport::new(self.tools.clone(), &located);
         let passed = check_attachments(dir, &self.leniency).map_err(OpenError::from);
         let has_settings = has_problem_config_file(dir);
-        let passed = passed.and(self.pass(package, pending, scratch.path(), has_settings));
+        let passed = passed.and(self.pass(package, None, pending, scratch.path(), has_settings));
         let passed = passed.and_then(|it| self.try_programs(&it));
         if let Err(refusal) = passed {
             findings.refuse(name_of(dir).into(), refusal);
@@ -242,11 +242,12 @@ impl<'a> Linter<'a> {
     fn pass(
         &self,
         package: ProblemPackage,
+        origin: Option<&ImportOrigin>,
         pending: PendingReport,
         scratch: &Path,
         needs_time_limit: bool,
     ) -> Result<ProblemPackage, OpenError> {
-        let (passed, answer) = match self.opening().pass(package.clone(), scratch) {
+        let (passed, answer) = match self.opening().pass(package.clone(), origin, scratch) {
             Ok(passed) => (passed, Ok(())),
             Err(refusal) => {
                 let origin = ImportOrigin::of_package(&package)?;
@@ -322,7 +323,7 @@ impl<'a> Linter<'a> {
             formats::finish_conversion(&located.root)?;
         }
         let package = load_with(&located.root, &AllowedDeviations::default())?;
-        let passed = self.pass(package, pending, scratch, true);
+        let passed = self.pass(package, located.origin.as_ref(), pending, scratch, true);
         if let Some(origin) = located.origin {
             origin.check_no_verdict_affecting_loss(&name, &self.args.plain.waiver())?;
         }

@@ -179,9 +179,10 @@ impl Opening {
     pub(super) fn pass(
         &self,
         package: ProblemPackage,
+        origin: Option<&ImportOrigin>,
         scratch: &Path,
     ) -> Result<Passed, OpenError> {
-        let gate = Gate::waiving(self.args.waiver());
+        let gate = Gate::waiving(self.args.waiver(), origin);
         Ok(
             match package
                 .root

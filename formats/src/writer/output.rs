@@ -71,6 +71,10 @@ impl<'a> Output<'a> {
         content: &Content,
         kind: DataKind,
     ) -> Result<(), PackageError> {
+        if !content.path().is_empty() {
+            let mut originals = self.source.original_paths.borrow_mut();
+            originals.insert(path.to_owned(), content.path().to_owned());
+        }
         self.transfer(path, content, Some(kind))
     }
 

@@ -5,7 +5,7 @@
 //! **Invariants**: loading a stored version does not pass the gate. An edit is refused only for
 //! faults that the edited version lacks.
 
-use std::collections::HashSet;
+use std::collections::{BTreeMap, HashSet};
 use std::path::{Path, PathBuf};
 use std::{fs, io};
 
@@ -41,6 +41,8 @@ pub struct Gate<'a> {
     pub waiver: WaivedImportFindings,
     /// The version that the new one is an edit of.
     pub edited: Option<&'a ProblemPackage>,
+    /// The paths by which the author knows the test data of a converted problem.
+    pub original_paths: BTreeMap<String, String>,
 }
 
 /// A version that has passed the gate.
@@ -53,12 +55,14 @@ pub struct Passed {
 }
 
 impl Gate<'_> {
-    /// Returns a gate for a version that is no edit.
+    /// Returns a gate for a version that is no edit. It has an `origin` if it was converted.
     #[must_use]
-    pub fn waiving(waiver: WaivedImportFindings) -> Self {
+    pub fn waiving(waiver: WaivedImportFindings, origin: Option<&ImportOrigin>) -> Self {
+        let original_paths = origin.map(|it| it.original_paths.clone());
         Self {
             waiver,
             edited: None,
+            original_paths: original_paths.unwrap_or_default(),
         }
     }
 
@@ -147,16 +151,20 @@ impl Gate<'_> {
         let old = self.edited.iter().flat_map(|old| old.text_files());
         let old: HashSet<_> = old.map(|it| it.contents.hash).collect();
         for file in package.text_files() {
+            let original = self.original_paths.get(&file.path);
+            let path = original.unwrap_or(&file.path);
             if !old.contains(&file.contents.hash)
-                && !waiver.covers(package.id.as_str(), &file.path)
+                && !waiver.covers(package.id.as_str(), path)
                 && let Some(line) = file.undecodable_line()
             {
-                let rule = format!(
-                    "{}, or list it under {KEEP_BYTES_KEY} in {EXCEPTIONS_FILE} if its bytes are \
-                     intended",
-                    InvalidEncoding { line }
-                );
-                return Err(broken_rule(package, &file.path, rule));
+                // Only a package has a file of exceptions.
+                let remedy = match original {
+                    Some(_) => "accept it with --waive PATH (waive=PATH)".to_owned(),
+                    None => format!("list it under {KEEP_BYTES_KEY} in {EXCEPTIONS_FILE}"),
+                };
+                let fault = InvalidEncoding { line };
+                let rule = format!("{fault}, or {remedy} if its bytes are intended");
+                return Err(broken_rule(package, path, rule));
             }
         }
         Ok(())

@@ -129,7 +129,7 @@ pub fn write_package(
     let tree = PackageTree::open(dir, &leniency)?;
     let folder = Folder::scan(&tree)?;
     let pairs = folder.pairs(&tree)?;
-    let origin = folder.origin(&tree, linked, &pairs)?;
+    let mut origin = folder.origin(&tree, linked, &pairs)?;
     let mut writer = Writer::new(&tree, target);
     let (samples, secret): (Vec<_>, Vec<_>) =
         pairs.iter().partition(|pair| names::is_sample(&pair.key));
@@ -142,6 +142,7 @@ pub fn write_package(
         writer.copy(file, path)?;
     }
     writer.text("problem.yaml", &problem_yaml(options, largest_answer))?;
+    origin.original_paths = writer.original_paths;
     Ok(origin)
 }
 

@@ -1,6 +1,6 @@
 //! The report of an import. An upload, `gavel lint`, `gavel judge` and `gavel verify` all give it.
 
-use std::collections::BTreeSet;
+use std::collections::{BTreeMap, BTreeSet};
 use std::path::{Path, PathBuf};
 
 use bincode::{Decode, Encode};
@@ -134,6 +134,9 @@ pub struct ImportOrigin {
     /// The findings that were accepted.
     #[serde(default)]
     pub waiver: WaivedImportFindings,
+    /// The original of each input and answer that a conversion has copied, by its new path.
+    #[serde(default, skip_serializing_if = "BTreeMap::is_empty")]
+    pub original_paths: BTreeMap<String, String>,
 }
 
 /// What an import found, and how the problem is judged. Each list has at most 1000 entries.

@@ -236,12 +236,10 @@ impl Service {
         let mut known =
             stored.map_or_else(KnownFiles::default, |it| KnownFiles::clone(&it.known_files));
         let (mut warnings, origin) = self.write_version(source, current, root, &mut known)?;
+        let waiver = origin.as_ref().map(|it| it.waiver.clone());
         let gate = Gate {
-            waiver: origin
-                .as_ref()
-                .map(|it| it.waiver.clone())
-                .unwrap_or_default(),
             edited,
+            ..Gate::waiving(waiver.unwrap_or_default(), origin.as_ref())
         };
         let staged = StagedPackage::through(&gate, root, &mut known).map_err(broken)?;
         let told = origin

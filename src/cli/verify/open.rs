@@ -110,7 +110,10 @@ impl Opener {
                 let given = path.to_owned();
                 let opening = self.opening.clone();
                 let scratch = into.to_owned();
-                let loading = move || opening.pass(load(&given, &located, &opening)?, &scratch);
+                let loading = move || {
+                    let package = load(&given, &located, &opening)?;
+                    opening.pass(package, located.origin.as_ref(), &scratch)
+                };
                 (blocking(loading).await?, BuildReport::default())
             }
         };

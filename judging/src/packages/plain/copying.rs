@@ -3,7 +3,7 @@
 //! **Invariant**: a file that several links point to is stored once, so that a small archive cannot
 //! fill the disk.
 
-use std::collections::HashMap;
+use std::collections::{BTreeMap, HashMap};
 use std::fs::{self, Permissions};
 use std::io::{self, BufWriter, Write};
 use std::os::unix::fs::PermissionsExt;
@@ -19,6 +19,8 @@ pub(super) struct Writer<'a> {
     target: &'a Path,
     /// The first copy of each source, by its resolved path and whether it is test data.
     written: HashMap<(PathBuf, bool), PathBuf>,
+    /// The source of each input and answer, by its new path.
+    pub(super) original_paths: BTreeMap<String, String>,
 }
 
 impl<'a> Writer<'a> {
@@ -27,6 +29,7 @@ impl<'a> Writer<'a> {
             tree,
             target,
             written: HashMap::new(),
+            original_paths: BTreeMap::new(),
         }
     }
 
@@ -44,6 +47,8 @@ impl<'a> Writer<'a> {
 
     /// Copies an input or an answer, and returns its size.
     pub(super) fn test_data(&mut self, file: &File, path: &str) -> Result<u64, PackageError> {
+        let original = file.path.to_string_lossy().into_owned();
+        self.original_paths.insert(path.to_owned(), original);
         self.transfer(file, path, true)
     }
 
