@@ -44,7 +44,7 @@ fn directory_that_others_need_stays_open_but_its_parts_are_closed() {
     let lax_umask = ("BEFORE_START".to_owned(), "umask 022".to_owned());
     options.env.push(lax_umask);
     let _server = Server::start(options);
-    let modes = ["", "website", "packages", "store"].map(|name| mode(&data.join(name)));
+    let modes = ["", "website", "packages", "artifacts"].map(|name| mode(&data.join(name)));
     assert_eq!(modes, [0o755, 0o755, 0o700, 0o700]);
 }
 
