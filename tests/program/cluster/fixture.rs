@@ -272,6 +272,8 @@ fn write_packages(dir: &Path) {
     let slow = Package::new(dir, "slow", 64);
     slow.testcase("sample/1", "1\n", "1\n");
     std::fs::write(dir.join("slow/.timelimit"), "20\n").unwrap();
+    // An empty folder would look like lost testcases.
+    std::fs::remove_dir(dir.join("slow/data/secret")).unwrap();
 }
 
 fn restrict(secret: &Path) {
