@@ -99,7 +99,7 @@ test("two classes with equal numbers and a namesake take one test in turn", asyn
   await named(teacher, "Length").fill("45m");
   await named(teacher, "Freeze").fill("");
   await button(teacher, "Create contest").click();
-  await teacher.getByRole("button", { name: /^Add Hello/ }).click();
+  await button(teacher, "Add The Doorman").click();
   await button(teacher, "Save").click();
   await problemLink(teacher, "A").waitFor();
   const first = contestOf(teacher);

@@ -34,8 +34,8 @@ fn an_account_plays_for_its_team_in_one_contest() {
     let report = upload(&fixture, path, "Wer,Kennung\nOwls,ada\nOwls,otter\n```");
     assert_eq!(report["teams"].as_array().unwrap().len(), 1);
     let ada = Caller::of(&report["accounts"][0]);
-    let copy =
-        json!({"id": "copy", "name": "Copy", "startTime": "2999-01-01T00:00:00Z", "problems": []});
+    let copy = json!({"id": "copy", "name": "Copy", "startTime": "2999-01-01T00:00:00Z",
+        "problems": [], "public": true});
     fixture.ok(
         &fixture.operator,
         "POST contests/final/clone?teams=true",

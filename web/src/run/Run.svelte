@@ -56,7 +56,7 @@
 <Title of={action.busy ? "Running…" : "Run"} />
 <h1>Run a program</h1>
 {#if scratch.hasReplaced}
-  <p class="note row">
+  <p class="note wait row">
     Your earlier program was put aside.
     <button class="small" onclick={restore}>Bring it back</button>
     <button class="small" onclick={() => scratch.discard()}>Discard it</button>
