@@ -1,8 +1,6 @@
 //! Tries the output validators of a new package with the jury's answer, an empty output and
 //! nonsense.
 
-use std::time::Duration;
-
 use judging::checkers::Points;
 use judging::packages::{ProblemPackage, Testcase};
 use judging::validators::Decision;
@@ -23,8 +21,6 @@ const WRONG_OUTPUTS: [(&str, &str); 2] = [
     ("an empty output", ""),
     ("nonsense", "zq7#x -9081726354 nonsense\n"),
 ];
-/// The CPU time of one try. Three must fit into the time that an upload waits.
-const MAX_CPU: Duration = Duration::from_secs(4);
 
 /// What is wrong with the validators, with a message for the author.
 pub(super) enum Finding {
@@ -78,7 +74,6 @@ pub(super) async fn run(
     }
     for program in &mut programs {
         program.calling.show_source(&[]);
-        program.limits.cpu = program.limits.cpu.min(MAX_CPU);
     }
     // The library's cache must not keep the files of a version that may be discarded.
     let files = OpenTestcaseCache::default()

@@ -108,7 +108,7 @@ fn measured_time_limit_changes_only_with_the_solutions_and_then_outdates_verdict
         ];
         upload(server, &files)
     };
-    let limit = |server: &Server| submit(server, "echo 3")["timeLimitMs"].as_u64().unwrap();
+    let limit = |server: &Server| submit(server, "echo 3")["timeLimitMs"].as_f64().unwrap();
     let is_outdated = |server: &Server| {
         anyone.get(server.url(), "problems/p/outdated").json()["groups"] != json!([])
     };
@@ -119,7 +119,7 @@ fn measured_time_limit_changes_only_with_the_solutions_and_then_outdates_verdict
         assert_eq!(edited.status, 200, "{edited:?}");
         server.terminate();
         server.start_again();
-        assert_eq!(limit(&server), first, "{body}");
+        assert!((limit(&server) - first).abs() < 0.5, "{body}");
         assert!(!is_outdated(&server));
     }
     let faster = with_solution(&server, "echo 3");

@@ -21,7 +21,7 @@ subtasks:
 - {name: large, points: 70, testcases: [secret/1, secret/3], requires: last}
 - {name: last, points: 0, testcases: secret/3}\n";
 /// Takes the output as the fraction that the testcase earns.
-const CHECKER: &str = "#!/bin/sh\nread x\n[ $x = 0 ] && exit 43
+const CHECKER: &str = "#!/bin/sh\nread x\ncase $x in '' | 0 | *[!0-9.]*) exit 43 ;; esac
 echo $x > $3/score_multiplier.txt\nexit 42\n";
 
 fn write(root: &Path, path: &str, text: &str) {

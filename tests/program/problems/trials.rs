@@ -64,9 +64,6 @@ fn failed_checker_is_refused_unless_it_is_waived() {
     let renamed = edit(json!({"name": "New", "timeLimitMs": 3000}));
     assert_eq!(renamed.status, 200, "{renamed:?}");
     assert!(!renamed.text.contains("accepts an empty output"));
-    assert_eq!(edit(json!({"checker": checker(COMPARES)})).status, 200);
-    edit(json!({"checker": checker("exit 43")})).refused(422, "package_rule");
-    assert_eq!(verdict(&server, "p", "echo 3"), "AC");
 
     // A JSON problem keeps its waiver.
     let testcase = json!({"input": "1\n", "output": "1\n"});
@@ -80,6 +77,13 @@ fn failed_checker_is_refused_unless_it_is_waived() {
         &testcase,
     );
     assert_eq!(added.status, 200, "{added:?}");
+    let change = |source: &str| {
+        let body = json!({"checker": checker(source), "waive": []});
+        anyone.send(server.url(), "PATCH /api/v1/problems/any", &body)
+    };
+    assert_eq!(change(COMPARES).status, 200);
+    change("exit 43").refused(422, "package_rule");
+    assert_eq!(verdict(&server, "any", "echo 1"), "AC");
 
     let dir = tempfile::tempdir().unwrap();
     let contest = "{id: cup, name: Cup, start_time: 2099-01-01T00:00:00Z, duration: '1:00:00'}";
@@ -177,7 +181,7 @@ fn directory_with_a_failed_checker_is_broken_unless_a_running_contest_uses_it() 
     let start = judging::times::format_time(supervision::clock::wall_now());
     let contest = format!(
         "{{id: cup, name: Cup, start_time: '{start}', duration: '5:00:00', \
-        problems: [{{id: a-running, label: A}}]}}"
+        teams: [{{id: otters}}], problems: [{{id: a-running, label: A}}]}}"
     );
     write(contests.path(), "cup.yaml", &contest);
     panic_after_start("directory-trials");
