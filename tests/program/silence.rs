@@ -14,7 +14,7 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 
-use self::marks::{Class, Inventory, Sightings};
+use self::marks::{Class, Inventory, Mark, Sightings};
 use self::owner::Owner;
 use self::requests::Walk;
 use self::topics::Listener;
@@ -50,8 +50,10 @@ struct Scene {
     /// The admins of the two tenants.
     insiders: Vec<Visitor>,
     outsiders: Vec<Visitor>,
-    /// Responses that tell a hidden object from one that does not exist.
-    differences: BTreeSet<String>,
+    /// The leaks, and the responses that tell a hidden object from one that does not exist.
+    faults: BTreeSet<String>,
+    /// How many walks there have been.
+    walks: usize,
     owners_receiver: Receiver,
     rivals_receiver: Receiver,
     _dir: tempfile::TempDir,
@@ -90,7 +92,7 @@ impl Scene {
             owner.prepare(&mut scene.inventory, &hook);
         }
         scene.walk_as_outsiders();
-        scene.require_no_sighting(|class| class >= Class::Listed, "before the start");
+        scene.note_leaks(Class::Listed, "before the start");
         for owner in &scene.owners {
             owner.compete(&mut scene.inventory);
         }
@@ -104,6 +106,7 @@ impl Scene {
             listener.finish(&scene.inventory, &mut visitor.over_websocket);
         }
         scene.read_rivals_webhook();
+        scene.note_leaks(Class::Secret, "by the end");
         scene
     }
 
@@ -154,7 +157,8 @@ impl Scene {
                 Visitor::new("a user of the operator", key("--user operator/bystander")),
                 Visitor::new("an anonymous caller", Caller::default()),
             ],
-            differences: BTreeSet::new(),
+            faults: BTreeSet::new(),
+            walks: 0,
             owners_receiver: Receiver::with(OK),
             rivals_receiver,
             inventory,
@@ -168,11 +172,12 @@ impl Scene {
         let walk = Walk::new(url, &self.inventory);
         for visitor in &mut self.outsiders {
             visitor.listen(url, &self.inventory);
-            let differences = walk.send_all(&visitor.who, &mut visitor.over_http);
+            let differences = walk.send_all(&visitor.who, self.walks, &mut visitor.over_http);
+            self.walks += 1;
             let named = differences
                 .into_iter()
                 .map(|it| format!("{}: {it}", visitor.name));
-            self.differences.extend(named);
+            self.faults.extend(named);
         }
     }
 
@@ -199,18 +204,36 @@ impl Scene {
         }
     }
 
-    /// Fails if an outsider has found a mark that is not for them, or one of a `forbidden` class.
-    fn require_no_sighting(&self, forbidden: impl Fn(Class) -> bool, when: &str) {
-        let mut leaks = Vec::from_iter(self.differences.iter().cloned());
+    /// Notes the marks that outsiders have found but may never see, and those from the class
+    /// `hidden` on.
+    fn note_leaks(&mut self, hidden: Class, when: &str) {
         for visitor in &self.outsiders {
             for (word, place) in visitor.over_http.iter().chain(&visitor.over_websocket) {
-                let mark = self.inventory.mark(word);
-                if forbidden(mark.class) || !self.inventory.may_show(mark.class, &visitor.who) {
-                    leaks.push(format!("{} found {} in {place}", visitor.name, mark.what));
+                let Mark { class, what } = self.inventory.mark(word);
+                if class >= hidden || !self.inventory.may_show(class, &visitor.who) {
+                    let leak = format!("{} found {what} in {place} {when}", visitor.name);
+                    self.faults.insert(leak);
                 }
             }
         }
-        assert!(leaks.is_empty(), "{when}:\n{}", leaks.join("\n"));
+    }
+
+    /// Lists the marks of the `wanted` classes that none of the visitors has found. Each visitor
+    /// must also have got a scoreboard over the WebSocket.
+    fn missed(&self, visitors: &[Visitor], wanted: impl Fn(Class) -> bool) -> Vec<String> {
+        let mut missed = Vec::new();
+        for (word, mark) in self.inventory.marks() {
+            if wanted(mark.class) && !visitors.iter().any(|it| it.has_found(word)) {
+                missed.push(format!("{} misses {}", visitors[0].name, mark.what));
+            }
+        }
+        for visitor in visitors {
+            let mut found = visitor.over_websocket.keys();
+            if !found.any(|it| self.inventory.mark(it).class == Class::Published) {
+                missed.push(format!("{} got no scoreboard", visitor.name));
+            }
+        }
+        missed
     }
 }
 
@@ -224,36 +247,18 @@ fn text(value: &Value) -> String {
 #[test]
 fn outsiders_find_nothing_that_was_created_with_default_settings() {
     let mut scene = Scene::play(false);
-    scene.require_no_sighting(|_| true, "during or after the contests");
-
     scene.walk_as_insiders();
-    let marks = scene.inventory.marks();
-    let missed = marks.filter(|(word, _)| !scene.insiders.iter().any(|it| it.has_found(word)));
-    let missed = Vec::from_iter(missed.map(|(_, mark)| &mark.what));
-    assert!(missed.is_empty(), "the walk cannot find {missed:#?}");
-    for visitor in &scene.insiders {
-        let mut found = visitor.over_websocket.keys();
-        let has_teams = found.any(|it| scene.inventory.mark(it).class == Class::Published);
-        assert!(has_teams, "{} got no scoreboard", visitor.name);
-    }
+    let missed = scene.missed(&scene.insiders, |_| true);
+    scene.faults.extend(missed);
+    assert!(scene.faults.is_empty(), "{:#?}", scene.faults);
 }
 
 #[test]
 fn a_public_contest_shows_its_scoreboard_and_none_of_its_private_problems() {
-    let scene = Scene::play(true);
-    scene.require_no_sighting(
-        |class| class == Class::Secret,
-        "during or after the contests",
-    );
-
-    let marks = scene.inventory.marks();
-    let published = Vec::from_iter(marks.filter(|(_, mark)| mark.class == Class::Published));
-    for visitor in &scene.outsiders {
-        let missed = published.iter().filter(|it| !visitor.has_found(it.0));
-        let missed = Vec::from_iter(missed.map(|(_, mark)| &mark.what));
-        assert!(missed.is_empty(), "{} misses {missed:#?}", visitor.name);
-        let mut found = visitor.over_websocket.keys();
-        let has_teams = found.any(|it| scene.inventory.mark(it).class == Class::Published);
-        assert!(has_teams, "{} got no scoreboard", visitor.name);
+    let mut scene = Scene::play(true);
+    for visitor in scene.outsiders.chunks(1) {
+        let missed = scene.missed(visitor, |class| class == Class::Published);
+        scene.faults.extend(missed);
     }
+    assert!(scene.faults.is_empty(), "{:#?}", scene.faults);
 }

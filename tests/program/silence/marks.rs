@@ -38,6 +38,8 @@ pub(super) struct Target {
     pub(super) id: String,
     /// Who may know that it exists.
     pub(super) class: Class,
+    /// What else decides who sees it. Targets that agree in this and in their class are alike.
+    pub(super) situation: &'static str,
     /// The id of one of its parts for each collection below it, such as `teams`.
     pub(super) parts: BTreeMap<&'static str, String>,
 }
@@ -73,6 +75,7 @@ impl Inventory {
             kind,
             id: id.to_owned(),
             class,
+            situation: kind,
             parts: BTreeMap::new(),
         });
         self.targets.last_mut().unwrap()

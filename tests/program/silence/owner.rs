@@ -254,6 +254,7 @@ impl Owner {
             let membership = format!("contests/{id}/teams/{team}/members/{name}");
             self.post(&membership, &json!({}));
             let target = inventory.add_target("contests", id, Class::Named);
+            target.situation = self.tenant;
             target.parts.extend([
                 ("teams", team.clone()),
                 ("members", name.clone()),

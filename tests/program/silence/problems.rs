@@ -53,8 +53,10 @@ impl Problem {
             sample: mark(of_text, "sample"),
             secret: mark(Class::Secret, "secret testcase"),
         };
-        for id in [problem.id.clone(), format!("{owner}~{}", problem.id)] {
-            inventory.add_target("problems", &id, of_text);
+        let id = format!("{owner}~{}", problem.id);
+        let target = inventory.add_target("problems", &id, of_text);
+        if of_id == Class::Listed {
+            target.situation = "listed";
         }
         problem
     }

@@ -1,5 +1,8 @@
-//! Sends every route of every API for every target. The routes come from the source of the APIs,
+//! Sends every route of every API for the targets. The routes come from the source of the APIs,
 //! and their parameters from the OpenAPI document, so a new one is covered without a change here.
+//!
+//! The routes that read a target itself are sent for every target. Any other route is sent for one
+//! of each set of targets that are alike, and for all of the set if that one is answered.
 
 use std::collections::BTreeMap;
 
@@ -39,16 +42,52 @@ const OPTIONS: [(&str, &str); 7] = [
 struct Request {
     line: String,
     body: Value,
-    /// The request with `{}` in place of its target. Such requests should get equal responses.
-    form: String,
-    target: Option<Target>,
+}
+
+/// A request with `{}` in place of the id of a target.
+struct Form {
+    request: Request,
+    targets: Vec<Target>,
+    absent: Target,
 }
 
 /// All requests about the present targets.
 pub(super) struct Walk<'a> {
     client: Client,
     inventory: &'a Inventory,
+    /// The requests that name no target.
     requests: Vec<Request>,
+    forms: Vec<Form>,
+}
+
+impl Form {
+    fn about(&self, target: &Target) -> Request {
+        let id = json!(target.id).to_string();
+        let body = self.request.body.to_string().replace("\"{}\"", &id);
+        Request {
+            line: with_parts(&self.request.line.replace("{}", &target.id), target),
+            body: serde_json::from_str(&with_parts(&body, target)).unwrap(),
+        }
+    }
+
+    fn reads_target_itself(&self) -> bool {
+        let line = &self.request.line;
+        line.starts_with("GET /api/v1/") && line.ends_with("/{}")
+    }
+
+    /// Returns the sets of targets that are alike. Each `turn` starts them with another target.
+    fn sets(&self, turn: usize) -> Vec<Vec<&Target>> {
+        let mut sets = BTreeMap::<_, Vec<&Target>>::new();
+        for target in &self.targets {
+            let key = (target.class, target.situation);
+            sets.entry(key).or_default().push(target);
+        }
+        for set in sets.values_mut() {
+            let first = turn % set.len();
+            set.rotate_left(first);
+        }
+        sets.into_values().collect()
+    }
 }
 
 impl<'a> Walk<'a> {
@@ -57,6 +96,7 @@ impl<'a> Walk<'a> {
             client: Client::new(url),
             inventory,
             requests: Vec::new(),
+            forms: Vec::new(),
         };
         let document = get(url, "/api/openapi.json").json();
         for route in routes::of_all_apis() {
@@ -71,38 +111,60 @@ impl<'a> Walk<'a> {
     }
 
     /// Sends every request. Returns those whose response shows that a hidden target exists.
-    pub(super) fn send_all(&self, who: &Caller, sightings: &mut Sightings) -> Vec<String> {
-        let mut of_absent = BTreeMap::new();
-        let mut differences = BTreeMap::new();
+    pub(super) fn send_all(
+        &self,
+        who: &Caller,
+        turn: usize,
+        sightings: &mut Sightings,
+    ) -> Vec<String> {
         for request in &self.requests {
-            let response = self.send(who, request, sightings);
-            let Some(target) = &request.target else {
-                continue;
-            };
-            let outcome = outcome(&response, target);
-            if target.id.ends_with(ABSENT) {
-                of_absent.insert(&request.form, outcome);
-            } else if self.is_hidden(target, who) && of_absent[&request.form] != outcome {
-                let Request { line, body, .. } = request;
-                let expected = &of_absent[&request.form];
-                let difference = format!("{line} {body} gives {outcome}, and not {expected}");
-                differences.insert(&request.form, difference);
+            self.send(who, request, sightings);
+        }
+        let mut differences = Vec::new();
+        for (index, form) in self.forms.iter().enumerate() {
+            let mut of_absent = None;
+            for set in form.sets(turn + index) {
+                for target in set {
+                    let request = form.about(target);
+                    let response = self.send(who, &request, sightings);
+                    let is_hidden = self.is_hidden(target, who);
+                    if is_hidden {
+                        let expected = of_absent.get_or_insert_with(|| {
+                            let response = self.send(who, &form.about(&form.absent), sightings);
+                            outcome(&response, &form.absent)
+                        });
+                        let seen = outcome(&response, target);
+                        if seen != *expected {
+                            let Request { line, body } = &form.request;
+                            differences.push(format!("{line} {body} gives {seen}, not {expected}"));
+                        }
+                    }
+                    // An answer that an absent target gets too says nothing about this one.
+                    let is_answered = response.status < 300 && !is_hidden;
+                    if !is_answered && !form.reads_target_itself() {
+                        break;
+                    }
+                }
             }
         }
-        differences.into_values().collect()
+        differences
     }
 
-    /// Sends the requests that change nothing.
+    /// Sends the requests of Gavel's own API that change nothing, for every target.
     pub(super) fn send_reads(&self, who: &Caller, sightings: &mut Sightings) {
-        for request in &self.requests {
-            if request.line.starts_with("GET ") {
-                self.send(who, request, sightings);
+        let is_read = |request: &Request| request.line.starts_with("GET /api/v1/");
+        for request in self.requests.iter().filter(|it| is_read(it)) {
+            self.send(who, request, sightings);
+        }
+        for form in self.forms.iter().filter(|it| is_read(&it.request)) {
+            for target in &form.targets {
+                self.send(who, &form.about(target), sightings);
             }
         }
     }
 
     fn send(&self, who: &Caller, request: &Request, sightings: &mut Sightings) -> Response {
-        let Request { line, body, .. } = request;
+        let Request { line, body } = request;
         let response = self.client.ask(line, &who.headers(), body);
         let response = response.unwrap_or_else(|error| panic!("{line}: {error}"));
         assert!(
@@ -120,26 +182,15 @@ impl<'a> Walk<'a> {
         target.kind != "tenants" && !self.inventory.may_show(target.class, who)
     }
 
-    /// Returns the targets that the id after a collection or in a parameter can mean. The first
-    /// does not exist.
+    /// Returns the targets that the id after a collection or in a parameter can mean.
     fn targets(&self, collection: &str) -> Vec<Target> {
         let kinds: &[&str] = match collection {
             "submissions" | "submission" | "runs" => &["submissions", "runs"],
             "workspaces" | "status" | "jobs" => &["workspaces"],
             _ => &[collection],
         };
-        let absent = Target {
-            kind: "",
-            id: match collection {
-                "accounts" => format!("school/{ABSENT}"),
-                _ => ABSENT.to_owned(),
-            },
-            class: Class::Secret,
-            parts: BTreeMap::new(),
-        };
-        let existing = self.inventory.targets.iter();
-        let existing = existing.filter(|it| kinds.contains(&it.kind)).cloned();
-        [absent].into_iter().chain(existing).collect()
+        let all = self.inventory.targets.iter();
+        all.filter(|it| kinds.contains(&it.kind)).cloned().collect()
     }
 
     fn add_route(&mut self, route: &str, parameters: &Value) {
@@ -152,12 +203,10 @@ impl<'a> Walk<'a> {
         let body = body_of(&route);
         let Some((above, rest)) = route.split_once("/{") else {
             self.add_filters(&route, takes);
-            self.requests.extend(forms.into_iter().map(|line| Request {
-                form: line.clone(),
-                line,
-                body: body.clone(),
-                target: None,
-            }));
+            for line in forms {
+                let body = body.clone();
+                self.requests.push(Request { line, body });
+            }
             return;
         };
         let placeholder = rest.split_once('}').unwrap().0;
@@ -165,7 +214,7 @@ impl<'a> Walk<'a> {
             "account" => "accounts",
             _ => above.rsplit('/').next().unwrap(),
         };
-        let is_covered = self.targets(collection).len() > 1 || comes_later(collection);
+        let is_covered = !self.targets(collection).is_empty() || comes_later(collection);
         assert!(
             is_covered || WITHOUT_TARGETS.contains(&collection),
             "let the owners create something for {route}"
@@ -223,18 +272,31 @@ impl<'a> Walk<'a> {
         }
     }
 
-    /// Adds a request for each target of a collection, whose id replaces `{}`.
-    fn add(&mut self, collection: &str, form: &str, body: &Value) {
-        for target in self.targets(collection) {
-            let named_in_body = |text: &str| text.replace("\"{}\"", &json!(target.id).to_string());
-            let filled = with_parts(&named_in_body(&body.to_string()), &target);
-            self.requests.push(Request {
-                line: with_parts(&form.replace("{}", &target.id), &target),
-                body: serde_json::from_str(&filled).unwrap(),
-                form: format!("{form} {body}"),
-                target: Some(target),
-            });
+    /// Adds a request about the targets of a collection, whose ids replace `{}`.
+    fn add(&mut self, collection: &str, line: &str, body: &Value) {
+        let absent = Target {
+            kind: "",
+            id: match collection {
+                "accounts" => format!("school/{ABSENT}"),
+                "problems" => format!("school~{ABSENT}"),
+                _ => ABSENT.to_owned(),
+            },
+            class: Class::Secret,
+            situation: "",
+            parts: BTreeMap::new(),
+        };
+        let mut targets = self.targets(collection);
+        if targets.is_empty() {
+            targets.push(absent.clone());
         }
+        self.forms.push(Form {
+            request: Request {
+                line: line.to_owned(),
+                body: body.clone(),
+            },
+            targets,
+            absent,
+        });
     }
 }
 
@@ -318,8 +380,11 @@ fn outcome(response: &Response, target: &Target) -> String {
     let body: Value = serde_json::from_str(&response.text).unwrap_or_default();
     let error = body.pointer("/items/0/error").unwrap_or(&body);
     let mut outcome = format!("{} {} {}", response.status, error["code"], error["message"]);
-    for id in [&target.id].into_iter().chain(target.parts.values()) {
-        outcome = outcome.replace(id, ABSENT);
+    // A message may name a problem without its owner, and an account without its tenant.
+    let name = target.id.rsplit(['~', '/']).next().unwrap();
+    let parts = target.parts.values().map(String::as_str);
+    for id in [target.id.as_str(), name].into_iter().chain(parts) {
+        outcome = outcome.replace(id, "ID");
     }
-    outcome
+    outcome.replace(ABSENT, "ID")
 }
