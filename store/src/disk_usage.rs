@@ -36,7 +36,7 @@ pub struct DiskUsage {
     pub daily_growth_bytes: Option<i64>,
     /// The available space in its file system.
     pub free_bytes: u64,
-    /// The size of its file system.
+    /// The used and the available space of its file system, as `df` counts them.
     pub size_bytes: u64,
     /// The days after which that growth has used the available space. Null without growth.
     pub days_until_full: Option<u64>,
@@ -87,7 +87,9 @@ impl Store {
         let measurement = *self.shared.disk_measurement.lock();
         let disk = rustix::fs::statvfs(self.directory()).ok();
         let (free_bytes, size_bytes) = disk.map_or((0, 0), |disk| {
-            (disk.f_bavail * disk.f_frsize, disk.f_blocks * disk.f_frsize)
+            let used = disk.f_blocks.saturating_sub(disk.f_bfree);
+            let size = used + disk.f_bavail;
+            (disk.f_bavail * disk.f_frsize, size * disk.f_frsize)
         });
         DiskUsage::new(measurement, free_bytes, size_bytes)
     }

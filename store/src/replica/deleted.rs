@@ -144,6 +144,7 @@ mod tests {
         for (number, is_unfetchable, is_withdrawn, has_expired) in cases {
             let mut run = submission(number, "user");
             run.problem = "".into();
+            run.extras.snippet = Some(Default::default());
             run.extras.is_unfetchable = is_unfetchable;
             let accepted = Event::SubmissionAccepted(Box::new(run.clone()));
             let events = vec![accepted, judged_event(number, Verdict::Ac)];

@@ -93,7 +93,8 @@ fn erased_text_leaves_all_files_within_thirty_days_without_a_restart() {
         format!("echo {source}"),
         format!("echo {}", large.repeat(200)),
     ] {
-        let entry = json!({"problem": "own", "source": code, "contest": jury.contest});
+        let entry =
+            json!({"problem": "own", "source": code, "contest": jury.contest, "team": "otters"});
         ada.follow(url, &ada.submit(url, &entry));
     }
     let ask = format!("POST /api/v1/contests/{}/clarifications", jury.contest);
@@ -148,10 +149,20 @@ fn judge0_deletes_the_source_input_and_output_of_a_run() {
     let mark = new_mark();
     let kept = marked_judge0_run(site.url(), &who, &new_mark());
     let deleted = marked_judge0_run(site.url(), &who, &mark);
+    // Only a program that needs compiling is cached.
+    let source = format!("#include <stdio.h>\nint main() {{ puts(\"{mark}\"); }}");
+    let body = json!({"language_id": 50, "source_code": source});
+    let created = who.send(site.url(), "POST /judge0/submissions?wait=true", &body);
+    let compiled = format!(
+        "/judge0/submissions/{}",
+        text(&expect(201, created)["token"])
+    );
     let in_files = || ["artifacts", "compiled"].map(|dir| has_text(&data.join(dir), &mark));
-    assert_eq!(in_files(), [true; 2]);
+    until("both files exist", || in_files() == [true; 2]);
     let status = |line: String| who.send(site.url(), &line, &Value::Null).status;
-    assert_eq!(status(format!("DELETE {deleted}")), 200);
+    for path in [&compiled, &deleted] {
+        assert_eq!(status(format!("DELETE {path}")), 200);
+    }
     assert_eq!(
         [&deleted, &kept].map(|path| status(format!("GET {path}"))),
         [404, 200]
