@@ -199,7 +199,7 @@ fn an_upload_is_tried_on_a_judgehost_that_has_its_language() {
     rename().refused(503, "busy");
 
     let _without = start_host("without-c", "python3");
-    await_step(&passing, "cannot be compiled");
+    await_step(&passing, "to try the programs: its program");
     assert_eq!(anyone.get(gateway.url(), "problems/passing").status, 404);
 
     let _with = start_host("with-c", "c");
