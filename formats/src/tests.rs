@@ -245,7 +245,7 @@ fn an_output_only_problem_keeps_its_file_names() {
     assert_eq!(package.limits.output_bytes, packages::MAX_SUBMISSION_BYTES);
     assert_eq!(
         fs::read(package.root.join("attachments/input_000.txt")).unwrap(),
-        b"in"
+        b"in\n"
     );
     assert_eq!(fs::read_dir(&package.root).unwrap().count(), 3);
 }

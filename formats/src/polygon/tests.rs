@@ -133,7 +133,7 @@ fn more_than_99_tests_keep_their_order() {
     let imported = import(dir.path()).unwrap();
     let testcases = imported.load().testcases.into_iter();
     let inputs = testcases.map(|it| std::fs::read_to_string(it.input).unwrap());
-    assert!(inputs.eq((1..=101).map(|number| number.to_string())));
+    assert!(inputs.eq((1..=101).map(|number| format!("{number}\n"))));
 }
 
 #[test]
@@ -340,6 +340,6 @@ fn the_samples_of_another_testset_are_shown() {
     let xml = XML.replace("</judging>", other);
     let tests = vec![("p/1", "3"), ("p/1.a", "6"), ("p/2", "4"), ("p/2.a", "8")];
     let imported = import(folder(&[files(&xml), tests].concat()).path()).unwrap();
-    assert_eq!(imported.text("data/sample/example-1.in.statement"), "4");
+    assert_eq!(imported.text("data/sample/example-1.in.statement"), "4\n");
     assert_eq!(imported.load().testcases.len(), 1);
 }

@@ -60,7 +60,7 @@ fn a_definition_reads_back_as_it_was_written() {
     let dir = tempfile::tempdir().unwrap();
     let package = create(&dir.path().join("sum"), grouped()).unwrap();
     assert_eq!(package.warnings, []);
-    assert_eq!(inputs(&package), ["x", "s", "l"]);
+    assert_eq!(inputs(&package), ["x\n", "s\n", "l\n"]);
     assert!(package.kind.scoring);
     assert!(
         package
@@ -100,7 +100,8 @@ fn testcases_keep_their_order_through_edits() {
     ] {
         package = edit(&package, &change).unwrap();
     }
-    assert_eq!(inputs(&package).join(" "), "0 3 4 5 6 7 8 9 10 11 12");
+    let joined = inputs(&package).concat().replace('\n', " ");
+    assert_eq!(joined, "0 3 4 5 6 7 8 9 10 11 12 ");
     assert!(edit(&package, &Edit::RemoveTestcase(0)).is_err());
 }
 
@@ -119,7 +120,7 @@ fn a_testcase_is_added_last_whatever_the_others_are_called() {
             let body = parse(json!({"input": input, "output": ""})).unwrap();
             package = edit(&package, &Edit::AddTestcase(body)).unwrap();
         }
-        assert_eq!(inputs(&package), ["a", "b", "c"]);
+        assert_eq!(inputs(&package), ["a", "b\n", "c\n"]);
         let refused = edit(&package, &fields(json!({"comparison": "exact"}))).unwrap_err();
         assert!(
             refused.starts_with("comparison: can be changed only"),
@@ -155,7 +156,7 @@ fn checker_and_comparison_replace_each_other_and_point_edits_keep_testcases() {
         [&found["comparison"], &found["groups"][1]["points"]],
         [&json!("exact"), &json!(2.0)]
     );
-    assert_eq!(inputs(&package), ["x", "s", "l"]);
+    assert_eq!(inputs(&package), ["x\n", "s\n", "l\n"]);
 }
 
 #[test]

@@ -95,9 +95,9 @@ fn a_testcase_moves_between_samples_and_groups() {
     let package = create(&dir.path().join("sum"), grouped()).unwrap();
     let change = |number, body| Edit::ReplaceTestcase(number, parse(body).unwrap());
     let moved = edit(&package, &change(1, json!({"group": "large"}))).unwrap();
-    assert_eq!(inputs(&moved), ["s", "l", "x"]);
+    assert_eq!(inputs(&moved), ["s\n", "l\n", "x\n"]);
     let back = edit(&moved, &change(2, json!({"sample": true, "input": "m"}))).unwrap();
-    assert_eq!(inputs(&back), ["m", "s", "x"]);
+    assert_eq!(inputs(&back), ["m\n", "s\n", "x\n"]);
     assert!(back.testcases[0].is_sample);
     let refused = edit(&package, &change(2, json!({"group": "large"})));
     assert_eq!(
@@ -118,5 +118,5 @@ fn the_last_testcase_of_a_subtask_cannot_be_removed() {
     let second = parse(json!({"input": "t", "output": "", "group": "small"})).unwrap();
     let larger = edit(&package, &Edit::AddTestcase(second)).unwrap();
     let replaced = edit(&larger, &Edit::RemoveTestcase(2)).unwrap();
-    assert_eq!(inputs(&replaced)[1], "t");
+    assert_eq!(inputs(&replaced)[1], "t\n");
 }

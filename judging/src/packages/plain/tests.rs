@@ -5,7 +5,7 @@ use std::os::unix::fs::{MetadataExt, PermissionsExt, symlink};
 use tempfile::TempDir;
 
 use super::*;
-use crate::packages::{Format, ProblemPackage, TimeLimit, load};
+use crate::packages::{Format, Gate, ProblemPackage, TimeLimit, load};
 
 const LIMIT: Duration = Duration::from_millis(1500);
 
@@ -121,7 +121,7 @@ fn wrapping_and_stray_files_do_not_change_the_package() {
 fn text_from_windows_is_converted_and_binary_data_is_not() {
     let long = "x".repeat((64 << 10) - 1);
     let split = format!("{long}\r\ny");
-    let joined = format!("{long}\ny");
+    let joined = format!("{long}\ny\n");
     for (given, expected) in [
         (&b"1\r\n2\r3\r\n\r"[..], &b"1\n2\n3\n\n"[..]),
         (b"\xef\xbb\xbf1\r\n", b"1\n"),
@@ -132,7 +132,8 @@ fn text_from_windows_is_converted_and_binary_data_is_not() {
     ] {
         let dir = folder("1.in, 1.out");
         fs::write(dir.path().join("1.in"), given).unwrap();
-        let input = fs::read(&converted(&dir).testcases[0].input).unwrap();
+        let passed = Gate::default().pass(converted(&dir)).unwrap();
+        let input = fs::read(&passed.package.testcases[0].input).unwrap();
         assert_eq!(input, expected);
     }
 }
@@ -198,7 +199,11 @@ fn errors_name_the_file() {
     }
     let dir = folder("1.in, 1.out");
     fs::write(dir.path().join("1.out"), b"\xff\xfe1").unwrap();
-    check_refused(&dir, "/1.out");
+    let refusal = Gate::default().pass(converted(&dir)).unwrap_err();
+    assert!(
+        refusal.to_string().contains("data/secret/1.ans"),
+        "{refusal}"
+    );
 }
 
 #[test]

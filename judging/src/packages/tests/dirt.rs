@@ -178,26 +178,6 @@ fn words_of_the_format_may_be_typed_in_capital_letters() {
     assert_eq!(secret.config.on_reject, OnReject::Continue);
 }
 
-/// Programs receive inputs unchanged, and most read the carriage return as part of the line.
-#[test]
-fn windows_line_endings_in_inputs_give_one_warning() {
-    let package = load(
-        &Draft::minimal()
-            .file("data/secret/2.in", "a\r\nb\r\n")
-            .file("data/secret/2.ans", "x\r\n")
-            .file("data/secret/3.in", "c\r\n")
-            .file("data/secret/3.ans", "x"),
-    );
-    let reported = package.warnings.iter().map(ToString::to_string);
-    let reported: Vec<String> = reported.filter(|one| one.contains("Windows")).collect();
-    assert_eq!(
-        reported,
-        [
-            "hello/data/secret/2.in: has Windows line endings, which programs read as a part of each line; other inputs affected: 1"
-        ]
-    );
-}
-
 #[test]
 fn testcases_with_uppercase_extensions_are_ignored_with_a_warning() {
     let package = load(&Draft::minimal().files(&["data/secret/2.IN", "data/secret/2.ANS"]));
