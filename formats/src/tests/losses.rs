@@ -114,6 +114,12 @@ fn a_problem_without_tests_names_the_misnamed_path() {
 }
 
 #[test]
+fn a_stray_copy_of_the_settings_of_a_group_is_harmless() {
+    let copies = ["testdata.yaml", "data/testdata.yaml"].map(|it| (it, "on_reject: continue"));
+    check(KATTIS, &copies, "");
+}
+
+#[test]
 fn a_description_without_its_testcase_is_unused() {
     let more = [("data/secret/0.desc", ""), ("data/secret/9.desc", "")];
     let (origin, _) = imported(&[FORMATS[KATTIS], &more].concat()).unwrap();

@@ -90,6 +90,10 @@ impl<'a> GroupFiles<'a> {
         if !is_named || !is_placed || !self.declared.has_rules(file, MapContent::Rules) {
             return None;
         }
+        // Beside groups that have their settings, a file at the top is a stray copy.
+        if dir.is_empty() && self.used().next().is_some() {
+            return None;
+        }
         if !self.groups.contains(dir) {
             return Some(format!("move {path} into a group, such as data/secret"));
         }

@@ -24,10 +24,11 @@ pub(super) fn unreachable(package: &ProblemPackage) -> Option<Absent> {
     }
     // There is no grade without running a custom grader.
     let grade = grading.grade()?;
-    let outcome = match grade.score {
-        Some(best) if best >= full - full.abs() * TOLERANCE => return None,
-        Some(best) => format!("only {} points", score_text(best, Some(full))),
-        None => format!("a judge error: {}", grade.note?),
+    let best = grade.score.unwrap_or(0.0);
+    let outcome = match grade.verdict {
+        Verdict::Je => format!("a judge error: {}", grade.note.unwrap_or_default()),
+        _ if best >= full - full.abs() * TOLERANCE => return None,
+        _ => format!("only {} points", score_text(best, Some(full))),
     };
     let path = match package.scoring {
         Some(_) => SCORING_FILE,
