@@ -67,6 +67,9 @@ fn data_of_one_tenant_is_invisible_to_another() {
     let site = Site::open(&[]).closed();
     let url = site.url();
     let [a, b] = ["a", "b"].map(|it| site.who(&format!("key add --role admin --tenant {it}")));
+    // A private contest of `a` has the configured `sum`, so `b` needs its own.
+    let sum = json!({"id": "sum", "testcases": [{"input": "1 2\n", "output": "3\n"}]});
+    assert_eq!(b.send(url, "POST /api/v1/problems", &sum).status, 201);
     let once = |who: &Caller, user| {
         who.with("x-gavel-user", user)
             .with("idempotency-key", "once")
@@ -89,12 +92,9 @@ fn data_of_one_tenant_is_invisible_to_another() {
         [&*hidden]
     );
     b.get(url, "submissions?tenant=a").refused(403, "forbidden");
-    assert_eq!(
-        site.who("user add a/pupil")
-            .get(url, "problems/exam")
-            .status,
-        200
-    );
+    let pupils = ["user add a/otter --team otters", "user add a/pupil"];
+    let reads = pupils.map(|it| site.who(it).get(url, "problems/exam").status);
+    assert_eq!(reads, [200, 404]);
     assert_eq!(listed(&site, &b, ""), [&*bobs, &own]);
     assert_eq!(listed(&site, &b, "user=ada"), [&*own]);
     assert_eq!(listed(&site, &namesake, ""), [&*own]);

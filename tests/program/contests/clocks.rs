@@ -58,7 +58,7 @@ fn late_submissions_count_once_admitted_and_virtual_teams_change_no_result() {
     );
 
     // The clone runs, so the virtual team could test solutions for it.
-    let body = json!({"name": "Again", "startTime": in_minutes(-55)});
+    let body = json!({"name": "Again", "startTime": in_minutes(-55), "public": true});
     let copy = fixture.ok(
         &fixture.operator,
         "POST contests/final/clone?teams=true",

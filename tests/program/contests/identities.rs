@@ -143,6 +143,8 @@ fn a_running_contest_keeps_the_problem_of_another_owner_until_it_ends() {
     let fixture = ContestFixture::open();
     let boss = &fixture.organiser;
     fixture.upload_sum(&fixture.operator, "shared");
+    let public = json!({"visibility": "public"});
+    fixture.ok(&fixture.operator, "PATCH problems/shared", &public);
     let body = json!({"name": "B", "startTime": in_minutes(-60), "duration": "5h",
         "problems": [{"id": "shared"}], "teams": [{"id": "otters"}]});
     let id = fixture.ok(boss, "POST contests", &body)["id"]

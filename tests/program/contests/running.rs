@@ -113,6 +113,7 @@ fn a_tenant_creates_clones_and_deletes_contests_and_conflicting_edits_get_412() 
     let body = json!({
         "id": "round", "name": "Round 1", "startTime": "2047-01-09 09:00 Europe/Berlin", "duration": "5h",
         "freezeDuration": "1h", "problems": [{"id": "sum"}], "teams": [{"id": "otters", "name": "Otters"}],
+        "public": true,
     });
     let created = fixture.send(boss, "POST contests", &body);
     assert_eq!(created.status, 201, "{created:?}");

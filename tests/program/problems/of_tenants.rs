@@ -80,8 +80,11 @@ fn problem_visibility_is_set_explicitly_and_restricted_by_contests() {
     }
     assert_eq!(
         [sees("a~unseen"), sees("a~exam")],
-        [[false, false, true], [true, false, true]]
+        [[false, false, true]; 2]
     );
+    let team = site.who("user add a/otter --team otters");
+    let reads = ["unseen", "exam"].map(|id| team.get(url, &format!("problems/{id}")).status);
+    assert_eq!(reads, [404, 200]);
     key.send(url, "DELETE /api/v1/problems/exam", &Value::Null)
         .refused(409, "problem_in_use");
 }

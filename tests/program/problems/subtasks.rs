@@ -163,7 +163,7 @@ fn only_the_full_score_solves_under_icpc_rules() {
     let dir = scored_package();
     upload(&fixture, dir.path(), 201);
     fixture.create(&json!({"scoring": "icpc"}));
-    let get = |path: &str| fixture.get(&fixture.guest, &format!("contests/final/{path}"));
+    let get = |path: &str| fixture.get(&fixture.newts, &format!("contests/final/{path}"));
     for (fractions, is_solved) in [("1 1 0.5 1", false), ("1 1 1 1", true)] {
         fixture.judged(&fixture.otters, "otters", &earning(fractions));
         let board = get("scoreboard");

@@ -279,6 +279,8 @@ impl<'a> Walk<'a> {
             id: match collection {
                 "accounts" => format!("school/{ABSENT}"),
                 "problems" => format!("school~{ABSENT}"),
+                // The id of a decision ends with that of its contest.
+                "decisions" => format!("{ABSENT}.{ABSENT}"),
                 _ => ABSENT.to_owned(),
             },
             class: Class::Secret,
