@@ -280,7 +280,7 @@ impl<'a> Walk<'a> {
                 "accounts" => format!("school/{ABSENT}"),
                 "problems" => format!("school~{ABSENT}"),
                 // The id of a decision ends with that of its contest.
-                "decisions" => format!("{ABSENT}.{ABSENT}"),
+                "decisions" => format!("absent.{ABSENT}"),
                 _ => ABSENT.to_owned(),
             },
             class: Class::Secret,
