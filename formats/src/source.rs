@@ -160,10 +160,11 @@ impl ProblemDir {
 
     /// Reads settings or a statement. A file that is neither UTF-8 nor marked is refused.
     pub fn text_of(&self, content: &Content) -> Result<String, PackageError> {
-        match text::decode(&self.text_bytes_of(content)?) {
-            Ok(text) => Ok(with_line_feeds(&text)),
-            Err(error) => Err(self.error(content.path(), error.to_string())),
-        }
+        let refused = |message: String| self.error(content.path(), message);
+        let bytes = self.text_bytes_of(content)?;
+        let text = text::decode(&bytes).map_err(|error| refused(error.to_string()))?;
+        text::check_no_nul(&text).map_err(refused)?;
+        Ok(with_line_feeds(&text))
     }
 
     /// Reads a source in any encoding, to search it for ASCII. Other letters may be replaced.

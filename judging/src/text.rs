@@ -90,6 +90,21 @@ pub fn decode_lossy(bytes: &[u8]) -> (String, Option<InvalidEncoding>) {
     (text.into_owned(), error)
 }
 
+/// Checks a statement or settings for NUL bytes. UTF-16 without a byte-order mark has them, and can
+/// be valid UTF-8.
+///
+/// # Errors
+/// A message with the line and the remedy, to follow the name of the file.
+pub fn check_no_nul(text: &str) -> Result<(), String> {
+    match text.lines().position(|line| line.contains('\0')) {
+        Some(index) => Err(format!(
+            "has NUL bytes in line {}: save it as UTF-8, without them",
+            index + 1
+        )),
+        None => Ok(()),
+    }
+}
+
 #[cfg(test)]
 mod tests {
     use proptest::prelude::*;

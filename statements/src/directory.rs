@@ -326,8 +326,7 @@ fn read(path: &Path) -> io::Result<(String, Option<String>)> {
     let (text, error) = judging::text::decode_lossy(&bytes);
     let fault = match error {
         Some(error) => Some(error.to_string()),
-        None if text.contains('\0') => Some("has NUL bytes: save it as UTF-8".to_owned()),
-        None => None,
+        None => judging::text::check_no_nul(&text).err(),
     };
     Ok((text.replace("\r\n", "\n").replace('\r', "\n"), fault))
 }

@@ -92,10 +92,9 @@ fn statements(
         }
     }
     texts.retain(|(_, text, _)| !text.as_ref().is_ok_and(|it| it.trim().is_empty()));
-    // Old TeX files may be in a Windows code page, whereas the HTML is in UTF-8.
-    texts.sort_by_key(|(_, text, _)| text.is_err());
     let mut contents = Vec::new();
     if let Some((extension, text, dir)) = texts.into_iter().next() {
+        // Only the text that is used must be readable.
         let text = text?;
         let mut files = source.files(&dir)?;
         files.extend(source.files(&format!("statements/{language}"))?);

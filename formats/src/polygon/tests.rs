@@ -274,7 +274,7 @@ fn sources_in_a_code_page_compile_and_keep_their_literals() {
 }
 
 #[test]
-fn a_statement_in_a_code_page_is_refused_unless_its_html_is_readable() {
+fn a_statement_in_a_code_page_is_refused_unless_it_is_not_used() {
     let html = "<statements><statement language='english' type='text/html' path='s.html'/>\
         </statements></problem>";
     let xml = XML.replace("</problem>", html);
@@ -284,10 +284,10 @@ fn a_statement_in_a_code_page_is_refused_unless_its_html_is_readable() {
     let refused = import(dir.path()).err().unwrap().to_string();
     let expected = "legend.tex: is not UTF-8 in line 2: save it as UTF-8";
     assert!(refused.contains(expected), "{refused}");
-    std::fs::write(dir.path().join("s.html"), "<p>Да</p>").unwrap();
-    let package = import(dir.path()).unwrap();
-    let statement = &package.load().statements[0].path;
-    assert!(std::fs::read_to_string(statement).unwrap().contains("Да"));
+    std::fs::write(dir.path().join(legend), "Да").unwrap();
+    std::fs::write(dir.path().join("s.html"), b"\xc4\xe0").unwrap();
+    let imported = import(dir.path()).unwrap();
+    assert!(imported.text("statement/problem.en.tex").contains("Да"));
 }
 
 #[test]

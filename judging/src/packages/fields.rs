@@ -46,7 +46,10 @@ impl<'a> Fields<'a> {
         };
         let map = yaml::parse_untrusted(&text).map_err(|reason| PackageError::Yaml {
             path: tree.display_path(&file.path),
-            reason,
+            reason: match crate::text::check_no_nul(&text) {
+                Ok(()) => reason,
+                Err(cause) => format!("it {cause}"),
+            },
         })?;
         let fields = Self::of(tree, file.path.clone(), map);
         fields.warn_of_duplicates(&text);

@@ -66,11 +66,7 @@ fn read(package: &ProblemPackage, path: &Path) -> Result<String, PackageError> {
     }
     let bytes = fs::read(path).map_err(unreadable)?;
     let source = text::decode(&bytes).map_err(|error| refusal(package, path, error.to_string()))?;
-    // UTF-16 without a byte-order mark can be valid UTF-8.
-    if let Some(index) = source.lines().position(|line| line.contains('\0')) {
-        let error = InvalidEncoding { line: index + 1 };
-        return Err(refusal(package, path, error.to_string()));
-    }
+    text::check_no_nul(&source).map_err(|rule| refusal(package, path, rule))?;
     Ok(source)
 }
 
@@ -127,9 +123,8 @@ mod tests {
 
     const IN_CODE_PAGE: &[u8] = b"name: A\r\n# \xc2\xfb\xe4\xf0\xfb\r\n";
 
-    /// Loads a package with these files, and expects the gate to name a file and a line, or none.
-    #[track_caller]
-    fn check(files: &[(&str, &[u8])], expected: Option<(&str, usize)>) {
+    /// Writes the package `sum` with these files.
+    fn written(files: &[(&str, &[u8])]) -> tempfile::TempDir {
         let dir = tempfile::tempdir().unwrap();
         let root = dir.path().join("sum");
         let base: [(&str, &[u8]); 3] = [
@@ -142,7 +137,14 @@ mod tests {
             fs::create_dir_all(path.parent().unwrap()).unwrap();
             fs::write(path, content).unwrap();
         }
-        let package = crate::packages::load(&root).unwrap();
+        dir
+    }
+
+    /// Loads a package with these files, and expects the gate to name a file and a line, or none.
+    #[track_caller]
+    fn check(files: &[(&str, &[u8])], expected: Option<(&str, usize)>) {
+        let dir = written(files);
+        let package = crate::packages::load(&dir.path().join("sum")).unwrap();
         let found = check_statement_texts(&package).err();
         let expected = expected.map(|(name, line)| {
             format!("sum/{name}: is not UTF-8 in line {line}: save it as UTF-8")
@@ -166,7 +168,18 @@ mod tests {
     fn utf16_needs_its_byte_order_mark() {
         let name = "statement/problem.en.md";
         check(&[(name, b"\xff\xfe\xe4\0\n\0")], None);
-        check(&[(name, b"a\0\n\0")], Some((name, 1)));
+        let unmarked: &[u8] = b"a\0:\0 \x001\0\n\0";
+        for name in [name, "problem.yaml"] {
+            let dir = written(&[(name, unmarked)]);
+            let loaded = crate::packages::load(&dir.path().join("sum"));
+            let refused = loaded.and_then(|package| check_statement_texts(&package));
+            let message = refused.unwrap_err().to_string();
+            let expected = "has NUL bytes in line 1: save it as UTF-8";
+            assert!(
+                message.contains(name) && message.contains(expected),
+                "{message}"
+            );
+        }
     }
 
     #[test]
