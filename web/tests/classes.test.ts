@@ -79,9 +79,10 @@ async function clone(teacher: Page, name: string, { withTeams = false } = {}) {
   return contestOf(teacher);
 }
 
-async function start(teacher: Page) {
+async function start(teacher: Page, { hasExtraTime = false } = {}) {
   await manage(teacher, "Control");
   await button(teacher, "Start now").click();
+  if (hasExtraTime) await button(teacher, "Apply the changes").click();
   await button(teacher, "End now").waitFor();
 }
 
@@ -135,7 +136,7 @@ test("two classes with equal numbers and a namesake take one test in turn", asyn
   }
 
   const classA = [...(await importClass(teacher, CLASS_7A)), ...(await addPupil(teacher, "Eva Eck", "7a"))];
-  await start(teacher);
+  await start(teacher, { hasExtraTime: true });
   for (const pupil of classA) await takeTest(first, pupil, "7a");
   // The second request ends Anna's extra time.
   for (let count = 0; count < 2; count++) await server.ask(`/api/v1${first}/end`, {});
