@@ -70,6 +70,7 @@ async function clone(teacher: Page, name: string, { withTeams = false } = {}) {
   await link(teacher, "Clone").click();
   await named(teacher, "Name").fill(name);
   await named(teacher, "Start").fill("2099-01-10T09:00");
+  await named(teacher, "Length").fill("45m");
   const copyTeams = teacher.getByLabel("Copy its 4 teams");
   await expect(copyTeams).not.toBeChecked();
   await copyTeams.setChecked(withTeams);
@@ -151,18 +152,13 @@ test("two classes with equal numbers and a namesake take one test in turn", asyn
     /Cem Cetin \(7a\).*Dana Dorn \(7b\)/s,
   ]);
   await expect(button(teacher, "Import")).toBeDisabled();
-  await look(teacher, "classes-takeovers");
+  await look(teacher, "classes-takeovers", { isBrief: true });
   await manage(teacher, "Control");
   await button(teacher, "Delete contest").click();
   await link(teacher, "Test 7a").click();
 
   const second = await clone(teacher, "Test 7b");
-  await manage(teacher, "Settings");
-  await named(teacher, "Length").fill("45m");
-  await button(teacher, "Save").click();
-  await expect(named(teacher, "Notifications")).toContainText("Saved");
   const classB = await importClass(teacher, CLASS_7B);
-  await look(teacher, "classes-slips");
   classB.push(...(await addPupil(teacher, "Ida Igel", "7b")));
   expect(classA.map((one) => one.login)).toEqual(["team1", "team2", "team3", "team4"]);
   expect(classB.map((one) => one.login)).toEqual(["team1-2", "team2-2", "team3-2", "team4-2"]);

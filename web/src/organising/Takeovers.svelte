@@ -16,8 +16,15 @@
       <td>{place.replace(/^row /, "")}</td>
       <td>{subject}</td>
       <td><bdi>{from}</bdi></td>
-      <td class="wide"><bdi>{to}</bdi></td>
+      <td><bdi>{to}</bdi></td>
     </tr>
   {/each}
 </Table>
 <label class="check"><input type="checkbox" bind:checked={samePeople} /> These are the same people</label>
+
+<style>
+  /* Both names must be visible on a phone. */
+  bdi {
+    white-space: normal;
+  }
+</style>

@@ -20,7 +20,7 @@ export function actionsOf(contest: Schemas["ContestView"]): ContestAction[] {
       name: "start",
       text: "Start now",
       effect: "Opens the problems, and keeps the length of the contest.",
-      question: "Start the contest now? Everybody who can view it will see its problems. This cannot be undone.",
+      question: "Start the contest now? Its teams will see the problems. This cannot be undone.",
       look: "primary",
     },
     phase === "before" &&
