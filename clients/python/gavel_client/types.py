@@ -225,6 +225,12 @@ class CreateBody(TypedDict):
     webhook: NotRequired[WebhookBody | None]
 
 
+class TestcaseHint(TypedDict):
+    name: str
+    ordinal: int
+    text: str
+
+
 class Excerpt(TypedDict):
     base64: NotRequired[str | None]
     bytes: NotRequired[int | None]
@@ -243,10 +249,26 @@ class FailedTestcase(TypedDict):
 
 
 class FailedTestcaseView(TypedDict):
+    hint: NotRequired[TestcaseHint | None]
     testcase: NotRequired[FailedTestcase | None]
 
 
-CheckerConvention: TypeAlias = Literal["testlib", "kattis", "cms"]
+CheckerConvention: TypeAlias = Literal[
+    "kattis",
+    "testlib",
+    "testlib-percent",
+    "cms",
+    "dmoj",
+    "dmoj-testlib",
+    "coci",
+    "peg",
+    "hydro-testlib",
+    "hydro-kattis",
+    "hustoj",
+    "qduoj",
+    "syzoj",
+    "lemon",
+]
 
 
 class Checker(TypedDict):
@@ -289,7 +311,7 @@ class FunctionSignature(TypedDict):
     returns: NotRequired[str]
 
 
-GroupScoring: TypeAlias = Literal["all", "each"]
+GroupScoring: TypeAlias = Literal["all", "each", "min"]
 
 
 class TestcaseGroup(TypedDict):
@@ -349,7 +371,9 @@ class ProblemBody(TypedDict):
     testcases: NotRequired[list[TestcaseBody] | None]
     timeLimitMs: NotRequired[int | None]
     tolerance: NotRequired[float | None]
+    translations: NotRequired[dict[str, str] | None]
     visibility: NotRequired[ProblemVisibility | None]
+    waive: NotRequired[list[str] | None]
 
 
 class ProblemImportError(TypedDict):
@@ -365,13 +389,19 @@ class Absent(TypedDict):
     reason: str
 
 
-Resemblance: TypeAlias = Literal["tests", "settings", "checker"]
+class Normalised(TypedDict):
+    changes: str
+    path: str
+
+
+Resemblance: TypeAlias = Literal["tests", "settings", "checker", "part"]
 
 
 class Unused(TypedDict):
     key: NotRequired[str | None]
     looksLike: NotRequired[Resemblance | None]
     path: str
+    remedy: NotRequired[str | None]
 
 
 class ProblemReport(TypedDict):
@@ -381,6 +411,8 @@ class ProblemReport(TypedDict):
     joinedFolders: list[str]
     memoryLimitsBytes: list[int]
     missingTools: list[str]
+    normalised: NotRequired[list[Normalised]]
+    normalisedCount: NotRequired[int]
     samples: int
     scored: bool
     testcases: int
@@ -390,12 +422,14 @@ class ProblemReport(TypedDict):
 
 
 class UploadedView(TypedDict):
+    changed: NotRequired[bool]
     created: bool
     format: Format
     hash: str
     id: str
     name: str
     owner: str
+    previousHash: NotRequired[str | None]
     report: NotRequired[ProblemReport | None]
     samples: int
     sourceFormat: NotRequired[str | None]
@@ -422,6 +456,9 @@ class ProblemImport(TypedDict):
     total: int
 
 
+SeenBy: TypeAlias = Literal["staff", "teams", "tenant", "accounts", "everybody"]
+
+
 class StatementView(TypedDict):
     format: str
     language: str
@@ -430,6 +467,7 @@ class StatementView(TypedDict):
 
 class ProblemView(TypedDict):
     editable: bool
+    embargoUntil: NotRequired[str | None]
     format: Format
     function: NotRequired[FunctionSignature | None]
     id: str
@@ -441,6 +479,7 @@ class ProblemView(TypedDict):
     owner: str
     package: str
     sampleCount: int
+    seenBy: NotRequired[SeenBy | None]
     showFailedTestcase: NotRequired[bool | None]
     starterCode: NotRequired[dict[str, str]]
     statements: NotRequired[list[StatementView]]

@@ -324,6 +324,11 @@ export type ErrorBody = {
   message: string;
   requestId: string;
 };
+export type TestcaseHint = {
+  name: string;
+  ordinal: number;
+  text: string;
+};
 export type Excerpt = {
   base64?: string | null;
   bytes?: number | null;
@@ -340,9 +345,10 @@ export type FailedTestcase = {
   verdict: string;
 };
 export type FailedTestcaseView = {
+  hint?: TestcaseHint | null;
   testcase?: FailedTestcase | null;
 };
-export type CheckerConvention = "testlib" | "kattis" | "cms";
+export type CheckerConvention = "kattis" | "testlib" | "testlib-percent" | "cms" | "dmoj" | "dmoj-testlib" | "coci" | "peg" | "hydro-testlib" | "hydro-kattis" | "hustoj" | "qduoj" | "syzoj" | "lemon";
 export type Checker = {
   convention?: CheckerConvention | null;
   language: string;
@@ -374,7 +380,7 @@ export type FunctionSignature = {
   parameters: Array<FunctionParameter>;
   returns?: string;
 };
-export type GroupScoring = "all" | "each";
+export type GroupScoring = "all" | "each" | "min";
 export type TestcaseGroup = {
   name: string;
   points: number;
@@ -424,7 +430,9 @@ export type ProblemBody = {
   testcases?: Array<TestcaseBody> | null;
   timeLimitMs?: number | null;
   tolerance?: number | null;
+  translations?: Record<string, string> | null;
   visibility?: ProblemVisibility | null;
+  waive?: Array<string> | null;
 };
 export type ProblemImportError = {
   code: string;
@@ -435,11 +443,16 @@ export type Absent = {
   path: string;
   reason: string;
 };
-export type Resemblance = "tests" | "settings" | "checker";
+export type Normalised = {
+  changes: string;
+  path: string;
+};
+export type Resemblance = "tests" | "settings" | "checker" | "part";
 export type Unused = {
   key?: string | null;
   looksLike?: Resemblance | null;
   path: string;
+  remedy?: string | null;
 };
 export type ProblemReport = {
   absent?: Array<Absent>;
@@ -448,6 +461,8 @@ export type ProblemReport = {
   joinedFolders: Array<string>;
   memoryLimitsBytes: Array<number>;
   missingTools: Array<string>;
+  normalised?: Array<Normalised>;
+  normalisedCount?: number;
   samples: number;
   scored: boolean;
   testcases: number;
@@ -456,12 +471,14 @@ export type ProblemReport = {
   unusedCount: number;
 };
 export type UploadedView = {
+  changed?: boolean;
   created: boolean;
   format: Format;
   hash: string;
   id: string;
   name: string;
   owner: string;
+  previousHash?: string | null;
   report?: ProblemReport | null;
   samples: number;
   sourceFormat?: string | null;
@@ -484,6 +501,7 @@ export type ProblemImport = {
   step: string;
   total: number;
 };
+export type SeenBy = "staff" | "teams" | "tenant" | "accounts" | "everybody";
 export type StatementView = {
   format: string;
   language: string;
@@ -491,6 +509,7 @@ export type StatementView = {
 };
 export type ProblemView = {
   editable: boolean;
+  embargoUntil?: string | null;
   format: Format;
   function?: FunctionSignature | null;
   id: string;
@@ -502,6 +521,7 @@ export type ProblemView = {
   owner: string;
   package: string;
   sampleCount: number;
+  seenBy?: SeenBy | null;
   showFailedTestcase?: boolean | null;
   starterCode?: Record<string, string>;
   statements?: Array<StatementView>;
